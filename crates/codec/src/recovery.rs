@@ -5,10 +5,7 @@
 
 use zeroize::Zeroizing;
 
-use crate::{
-    shares::{self, CombineError, Share},
-    wrap::KeyEncryptionKey,
-};
+use crate::shares::Share;
 
 /// Begins a share, whatever else is on its page.
 const MARK: &str = "srshare1";
@@ -37,31 +34,6 @@ pub enum PageError {
     Swapped { group: usize, digit: usize },
     #[error("more than one digit is wrong: compare each group with the paper")]
     Several,
-}
-
-/// Why pages give no key.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum RecoveryError {
-    #[error("page {page}: {error}")]
-    Page {
-        /// Which of them, from 1.
-        page: usize,
-        error: PageError,
-    },
-    #[error(transparent)]
-    Shares(#[from] CombineError),
-}
-
-/// The key-encryption key that these pages give, each with one share on it.
-///
-/// # Errors
-/// [`RecoveryError`] where a page cannot be read, or the shares give no key together.
-pub fn recover(pages: &[impl AsRef<str>]) -> Result<KeyEncryptionKey, RecoveryError> {
-    let mut shares = Vec::with_capacity(pages.len());
-    for (at, page) in pages.iter().enumerate() {
-        shares.push(read_page(page.as_ref()).map_err(|error| RecoveryError::Page { page: at + 1, error })?);
-    }
-    Ok(shares::combine(&shares)?)
 }
 
 /// The share on a page. Other words on it, upper case, spaces and line breaks do not matter.
@@ -147,7 +119,16 @@ fn slip(letters: &str) -> Option<PageError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::seeded;
+    use crate::{
+        shares::{self, CombineError},
+        testing::seeded,
+        wrap::KeyEncryptionKey,
+    };
+
+    fn recover(pages: &[impl AsRef<str>]) -> Result<KeyEncryptionKey, CombineError> {
+        let shares: Vec<_> = pages.iter().map(|page| read_page(page.as_ref()).expect("a share")).collect();
+        shares::combine(&shares)
+    }
 
     fn kek() -> KeyEncryptionKey {
         KeyEncryptionKey::from_bytes([0x35; 32])
@@ -183,7 +164,7 @@ mod tests {
         }
         let typed = typed(&pages[1], |groups| groups[6].push('\n')).to_uppercase().replace('-', " \u{2013} ");
         assert_eq!(recover(&[typed, pages[2].clone()]).expect("they fit").expose(), kek().expose());
-        assert!(matches!(recover(&pages[..1]), Err(RecoveryError::Shares(CombineError::TooFew { .. }))));
+        assert!(matches!(recover(&pages[..1]), Err(CombineError::TooFew { .. })));
     }
 
     #[test]
