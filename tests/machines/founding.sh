@@ -27,11 +27,12 @@ as() {
     local person=$1
     shift
     mkdir -p "$town/$person"
-    (cd "$town/$person" && ip netns exec sr-town env -u STRONGROOM_CONTEXT HOME="$town/$person" LANG=C strongroom "$@" < /dev/null)
+    (cd "$town/$person" && ip netns exec sr-town env -u STRONGROOM_CONTEXT HOME="$town/$person" LANG=C strongroom "$@" < /dev/null 2>> "$town/told")
 }
 value() { sed -n "s/^ *\"$1\": \"\\(.*\\)\",*\$/\\1/p" | head -n 1; }
 
 end() {
+    if [ "$?" != 0 ]; then tail -n 15 "$town/told"; fi
     for machine in "${machines[@]}"; do
         if [ -e "$town/$machine/lib/pid" ]; then kill -KILL "$(cat "$town/$machine/lib/pid")" 2> /dev/null || true; fi
         ip netns del "sr-$machine" 2> /dev/null || true

@@ -319,6 +319,8 @@ fn value(field: &FieldDescriptor, given: &Field) -> Value {
         Field::I64(given) if name.ends_with("unix_ms") => UnixMillis(*given).to_string().into(),
         Field::I64(given) => (*given).into(),
         Field::U32(given) => (*given).into(),
+        // Nodes are counted from 1.
+        Field::U64(0) if name.ends_with("node_id") => Value::Null,
         Field::U64(given) if name.contains("node_id") || name.starts_with("voters_") => {
             NodeId(*given).to_string().into()
         }

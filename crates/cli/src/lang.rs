@@ -245,6 +245,7 @@ const WORDS: &[(&str, &str)] = &[
     ("earlier digest", "原摘要"),
     ("effective", "施行日期"),
     ("effective at", "生效时间"),
+    ("ended by", "办理人"),
     ("entered", "登记时间"),
     ("entered by", "登记人"),
     ("entry", "条目"),
@@ -578,6 +579,7 @@ const WORDS: &[(&str, &str)] = &[
     ("why", "依据"),
     ("withdrawn", "撤回"),
     ("withdrawn by", "撤回人"),
+    ("without a place", "无处可迁"),
     ("witness", "证明人"),
     ("would be refused", "将被拒绝"),
 ];

@@ -239,6 +239,11 @@ fn c3_all_voters_but_one_are_gone_and_one_comes_back() {
     let kept = fs::read_dir(cluster.file("nodes/n2/data")).expect("a folder");
     let is_kept = |name: &str| name.starts_with("meta-before-");
     assert!(kept.flatten().any(|entry| entry.file_name().to_str().is_some_and(is_kept)), "nothing is deleted");
+
+    // The disk with the metadata of another one has died, and the guard still knows what it had promised.
+    fs::remove_dir_all(cluster.file("nodes/n3/data/meta")).expect("removes");
+    machines.done("n3", &commands);
+    wait_for("another learner", || roles(&cluster).get("n3").is_some_and(|role| role == "learner"));
 }
 
 #[test]

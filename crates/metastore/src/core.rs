@@ -70,6 +70,9 @@ pub(crate) struct Done {
     pub(crate) outcomes: Vec<Opaque>,
 }
 
+const LEADS_NOT: &str = "this node does not lead";
+const NO_MAJORITY: &str = "no majority answers the leader";
+
 /// Why an attempt to place a batch, or to learn a read index, gave nothing.
 #[derive(Debug)]
 pub(crate) enum AttemptError {
@@ -154,7 +157,7 @@ impl Core {
     /// Hands a batch to this node's Raft. Batches are appended in the order in which this is called.
     pub(crate) async fn begin(&self, commands: Vec<Opaque>) -> Result<Pending, AttemptError> {
         if !matches!(self.leader(), Leader::Here) {
-            return Err(AttemptError::NotTaken("this node does not lead".to_owned()));
+            return Err(AttemptError::NotTaken(LEADS_NOT.to_owned()));
         }
         if self.is_full() {
             let detail = "the metadata disk of the only voter is full: an operator must make room there";
@@ -182,12 +185,12 @@ impl Core {
         };
         let answer = tokio::select! {
             answer = timeout_at(deadline, answer) => answer,
-            () = self.deserted() => return Err(AttemptError::Unknown("no majority answers the leader".to_owned())),
+            () = self.deserted() => return Err(AttemptError::Unknown(NO_MAJORITY.to_owned())),
         };
         match answer {
             Ok(Ok(Ok(written))) => Ok(Done { log_index: written.log_id.index, outcomes: written.data.0 }),
-            Ok(Ok(Err(error @ ClientWriteError::ForwardToLeader(_)))) => {
-                Err(unless_logged(AttemptError::NotTaken, error.to_string()))
+            Ok(Ok(Err(ClientWriteError::ForwardToLeader(_)))) => {
+                Err(unless_logged(AttemptError::NotTaken, LEADS_NOT.to_owned()))
             }
             Ok(Ok(Err(error @ ClientWriteError::ChangeMembershipError(_)))) => {
                 Err(unless_logged(AttemptError::Stopped, error.to_string()))
@@ -236,9 +239,12 @@ impl Core {
         }
         match self.raft.get_read_log_id().await {
             Ok((read, _)) => Ok(read.map_or(0, |id| id.index)),
-            Err(RaftError::APIError(
-                error @ (CheckIsLeaderError::ForwardToLeader(_) | CheckIsLeaderError::QuorumNotEnough(_)),
-            )) => Err(AttemptError::NotTaken(error.to_string())),
+            Err(RaftError::APIError(CheckIsLeaderError::ForwardToLeader(_))) => {
+                Err(AttemptError::NotTaken(LEADS_NOT.to_owned()))
+            }
+            Err(RaftError::APIError(CheckIsLeaderError::QuorumNotEnough(_))) => {
+                Err(AttemptError::NotTaken(NO_MAJORITY.to_owned()))
+            }
             Err(RaftError::Fatal(fatal)) => Err(AttemptError::Stopped(fatal.to_string())),
         }
     }

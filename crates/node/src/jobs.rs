@@ -31,6 +31,7 @@ use tonic_health::server::HealthReporter;
 use tracing::Instrument;
 
 pub(crate) use arrivals::Arrivals;
+pub(crate) use pings::unanswered;
 pub(crate) use placement::seen;
 
 use crate::node::Node;

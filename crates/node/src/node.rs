@@ -45,7 +45,7 @@ use crate::{
 pub(crate) struct Node {
     pub(crate) id: NodeId,
     pub(crate) genesis: Genesis,
-    /// What this node tells the cluster of itself, where it has anything to tell.
+    /// What this node tells the cluster of itself when it starts.
     pub(crate) registration: Option<strongroom_topology::Registration>,
     /// Whether this node voted before the cluster began anew, and begins without what it had.
     pub(crate) begins_anew: bool,

@@ -472,6 +472,14 @@ pub struct Waiting {
     pub has_place: bool,
 }
 
+impl Waiting {
+    /// Whether nothing can be done for it before there is another place.
+    #[must_use]
+    pub const fn is_stuck(&self) -> bool {
+        !self.has_place && self.under_way.is_none()
+    }
+}
+
 /// Whether anything that carries slots is lost or drained.
 ///
 /// # Errors

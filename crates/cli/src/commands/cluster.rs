@@ -7,7 +7,7 @@ pub(crate) mod restore;
 use std::path::PathBuf;
 
 use admission::Admission;
-use clap::Subcommand;
+use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use strongroom_client::Client;
 use strongroom_proto::cluster::{
@@ -94,14 +94,18 @@ pub(crate) enum Scrub {
     /// Lets that rest for a while, at most a week; it goes on by itself
     ///
     /// Example: strongroom cluster scrub pause --for 8h --reason 搬迁机柜
-    Pause {
-        /// For how long, such as 8h
-        #[arg(long = "for", value_name = "LENGTH", value_parser = length)]
-        rest_ms: i64,
-        /// Why
-        #[arg(long, value_name = "TEXT")]
-        reason: String,
-    },
+    Pause(Pause),
+}
+
+/// A pause that ends by itself.
+#[derive(Debug, Args)]
+pub(crate) struct Pause {
+    /// For how long, such as 8h
+    #[arg(long = "for", value_name = "LENGTH", value_parser = length)]
+    pub(crate) rest_ms: i64,
+    /// Why
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) reason: String,
 }
 
 /// What can be done with voters.
@@ -192,7 +196,7 @@ impl Cluster {
             Self::Scrub { step: Some(step) } => {
                 let (rest_ms, reason) = match step {
                     Scrub::Start { reason } => (0, reason),
-                    Scrub::Pause { rest_ms, reason } => (rest_ms, reason),
+                    Scrub::Pause(Pause { rest_ms, reason }) => (rest_ms, reason),
                 };
                 let request = SteerScrubRequest { rest_ms, reason, ..Default::default() };
                 let record = client.ask(request).await?.record_seq;
@@ -221,7 +225,7 @@ impl Voter {
                     "state",
                     "reason",
                     "proposed by",
-                    "answered by=ended_by",
+                    "ended by",
                 ];
                 return globals.output().things(&changes.iter().map(json::of).collect::<Vec<_>>(), &columns);
             }
@@ -245,6 +249,10 @@ impl Voter {
                 }
                 if dry_run {
                     return show_plan(globals, &planned);
+                }
+                if !planned.reason.is_empty() {
+                    show_plan(globals, &planned)?;
+                    return Err(Failure::failed("nothing was proposed"));
                 }
                 let voter_node_ids = planned.voters_after;
                 let request = ProposeVoterRequest { voter_node_ids, reason, ..Default::default() };

@@ -2,7 +2,6 @@
 //! plan first.
 
 use std::path::PathBuf;
-
 use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
@@ -13,19 +12,18 @@ use strongroom_proto::cluster::{
 };
 use strongroom_types::{DiskId, NodeId};
 
+use super::cluster::Pause;
 use super::plans::{self, Plan};
 use crate::failure::Failure;
 use crate::json;
 use crate::lang::Lang;
 use crate::output::{Output, Page, short_size};
-use crate::parse::{length, length_text, patience};
+use crate::parse::{length_text, patience};
 use crate::session::Globals;
 use crate::shown;
 
 /// Between two looks whether nodes can be stopped.
 const LOOK_PERIOD: Duration = Duration::from_secs(1);
-/// Whoever waits is told to go on once that was possible for this long: a node that has just ended seems to be there for 4 s more.
-const STEADY: Duration = Duration::from_secs(6);
 
 /// What can be done with nodes and disks.
 #[derive(Debug, Subcommand)]
@@ -107,14 +105,7 @@ pub(crate) enum Spread {
     /// Lets it rest for a while, at most 30 days; it goes on by itself
     ///
     /// Example: strongroom cluster spread pause --for 8h --reason 月末高峰
-    Pause {
-        /// For how long, such as 8h
-        #[arg(long = "for", value_name = "LENGTH", value_parser = length)]
-        rest_ms: i64,
-        /// Why
-        #[arg(long, value_name = "TEXT")]
-        reason: String,
-    },
+    Pause(Pause),
     /// Ends it where it is; what is on its way stays where it was
     End {
         /// Why
@@ -164,8 +155,17 @@ async fn spread(globals: &Globals, client: &Client, step: Option<Spread>) -> Res
             let plan = PlanMachineRequest { change: "spread".to_owned(), ..Default::default() };
             return show_plan(globals, &client.ask(plan).await?);
         }
-        Some(Spread::Start { reason }) => ("spread", 0, reason),
-        Some(Spread::Pause { rest_ms, reason }) => ("rest-spread", rest_ms, reason),
+        Some(Spread::Start { reason }) => {
+            let plan = PlanMachineRequest { change: "spread".to_owned(), ..Default::default() };
+            if client.ask(plan).await?.moving_volumes == 0 {
+                globals.output().talk(globals.output().pick(
+                    "nothing has to move: disks are about even, or their volumes still take footage",
+                    "无需迁移：各磁盘大致均衡，或者其中的卷仍在写入",
+                ));
+            }
+            ("spread", 0, reason)
+        }
+        Some(Spread::Pause(Pause { rest_ms, reason })) => ("rest-spread", rest_ms, reason),
         Some(Spread::End { reason }) => ("end-spread", 0, reason),
     };
     let request = ChangeMachineRequest {
@@ -204,6 +204,9 @@ impl Which {
         if planned.reason.is_empty() && planned.moving_bytes > 0 {
             globals.output().talk(told(globals.output(), &planned));
         }
+        if planned.stuck_volumes > 0 {
+            globals.output().talk(without_place(globals.output(), planned.stuck_volumes));
+        }
         let request = ChangeMachineRequest {
             node_id,
             disk_id: plan.disk_id,
@@ -214,6 +217,19 @@ impl Which {
         };
         let record = client.ask(request).await?.record_seq;
         shown::done(globals, "node", self.node, record)
+    }
+}
+
+/// Slots that would have to go, and cannot.
+fn without_place(output: Output, volumes: u64) -> String {
+    match output.lang {
+        Lang::En => format!(
+            "Careful: there is no place for slots of {volumes} volumes. They stay where they are until there is another node in the same \
+             district, and the node cannot be removed before."
+        ),
+        Lang::Zh => format!(
+            "请注意：{volumes} 个卷的槽位没有可去之处，须在同一机房区域增加节点后方可迁出；在此之前该节点不能移除。"
+        ),
     }
 }
 
@@ -241,17 +257,7 @@ pub(crate) fn show_plan(globals: &Globals, planned: &PlanMachineResponse) -> Res
             page.line(fullness(output, planned));
         }
         if planned.stuck_volumes > 0 {
-            page.line(match output.lang {
-                Lang::En => format!(
-                    "Careful: there is no place for slots of {} volumes. They stay where they are until there is another node, and \
-                     the node cannot be removed before.",
-                    planned.stuck_volumes
-                ),
-                Lang::Zh => format!(
-                    "请注意：{} 个卷的槽位没有可去之处，须增加节点后方可迁出；在此之前该节点不能移除。",
-                    planned.stuck_volumes
-                ),
-            });
+            page.line(without_place(output, planned.stuck_volumes));
         }
         show_risks(page, &planned.risks);
         if planned.risks_afterwards != planned.risks {
@@ -284,6 +290,7 @@ async fn repair(globals: &Globals, client: &Client) -> Result<(), Failure> {
             &json,
             &[
                 "volumes that move=waiting_volumes",
+                "without a place=stuck_volumes",
                 "left to move=left_bytes",
                 "bytes a second=rate_bytes",
                 "lasts=left_ms",
@@ -317,12 +324,8 @@ async fn ok_to_stop(globals: &Globals, client: &Client, what: &[String], wait: D
     let request = PlanStopRequest { node_ids: nodes.iter().map(|node| node.0).collect(), district };
     let (output, began) = (globals.output(), Instant::now());
     let mut planned = client.ask(request.clone()).await?;
-    let (mut told, mut possible_since) = (Vec::new(), began);
-    while !wait.is_zero() && (if planned.possible { possible_since.elapsed() < STEADY } else { began.elapsed() < wait })
-    {
-        if !planned.possible {
-            possible_since = Instant::now();
-        }
+    let mut told = Vec::new();
+    while !planned.possible && began.elapsed() < wait {
         if told != planned.concerns {
             told.clone_from(&planned.concerns);
             told.iter().for_each(|concern| output.talk(output.lang.say(concern)));

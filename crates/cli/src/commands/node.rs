@@ -331,8 +331,7 @@ fn share_keys(globals: &Globals, request: &Path, to: &Path, home: &Home) -> Resu
 }
 
 fn survey(globals: &Globals, to: &Path, home: &Home) -> Result<(), Failure> {
-    let config =
-        Config::load(&home.config()).map_err(|error| Failure::caused_by("could not read the configuration", &error))?;
+    let config = home.load()?;
     let (survey, signed) = offline::survey(&config, *home.receiver_key()?.public()).map_err(of_node)?;
     Letter::Survey.write(to, &[survey.node.to_string()], &signed)?;
     let mut json = shown(&survey);
@@ -351,8 +350,7 @@ fn refuse_old(order: &RestoreOrder) -> Result<(), Failure> {
 }
 
 fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Result<(), Failure> {
-    let config =
-        Config::load(&home.config()).map_err(|error| Failure::caused_by("could not read the configuration", &error))?;
+    let config = home.load()?;
     let genesis = std::fs::read(&config.genesis).map_err(Failure::file("read", &config.genesis))?;
     let genesis = Genesis::from_bytes(&genesis).map_err(Failure::failed)?;
     let file = RestoreFile::read(path)?;

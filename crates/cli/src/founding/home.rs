@@ -181,6 +181,11 @@ impl Home {
         fs::remove_dir_all(&self.0).map_err(Failure::file("delete", &self.0))
     }
 
+    /// The configuration that this node runs with.
+    pub(crate) fn load(&self) -> Result<Config, Failure> {
+        Config::load(&self.config()).map_err(|error| Failure::caused_by("could not read the configuration", &error))
+    }
+
     /// The request that this machine has written.
     pub(crate) fn request(&self) -> Result<NodeRequest, Failure> {
         let path = self.request_file();

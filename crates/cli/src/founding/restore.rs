@@ -6,6 +6,7 @@ use std::path::Path;
 use minicbor::bytes::ByteVec;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::Record;
+use strongroom_custody::base::context::Signature;
 use strongroom_custody::organisation::restore::RestoreOrder;
 use strongroom_net::sealed::{self, ReceiverKey};
 use strongroom_types::{ClusterId, NodeId, PrincipalId, rows::encode};
@@ -80,8 +81,19 @@ impl RestoreFile {
 
     /// Who signed, where that is enough; or what is missing.
     pub(crate) fn signers(&self) -> Result<Vec<PrincipalId>, String> {
+        self.order.signers(self.cluster, &self.people()?)
+    }
+
+    /// Takes a signature, in place of an earlier one by the same person; refuses that of somebody who may not decide it.
+    pub(crate) fn sign(&mut self, signature: Signature) -> Result<(), String> {
+        self.order.check_signature(self.cluster, &self.people()?, &signature)?;
+        self.order.signatures.retain(|signed| signed.public_key != signature.public_key);
+        self.order.signatures.push(signature);
+        Ok(())
+    }
+
+    fn people(&self) -> Result<Vec<Record>, String> {
         let records = self.order.people.iter().map(|shown| Record::from_bytes(&shown.record));
-        let records = records.collect::<Result<Vec<_>, _>>().map_err(|error| error.to_string())?;
-        self.order.signers(self.cluster, &records)
+        records.collect::<Result<_, _>>().map_err(|error| error.to_string())
     }
 }

@@ -159,7 +159,10 @@ fn known(text: &str) -> Option<String> {
     // A text whose parts are each known is a row, and not a value of a sentence that has no comma of its own.
     let is_closed = |part: &str| part.matches('(').count() == part.matches(')').count();
     let is_row = text.contains(", ") && !text.contains("; ") && text.split(", ").all(is_closed);
-    let row = || (is_row && !Tables::get().sentences.has(text, ", ")).then(|| list(text, one))?;
+    // So is a cause that stands behind a colon.
+    let has_comma = |text: &str| Tables::get().sentences.has(text, ", ");
+    let is_sentence = || has_comma(text) || text.match_indices(": ").any(|(at, _)| has_comma(&text[at + 2..]));
+    let row = || (is_row && !is_sentence()).then(|| list(text, one))?;
     row().or_else(|| one(text)).or_else(|| list(text, one))
 }
 

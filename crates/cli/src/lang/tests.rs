@@ -249,6 +249,10 @@ fn what_is_shown_is_said_and_what_people_typed_stays() {
     for (english, expected) in [
         (format!("there is no item {item}"), format!("没有资料 {item}")),
         (
+            "it does not count yet: two people sign it, and one of them is a security officer".to_owned(),
+            "尚未生效：须由两人签署，其中一人为安全管理员".to_owned(),
+        ),
+        (
             "could not read 甲 b.mp4: No such file or directory (os error 2)".into(),
             "无法读取 甲 b.mp4：没有该文件或文件夹".into(),
         ),

@@ -207,13 +207,17 @@ struct Known {
     since: Option<UnixMillis>,
 }
 
-impl RestoreOrder {
-    /// Who signed it, where those are two people or more who may decide it, by these records of who they are. The records have
-    /// been proved and come oldest first.
-    ///
-    /// # Errors
-    /// What is missing.
-    pub fn signers(&self, cluster: ClusterId, records: &[Record]) -> Result<Vec<PrincipalId>, String> {
+impl Known {
+    fn has(&self, role: Role) -> bool {
+        self.roles.contains(role.name())
+    }
+}
+
+/// Who may sign, by records of who they are, which come oldest first.
+struct People(BTreeMap<PrincipalId, Known>);
+
+impl People {
+    fn of(records: &[Record]) -> Self {
         let mut people: BTreeMap<PrincipalId, Known> = BTreeMap::new();
         for record in records.iter().filter(|record| record.refused.is_none()) {
             let key = || Some(KeyHash::new(record.bytes(Fact::Key)?.try_into().ok()?));
@@ -230,27 +234,54 @@ impl RestoreOrder {
                 (known.key, known.since) = (key, since);
             }
         }
-        let mut signers: BTreeMap<PrincipalId, &Known> = BTreeMap::new();
-        for signature in &self.signatures {
-            let key = KeyHash::new(sha256(&signature.public_key));
-            let (who, known) =
-                people.iter().find(|(_, known)| known.key == key).ok_or("somebody signed who is not known")?;
-            if !signature::is_signed(&key, &self.plan.assent().text(cluster, &self.plan.key, signature.at), signature) {
-                return Err(format!("{who} signed something else"));
-            }
-            if known.since.is_some_and(|since| signature.at.0.saturating_sub(since.0) < KNOWN_MS) {
-                return Err(format!("{who} has been registered with this key for less than 30 days"));
-            }
-            signers.insert(who.clone(), known);
+        Self(people)
+    }
+
+    /// Who made a signature under this plan, where they may.
+    fn signer(
+        &self,
+        cluster: ClusterId,
+        plan: &RestorePlan,
+        signature: &Signature,
+    ) -> Result<(&PrincipalId, &Known), String> {
+        let key = KeyHash::new(sha256(&signature.public_key));
+        let (who, known) =
+            self.0.iter().find(|(_, known)| known.key == key).ok_or("somebody signed who is not known")?;
+        if !signature::is_signed(&key, &plan.assent().text(cluster, &plan.key, signature.at), signature) {
+            return Err(format!("{who} signed something else"));
         }
-        let has = |known: &Known, role: Role| known.roles.contains(role.name());
-        if !signers.values().all(|known| has(known, Role::Security) || has(known, Role::Ops)) {
-            return Err("security officers and operators decide it, and somebody else signed".to_owned());
+        if known.since.is_some_and(|since| signature.at.0.saturating_sub(since.0) < KNOWN_MS) {
+            return Err(format!("{who} has been registered with this key for less than 30 days"));
         }
-        if signers.len() < SIGNERS_LEAST || !signers.values().any(|known| has(known, Role::Security)) {
+        if !known.has(Role::Security) && !known.has(Role::Ops) {
+            return Err(format!("{who} is neither a security officer nor an operator"));
+        }
+        Ok((who, known))
+    }
+}
+
+impl RestoreOrder {
+    /// Who signed it, where those are two people or more who may decide it, by these records of who they are. The records have
+    /// been proved and come oldest first.
+    ///
+    /// # Errors
+    /// What is missing.
+    pub fn signers(&self, cluster: ClusterId, records: &[Record]) -> Result<Vec<PrincipalId>, String> {
+        let people = People::of(records);
+        let signers = self.signatures.iter().map(|signature| people.signer(cluster, &self.plan, signature));
+        let signers: BTreeMap<_, _> = signers.collect::<Result<_, _>>()?;
+        if signers.len() < SIGNERS_LEAST || !signers.values().any(|known| known.has(Role::Security)) {
             return Err("two people sign it, and one of them is a security officer".to_owned());
         }
-        Ok(signers.into_keys().collect())
+        Ok(signers.into_keys().cloned().collect())
+    }
+
+    /// Refuses the signature of somebody who may not decide it: with it, no others would count.
+    ///
+    /// # Errors
+    /// Why not.
+    pub fn check_signature(&self, cluster: ClusterId, records: &[Record], signature: &Signature) -> Result<(), String> {
+        People::of(records).signer(cluster, &self.plan, signature).map(|_| ())
     }
 }
 

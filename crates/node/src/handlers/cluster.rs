@@ -47,6 +47,7 @@ use strongroom_types::{
 use super::{machines, service::service, wire::text};
 use crate::{
     edge::{Caller, Look},
+    jobs,
     node::Node,
 };
 
@@ -76,7 +77,10 @@ service! { ClusterService, caller, asked;
     change_machine(ChangeMachineRequest) records machines::asked(&caller, asked)?;
     apply_plan(ApplyPlanRequest) records machines::asked_plan(&caller, asked)?;
     plan_machine(PlanMachineRequest) => caller.look(Act::ClusterStatus, asked, machines::plan).await?;
-    plan_stop(PlanStopRequest) => caller.look(Act::ClusterStatus, asked, machines::stop).await?;
+    plan_stop(PlanStopRequest) => {
+        let unanswered = jobs::unanswered(&caller.edge.node).await;
+        caller.look(Act::ClusterStatus, asked, |look, asked| machines::stop(look, asked, unanswered)).await?
+    };
     show_repair(ShowRepairRequest) => caller.look(Act::ClusterStatus, asked, |look, _| machines::repair(look)).await?;
     list_voter_changes(ListVoterChangesRequest) => caller.look(Act::ClusterStatus, asked, voter_changes).await?;
     list_scrubs(ListScrubsRequest) => caller.look(Act::ClusterStatus, asked, shown_scrubs).await?;

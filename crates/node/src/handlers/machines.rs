@@ -37,7 +37,7 @@ use crate::{
     node::{FAILED, Node, REBUILDING, REMOVED},
 };
 
-/// Nodes that are planned for one district at most.
+/// Nodes that are planned at once at most.
 const PLANNED_NODES_MAX: u32 = 100;
 /// Where nothing was moved lately: bytes that are taken to come to a node in a second.
 const ASSUMED_BYTES_PER_SECOND: u64 = 32 << 20;
@@ -168,8 +168,12 @@ pub(super) fn plan(look: &Look<'_>, mut asked: PlanMachineRequest) -> Result<Pla
 
 /// Lets nodes join that are only planned.
 fn join(rows: &mut dyn Rows, seen: &mut PlanMoves, joining: &[PlannedNodes]) -> Result<(), Stop> {
+    let count = joining.iter().map(|planned| planned.node_count).fold(0, u32::saturating_add);
+    if count > PLANNED_NODES_MAX {
+        return Err(Refusal::invalid(format!("at most {PLANNED_NODES_MAX} nodes are planned at once")).into());
+    }
     for planned in joining {
-        for _ in 0..planned.node_count.min(PLANNED_NODES_MAX) {
+        for _ in 0..planned.node_count {
             let id = NodeId(read::nodes(rows)?.last().map_or(0, |node| node.id.0) + 1);
             let [disk, key] = [b'd', b'k'].map(|kind| {
                 let mut bytes = [kind; 32];
@@ -239,6 +243,7 @@ pub(super) fn repair(look: &Look<'_>) -> Result<ShowRepairResponse, Stop> {
     Ok(ShowRepairResponse {
         moves,
         waiting_volumes: waiting.len() as u64,
+        stuck_volumes: waiting.iter().filter(|one| one.is_stuck()).count() as u64,
         left_bytes,
         rate_bytes,
         left_ms: lasts_ms(left_bytes, rate_bytes),
@@ -293,7 +298,7 @@ fn away_machine(row: &AwayRow) -> AwayMachine {
 }
 
 /// What would not go on without these nodes, and those that do not answer anyway.
-pub(super) fn stop(look: &Look<'_>, asked: PlanStopRequest) -> Result<PlanStopResponse, Stop> {
+pub(super) fn stop(look: &Look<'_>, asked: PlanStopRequest, unanswered: Vec<NodeId>) -> Result<PlanStopResponse, Stop> {
     let Look { rows, node, .. } = *look;
     let nodes = read::nodes(rows)?;
     let named = |row: &&NodeRow| {
@@ -307,7 +312,7 @@ pub(super) fn stop(look: &Look<'_>, asked: PlanStopRequest) -> Result<PlanStopRe
         return Err(Refusal::not_found(format!("district {}", asked.district)).into());
     }
     let stopped: BTreeSet<_> = living.iter().copied().filter(named).map(|row| row.id).collect();
-    let gone: BTreeSet<_> = silent(node, &nodes).into_iter().chain(stopped.iter().copied()).collect();
+    let gone: BTreeSet<_> = silent(node, &nodes).into_iter().chain(unanswered).chain(stopped.iter().copied()).collect();
     let whole = gone.iter().map(|node| Part { node: *node, disk: None });
     let parts: Vec<_> = whole.chain(unreadable_disks(node, &living)).collect();
     let risks = risks(rows, &parts)?;
@@ -392,7 +397,14 @@ pub(super) fn concerns(
     }
     let away = away::away(rows)?;
     let is_lost = |id: &NodeId| away.iter().any(|row| row.lost && row.part == Part { node: *id, disk: None });
-    for id in silent(node, nodes) {
+    let silent = silent(node, nodes);
+    let voters = nodes.iter().filter(|row| row.voter).count();
+    let left = nodes.iter().filter(|row| row.voter && !silent.contains(&row.id)).count();
+    if left < voters && 2 * left.saturating_sub(1) <= voters {
+        let message = format!("{left} of {voters} voters answer, and with one less nothing can be written");
+        concerns.push(message);
+    }
+    for id in silent {
         let message = if is_lost(&id) { format!("node {id} is lost") } else { format!("node {id} does not answer") };
         concerns.push(message);
     }
@@ -404,9 +416,14 @@ pub(super) fn concerns(
             concerns.push(message);
         }
     }
-    let waiting = moves::waiting(rows, &jobs::seen(node))?.len();
-    if waiting > 0 {
-        let message = format!("slots of {waiting} volumes go elsewhere");
+    let waiting = moves::waiting(rows, &jobs::seen(node))?;
+    let stuck = waiting.iter().filter(|one| one.is_stuck()).count();
+    if stuck > 0 {
+        let message = format!("slots of {stuck} volumes have no place to go: add nodes");
+        concerns.push(message);
+    }
+    if waiting.len() > stuck {
+        let message = format!("slots of {} volumes go elsewhere", waiting.len() - stuck);
         concerns.push(message);
     }
     if bad_shards > 0 {

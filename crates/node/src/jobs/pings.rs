@@ -15,6 +15,8 @@ use crate::{
 
 const PACE: Duration = Duration::from_secs(1);
 const DEADLINE: Duration = Duration::from_secs(1);
+/// A busy node may let one call pass.
+const ATTEMPTS: usize = 2;
 
 pub(super) async fn run(node: Arc<Node>) {
     let mut pace = tokio::time::interval(PACE);
@@ -37,8 +39,19 @@ pub(super) async fn run(node: Arc<Node>) {
     }
 }
 
-async fn ask(node: &Node, other: &NodeRow) {
-    let Some(mut client) = node.meta_client(other) else { return };
+/// Asks every node now, and answers who says nothing: what was heard a moment ago tells nothing of a node that has just ended.
+pub(crate) async fn unanswered(node: &Node) -> Vec<NodeId> {
+    let mut left = node.directory.others(node.id);
+    for _ in 0..ATTEMPTS {
+        let answers = join_all(left.iter().map(|other| ask(node, other))).await;
+        left = left.into_iter().zip(answers).filter(|(_, answered)| !answered).map(|(other, _)| other).collect();
+    }
+    left.into_iter().map(|other| other.id).collect()
+}
+
+/// Whether it answers.
+async fn ask(node: &Node, other: &NodeRow) -> bool {
+    let Some(mut client) = node.meta_client(other) else { return false };
     let (answer, follows) = match tokio::time::timeout(DEADLINE, client.ping(PingRequest::default())).await {
         Ok(Ok(answer)) => {
             let answer = answer.into_inner();
@@ -53,11 +66,13 @@ async fn ask(node: &Node, other: &NodeRow) {
         Err(_) => (None, true),
     };
     // A voter of before may take this one for a voter of before, too, and has to hear that the cluster began anew.
-    let has_to_hear = answer.is_some() && node.directory.is_aside(other.id);
+    let answers = answer.is_some();
+    let has_to_hear = answers && node.directory.is_aside(other.id);
     note(node, other, answer);
     if !follows || has_to_hear {
         introduce(node, client, other.id).await;
     }
+    answers
 }
 
 /// Shows another node that this one votes, where it does.

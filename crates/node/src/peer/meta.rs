@@ -187,8 +187,6 @@ impl Meta {
         let node = &self.node;
         let remedy =
             "keep its metadata for inquiry, and say `strongroom node restore` there, with the order that people signed";
-        let what = format!("{} holds entries that the cluster which began anew does not have", node.id);
-        let refusal = Refusal::new(Reason::WrongState, "C3", what, remedy);
         if node.metastore.may_lead(node.id) && !plan.voters.contains(&node.id) {
             abort_process(&format!(
                 "the cluster began anew without the vote of {}, from a ledger of {} records, because most of its voters were lost: {}. \
@@ -198,7 +196,8 @@ impl Meta {
         }
         let metrics = node.metastore.metrics();
         if metrics.last_log_index > plan.index && metrics.term < plan.next_term {
-            return Err(refusal);
+            let what = format!("{} holds entries that the cluster which began anew does not have", node.id);
+            return Err(Refusal::new(Reason::WrongState, "C3", what, remedy));
         }
         Ok(())
     }

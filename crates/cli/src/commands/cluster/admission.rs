@@ -163,7 +163,7 @@ impl Admission {
                     "state",
                     "fingerprint",
                     "proposed by",
-                    "answered by=ended_by",
+                    "ended by",
                 ];
                 return globals.output().things(&told.collect::<Vec<_>>(), &columns);
             }

@@ -83,8 +83,7 @@ impl Restore {
 impl Plan {
     fn run(self, globals: &Globals) -> Result<(), Failure> {
         let home = Home::at(&self.home);
-        let config = Config::load(&home.config())
-            .map_err(|error| Failure::caused_by("could not read the configuration", &error))?;
+        let config = home.load()?;
         let read = |path: &PathBuf| std::fs::read(path).map_err(Failure::file("read", path));
         let named = |path: &PathBuf| Ok((path.display().to_string(), read(path)?));
         let key = hex::encode(clock::system()?.draw::<16>());
@@ -142,7 +141,7 @@ impl Plan {
             (None, Some(keys), _) => read_seed(&keys.kek),
             (None, None, Some(sent)) => Ok(sent),
             (None, None, None) => Err(Failure::usage(format!("{} never voted, and has no key that opens footage", config.node))
-                .hint("name the key's file: --key-encryption-key FILE; any voter has it in keys/kek, and recovery shares give it")),
+                .hint("say it on a voter, where one is left; otherwise name the key's file, which recovery shares give: --key-encryption-key FILE")),
         }
     }
 }
@@ -189,8 +188,10 @@ fn sign(globals: &Globals, path: &Path) -> Result<(), Failure> {
         .map_err(|error| Failure::caused_by("could not use your certificate", &error))?;
     let value = files.sign(text.as_bytes()).map_err(|error| Failure::caused_by("could not sign", &error))?;
     let signature = Signature { public_key: OwnKey::load(&pem)?.public().into(), value: value.into(), at };
-    file.order.signatures.retain(|signed| signed.public_key != signature.public_key);
-    file.order.signatures.push(signature);
+    file.sign(signature).map_err(|why| {
+        Failure::failed(format!("this signature does not count: {why}"))
+            .hint("the order stays as it was: have it signed by a security officer or an operator of the cluster")
+    })?;
     let signers = file.signers();
     file.write(path)?;
     let json = json!({
