@@ -1,8 +1,8 @@
 //! Shards of another node, over real connections, against a store in memory.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use crate::common::{Callers, PATIENCE, Pki, ask, channels, serve, serve_shards, time, trust};
@@ -16,6 +16,8 @@ use strongroom_shardstore::{
 use strongroom_types::{
     ChunkDigest, ChunkIndex, DiskId, ItemId, NodeId, PlacementEpoch, ShardIndex, UploadEpoch, VolumeId,
 };
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::{TcpListener, TcpStream};
 
 const DISK: DiskId = DiskId::new([9; 16]);
 
@@ -91,7 +93,7 @@ async fn the_stores_errors_come_through_as_they_are() {
 async fn a_node_that_does_not_answer_is_unavailable_by_the_deadline() {
     let pki = Pki::new();
     // Takes connections and never says a word.
-    let silent = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("binds");
+    let silent = TcpListener::bind("127.0.0.1:0").await.expect("binds");
     let remote = reach(&pki, silent.local_addr().expect("bound"), Duration::from_millis(100));
     let put = tokio::time::timeout(PATIENCE, remote.put(shard(0, Bytes::from_static(b"x"))));
     assert!(matches!(put.await.expect("in time"), Err(PutError::Unavailable { .. })));
@@ -154,7 +156,7 @@ async fn callers_that_gave_up_take_nothing_from_those_that_come_later() {
 #[tokio::test]
 async fn a_call_over_a_connection_that_has_ended_is_made_over_another() {
     let pki = Pki::new();
-    let there = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("binds");
+    let there = TcpListener::bind("127.0.0.1:0").await.expect("binds");
     let address_of_node = there.local_addr().expect("bound");
     drop(there);
     let store = Arc::new(MemoryShards::new([DISK]));
@@ -170,7 +172,7 @@ async fn a_call_over_a_connection_that_has_ended_is_made_over_another() {
         remote.get(DISK, &address(round)).await.expect("got, over the same one");
         runtime.shutdown_background();
         // Until it has really ended.
-        while tokio::net::TcpStream::connect(address_of_node).await.is_ok() {
+        while TcpStream::connect(address_of_node).await.is_ok() {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     }
@@ -186,4 +188,61 @@ async fn a_server_of_calls_carries_no_shards() {
     ask(calls.expect("an address")).await.expect("calls are answered");
     let refused = reach(&pki, running.address, PATIENCE).get(DISK, &address(0)).await.expect_err("no shards");
     assert!(refused.to_string().contains("NoApplicationProtocol"), "{refused}");
+}
+
+/// What an attacker does to a TLS record that carries a part of a shard.
+type Attack = fn(&mut Vec<u8>);
+
+/// Stands between two nodes. Answers its address, and all that the caller has sent.
+async fn in_between(server: SocketAddr, attack: Attack) -> (SocketAddr, Arc<Mutex<Vec<u8>>>) {
+    let (listener, heard) = (TcpListener::bind("127.0.0.1:0").await.expect("binds"), Arc::<Mutex<Vec<u8>>>::default());
+    let answer = (listener.local_addr().expect("bound"), Arc::clone(&heard));
+    tokio::spawn(async move {
+        while let Ok((caller, _)) = listener.accept().await {
+            let (mut from_caller, mut to_caller) = caller.into_split();
+            let (mut from_server, mut to_server) = TcpStream::connect(server).await.expect("connects").into_split();
+            tokio::spawn(async move { tokio::io::copy(&mut from_server, &mut to_caller).await });
+            let mut head = [0; 5];
+            while from_caller.read_exact(&mut head).await.is_ok() {
+                let (mut record, length) = (head.to_vec(), u16::from_be_bytes([head[3], head[4]]));
+                let _ = (&mut from_caller).take(length.into()).read_to_end(&mut record).await;
+                heard.lock().expect("unpoisoned").extend(&record);
+                if length > 16_000 {
+                    attack(&mut record);
+                }
+                let _ = to_server.write_all(&record).await;
+            }
+        }
+    });
+    answer
+}
+
+#[tokio::test]
+async fn an_attacker_on_the_wire_reads_changes_injects_and_replays_nothing() {
+    let (pki, payload) = (Pki::new(), Bytes::from("footage ".repeat(10_000)));
+    let tls = tls::peer_server(pki.peer(NodeId(1)), &trust(&pki.peers), time()).expect("a server");
+    let listened_to = serve_shards(Arc::new(MemoryShards::new([DISK])), Arc::clone(&tls), || true).await;
+    let (between, heard) = in_between(listened_to.address, |_| ()).await;
+    reach(&pki, between, PATIENCE).put(shard(0, payload.clone())).await.expect("put");
+    let heard = heard.lock().expect("unpoisoned").clone();
+    assert!(heard.len() > payload.len() && !heard.windows(7).any(|bytes| bytes == b"footage"));
+
+    let store = Arc::new(MemoryShards::new([DISK]));
+    let mut attacked = serve_shards(Arc::clone(&store), tls, || true).await;
+    let mut again = TcpStream::connect(attacked.address).await.expect("connects");
+    let _ = again.write_all(&heard).await;
+    attacked.next_refusal().await;
+    let attacks: [(&str, Attack); 4] = [
+        ("a bit is changed", |record| record[1000] ^= 1),
+        ("a record comes twice", |record| record.extend_from_within(..)),
+        ("a record is made up", |record| record.extend([23, 3, 3, 0, 32].into_iter().chain([7; 32]))),
+        ("a record is left out", Vec::clear),
+    ];
+    for (what, attack) in attacks {
+        let (between, _) = in_between(attacked.address, attack).await;
+        // Not a checksum's complaint, which an attacker could avoid: the connection ends.
+        let put = reach(&pki, between, PATIENCE).put(shard(0, payload.clone())).await;
+        assert!(matches!(put, Err(PutError::Unavailable { .. })), "{what}: {put:?}");
+    }
+    assert!(matches!(store.get(DISK, &address(0)).await, Err(GetError::NotFound { .. })));
 }
