@@ -14,6 +14,10 @@ mod stages;
 mod sums;
 mod sys;
 
+// The client that is measured allocates and copies as the command line does.
+#[path = "../../crates/cli/src/memory.rs"]
+mod memory;
+
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -21,10 +25,6 @@ use anyhow::{Context, Result};
 use clap::{Parser, Subcommand, ValueEnum};
 use strongroom_types::ErasureScheme;
 use tokio::runtime::{Builder, Runtime};
-
-/// As in the product.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// Measures the stages and the whole path of Strongroom.
 #[derive(Debug, Parser)]
@@ -79,6 +79,8 @@ impl Scale {
 }
 
 fn main() -> ExitCode {
+    memory::copy_fast();
+    memory::keep_freed();
     let arguments = Arguments::parse();
     let done = match arguments.role {
         Some(Role::Client(job)) => client::run(job),
