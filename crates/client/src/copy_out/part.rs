@@ -13,6 +13,8 @@ use tokio::sync::mpsc;
 use crate::file;
 
 const READ_BYTES: usize = 1 << 20;
+/// Pieces that are written and not yet hashed.
+const UNHASHED_MAX: usize = 4;
 
 /// What the cluster granted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,10 +53,17 @@ impl Part {
     /// Appends what comes until the sender is gone.
     pub(super) fn write_all(mut self, mut pieces: mpsc::Receiver<Bytes>) -> io::Result<Self> {
         self.file.seek(SeekFrom::Start(self.sums.bytes))?;
-        while let Some(piece) = pieces.blocking_recv() {
-            self.file.write_all(&piece)?;
-            self.sums.update(&piece);
-        }
+        // Hashing takes about as long as writing, and one thread for both would set the pace of a copy.
+        std::thread::scope(|scope| {
+            let (written, to_hash) = std::sync::mpsc::sync_channel::<Bytes>(UNHASHED_MAX);
+            let sums = &mut self.sums;
+            scope.spawn(move || to_hash.iter().for_each(|piece| sums.update(&piece)));
+            while let Some(piece) = pieces.blocking_recv() {
+                self.file.write_all(&piece)?;
+                written.send(piece).map_err(io::Error::other)?;
+            }
+            io::Result::Ok(())
+        })?;
         Ok(self)
     }
 
