@@ -62,18 +62,17 @@ fn verified(node: &Node) -> Vec<(DiskId, TreeHead)> {
 
 /// Why the metadata of this node must be older than its disks, or of another past; nothing where all of them fit.
 async fn compare(node: &Node) -> Result<Option<String>, Refusal> {
+    let applied = tree::size(&*node.catalog.read_here()?).map_err(|error| broken(&error))?;
+    if verified(node).iter().any(|(_, newest)| newest.size > applied) {
+        // What this node has not applied yet, the leader has, if anybody does. That may be a restore, too.
+        node.catalog.read().await?;
+    }
     if lead_past_restore(node).await? {
         let what = "the cluster began anew, and its voters have not cosigned that yet";
         return Err(Refusal::new(Reason::NoLeader, "C3", what, ""));
     }
-    let verified = verified(node);
-    let standing = |rows: &dyn Rows, newest| standing(rows, newest).map_err(|error| broken(&error));
-    for (disk, newest) in verified {
-        let here = standing(&*node.catalog.read_here()?, newest)?;
-        // What this node has not applied yet, the leader has, if anybody does.
-        let found =
-            if matches!(here, Standing::Shorter(_)) { standing(&*node.catalog.read().await?, newest)? } else { here };
-        let what = match found {
+    for (disk, newest) in verified(node) {
+        let what = match standing(&*node.catalog.read_here()?, newest).map_err(|error| broken(&error))? {
             Standing::Continues => continue,
             Standing::Shorter(size) => format!("this metadata knows {size}"),
             Standing::Other => "this metadata has others in their place".to_owned(),
