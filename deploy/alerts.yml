@@ -41,6 +41,11 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "shards are bad", what_to_do: "cluster status names them and their disks"}
+      - alert: StrongroomBackupOld
+        expr: time() - max(strongroom_backup_timestamp_seconds) > 26 * 3600
+        for: 1h
+        labels: {severity: warning}
+        annotations: {summary: "there is no backup of the last day", what_to_do: "strongroom backup write DIR, and look why it does not run by itself"}
       - alert: StrongroomPermitRefused
         expr: increase(strongroom_erase_permits_refused_total[1h]) > 0
         labels: {severity: critical}

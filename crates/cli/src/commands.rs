@@ -34,7 +34,9 @@ mod secret;
 mod view;
 mod view_list;
 
+mod backup;
 mod cluster;
+mod fsck;
 mod ledger;
 mod machines;
 mod verify;
@@ -144,6 +146,13 @@ pub(crate) enum Command {
     /// The machines, for operators
     #[command(subcommand)]
     Cluster(cluster::Cluster),
+    /// Backups of metadata and ledger
+    #[command(subcommand)]
+    Backup(backup::Backup),
+    /// Checks disks, nodes or a whole cluster that do not run; needs no key, and repairs nothing
+    ///
+    /// Example: strongroom fsck /var/lib/strongroom
+    Fsck(fsck::Fsck),
     #[command(hide = true)]
     Pages(pages::Pages),
 }
@@ -183,6 +192,8 @@ impl Command {
             Self::Verify(command) => command.run(globals),
             Self::Ledger(command) => on_one_thread(command.run(globals)),
             Self::Cluster(command) => on_one_thread(command.run(globals)),
+            Self::Backup(command) => on_threads(command.run(globals)),
+            Self::Fsck(command) => command.run(globals),
             Self::Pages(command) => command.run(),
         }?;
         Ok(ExitCode::SUCCESS)

@@ -166,6 +166,15 @@ pub(crate) fn told(text: &str) -> Vec<String> {
             tell(format!("these nodes vote from then on: {}", lines.all("voter").join(", ")));
             reason(&mut tell);
         }
+        "stray.adopt" => {
+            tell(format!("you let volumes name the disks where {} slots were found", lines.all("slot").len()));
+            reason(&mut tell);
+        }
+        "stray.dispose" => {
+            tell(format!("you have the shards of {} unknown items erased", lines.all("stray").len()));
+            reason(&mut tell);
+            tell("if newer metadata is found afterwards, it cannot bring them back".to_owned());
+        }
         "secret.approve" => tell(format!("you approve the removal {} to a classified carrier", one("removal"))),
         "secret.execute" => {
             tell(format!("you execute the removal {}", one("removal")));

@@ -9,8 +9,8 @@ use std::process::{Command, Output, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
-use strongroom_testkit::{Cluster, Shape, bytes};
+use serde_json::{Value, json};
+use strongroom_testkit::{Cluster, Shape, bytes, damage};
 
 const PAGE: &str = include_str!("../../../docs/operations.md");
 const PATIENCE: Duration = Duration::from_secs(120);
@@ -182,7 +182,8 @@ fn play(machines: &Machines<'_>, heading: &str, left: &[&str]) {
                 machines.at_desk("security", &commands);
             }
             "4. On every machine that is left" => {
-                for machine in left {
+                // The machine of the plan starts last: the others must not bring the old group back meanwhile.
+                for machine in left[1..].iter().chain(&left[..1]) {
                     let (restore, start) = commands.split_once('\n').expect("two commands");
                     machines.done_after_kills(machine, restore);
                     machines.done(machine, start);
@@ -192,6 +193,15 @@ fn play(machines: &Machines<'_>, heading: &str, left: &[&str]) {
                 wait_for("an answer", || machines.run("desk", &commands).status.success());
             }
             "6. On a machine that comes back later" => {}
+            "6. Two operators or security officers" => {
+                let strays = || machines.cluster.json(&["cluster", "strays"]);
+                wait_for("a search of all disks", || strays()["waiting_nodes"] == json!([]));
+                for person in ["ops", "security"] {
+                    assert_ne!(strays()["slots"], json!([]), "before {person} has signed");
+                    machines.at_desk(person, &commands);
+                }
+                assert_eq!(strays()["slots"], json!([]));
+            }
             other => panic!("the page has a step that this test does not know: {other}"),
         }
     }
@@ -264,6 +274,83 @@ fn c3_all_voters_are_gone() {
     wait_for("three new voters", || voters(&cluster).len() == 3);
     assert!(voters(&cluster).iter().all(|voter| left.contains(&voter.as_str())));
     check_whole(&cluster, &before, &content);
+}
+
+/// After the backup, footage comes in and a node is drained. Then the metadata of every machine is gone.
+#[test]
+fn c3_all_metadata_is_gone_and_a_backup_brings_it_back() {
+    let cluster = Cluster::up(env!("CARGO_BIN_EXE_strongroom"), Shape { scheme: "2+2", ..Shape::default() });
+    let (content, machines) = (bytes(9_000_000, 1), Machines::of(&cluster));
+    let before = cluster.ingest_bytes("before", &content);
+    let item = before.1["item"].as_str().expect("an id");
+    machines.done_after_kills("desk", "strongroom backup write \"$STICK/backup\"");
+    let (later_file, later) = cluster.ingest_bytes("later", &bytes(5_000_000, 2));
+    let drained = holders(&cluster, item).into_iter().max().expect("a node");
+    cluster.done(&["cluster", "drain", &drained, "--reason", "a test"]);
+    wait_for("its release", || !holders(&cluster, item).contains(&drained));
+
+    let all = ["n1", "n2", "n3", "n4", "n5", "n6"];
+    lose_metadata(&machines, &all);
+    play(&machines, "All metadata is gone", &all);
+    wait_for("three new voters", || voters(&cluster).len() == 3);
+    check_whole(&cluster, &before, &content);
+
+    // The station still has what came later, and its receipt. The shards of it stay until two people decide.
+    let again = ["ingest", &later_file.display().to_string(), "--device", "D1", "--unit", "U1", "--reread"];
+    assert_ne!(cluster.json(&again)[0]["item"], later["item"]);
+    assert_eq!(cluster.json(&["cluster", "strays"])["items"], json!([later["item"]]));
+    let stray_shards = || holders(&cluster, later["item"].as_str().expect("an id")).len();
+    for person in ["legal", "head"] {
+        assert_eq!(stray_shards(), 8);
+        cluster.done(&["--as", person, "cluster", "strays", "dispose", "--reason", "sent again"]);
+    }
+    wait_for("their erasure", || stray_shards() == 0);
+    cluster.wait_until_mended();
+    cluster.on("stop", &all);
+    machines.done("desk", "strongroom fsck \"$CLUSTER\"/nodes/*");
+}
+
+/// The backup is loaded on one machine alone. The second time, the disks believe voters that it does not know.
+#[test]
+fn c3_a_backup_from_before_the_present_voters_is_restored_only_where_somebody_says_so() {
+    let cluster = Cluster::up(env!("CARGO_BIN_EXE_strongroom"), Shape { nodes: 3, scheme: "2+1", ..Shape::default() });
+    let (content, machines, all) = (bytes(1_000_000, 1), Machines::of(&cluster), ["n1", "n2", "n3"]);
+    let before = cluster.ingest_bytes("before", &content);
+    machines.done("desk", "strongroom backup write \"$STICK/backup\"");
+    let steps = steps("All metadata is gone");
+    let restore = "strongroom node restore \"$STICK/restore.order\"";
+    for (is_second, first) in [(false, "n2"), (true, "n3")] {
+        lose_metadata(&machines, &all);
+        machines.done(first, &steps[0].commands);
+        all.iter().for_each(|machine| machines.done(machine, steps[0].commands.lines().last().expect("the survey")));
+        machines.done(first, &steps[1].commands);
+        ["ops", "security"].iter().for_each(|person| machines.at_desk(person, &steps[2].commands));
+        for machine in all {
+            let said = text(&machines.run(machine, restore).stderr);
+            assert_eq!(said.contains("knows of later voters"), is_second, "{said}");
+            machines
+                .done(machine, &format!("{restore} --set-aside; : >\"$STRONGROOM_HOME/node.log\"; systemctl start"));
+        }
+        let log = |node: &str| fs::read_to_string(cluster.file(&format!("nodes/{node}/node.log"))).expect("a log");
+        wait_for("disks that follow", || all.iter().all(|node| log(node).contains("a disk believes the voters after")));
+    }
+    check_whole(&cluster, &before, &content);
+    assert!(cluster.status()["concerns"].to_string().contains("backup"));
+}
+
+/// The node of each shard of an item that is not erased.
+fn holders(cluster: &Cluster, item: &str) -> Vec<String> {
+    let shards = damage::shards_of(cluster, item).into_iter();
+    shards.filter(|shard| shard.payload().iter().any(|byte| *byte != 0)).map(|shard| shard.node).collect()
+}
+
+/// Keys and disks stay, and the key-encryption key is fetched from the safe.
+fn lose_metadata(machines: &Machines<'_>, nodes: &[&str]) {
+    fs::copy(machines.cluster.file("nodes/n1/keys/kek"), machines.stick.join("kek")).expect("copies");
+    machines.cluster.on("kill", nodes);
+    for node in nodes {
+        fs::remove_dir_all(machines.cluster.file(&format!("nodes/{node}/data"))).expect("removes");
+    }
 }
 
 fn remove(folder: &Path) {

@@ -82,6 +82,8 @@ fn an_item_is_disposed_of_only_when_it_may_be_and_then_everywhere() {
     cluster.refused(3, &execute);
     cluster.done(&approve("legal"));
     cluster.done(&approve("head"));
+    let backups = cluster.path("backups").display().to_string();
+    cluster.done(&["backup", "write", &backups]);
     cluster.on("kill", &["n6"]);
     cluster.done(&execute);
     let said = cluster.refused(3, &["item", "show", gone]);
@@ -109,6 +111,7 @@ fn an_item_is_disposed_of_only_when_it_may_be_and_then_everywhere() {
     let verdict = &verified[0];
     assert_eq!((text(verdict, "kind"), text(verdict, "trust")), ("certificate", "trusted"), "{verdict:#}");
     assert_eq!((verdict["disposed"].as_u64(), verdict["replicas_clean"].as_u64()), (Some(1), Some(6)));
+    assert!(text(verdict, "backups").contains(&backups), "a backup still holds the key: {verdict:#}");
     let mut forged = fs::read_to_string(&path).expect("reads");
     forged = forged.replace("retention has run out", "retention had run out");
     fs::write(&path, forged).expect("writes");

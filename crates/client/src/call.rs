@@ -12,7 +12,7 @@ use strongroom_net::tuning::NetTuning;
 use strongroom_proto::cluster::{ShowStatusRequest, ShowStatusResponse};
 use strongroom_proto::rpc::{self, Call, Paged};
 use strongroom_proto::{ASSENT_HEADER, NODES_HEADER, TRIAL_HEADER, status};
-use strongroom_types::{Assent, ClusterId, IdempotencyKey, Refusal, limits};
+use strongroom_types::{Assent, ClusterId, IdempotencyKey, Refusal, UnixMillis, limits};
 use tokio::time::Instant;
 use tonic::codegen::BoxFuture;
 use tonic::metadata::{Binary, MetadataMap, MetadataValue};
@@ -177,6 +177,19 @@ impl Client {
     /// Turns back to a node that has something for the next call.
     pub(crate) fn turn_to(&self, endpoint: &Endpoint) {
         self.inner.preferred.store(endpoint.index, Ordering::Relaxed);
+    }
+
+    /// Asks the node at this address first, where it is known.
+    pub(crate) fn prefer(&self, address: &str) {
+        let endpoints = self.inner.endpoints.read().unwrap_or_else(PoisonError::into_inner);
+        if let Some(index) = endpoints.iter().position(|known| known == address) {
+            self.inner.preferred.store(index, Ordering::Relaxed);
+        }
+    }
+
+    /// This machine's time.
+    pub(crate) fn now(&self) -> UnixMillis {
+        self.inner.settings.time.now()
     }
 
     fn endpoint_at(&self, index: usize) -> Result<Endpoint, ClientError> {

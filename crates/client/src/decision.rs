@@ -4,10 +4,10 @@
 
 use bytes::Bytes;
 use strongroom_net::pki::key_hash_of_certificate;
-use strongroom_proto::convert::{fixed, optional_parsed, parsed};
+use strongroom_proto::convert::{fixed, optional_parsed, parsed, stray_slots};
 use strongroom_proto::rpc::Call;
 use strongroom_proto::{
-    admin, case, catalog, cluster, correction, disposal, hold, mandate, organisation, profile, request, secret,
+    admin, backup, case, catalog, cluster, correction, disposal, hold, mandate, organisation, profile, request, secret,
 };
 use strongroom_types::{
     Assent, BatchId, ItemId, KeyHash, MandateTerms, NodeId, PrincipalId, RecordSeq, Refusal, RemovalId, RequestId,
@@ -48,6 +48,11 @@ decisions! {
     admin::RotatePrincipalRequest: |asked| Assent::rotate_principal(
         &parsed("principal_id", &asked.principal_id)?,
         &key_of(&asked.certificate)?,
+    );
+    backup::AdoptStraysRequest: |asked| Assent::adopt_strays(&stray_slots(&asked.slots)?, &asked.reason);
+    backup::DisposeStraysRequest: |asked| Assent::dispose_strays(
+        &asked.item_ids.iter().map(|item| fixed("item_ids", item)).collect::<Result<Vec<_>, _>>()?,
+        &asked.reason,
     );
     case::ArchiveCaseRequest: |asked| Assent::archive_case(
         &parsed("case_id", &asked.case_id)?,

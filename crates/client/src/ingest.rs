@@ -105,7 +105,7 @@ pub struct IngestOptions {
     pub station: Arc<Station>,
     /// Where the receipt goes.
     pub receipt: ReceiptPlace,
-    /// Read known originals again to the end, although they look as they did.
+    /// Read known originals again to the end, although they look as they did, and ask the cluster whether it still has them.
     pub reread: bool,
     /// Also compute SHA-256 here and announce it (0.65 CPU-seconds per GiB). The cluster computes it anyway, and BLAKE3
     /// compares the bytes from end to end.
@@ -434,6 +434,10 @@ impl Ingest<'_> {
             beside => beside,
         };
         let mut done = match there {
+            // A cluster that was restored from a backup may lack what it gave a receipt for.
+            Some(_) if self.options.reread && self.fetch_known(item, blake3, progress).await?.is_none() => {
+                return Ok(None);
+            }
             Some(done) => done,
             None => {
                 let Some((facts, receipt)) = self.fetch_known(item, blake3, progress).await? else { return Ok(None) };

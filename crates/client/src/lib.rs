@@ -15,6 +15,7 @@ mod decision;
 
 pub mod reading;
 
+pub mod backup;
 pub mod copy_out;
 pub mod ingest;
 

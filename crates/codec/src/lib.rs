@@ -14,6 +14,7 @@
 
 #![forbid(unsafe_code)]
 
+pub mod backup;
 pub mod chunker;
 pub mod erasure;
 pub mod recovery;

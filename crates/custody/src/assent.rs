@@ -91,6 +91,8 @@ pub fn asked(rows: &(impl Rows + ?Sized), command: &Command) -> Result<Option<As
             Keeper::Disk(disk) => Assent::lose_disk(disk, &lost.reason),
             Keeper::Replica(node) => Assent::lose_replica(node, &lost.reason),
         },
+        Command::AdoptStrays(adopt) => Assent::adopt_strays(&adopt.slots, &adopt.reason),
+        Command::DisposeStrays(dispose) => Assent::dispose_strays(&dispose.items, &dispose.reason),
         Command::ArchiveCase(archive) => {
             // Without a term it is refused, signed or not.
             let Some(term) = archive.term else { return Ok(None) };

@@ -68,10 +68,14 @@ use crate::{
         register::{self, AddDevice, AddUnit, NoteRefusal, RegisterPrincipal, RevokePrincipal, RotatePrincipal},
         restore::{self, RestoreCluster, ReturnNode},
         scrub::{self, SteerScrub},
+        strays::{self, AdoptStrays, DisposeStrays, NoteStrays},
         unit_change::{self, ApproveUnitChange, ProposeUnitChange, WithdrawUnitChange},
         voters::{self, ApproveVoter, ProposeVoter, WithdrawVoter},
     },
-    registers::decision::{About, Decision},
+    registers::{
+        backups::{self, BeginBackup, FinishBackup, ForgetFolder},
+        decision::{About, Decision},
+    },
     request::{
         self, ApproveRequest, RejectRequest, RequestRow, RevokeRequest, SubmitRequest, WithdrawRequest,
         approval::{self, AttestPaper, ConfirmOral, EnterOral, FilePaper},
@@ -282,6 +286,12 @@ commands! {
     181 EnterConsequence(Box<EnterConsequence>) ConsequenceEnter
         {enter => enter.item(); Principal = enter.person.as_str()}, consequence::enter => Recorded;
     190 SteerScrub(SteerScrub) ScrubSteer [], scrub::steer => Recorded;
+    240 BeginBackup(BeginBackup) BackupBegin [], backups::begin => Recorded;
+    241 FinishBackup(FinishBackup) BackupFinish [], backups::finish => Recorded;
+    242 ForgetFolder(ForgetFolder) BackupForget [], backups::forget => Recorded;
+    243 NoteStrays(NoteStrays) StrayNote [], strays::note => Recorded;
+    244 AdoptStrays(Box<AdoptStrays>) StrayAdopt [], strays::adopt => Recorded;
+    245 DisposeStrays(DisposeStrays) StrayDispose [], strays::dispose => Recorded;
     195 ReleaseSlots(ReleaseSlots) SlotRelease [], erasure::release => Recorded;
     207 NoteCertificate(NoteCertificate) CertificateRenew
         {note => []; Node = note.node.to_string()}, certificates::note => Recorded;

@@ -42,6 +42,7 @@ use crate::{
     keeping::retention,
     registers::{
         access::{self, PrincipalRow, different_person, role_refused, within_unit},
+        backups,
         decision::Decision,
     },
 };
@@ -453,6 +454,7 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteDisposal) ->
     facts.insert(Fact::ReplicaCount, (command.replicas.len() as u64).into());
     facts.insert(Fact::Dropped, (judged.dropped.len() as u64).into());
     facts.insert(Fact::Supervisors, names(&command.supervisors).into());
+    facts.extend(backups::holding_keys(decision)?);
     erasure::order(decision.rows, seq, Some(row.id), list);
     let items = judged.going.into_iter().map(|(id, ..)| id).collect();
     decision.record(Act::DisposalExecute, "C4", items, facts);

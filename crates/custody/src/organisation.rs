@@ -10,5 +10,6 @@ pub mod proposal;
 pub mod register;
 pub mod restore;
 pub mod scrub;
+pub mod strays;
 pub mod unit_change;
 pub mod voters;

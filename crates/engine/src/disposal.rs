@@ -132,6 +132,7 @@ impl Records<Disposal> for CustodyRecords {
                     root: root.ok_or_else(|| missing("a root"))?,
                     count: record.number(Fact::EraseCount).ok_or_else(|| missing("a count"))?,
                     parts: parts_of(&record)?,
+                    backups: record.text(Fact::Backups).map(str::to_owned),
                 })
             }
             _ => DisposalStep::Erasure(erasure_step(&record, batch)?),

@@ -299,6 +299,8 @@ impl Engine {
         match error.reason() {
             Reason::Corrupt => self.report(chunk, slot, FaultKind::Corrupt),
             Reason::NotFound => self.report(chunk, slot, FaultKind::Missing),
+            // It was erased against a permit: its node is well.
+            Reason::WrongState => {}
             Reason::DiskUnavailable => {
                 self.health.refused(place.disk, self.system.clock.boottime_ms());
             }

@@ -35,6 +35,7 @@ pub mod restore;
 pub mod rules;
 pub mod scrub;
 pub mod shards;
+mod strays;
 pub mod succession;
 pub mod system;
 mod turns;

@@ -19,7 +19,7 @@ use std::{
 };
 
 use futures::{StreamExt, stream::FuturesUnordered};
-use strongroom_custody::{Actor, item::manifest};
+use strongroom_custody::{Actor, item::manifest, organisation::restore};
 use strongroom_shardstore::{DiskKeeper, GetError, ListError, PutError, PutShard, ShardAddress};
 use strongroom_topology::{Command, FaultKind, MoveCause, MoveRow, Slot, SlotMove, VolumeRow, moves, read, spread};
 use strongroom_types::{
@@ -187,6 +187,10 @@ impl Engine {
             };
             // What the old place may still have is found as long as the volume names it.
             if lacks.silent > 0 && is_alive {
+                return Ok(false);
+            }
+            // After a restore the shards may be strays, which could not be adopted once the volume names an empty place.
+            if lacks.shards > 0 && progress.bytes_here() == 0 && restore::last(&*self.catalog.read_here()?)?.is_some() {
                 return Ok(false);
             }
             let MoveRow { slot, planned_epoch, to, .. } = row;

@@ -10,6 +10,7 @@ use strongroom_custody::{
         removal::{self as removals, CopyAt, Obligation, RemovalState, statement::Statement},
     },
     item::{RECORDS_BY_ITEM, tombstone::PermitKind},
+    registers::backups,
     request::REQUESTS,
 };
 use strongroom_ledger::tree;
@@ -29,7 +30,7 @@ use crate::{
 };
 
 /// Copies of a removal's items that the ledger tells of, oldest first: the spool of the station that sent each, what was
-/// handed out, and what another removal put on a carrier. What it cannot know, such as backups, people tell.
+/// handed out, what another removal put on a carrier, and backups, which hold labels and keys. What it cannot know, people tell.
 ///
 /// # Errors
 /// [`RowError`] where a row cannot be read.
@@ -57,6 +58,10 @@ pub fn copies(rows: &dyn Rows, id: RemovalId) -> Result<Vec<CopyAt>, RowError> {
         {
             found.push(copy);
         }
+    }
+    for row in backups::folders(rows)? {
+        let place = format!("backups in {}", row.said.place);
+        found.push(CopyAt { place, keeper: row.by.to_string(), seq: Some(row.begun.seq) });
     }
     Ok(found)
 }

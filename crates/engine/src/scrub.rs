@@ -391,10 +391,9 @@ impl Engine {
                 return Ok(Looked { bytes: header.payload_bytes.into(), fault: None });
             }
             Ok(_) => FaultKind::Lying,
-            Err(GetError::NotFound { .. }) => FaultKind::Missing,
+            // What went after it was listed is not queued. Restored metadata may name what was erased since.
+            Err(GetError::NotFound { .. } | GetError::Erased { .. }) => FaultKind::Missing,
             Err(GetError::Corrupt { .. }) => FaultKind::Corrupt,
-            // It went after it was listed.
-            Err(GetError::Erased { .. }) => return Ok(Looked::default()),
             Err(
                 error
                 @ (GetError::UnknownDisk { .. } | GetError::DiskUnavailable { .. } | GetError::Unavailable { .. }),

@@ -12,6 +12,7 @@ use bytes::Bytes;
 use futures::{StreamExt, stream::FuturesUnordered};
 use self_cell::self_cell;
 use strongroom_codec::{
+    backup::BackupKey,
     seal::ItemKey,
     wrap::{self, KeyEncryptionKey, WrappedKey},
 };
@@ -173,6 +174,14 @@ impl RaftCatalog {
             .map_err(|error| Refusal::invalid(error.to_string()))?;
         let cosignature = if request.probe { self.could_cosign(&signed).await? } else { self.cosign(&signed).await? };
         Ok(CosignResponse { signature_line: cosignature.to_string() })
+    }
+
+    /// The key that backups are encrypted with.
+    ///
+    /// # Errors
+    /// `NO_LEADER` where this node is no voter.
+    pub fn backup_key(&self) -> Result<BackupKey, Refusal> {
+        Ok(BackupKey::of(&self.keys()?.kek))
     }
 
     /// Signs a statement of this node with its cosigner key; none without one. Its first bytes must be a domain of its own.

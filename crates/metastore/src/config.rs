@@ -39,6 +39,8 @@ pub struct MetastoreConfig {
     pub dir: PathBuf,
     /// This node, and its Raft id.
     pub node: NodeId,
+    /// Where the group began anew, the term at which it did. This node takes no part in an earlier one.
+    pub first_term: u64,
     /// The rollback guard: a file outside `dir`, and outside whatever is backed up or cloned with it.
     pub guard_file: PathBuf,
     /// Raft's clocks.
@@ -68,6 +70,7 @@ impl MetastoreConfig {
         Self {
             dir: dir.into(),
             node,
+            first_term: 0,
             guard_file: guard_file.into(),
             timing: RaftTiming::default(),
             snapshot_after: 5000,

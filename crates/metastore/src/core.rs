@@ -43,6 +43,8 @@ const LOOK_AROUND_AFTER: Duration = Duration::from_millis(250);
 /// What the tasks of one node share.
 pub(crate) struct Core {
     pub(crate) node: NodeId,
+    /// See [`crate::MetastoreConfig::first_term`].
+    pub(crate) first_term: u64,
     pub(crate) raft: Raft,
     pub(crate) state: StateMachine,
     pub(crate) log: LogStore,

@@ -71,6 +71,9 @@ pub enum Doubt {
         /// The term that it names.
         said: u64,
     },
+    /// A term from before the group began anew.
+    #[error("it belongs to the group from before the restore: run `strongroom node restore` there")]
+    Former,
     /// A leader that does not say it was elected, or a candidate that says so.
     #[error("it leads without being elected, or asks for a vote that it says to have")]
     Vote,
@@ -205,7 +208,7 @@ impl Core {
         if !vote.committed {
             return Err(Doubt::Vote);
         }
-        self.led.check_term(self.vote(), *vote)
+        self.doubt_term(*vote)
     }
 
     /// Whether Raft may hear a candidate.
@@ -213,7 +216,14 @@ impl Core {
         if request.vote.committed {
             return Err(Doubt::Vote);
         }
-        self.led.check_term(self.vote(), request.vote)
+        self.doubt_term(request.vote)
+    }
+
+    fn doubt_term(&self, said: Vote) -> Result<(), Doubt> {
+        if said.leader_id.term < self.first_term {
+            return Err(Doubt::Former);
+        }
+        self.led.check_term(self.vote(), said)
     }
 }
 

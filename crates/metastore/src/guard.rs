@@ -202,6 +202,11 @@ impl Guard {
         })?)
     }
 
+    /// The newest term that this node has voted in or heard of.
+    pub(crate) fn term(&self) -> u64 {
+        self.row().vote.map_or(0, |vote| Vote::from(vote).leader_id.term)
+    }
+
     /// The checkpoint that was cosigned last.
     pub(crate) fn cosigned(&self) -> Option<(u64, [u8; 32])> {
         self.row().cosigned.map(|cosigned| (cosigned.size, cosigned.root))

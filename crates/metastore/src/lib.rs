@@ -20,6 +20,7 @@
 //! says what lies on disk.
 
 mod applier;
+pub mod backup;
 pub mod catalog;
 mod config;
 mod core;

@@ -176,6 +176,12 @@ impl LogStore {
         self.log.entries(start, u64::MAX, usize::MAX)
     }
 
+    /// Lets an empty log go on from the last entry of a snapshot.
+    pub(crate) fn begin_after(&self, last: LogId) -> Result<(), StoreError> {
+        self.log.save_vote(Vote::new(last.leader_id.term, last.leader_id.node_id))?;
+        self.log.purge(last)
+    }
+
     /// Appends the first entries of a new group, with the vote of their term, in one write.
     pub(crate) fn begin_anew(&self, vote: Vote, entries: &[Entry]) -> Result<(), StoreError> {
         self.log.write_synced("begin a new group", |batch| {
@@ -183,6 +189,8 @@ impl LogStore {
             for entry in entries {
                 let form = encoding::to_bytes(&EntryRow::from(entry));
                 batch.put_cf(self.log.cf(LOG)?, entry.log_id.index.to_be_bytes(), form);
+                // The only voter has it. So it is applied at the start, before a snapshot is written for others.
+                batch.put_cf(self.log.cf(META)?, KEY_COMMITTED, encoding::to_bytes(&LogIdRow::from(entry.log_id)));
             }
             Ok(())
         })?;

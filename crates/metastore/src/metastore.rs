@@ -328,14 +328,16 @@ impl Metastore {
         signers: Arc<dyn StateSigners>,
         channels: Arc<dyn PeerChannels>,
     ) -> Result<Self, OpenError> {
-        let raft_config = Arc::new(config.raft().map_err(OpenError::Config)?);
+        let mut raft_config = config.raft().map_err(OpenError::Config)?;
         let folders = Folders::new(&config);
         let node = config.node;
         let opened = tokio::task::spawn_blocking(move || folders.open(node, applier)).await;
         let (guard, state, log) = opened.map_err(|error| StoreError::TaskDied(error.to_string()))??;
         let (transfers, led) = (Transfers::default(), Led::since_now());
         let network = Network::new(node, Arc::clone(&channels), transfers.clone(), led.clone());
-        let raft = Raft::new(node.0, raft_config, network, log.clone(), state.clone()).await;
+        let is_before = log.last().max(state.last_applied()).map_or(0, |last| last.leader_id.term) < config.first_term;
+        raft_config.enable_elect &= !is_before;
+        let raft = Raft::new(node.0, Arc::new(raft_config), network, log.clone(), state.clone()).await;
         let raft = raft.map_err(|fatal| OpenError::Raft(fatal.to_string()))?;
         let signing = Arc::new(Signing::new(node, signers, Arc::clone(&channels)));
         state.sign_with(Arc::clone(&signing));
@@ -346,6 +348,7 @@ impl Metastore {
         }
         let core = Arc::new(Core {
             node,
+            first_term: config.first_term,
             raft,
             state,
             log,
@@ -363,6 +366,9 @@ impl Metastore {
             free_bytes: Arc::clone(&config.free_bytes),
             on_fatal: config.on_fatal,
         });
+        if is_before {
+            tokio::spawn(elect_from(core.raft.clone(), config.first_term));
+        }
         tokio::spawn(watch_raft(Arc::clone(&core)));
         tokio::spawn(purges::run(Arc::clone(&core), config.log_time_kept, config.log_bytes_kept, config.free_bytes));
         let inner = Inner {
@@ -874,6 +880,15 @@ impl Folders {
             log.cut_conflict(installed)?;
         }
         Ok((guard, state, log))
+    }
+}
+
+/// Lets a node stand for election once it has an entry of this term. Until then it knows only the voters of before, and could
+/// bring their group back to life.
+async fn elect_from(raft: Raft, term: u64) {
+    let mut metrics = raft.data_metrics();
+    if metrics.wait_for(|metrics| metrics.last_log.is_some_and(|last| last.leader_id.term >= term)).await.is_ok() {
+        raft.runtime_config().elect(true);
     }
 }
 

@@ -26,7 +26,6 @@ use crate::{
 /// The replica of a node that does not run.
 pub struct Replica {
     node: NodeId,
-    guard: Arc<Guard>,
     state: StateMachine,
     log: LogStore,
     applier: Arc<dyn Applier>,
@@ -70,8 +69,8 @@ impl Replica {
         }
         // Before the guard, which is written when it is opened.
         LogStore::check_free(&config.dir.join("raft-log"))?;
-        let (guard, state, log) = Folders::new(config).open(config.node, Arc::clone(&applier))?;
-        Ok(Some(Self { node: config.node, guard, state, log, applier }))
+        let (_, state, log) = Folders::new(config).open(config.node, Arc::clone(&applier))?;
+        Ok(Some(Self { node: config.node, state, log, applier }))
     }
 
     /// The last entry of its log; none where it has never seen any.
@@ -94,10 +93,12 @@ impl Replica {
         self.log.purged().map_or(0, |purged| purged.index)
     }
 
-    /// The checkpoint that this node cosigned last.
-    #[must_use]
-    pub fn cosigned(&self) -> Option<(u64, [u8; 32])> {
-        self.guard.cosigned()
+    /// Reads all rows, and answers whether they add up to the digest that is kept of them.
+    ///
+    /// # Errors
+    /// [`StoreError`] where they cannot be read.
+    pub fn has_its_digest(&self) -> Result<bool, StoreError> {
+        Ok(self.state.view().live.recompute_digest()? == self.state.digest())
     }
 
     /// Looks at the rows as they will be once the whole log is applied.
@@ -151,6 +152,22 @@ impl Replica {
         ];
         self.log.begin_anew(Vote::new(group.term, self.node.0), &entries)
     }
+}
+
+/// What the guard of a node knows, also when its metadata is gone.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Guarded {
+    /// The newest term that it has heard of.
+    pub term: u64,
+    /// Size and root of the checkpoint that it cosigned last.
+    pub cosigned: Option<(u64, [u8; 32])>,
+}
+
+/// Reads the guard of a node that does not run. One that is gone or damaged knows nothing.
+#[must_use]
+pub fn guarded(config: &MetastoreConfig) -> Guarded {
+    let guard = Guard::open(&config.guard_file, config.node, false);
+    guard.map(|guard| Guarded { term: guard.term(), cosigned: guard.cosigned() }).unwrap_or_default()
 }
 
 /// Whether a node has metadata in a folder, or the rest of some.

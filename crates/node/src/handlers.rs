@@ -4,6 +4,7 @@
 mod access;
 mod activity;
 mod admin;
+mod backup;
 mod case;
 mod catalog;
 mod cluster;
@@ -32,8 +33,8 @@ use axum::{Router, http::HeaderValue, middleware, response::Response};
 use strongroom_proto::{
     DESCRIPTORS, NODES_HEADER, TRIAL_HEADER, access::access_service_server::AccessServiceServer,
     activity::activity_service_server::ActivityServiceServer, admin::admin_service_server::AdminServiceServer,
-    case::case_service_server::CaseServiceServer, catalog::catalog_service_server::CatalogServiceServer,
-    cluster::cluster_service_server::ClusterServiceServer,
+    backup::backup_service_server::BackupServiceServer, case::case_service_server::CaseServiceServer,
+    catalog::catalog_service_server::CatalogServiceServer, cluster::cluster_service_server::ClusterServiceServer,
     correction::correction_service_server::CorrectionServiceServer, device::device_service_server::DeviceServiceServer,
     disposal::disposal_service_server::DisposalServiceServer, hold::hold_service_server::HoldServiceServer,
     ingest::ingest_service_server::IngestServiceServer, inspection::inspection_service_server::InspectionServiceServer,
@@ -72,6 +73,7 @@ pub(crate) fn routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::
         .add_service(ActivityServiceServer::new(edge.clone()))
         .add_service(ProfileServiceServer::new(edge.clone()))
         .add_service(OrganisationServiceServer::new(edge.clone()))
+        .add_service(BackupServiceServer::new(edge.clone()))
         .add_service(LedgerServiceServer::new(edge.clone()))
         .add_service(ClusterServiceServer::new(edge.clone()))
         .into_axum_router();

@@ -21,6 +21,7 @@ mod repair;
 mod rollback;
 mod scrub;
 mod serving;
+mod strays;
 mod topology;
 
 use std::{future::Future, sync::Arc};
@@ -100,6 +101,7 @@ pub(crate) fn start(node: &Arc<Node>, jobs: &Jobs, health: HealthReporter) {
     jobs.spawn("faults", faults::run(Arc::clone(node)));
     jobs.spawn("repair", repair::run(Arc::clone(node)));
     jobs.spawn("scrub", scrub::run(Arc::clone(node)));
+    jobs.spawn("strays", strays::run(Arc::clone(node)));
     jobs.spawn("erasure", erasure::run(Arc::clone(node)));
     jobs.spawn("arrivals", arrivals::run(Arc::clone(node)));
     jobs.spawn("placement", placement::run(Arc::clone(node)));

@@ -128,6 +128,11 @@ pub(crate) fn certificate_end(certificate: &'static str, not_after: UnixMillis) 
         .set((not_after.0 / 1000) as f64);
 }
 
+/// When the newest complete backup began; 1970 where there is none.
+pub(crate) fn newest_backup(at: UnixMillis) {
+    gauge!("strongroom_backup_timestamp_seconds").set(at.0 as f64 / 1000.0);
+}
+
 /// Shards of the cluster that wait for repair.
 pub(crate) fn repair_queue(queued: u64) {
     gauge!("strongroom_repair_queue_shards").set(queued as f64);

@@ -5,7 +5,10 @@
 //! ```
 //! Nothing here changes what a node holds but [`begin`], and that in one write.
 
-use std::{collections::BTreeMap, sync::Arc};
+pub mod backup;
+pub mod fsck;
+
+use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 
 use anyhow::{Context, bail, ensure};
 use minicbor::bytes::ByteVec;
@@ -19,9 +22,9 @@ use strongroom_ledger::{Policy, SignedCheckpoint, TreeHead, VerifierKey, tree};
 use strongroom_metastore::{
     MetastoreConfig, OpenError, StoreError,
     catalog::MachineApplier,
-    offline::{LogEnd, NewGroup, Replica},
+    offline::{self, LogEnd, NewGroup, Replica},
 };
-use strongroom_shardstore::Disk;
+use strongroom_shardstore::{Disk, DiskTrust};
 use strongroom_topology::{NodeRow, NodeState, read};
 use strongroom_types::{
     ClusterId, IdempotencyKey, ItemId, NodeId, Refusal, TreeHash,
@@ -32,8 +35,6 @@ use crate::{Config, run};
 
 /// Begins the text that a clock key signs here, so that the signature fits nothing else.
 const DOMAIN: &[u8] = b"strongroom survey v1\n";
-/// Voters that are cut off count about a term a second: this is twelve days of it.
-const TERMS_LEFT_OUT: u64 = 1 << 20;
 /// A group that lost its majority begins again with so many voters, where there are as many nodes.
 const VOTERS: usize = 3;
 
@@ -56,6 +57,9 @@ pub struct Survey {
     /// What is sealed for this key, this node alone can read.
     #[cbor(n(5), with = "minicbor::bytes")]
     pub sealing_key: [u8; 32],
+    /// The newest term that its guard knows, which may be of a group whose metadata is gone.
+    #[n(6)]
+    pub term: u64,
 }
 
 /// The metadata of a node.
@@ -114,18 +118,17 @@ pub fn survey(config: &Config, sealing_key: [u8; 32]) -> anyhow::Result<(Survey,
         }
     }
     let (metadata, trouble) = match open(config) {
-        Ok(Some(replica)) => {
-            if let Some((size, root)) = replica.cosigned() {
-                known.push(ledger(config.node.to_string(), TreeHead { size, root: TreeHash::new(root) }));
-            }
-            (held(&replica)?, String::new())
-        }
+        Ok(Some(replica)) => (held(&replica)?, String::new()),
         Ok(None) => (None, "there is no metadata".to_owned()),
         Err(OpenError::Store(StoreError::InUse)) => bail!("{} runs: stop it first", config.node),
         Err(error) => (None, error.to_string()),
     };
+    let offline::Guarded { term, cosigned } = offline::guarded(&settings(config));
+    if let Some((size, root)) = cosigned {
+        known.push(ledger(config.node.to_string(), TreeHead { size, root: TreeHash::new(root) }));
+    }
     let cluster = genesis.create.cluster.cluster;
-    let survey = Survey { cluster, node: config.node, metadata, trouble, known, sealing_key };
+    let survey = Survey { cluster, node: config.node, metadata, trouble, known, sealing_key, term };
     let form = encode(&survey);
     let signature = run::open_clock_key(config, &own)?.sign(&[DOMAIN, &form].concat());
     Ok((survey, encode(&Signed { survey: form.into(), signature: signature.into() })))
@@ -135,7 +138,28 @@ fn ledger(by: String, head: TreeHead) -> KnownLedger {
     KnownLedger { by, size: head.size, root: head.root }
 }
 
+/// The node's own metadata, or a backup that was loaded there, whichever is newer.
 fn open(config: &Config) -> Result<Option<Replica>, OpenError> {
+    if has_newer_backup(config)? {
+        Replica::open(&backup::settings(config), Arc::new(MachineApplier))
+    } else {
+        open_own(config)
+    }
+}
+
+/// Whether a backup was loaded on a node that holds more than its own metadata does.
+///
+/// # Errors
+/// Where the node runs, or what was loaded does not open.
+pub fn has_newer_backup(config: &Config) -> Result<bool, OpenError> {
+    let own = match open_own(config) {
+        Err(error @ OpenError::Store(StoreError::InUse)) => return Err(error),
+        own => own.ok().flatten().and_then(|own| own.end()),
+    };
+    Ok(Replica::open(&backup::settings(config), Arc::new(MachineApplier))?.is_some_and(|loaded| loaded.end() > own))
+}
+
+fn open_own(config: &Config) -> Result<Option<Replica>, OpenError> {
     Replica::open(&settings(config), Arc::new(MachineApplier))
 }
 
@@ -203,7 +227,7 @@ fn planned(
 ) -> anyhow::Result<Planning> {
     let mut surveys = BTreeMap::new();
     for form in wanted.surveys.iter().chain([&signed]) {
-        let survey = verified(rows, own.cluster, form)?;
+        let survey = verified(rows, own, form)?;
         surveys.insert(survey.node, survey);
     }
     let surveys: Vec<_> = surveys.into_values().collect();
@@ -222,7 +246,11 @@ fn planned(
     let before = Policy::parse_canonical(&before)?;
     let log = restore::log_key(before.origin(), &wanted.kek, wanted.key.as_str()).map_err(refused)?;
     let policy = restore::policy_of(rows, log.verifier().clone(), &voters).map_err(refused)?;
-    let latest = held.map(|(_, held)| held.term.max(held.end.term)).max().unwrap_or(0);
+    let latest = held
+        .map(|(_, held)| held.term.max(held.end.term))
+        .chain(surveys.iter().map(|survey| survey.term))
+        .max()
+        .unwrap_or(0);
     let plan = RestorePlan {
         key: wanted.key,
         node: own.node,
@@ -235,7 +263,7 @@ fn planned(
         before: *before.fingerprint().as_bytes(),
         policy: policy.to_string(),
         reason: wanted.reason,
-        next_term: latest + TERMS_LEFT_OUT,
+        next_term: latest.saturating_add(rules::TERMS_LEFT_OUT),
     };
     let people = restore::people(rows).map_err(refused)?;
     let sealing = |voter: &NodeId| surveys.iter().find(|survey| survey.node == *voter).map(|survey| survey.sealing_key);
@@ -245,11 +273,26 @@ fn planned(
 }
 
 /// A survey, where the node that it is of signed it.
-fn verified(rows: &dyn Rows, cluster: ClusterId, form: &[u8]) -> anyhow::Result<Survey> {
+fn verified(rows: &dyn Rows, own: &Survey, form: &[u8]) -> anyhow::Result<Survey> {
     let signed: Signed = minicbor::decode(form).context("could not read a survey")?;
     let survey: Survey = minicbor::decode(&signed.survey).context("could not read a survey")?;
-    ensure!(survey.cluster == cluster, "the survey of {} is of another cluster", survey.node);
-    let row = read::node(rows, survey.node)?.with_context(|| format!("{} is no node of this cluster", survey.node))?;
+    ensure!(survey.cluster == own.cluster, "the survey of {} is of another cluster", survey.node);
+    let Some(row) = read::node(rows, survey.node)? else {
+        // It may have joined after this state. Its word cannot be checked, so it gets no key and no vote.
+        let end = |survey: &Survey| survey.metadata.map(|held| held.end);
+        ensure!(survey.node != own.node, "{} joined after this backup: make the plan on another machine", own.node);
+        ensure!(
+            end(&survey) <= end(own),
+            "{} is not known here, and says that it holds more: make the plan there",
+            survey.node
+        );
+        return Ok(Survey {
+            metadata: None,
+            term: 0,
+            trouble: "it joined later: admit it again afterwards".to_owned(),
+            ..survey
+        });
+    };
     let key: VerifierKey = row.clock_vkey.parse().context("could not read a registered key")?;
     let is_signed = key.verifies_statement(&[DOMAIN, &signed.survey].concat(), &signed.signature);
     ensure!(is_signed, "the survey of {} is not signed by that node", survey.node);
@@ -395,6 +438,18 @@ pub fn standing(config: &Config, plan: &RestorePlan) -> anyhow::Result<Standing>
     let planned = LogEnd { term: plan.term, index: plan.index };
     let voted = voters?.contains(&config.node);
     Ok(if end > planned { Standing::Ahead } else { Standing::Behind { voted } })
+}
+
+/// The disks of a node that cannot follow a plan: they believe voters that came after its state, or have verified more than those knew
+/// who signed it.
+#[must_use]
+pub fn disks_ahead(config: &Config, plan: &RestorePlan) -> Vec<PathBuf> {
+    let is_ahead = |trust: DiskTrust| match *trust.policy.fingerprint().as_bytes() == plan.before {
+        true => trust.newest.size > plan.known,
+        false => trust.newest.size > plan.size && trust.policy.to_string() != plan.policy,
+    };
+    let paths = config.disks.iter().map(|disk| disk.path.clone());
+    paths.filter(|path| Disk::read_trust(path).ok().flatten().is_some_and(is_ahead)).collect()
 }
 
 fn refused(refusal: Refusal) -> anyhow::Error {

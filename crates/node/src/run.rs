@@ -400,7 +400,7 @@ pub(crate) fn check_log_key(
     ensure!(
         names(&genesis.create.cluster.policy)
             || steps.iter().any(|step| names(&step.after))
-            || restored.is_some_and(|order| names(&order.plan.policy))
+            || restored.is_some_and(|order| names(&order.plan.policy) || !order.plan.voters.contains(&config.node))
             || is_empty && config.registration.is_some(),
         "the log key of {} is not one that a policy of the cluster names; where a restore was broken off here, say `strongroom node \
          restore` again",
@@ -452,6 +452,7 @@ async fn open_metastore(
 ) -> anyhow::Result<Arc<Metastore>> {
     let mut settings = MetastoreConfig::new(&config.meta_dir, config.node, &config.keys.guard);
     settings.timing = config.raft;
+    settings.first_term = read_restore_order(config)?.map_or(0, |order| order.plan.next_term);
     settings.snapshot_after = config.snapshot_after;
     settings.log_time_kept = config.log_time_kept.unwrap_or(settings.log_time_kept);
     settings.log_bytes_kept = config.log_bytes_kept.unwrap_or(settings.log_bytes_kept);

@@ -68,6 +68,8 @@ pub struct DisposalExecution {
     /// Number of the items that went.
     pub count: u64,
     pub parts: Parts,
+    /// Folders of backups that still hold the keys, each with the time until which it does.
+    pub backups: Option<String>,
 }
 
 /// The supervisors, disks and replicas that have a part in the erasure of a disposal or a removal.
@@ -132,6 +134,8 @@ pub struct CertificateVerdict {
     pub replicas_clean: usize,
     /// Number of disks and replicas that were closed as lost.
     pub lost: usize,
+    /// As [`DisposalExecution::backups`].
+    pub backups: Option<String>,
     pub steps: Vec<Step>,
     /// The newest checkpoint of its proofs.
     pub checkpoint: VerifiedCheckpoint,
@@ -166,7 +170,7 @@ impl Provable for Disposal {
                 DisposalStep::Erasure(step) => story.erasure(step, (by, at, seq))?,
             }
         }
-        let Some(DisposalExecution { root, count, parts }) = execution else {
+        let Some(DisposalExecution { root, count, parts, backups }) = execution else {
             return Err(ProofError::Story("the batch was not executed".to_owned()));
         };
         let gone = self.items.iter().filter(|item| item.disposed).map(|item| EraseTarget::Item(item.item));
@@ -183,6 +187,7 @@ impl Provable for Disposal {
             disks_erased: story.disks.len(),
             replicas_clean: story.replicas.len(),
             lost: story.lost(),
+            backups,
             steps: story.steps,
             checkpoint,
         })

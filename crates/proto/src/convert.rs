@@ -1,7 +1,9 @@
 //! Checked conversions: what does not fit becomes a refusal that names the field.
 
 use bytes::Bytes;
-use strongroom_types::{Refusal, UnixMillis};
+use strongroom_types::{NodeId, PlacementEpoch, Refusal, ShardIndex, StraySlot, UnixMillis, VolumeId};
+
+use crate::backup;
 
 /// Reads a fixed-length value (an id or a digest) from a `bytes` field.
 ///
@@ -84,6 +86,29 @@ pub fn instant(field: &str, unix_ms: i64) -> Result<UnixMillis, Refusal> {
         Ok(UnixMillis(unix_ms))
     } else {
         Err(Refusal::invalid(format!("{field}: {unix_ms} ms is no date between 1900 and 9999")))
+    }
+}
+
+/// Stray slots as the rules take them.
+///
+/// # Errors
+/// `INVALID_ARGUMENT`, naming the field.
+pub fn stray_slots(slots: &[backup::StraySlot]) -> Result<Vec<StraySlot>, Refusal> {
+    let one = |told: &backup::StraySlot| {
+        Ok(StraySlot {
+            volume: VolumeId(told.volume),
+            slot: ShardIndex(u8::try_from(told.slot).map_err(|error| Refusal::invalid(format!("slot: {error}")))?),
+            epoch: PlacementEpoch(told.placement_epoch),
+            node: NodeId(told.node_id),
+            disk: fixed("disk_id", &told.disk_id)?,
+        })
+    };
+    slots.iter().map(one).collect()
+}
+
+impl From<StraySlot> for backup::StraySlot {
+    fn from(StraySlot { volume, slot, epoch, node, disk }: StraySlot) -> Self {
+        Self { volume: volume.0, slot: slot.0.into(), node_id: node.0, disk_id: disk.into(), placement_epoch: epoch.0 }
     }
 }
 

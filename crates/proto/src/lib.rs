@@ -20,6 +20,8 @@ pub use strongroom::access::v1 as access;
 pub use strongroom::activity::v1 as activity;
 /// Principals, units, devices, profiles.
 pub use strongroom::admin::v1 as admin;
+/// Backups and strays.
+pub use strongroom::backup::v1 as backup;
 pub use strongroom::case::v1 as case;
 /// The catalogue.
 pub use strongroom::catalog::v1 as catalog;

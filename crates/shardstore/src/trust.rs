@@ -89,6 +89,12 @@ struct Stored {
 }
 
 impl DiskTrust {
+    /// The file that holds it, on the disk in `folder`.
+    #[must_use]
+    pub fn file(folder: &Path) -> PathBuf {
+        folder.join(FILE_NAME)
+    }
+
     /// The trust of a disk that has verified no checkpoint yet.
     #[must_use]
     pub fn pinned(disk: DiskId, cluster: ClusterId, policy: Policy) -> Self {

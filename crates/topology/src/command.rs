@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use strongroom_types::{
     ChunkIndex, DiskId, DistrictName, ErasureScheme, ItemId, KeyHash, NodeId, PlacementEpoch, RecordSeq, ShardIndex,
-    UnixMillis, UploadEpoch, VolumeId,
+    StraySlot, UnixMillis, UploadEpoch, VolumeId,
 };
 
 use crate::{
@@ -143,6 +143,9 @@ pub enum Command {
     /// The cluster goes on from a state after which more may have happened.
     #[n(27)]
     BeginAnew,
+    /// Volumes name the disks where their slots were found after that.
+    #[n(40)]
+    AdoptSlots(#[n(0)] Vec<StraySlot>),
 }
 
 /// Volumes whose slots are to go elsewhere, in the order in which they should.

@@ -110,6 +110,7 @@ pub fn apply(rows: &mut dyn Rows, command: &Command) -> Result<Result<Applied, R
         Command::SteerSpread(step) => spread::steer(rows, *step),
         Command::SpreadSlots(seen) => spread::plan(rows, seen),
         Command::BeginAnew => volumes::begin_anew(rows),
+        Command::AdoptSlots(found) => volumes::adopt(rows, found),
     };
     outcome::split(outcome)
 }

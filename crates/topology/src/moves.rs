@@ -244,7 +244,7 @@ pub(crate) fn has_moved(rows: &mut dyn Rows, row: &MoveRow) {
 }
 
 /// Ends a move whose new place still lacks shards. The old one stays as it is, and is asked for them when it answers.
-fn keep_in_mind(rows: &mut dyn Rows, row: &MoveRow) {
+pub(crate) fn keep_in_mind(rows: &mut dyn Rows, row: &MoveRow) {
     MOVES.remove(rows, &row.volume);
     OLD_PLACES.write(rows, &row.old_place(), row);
 }

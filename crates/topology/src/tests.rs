@@ -8,6 +8,7 @@ mod moves;
 mod scrubs;
 mod shapes;
 mod spread;
+mod strays;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -7,8 +7,10 @@
 //!                      └─◄┘
 //! ```
 
+use std::collections::BTreeMap;
+
 use strongroom_types::{
-    ErasureScheme, PlacementEpoch, Reason, Refusal, ShardIndex, VolumeId, limits,
+    ErasureScheme, PlacementEpoch, Reason, Refusal, ShardIndex, StraySlot, VolumeId, limits,
     rows::{RowError, Rows},
 };
 
@@ -29,6 +31,8 @@ use crate::{
 
 /// So many volumes may have been opened that nobody knows of.
 const VOLUMES_LEFT_OUT: u64 = 1 << 20;
+/// So many moves of one volume may have been that nobody knows of.
+const EPOCHS_UNKNOWN_MAX: u32 = 1 << 16;
 
 /// Answers with the open volumes that new chunks can go to: all of the widest scheme that the reachable nodes can
 /// carry, as many as those nodes can carry side by side. Repeating it with the same nodes opens nothing more.
@@ -204,7 +208,63 @@ pub(crate) fn begin_anew(rows: &mut dyn Rows) -> Outcome {
     let meta = META.read(rows, &())?.unwrap_or(MetaRow { next_volume: VolumeId(1), kept_below: None });
     let next_volume = VolumeId(meta.next_volume.0 + VOLUMES_LEFT_OUT);
     META.write(rows, &(), &MetaRow { next_volume, kept_below: Some(next_volume) });
+    // Their slots may have moved since, and a disk refuses shards for a place that was released.
+    for volume in read::open_volumes_of_all_classes(rows)? {
+        close_row(rows, volume, CloseReason::Superseded)?;
+    }
     done(Vec::new())
+}
+
+/// Lets volumes name the disks where their slots were found. Of several places of a slot, the latest counts. No place is released.
+pub(crate) fn adopt(rows: &mut dyn Rows, found: &[StraySlot]) -> Outcome {
+    let kept_below = META.read(rows, &())?.and_then(|meta| meta.kept_below);
+    let mut changed = BTreeMap::new();
+    for stray in found {
+        let before = existing(rows, stray.volume)?;
+        refuse_no_such_slot(&before, stray.slot)?;
+        let place = Slot { node: stray.node, disk: stray.disk };
+        let is_possible = Some(before.id) < kept_below
+            && stray.epoch.0.saturating_sub(before.placement_epoch.0) <= EPOCHS_UNKNOWN_MAX
+            && moves::may_return(rows, &place)?;
+        if !is_possible {
+            return Err(not_adopted(stray));
+        }
+        if stray.epoch > changed.get(&before.id).unwrap_or(&before).since(stray.slot) {
+            let (after, position) = (changed.entry(before.id).or_insert(before), usize::from(stray.slot.0));
+            after.since.resize(after.slots.len(), PlacementEpoch(0));
+            (after.slots[position], after.since[position]) = (place, stray.epoch);
+            after.placement_epoch = after.placement_epoch.max(stray.epoch);
+        }
+    }
+    for stray in found {
+        let slots = changed.get(&stray.volume).into_iter().flat_map(|volume| &volume.slots);
+        if slots.filter(|slot| slot.node == stray.node).count() > 1 {
+            return Err(not_adopted(stray));
+        }
+    }
+    for mut after in changed.into_values() {
+        let before = existing(rows, after.id)?;
+        match MOVES.read(rows, &after.id)? {
+            Some(row) if row.moved => moves::keep_in_mind(rows, &row),
+            Some(row) => after.placement_epoch = after.placement_epoch.max(moves::give_up(rows, &row)?.placement_epoch),
+            None => {}
+        }
+        VOLUMES.write(rows, &after.id, &after);
+        for (slot, (from, to)) in (0..).map(ShardIndex).zip(before.slots.iter().zip(&after.slots)) {
+            if before.since(slot) != after.since(slot) {
+                carry_elsewhere(rows, before.slot_bytes(), from, to)?;
+                moves::follow(rows, &after, slot)?;
+                faults::forget_slot(rows, after.id, slot)?;
+            }
+        }
+    }
+    done(Vec::new())
+}
+
+fn not_adopted(stray: &StraySlot) -> Stop {
+    let message = format!("slot {} of volume {} cannot be on node {}", stray.slot, stray.volume, stray.node);
+    let remedy = "wait until every node has looked through its disks, or leave this node out with --without";
+    Refusal::new(Reason::WrongState, "C3", message, remedy).into()
 }
 
 /// After a volume was opened, the narrower ones that cut chunks end. Others as wide, on nodes that the caller cannot reach, stay

@@ -22,7 +22,7 @@ use sha2::{Digest, Sha256};
 
 use crate::{
     BatchId, CaseId, ClusterId, CorrectionId, DiskId, HoldId, IdempotencyKey, ItemId, KeyHash, NodeId, PrincipalId,
-    ProfileName, RecordSeq, RemovalId, RequestId, Role, TreeHash, UnitId, UnixMillis, spoken,
+    ProfileName, RecordSeq, RemovalId, RequestId, Role, StraySlot, TreeHash, UnitId, UnixMillis, spoken,
 };
 
 /// Stands for every unit, act or profile.
@@ -221,6 +221,18 @@ impl Assent {
             .about("policy-before", hex::encode(terms.before))
             .about("policy", hex::encode(terms.after))
             .about("reason", terms.reason)
+    }
+
+    /// Lets volumes name the disks where these slots were found after a restore.
+    #[must_use]
+    pub fn adopt_strays(slots: &[StraySlot], reason: &str) -> Self {
+        Self::of("stray.adopt").about_all("slot", slots).about("reason", reason)
+    }
+
+    /// Has the shards of these items erased, which the metadata does not know since a restore.
+    #[must_use]
+    pub fn dispose_strays(items: &[ItemId], reason: &str) -> Self {
+        Self::of("stray.dispose").about_all("stray", items).about("reason", reason)
     }
 
     /// Approves a removal to a classified carrier: what its receiver signs, and the key that they sign with.

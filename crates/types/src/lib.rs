@@ -19,6 +19,7 @@ pub mod rows;
 pub mod rule;
 pub mod scheme;
 pub mod spoken;
+mod stray;
 pub mod time;
 
 mod cbor;
@@ -39,6 +40,7 @@ pub use media_type::MediaType;
 pub use reason::{Cite, ErrorKind, Reason, Refusal};
 pub use role::Role;
 pub use scheme::ErasureScheme;
+pub use stray::StraySlot;
 pub use time::{CHINA, UnixMillis};
 
 /// Whether a value is the one that stands where nothing was said. A stored field that came later is left out then, so that what

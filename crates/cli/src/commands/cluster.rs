@@ -3,6 +3,7 @@
 mod admission;
 mod create;
 pub(crate) mod restore;
+mod strays;
 
 use std::path::PathBuf;
 
@@ -65,6 +66,11 @@ pub(crate) enum Cluster {
     /// Begins anew after most voters were lost, with what the other machines hold: by two people, and nothing is given up in silence
     #[command(subcommand)]
     Restore(restore::Restore),
+    /// Shards that are newer than the metadata that was restored; two people adopt them or dispose of them
+    Strays {
+        #[command(subcommand)]
+        step: Option<strays::Strays>,
+    },
     #[command(flatten)]
     Machine(Machine),
     /// Lets time pass, in a trial cluster only
@@ -176,6 +182,7 @@ impl Cluster {
         let this = match self {
             Self::Create(create) => return create.run(globals),
             Self::Restore(restore) => return restore.run(globals),
+            Self::Strays { step } => return strays::run(globals, step).await,
             Self::Admission(admission) => match admission.run_offline(globals)? {
                 Some(admission) => Self::Admission(admission),
                 None => return Ok(()),
@@ -185,7 +192,7 @@ impl Cluster {
         let approves = matches!(this, Self::Voter(Voter::Approve { .. }) | Self::Admission(Admission::Approve { .. }));
         let client = globals.client(if approves { Usual::Security } else { Usual::Ops })?;
         match this {
-            Self::Create(_) | Self::Restore(_) => Ok(()),
+            Self::Create(_) | Self::Restore(_) | Self::Strays { .. } => Ok(()),
             Self::Admit { request, keys_of } => admission::propose(globals, &client, &request, keys_of).await,
             Self::Admission(admission) => admission.run(globals, &client).await,
             Self::Voter(voter) => voter.run(globals, &client).await,

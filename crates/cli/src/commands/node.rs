@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
-use strongroom_custody::organisation::restore::RestoreOrder;
+use strongroom_custody::organisation::restore::{RestoreOrder, RestorePlan};
 use strongroom_engine::{Genesis, restore::log_seed};
 use strongroom_net::pki;
 use strongroom_node::Config;
@@ -17,7 +17,7 @@ use strongroom_node::check::Checked;
 use strongroom_node::config::RawListen;
 use strongroom_node::logging::{self, LogFormat};
 use strongroom_node::offline::{self, Standing};
-use strongroom_shardstore::{Disk, DiskMarker};
+use strongroom_shardstore::{Disk, DiskMarker, DiskTrust};
 use strongroom_types::{DiskId, DistrictName, rows::encode};
 
 use super::cluster::restore::{of_node, shown};
@@ -25,7 +25,7 @@ use super::identity::same_cluster;
 use super::on_one_thread;
 use crate::clock;
 use crate::failure::Failure;
-use crate::founding::home::{Home, Place, read_request, write_over};
+use crate::founding::home::{Home, Place, make_folder, put_away, read_request, write_over};
 use crate::founding::letter::Letter;
 use crate::founding::restore::RestoreFile;
 use crate::founding::{compared::Compared, service};
@@ -102,6 +102,22 @@ pub(crate) enum Node {
         file: PathBuf,
         /// Folder of this node
         #[arg(long, value_name = "DIR", default_value = HOME)]
+        home: PathBuf,
+    },
+    /// Verifies a backup and puts it on a node that does not run, for a cluster that has lost its metadata
+    ///
+    /// The node's own metadata stays as it is. `strongroom cluster restore plan` takes whichever is newer.
+    ///
+    /// Example: strongroom node load-backup /media/stick/backup --key-encryption-key kek
+    LoadBackup {
+        /// A folder of backups, or one backup in it
+        #[arg(value_name = "PATH")]
+        path: PathBuf,
+        /// File of the key-encryption key, which recovery shares give
+        #[arg(long, value_name = "FILE")]
+        key_encryption_key: PathBuf,
+        /// Folder of this node
+        #[arg(long, value_name = "DIR", env = "STRONGROOM_HOME", default_value = HOME)]
         home: PathBuf,
     },
     /// Writes down what a node holds that does not run, for a cluster that has lost most of its voters; changes nothing
@@ -202,6 +218,9 @@ impl Node {
             }
             Self::Join { admission, to, no_start, compared } => {
                 on_one_thread(join(globals, &admission, &Home::at(to), no_start, &compared))
+            }
+            Self::LoadBackup { path, key_encryption_key, home } => {
+                super::backup::load(globals, &path, &key_encryption_key, &Home::at(home))
             }
             Self::Survey { to, home } => survey(globals, &to, &Home::at(home)),
             Self::Restore { order, set_aside, home } => restore(globals, &order, &Home::at(home), set_aside),
@@ -349,6 +368,19 @@ fn refuse_old(order: &RestoreOrder) -> Result<(), Failure> {
         .hint("if the voters are still lost, make the plan anew, and have two people sign it"))
 }
 
+/// A disk that cannot follow the plan would stop its node. Where somebody says so, it forgets what it has verified, and follows
+/// the voters from the genesis file on again.
+fn release_disks(config: &Config, plan: &RestorePlan, set_aside: bool) -> Result<(), Failure> {
+    for disk in offline::disks_ahead(config, plan) {
+        if !set_aside {
+            return Err(Failure::failed(format!("{} knows of later voters or records than this order does", disk.display()))
+                .hint("look for a newer backup or order. If there is none, run the same with --set-aside: the disk keeps all its shards"));
+        }
+        put_away(&DiskTrust::file(&disk), plan.key.as_str())?;
+    }
+    Ok(())
+}
+
 fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Result<(), Failure> {
     let config = home.load()?;
     let genesis = std::fs::read(&config.genesis).map_err(Failure::file("read", &config.genesis))?;
@@ -368,7 +400,11 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
         standing => standing.map_err(of_node)?,
     };
     let votes = plan.voters.contains(&node);
-    let keep_order = || write_over(&config.restore_order, &encode(&file.order));
+    let mut from_backup = offline::has_newer_backup(&config).map_err(of_node)?;
+    let keep_order = || {
+        config.restore_order.parent().map_or(Ok(()), make_folder)?;
+        write_over(&config.restore_order, &encode(&file.order))
+    };
     let done = match standing {
         Standing::Knows => {
             keep_order()?;
@@ -381,9 +417,11 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
                 ));
         }
         Standing::Empty | Standing::Ahead | Standing::Behind { voted: true } if !votes => {
+            release_disks(&config, plan, set_aside)?;
             // The order comes first: a former voter of the genesis file that has neither would found a cluster of its own.
             keep_order()?;
             home.set_aside(&config, plan.key.as_str())?;
+            from_backup = false;
             "its metadata was put away: it gets that of the cluster"
         }
         Standing::Ahead => {
@@ -393,11 +431,14 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
             .hint("survey it, and make the plan anew"));
         }
         Standing::Empty | Standing::Behind { .. } => {
+            if node == plan.node {
+                refuse_old(&file.order)?;
+            }
+            release_disks(&config, plan, set_aside)?;
             if let Some(kek) = file.key_of(node, &home.receiver_key()?)? {
                 home.keep_secrets(kek.expose(), &log_seed(&kek, plan.key.as_str()))?;
             }
             if node == plan.node {
-                refuse_old(&file.order)?;
                 offline::begin(&config, &file.order).map_err(of_node)?;
             }
             keep_order()?;
@@ -410,6 +451,11 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
             }
         }
     };
+    if from_backup {
+        home.set_aside(&config, plan.key.as_str())?;
+        offline::backup::take_up(&config).map_err(of_node)?;
+    }
+    offline::backup::discard(&config).map_err(of_node)?;
     let output = globals.output();
     let json = json!({ "node": node.to_string(), "done": done });
     output.show(&json, |page| {

@@ -323,6 +323,7 @@ fn certificate_facts(page: &mut Page, verdict: &CertificateVerdict) {
         ("disks erased", verdict.disks_erased.to_string()),
         ("replicas without keys", verdict.replicas_clean.to_string()),
         ("closed as lost", verdict.lost.to_string()),
+        ("backups with keys (until)", verdict.backups.clone().unwrap_or_default()),
         ("checkpoint", verdict.checkpoint.head().size.to_string()),
         ("cluster", verdict.cluster.to_string()),
     ]);
@@ -451,6 +452,7 @@ fn json(checked: &Checked) -> Value {
                 "disks_erased": verdict.disks_erased,
                 "replicas_clean": verdict.replicas_clean,
                 "lost": verdict.lost,
+                "backups": verdict.backups,
                 "steps": steps,
                 "checkpoint_size": verdict.checkpoint.head().size,
             })

@@ -12,7 +12,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::Write as _;
-use std::os::unix::fs::DirBuilderExt as _;
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 
 use sha2::{Digest, Sha256};
@@ -21,6 +21,7 @@ use strongroom_ledger::CosignerKey;
 use strongroom_net::pki::{self, OwnKey};
 use strongroom_net::sealed::ReceiverKey;
 use strongroom_node::config::{RawDisk, RawKeys, RawListen, RawTls};
+use strongroom_node::offline::backup::move_durably;
 use strongroom_node::{Config, RawConfig};
 use strongroom_shardstore::{Disk, DiskMarker, MarkerError};
 use strongroom_types::{DiskId, DistrictName, NodeId, rows::encode};
@@ -183,6 +184,7 @@ impl Home {
 
     /// The configuration that this node runs with.
     pub(crate) fn load(&self) -> Result<Config, Failure> {
+        self.refuse_other_user()?;
         Config::load(&self.config()).map_err(|error| Failure::caused_by("could not read the configuration", &error))
     }
 
@@ -256,15 +258,17 @@ impl Home {
     /// Puts the metadata of this node away, so that it begins without. Nothing is deleted. Broken off anywhere, the node does not start
     /// until it is said again: metadata without its guard does not open, nor a guard without what it stands for.
     pub(crate) fn set_aside(&self, config: &Config, name: &str) -> Result<(), Failure> {
-        for path in [&config.meta_dir, &config.keys.guard] {
-            let mut aside = path.as_os_str().to_owned();
-            aside.push(format!("-before-{name}"));
-            let aside = PathBuf::from(aside);
-            if path.exists() && !aside.exists() {
-                fs::rename(path, &aside).map_err(Failure::file("move", path))?;
-            }
+        [&config.meta_dir, &config.keys.guard].into_iter().try_for_each(|path| put_away(path, name))
+    }
+
+    /// Refuses to work in the folder of another user: what root writes there, the service cannot read.
+    pub(crate) fn refuse_other_user(&self) -> Result<(), Failure> {
+        let owner = |path: &Path| fs::metadata(path).ok().map(|found| found.uid());
+        if owner(Path::new("/proc/self")) != Some(0) || owner(&self.0).is_none_or(|owner| owner == 0) {
+            return Ok(());
         }
-        Ok(())
+        Err(Failure::usage(format!("{} belongs to another user", self.0.display()))
+            .hint("run it as the user of the service: `sudo -u strongroom strongroom …`"))
     }
 
     fn keep_keys(&self, keys: &VoterKeys, config: &mut RawConfig) -> Result<(), Failure> {
@@ -406,6 +410,19 @@ impl Home {
         ReceiverKey::from_text(&text)
             .ok_or_else(|| Failure::failed(format!("{} is no key for admissions", path.display())))
     }
+}
+
+/// Gives a file or folder a name that nothing has, which says before what it was put away. One that is not there is fine.
+pub(crate) fn put_away(path: &Path, before: &str) -> Result<(), Failure> {
+    if !path.exists() {
+        return Ok(());
+    }
+    let mut aside = path.as_os_str().to_owned();
+    aside.push(format!("-before-{before}"));
+    while Path::new(&aside).exists() {
+        aside.push("+");
+    }
+    move_durably(path, Path::new(&aside)).map_err(|error| Failure::failed(format!("{error:#}")))
 }
 
 /// Reads the request of a node.

@@ -14,6 +14,10 @@ use strongroom_proto::admin::{
     ListUnitsRequest, ListWordsRequest, RegisterPrincipalRequest, RevokePrincipalRequest, RotatePrincipalRequest,
     ShowProfileRequest, Unit,
 };
+use strongroom_proto::backup::{
+    AdoptStraysRequest, DisposeStraysRequest, FinishBackupRequest, ForgetFolderRequest, ListFoldersRequest,
+    ListStraysRequest, TakeBackupRequest,
+};
 use strongroom_proto::catalog::{
     ExplainItemRequest, LabelActivityRequest, LabelItemRequest, ListItemRecordsRequest, ListItemsRequest,
     ShowItemRequest,
@@ -797,6 +801,27 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
             idempotency_key: key,
             rest_ms: 1,
             reason: "a test".to_owned(),
+        }),
+        row("/strongroom.backup.v1.BackupService/TakeBackup", Act::BackupBegin, |_| TakeBackupRequest::default()),
+        row("/strongroom.backup.v1.BackupService/FinishBackup", Act::BackupFinish, |key| FinishBackupRequest {
+            idempotency_key: key,
+            folder_id: "none".to_owned(),
+            begun_record_seq: 1,
+        }),
+        row("/strongroom.backup.v1.BackupService/ForgetFolder", Act::BackupForget, |key| ForgetFolderRequest {
+            idempotency_key: key,
+            folder_id: "none".to_owned(),
+            reason: "a test".to_owned(),
+        }),
+        row("/strongroom.backup.v1.BackupService/ListFolders", Act::ClusterStatus, |_| ListFoldersRequest {}),
+        row("/strongroom.backup.v1.BackupService/ListStrays", Act::StrayShow, |_| ListStraysRequest {}),
+        row("/strongroom.backup.v1.BackupService/AdoptStrays", Act::StrayAdopt, |key| AdoptStraysRequest {
+            idempotency_key: key,
+            ..Default::default()
+        }),
+        row("/strongroom.backup.v1.BackupService/DisposeStrays", Act::StrayDispose, |key| DisposeStraysRequest {
+            idempotency_key: key,
+            ..Default::default()
         }),
         row("/strongroom.cluster.v1.ClusterService/ShowClock", Act::ClockShow, |_| ShowClockRequest {}),
         // Nobody lets time pass by 0: whoever may is told so.

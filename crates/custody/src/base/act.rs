@@ -364,6 +364,20 @@ acts! {
     247 ClusterRestore "cluster.restore" [];
     /// Takes a node back that voted before that.
     248 NodeReturn "node.return" [];
+    /// Takes an encrypted copy of the metadata.
+    280 BackupBegin "backup.begin" [Ops];
+    /// Says that it is complete.
+    281 BackupFinish "backup.finish" [Ops];
+    /// Says that a folder of backups was destroyed.
+    282 BackupForget "backup.forget" [Ops];
+    /// A node says what a disk holds that restored metadata does not know.
+    283 StrayNote "stray.note" [];
+    /// Lists that.
+    284 StrayShow "stray.show" [Legal Head Ops Security Auditor];
+    /// Lets volumes name the disks where their slots were found.
+    285 StrayAdopt "stray.adopt" [Ops Security];
+    /// Has shards of unknown items erased.
+    286 StrayDispose "stray.dispose" [Legal Head];
     /// Records that a device was sealed by hand because a state secret may be on it, and was not uploaded.
     170 SecretSealDevice "secret.seal-device" [Recorder Station Custodian UnitHead Legal Secrecy];
     /// Proposes a removal to a classified carrier, or asks what a proposal would be told.

@@ -324,6 +324,8 @@ named! {
         252 ShardsExtra = "shards_extra",
         /// Shards on a disk whose place is elsewhere.
         253 ShardsMisplaced = "shards_misplaced",
+        /// Folders of backups; in a disposal, each with the time until which it holds the keys.
+        280 Backups = "backups",
         /// Records that are known to have been, and that a cluster which began anew does not have.
         260 RecordsMissing = "records_missing",
         /// The order by which a cluster began anew, as people signed it.

@@ -360,7 +360,7 @@ pub(crate) fn expire(decision: &mut Decision<'_>, command: &ExpireUploads) -> Re
 }
 
 /// Keeps every upload that is open, for good: the cluster begins anew, and does not know what came of them. They can go on.
-pub(crate) fn keep_open(rows: &mut dyn Rows, seq: RecordSeq) -> Result<u64, Stop> {
+pub(crate) fn keep_open(rows: &mut dyn Rows, seq: RecordSeq, lost_histories: u8) -> Result<u64, Stop> {
     let (mut kept, mut after) = (0, None::<Vec<u8>>);
     loop {
         let page = UPLOADS.scan(rows, &(), after.as_deref(), limits::PAGE_ROWS_MAX)?;
@@ -369,7 +369,7 @@ pub(crate) fn keep_open(rows: &mut dyn Rows, seq: RecordSeq) -> Result<u64, Stop
         for (key, mut row) in page {
             let item = ItemId::try_from(key.as_slice())
                 .map_err(|error| RowError::Corrupt { table: UPLOADS.name, detail: error.to_string() })?;
-            row.epoch = UploadEpoch(row.epoch.0.saturating_add(EPOCHS_LEFT_OUT));
+            row.epoch = UploadEpoch(row.epoch.0.saturating_add(EPOCHS_LEFT_OUT * u32::from(lost_histories)));
             UPLOADS.write(rows, &item, &row);
             UPLOADS_KEPT.write(rows, &item, &seq);
             kept += 1;

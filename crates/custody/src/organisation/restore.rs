@@ -39,6 +39,8 @@ pub const SET_ASIDE: Table<NodeId, RecordSeq> = Table::new(200, "nodes_set_aside
 /// Every time that the cluster began anew, newest first: the key is [`newest_first`] of its record.
 pub const RESTORES: Table<u64, RestoreRow> = Table::new(201, "restores");
 
+/// Voters that are cut off count about a term a second: this is twelve days of it.
+pub const TERMS_LEFT_OUT: u64 = 1 << 20;
 /// So many people sign at least.
 const SIGNERS_LEAST: usize = 2;
 /// Whom somebody registered, or gave another key, signs only after this long: else one security officer could draw up the second
@@ -100,6 +102,13 @@ impl RestorePlan {
             after: &sha256(self.policy.as_bytes()),
             reason: &self.reason,
         })
+    }
+
+    /// How many histories may have gone on from this state: the one that was lost, and one for each restore since. Numbers of
+    /// volumes and epochs of uploads are left out for each of them.
+    #[must_use]
+    pub fn lost_histories(&self) -> u8 {
+        u8::try_from(self.next_term.saturating_sub(self.term) / TERMS_LEFT_OUT).unwrap_or(u8::MAX).max(1)
     }
 
     /// Records that are known to have been, and are not in this state.
@@ -303,7 +312,7 @@ pub(crate) fn restore(decision: &mut Decision<'_>, command: &RestoreCluster) -> 
         );
     }
     let decided_by = signers_now(decision, order)?;
-    let uploads = upload::keep_open(decision.rows, seq)?;
+    let uploads = upload::keep_open(decision.rows, seq, plan.lost_histories())?;
     for voter in &now.voters {
         if !plan.voters.contains(voter) {
             SET_ASIDE.write(decision.rows, voter, &seq);

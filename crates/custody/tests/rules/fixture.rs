@@ -599,6 +599,12 @@ fn act_of(command: &Command) -> Act {
         Command::WithdrawCorrection(_) => Act::CorrectionWithdraw,
         Command::AdvanceClock(_) => Act::ClockAdvance,
         Command::SteerScrub(_) => Act::ScrubSteer,
+        Command::BeginBackup(_) => Act::BackupBegin,
+        Command::FinishBackup(_) => Act::BackupFinish,
+        Command::ForgetFolder(_) => Act::BackupForget,
+        Command::NoteStrays(_) => Act::StrayNote,
+        Command::AdoptStrays(_) => Act::StrayAdopt,
+        Command::DisposeStrays(_) => Act::StrayDispose,
         Command::OfferDevice(offer) => match offer.way {
             Way::Issue => Act::DeviceIssue,
             Way::HandOver => Act::DeviceHandOver,
@@ -737,6 +743,12 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         | Command::ApproveCorrection(_)
         | Command::WithdrawCorrection(_)
         | Command::AdvanceClock(_)
+        | Command::BeginBackup(_)
+        | Command::FinishBackup(_)
+        | Command::ForgetFolder(_)
+        | Command::NoteStrays(_)
+        | Command::AdoptStrays(_)
+        | Command::DisposeStrays(_)
         | Command::SteerScrub(_) => Vec::new(),
         Command::OfferDevice(_)
         | Command::AnswerOffer(_)

@@ -327,7 +327,7 @@ fn voter_change(end: Option<Option<String>>) -> VoterChangeRow {
     }
 }
 
-fn restored() -> RestoreRow {
+pub(crate) fn restored() -> RestoreRow {
     RestoreRow {
         seq: RecordSeq(30),
         plan: restore_order().plan,

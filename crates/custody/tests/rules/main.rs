@@ -55,4 +55,5 @@ mod visits;
 mod admissions;
 mod machines;
 mod scrubs;
+mod strays;
 mod voters;

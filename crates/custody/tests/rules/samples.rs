@@ -56,9 +56,11 @@ use strongroom_custody::{
         register::{AddDevice, AddUnit, NoteRefusal, RegisterPrincipal, RevokePrincipal, RotatePrincipal},
         restore::{RestoreCluster, RestoreNow, RestoreOrder, RestorePlan, ReturnNode, ShownRecord},
         scrub::SteerScrub,
+        strays::{AdoptStrays, DisposeStrays, NoteStrays},
         unit_change::{ApproveUnitChange, Moved, ProposeUnitChange, Subject, UnitChange, WithdrawUnitChange},
         voters::{ApproveVoter, ProposeVoter, VotersNow, WithdrawVoter},
     },
+    registers::backups::{BeginBackup, FinishBackup, ForgetFolder},
     registers::equipment::{DeviceAsset, DeviceType},
     request::{
         ApproveRequest, RejectRequest, RevokeRequest, WithdrawRequest,
@@ -72,8 +74,8 @@ use strongroom_custody::{
 };
 use strongroom_types::{
     BatchId, ChunkIndex, CorrectionId, DiskId, DrawCommitment, DrawId, DrawShare, EraseList, EraseTarget, KeyHash,
-    NodeId, PlacementEpoch, Reason, RecordSeq, Refusal, RemovalId, RequestId, Role, ShardIndex, TreeHash, UnixMillis,
-    VolumeId,
+    NodeId, PlacementEpoch, Reason, RecordSeq, Refusal, RemovalId, RequestId, Role, ShardIndex, StraySlot, TreeHash,
+    UnixMillis, VolumeId,
 };
 
 use crate::fixture::{DAY, GATEWAY, HOUR, START, created, end, id, item, key, open, progress, session, small, submit};
@@ -200,6 +202,15 @@ pub(crate) fn of_clients() -> Vec<Command> {
         }),
         Command::AdvanceClock(AdvanceClock { by_ms: 1000, reason: "a trial".to_owned() }),
         Command::SteerScrub(SteerScrub { rest_ms: 1000, reason: "a move of racks".to_owned() }),
+        Command::BeginBackup(BeginBackup { folder: id("f1"), place: "desk:/srv/backup".to_owned(), keep_ms: 1000 }),
+        Command::FinishBackup(FinishBackup { folder: id("f1"), begun: RecordSeq(3) }),
+        Command::ForgetFolder(ForgetFolder { folder: id("f1"), reason: "shredded".to_owned() }),
+        Command::AdoptStrays(Box::new(AdoptStrays {
+            slots: vec![stray()],
+            reason: "moved".to_owned(),
+            impossible: None,
+        })),
+        Command::DisposeStrays(DisposeStrays { items: vec![item(9)], reason: "sent again".to_owned() }),
         Command::ProposeDisposal(ProposeDisposal {
             items: vec![
                 ProposedItem { item: item(7), basis: String::new() },
@@ -651,6 +662,12 @@ pub(crate) fn of_nodes() -> Vec<Command> {
             now: RestoreNow { impossible: None, voters: vec![NodeId(1), NodeId(2)] },
         })),
         Command::ReturnNode(ReturnNode { node: NodeId(2) }),
+        Command::NoteStrays(NoteStrays {
+            disk: stray().disk,
+            slots: vec![stray()],
+            items: vec![item(9)],
+            is_last: true,
+        }),
         Command::ReleaseSlots(ReleaseSlots {
             list: EraseList::new([EraseTarget::Slot(
                 DiskId::new([0xd3; 16]),
@@ -777,6 +794,12 @@ pub(crate) const fn number(command: &Command) -> u8 {
         Command::RenumberCase(_) => 180,
         Command::EnterConsequence(_) => 181,
         Command::SteerScrub(_) => 190,
+        Command::BeginBackup(_) => 240,
+        Command::FinishBackup(_) => 241,
+        Command::ForgetFolder(_) => 242,
+        Command::NoteStrays(_) => 243,
+        Command::AdoptStrays(_) => 244,
+        Command::DisposeStrays(_) => 245,
         Command::ReleaseSlots(_) => 195,
         Command::NoteCertificate(_) => 207,
         Command::ChangeMachine(_) => 196,
@@ -788,6 +811,11 @@ pub(crate) const fn number(command: &Command) -> u8 {
         Command::StepRemoval(_) => 142,
         Command::ExecuteRemoval(_) => 143,
     }
+}
+
+fn stray() -> StraySlot {
+    let (volume, slot, epoch) = (VolumeId(1), ShardIndex(2), PlacementEpoch(3));
+    StraySlot { volume, slot, epoch, node: NodeId(4), disk: DiskId::new([5; 16]) }
 }
 
 #[test]
@@ -816,6 +844,7 @@ fn there_is_a_sample_of_every_command() {
             .chain([207])
             .chain(215..=216)
             .chain([223])
+            .chain(240..=245)
             .collect::<Vec<_>>()
     );
 }

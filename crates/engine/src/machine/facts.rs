@@ -19,6 +19,7 @@ use strongroom_custody::{
         machines::ChangeMachine,
         plans::ApplyPlan,
         restore::RestoreCluster,
+        strays::AdoptStrays,
         voters::{self, ApproveVoter, ProposeVoter, VotersNow},
     },
 };
@@ -68,6 +69,11 @@ pub(super) fn filled_in(
             None => apply_plan(&mut Overlay::new(rows), told)?.err(),
         };
         return Ok(Ok(Some(Of::ApplyPlan(Box::new(ApplyPlan { impossible, ..(**told).clone() })))));
+    }
+    if let Of::AdoptStrays(told) = command {
+        let adopt = topology::Command::AdoptSlots(told.slots.clone());
+        let impossible = topology::apply(&mut Overlay::new(rows), &adopt)?.err();
+        return Ok(Ok(Some(Of::AdoptStrays(Box::new(AdoptStrays { impossible, ..(**told).clone() })))));
     }
     if let Of::ReleaseSlots(_) = command {
         let left = topology::moves::left(rows, limits::ERASE_TARGETS_MAX)?;

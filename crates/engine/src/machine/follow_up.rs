@@ -9,6 +9,7 @@ use strongroom_custody::{
         admission::{self, ApproveNode},
         machines::{ChangeMachine, MachineChange},
         restore::RestorePlan,
+        strays,
         voters::{self, ApproveVoter},
     },
 };
@@ -55,6 +56,12 @@ pub(super) fn follow_up(
         && let Err(refusal) = apply_plan(rows, plan)?
     {
         return Err(RowError::Corrupt { table: "nodes", detail: refusal.message });
+    }
+    if let strongroom_custody::Command::AdoptStrays(adopted) = command
+        && !strays::adoption_waits(rows)?
+        && let Err(refusal) = topology::apply(rows, &topology::Command::AdoptSlots(adopted.slots.clone()))?
+    {
+        return Err(RowError::Corrupt { table: "volumes", detail: refusal.message });
     }
     if let strongroom_custody::Command::ReleaseSlots(ReleaseSlots { list: Some(list) }) = command {
         let place = |target: &EraseTarget| match *target {
@@ -181,8 +188,9 @@ fn begin_anew(rows: &mut dyn Rows, seq: RecordSeq, plan: &RestorePlan) -> Result
     let before = policies::current(rows)?.ok_or_else(|| corrupt(Refusal::not_found("cluster")))?;
     let row = PolicyChangeRow { seq, before, after: plan.policy.clone(), settled: None, restored: Some(true) };
     POLICY_CHANGES.write(rows, &seq, &row);
-    for command in [topology::Command::SetVoters { voters: plan.voters.clone() }, topology::Command::BeginAnew] {
-        topology::apply(rows, &command)?.map_err(corrupt)?;
+    topology::apply(rows, &topology::Command::SetVoters { voters: plan.voters.clone() })?.map_err(corrupt)?;
+    for _ in 0..plan.lost_histories() {
+        topology::apply(rows, &topology::Command::BeginAnew)?.map_err(corrupt)?;
     }
     Ok(())
 }

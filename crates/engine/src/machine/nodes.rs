@@ -139,6 +139,7 @@ fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Resu
             }
             refusal("an old place is left on the word of the node that has the slot", "")
         }
+        topology::Command::AdoptSlots(_) => refusal("two people decide about strays", ""),
         topology::Command::BeginAnew => refusal("two people decide that a cluster begins anew", ""),
         topology::Command::UpdateNode(_) => refusal("what a node is, it says itself, and signs it", ""),
         topology::Command::NoteAbsentShards(_) => refusal("what a chunk counted without, its manifest says", ""),
@@ -225,6 +226,7 @@ pub(super) const fn is_recorded(command: &topology::Command) -> bool {
         | topology::Command::LeaveOldPlace(_)
         | topology::Command::ForgetLeft { .. }
         | topology::Command::BeginAnew
+        | topology::Command::AdoptSlots(_)
         // A node that reports nonsense must not be able to fill the ledger with it.
         | topology::Command::NoteShardFault(_)
         | topology::Command::SettleRepairs(_)

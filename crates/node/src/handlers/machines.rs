@@ -430,6 +430,7 @@ pub(super) fn concerns(
         let message = format!("{bad_shards} bad shards wait for repair");
         concerns.push(message);
     }
+    concerns.extend(super::backup::concerns(look)?);
     concerns.extend(mixed_releases(node, nodes));
     Ok(concerns)
 }

@@ -2,6 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
+use strongroom_custody::registers::backups;
 use strongroom_topology::{faults, scrubs};
 
 use crate::{metrics, node::Node};
@@ -20,6 +21,7 @@ pub(super) async fn run(node: Arc<Node>) {
         metrics::shard_faults(&node.engine.faults().counts());
         repair_queue(&node);
         scrub_ages(&node);
+        newest_backup(&node);
         metrics::upkeep();
         tokio::time::sleep(PACE).await;
     }
@@ -30,6 +32,13 @@ fn repair_queue(node: &Node) {
     match faults::queued(&*view.rows()) {
         Ok(queued) => metrics::repair_queue(queued),
         Err(error) => tracing::error!(%error, "the repair queue could not be read"),
+    }
+}
+
+fn newest_backup(node: &Node) {
+    match backups::newest(&*node.metastore.view().rows()) {
+        Ok(newest) => metrics::newest_backup(newest.map(|taken| taken.at).unwrap_or_default()),
+        Err(error) => tracing::error!(%error, "rows could not be read"),
     }
 }
 

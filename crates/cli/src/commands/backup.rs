@@ -1,0 +1,224 @@
+//! `strongroom backup`: encrypted copies of metadata and ledger in a folder, and their way back onto a node.
+
+use std::collections::BTreeMap;
+use std::io::{self, Read};
+use std::path::{Path, PathBuf};
+
+use clap::Subcommand;
+use indicatif::ProgressBar;
+use serde_json::{Value, json};
+use strongroom_client::backup::{BackupError, Backups, Stored, size_bytes};
+use strongroom_codec::{backup::BackupKey, wrap::KeyEncryptionKey};
+use strongroom_node::offline::backup::Source;
+use strongroom_proto::backup::{BackupHead, ForgetFolderRequest, ListFoldersRequest};
+use strongroom_types::{NodeId, UnixMillis};
+
+use super::cluster::restore::of_node;
+use crate::failure::{Failure, chain};
+use crate::founding::home::{Home, read_seed};
+use crate::json;
+use crate::parse::length;
+use crate::session::{Globals, Usual};
+
+/// What was copied out of another cluster lies in folders of its own.
+const DEPTH: usize = 2;
+
+/// What can be done with backups.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Backup {
+    /// Writes a backup into a folder, as ops; fetches only what the folder does not have
+    ///
+    /// A backup holds the catalogue, the ledger and the keys of items, and no footage. Only the key-encryption key opens it. After an
+    /// interruption run it again.
+    ///
+    /// Example: strongroom backup write /srv/backup
+    Write {
+        /// An empty folder, or the one of last time
+        #[arg(value_name = "DIR")]
+        folder: PathBuf,
+        /// Older backups in the folder are deleted once the new one is complete
+        #[arg(long = "keep", value_name = "LENGTH", value_parser = length, default_value = "30d")]
+        keep_ms: i64,
+    },
+    /// Reads all backups in a folder, and says which are complete; needs no cluster
+    ///
+    /// With the key it also opens the newest one, in TMPDIR, and compares all its rows with what the voters signed.
+    ///
+    /// Example: strongroom backup check /srv/backup --key-encryption-key kek --genesis cluster/genesis.cbor
+    Check {
+        /// A folder of backups, or one backup in it
+        #[arg(value_name = "PATH")]
+        path: PathBuf,
+        /// File of the key-encryption key, which recovery shares give
+        #[arg(long, value_name = "FILE", requires = "genesis")]
+        key_encryption_key: Option<PathBuf>,
+        /// The cluster's genesis file; every node has it
+        #[arg(long, value_name = "FILE", requires = "key_encryption_key")]
+        genesis: Option<PathBuf>,
+    },
+    /// The folders that hold backups, and the newest one in each
+    List,
+    /// Records that a folder of backups was destroyed: later disposals no longer name it
+    Forget {
+        /// The folder, as `strongroom backup list` names it
+        #[arg(value_name = "NAME")]
+        folder: String,
+        /// Why
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+    },
+}
+
+impl Backup {
+    pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
+        let output = globals.output();
+        match self {
+            Self::Write { folder, keep_ms } => write(globals, &folder, keep_ms).await,
+            Self::Check { path, key_encryption_key, genesis } => check(globals, &path, key_encryption_key.zip(genesis)),
+            Self::List => {
+                let folders = globals.client(Usual::Ops)?.ask(ListFoldersRequest {}).await?.folders;
+                let folders: Vec<_> = folders.iter().map(json::of).collect();
+                output.things(&folders, &["folder", "stored at=place", "taken at", "kept for=keep_ms", "by"])
+            }
+            Self::Forget { folder, reason } => {
+                let request = ForgetFolderRequest { folder_id: folder, reason, ..Default::default() };
+                output.thing(&json::of(&globals.client(Usual::Ops)?.ask(request).await?), &["record"])
+            }
+        }
+    }
+}
+
+async fn write(globals: &Globals, folder: &Path, keep_ms: i64) -> Result<(), Failure> {
+    let (client, output) = (globals.client(Usual::Ops)?, globals.output());
+    let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    let place =
+        format!("{}:{}", host.trim(), std::path::absolute(folder).map_err(Failure::file("read", folder))?.display());
+    let bar = output.bar("", 0);
+    let progress = |done, total| {
+        bar.set_length(total);
+        bar.set_position(done);
+    };
+    let written = client.write_backup(folder, place, keep_ms, &progress).await;
+    bar.finish_and_clear();
+    let written = written?;
+    let mut json = shown(&written.head);
+    (json["fetched_bytes"], json["backups_deleted"]) = (written.fetched_bytes.into(), written.deleted.into());
+    output.thing(&json, &["taken at", "record", "key", "size=size_bytes", "fetched=fetched_bytes", "backups deleted"])
+}
+
+fn check(globals: &Globals, path: &Path, keys: Option<(PathBuf, PathBuf)>) -> Result<(), Failure> {
+    let (output, backups) = (globals.output(), around(path)?);
+    let is_meant = |file: &Path| path.is_dir() || file.file_name() == path.file_name();
+    let meant: Vec<_> = backups.all().iter().filter(|stored| is_meant(&stored.path)).collect();
+    let parts: BTreeMap<_, _> =
+        meant.iter().flat_map(|stored| &stored.head.parts).map(|part| (&part.name, part.size_bytes)).collect();
+    let (bar, mut bad) = (output.bar("", parts.values().copied().fold(0, u64::saturating_add)), BTreeMap::new());
+    for (name, size_bytes) in parts {
+        bad.extend(backups.verify_part(name).err().map(|error| (name, chain(&error))));
+        bar.inc(size_bytes);
+    }
+    bar.finish_and_clear();
+    let told = |mut json: Value, file: &Path, trouble: Option<&String>| {
+        (json["file"], json["trouble"]) = (file.display().to_string().into(), json!(trouble));
+        json
+    };
+    let of_backup = |stored: &&Stored| {
+        told(shown(&stored.head), &stored.path, stored.head.parts.iter().find_map(|part| bad.get(&part.name)))
+    };
+    let of_damaged = |file: &PathBuf| told(json!({}), file, Some(&BackupError::Damaged(file.clone()).to_string()));
+    let damaged = backups.damaged().iter().filter(|file| is_meant(file));
+    let all: Vec<_> = meant.iter().map(of_backup).chain(damaged.map(of_damaged)).collect();
+    output.things(&all, &["file", "taken at", "record", "key", "size=size_bytes", "trouble"])?;
+    if let count @ 1.. = all.iter().filter(|backup| !backup["trouble"].is_null()).count() {
+        return Err(Failure::failed(format!("{count} of {} backups cannot be restored", all.len()))
+            .hint("look at the disk, and write another backup: it fetches again what is damaged"));
+    }
+    let newest = chosen(&backups, path)?;
+    let Some((key, genesis)) = keys else {
+        output.talk_page(|page| page.tell("every backup is complete"));
+        return Ok(());
+    };
+    let folder = tempfile::tempdir().map_err(Failure::file("write", &std::env::temp_dir()))?;
+    let bar = output.bar("", size_bytes(&newest.head));
+    let records = source(&backups, newest, &key, &bar)?.unpack(&genesis, NodeId(1), folder.path()).map_err(of_node)?;
+    output.talk_page(|page| {
+        page.tell(format!("the newest opens, and holds {records} records as the voters signed them"))
+    });
+    Ok(())
+}
+
+/// `strongroom node load-backup`.
+pub(super) fn load(globals: &Globals, path: &Path, key: &Path, home: &Home) -> Result<(), Failure> {
+    let (output, config, backups) = (globals.output(), home.load()?, around(path)?);
+    let hint = "`strongroom backup check` says which backups are complete; name the file of one of them";
+    // It may be the newest, and nobody is to go back further than they know.
+    if let Some(file) = backups.damaged().first().filter(|_| path.is_dir()) {
+        return Err(Failure::from(BackupError::Damaged(file.clone())).hint(hint));
+    }
+    let stored = chosen(&backups, path)?;
+    stored
+        .head
+        .parts
+        .iter()
+        .try_for_each(|part| backups.verify_part(&part.name))
+        .map_err(|error| Failure::from(error).hint(hint))?;
+    let bar = output.bar("", size_bytes(&stored.head));
+    let records = source(&backups, stored, key, &bar)?.load(&config).map_err(of_node)?;
+    bar.finish_and_clear();
+    let mut json = shown(&stored.head);
+    (json["node"], json["records"]) = (config.node.to_string().into(), records.into());
+    output.show(&json, |page| {
+        page.thing(&json, &["node", "taken at", "records"]);
+        page.tell(
+            "it lies beside the node's own metadata until two people have decided; next: `strongroom node survey`",
+        );
+    })
+}
+
+/// The backups in a folder, or beside a file.
+fn around(path: &Path) -> Result<Backups, Failure> {
+    Ok(Backups::read(&if path.is_file() { path.with_file_name(".") } else { path.to_owned() }, DEPTH)?)
+}
+
+/// The newest backup of a folder, or the one that a file is.
+fn chosen<'a>(backups: &'a Backups, path: &Path) -> Result<&'a Stored, Failure> {
+    let found = backups.all().iter().rfind(|stored| path.is_dir() || stored.path.file_name() == path.file_name());
+    found.ok_or_else(|| Failure::failed(format!("{} holds no complete backup", path.display())))
+}
+
+type Parts<'a> = Box<dyn Fn(&[u8; 32]) -> io::Result<Box<dyn Read>> + 'a>;
+
+fn source<'a>(
+    backups: &'a Backups,
+    stored: &Stored,
+    key: &Path,
+    bar: &'a ProgressBar,
+) -> Result<Source<Parts<'a>>, Failure> {
+    let key = BackupKey::of(&KeyEncryptionKey::from_bytes(*read_seed(key)?));
+    let wanted = hex::encode(&stored.head.key_id);
+    if wanted != key.kek().to_string() {
+        return Err(Failure::failed(format!("the backup opens with key {wanted}, and this is key {}", key.kek()))
+            .hint("take the recovery shares that were in use when it was written"));
+    }
+    let part: Parts<'a> =
+        Box::new(|name| Ok(Box::new(bar.wrap_read(backups.open_part(name).map_err(io::Error::other)?))));
+    Ok(Source { key, contents: stored.head.contents.to_vec(), part })
+}
+
+fn shown(head: &BackupHead) -> Value {
+    json!({
+        "taken_at": UnixMillis(head.taken_at_unix_ms).to_string(),
+        "record": head.record_seq,
+        "key": hex::encode(&head.key_id),
+        "size_bytes": size_bytes(head),
+    })
+}
+
+impl From<BackupError> for Failure {
+    fn from(error: BackupError) -> Self {
+        match error {
+            BackupError::Client(error) => error.into(),
+            other => Self::failed(chain(&other)),
+        }
+    }
+}

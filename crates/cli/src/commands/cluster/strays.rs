@@ -1,0 +1,77 @@
+//! `strongroom cluster strays`: shards that are newer than the metadata that was restored, and what two people decide about them.
+
+use clap::Subcommand;
+use serde_json::json;
+use strongroom_proto::backup::{AdoptStraysRequest, DisposeStraysRequest, ListStraysRequest, ListStraysResponse};
+use strongroom_types::NodeId;
+
+use crate::failure::Failure;
+use crate::json;
+use crate::output::Output;
+use crate::session::{Globals, Usual};
+
+/// What can be decided about strays.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Strays {
+    /// Lets volumes name the disks where their slots were found; two people of ops or security run it, one after the other
+    Adopt {
+        /// Leave out what this node has found; say it again for each
+        #[arg(long, value_name = "NODE")]
+        without: Vec<NodeId>,
+        /// Why
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+    },
+    /// Erases the shards of items that the metadata does not know; two people of legal or the head run it, one after the other
+    Dispose {
+        /// Why
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+    },
+}
+
+pub(super) async fn run(globals: &Globals, step: Option<Strays>) -> Result<(), Failure> {
+    let usual = if matches!(step, Some(Strays::Dispose { .. })) { Usual::Legal } else { Usual::Ops };
+    let (client, output) = (globals.client(usual)?, globals.output());
+    let mut listed = client.ask(ListStraysRequest {}).await?;
+    if let Some(Strays::Adopt { without, .. }) = &step {
+        listed.slots.retain(|slot| !without.contains(&NodeId(slot.node_id)));
+    }
+    let (record, waits) = match (step, listed.slots.first().cloned(), listed.item_ids.first().cloned()) {
+        (Some(Strays::Adopt { reason, .. }), Some(first), _) => {
+            let signed =
+                client.decide(AdoptStraysRequest { slots: listed.slots, reason, ..Default::default() }).await?;
+            (signed.record_seq, client.ask(ListStraysRequest {}).await?.slots.contains(&first))
+        }
+        (Some(Strays::Dispose { reason }), _, Some(first)) => {
+            let request = DisposeStraysRequest { item_ids: listed.item_ids, reason, ..Default::default() };
+            (
+                client.decide(request).await?.record_seq,
+                client.ask(ListStraysRequest {}).await?.item_ids.contains(&first),
+            )
+        }
+        _ => return show(output, &listed),
+    };
+    let json = json!({ "record": record, "decided": !waits });
+    output.show(&json, |page| {
+        page.thing(&json, &["record"]);
+        page.tell(if waits {
+            "nothing happens until a second person has run the same command"
+        } else {
+            "two people have decided it; `strongroom cluster strays` shows whether there are more"
+        });
+    })
+}
+
+fn show(output: Output, listed: &ListStraysResponse) -> Result<(), Failure> {
+    let json = json::of(listed);
+    output.show(&json, |page| {
+        page.things(&json["slots"], &["volume", "slot", "node", "disk"]);
+        page.tell(format!("slots that can be adopted: {}", listed.slots.len()));
+        page.tell(format!("items that the metadata does not know: {}", listed.item_ids.len()));
+        listed.item_ids.iter().for_each(|item| page.line(format!("  {}", hex::encode(item))));
+        for node in &listed.waiting_node_ids {
+            page.tell(format!("{} has not looked through all its disks yet", NodeId(*node)));
+        }
+    })
+}

@@ -1,0 +1,100 @@
+//! `strongroom fsck`: checks disks, nodes or a whole cluster that do not run.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+
+use clap::Args;
+use serde_json::{Value, json};
+use strongroom_node::offline::fsck::{self, Report};
+use strongroom_types::ItemId;
+
+use super::cluster::restore::of_node;
+use crate::failure::Failure;
+use crate::founding::home::Home;
+use crate::session::Globals;
+
+/// Items that the text names; JSON names all.
+const NAMED_MAX: usize = 20;
+
+#[derive(Debug, Args)]
+pub(crate) struct Fsck {
+    /// Folders of disks, or of nodes; a node stands for its metadata and all its disks
+    #[arg(required = true, value_name = "DIR")]
+    folders: Vec<PathBuf>,
+}
+
+impl Fsck {
+    pub(crate) fn run(self, globals: &Globals) -> Result<(), Failure> {
+        let (output, mut nodes, mut disks) = (globals.output(), Vec::new(), Vec::new());
+        let whole = |path: &PathBuf| path.canonicalize().map_err(Failure::file("read", path));
+        for folder in self.folders.iter().map(whole).collect::<Result<BTreeSet<_>, _>>()? {
+            let home = Home::at(&folder);
+            home.refuse_other_user()?;
+            if home.config().exists() {
+                nodes.push(home.load()?);
+            } else {
+                disks.push(folder);
+            }
+        }
+        let runtime = tokio::runtime::Runtime::new().map_err(|error| Failure::caused_by("could not start", &error))?;
+        let bar = output.counter("shards", 0);
+        let report = fsck::check(runtime.handle(), &nodes, &disks, &|done, total| {
+            bar.set_length(total);
+            bar.set_position(done);
+        });
+        bar.finish_and_clear();
+        let report = report.map_err(of_node)?;
+        let (json, is_good) = (shown(&report), report.troubles.is_empty() && report.damaged.is_empty());
+        output.show(&json, |page| {
+            page.thing(&json, &["records"]);
+            page.things(&json["disks"], &["folder", "shards good", "shards corrupt", "shards missing", "shards extra"]);
+            for (folder, what) in &report.troubles {
+                page.line(format!("{}: {}", folder.display(), output.lang.say(what)));
+            }
+            report
+                .lost
+                .iter()
+                .take(NAMED_MAX)
+                .for_each(|item| page.tell(format!("item {item} cannot be read any more")));
+            if report.records.is_none() {
+                page.tell(
+                    "without metadata it is not known whether shards are missing: name the folder of a node, too",
+                );
+            }
+            if is_good {
+                page.tell("nothing is wrong");
+            }
+        })?;
+        if is_good {
+            return Ok(());
+        }
+        let (troubles, damaged, lost) = (report.troubles.len(), report.damaged.len(), report.lost.len());
+        Err(Failure::failed(format!("{troubles} faults of disks or metadata; {damaged} items have bad shards, and {lost} of them cannot be read"))
+            .hint("nothing was repaired. A running cluster repairs shards: `strongroom cluster scrub start`; --output json names every item"))
+    }
+}
+
+fn shown(report: &Report) -> Value {
+    let named = |items: &BTreeSet<ItemId>| items.iter().map(ToString::to_string).collect::<Vec<_>>();
+    let disks = report.disks.iter().map(|(disk, counts)| {
+        json!({
+            "disk": disk.to_string(),
+            "folder": counts.path.display().to_string(),
+            "shards_good": counts.good,
+            "shards_corrupt": counts.corrupt,
+            "shards_missing": counts.missing,
+            "shards_extra": counts.extra,
+        })
+    });
+    let mut disks: Vec<_> = disks.collect();
+    disks.sort_by_key(|disk| disk["folder"].to_string());
+    let troubles =
+        report.troubles.iter().map(|(folder, what)| json!({ "folder": folder.display().to_string(), "trouble": what }));
+    json!({
+        "records": report.records,
+        "disks": disks,
+        "troubles": troubles.collect::<Vec<_>>(),
+        "damaged_items": named(&report.damaged),
+        "lost_items": named(&report.lost),
+    })
+}

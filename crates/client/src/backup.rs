@@ -1,0 +1,164 @@
+//! Backups of a cluster's metadata, into a folder. This side has no key: it stores what a voter has encrypted.
+//!
+//! ```text
+//!  parts that are here, read again ─ TakeBackup ─ parts that are not ─ the head ─ old backups go ─ FinishBackup
+//! ```
+//! A backup exists once its head is written. A run that was broken off leaves complete parts, which the next one does not fetch again.
+
+mod folder;
+
+use std::collections::BTreeSet;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use bytes::Bytes;
+use strongroom_proto::backup::{BackupHead, FinishBackupRequest, TakeBackupRequest};
+use strongroom_proto::rpc;
+use tonic::{Request, Status};
+
+use crate::call::{Attempts, Client, Endpoint};
+use crate::error::ClientError;
+pub use folder::{Backups, Stored};
+use folder::{Draft, Kind};
+
+/// Without a complete part for this long, from any node, it ends.
+const PATIENCE: Duration = Duration::from_secs(90);
+/// A node that says nothing for this long is given up. It writes a snapshot before its first message.
+const SILENCE_MAX: Duration = Duration::from_secs(150);
+
+/// What a run has done.
+#[derive(Debug)]
+pub struct Written {
+    pub head: BackupHead,
+    /// What the folder did not have.
+    pub fetched_bytes: u64,
+    /// Backups whose time was over.
+    pub deleted: usize,
+}
+
+/// Why a backup was not written or read.
+#[derive(Debug, thiserror::Error)]
+pub enum BackupError {
+    #[error(transparent)]
+    Client(#[from] ClientError),
+    #[error("could not {doing} {path}")]
+    File { doing: &'static str, path: PathBuf, source: io::Error },
+    #[error("{0} holds other files than backups of this cluster: name an empty folder")]
+    Foreign(PathBuf),
+    #[error("another backup is being written to {0}")]
+    Busy(PathBuf),
+    #[error("{0} is damaged")]
+    Damaged(PathBuf),
+    #[error("the new backup is complete, and no old one was deleted, because {0} is damaged: delete that file")]
+    Undeleted(PathBuf),
+    #[error("part {0} is missing")]
+    Missing(String),
+}
+
+/// Why one attempt ended.
+#[derive(Debug, thiserror::Error)]
+#[error(transparent)]
+enum Broken {
+    Node(#[from] Status),
+    Here(#[from] BackupError),
+}
+
+/// One run.
+struct Run<'a> {
+    folder: &'a Path,
+    request: TakeBackupRequest,
+    attempts: Attempts,
+    fetched_bytes: u64,
+    progress: &'a (dyn Fn(u64, u64) + Sync),
+}
+
+impl Client {
+    /// Writes a backup into `folder`, and deletes those there that are more than `keep_ms` older. `place` tells people where the
+    /// folder is. `progress` gets the bytes that are there, and those of the whole. Files are read and written on this task.
+    ///
+    /// # Errors
+    /// [`BackupError`]. Earlier backups stay as they were, and doing it again goes on.
+    pub async fn write_backup(
+        &self,
+        folder: &Path,
+        place: String,
+        keep_ms: i64,
+        progress: &(dyn Fn(u64, u64) + Sync),
+    ) -> Result<Written, BackupError> {
+        let (_lock, folder_id) = folder::claim(folder, self.cluster())?;
+        let before = Backups::read(folder, 0)?;
+        // Each voter has other files: the one of last time has the fewest that are new.
+        if let Some(newest) = before.all().last() {
+            self.prefer(&newest.head.endpoint);
+        }
+        let request =
+            TakeBackupRequest { folder_id: folder_id.clone(), place, keep_ms, present_parts: before.of_use() };
+        let mut run = Run { folder, request, attempts: Attempts::new(PATIENCE, 1), fetched_bytes: 0, progress };
+        let head = loop {
+            let endpoint = self.endpoint()?;
+            match run.fetch(self, &endpoint).await {
+                Ok(head) => break head,
+                Err(Broken::Node(status)) => self.recover(&mut run.attempts, &endpoint, &status).await?,
+                Err(Broken::Here(error)) => return Err(error),
+            }
+        };
+        folder::write_head(folder, &head)?;
+        self.ask(FinishBackupRequest { folder_id, begun_record_seq: head.record_seq, ..Default::default() }).await?;
+        // After a long pause the one before stays, too: the new one is not to be all that there is.
+        let previous =
+            before.all().last().filter(|_| keep_ms > 0).map_or(i64::MAX, |stored| stored.head.taken_at_unix_ms);
+        let deleted =
+            Backups::read(folder, 0)?.delete_before(head.taken_at_unix_ms.saturating_sub(keep_ms).min(previous))?;
+        Ok(Written { head, fetched_bytes: run.fetched_bytes, deleted })
+    }
+}
+
+impl Run<'_> {
+    /// Has one node take a backup, and stores its parts.
+    async fn fetch(&mut self, client: &Client, endpoint: &Endpoint) -> Result<BackupHead, Broken> {
+        let wrong = || BackupError::from(ClientError::protocol("its backup is not as it announced"));
+        let early = || Status::unavailable("the stream ended before everything was received");
+        let call = rpc::listen(endpoint.channel.clone(), Request::new(self.request.clone()));
+        let mut stream = in_time(call).await?.into_inner();
+        let head = in_time(stream.message()).await?.ok_or_else(early)?.head;
+        let head = head.filter(|head| head.cluster_id == client.cluster().as_bytes()[..]).ok_or_else(wrong)?;
+        let present: BTreeSet<Bytes> = self.request.present_parts.iter().cloned().collect();
+        let lacking: Vec<_> = head.parts.iter().filter(|part| !present.contains(&part.name)).collect();
+        let total = size_bytes(&head);
+        let mut done = lacking.iter().fold(total, |done, part| done.saturating_sub(part.size_bytes));
+        for part in lacking {
+            let name = part.name[..].try_into().map_err(|_| wrong())?;
+            let (mut draft, mut left) = (Draft::begin(self.folder, Kind::Part, name)?, part.size_bytes);
+            while left > 0 {
+                let data = in_time(stream.message()).await?.ok_or_else(early)?.data;
+                let length = data.len() as u64;
+                left = left.checked_sub(length).filter(|_| length > 0).ok_or_else(wrong)?;
+                draft.write(&data)?;
+                done = done.saturating_add(length);
+                (self.progress)(done, total);
+            }
+            draft.finish(&format!("{}.part", hex::encode(name)))?;
+            self.request.present_parts.push(part.name.clone());
+            self.fetched_bytes += part.size_bytes;
+            // Small files are new in each snapshot, and would keep a run alive that never gets further.
+            if part.size_bytes >= 1 << 20 {
+                self.attempts.refresh();
+            }
+        }
+        // The earlier of two clocks: a wrong one deletes nothing early, and makes no backup the newest for good.
+        let taken_at_unix_ms = head.taken_at_unix_ms.min(client.now().0);
+        Ok(BackupHead { endpoint: endpoint.address.clone(), taken_at_unix_ms, ..head })
+    }
+}
+
+/// The length of all parts of a backup.
+#[must_use]
+pub fn size_bytes(head: &BackupHead) -> u64 {
+    head.parts.iter().map(|part| part.size_bytes).fold(0, u64::saturating_add)
+}
+
+async fn in_time<T>(answer: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
+    let answer = tokio::time::timeout(SILENCE_MAX, answer).await;
+    answer.unwrap_or_else(|_| Err(Status::deadline_exceeded("the node fell silent")))
+}

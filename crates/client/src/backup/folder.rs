@@ -1,0 +1,245 @@
+//! A folder of backups. Each file says itself what it is, so that copies under other names do as well.
+//!
+//! ```text
+//!  strongroom-backups          the cluster, and the name of this folder; locked while a backup is written
+//!  20260301-093000-812.backup  "SRBACKH1" ‖ 32 zeros ‖ BackupHead ‖ BLAKE3 of all before it
+//!  5f0c….part                  "SRBACKP1" ‖ its name ‖ encrypted pieces ‖ BLAKE3 of all before it
+//! ```
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File, TryLockError};
+use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::path::{Path, PathBuf};
+
+use bytes::Bytes;
+use prost::Message;
+use strongroom_proto::backup::BackupHead;
+use strongroom_types::{ClusterId, UnixMillis};
+
+use super::BackupError;
+use crate::file;
+
+const MARKER: &str = "strongroom-backups";
+const DRAFT: &str = "unfinished";
+/// Kind and name.
+const HEADER_BYTES: usize = 40;
+
+/// What a file is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    Head,
+    Part,
+}
+
+impl Kind {
+    const fn magic(self) -> &'static [u8; 8] {
+        match self {
+            Self::Head => b"SRBACKH1",
+            Self::Part => b"SRBACKP1",
+        }
+    }
+}
+
+/// A backup whose head is good.
+#[derive(Debug)]
+pub struct Stored {
+    pub path: PathBuf,
+    pub head: BackupHead,
+}
+
+/// What a folder holds.
+#[derive(Debug, Default)]
+pub struct Backups {
+    heads: Vec<Stored>,
+    damaged: Vec<PathBuf>,
+    parts: BTreeMap<Bytes, PathBuf>,
+}
+
+impl Backups {
+    /// Reads the heads in a folder, and in those down to `depth` levels below it. Other files are passed over.
+    ///
+    /// # Errors
+    /// [`BackupError`] where the folder cannot be listed.
+    pub fn read(folder: &Path, depth: usize) -> Result<Self, BackupError> {
+        let mut found = Self::default();
+        found.add(folder, depth).map_err(failed("read", folder))?;
+        found.heads.sort_by_key(|stored| (stored.head.taken_at_unix_ms, stored.head.record_seq));
+        Ok(found)
+    }
+
+    /// Oldest first.
+    #[must_use]
+    pub fn all(&self) -> &[Stored] {
+        &self.heads
+    }
+
+    /// Heads that cannot be read.
+    #[must_use]
+    pub fn damaged(&self) -> &[PathBuf] {
+        &self.damaged
+    }
+
+    /// Reads a part and compares it with its digest.
+    ///
+    /// # Errors
+    /// [`BackupError`] where it is missing or damaged.
+    pub fn verify_part(&self, name: &[u8]) -> Result<(), BackupError> {
+        verify(self.path_of(name)?)
+    }
+
+    /// A part, at its first encrypted piece.
+    ///
+    /// # Errors
+    /// [`BackupError`] where it is missing or does not open.
+    pub fn open_part(&self, name: &[u8]) -> Result<File, BackupError> {
+        let path = self.path_of(name)?;
+        let opened =
+            File::open(path).and_then(|mut file| file.seek(SeekFrom::Start(HEADER_BYTES as u64)).map(|_| file));
+        opened.map_err(failed("read", path))
+    }
+
+    /// The good parts that the next backup may have, too: those of the newest, and those that a run left which was broken off.
+    pub(super) fn of_use(&self) -> Vec<Bytes> {
+        let (named, newest) = (parts_of(&self.heads), parts_of(self.heads.last()));
+        let wanted = self.parts.keys().filter(|name| newest.contains(name) || !named.contains(name));
+        wanted.filter(|name| self.verify_part(name).is_ok()).cloned().collect()
+    }
+
+    /// Deletes the backups from before a time, then the parts that no other one has. Answers how many backups went.
+    pub(super) fn delete_before(self, unix_ms: i64) -> Result<usize, BackupError> {
+        // Nobody knows which parts it needs, and it may be readable again tomorrow.
+        if let Some(path) = self.damaged.first() {
+            return Err(BackupError::Undeleted(path.clone()));
+        }
+        let (old, kept) =
+            self.heads.split_at(self.heads.partition_point(|stored| stored.head.taken_at_unix_ms < unix_ms));
+        let needed = parts_of(kept);
+        let needless = self.parts.iter().filter(|(name, _)| !needed.contains(name)).map(|(_, path)| path);
+        for path in old.iter().map(|stored| &stored.path).chain(needless) {
+            file::remove(path).and_then(|()| file::sync_folder(path)).map_err(failed("delete", path))?;
+        }
+        Ok(old.len())
+    }
+
+    fn path_of(&self, name: &[u8]) -> Result<&PathBuf, BackupError> {
+        self.parts.get(name).ok_or_else(|| BackupError::Missing(hex::encode(name)))
+    }
+
+    fn add(&mut self, folder: &Path, depth: usize) -> io::Result<()> {
+        for entry in fs::read_dir(folder)? {
+            let path = entry?.path();
+            if path.is_dir() && depth > 0 && !path.ends_with("lost+found") {
+                self.add(&path, depth - 1)?;
+            }
+            if !path.is_file() || path.ends_with(DRAFT) {
+                continue;
+            }
+            let mut header = [0; HEADER_BYTES];
+            // What cannot be read is missed where it is needed.
+            let _ = File::open(&path).and_then(|mut file| file.read_exact(&mut header));
+            if let Some(name) = header.strip_prefix(Kind::Part.magic()) {
+                self.parts.insert(Bytes::copy_from_slice(name), path);
+            } else if header.starts_with(Kind::Head.magic()) || path.extension().is_some_and(|end| end == "backup") {
+                match read_head(&path) {
+                    Some(head) => self.heads.push(Stored { path, head }),
+                    None => self.damaged.push(path),
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Makes a folder one for this cluster's backups, unless it is. Answers a lock on it, and its name.
+pub(super) fn claim(folder: &Path, cluster: ClusterId) -> Result<(File, String), BackupError> {
+    file::create_folder(folder).map_err(failed("create", folder))?;
+    let path = folder.join(MARKER);
+    let mut entries = fs::read_dir(folder).map_err(failed("read", folder))?.flatten();
+    if !path.exists() && entries.any(|entry| entry.file_name() != "lost+found") {
+        return Err(BackupError::Foreign(folder.to_owned()));
+    }
+    let mut marker =
+        File::options().read(true).append(true).create(true).open(&path).map_err(failed("write", &path))?;
+    // Other errors come from network file systems that know no locks.
+    if let Err(TryLockError::WouldBlock) = marker.try_lock() {
+        return Err(BackupError::Busy(folder.to_owned()));
+    }
+    let mut text = io::read_to_string(&marker).map_err(failed("read", &path))?;
+    if text.is_empty() {
+        text = format!("{cluster} {}\n", hex::encode(rand::random::<[u8; 6]>()));
+        let written = marker.write_all(text.as_bytes()).and_then(|()| marker.sync_all());
+        written.and_then(|()| file::sync_folder(&path)).map_err(failed("write", &path))?;
+    }
+    let name = text.strip_prefix(&cluster.to_string()).ok_or_else(|| BackupError::Foreign(folder.to_owned()))?;
+    Ok((marker, name.trim().to_owned()))
+}
+
+/// Completes a backup whose parts are durable.
+pub(super) fn write_head(folder: &Path, head: &BackupHead) -> Result<(), BackupError> {
+    let time: String =
+        UnixMillis(head.taken_at_unix_ms).to_string().chars().take("2026-03-01T09:30:00".len()).collect();
+    let mut draft = Draft::begin(folder, Kind::Head, [0; 32])?;
+    draft.write(&head.encode_to_vec())?;
+    draft.finish(&format!("{}-{}.backup", time.replace(['-', ':'], "").replace('T', "-"), head.record_seq))
+}
+
+/// The one file that is being written.
+pub(super) struct Draft {
+    path: PathBuf,
+    file: File,
+    hasher: blake3::Hasher,
+}
+
+impl Draft {
+    pub(super) fn begin(folder: &Path, kind: Kind, name: [u8; 32]) -> Result<Self, BackupError> {
+        let path = folder.join(DRAFT);
+        let file = File::create(&path).map_err(failed("write", &path))?;
+        let mut draft = Self { path, file, hasher: blake3::Hasher::new() };
+        draft.write(&[&kind.magic()[..], &name].concat())?;
+        Ok(draft)
+    }
+
+    pub(super) fn write(&mut self, bytes: &[u8]) -> Result<(), BackupError> {
+        self.hasher.update(bytes);
+        self.file.write_all(bytes).map_err(failed("write", &self.path))
+    }
+
+    /// Syncs it, reads it back, and gives it its name.
+    pub(super) fn finish(mut self, name: &str) -> Result<(), BackupError> {
+        let digest = self.hasher.finalize();
+        self.write(digest.as_bytes())?;
+        self.file.sync_all().map_err(failed("write", &self.path))?;
+        verify(&self.path)?;
+        let path = self.path.with_file_name(name);
+        fs::rename(&self.path, &path).and_then(|()| file::sync_folder(&path)).map_err(failed("write", &path))
+    }
+}
+
+fn parts_of<'a>(backups: impl IntoIterator<Item = &'a Stored>) -> BTreeSet<&'a Bytes> {
+    backups.into_iter().flat_map(|stored| &stored.head.parts).map(|part| &part.name).collect()
+}
+
+fn read_head(path: &Path) -> Option<BackupHead> {
+    let bytes = fs::read(path).ok()?;
+    let (body, digest) = bytes.split_last_chunk::<{ blake3::OUT_LEN }>()?;
+    let is_good = body.starts_with(Kind::Head.magic()) && blake3::hash(body) == *digest;
+    BackupHead::decode(body.get(HEADER_BYTES..).filter(|_| is_good)?).ok()
+}
+
+/// Compares a file, as the medium has it, with the digest at its end.
+fn verify(path: &Path) -> Result<(), BackupError> {
+    let fits = || -> io::Result<bool> {
+        let (mut file, mut digest) = (File::open(path)?, Vec::new());
+        // Advice: where it is not taken, the cached bytes are compared.
+        let _ = rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed);
+        let length = file.metadata()?.len().saturating_sub(blake3::OUT_LEN as u64);
+        let found = blake3::Hasher::new().update_reader((&file).take(length))?.finalize();
+        file.read_to_end(&mut digest)?;
+        Ok(found == digest[..])
+    };
+    if fits().map_err(failed("read", path))? { Ok(()) } else { Err(BackupError::Damaged(path.to_owned())) }
+}
+
+fn failed(doing: &'static str, path: &Path) -> impl FnOnce(io::Error) -> BackupError {
+    move |source| BackupError::File { doing, path: path.to_owned(), source }
+}

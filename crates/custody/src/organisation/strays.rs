@@ -1,0 +1,227 @@
+//! Strays 无主分片: shards that are newer than the metadata with which a cluster began anew (semantics C3).
+//!
+//! ```text
+//!  each disk is looked through once ─┬─ a slot that had moved there ── two people ─▶ adopted: the volume names that disk
+//!                                    └─ an item that nobody knows ──── two people ─▶ erased, against a permit
+//! ```
+//! Nothing happens to them otherwise. An unknown item cannot be adopted: its key was in the metadata that is lost.
+
+use std::collections::BTreeMap;
+
+use strongroom_types::{
+    DiskId, EraseList, EraseTarget, ItemId, NodeId, PrincipalId, Reason, RecordSeq, Refusal, StraySlot, VolumeId,
+    limits,
+    rows::{RowError, Rows, Table, encode},
+};
+
+use crate::{
+    base::{
+        act::Act,
+        check::{check_given, names, sha256},
+        record::{Fact, Value},
+        step::Stop,
+    },
+    disposal::erasure,
+    ingest::upload::UPLOADS,
+    item::{ITEMS, tombstone::TOMBSTONES},
+    organisation::restore,
+    registers::{access, decision::Decision},
+};
+
+/// A node has one slot of a volume at most.
+pub const STRAY_SLOTS: Table<(VolumeId, NodeId), StraySlot> = Table::new(241, "stray_slots");
+pub const STRAY_ITEMS: Table<ItemId, ItemId> = Table::new(242, "stray_items");
+/// The restore after which each disk was looked through last.
+pub const SEARCHED: Table<(NodeId, DiskId), RecordSeq> = Table::new(243, "strays_searched");
+/// Who signed first, and the digest of the list that they signed; by act.
+pub const FIRST_SIGNED: Table<u64, (PrincipalId, [u8; 32])> = Table::new(244, "strays_first_signed");
+
+/// Slots or items in one command.
+pub const STRAYS_MAX: usize = limits::ERASE_TARGETS_MAX;
+
+/// What a node found on one of its disks.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct NoteStrays {
+    #[n(0)]
+    pub disk: DiskId,
+    #[n(1)]
+    pub slots: Vec<StraySlot>,
+    #[n(2)]
+    pub items: Vec<ItemId>,
+    /// Whether this is all.
+    #[n(3)]
+    pub is_last: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct AdoptStrays {
+    #[n(0)]
+    pub slots: Vec<StraySlot>,
+    #[n(1)]
+    pub reason: String,
+    /// Why the topology refuses it. `engine::machine` fills it in.
+    #[n(2)]
+    pub impossible: Option<Refusal>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct DisposeStrays {
+    #[n(0)]
+    pub items: Vec<ItemId>,
+    #[n(1)]
+    pub reason: String,
+}
+
+/// Whether one person has signed an adoption, and the second has not.
+///
+/// # Errors
+/// [`RowError`] where the rows cannot be read.
+pub fn adoption_waits(rows: &dyn Rows) -> Result<bool, RowError> {
+    Ok(FIRST_SIGNED.read(rows, &signed_key(Act::StrayAdopt))?.is_some())
+}
+
+/// Whether a disk still has to be looked through.
+///
+/// # Errors
+/// [`RowError`] where the rows cannot be read.
+pub fn is_due(rows: &dyn Rows, node: NodeId, disk: DiskId) -> Result<bool, RowError> {
+    Ok(restore::last(rows)?.map(|row| row.seq) > SEARCHED.read(rows, &(node, disk))?)
+}
+
+/// Whether the metadata knows an item: as sealed, under way or gone.
+///
+/// # Errors
+/// [`RowError`] where the rows cannot be read.
+pub fn is_known(rows: &dyn Rows, item: ItemId) -> Result<bool, RowError> {
+    Ok(ITEMS.read(rows, &item)?.is_some()
+        || UPLOADS.read(rows, &item)?.is_some()
+        || TOMBSTONES.read(rows, &item)?.is_some())
+}
+
+/// As many slots as one decision takes. Those of a volume come together.
+///
+/// # Errors
+/// [`RowError`] where the rows cannot be read.
+pub fn slots(rows: &dyn Rows) -> Result<Vec<StraySlot>, RowError> {
+    let mut slots: Vec<_> = STRAY_SLOTS.scan(rows, &(), None, STRAYS_MAX)?.into_iter().map(|(_, slot)| slot).collect();
+    if let Some(last) = slots.get(STRAYS_MAX - 1).copied() {
+        slots.retain(|slot| slot.volume != last.volume);
+    }
+    Ok(slots)
+}
+
+/// As many items as one decision takes. A small original is stored a moment before it is sealed: it may have been noted, and is left out.
+///
+/// # Errors
+/// [`RowError`] where the rows cannot be read.
+pub fn items(rows: &dyn Rows) -> Result<Vec<ItemId>, RowError> {
+    let (mut items, mut after) = (Vec::new(), None::<Vec<u8>>);
+    loop {
+        let page = STRAY_ITEMS.scan(rows, &(), after.as_deref(), STRAYS_MAX - items.len())?;
+        if page.is_empty() {
+            return Ok(items);
+        }
+        for (key, item) in page {
+            after = Some(key);
+            if !is_known(rows, item)? {
+                items.push(item);
+            }
+        }
+    }
+}
+
+pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteStrays) -> Result<RecordSeq, Stop> {
+    let (node, NoteStrays { disk, slots, items, is_last }) = (decision.node()?, command);
+    let restored = restore::last(&*decision.rows)?.ok_or_else(|| Refusal::not_found("restore of this cluster"))?;
+    if slots.len().max(items.len()) > STRAYS_MAX || slots.iter().any(|slot| (slot.node, slot.disk) != (node, *disk)) {
+        return Err(
+            Refusal::invalid(format!("a node names at most {STRAYS_MAX} strays at once, of its own disk")).into()
+        );
+    }
+    for slot in slots {
+        if STRAY_SLOTS.read(&*decision.rows, &(slot.volume, node))?.is_none_or(|known| known.epoch < slot.epoch) {
+            STRAY_SLOTS.write(decision.rows, &(slot.volume, node), slot);
+        }
+    }
+    items.iter().for_each(|item| STRAY_ITEMS.write(decision.rows, item, item));
+    if *is_last {
+        SEARCHED.write(decision.rows, &(node, *disk), &restored.seq);
+    }
+    let count = (slots.len() + items.len()) as u64;
+    let facts = BTreeMap::from([(Fact::Disk, disk.as_bytes().as_slice().into()), (Fact::Count, count.into())]);
+    Ok(decision.record(Act::StrayNote, "C3", Vec::new(), facts))
+}
+
+pub(crate) fn adopt(decision: &mut Decision<'_>, command: &AdoptStrays) -> Result<RecordSeq, Stop> {
+    let (is_second, mut facts) = sign(decision, Act::StrayAdopt, &command.slots, &command.reason)?;
+    for slot in &command.slots {
+        if STRAY_SLOTS.read(&*decision.rows, &(slot.volume, slot.node))? != Some(*slot) {
+            return Err(not_listed(slot));
+        }
+    }
+    if let Some(refusal) = &command.impossible {
+        return Err(refusal.clone().into());
+    }
+    if is_second {
+        command.slots.iter().for_each(|slot| STRAY_SLOTS.remove(decision.rows, &(slot.volume, slot.node)));
+    }
+    facts.insert(Fact::Moved, command.slots.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ").into());
+    Ok(decision.record(Act::StrayAdopt, "C3", Vec::new(), facts))
+}
+
+pub(crate) fn dispose(decision: &mut Decision<'_>, command: &DisposeStrays) -> Result<RecordSeq, Stop> {
+    let (is_second, mut facts) = sign(decision, Act::StrayDispose, &command.items, &command.reason)?;
+    for item in &command.items {
+        // Whatever a node has noted: what the metadata knows goes by a disposal alone.
+        if STRAY_ITEMS.read(&*decision.rows, item)?.is_none() || is_known(&*decision.rows, *item)? {
+            return Err(not_listed(item));
+        }
+    }
+    if is_second {
+        let list = EraseList::new(command.items.iter().copied().map(EraseTarget::Item)).expect("they were counted");
+        facts.extend(erasure::permit_facts(decision, Fact::EraseRoot, &list)?);
+        let seq = decision.next_seq();
+        erasure::order(decision.rows, seq, None, list);
+        command.items.iter().for_each(|item| STRAY_ITEMS.remove(decision.rows, item));
+    }
+    Ok(decision.record(Act::StrayDispose, "C3", command.items.clone(), facts))
+}
+
+/// Takes a signature under a list. Answers whether another person has signed the same list before, and the facts for the record.
+fn sign<T: minicbor::Encode<()>>(
+    decision: &mut Decision<'_>,
+    act: Act,
+    list: &[T],
+    reason: &str,
+) -> Result<(bool, BTreeMap<Fact, Value>), Stop> {
+    let by = decision.authorize(act)?;
+    if !(1..=STRAYS_MAX).contains(&list.len()) {
+        return Err(Refusal::invalid(format!("one decision is about 1 to {STRAYS_MAX} strays")).into());
+    }
+    access::whole_agency(&by)?;
+    check_given("the reason", reason, "C3")?;
+    let (key, digest) = (signed_key(act), sha256(&encode(&list)));
+    let mut facts = BTreeMap::from([(Fact::ReasonGiven, reason.into())]);
+    let Some((first, _)) = FIRST_SIGNED.read(&*decision.rows, &key)?.filter(|(_, signed)| *signed == digest) else {
+        FIRST_SIGNED.write(decision.rows, &key, &(by.id, digest));
+        return Ok((false, facts));
+    };
+    access::different_person(&by.id, &first, "two people decide about strays")?;
+    FIRST_SIGNED.remove(decision.rows, &key);
+    facts.insert(Fact::DecidedBy, names(&[first, by.id]).into());
+    Ok((true, facts))
+}
+
+fn signed_key(act: Act) -> u64 {
+    u64::from(act == Act::StrayDispose)
+}
+
+fn not_listed(stray: &dyn std::fmt::Display) -> Stop {
+    Refusal::new(
+        Reason::WrongState,
+        "C3",
+        format!("{stray} is no stray"),
+        "list them again: `strongroom cluster strays`",
+    )
+    .into()
+}

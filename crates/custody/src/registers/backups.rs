@@ -1,0 +1,158 @@
+//! The register of backups 备份: which folders hold copies of the metadata, and for how long.
+//!
+//! A backup holds the wrapped keys of all items, also of those that are disposed of later. So a folder is registered before the
+//! first byte goes there, and every disposal and removal names the folders that there are (semantics C4).
+
+use std::collections::BTreeMap;
+
+use strongroom_types::{
+    IdempotencyKey, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis,
+    rows::{RowError, Rows, Table},
+};
+
+use crate::{
+    base::{
+        act::Act,
+        check::check_given,
+        record::{Fact, Value},
+        step::Stop,
+    },
+    registers::{access, decision::Decision},
+};
+
+/// Folders by the name that was drawn for each.
+pub const BACKUP_FOLDERS: Table<IdempotencyKey, FolderRow> = Table::new(240, "backup_folders");
+
+const FOLDERS_MAX: usize = 32;
+const KEEP_MS_MAX: i64 = 366 * 24 * 3600 * 1000;
+
+/// A folder that holds backups.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct FolderRow {
+    /// What was said of it last.
+    #[n(0)]
+    pub said: BeginBackup,
+    /// Who said that.
+    #[n(1)]
+    pub by: PrincipalId,
+    /// The backup that began last.
+    #[n(2)]
+    pub begun: Taken,
+    /// The newest one that is complete.
+    #[n(3)]
+    pub complete: Option<Taken>,
+}
+
+/// When a backup began. It holds every record up to this one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, minicbor::Encode, minicbor::Decode)]
+pub struct Taken {
+    #[n(0)]
+    pub seq: RecordSeq,
+    #[n(1)]
+    pub at: UnixMillis,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct BeginBackup {
+    #[n(0)]
+    pub folder: IdempotencyKey,
+    /// Where the folder is, for people.
+    #[n(1)]
+    pub place: String,
+    /// A backup is deleted there by the first one that is this much newer.
+    #[n(2)]
+    pub keep_ms: i64,
+}
+
+/// Says that the backup which began last in a folder is complete.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct FinishBackup {
+    #[n(0)]
+    pub folder: IdempotencyKey,
+    #[n(1)]
+    pub begun: RecordSeq,
+}
+
+/// Says that a folder was destroyed.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct ForgetFolder {
+    #[n(0)]
+    pub folder: IdempotencyKey,
+    #[n(1)]
+    pub reason: String,
+}
+
+/// Every folder.
+///
+/// # Errors
+/// [`RowError`] where the rows cannot be read.
+pub fn folders(rows: &(impl Rows + ?Sized)) -> Result<Vec<FolderRow>, RowError> {
+    Ok(BACKUP_FOLDERS.scan(rows, &(), None, FOLDERS_MAX)?.into_iter().map(|(_, row)| row).collect())
+}
+
+/// The newest complete backup in any folder.
+///
+/// # Errors
+/// [`RowError`] where the rows cannot be read.
+pub fn newest(rows: &(impl Rows + ?Sized)) -> Result<Option<Taken>, RowError> {
+    Ok(folders(rows)?.iter().filter_map(|row| row.complete).max())
+}
+
+/// The folders that hold the keys of what is disposed of now, each with the time until which it does; none without folders.
+pub(crate) fn holding_keys(decision: &Decision<'_>) -> Result<Option<(Fact, Value)>, RowError> {
+    let told = |row: &FolderRow| format!("{} ({})", row.said.place, row.begun.at.plus_ms(row.said.keep_ms));
+    let told: Vec<_> = folders(&*decision.rows)?.iter().map(told).collect();
+    Ok((!told.is_empty()).then(|| (Fact::Backups, told.join("; ").into())))
+}
+
+pub(crate) fn begin(decision: &mut Decision<'_>, command: &BeginBackup) -> Result<RecordSeq, Stop> {
+    let by = decision.authorize(Act::BackupBegin)?;
+    access::whole_agency(&by)?;
+    check_given("the place", &command.place, "C3")?;
+    if !(0..=KEEP_MS_MAX).contains(&command.keep_ms) {
+        return Err(
+            Refusal::invalid("a backup is kept for a year at most: it holds keys of what is disposed of").into()
+        );
+    }
+    let known = BACKUP_FOLDERS.read(&*decision.rows, &command.folder)?;
+    if known.is_none() && folders(&*decision.rows)?.len() == FOLDERS_MAX {
+        let message = format!("backups lie in {FOLDERS_MAX} folders already");
+        let remedy = "write to one of them, or destroy one and say so: `strongroom backup forget`";
+        return Err(Refusal::new(Reason::WrongState, "C3", message, remedy).into());
+    }
+    let begun = Taken { seq: decision.next_seq(), at: decision.wall };
+    let row = FolderRow { said: command.clone(), by: by.id, begun, complete: known.and_then(|row| row.complete) };
+    BACKUP_FOLDERS.write(decision.rows, &command.folder, &row);
+    Ok(record(decision, Act::BackupBegin, &row, (Fact::Until, begun.at.plus_ms(command.keep_ms).into())))
+}
+
+pub(crate) fn finish(decision: &mut Decision<'_>, command: &FinishBackup) -> Result<RecordSeq, Stop> {
+    let mut row = folder(decision, Act::BackupFinish, &command.folder)?;
+    if row.begun.seq != command.begun {
+        let message = "another backup has begun for this folder, or for a copy of it";
+        return Err(Refusal::new(Reason::WrongState, "C3", message, "write the backup again").into());
+    }
+    row.complete = Some(row.begun);
+    BACKUP_FOLDERS.write(decision.rows, &command.folder, &row);
+    Ok(record(decision, Act::BackupFinish, &row, (Fact::At, row.begun.at.into())))
+}
+
+pub(crate) fn forget(decision: &mut Decision<'_>, command: &ForgetFolder) -> Result<RecordSeq, Stop> {
+    let row = folder(decision, Act::BackupForget, &command.folder)?;
+    check_given("the reason", &command.reason, "C3")?;
+    BACKUP_FOLDERS.remove(decision.rows, &command.folder);
+    Ok(record(decision, Act::BackupForget, &row, (Fact::ReasonGiven, command.reason.as_str().into())))
+}
+
+/// The row of a folder, for somebody who may do `act`.
+fn folder(decision: &Decision<'_>, act: Act, id: &IdempotencyKey) -> Result<FolderRow, Stop> {
+    access::whole_agency(&decision.authorize(act)?)?;
+    Ok(BACKUP_FOLDERS
+        .read(&*decision.rows, id)?
+        .ok_or_else(|| Refusal::not_found(format!("folder of backups {id}")))?)
+}
+
+fn record(decision: &mut Decision<'_>, act: Act, row: &FolderRow, fact: (Fact, Value)) -> RecordSeq {
+    let folder = (Fact::Backups, format!("{} {}", row.said.folder, row.said.place).into());
+    decision.record(act, "C3", Vec::new(), BTreeMap::from([folder, fact]))
+}

@@ -1,0 +1,114 @@
+//! Looks through a disk after a restore, for shards that are newer than the metadata. It reads the disk's index, and changes nothing
+//! on the disk. People decide what becomes of them (`custody::organisation::strays`).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strongroom_custody::{
+    Actor, Command,
+    item::manifest,
+    organisation::strays::{self, NoteStrays, STRAYS_MAX},
+};
+use strongroom_shardstore::{DiskKeeper, GetError, ShardAddress};
+use strongroom_topology::read;
+use strongroom_types::{
+    DiskId, ItemId, Refusal, StraySlot, limits,
+    rows::{RowError, Rows},
+};
+
+use crate::{
+    catalog::broken,
+    gather::{GET_DEADLINE, StoredChunk},
+    system::Engine,
+};
+
+/// What a disk holds that the rows do not expect there.
+#[derive(Default)]
+struct Found {
+    items: BTreeSet<ItemId>,
+    /// With the number of shards of each item.
+    slots: BTreeMap<StraySlot, BTreeMap<ItemId, usize>>,
+}
+
+impl Engine {
+    /// Looks through a disk of this node, where that is due, and commits what it finds.
+    ///
+    /// # Errors
+    /// Why the catalog or the disk cannot be asked now; the next call begins again.
+    pub async fn search_strays(&self, keeper: &dyn DiskKeeper, disk: DiskId) -> Result<(), Refusal> {
+        if !strays::is_due(&*self.catalog.read_here()?, self.node, disk).map_err(|error| broken(&error))? {
+            return Ok(());
+        }
+        let (mut found, mut after) = (Found::default(), None);
+        loop {
+            let page = keeper.list(disk, after, limits::PAGE_ROWS_MAX).await;
+            let page = page.map_err(|error| Refusal::new(error.reason(), "", error.to_string(), "look at the disk"))?;
+            let Some(last) = page.last() else { break };
+            after = Some(last.address);
+            let rows = self.catalog.read().await?;
+            for shard in page {
+                let ShardAddress { item, volume, placement_epoch: epoch, slot, .. } = shard.address;
+                let place = StraySlot { volume, slot, epoch, node: self.node, disk };
+                found.sort(&*rows, item, place).map_err(|error| broken(&error))?;
+            }
+        }
+        let mut slots = Vec::new();
+        for (slot, held) in found.slots {
+            if self.is_no_worse(slot, &held).await? {
+                slots.push(slot);
+            }
+        }
+        let mut items = Vec::from_iter(found.items);
+        loop {
+            let some_slots = slots.split_off(slots.len().saturating_sub(STRAYS_MAX));
+            let some_items = items.split_off(items.len().saturating_sub(STRAYS_MAX));
+            let is_last = slots.is_empty() && items.is_empty();
+            let note = NoteStrays { disk, slots: some_slots, items: some_items, is_last };
+            self.catalog.submit(Actor::Node(self.node), Command::from(note).into(), None).await?;
+            if is_last {
+                return self.catalog.read().await.map(drop);
+            }
+        }
+    }
+
+    /// Whether the place that the volume names gives nothing that this one lacks. It does where the move was still under way. It does
+    /// not where an item was disposed of after the state that was restored.
+    async fn is_no_worse(&self, slot: StraySlot, held: &BTreeMap<ItemId, usize>) -> Result<bool, Refusal> {
+        let mut after = None;
+        loop {
+            let next = next_item(&*self.catalog.read_here()?, slot, after).map_err(|error| broken(&error))?;
+            let Some((item, chunks)) = next else { return Ok(true) };
+            after = Some(item);
+            if held.get(&item).copied().unwrap_or(0) < chunks.len() {
+                let Some(named) = chunks[0].volume.slots.get(usize::from(slot.slot.0)) else { return Ok(false) };
+                let Some(store) = self.shards.of(named.node) else { return Ok(true) };
+                match tokio::time::timeout(GET_DEADLINE, store.get(named.disk, &chunks[0].address(slot.slot))).await {
+                    Ok(Ok(_)) => return Ok(false),
+                    Ok(Err(GetError::NotFound { .. } | GetError::Erased { .. } | GetError::Corrupt { .. })) => {}
+                    Ok(Err(_)) | Err(_) => return Ok(true),
+                }
+            }
+        }
+    }
+}
+
+impl Found {
+    fn sort(&mut self, rows: &dyn Rows, item: ItemId, place: StraySlot) -> Result<(), RowError> {
+        if !strays::is_known(rows, item)? {
+            self.items.insert(item);
+        } else if read::volume(rows, place.volume)?.is_some_and(|volume| place.epoch > volume.since(place.slot)) {
+            *self.slots.entry(place).or_default().entry(item).or_default() += 1;
+        }
+        Ok(())
+    }
+}
+
+/// The next item of a slot's volume, with its chunks there.
+fn next_item(
+    rows: &dyn Rows,
+    slot: StraySlot,
+    after: Option<ItemId>,
+) -> Result<Option<(ItemId, Vec<StoredChunk>)>, RowError> {
+    let item = manifest::in_volume(rows, slot.volume, after, 1)?.pop();
+    let (Some(item), Some(volume)) = (item, read::volume(rows, slot.volume)?) else { return Ok(None) };
+    Ok(Some((item, StoredChunk::all_of(rows, &volume, item)?)))
+}

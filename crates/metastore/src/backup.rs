@@ -1,0 +1,161 @@
+//! A backup is a snapshot that most voters signed, encrypted file by file (ADR 0042).
+//!
+//! Tables of the database never change once they are written, so most parts of a backup are those of the one before it. Whoever
+//! loads one treats it as a snapshot from another node: signatures first, then every file, then the sum of all rows.
+
+use std::{
+    collections::BTreeMap,
+    fs::File,
+    io::{self, Read, Write},
+    sync::Arc,
+    time::Duration,
+};
+
+use strongroom_codec::backup::{BackupKey, OVERHEAD_BYTES, PIECE_BYTES, sealed_bytes};
+use strongroom_types::rows::MemoryRows;
+
+use crate::{
+    Applier, ForgetError, Metastore, MetastoreConfig, OpenError, StateSigners, StoreError,
+    durable::DATA_VERSION,
+    encoding::{self, FileRow},
+    metastore::Folders,
+    raft::Opaque,
+    snapshot::SnapshotFolder,
+};
+
+/// The public name of an encrypted file.
+pub type PartName = [u8; 32];
+
+/// A backup on its way out. Its snapshot stays on disk for as long as this does.
+pub struct Backup {
+    key: BackupKey,
+    snapshot: Arc<SnapshotFolder>,
+    files: BTreeMap<PartName, FileRow>,
+}
+
+/// What stands encrypted in the head of a backup.
+#[derive(minicbor::Encode, minicbor::Decode)]
+struct Contents {
+    #[n(0)]
+    data_version: u32,
+    #[n(1)]
+    manifest: Opaque,
+    /// That most voters signed the state.
+    #[n(2)]
+    proof: Opaque,
+}
+
+/// Why a backup was not loaded.
+#[derive(Debug, thiserror::Error)]
+pub enum LoadError {
+    #[error("the backup was changed: it does not open with its key")]
+    Changed,
+    #[error("the backup has data version {0}: load it with the release that wrote it")]
+    Version(u32),
+    #[error("the voters of this cluster have not signed the backup: {0}")]
+    Unsigned(String),
+    #[error(transparent)]
+    File(#[from] io::Error),
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Open(#[from] OpenError),
+}
+
+impl Metastore {
+    /// A backup of everything that this node has applied.
+    ///
+    /// # Errors
+    /// [`ForgetError`] where no snapshot is written and signed `within` that time.
+    pub async fn backup(&self, key: BackupKey, within: Duration) -> Result<Backup, ForgetError> {
+        self.snapshot_now(within).await?;
+        let snapshot = self.core().state.snapshots().signed().expect("one was signed just now");
+        let files = snapshot.manifest().files.iter().map(|file| (key.name(&file.blake3), file.clone())).collect();
+        Ok(Backup { key, snapshot, files })
+    }
+}
+
+impl Backup {
+    /// The list of files and the voters' signatures, encrypted.
+    #[must_use]
+    pub fn contents(&self) -> Vec<u8> {
+        let manifest = Opaque(self.snapshot.sealed_manifest().into());
+        let proof = self.snapshot.proof().expect("it is signed").clone();
+        self.key.seal(&encoding::to_bytes(&Contents { data_version: DATA_VERSION, manifest, proof }))
+    }
+
+    /// Every part, with its length in bytes.
+    pub fn parts(&self) -> impl Iterator<Item = (PartName, u64)> {
+        self.files.iter().map(|(name, file)| (*name, sealed_bytes(file.size_bytes)))
+    }
+
+    /// Gives the `wanted` parts to `send`, piece by piece, in the order of [`Self::parts`]. Blocks.
+    ///
+    /// # Errors
+    /// Those of `send`, and where a file is damaged. Its last piece is then held back, so that nobody keeps it.
+    pub fn send(
+        &self,
+        wanted: impl Fn(&PartName) -> bool,
+        mut send: impl FnMut(Vec<u8>) -> io::Result<()>,
+    ) -> io::Result<()> {
+        let mut piece = Vec::new();
+        for (_, row) in self.files.iter().filter(|(name, _)| wanted(name)) {
+            let path = self.snapshot.file(&row.name);
+            let (mut file, mut hasher) = (File::open(&path)?, blake3::Hasher::new());
+            while hasher.count() < row.size_bytes {
+                read_piece(&mut file, PIECE_BYTES.min(row.size_bytes - hasher.count()), &mut piece)?;
+                if hasher.update(&piece).count() == row.size_bytes && hasher.finalize() != row.blake3 {
+                    return Err(io::Error::other(format!("{} is damaged", path.display())));
+                }
+                send(self.key.seal(&piece))?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Makes a replica of a backup, in an empty folder; `part` opens the backup's parts. After an error the folder is of no use.
+///
+/// # Errors
+/// [`LoadError`].
+pub fn load<R: Read>(
+    config: &MetastoreConfig,
+    (applier, signers): (Arc<dyn Applier>, &dyn StateSigners),
+    key: &BackupKey,
+    mut contents: Vec<u8>,
+    part: impl Fn(&PartName) -> io::Result<R>,
+) -> Result<(), LoadError> {
+    let contents = key.open(&mut contents).ok_or(LoadError::Changed)?;
+    let contents: Contents = encoding::from_bytes("the contents of a backup", contents).map_err(StoreError::from)?;
+    if contents.data_version != DATA_VERSION {
+        return Err(LoadError::Version(contents.data_version));
+    }
+    let (_, state, log) = Folders::new(config).open(config.node, applier)?;
+    let reception = state.snapshots().receive(&contents.manifest.0)?;
+    let manifest = reception.manifest();
+    let (Some(signed), Some(last)) = (manifest.state(), manifest.last_log_id()) else { return Err(LoadError::Changed) };
+    signers.check(&MemoryRows::default(), &signed, &contents.proof.0).map_err(LoadError::Unsigned)?;
+    let mut piece = Vec::new();
+    for row in &manifest.files {
+        let (mut from, mut to) = (part(&key.name(&row.blake3))?, File::create_new(reception.file(&row.name))?);
+        let mut hasher = blake3::Hasher::new();
+        while hasher.count() < row.size_bytes {
+            read_piece(&mut from, PIECE_BYTES.min(row.size_bytes - hasher.count()) + OVERHEAD_BYTES, &mut piece)?;
+            let plain = key.open(&mut piece).ok_or(LoadError::Changed)?;
+            hasher.update(plain);
+            to.write_all(plain)?;
+        }
+        if hasher.finalize() != row.blake3 {
+            return Err(LoadError::Changed);
+        }
+    }
+    // Without its signatures, so that it is never sent: it would make voters again of those who voted then.
+    state.snapshots().adopt(&reception.read()?, None)?;
+    state.catch_up_with_snapshot(None)?;
+    Ok(log.begin_after(last)?)
+}
+
+fn read_piece(from: &mut impl Read, length: u64, piece: &mut Vec<u8>) -> io::Result<()> {
+    piece.resize(usize::try_from(length).expect("about a mebibyte"), 0);
+    from.read_exact(piece)
+}

@@ -1,0 +1,180 @@
+//! Backups, and the strays that a restore leaves.
+
+use std::{collections::BTreeSet, io, sync::Arc, time::Duration};
+
+use bytes::Bytes;
+use futures::{StreamExt, stream};
+use strongroom_custody::{
+    Act, Command,
+    base::step::Stop,
+    organisation::strays::{self, AdoptStrays, DisposeStrays},
+    registers::backups::{self, BACKUP_FOLDERS, BeginBackup, FinishBackup, FolderRow, ForgetFolder},
+};
+use strongroom_engine::{Catalog, policies, restore};
+use strongroom_proto::{
+    backup::{
+        AdoptStraysRequest, BackupFolder, BackupHead, BackupPart, DisposeStraysRequest, FinishBackupRequest,
+        ForgetFolderRequest, ListFoldersRequest, ListStraysRequest, ListStraysResponse, TakeBackupRequest,
+        TakeBackupResponse, backup_service_server::BackupService,
+    },
+    convert,
+};
+use strongroom_topology::{NodeState, read};
+use strongroom_types::{IdempotencyKey, Reason, RecordSeq, Refusal, limits, rows::RowError};
+use tokio::sync::mpsc;
+use tokio_stream::wrappers::ReceiverStream;
+use tonic::{Request, Response, Status};
+
+use super::service::service;
+use crate::{
+    edge::{Caller, Look, status_of, unexpected},
+    streams::{Answers, until_stalled},
+};
+
+/// A snapshot is written and signed within this.
+const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(60);
+const CHECKPOINT_PATIENCE_MS: u64 = 20_000;
+/// Pieces that are encrypted and not yet sent.
+const PIECES_AHEAD: usize = 2;
+/// A weekly backup is never older.
+const OLD_DAYS: i64 = 8;
+
+service! { BackupService, caller, asked;
+    finish_backup(FinishBackupRequest) records FinishBackup {
+        folder: convert::parsed("folder_id", &asked.folder_id)?,
+        begun: RecordSeq(asked.begun_record_seq),
+    };
+    forget_folder(ForgetFolderRequest) records ForgetFolder {
+        folder: convert::parsed("folder_id", &asked.folder_id)?,
+        reason: asked.reason,
+    };
+    list_folders(ListFoldersRequest) => caller.look(Act::ClusterStatus, asked, |look, _| {
+        Ok(Response { folders: backups::folders(look.rows)?.into_iter().map(folder).collect() })
+    }).await?;
+    list_strays(ListStraysRequest) => caller.look(Act::StrayShow, asked, listed_strays).await?;
+    adopt_strays(AdoptStraysRequest) records Box::new(AdoptStrays {
+        slots: convert::stray_slots(&asked.slots)?,
+        reason: asked.reason,
+        impossible: None,
+    });
+    dispose_strays(DisposeStraysRequest) records DisposeStrays {
+        items: asked.item_ids.iter().map(|item| convert::fixed("item_ids", item)).collect::<Result<_, _>>()?,
+        reason: asked.reason,
+    };
+    {
+        type TakeBackupStream = Answers<TakeBackupResponse>;
+
+        async fn take_backup(
+            &self,
+            request: Request<TakeBackupRequest>,
+        ) -> Result<Response<Self::TakeBackupStream>, Status> {
+            self.answer(request, take).await
+        }
+    }
+}
+
+async fn take(caller: Caller, asked: TakeBackupRequest) -> Result<Answers<TakeBackupResponse>, Stop> {
+    let node = Arc::clone(&caller.edge.node);
+    caller.look(Act::BackupBegin, (), |_, ()| Ok(())).await?;
+    let folder: IdempotencyKey = convert::parsed("folder_id", &asked.folder_id)?;
+    let (key, slot) = (node.catalog.backup_key()?, caller.edge.streams.reads.take(caller.key)?);
+    let key_id = Bytes::copy_from_slice(key.kek().as_bytes());
+    // Without an idempotency key: a repeated call takes another copy, and so is another record.
+    let begin = BeginBackup { folder: folder.clone(), place: asked.place, keep_ms: asked.keep_ms };
+    node.catalog.submit(caller.actor(), Command::from(begin).into(), None).await?;
+    let begun = BACKUP_FOLDERS.read(&*caller.rows().await?, &folder)?.ok_or_else(|| unexpected(&folder))?.begun;
+    // A restore proves who may sign it by a checkpoint of the present voters, which has to be in the backup.
+    node.catalog.checkpoint_covers(begun.seq.0 + 1, CHECKPOINT_PATIENCE_MS).await;
+    let changes = {
+        let rows = caller.rows().await?;
+        restore::people(&*rows).map_err(|refusal| not_given(&refusal.message))?;
+        policies::count(&*rows)?
+    };
+    let backup = node.metastore.backup(key, SNAPSHOT_PATIENCE).await.map_err(|error| not_given(&error))?;
+    if policies::count(&*caller.rows().await?)? != changes {
+        return Err(not_given(&"the voters of now have cosigned no checkpoint").into());
+    }
+    let parts = backup.parts().map(|(name, size_bytes)| BackupPart { name: name.to_vec().into(), size_bytes });
+    let head = BackupHead {
+        cluster_id: node.genesis.create.cluster.cluster.into(),
+        record_seq: begun.seq.0,
+        taken_at_unix_ms: begun.at.0,
+        key_id,
+        contents: backup.contents().into(),
+        parts: parts.collect(),
+        endpoint: String::new(),
+    };
+    let (pieces, queue) = mpsc::channel(PIECES_AHEAD);
+    tokio::task::spawn_blocking(move || {
+        let (_slot, present) = (slot, BTreeSet::from_iter(asked.present_parts));
+        let send = |piece: Vec<u8>| {
+            pieces.blocking_send(Ok(TakeBackupResponse { head: None, data: piece.into() })).map_err(io::Error::other)
+        };
+        if let Err(error) = backup.send(|name| !present.contains(&name[..]), send)
+            && pieces.blocking_send(Err(status_of(&not_given(&error)))).is_ok()
+        {
+            tracing::error!(%error, "a snapshot could not be read for a backup");
+        }
+    });
+    let first = stream::iter([Ok(TakeBackupResponse { head: Some(head), data: Bytes::new() })]);
+    Ok(Box::pin(until_stalled(first.chain(ReceiverStream::new(queue)), Duration::from_millis(limits::READ_STALL_MS))))
+}
+
+fn not_given(error: &dyn std::fmt::Display) -> Refusal {
+    Refusal::new(
+        Reason::NoLeader,
+        "",
+        format!("this node gives no backup now: {error}"),
+        "try again, or ask another node",
+    )
+}
+
+fn folder(row: FolderRow) -> BackupFolder {
+    BackupFolder {
+        folder_id: row.said.folder.to_string(),
+        place: row.said.place,
+        by: row.by.to_string(),
+        keep_ms: row.said.keep_ms,
+        taken_at_unix_ms: row.complete.map_or(0, |taken| taken.at.0),
+    }
+}
+
+fn listed_strays(look: &Look<'_>, _: ListStraysRequest) -> Result<ListStraysResponse, Stop> {
+    let mut waiting = BTreeSet::new();
+    for node in read::nodes(look.rows)?.iter().filter(|node| node.state != NodeState::Removed) {
+        for disk in &node.disks {
+            if strays::is_due(look.rows, node.id, disk.id)? {
+                waiting.insert(node.id.0);
+            }
+        }
+    }
+    Ok(ListStraysResponse {
+        slots: strays::slots(look.rows)?.into_iter().map(Into::into).collect(),
+        item_ids: strays::items(look.rows)?.into_iter().map(Into::into).collect(),
+        waiting_node_ids: waiting.into_iter().collect(),
+    })
+}
+
+/// What `cluster status` has to say of strays and backups. A cluster that never had a backup is not reminded.
+pub(super) fn concerns(look: &Look<'_>) -> Result<Vec<String>, RowError> {
+    let mut concerns = Vec::new();
+    if let count @ 1.. = strays::slots(look.rows)?.len() {
+        let message =
+            format!("{count} slots lie elsewhere than the restored metadata says: `strongroom cluster strays`");
+        concerns.push(message);
+    }
+    let Some(newest) = backups::newest(look.rows)? else {
+        let message = "no backup is known to be complete: write one";
+        concerns.extend(backups::folders(look.rows)?.first().map(|_| message.to_owned()));
+        return Ok(concerns);
+    };
+    let days = look.now()?.since_ms(newest.at) / (24 * 3600 * 1000);
+    if days >= OLD_DAYS {
+        let message = format!("the newest backup is {days} days old");
+        concerns.push(message);
+    } else if policies::changes(look.rows)?.last().is_some_and(|change| change.seq > newest.seq) {
+        let message = "voters or their keys have changed since the newest backup: write another";
+        concerns.push(message.to_owned());
+    }
+    Ok(concerns)
+}

@@ -1,0 +1,134 @@
+//! A backup becomes a second replica on a node that does not run, beside whatever metadata the node still has.
+//!
+//! ```text
+//!  data/meta-loading ── verified ──▶ data/meta-from-backup ── two people signed an order ──▶ data/meta
+//! ```
+//! A node never starts from the first two. Surveys and plans take the newer of the last two.
+
+use std::{
+    fs::{self, File},
+    io::{self, Read},
+    path::Path,
+    sync::Arc,
+};
+
+use anyhow::{Context, ensure};
+use strongroom_codec::backup::BackupKey;
+use strongroom_engine::restore;
+use strongroom_ledger::tree;
+use strongroom_metastore::{
+    MetastoreConfig, OpenError, StoreError,
+    backup::{self, PartName},
+    catalog::MachineApplier,
+    offline::Replica,
+    signers::ClusterSigners,
+};
+use strongroom_types::NodeId;
+
+use crate::{Config, run};
+
+const LOADED: &str = "meta-from-backup";
+
+/// A backup, with its key.
+pub struct Source<F> {
+    pub key: BackupKey,
+    /// From its head.
+    pub contents: Vec<u8>,
+    /// Opens a part.
+    pub part: F,
+}
+
+impl<R: Read, F: Fn(&PartName) -> io::Result<R>> Source<F> {
+    /// Makes a replica of it in an empty folder, and answers the number of its records.
+    ///
+    /// # Errors
+    /// Where it is not what the voters of the cluster with this `genesis` file signed.
+    pub fn unpack(self, genesis: &Path, node: NodeId, folder: &Path) -> anyhow::Result<u64> {
+        let (signers, settings) = (ClusterSigners::new(&run::read_genesis(genesis)?, None)?, settings_in(folder, node));
+        backup::load(&settings, (Arc::new(MachineApplier), &signers), &self.key, self.contents, self.part)?;
+        let replica = Replica::open(&settings, Arc::new(MachineApplier))?.context("there is no metadata")?;
+        // Without these, no plan could be made of it.
+        replica.at_end(|rows| restore::people(&*rows))?.map_err(super::refused)?;
+        Ok(replica.at_end(|rows| tree::size(&*rows))??)
+    }
+
+    /// Keeps it on a node, in place of one that was loaded before. Answers the number of its records.
+    ///
+    /// # Errors
+    /// As [`Self::unpack`], and where the node runs.
+    pub fn load(self, config: &Config) -> anyhow::Result<u64> {
+        let own = super::open_own(config);
+        ensure!(!matches!(own, Err(OpenError::Store(StoreError::InUse))), "{} runs: stop it first", config.node);
+        let draft = config.meta_dir.with_file_name("meta-loading");
+        delete(&draft)?;
+        let records = self.unpack(&config.genesis, config.node, &draft)?;
+        // Voters that were started without metadata and guards have founded another cluster, which must not pass for newer.
+        if let (Ok(Some(own)), Some(loaded)) =
+            (own, Replica::open(&settings_in(&draft, config.node), Arc::new(MachineApplier))?)
+        {
+            let common = own.at_end(|rows| tree::size(&*rows))??.min(records);
+            ensure!(
+                own.at_end(|rows| tree::root(&*rows, common))??
+                    == loaded.at_end(|rows| tree::root(&*rows, common))??,
+                "this node has another ledger than the backup. If it was started after the loss, move {} and {} away, and run the same again",
+                config.meta_dir.display(),
+                config.keys.guard.display()
+            );
+        }
+        discard(config)?;
+        move_durably(&draft, &settings(config).dir)?;
+        Ok(records)
+    }
+}
+
+/// Makes the loaded backup the node's metadata, once its own was put away. After an interruption it can be done again.
+///
+/// # Errors
+/// Where files cannot be moved.
+pub fn take_up(config: &Config) -> anyhow::Result<()> {
+    let loaded = settings(config);
+    // The guard may be on another file system.
+    let draft = config.keys.guard.with_extension("new");
+    let copied = fs::copy(&loaded.guard_file, &draft).and_then(|_| File::open(&draft)?.sync_all());
+    copied.with_context(|| format!("could not write {}", draft.display()))?;
+    move_durably(&draft, &config.keys.guard)?;
+    move_durably(&loaded.dir, &config.meta_dir)
+}
+
+/// Deletes a loaded backup that is not needed: it holds keys, and no disposal reaches it.
+///
+/// # Errors
+/// Where it cannot be deleted.
+pub fn discard(config: &Config) -> anyhow::Result<()> {
+    let (loaded, gone) = (settings(config).dir, config.meta_dir.with_file_name("meta-discarded"));
+    delete(&gone)?;
+    if loaded.exists() {
+        move_durably(&loaded, &gone)?;
+    }
+    delete(&gone)
+}
+
+/// Where a loaded backup is.
+pub(super) fn settings(config: &Config) -> MetastoreConfig {
+    settings_in(&config.meta_dir.with_file_name(LOADED), config.node)
+}
+
+fn settings_in(folder: &Path, node: NodeId) -> MetastoreConfig {
+    MetastoreConfig::new(folder, node, folder.join("guard-when-loaded.cbor"))
+}
+
+fn delete(folder: &Path) -> anyhow::Result<()> {
+    if folder.exists() {
+        fs::remove_dir_all(folder).with_context(|| format!("could not delete {}", folder.display()))?;
+    }
+    Ok(())
+}
+
+/// Renames a file or folder, and syncs the folder that it is in then.
+///
+/// # Errors
+/// Those of the file system.
+pub fn move_durably(from: &Path, to: &Path) -> anyhow::Result<()> {
+    let moved = fs::rename(from, to).and_then(|()| File::open(to.with_file_name("."))?.sync_all());
+    moved.with_context(|| format!("could not move {}", from.display()))
+}

@@ -1,0 +1,263 @@
+//! Checks disks and nodes that do not run. It needs no key and no network, and repairs nothing.
+//!
+//! ```text
+//!  a disk alone     every shard against its checksums
+//!  with metadata    rows against their digest, records against the tree and its checkpoint, the ledger against what each disk
+//!                   has verified, and every shard that has to be on these disks
+//!  k shards or more each chunk against its name
+//! ```
+//! Disks and databases are opened as a start opens them: an index catches up with what a crash left.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::{Path, PathBuf},
+};
+
+use anyhow::{Context, bail, ensure};
+use futures::future::join_all;
+use strongroom_codec::{erasure, seal::GcmTag};
+use strongroom_custody::item::manifest;
+use strongroom_engine::{StoredChunk, machine::CHECKPOINT, policies};
+use strongroom_ledger::{Frontier, commitment, tree};
+use strongroom_metastore::{OpenError, StoreError, offline::Replica};
+use strongroom_shardstore::{
+    self as shardstore, Disk, DiskConfig, ExpectedMarker, GetError, MarkerError, StoreSettings,
+};
+use strongroom_topology::read;
+use strongroom_types::{DiskId, ItemId, RecordSeq, ShardIndex, rows::Rows};
+use tokio::runtime::Handle;
+
+use crate::{Config, run};
+
+/// What was found.
+#[derive(Debug, Default)]
+pub struct Report {
+    /// Records of the newest good metadata; none where there was none to compare disks with.
+    pub records: Option<u64>,
+    pub disks: BTreeMap<DiskId, Counts>,
+    /// What is wrong with a disk or with metadata as a whole, by its folder.
+    pub troubles: Vec<(PathBuf, String)>,
+    /// Items with a shard that is missing or bad.
+    pub damaged: BTreeSet<ItemId>,
+    /// Those of them that cannot be read, even if all disks that were not looked at are good.
+    pub lost: BTreeSet<ItemId>,
+}
+
+/// The shards of one disk.
+#[derive(Debug, Default)]
+pub struct Counts {
+    pub path: PathBuf,
+    pub good: u64,
+    pub corrupt: u64,
+    pub missing: u64,
+    /// On the disk, and not expected there: of uploads under way, of moves, or strays. They are not read.
+    pub extra: u64,
+}
+
+struct Check<'a> {
+    disks: BTreeMap<DiskId, Disk>,
+    report: Report,
+    progress: &'a dyn Fn(u64, u64),
+    /// Shards that were read, and those on all disks.
+    done: (u64, u64),
+}
+
+/// Checks these nodes with their disks, and further disks. `progress` gets the shards that were read, and how many there are.
+/// Blocks, and is not to be called on a thread of `runtime`.
+///
+/// # Errors
+/// Where something is in use, or they are not all of one cluster. Damage is in the report.
+pub fn check(
+    runtime: &Handle,
+    nodes: &[Config],
+    disks: &[PathBuf],
+    progress: &dyn Fn(u64, u64),
+) -> anyhow::Result<Report> {
+    let paths: BTreeSet<_> = nodes.iter().flat_map(|node| &node.disks).map(|disk| &disk.path).chain(disks).collect();
+    let of_disks = paths.iter().filter_map(|path| Some(Disk::read_marker(path).ok()?.cluster));
+    let of_nodes = nodes.iter().filter_map(|node| Some(run::read_genesis(&node.genesis).ok()?.create.cluster.cluster));
+    ensure!(of_disks.chain(of_nodes).collect::<BTreeSet<_>>().len() <= 1, "these folders are of several clusters");
+
+    let mut check = Check { disks: BTreeMap::new(), report: Report::default(), progress, done: (0, 0) };
+    let mut newest = None::<Replica>;
+    for node in nodes {
+        let checked = match super::open_own(node) {
+            Err(OpenError::Store(StoreError::InUse)) => bail!("{} runs: stop it first", node.node),
+            opened => opened.map_err(Into::into).and_then(checked_replica),
+        };
+        match checked {
+            Ok(replica) => newest = newest.into_iter().chain([replica]).max_by_key(Replica::end),
+            Err(error) => check.trouble(&node.meta_dir, format!("{error:#}")),
+        }
+    }
+    paths.into_iter().try_for_each(|path| check.open_disk(path))?;
+    let checked = match newest {
+        Some(replica) => replica.at_end(|rows| runtime.block_on(check.named_shards(&*rows)))?,
+        None => runtime.block_on(check.listed_shards()),
+    };
+    runtime.block_on(join_all(check.disks.values().map(Disk::shutdown)));
+    checked.map(|()| check.report)
+}
+
+fn checked_replica(replica: Option<Replica>) -> anyhow::Result<Replica> {
+    let replica = replica.context("there is no metadata")?;
+    ensure!(replica.has_its_digest()?, "the rows do not add up to their digest");
+    replica.at_end(|rows| check_ledger(&*rows))??;
+    Ok(replica)
+}
+
+fn check_ledger(rows: &dyn Rows) -> anyhow::Result<()> {
+    let (head, mut frontier) = (tree::head(rows)?, Frontier::default());
+    for seq in (0..head.size).map(RecordSeq) {
+        let leaf = tree::leaf(rows, seq)?.with_context(|| format!("record {seq} does not fit the ledger"))?;
+        let stored = tree::record(rows, seq)?;
+        let fits = stored.is_none_or(|stored| commitment::commit(&stored.salt, &stored.record) == leaf.commitment);
+        ensure!(fits, "record {seq} does not fit the ledger");
+        frontier.push(leaf.hash());
+    }
+    ensure!(frontier.head() == head, "the records are not those that the voters signed");
+    if let Some(checkpoint) = CHECKPOINT.read(rows, &())? {
+        let policy =
+            policies::of_checkpoint(rows, checkpoint.size)?.1.context("there is no cluster in this metadata")?;
+        let signed = policy.verify(&checkpoint.note)?.head();
+        ensure!(tree::root(rows, signed.size)? == signed.root, "the records are not those that the voters signed");
+    }
+    Ok(())
+}
+
+impl Check<'_> {
+    fn open_disk(&mut self, path: &Path) -> anyhow::Result<()> {
+        let opened = Disk::read_marker(path).map_err(Into::into).and_then(|marker| {
+            let expected = ExpectedMarker { cluster: marker.cluster, node: marker.node, genesis: marker.genesis };
+            Disk::open(
+                &DiskConfig { path: path.to_owned(), capacity_bytes: None },
+                &expected,
+                &StoreSettings::default(),
+            )
+        });
+        match opened {
+            Err(shardstore::OpenError::Marker(MarkerError::InUse { .. })) => {
+                bail!("{} is in use: stop its node first", path.display())
+            }
+            Err(error) => self.trouble(path, error.to_string()),
+            Ok(disk) => {
+                if let Err(error) = Disk::read_trust(path) {
+                    self.trouble(path, error.to_string());
+                }
+                let recovered = disk.recovery();
+                let cut = recovered.damaged.iter().map(|range| &range.segment).chain(&recovered.segments_missing);
+                for segment in cut.collect::<BTreeSet<_>>() {
+                    self.trouble(path, format!("segment {segment} is missing or has lost records"));
+                }
+                let extra = disk.stat().shards;
+                self.done.1 += extra;
+                self.report.disks.insert(disk.id(), Counts { path: path.to_owned(), extra, ..Counts::default() });
+                ensure!(self.disks.insert(disk.id(), disk).is_none(), "{} is a copy of another disk", path.display());
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads what the disks' indexes list.
+    async fn listed_shards(&mut self) -> anyhow::Result<()> {
+        for id in self.disks.keys().copied().collect::<Vec<_>>() {
+            let mut after = None;
+            while let Some(shard) = self.disks[&id].list(after, 1).await?.pop() {
+                after = Some(shard.address);
+                let is_good = self.disks[&id].scrub(&shard.address).await.is_ok();
+                self.count(id, shard.address.item, if is_good { Shard::Good } else { Shard::Corrupt });
+            }
+        }
+        Ok(())
+    }
+
+    /// Reads what the rows expect on the disks.
+    async fn named_shards(&mut self, rows: &dyn Rows) -> anyhow::Result<()> {
+        self.report.records = Some(tree::size(rows)?);
+        for (id, disk) in &self.disks {
+            let Ok(verified) = disk.trusted() else { continue };
+            if verified.size > 0 && tree::root(rows, verified.size).ok() != Some(verified.root) {
+                let message = format!("it has verified a ledger of {} records that this metadata lacks", verified.size);
+                self.report.troubles.push((self.report.disks[id].path.clone(), message));
+            }
+        }
+        let mut last_volume = None;
+        while let Some(volume) = read::volumes(rows, last_volume, 1)?.pop() {
+            last_volume = Some(volume.id);
+            if !volume.slots.iter().any(|slot| self.disks.contains_key(&slot.disk)) {
+                continue;
+            }
+            let mut last_item = None;
+            while let Some(item) = manifest::in_volume(rows, volume.id, last_item, 1)?.pop() {
+                last_item = Some(item);
+                for chunk in StoredChunk::all_of(rows, &volume, item)? {
+                    self.chunk(&chunk).await;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn chunk(&mut self, chunk: &StoredChunk) {
+        let (scheme, slots) = (chunk.volume.scheme, &chunk.volume.slots);
+        let here =
+            (0..).map(ShardIndex).zip(slots).filter_map(|(slot, place)| Some((slot, self.disks.get(&place.disk)?)));
+        let read = join_all(here.map(|(slot, disk)| async move { (slot, disk.get(&chunk.address(slot)).await) })).await;
+        let (mut found, mut pieces) = (BTreeMap::new(), Vec::new());
+        for (slot, shard) in read {
+            let state = match shard {
+                Ok(shard) if chunk.is_claimed_by(shard.header()) => {
+                    pieces.push((slot, shard.payload().clone(), GcmTag::new(shard.header().tag)));
+                    Shard::Good
+                }
+                Err(GetError::NotFound { .. } | GetError::Erased { .. }) => Shard::Missing,
+                Ok(_) | Err(_) => Shard::Corrupt,
+            };
+            found.insert(slot, state);
+        }
+        let mut good_at_most = pieces.len();
+        if pieces.len() >= scheme.data() {
+            if let Ok(decoded) = erasure::decode_verified(scheme, pieces, chunk.plain_bytes, &chunk.entry.name) {
+                found.extend(decoded.liars.iter().map(|slot| (*slot, Shard::Corrupt)));
+            } else {
+                // Their checksums fit, and too few are right to tell which.
+                good_at_most = scheme.data() - 1;
+                self.report.damaged.insert(chunk.item);
+            }
+        }
+        if good_at_most + slots.len() - found.len() < scheme.data() {
+            self.report.lost.insert(chunk.item);
+        }
+        for (slot, state) in found {
+            self.count(slots[usize::from(slot.0)].disk, chunk.item, state);
+        }
+    }
+
+    fn count(&mut self, disk: DiskId, item: ItemId, shard: Shard) {
+        let counts = self.report.disks.entry(disk).or_default();
+        match shard {
+            Shard::Good => counts.good += 1,
+            Shard::Corrupt => counts.corrupt += 1,
+            Shard::Missing => counts.missing += 1,
+        }
+        if shard != Shard::Missing {
+            counts.extra = counts.extra.saturating_sub(1);
+            self.done.0 += 1;
+            (self.progress)(self.done.0, self.done.1);
+        }
+        if shard != Shard::Good {
+            self.report.damaged.insert(item);
+        }
+    }
+
+    fn trouble(&mut self, path: &Path, what: String) {
+        self.report.troubles.push((path.to_owned(), what));
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Shard {
+    Good,
+    Corrupt,
+    Missing,
+}
