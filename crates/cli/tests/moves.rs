@@ -143,13 +143,16 @@ fn a_disk_is_replaced_while_its_node_serves() {
     let stored = store(&cluster, 1, 3);
     let config = cluster.file("nodes/n2/node.toml").display().to_string();
     let folder = cluster.file("nodes/n2/disk1").display().to_string();
-    let added = cluster.json(&["node", "add-disk", &folder, "--config", &config]);
     let old = node(&cluster, "n2").expect("n2")["disks"][0]["disk"].as_str().expect("an id").to_owned();
-    cluster.on("stop", &["n2"]);
-    cluster.on("start", &["n2"]);
+    let added = cluster.json(&["node", "add-disk", &folder, "--config", &config]);
+    assert_eq!(cluster.json(&["node", "add-disk", &folder, "--config", &config]), added, "said again");
     let disks =
         || node(&cluster, "n2").map(|node| node["disks"].as_array().expect("disks").clone()).unwrap_or_default();
     wait_for("two disks", || disks().len() == 2);
+    let first = cluster.file("nodes/n2/disk0").display().to_string();
+    let remove = ["node", "remove-disk", &first, "--config", &config];
+    assert!(cluster.refused(1, &remove).contains("the node still uses"));
+    assert!(has_open(&cluster, "n2", &first));
 
     cluster.done(&["cluster", "drain", "n2", "--disk", &old, "--reason", "更换磁盘"]);
     let shards = |disk: &str| {
@@ -160,6 +163,7 @@ fn a_disk_is_replaced_while_its_node_serves() {
         shards(added["disk"].as_str().expect("an id")) > 0 && is_whole(&cluster) && shards(&old) == 0
     });
     cluster.done(&["cluster", "remove", "n2", "--disk", &old, "--reason", "更换磁盘"]);
+    wait_for("no open file on the old disk", || !has_open(&cluster, "n2", &first));
     read_all(&cluster, &stored, "replaced");
 
     // It is still in `node.toml`, and comes back into service by no restart. The new one does not open at first, and its node starts.
@@ -175,4 +179,51 @@ fn a_disk_is_replaced_while_its_node_serves() {
     cluster.on("start", &["n2"]);
     wait_for("the new disk", || state(new) == Some("in-service".into()) && state(&old) == Some("removed".into()));
     read_all(&cluster, &stored, "restarted");
+    cluster.done(&remove);
+    wait_for("no word of the old disk", || state(&old).is_none());
+}
+
+/// Whether the process of a node has anything in a folder open: that would keep a disk from being unmounted.
+fn has_open(cluster: &Cluster, node: &str, folder: &str) -> bool {
+    let pid = fs::read_to_string(cluster.file(&format!("nodes/{node}/pid"))).expect("reads");
+    let open = fs::read_dir(format!("/proc/{}/fd", pid.trim())).expect("it runs");
+    open.flatten().filter_map(|entry| fs::read_link(entry.path()).ok()).any(|path| path.starts_with(folder))
+}
+
+/// Every node has a slot of each volume, so what the old disk held has no place to go before the new one is there.
+#[test]
+fn a_disk_is_pulled_and_another_takes_its_folder_while_the_node_runs() {
+    let cluster = Cluster::up(env!("CARGO_BIN_EXE_strongroom"), Shape { nodes: 3, scheme: "2+1", ..Shape::default() });
+    let stored = store(&cluster, 1, 1);
+    let [config, folder] =
+        ["node.toml", "disk0"].map(|name| cluster.file(&format!("nodes/n2/{name}")).display().to_string());
+    fs::write(&config, format!("# rack 7\n{}", fs::read_to_string(&config).expect("reads"))).expect("writes");
+    let disks = || node(&cluster, "n2").expect("n2")["disks"].as_array().cloned().unwrap_or_default();
+    let disk = |id: &str| disks().into_iter().find(|told| told["disk"] == id).unwrap_or_default();
+    cluster.wait_until_mended();
+    let old = disks()[0]["disk"].as_str().expect("an id").to_owned();
+    let add = || {
+        cluster.json(&["node", "add-disk", &folder, "--config", &config])["disk"].as_str().expect("an id").to_owned()
+    };
+    let pull = || {
+        cluster.done(&["node", "remove-disk", &folder, "--config", &config, "--failed"]);
+        assert!(!has_open(&cluster, "n2", &folder));
+        wait_for("a failed disk", || disk(&old)["state"] == "failed");
+    };
+    pull();
+    assert_eq!(add(), old, "one that was taken out by mistake comes back");
+    wait_for("its shards", || disk(&old)["shards"] == 3);
+
+    pull();
+    fs::remove_dir_all(&folder).expect("is gone");
+    let new = add();
+    wait_for("the new disk", || disk(&new)["state"] == "in-service");
+    let is_done = |verb| cluster.run(&["cluster", verb, "n2", "--disk", &old, "--reason", "磁盘损坏"]).status.success();
+    wait_for("the word that it is lost", || is_done("lost"));
+    wait_for("the shards on the new disk", || disk(&new)["shards"] == 3);
+    wait_for("its removal", || is_done("remove"));
+    wait_for("one disk", || disks().len() == 1);
+    assert!(fs::read_to_string(&config).expect("reads").starts_with("# rack 7"));
+    cluster.on("kill", &["n3"]);
+    read_all(&cluster, &stored, "swapped");
 }

@@ -168,6 +168,8 @@ pub enum ConfigError {
 /// A checked configuration. Every path is absolute or relative to the working directory.
 #[derive(Clone, Debug)]
 pub struct Config {
+    /// Where it was read from: a node that runs looks there for disks that came or went.
+    pub file: PathBuf,
     pub node: NodeId,
     /// Folder of the metadata: `data-dir`/meta.
     pub meta_dir: PathBuf,
@@ -186,8 +188,8 @@ pub struct Config {
     /// Seeds that every node has.
     pub keys: KeyPaths,
     pub disks: Vec<DiskConfig>,
-    /// Disks that the file names by their id.
-    pub named_disks: Vec<DiskId>,
+    /// Disks that the file names by their id, each with its folder.
+    pub named_disks: Vec<(PathBuf, DiskId)>,
     /// Raft's clocks.
     pub raft: RaftTiming,
     /// Entries after which a snapshot is written.
@@ -263,6 +265,7 @@ impl RawConfig {
         check.that(self.node_id > 0, "node-id", || "nodes are counted from 1".to_owned())?;
         let raft = self.raft.unwrap_or_default();
         Ok(Config {
+            file: file.to_owned(),
             node: NodeId(self.node_id),
             meta_dir: check.path(&self.data_dir).join("meta"),
             draws_dir: check.path(&self.data_dir).join("draws"),
@@ -376,10 +379,12 @@ impl Check<'_> {
             .collect()
     }
 
-    fn named_disks(&self, raw: &[RawDisk]) -> Result<Vec<DiskId>, ConfigError> {
+    fn named_disks(&self, raw: &[RawDisk]) -> Result<Vec<(PathBuf, DiskId)>, ConfigError> {
         let named = raw.iter().enumerate().filter_map(|(position, disk)| Some((position, disk.id.as_ref()?)));
         let read = |(position, id): (usize, &String)| {
-            id.parse::<DiskId>().map_err(|error| self.wrong(format!("disk[{position}].id"), error.to_string()))
+            let id =
+                id.parse::<DiskId>().map_err(|error| self.wrong(format!("disk[{position}].id"), error.to_string()));
+            Ok((self.path(&raw[position].path), id?))
         };
         named.map(read).collect()
     }

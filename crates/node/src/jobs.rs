@@ -6,6 +6,7 @@ mod bootstrap;
 mod certificates;
 mod compliance;
 mod digests;
+mod disk_changes;
 mod disks;
 mod draws;
 mod erasure;
@@ -35,7 +36,7 @@ pub(crate) use arrivals::Arrivals;
 pub(crate) use pings::unanswered;
 pub(crate) use placement::seen;
 
-use crate::node::Node;
+use crate::{Config, node::Node};
 
 /// Starts jobs and tells them to stop.
 #[derive(Clone)]
@@ -87,11 +88,12 @@ impl Jobs {
 }
 
 /// Starts everything that a node does besides answering.
-pub(crate) fn start(node: &Arc<Node>, jobs: &Jobs, health: HealthReporter) {
+pub(crate) fn start(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: HealthReporter) {
     jobs.once("bootstrap", bootstrap::run(Arc::clone(node), Arc::clone(&jobs.on_fatal)));
     jobs.once("rollback", rollback::run(Arc::clone(node), Arc::clone(&jobs.on_fatal)));
     jobs.once("join", join::run(Arc::clone(node)));
     jobs.spawn("topology", topology::run(Arc::clone(node)));
+    jobs.spawn("disk changes", disk_changes::run(Arc::clone(node), config.clone()));
     jobs.spawn("pings", pings::run(Arc::clone(node)));
     jobs.spawn("members", members::run(Arc::clone(node)));
     jobs.spawn("compliance clock", compliance::run(Arc::clone(node)));

@@ -173,3 +173,14 @@ pub(crate) fn disk(stat: &DiskStat) {
     set("strongroom_disk_shards", stat.shards);
     set("strongroom_disk_in_service", u64::from(stat.state == DiskState::InService));
 }
+
+/// A disk that was removed keeps its gauges until the node starts again. They raise no alarm, and add nothing to sums.
+pub(crate) fn disk_removed(disk: strongroom_types::DiskId) {
+    let set = |name: &'static str, value: f64| gauge!(name, "disk" => disk.to_string()).set(value);
+    set("strongroom_disk_used_bytes", 0.0);
+    set("strongroom_disk_free_bytes", 0.0);
+    set("strongroom_disk_total_bytes", 0.0);
+    set("strongroom_disk_shards", 0.0);
+    set("strongroom_scrub_age_seconds", 0.0);
+    set("strongroom_disk_in_service", f64::NAN);
+}

@@ -217,9 +217,13 @@ impl Node {
     /// How a disk is, as this node tells others.
     fn told(&self, stat: &DiskStat) -> PingDisk {
         let (state, why) = match self.is_removed(stat.disk) {
-            true => {
-                (REMOVED, format!("{}: it was removed from the cluster; take it out of node.toml", stat.path.display()))
-            }
+            true => (
+                REMOVED,
+                format!(
+                    "{}: it was removed from the cluster; say `strongroom node remove-disk` there",
+                    stat.path.display()
+                ),
+            ),
             false => (state_name(&stat.state), why(stat)),
         };
         PingDisk {
@@ -294,6 +298,7 @@ fn why(stat: &DiskStat) -> String {
         DiskState::InService => String::new(),
         DiskState::Full => format!("{path}: no space above the reserve"),
         DiskState::Rebuilding => format!("{path}: its index is being built from its segments; then it serves again"),
+        DiskState::Failed { why } if stat.path.as_os_str().is_empty() => why.clone(),
         DiskState::Failed { why } => format!("{path}: {why}"),
     }
 }

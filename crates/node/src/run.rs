@@ -144,7 +144,7 @@ pub async fn run_on(
     };
     let mut clients = tokio::spawn(client_port.serve(clients_stopped));
     let mut peers = tokio::spawn(peer_port.serve(peers_stopped));
-    jobs::start(&node, &jobs, health.clone());
+    jobs::start(&node, &config, &jobs, health.clone());
     tracing::info!(node_id = %node.id, client = %config.listen.client, peer = %config.listen.peer, "node runs");
 
     let ended = tokio::select! {
@@ -424,7 +424,8 @@ async fn open_disks(config: &Config, genesis: &Genesis, own: &NodeRow) -> anyhow
     let expected = expected_marker(config, genesis);
     let disks = config.disks.clone();
     // A folder that cannot be read stands for one of these. Those that came later are named by the configuration.
-    let registered: Vec<_> = config.named_disks.iter().copied().chain(own.disks.iter().map(|disk| disk.id)).collect();
+    let named = config.named_disks.iter().map(|(_, disk)| *disk);
+    let registered: Vec<_> = named.chain(own.disks.iter().map(|disk| disk.id)).collect();
     let open = move || LocalShards::open(&disks, &registered, &expected, &StoreSettings::default());
     let opened = tokio::task::spawn_blocking(open).await?;
     Ok(Arc::new(opened.context("could not open the disks")?))

@@ -1,6 +1,7 @@
 //! One disk: formatting, opening, and the asynchronous face of its writer thread and its reads.
 
 use std::{
+    fs::TryLockError,
     path::{Path, PathBuf},
     sync::{
         Arc, Mutex, OnceLock, PoisonError,
@@ -162,6 +163,12 @@ impl Disk {
         marker::read(path).map(|(marker, _)| marker)
     }
 
+    /// Whether a process has the disk in this folder open. One whose marker cannot be read does not tell.
+    #[must_use]
+    pub fn is_in_use(path: &Path) -> bool {
+        marker::read(path).is_ok_and(|(_, file)| matches!(file.try_lock(), Err(TryLockError::WouldBlock)))
+    }
+
     /// Opens a disk and brings its index up to its segments. Blocks; seconds to minutes if the index is lost.
     ///
     /// # Errors
@@ -267,6 +274,10 @@ impl Disk {
     #[must_use]
     pub fn id(&self) -> DiskId {
         self.shared.disk
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.shared.path
     }
 
     /// How it is.

@@ -4,7 +4,7 @@ use std::{
     collections::BTreeMap,
     error::Error as _,
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{Arc, PoisonError, RwLock},
     thread,
 };
 
@@ -22,16 +22,27 @@ use crate::{
 /// The disks of a node by id. One that does not open, or whose index is still being built, keeps neither the node nor its
 /// other disks from serving; a wrong disk does.
 pub struct LocalShards {
-    disks: BTreeMap<DiskId, Slot>,
+    /// Never held while a disk is asked: one that hangs must not hold up the others.
+    disks: RwLock<BTreeMap<DiskId, Slot>>,
 }
 
+#[derive(Clone)]
 enum Slot {
-    Open(Box<Disk>),
-    /// It could not be opened.
+    Open(Arc<Disk>),
+    /// It could not be opened, or was closed.
     Unusable {
         path: PathBuf,
         why: String,
     },
+}
+
+impl Slot {
+    fn path(&self) -> &Path {
+        match self {
+            Self::Open(disk) => disk.path(),
+            Self::Unusable { path, .. } => path,
+        }
+    }
 }
 
 impl LocalShards {
@@ -76,7 +87,56 @@ impl LocalShards {
             let (disk, slot) = result?;
             disks.insert(disk, slot);
         }
-        Ok(Self { disks })
+        Ok(Self { disks: RwLock::new(disks) })
+    }
+
+    /// Opens one more disk while the others serve, or one that was closed. Blocks as [`Self::open`] does. The voters of
+    /// `first` are pinned before anything is asked of it.
+    ///
+    /// # Errors
+    /// [`OpenError`] where the folder is no disk of this node, or a copy of one that is open.
+    pub fn add(
+        &self,
+        config: &DiskConfig,
+        expected: &ExpectedMarker,
+        settings: &StoreSettings,
+        first: &Policy,
+    ) -> Result<DiskId, OpenError> {
+        let disk = Disk::read_marker(&config.path)?.disk;
+        if let Some(Slot::Open(_)) = self.slot(disk) {
+            return Err(OpenError::Twice { disk });
+        }
+        let (_, slot) = open_one(disk, config, expected, settings)?;
+        if let Slot::Open(open) = &slot
+            && let Err(error) = open.pin(first)
+        {
+            tracing::error!(%disk, %error, "a disk has other voters pinned, or none: it erases nothing");
+        }
+        self.disks.write().unwrap_or_else(PoisonError::into_inner).insert(disk, slot);
+        Ok(disk)
+    }
+
+    /// Lets go of a disk, which counts as failed from then on, for this reason. Gives the disk if it was open: the caller shuts it
+    /// down, and its files are closed when the last read of it has ended.
+    pub fn take_out(&self, disk: DiskId, why: &str) -> Option<Arc<Disk>> {
+        let mut disks = self.disks.write().unwrap_or_else(PoisonError::into_inner);
+        let path = disks.get(&disk).map(|slot| slot.path().to_owned()).unwrap_or_default();
+        match disks.insert(disk, Slot::Unusable { path, why: why.to_owned() })? {
+            Slot::Open(open) => Some(open),
+            Slot::Unusable { .. } => None,
+        }
+    }
+
+    /// No longer names a disk that is not open.
+    pub fn forget(&self, disk: DiskId) {
+        let mut disks = self.disks.write().unwrap_or_else(PoisonError::into_inner);
+        disks.retain(|id, slot| *id != disk || matches!(slot, Slot::Open(_)));
+    }
+
+    /// The folder of each disk, without asking any of them.
+    #[must_use]
+    pub fn folders(&self) -> BTreeMap<DiskId, PathBuf> {
+        self.slots().into_iter().map(|(disk, slot)| (disk, slot.path().to_owned())).collect()
     }
 
     /// Pins the voters of the cluster on every disk that is open; see [`Disk::pin`].
@@ -128,24 +188,32 @@ impl LocalShards {
         self.open_disk(disk)?.follow(proof)
     }
 
-    fn open_disks(&self) -> impl Iterator<Item = &Disk> {
-        self.disks.values().filter_map(|slot| match slot {
-            Slot::Open(disk) => Some(&**disk),
+    fn slots(&self) -> BTreeMap<DiskId, Slot> {
+        self.disks.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn slot(&self, disk: DiskId) -> Option<Slot> {
+        self.disks.read().unwrap_or_else(PoisonError::into_inner).get(&disk).cloned()
+    }
+
+    fn open_disks(&self) -> impl Iterator<Item = Arc<Disk>> {
+        self.slots().into_values().filter_map(|slot| match slot {
+            Slot::Open(disk) => Some(disk),
             Slot::Unusable { .. } => None,
         })
     }
 
-    fn open_disk(&self, disk: DiskId) -> Result<&Disk, PermitError> {
-        match self.disks.get(&disk) {
+    fn open_disk(&self, disk: DiskId) -> Result<Arc<Disk>, PermitError> {
+        match self.slot(disk) {
             Some(Slot::Open(open)) => Ok(open),
-            Some(Slot::Unusable { why, .. }) => Err(PermitError::Unavailable { why: why.clone() }),
+            Some(Slot::Unusable { why, .. }) => Err(PermitError::Unavailable { why }),
             None => Err(PermitError::UnknownDisk { disk }),
         }
     }
 
     /// Takes no more puts, writes those that wait, and closes all disks.
     pub async fn shutdown(&self) {
-        self.open_disks().for_each(Disk::close);
+        self.open_disks().for_each(|disk| disk.close());
         for disk in self.open_disks() {
             disk.shutdown().await;
         }
@@ -161,12 +229,12 @@ fn open_one(
     let why = match Disk::begin(config, expected, settings, Arc::new(RealFiles), None) {
         Ok(Opening { disk, builds_index: true, .. }) => {
             tracing::warn!(disk = %id, path = %config.path.display(), "index is being built; the disk serves after that");
-            return Ok((id, Slot::Open(Box::new(disk))));
+            return Ok((id, Slot::Open(Arc::new(disk))));
         }
         Ok(Opening { disk, builds_index: false, outcome }) => {
             // How it ended is in the disk's state, and was logged there.
             let _ = outcome.recv();
-            return Ok((id, Slot::Open(Box::new(disk))));
+            return Ok((id, Slot::Open(Arc::new(disk))));
         }
         Err(OpenError::Unusable { why, .. }) => why,
         Err(OpenError::Marker(error)) if error.may_be_a_dead_disk() => with_cause(&error),
@@ -188,17 +256,17 @@ fn with_cause(error: &MarkerError) -> String {
 impl ShardStore for LocalShards {
     async fn put(&self, shard: PutShard) -> Result<(), PutError> {
         let disk = shard.disk;
-        match self.disks.get(&disk) {
+        match self.slot(disk) {
             Some(Slot::Open(open)) => open.put(shard).await,
-            Some(Slot::Unusable { why, .. }) => Err(PutError::DiskFailed { disk, why: why.clone() }),
+            Some(Slot::Unusable { why, .. }) => Err(PutError::DiskFailed { disk, why }),
             None => Err(PutError::UnknownDisk { disk }),
         }
     }
 
     async fn get(&self, disk: DiskId, address: &ShardAddress) -> Result<VerifiedShard, GetError> {
-        match self.disks.get(&disk) {
+        match self.slot(disk) {
             Some(Slot::Open(open)) => open.get(address).await,
-            Some(Slot::Unusable { why, .. }) => Err(GetError::DiskUnavailable { disk, why: why.clone() }),
+            Some(Slot::Unusable { why, .. }) => Err(GetError::DiskUnavailable { disk, why }),
             None => Err(GetError::UnknownDisk { disk }),
         }
     }
@@ -208,17 +276,17 @@ impl ShardStore for LocalShards {
 impl DiskKeeper for LocalShards {
     async fn mend(&self, shard: PutShard) -> Result<(), PutError> {
         let disk = shard.disk;
-        match self.disks.get(&disk) {
+        match self.slot(disk) {
             Some(Slot::Open(open)) => open.mend(shard).await,
-            Some(Slot::Unusable { why, .. }) => Err(PutError::DiskFailed { disk, why: why.clone() }),
+            Some(Slot::Unusable { why, .. }) => Err(PutError::DiskFailed { disk, why }),
             None => Err(PutError::UnknownDisk { disk }),
         }
     }
 
     async fn scrub(&self, disk: DiskId, address: &ShardAddress) -> Result<ShardHeader, GetError> {
-        match self.disks.get(&disk) {
+        match self.slot(disk) {
             Some(Slot::Open(open)) => open.scrub(address).await,
-            Some(Slot::Unusable { why, .. }) => Err(GetError::DiskUnavailable { disk, why: why.clone() }),
+            Some(Slot::Unusable { why, .. }) => Err(GetError::DiskUnavailable { disk, why }),
             None => Err(GetError::UnknownDisk { disk }),
         }
     }
@@ -229,15 +297,15 @@ impl DiskKeeper for LocalShards {
         after: Option<ShardAddress>,
         limit: usize,
     ) -> Result<Vec<ListedShard>, ListError> {
-        match self.disks.get(&disk) {
+        match self.slot(disk) {
             Some(Slot::Open(open)) => open.list(after, limit).await,
-            Some(Slot::Unusable { why, .. }) => Err(ListError::DiskUnavailable { disk, why: why.clone() }),
+            Some(Slot::Unusable { why, .. }) => Err(ListError::DiskUnavailable { disk, why }),
             None => Err(ListError::UnknownDisk { disk }),
         }
     }
 
     fn stat(&self) -> Vec<DiskStat> {
-        self.disks
+        self.slots()
             .iter()
             .map(|(id, slot)| match slot {
                 Slot::Open(disk) => disk.stat(),
@@ -255,9 +323,9 @@ impl DiskKeeper for LocalShards {
     }
 
     async fn erase(&self, disk: DiskId, permit: &ErasePermit) -> Result<Erasure, EraseError> {
-        match self.disks.get(&disk) {
+        match self.slot(disk) {
             Some(Slot::Open(open)) => open.erase(permit).await,
-            Some(Slot::Unusable { why, .. }) => Err(EraseError::DiskFailed { disk, why: why.clone() }),
+            Some(Slot::Unusable { why, .. }) => Err(EraseError::DiskFailed { disk, why }),
             None => Err(EraseError::UnknownDisk { disk }),
         }
     }

@@ -1,8 +1,8 @@
 //! `strongroom node`: a machine becomes a node, and the node itself. Everything that it does then is in the `node` crate.
 
+mod disks;
+
 use std::collections::BTreeMap;
-use std::fs::OpenOptions;
-use std::io::Write as _;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -17,8 +17,8 @@ use strongroom_node::check::Checked;
 use strongroom_node::config::RawListen;
 use strongroom_node::logging::{self, LogFormat};
 use strongroom_node::offline::{self, Standing};
-use strongroom_shardstore::{Disk, DiskMarker, DiskTrust};
-use strongroom_types::{DiskId, DistrictName, rows::encode};
+use strongroom_shardstore::DiskTrust;
+use strongroom_types::{DistrictName, rows::encode};
 
 use super::cluster::restore::{of_node, shown};
 use super::identity::same_cluster;
@@ -162,7 +162,7 @@ pub(crate) enum Node {
         /// The configuration
         file: PathBuf,
     },
-    /// Makes a folder a further disk of a node and names it in its configuration; started again, the node takes it up
+    /// Makes a folder a further disk of a node and names it in its configuration; a node that runs takes it up within seconds
     ///
     /// Example: strongroom node add-disk /srv/b --config node.toml
     AddDisk {
@@ -172,6 +172,20 @@ pub(crate) enum Node {
         /// The node's configuration
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
+    },
+    /// Takes a disk out of a node's configuration, and waits until the node has closed it: then it can be unmounted. Deletes nothing
+    ///
+    /// Example: strongroom node remove-disk /srv/a --config node.toml
+    RemoveDisk {
+        /// Folder of the disk
+        #[arg(value_name = "DIR")]
+        folder: PathBuf,
+        /// The node's configuration
+        #[arg(long, value_name = "FILE")]
+        config: PathBuf,
+        /// Also where the cluster has not removed it yet: it counts as failed from then on
+        #[arg(long)]
+        failed: bool,
     },
 }
 
@@ -226,7 +240,13 @@ impl Node {
             Self::Restore { order, set_aside, home } => restore(globals, &order, &Home::at(home), set_aside),
             Self::Run { config, log_json } => run(&config, if log_json { LogFormat::Json } else { LogFormat::Text }),
             Self::CheckConfig { file } => check(globals, &file),
-            Self::AddDisk { folder, config } => add_disk(globals, &folder, &config),
+            Self::AddDisk { folder, config } => disks::add(globals, &folder, &config),
+            Self::RemoveDisk { folder, config, failed } => {
+                if !failed {
+                    disks::refuse_in_use(&folder)?;
+                }
+                disks::remove(globals, &folder, &config)
+            }
         }
     }
 }
@@ -533,31 +553,6 @@ fn run(file: &Path, log: LogFormat) -> Result<(), Failure> {
         .map_err(|error| Failure::caused_by("could not start", &error))?;
     let ended = runtime.block_on(strongroom_node::run(config, signals::told_to_end()));
     ended.map_err(|error| Failure::failed(format!("the node ended: {error:#}")))
-}
-
-fn add_disk(globals: &Globals, folder: &Path, file: &Path) -> Result<(), Failure> {
-    let config = Config::load(file).map_err(|error| Failure::caused_by("could not read the configuration", &error))?;
-    let genesis = std::fs::read(&config.genesis).map_err(Failure::file("read", &config.genesis))?;
-    let genesis = Genesis::from_bytes(&genesis)
-        .map_err(|error| Failure::failed(format!("could not use {}: {error}", config.genesis.display())))?;
-    let cluster = &genesis.create.cluster;
-    let marker = DiskMarker {
-        format_version: DiskMarker::FORMAT_VERSION,
-        cluster: cluster.cluster,
-        node: config.node,
-        disk: DiskId::new(crate::clock::system()?.draw()),
-        genesis: genesis.digest(),
-        trial: cluster.trial,
-    };
-    Disk::format(folder, &marker)
-        .map_err(|error| Failure::caused_by(format!("could not make {} a disk", folder.display()), &error))?;
-    let folder = folder.canonicalize().map_err(Failure::file("open", folder))?;
-    let entry = format!("\n[[disk]]\npath = {:?}\nid = \"{}\"\n", folder.display().to_string(), marker.disk);
-    let mut config = OpenOptions::new().append(true).open(file).map_err(Failure::file("open", file))?;
-    config.write_all(entry.as_bytes()).map_err(Failure::file("write", file))?;
-    globals
-        .output()
-        .thing(&json!({ "disk": marker.disk.to_string(), "file": file.display().to_string() }), &["disk", "file"])
 }
 
 fn check(globals: &Globals, file: &Path) -> Result<(), Failure> {

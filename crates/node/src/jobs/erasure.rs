@@ -34,6 +34,10 @@ pub(super) async fn run(node: Arc<Node>) {
     loop {
         tokio::time::sleep(PACE).await;
         for stat in node.local.stat() {
+            // The cluster takes no word of a disk that it has not been told of yet.
+            if !node.directory.node(node.id).is_some_and(|own| own.disks.iter().any(|disk| disk.id == stat.disk)) {
+                continue;
+            }
             if disks.resting.get(&stat.disk).is_some_and(|until| *until > Instant::now()) {
                 continue;
             }

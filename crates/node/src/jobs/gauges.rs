@@ -12,7 +12,7 @@ const PACE: Duration = Duration::from_secs(2);
 pub(super) async fn run(node: Arc<Node>) {
     loop {
         metrics::raft(node.id, &node.metastore.metrics());
-        node.local.stat().iter().for_each(metrics::disk);
+        node.local.stat().iter().filter(|stat| !node.is_removed(stat.disk)).for_each(metrics::disk);
         node.room.free_bytes().into_iter().for_each(metrics::metadata_free);
         node.room.keep_reserve();
         for (certificate, files) in ["server", "peer"].into_iter().zip(&node.certificates) {
@@ -44,7 +44,7 @@ fn newest_backup(node: &Node) {
 
 fn scrub_ages(node: &Node) {
     let (view, wall) = (node.metastore.view(), node.system.clock.wall());
-    for stat in node.local.stat() {
+    for stat in node.local.stat().iter().filter(|stat| !node.is_removed(stat.disk)) {
         match scrubs::of_disk(&*view.rows(), stat.disk) {
             Ok(Some(row)) => metrics::scrubbed(&row, wall.since_ms(row.finished.map_or(row.began, |last| last.at))),
             Ok(None) => {}

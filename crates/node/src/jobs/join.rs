@@ -45,7 +45,7 @@ pub(super) async fn run(node: Arc<Node>) {
 }
 
 /// What this node says now; nothing before the cluster knows it by its genesis, where it is in there.
-fn request(node: &Node, registration: &Registration) -> Result<Option<JoinRequest>, RowError> {
+pub(super) fn request(node: &Node, registration: &Registration) -> Result<Option<JoinRequest>, RowError> {
     let view = node.metastore.view();
     let rows = view.rows();
     let is_first = node.genesis.nodes.iter().any(|first| first.id == node.id);

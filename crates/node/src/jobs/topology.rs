@@ -1,6 +1,6 @@
 //! Follows the rows of nodes: who they are and where their shards are reached.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use crate::node::Node;
 
@@ -9,16 +9,9 @@ const PACE: Duration = Duration::from_millis(500);
 
 pub(super) async fn run(node: Arc<Node>) {
     let mut applied = node.metastore.applied_watch();
-    let mut left_out = BTreeSet::new();
     loop {
         applied.borrow_and_update();
         refresh(&node);
-        for stat in node.local.stat() {
-            if node.is_removed(stat.disk) && left_out.insert(stat.disk) {
-                let path = stat.path.display();
-                tracing::warn!(disk = %stat.disk, %path, "a disk was removed from the cluster and is left out: take it out of node.toml");
-            }
-        }
         tokio::time::sleep(PACE).await;
         if applied.changed().await.is_err() {
             // The metastore has stopped, and so will this job.

@@ -1,0 +1,153 @@
+//! `strongroom node add-disk` and `remove-disk` change `node.toml`, and a node that runs follows the file. Both can be said again.
+
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::os::unix::fs::{MetadataExt as _, fchown};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use serde_json::json;
+use strongroom_engine::Genesis;
+use strongroom_node::{Config, RawConfig, config::RawDisk};
+use strongroom_shardstore::{Disk, DiskMarker};
+use strongroom_types::DiskId;
+
+use crate::clock;
+use crate::failure::Failure;
+use crate::session::Globals;
+
+/// A node closes a disk within this time after the cluster has removed it.
+const NOTICED: Duration = Duration::from_secs(5);
+/// One that is still open after this time hangs.
+const CLOSED: Duration = Duration::from_secs(60);
+const LOOK_PERIOD: Duration = Duration::from_millis(100);
+
+pub(super) fn add(globals: &Globals, folder: &Path, file: &Path) -> Result<(), Failure> {
+    let (mut raw, config) = load(file)?;
+    let genesis = fs::read(&config.genesis).map_err(Failure::file("read", &config.genesis))?;
+    let genesis = Genesis::from_bytes(&genesis)
+        .map_err(|error| Failure::failed(format!("could not use {}: {error}", config.genesis.display())))?;
+    let cluster = &genesis.create.cluster;
+    let marker = |disk| DiskMarker {
+        format_version: DiskMarker::FORMAT_VERSION,
+        cluster: cluster.cluster,
+        node: config.node,
+        disk,
+        genesis: genesis.digest(),
+        trial: cluster.trial,
+    };
+    let is_named = position(&config, folder).is_some();
+    let disk = match Disk::read_marker(folder) {
+        // Formatted before an interruption, or taken out earlier.
+        Ok(found) if found == marker(found.disk) => found.disk,
+        // Perhaps it is only not mounted: then this would format the file system below it.
+        _ if is_named => return Err(named_already(folder)),
+        _ => {
+            let disk = DiskId::new(clock::system()?.draw());
+            Disk::format(folder, &marker(disk))
+                .map_err(|error| Failure::caused_by(format!("could not make {} a disk", folder.display()), &error))?;
+            disk
+        }
+    };
+    if !is_named {
+        // A node does not start with one disk in two folders.
+        let is_same = |path: &&PathBuf| {
+            config.named_disks.contains(&((*path).clone(), disk))
+                || Disk::read_marker(path).is_ok_and(|found| found.disk == disk)
+        };
+        if let Some(other) = config.disks.iter().map(|other| &other.path).find(is_same) {
+            return Err(named_already(other));
+        }
+        let path = whole(folder);
+        let entry = format!("\n[[disk]]\npath = {:?}\nid = \"{disk}\"\n", path.display().to_string());
+        raw.disks.push(RawDisk { path, capacity: None, id: Some(disk.to_string()) });
+        rewrite(file, &raw, |text| format!("{text}{entry}")).map_err(Failure::file("write", file))?;
+    }
+    globals.output().thing(&json!({ "disk": disk.to_string(), "file": file.display().to_string() }), &["disk", "file"])
+}
+
+/// A node closes a disk that the cluster has removed. So one that it keeps open may still hold footage.
+pub(super) fn refuse_in_use(folder: &Path) -> Result<(), Failure> {
+    if is_closed_within(folder, NOTICED) {
+        return Ok(());
+    }
+    Err(Failure::failed(format!("the node still uses {}", folder.display())).hint(
+        "first `strongroom cluster drain` and `strongroom cluster remove`, each with --disk; if the disk has failed, say --failed",
+    ))
+}
+
+pub(super) fn remove(globals: &Globals, folder: &Path, file: &Path) -> Result<(), Failure> {
+    let (mut raw, config) = load(file)?;
+    if let Some(index) = position(&config, folder) {
+        raw.disks.remove(index);
+        rewrite(file, &raw, |text| without_disk(text, index)).map_err(Failure::file("write", file))?;
+    } else if !Disk::read_marker(folder).is_ok_and(|marker| marker.node == config.node) {
+        return Err(Failure::failed(format!("{} names no disk at {}", file.display(), folder.display())));
+    }
+    if !is_closed_within(folder, CLOSED) {
+        return Err(Failure::failed(format!("the node still uses {}", folder.display()))
+            .hint("the disk may hang: look at the log of the node, and say the same again"));
+    }
+    let json = json!({ "folder": folder.display().to_string(), "file": file.display().to_string() });
+    globals.output().show(&json, |page| page.tell(format!("{} can be unmounted", folder.display())))
+}
+
+fn load(file: &Path) -> Result<(RawConfig, Config), Failure> {
+    let loaded = RawConfig::read(file).and_then(|raw| Ok((raw.clone(), raw.check(file)?)));
+    loaded.map_err(|error| Failure::caused_by("could not read the configuration", &error))
+}
+
+fn named_already(folder: &Path) -> Failure {
+    Failure::failed(format!("the configuration already names a disk at {}", folder.display()))
+        .hint("if that disk is no longer there, take it out first: `strongroom node remove-disk`")
+}
+
+fn position(config: &Config, folder: &Path) -> Option<usize> {
+    config.disks.iter().position(|disk| whole(&disk.path) == whole(folder))
+}
+
+/// One spelling of a folder, also of one that is gone.
+fn whole(folder: &Path) -> PathBuf {
+    folder.canonicalize().or_else(|_| std::path::absolute(folder)).unwrap_or_else(|_| folder.to_owned())
+}
+
+fn is_closed_within(folder: &Path, patience: Duration) -> bool {
+    let start = Instant::now();
+    while Disk::is_in_use(folder) {
+        if start.elapsed() > patience {
+            return false;
+        }
+        std::thread::sleep(LOOK_PERIOD);
+    }
+    true
+}
+
+/// The text without one of its `[[disk]]` tables. Comments stay.
+fn without_disk(text: &str, index: usize) -> String {
+    let (mut count, mut is_inside) = (0, false);
+    let stays = |line: &&str| {
+        let line = line.trim_start();
+        if line.starts_with('[') {
+            let is_disk = line.starts_with("[[disk]]");
+            is_inside = is_disk && count == index;
+            count += usize::from(is_disk);
+        }
+        !is_inside || line.starts_with('#')
+    };
+    text.split_inclusive('\n').filter(stays).collect()
+}
+
+/// Makes the file say `wanted`, whole or not at all, with its owner and mode. It keeps its comments where `edit` comes to the same.
+fn rewrite(file: &Path, wanted: &RawConfig, edit: impl FnOnce(&str) -> String) -> io::Result<()> {
+    let file = file.canonicalize()?;
+    let (edited, before) = (edit(&fs::read_to_string(&file)?), fs::metadata(&file)?);
+    let is_right = toml::from_str::<RawConfig>(&edited).is_ok_and(|found| found == *wanted);
+    let folder = file.parent().unwrap_or_else(|| Path::new("/"));
+    let mut draft = tempfile::NamedTempFile::new_in(folder)?;
+    draft.write_all(if is_right { edited } else { wanted.to_toml() }.as_bytes())?;
+    fchown(draft.as_file(), Some(before.uid()), Some(before.gid()))?;
+    draft.as_file().set_permissions(before.permissions())?;
+    draft.as_file().sync_all()?;
+    draft.persist(&file)?;
+    File::open(folder)?.sync_all()
+}

@@ -1,0 +1,164 @@
+//! Disks come and go while the node runs. It opens what `node.toml` comes to name, and tells the cluster. It closes what the file
+//! names no more and what the cluster has removed, so that the disk can be unmounted. Nothing on a disk is deleted here.
+//!
+//! A disk that the cluster counts on and that the file does not name is shown as failed, and treated as one.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::PathBuf,
+    sync::Arc,
+    time::Duration,
+};
+
+use strongroom_custody::Actor;
+use strongroom_engine::{Catalog, Command, catalog::broken};
+use strongroom_ledger::Policy;
+use strongroom_shardstore::{DiskConfig, StoreSettings};
+use strongroom_topology::{Registration, read};
+use strongroom_types::{DiskId, ErrorKind, Refusal};
+
+use super::join;
+use crate::{Config, metrics, node::Node, run::expected_marker};
+
+const PACE: Duration = Duration::from_secs(1);
+/// After the cluster refused a disk: each refusal is a record.
+const PATIENCE: Duration = Duration::from_secs(60);
+const NOT_NAMED: &str = "node.toml does not name it";
+
+/// A disk as the file names it. Another disk in the same folder is another entry.
+type Entry = (PathBuf, Option<DiskId>);
+
+pub(super) async fn run(node: Arc<Node>, config: Config) {
+    // Apart, so that disks come and go also while the cluster does not answer.
+    tokio::join!(follow_file(&node, config), tell_of_new(&node));
+}
+
+async fn follow_file(node: &Node, config: Config) {
+    let taken = entries(&config).into_keys().collect();
+    let mut disks = Disks { last_read: entries(&config), config, taken, unnamed: BTreeSet::new() };
+    let mut told = None;
+    loop {
+        tokio::time::sleep(PACE).await;
+        let trouble = disks.follow(node).await.err().map(|error| format!("{error:#}"));
+        if let Some(error) = trouble.as_ref().filter(|_| trouble != told) {
+            tracing::warn!(error, "the disks are not yet as node.toml says");
+        }
+        told = trouble;
+        disks.follow_cluster(node);
+    }
+}
+
+struct Disks {
+    /// As it was at the start.
+    config: Config,
+    last_read: BTreeMap<Entry, DiskConfig>,
+    /// Entries that the node has a disk for.
+    taken: BTreeSet<Entry>,
+    /// Disks that the file does not name.
+    unnamed: BTreeSet<DiskId>,
+}
+
+impl Disks {
+    async fn follow(&mut self, node: &Node) -> anyhow::Result<()> {
+        let file = self.config.file.clone();
+        let named = entries(&tokio::task::spawn_blocking(move || Config::load(&file)).await??);
+        // An editor may have written half of the file: what counts was read twice.
+        if std::mem::replace(&mut self.last_read, named.clone()) != named {
+            return Ok(());
+        }
+        for (disk, folder) in node.local.0.folders() {
+            if self.taken.iter().any(|entry| entry.0 == folder && !named.contains_key(entry)) {
+                self.unnamed.insert(disk);
+                close(node, disk, NOT_NAMED);
+            }
+        }
+        self.taken.retain(|entry| named.contains_key(entry));
+        let mut outcome = Ok(());
+        for (entry, disk) in named {
+            if !self.taken.contains(&entry) {
+                outcome = outcome.and(self.open(node, entry, disk).await);
+            }
+        }
+        outcome
+    }
+
+    async fn open(&mut self, node: &Node, entry: Entry, disk: DiskConfig) -> anyhow::Result<()> {
+        let (disks, expected) = (Arc::clone(&node.local.0), expected_marker(&self.config, &node.genesis));
+        let first = Policy::parse_canonical(&node.genesis.create.cluster.policy)?;
+        let add = move || disks.add(&disk, &expected, &StoreSettings::default(), &first);
+        let disk = tokio::task::spawn_blocking(add).await??;
+        tracing::info!(%disk, path = %entry.0.display(), "a disk was taken up");
+        self.unnamed.remove(&disk);
+        self.taken.insert(entry);
+        Ok(())
+    }
+
+    fn follow_cluster(&mut self, node: &Node) {
+        let here = node.local.0.folders();
+        for disk in here.keys().copied().filter(|disk| node.is_removed(*disk)) {
+            close(node, disk, "it was removed from the cluster");
+            metrics::disk_removed(disk);
+            if self.unnamed.remove(&disk) {
+                node.local.0.forget(disk);
+            }
+        }
+        for disk in node.directory.node(node.id).into_iter().flat_map(|own| own.disks) {
+            if !here.contains_key(&disk.id) && !node.is_removed(disk.id) {
+                self.unnamed.insert(disk.id);
+                close(node, disk.id, NOT_NAMED);
+            }
+        }
+    }
+}
+
+fn entries(config: &Config) -> BTreeMap<Entry, DiskConfig> {
+    let id = |disk: &DiskConfig| config.named_disks.iter().find(|(path, _)| *path == disk.path).map(|(_, id)| *id);
+    config.disks.iter().map(|disk| ((disk.path.clone(), id(disk)), disk.clone())).collect()
+}
+
+fn close(node: &Node, disk: DiskId, why: &'static str) {
+    let Some(open) = node.local.0.take_out(disk, why) else { return };
+    // Not waited for: a disk that hangs must not keep the one that replaces it from being taken up.
+    tokio::spawn(async move {
+        open.shutdown().await;
+        if tokio::task::spawn_blocking(move || drop(open)).await.is_ok() {
+            tracing::info!(%disk, why, "a disk was closed");
+        }
+    });
+}
+
+async fn tell_of_new(node: &Node) {
+    loop {
+        tokio::time::sleep(PACE).await;
+        if let Err(refusal) = tell(node).await
+            && refusal.reason.kind() != ErrorKind::TryAgain
+        {
+            tracing::warn!(error = %refusal, "the cluster does not take a new disk");
+            tokio::time::sleep(PATIENCE).await;
+        }
+    }
+}
+
+/// Tells the cluster of disks that it does not know.
+async fn tell(node: &Node) -> Result<(), Refusal> {
+    let Some(registration) = &node.registration else { return Ok(()) };
+    let disks: Vec<_> = node.local.0.folders().into_keys().collect();
+    let has_new = || -> Result<bool, Refusal> {
+        let own = read::node(&*node.catalog.read_here()?, node.id).map_err(|error| broken(&error))?;
+        let Some(own) = own else { return Ok(false) };
+        Ok(disks.iter().any(|disk| own.disks.iter().all(|known| known.id != *disk) && !node.is_removed(*disk)))
+    };
+    if !has_new()? {
+        return Ok(());
+    }
+    // The rows here may only have been behind.
+    node.catalog.read().await?;
+    let now = Registration { disks: disks.clone(), ..registration.clone() };
+    if has_new()?
+        && let Some(said) = join::request(node, &now).map_err(|error| broken(&error))?
+    {
+        let command = Command::NodeSays(said.signed_registration.to_vec().into());
+        node.catalog.submit(Actor::Node(node.id), command, None).await?;
+    }
+    Ok(())
+}
