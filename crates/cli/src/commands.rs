@@ -5,6 +5,7 @@ mod dev;
 mod identity;
 mod node;
 mod pages;
+mod peer_authority;
 mod pki;
 mod plans;
 mod recovery;

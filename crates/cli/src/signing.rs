@@ -150,6 +150,13 @@ pub(crate) fn told(text: &str) -> Vec<String> {
             none if none.is_empty() => format!("you approve that {} votes in place of {}", one("new"), one("old")),
             voters => format!("you approve that these nodes vote, and no others: {voters}"),
         }),
+        "keys.approve" => {
+            tell(format!(
+                "you approve that the keys of the cluster are replaced by those with the fingerprint {}",
+                one("fingerprint")
+            ));
+            tell("from then on only the new recovery shares open the footage".to_owned());
+        }
         "node.approve" => {
             tell(format!("you approve that a machine becomes {}, and gets metadata and shards", one("node")));
             tell(format!("its fingerprint, which its administrator reads out to you: {}", one("fingerprint")));

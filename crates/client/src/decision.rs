@@ -235,6 +235,19 @@ impl Client {
         self.agree(&assent, approve).await
     }
 
+    /// Approves that the keys which voters share are replaced, by the record of the proposal.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn approve_keys(
+        &self,
+        proposal: RecordSeq,
+        fingerprint: &str,
+    ) -> Result<cluster::ApproveKeysResponse, ClientError> {
+        let approve = cluster::ApproveKeysRequest { proposal_record_seq: proposal.0, ..Default::default() };
+        self.agree(&Assent::approve_keys(proposal, fingerprint), approve).await
+    }
+
     /// Approves that a voter is replaced, by the record of its proposal.
     ///
     /// # Errors

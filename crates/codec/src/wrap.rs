@@ -18,6 +18,10 @@ pub const NONCE_BYTES: usize = 12;
 const WRAPPED_BYTES: usize = 32 + TAG_BYTES;
 const ID_DOMAIN: &str = "strongroom key-encryption key id";
 const SECRET_DOMAIN: &str = "strongroom secret of the key-encryption key";
+const MASK_DOMAIN: &str = "strongroom mask of a key that is wrapped anew";
+/// What the key is derived for that wraps other key-encryption keys.
+const FOR_KEKS: &str = "wraps other key-encryption keys";
+const NO_ITEM: ItemId = ItemId::new([0; 16]);
 
 secret::secret_key! {
     /// The key that wraps all item keys of a cluster; in voters' memory only, and in the recovery shares.
@@ -138,6 +142,35 @@ pub fn unwrap(kek: &KeyEncryptionKey, item: ItemId, wrapped: &WrappedKey) -> Res
     Ok(ItemKey::from_bytes(*secret.first_chunk().expect("a wrapped key holds 32 bytes")))
 }
 
+/// As [`wrap`], with the same result on every voter, so that they can compare. The nonce follows from everything that is wrapped.
+#[must_use]
+pub fn wrap_alike(kek: &KeyEncryptionKey, item: ItemId, key: &ItemKey) -> WrappedKey {
+    let hash = blake3::Hasher::new_keyed(&kek.derive("nonces")).update(item.as_bytes()).update(key.expose()).finalize();
+    wrap(kek, item, key, *hash.as_bytes().first_chunk().expect("a hash is longer than a nonce"))
+}
+
+/// Wraps another key-encryption key. A derived key does it, so that no voter can be made to open it as the key of an item.
+#[must_use]
+pub fn wrap_kek(kek: &KeyEncryptionKey, other: &KeyEncryptionKey) -> WrappedKey {
+    wrap_alike(&KeyEncryptionKey(*kek.derive(FOR_KEKS)), NO_ITEM, &ItemKey::from_bytes(other.0))
+}
+
+/// Opens what [`wrap_kek`] made with the same key.
+#[must_use]
+pub fn unwrap_kek(kek: &KeyEncryptionKey, wrapped: &WrappedKey) -> Option<KeyEncryptionKey> {
+    let opened = unwrap(&KeyEncryptionKey(*kek.derive(FOR_KEKS)), NO_ITEM, wrapped).ok()?;
+    Some(KeyEncryptionKey(*opened.expose()))
+}
+
+/// Hides the new row of an item key from whoever lacks its old row; done again, it gives the new row back. So a key that is wrapped
+/// anew while its item is disposed of leaves nothing in the log that could be opened.
+#[must_use]
+pub fn mask(row_before: &[u8], kek: KekId, row: &[u8]) -> Vec<u8> {
+    let mut pad = vec![0; row.len()];
+    blake3::Hasher::new_derive_key(MASK_DOMAIN).update(&kek.0).update(row_before).finalize_xof().fill(&mut pad);
+    pad.iter().zip(row).map(|(pad, byte)| pad ^ byte).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -170,6 +203,14 @@ mod tests {
         );
         assert_eq!(hex::encode(&stored), expected);
         assert_eq!(minicbor::decode::<WrappedKey>(&stored).expect("decodes"), wrapped());
+    }
+
+    #[test]
+    fn a_wrapped_key_encryption_key_does_not_open_as_the_key_of_an_item() {
+        let other = KeyEncryptionKey::from_bytes([1; 32]);
+        let wrapped = wrap_kek(&kek(), &other);
+        assert_eq!(unwrap_kek(&kek(), &wrapped).expect("opens").expose(), other.expose());
+        assert!(unwrap(&kek(), NO_ITEM, &WrappedKey { kek: kek().id(), ..wrapped }).is_err());
     }
 
     #[test]

@@ -18,6 +18,7 @@ use crate::{
     keeping::case::Term,
     organisation::{
         admission::ADMISSIONS,
+        rotation::ROTATIONS,
         voters::{VOTER_CHANGES, VoterChangeRow},
     },
     request::{REQUESTS, mandate::MandateKind},
@@ -73,6 +74,10 @@ pub fn asked(rows: &(impl Rows + ?Sized), command: &Command) -> Result<Option<As
                 true => Assent::approve_voter(approve.change, old, new),
                 false => Assent::approve_voters(approve.change, &wanted),
             }
+        }
+        Command::ApproveKeys(approve) => {
+            let Some(row) = ROTATIONS.read(rows, &newest_first(approve.rotation.0))? else { return Ok(None) };
+            Assent::approve_keys(row.seq, &row.keys.fingerprint())
         }
         Command::ApproveNode(approve) => {
             let Some(row) = ADMISSIONS.read(rows, &newest_first(approve.admission.0))? else { return Ok(None) };

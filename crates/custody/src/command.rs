@@ -59,7 +59,7 @@ use crate::{
     },
     organisation::{
         admission::{self, ApproveNode, ProposeNode, WithdrawNode},
-        certificates::{self, NoteCertificate},
+        certificates::{self, NoteAuthorities, NoteCertificate},
         genesis::{self, CreateCluster},
         leave::{self, LeavePrincipal, StayPrincipal},
         machines::{self, ChangeMachine},
@@ -67,6 +67,7 @@ use crate::{
         proposal::{self, ApproveProfile, ProposeProfile, WithdrawProfile},
         register::{self, AddDevice, AddUnit, NoteRefusal, RegisterPrincipal, RevokePrincipal, RotatePrincipal},
         restore::{self, RestoreCluster, ReturnNode},
+        rotation::{self, ApproveKeys, ProposeKeys, StepKeys, WithdrawKeys},
         scrub::{self, SteerScrub},
         strays::{self, AdoptStrays, DisposeStrays, NoteStrays},
         unit_change::{self, ApproveUnitChange, ProposeUnitChange, WithdrawUnitChange},
@@ -276,6 +277,10 @@ commands! {
         {propose => []; Node = propose.named()}, voters::propose => Recorded;
     151 ApproveVoter(Box<ApproveVoter>) VoterApprove [Proposal change], voters::approve => Recorded;
     152 WithdrawVoter(WithdrawVoter) VoterWithdraw [Proposal change], voters::withdraw => Recorded;
+    230 ProposeKeys(ProposeKeys) KeysPropose {propose => []; Key = propose.keys.kek.as_slice()}, rotation::propose => Recorded;
+    231 ApproveKeys(ApproveKeys) KeysApprove [Proposal rotation], rotation::approve => Recorded;
+    232 WithdrawKeys(WithdrawKeys) KeysWithdraw [Proposal rotation], rotation::withdraw => Recorded;
+    233 StepKeys(Box<StepKeys>) {told => told.step.work.act()} [Proposal step.rotation], rotation::step => Recorded;
     200 ProposeNode(Box<ProposeNode>) NodePropose [], admission::propose => Recorded;
     201 ApproveNode(Box<ApproveNode>) NodeApprove [Proposal admission], admission::approve => Recorded;
     202 WithdrawNode(WithdrawNode) NodeWithdraw [Proposal admission], admission::withdraw => Recorded;
@@ -295,6 +300,7 @@ commands! {
     195 ReleaseSlots(ReleaseSlots) SlotRelease [], erasure::release => Recorded;
     207 NoteCertificate(NoteCertificate) CertificateRenew
         {note => []; Node = note.node.to_string()}, certificates::note => Recorded;
+    234 NoteAuthorities(NoteAuthorities) AuthorityChange [], certificates::note_authorities => Recorded;
     196 ChangeMachine(Box<ChangeMachine>) {change => change.change.act()}
         {change => []; Node = change.node.to_string()}, machines::change => Recorded;
     215 RestoreCluster(Box<RestoreCluster>) ClusterRestore

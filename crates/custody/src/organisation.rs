@@ -9,6 +9,7 @@ pub mod plans;
 pub mod proposal;
 pub mod register;
 pub mod restore;
+pub mod rotation;
 pub mod scrub;
 pub mod strays;
 pub mod unit_change;

@@ -2,6 +2,8 @@
 //! and what is refused on the way.
 
 mod people;
+#[path = "disposal/rotating.rs"]
+mod rotating;
 
 use std::{collections::BTreeMap, fmt::Debug, path::Path, str::FromStr};
 

@@ -198,6 +198,15 @@ impl Policy {
         Self::new(self.log.clone(), stay.chain(joining).collect(), self.outside.clone(), self.rule)
     }
 
+    /// This policy with another key of the same log.
+    ///
+    /// # Errors
+    /// [`PolicyError`] where the key is listed already.
+    pub fn with_log(&self, public: [u8; 32]) -> Result<Self, PolicyError> {
+        let log = VerifierKey::new(self.origin().clone(), self.log.kind(), public);
+        Self::new(log, self.voters.clone(), self.outside.clone(), self.rule)
+    }
+
     /// Reads a policy file; only the canonical bytes are taken.
     ///
     /// # Errors

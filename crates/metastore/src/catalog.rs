@@ -14,12 +14,13 @@ use self_cell::self_cell;
 use strongroom_codec::{
     backup::BackupKey,
     seal::ItemKey,
-    wrap::{self, KeyEncryptionKey, WrappedKey},
+    wrap::{self, WrappedKey},
 };
 use strongroom_custody::{Act, Actor, base::record::Record, ingest::upload, item::ITEM_KEYS, request::session};
 use strongroom_engine::{
     Answer, Asked, Catalog, Command, Envelope, Idempotency, Machine, Outcome, Snapshot, System,
     catalog::{broken, refusal_of},
+    key_ring::{self, KeyRing},
     machine::CHECKPOINT,
     policies,
 };
@@ -92,11 +93,23 @@ fn read_envelope(command: &[u8]) -> Result<Envelope, String> {
 /// What a voter holds in memory.
 pub struct VoterSecrets {
     /// Wraps item keys.
-    pub kek: KeyEncryptionKey,
-    /// Signs checkpoints; the same key on every voter.
+    pub ring: KeyRing,
+    /// Signs checkpoints until the keys are rotated; the same key on every voter.
     pub log: LogKey,
     /// Cosigns checkpoints; this voter's own.
     pub cosigner: CosignerKey,
+}
+
+impl VoterSecrets {
+    /// Signs with the log's key that the policy names: that of the configuration, or one that came with a rotation.
+    fn sign(&self, rows: &dyn Rows, head: TreeHead) -> Result<SignedCheckpoint, Refusal> {
+        let policy = policies::current(rows).map_err(|error| broken(&error))?.unwrap_or_default();
+        let is_named = |key: &LogKey| policy.contains(&format!("log {}\n", key.verifier()));
+        let history = if is_named(&self.log) { Vec::new() } else { self.ring.history(rows)? };
+        let derive = |kek| LogKey::from_seed(self.log.verifier().name().clone(), key_ring::log_seed(kek)).ok();
+        let derived = history.iter().filter_map(derive).find(is_named);
+        derived.as_ref().unwrap_or(&self.log).sign(head).map_err(|error| broken(&error))
+    }
 }
 
 /// The catalog of one node.
@@ -181,7 +194,7 @@ impl RaftCatalog {
     /// # Errors
     /// `NO_LEADER` where this node is no voter.
     pub fn backup_key(&self) -> Result<BackupKey, Refusal> {
-        Ok(BackupKey::of(&self.keys()?.kek))
+        Ok(BackupKey::of(&self.keys()?.ring.in_force(&*self.metastore.view().rows())?))
     }
 
     /// Signs a statement of this node with its cosigner key; none without one. Its first bytes must be a domain of its own.
@@ -236,14 +249,13 @@ impl RaftCatalog {
     async fn could_cosign(&self, signed: &SignedCheckpoint) -> Result<Cosignature, Refusal> {
         let secrets = self.secrets()?;
         self.compare(signed).await?;
-        let first = {
-            let view = self.metastore.view();
-            ITEM_KEYS.scan(&*view.rows(), &(), None, 1).map_err(|error| broken(&error))?
-        };
+        let rows = self.read_here()?;
+        secrets.ring.in_force(&*rows)?;
+        let first = ITEM_KEYS.scan(&*rows, &(), None, 1).map_err(|error| broken(&error))?;
         if let Some((key, wrapped)) = first.first() {
             let item = key.as_slice().try_into().map(ItemId::new).map_err(|_| not_ours_key())?;
             let wrapped: WrappedKey = minicbor::decode(wrapped).map_err(|error| broken(&error))?;
-            wrap::unwrap(&secrets.kek, item, &wrapped).map_err(|_| not_ours_key())?;
+            secrets.ring.open(&*rows, item, &wrapped).map_err(|_| not_ours_key())?;
         }
         secrets.cosigner.cosign(signed.checkpoint(), self.system.clock.wall()).map_err(|error| broken(&error))
     }
@@ -263,7 +275,7 @@ impl RaftCatalog {
         let secrets = self.secrets()?;
         let head = signed.checkpoint().head();
         // The log's key is on every voter and its signatures are deterministic: the same bytes or not the log's.
-        let expected = secrets.log.sign(head).map_err(|error| broken(&error))?;
+        let expected = secrets.sign(&*self.read_here()?, head)?;
         if expected.to_bytes() != signed.to_bytes() {
             return Err(not_ours(head, "it is not signed by the log's key alone"));
         }
@@ -340,7 +352,7 @@ impl RaftCatalog {
             }
             head
         };
-        let mut signed = secrets.log.sign(head).map_err(|error| broken(&error))?;
+        let mut signed = secrets.sign(&*self.read_here()?, head)?;
         for cosignature in self.collect_cosignatures(&signed).await? {
             signed = signed.with_cosignature(cosignature).map_err(|error| broken(&error))?;
         }
@@ -387,7 +399,11 @@ impl RaftCatalog {
 
     // --- Keys ---
 
-    fn secrets(&self) -> Result<&VoterSecrets, Refusal> {
+    /// What this node holds as a voter, or holds ready.
+    ///
+    /// # Errors
+    /// `NO_LEADER` where it holds nothing.
+    pub fn secrets(&self) -> Result<&VoterSecrets, Refusal> {
         self.secrets.as_deref().ok_or_else(|| no_leader(format!("node {} is no voter: it holds no keys", self.node)))
     }
 
@@ -399,9 +415,14 @@ impl RaftCatalog {
         Err(no_leader(format!("node {} does not vote", self.node)))
     }
 
+    /// A voter that was away during a rotation asks the others, as a learner does, until it has the new key.
+    fn has_key_in_force(&self) -> bool {
+        self.keys().and_then(|keys| keys.ring.in_force(&*self.read_here()?)).is_ok()
+    }
+
     fn new_key_here(&self, item: ItemId) -> Result<(ItemKey, WrappedKey), Refusal> {
         let key = ItemKey::generate(self.system.draw());
-        let wrapped = wrap::wrap(&self.keys()?.kek, item, &key, self.system.draw());
+        let wrapped = wrap::wrap(&self.keys()?.ring.in_force(&*self.read_here()?)?, item, &key, self.system.draw());
         Ok((key, wrapped))
     }
 
@@ -425,7 +446,7 @@ impl RaftCatalog {
             .map_err(|error| broken(&error))?
             .ok_or_else(|| Refusal::not_found(format!("key of item {item}")))?;
         let wrapped: WrappedKey = minicbor::decode(&bytes).map_err(|error| broken(&error))?;
-        wrap::unwrap(&self.keys()?.kek, item, &wrapped).map_err(|error| broken(&error))
+        self.keys()?.ring.open(rows, item, &wrapped)
     }
 
     // --- Calls to voters ---
@@ -520,7 +541,7 @@ impl Catalog for RaftCatalog {
     }
 
     async fn new_item_key(&self, item: ItemId) -> Result<(ItemKey, WrappedKey), Refusal> {
-        if self.keys().is_ok() {
+        if self.has_key_in_force() {
             return self.new_key_here(item);
         }
         let request = NewItemKeyRequest { item_id: Bytes::copy_from_slice(item.as_bytes()) };
@@ -534,7 +555,7 @@ impl Catalog for RaftCatalog {
     }
 
     async fn upload_key(&self, item: ItemId, epoch: UploadEpoch) -> Result<ItemKey, Refusal> {
-        if self.keys().is_ok() {
+        if self.has_key_in_force() {
             return self.upload_key_here(self.node, item, epoch).await;
         }
         let request =
@@ -549,7 +570,7 @@ impl Catalog for RaftCatalog {
     }
 
     async fn session_key(&self, session: SessionId, item: ItemId) -> Result<ItemKey, Refusal> {
-        if self.keys().is_ok() {
+        if self.has_key_in_force() {
             return self.session_key_here(session, item).await;
         }
         let request = UnwrapSessionKeyRequest {

@@ -23,10 +23,10 @@ use strongroom_types::{ClusterId, KeyHash, NodeId, UnixMillis};
 use zeroize::Zeroizing;
 
 pub use certificate::{
-    CertificateFacts, CertificateUse, IssuedBy, inspect, key_hash_of_certificate, keys_of_authorities,
+    CertificateFacts, CertificateUse, IssuedBy, inspect, issuers_among, key_hash_of_certificate, keys_of_authorities,
     public_key_of_certificate,
 };
-pub use files::{write_private, write_public};
+pub use files::{write_private, write_public, write_secret};
 pub use own_key::{Asked, OwnKey, asked};
 pub use renewal::{RENEWED_BEFORE_MS, Renewal, SERVER_DAYS, check_renewed};
 pub use statement::{StatementKey, statement_key_of};

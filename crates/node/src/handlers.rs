@@ -14,6 +14,7 @@ mod disposal;
 mod hold;
 mod ingest;
 mod inspection;
+mod keys;
 mod ledger;
 mod machines;
 mod mandate;

@@ -20,6 +20,7 @@ mod pings;
 mod placement;
 mod repair;
 mod rollback;
+mod rotation;
 mod scrub;
 mod serving;
 mod strays;
@@ -107,7 +108,8 @@ pub(crate) fn start(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: Heal
     jobs.spawn("erasure", erasure::run(Arc::clone(node)));
     jobs.spawn("arrivals", arrivals::run(Arc::clone(node)));
     jobs.spawn("placement", placement::run(Arc::clone(node)));
-    jobs.spawn("forgetting", forgetting::run(Arc::clone(node)));
+    jobs.spawn("forgetting", forgetting::run(Arc::clone(node), config.meta_dir.with_file_name("rotated")));
+    jobs.spawn("rotation", rotation::run(Arc::clone(node), config.clone()));
     jobs.spawn("gauges", gauges::run(Arc::clone(node)));
     jobs.spawn("certificates", certificates::run(Arc::clone(node)));
     jobs.spawn("serving", serving::run(Arc::clone(node), health));

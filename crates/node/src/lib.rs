@@ -40,8 +40,10 @@ mod ready;
 mod refusals;
 mod renewal;
 mod room;
+mod rotation;
 
 pub mod clock;
+pub mod key_files;
 pub mod offline;
 
 pub use check::check;

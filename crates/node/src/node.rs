@@ -59,6 +59,8 @@ pub(crate) struct Node {
     /// What it shows clients, then what it shows nodes.
     pub(crate) certificates: [Arc<CertificateFiles>; 2],
     pub(crate) renewing: Renewing,
+    /// The authorities of nodes as they were read at the start, in PEM.
+    pub(crate) peers_pem: String,
     /// The cluster's, which people compare.
     pub(crate) fingerprint: String,
     pub(crate) directory: Arc<Directory>,

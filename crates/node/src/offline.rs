@@ -12,12 +12,12 @@ use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 
 use anyhow::{Context, bail, ensure};
 use minicbor::bytes::ByteVec;
-use strongroom_codec::wrap::{self, KeyEncryptionKey, WrappedKey};
+use strongroom_codec::wrap::{KeyEncryptionKey, WrappedKey};
 use strongroom_custody::{
     item::ITEM_KEYS,
     organisation::restore::{self as rules, RestoreOrder, RestorePlan},
 };
-use strongroom_engine::{Machine, Outcome, machine::CHECKPOINT, policies, restore};
+use strongroom_engine::{Machine, Outcome, key_ring::KeyRing, machine::CHECKPOINT, policies, restore};
 use strongroom_ledger::{Policy, SignedCheckpoint, TreeHead, VerifierKey, tree};
 use strongroom_metastore::{
     MetastoreConfig, OpenError, StoreError,
@@ -332,11 +332,18 @@ fn longest(
 
 /// Whether this key opens what is stored: with another one, all footage would be lost.
 fn opens_items(rows: &dyn Rows, kek: &KeyEncryptionKey) -> anyhow::Result<()> {
+    let ring = KeyRing::new(kek.clone());
+    if let Err(refusal) = ring.in_force(rows) {
+        bail!(
+            "the keys were rotated, and {}: name the key that its recovery shares give, --key-encryption-key FILE",
+            refusal.message
+        );
+    }
     for (key, wrapped) in ITEM_KEYS.scan(rows, &(), None, 1)? {
         let item = ItemId::try_from(key.as_slice()).ok().context("could not read an item's key")?;
         let wrapped: WrappedKey = minicbor::decode(&wrapped)?;
         ensure!(
-            wrap::unwrap(kek, item, &wrapped).is_ok(),
+            ring.open(rows, item, &wrapped).is_ok(),
             "this key-encryption key does not open the footage of this cluster: take that of a voter, or recovery shares of this cluster"
         );
     }

@@ -8,7 +8,6 @@ use std::{future::Future, net::SocketAddr, path::Path, sync::Arc, time::Duration
 
 use anyhow::{Context, bail, ensure};
 use futures::StreamExt;
-use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::organisation::restore::RestoreOrder;
 use strongroom_engine::{Catalog, Engine, Genesis, Shards, policies, rules};
 use strongroom_ledger::{CosignerKey, KeyName, LogKey, Policy, VerifierKey};
@@ -40,6 +39,7 @@ use crate::{
     edge::Edge,
     handlers, jobs,
     jobs::{Arrivals, Jobs},
+    key_files,
     keys::{ClockKey, read_secret},
     measured::MeasuredShards,
     metrics,
@@ -284,6 +284,7 @@ async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
         channels,
         certificates: [server_files, peer_files],
         renewing,
+        peers_pem: String::from_utf8_lossy(&peers_pem).into_owned(),
         fingerprint,
         directory,
         beats: Beats::default(),
@@ -364,18 +365,22 @@ pub(crate) fn open_secrets(config: &Config, genesis: &Genesis, own: &NodeRow) ->
         own.id
     );
     match (&config.keys.voter, own.voter) {
-        (Some(paths), _) => Ok(Some(open_voter_secrets(paths, genesis, cosigner)?)),
+        (Some(paths), _) => Ok(Some(open_voter_secrets(config, paths, genesis, cosigner)?)),
         (None, false) => Ok(None),
         (None, true) => bail!("{} is a voter: the configuration must name key-encryption-key and log", own.id),
     }
 }
 
-fn open_voter_secrets(paths: &VoterKeyPaths, genesis: &Genesis, cosigner: CosignerKey) -> anyhow::Result<VoterSecrets> {
+fn open_voter_secrets(
+    config: &Config,
+    paths: &VoterKeyPaths,
+    genesis: &Genesis,
+    cosigner: CosignerKey,
+) -> anyhow::Result<VoterSecrets> {
     let cluster = &genesis.create.cluster;
     let origin: KeyName = cluster.origin.parse().context("could not read the log's name in the genesis file")?;
     let log = LogKey::from_seed(origin, read_secret(&paths.log)?)?;
-    let kek = KeyEncryptionKey::from_bytes(*read_secret(&paths.kek)?);
-    Ok(VoterSecrets { kek, log, cosigner })
+    Ok(VoterSecrets { ring: key_files::ring(config, &paths.kek)?, log, cosigner })
 }
 
 pub(crate) fn open_renewing(config: &Config) -> anyhow::Result<Renewing> {

@@ -201,6 +201,12 @@ impl Assent {
         Self::of("voter.approve").about("record", change.0).about_all("voter", wanted)
     }
 
+    /// Approves that the keys which voters share are replaced, by the fingerprint of the new ones.
+    #[must_use]
+    pub fn approve_keys(rotation: RecordSeq, fingerprint: &str) -> Self {
+        Self::of("keys.approve").about("record", rotation.0).about("fingerprint", fingerprint)
+    }
+
     /// Approves that a machine becomes a node, by the fingerprint of its request.
     #[must_use]
     pub fn approve_node(admission: RecordSeq, node: NodeId, request: &[u8]) -> Self {

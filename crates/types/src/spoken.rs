@@ -8,6 +8,9 @@ pub const NODE_REQUEST: &str = "strongroom node request v1";
 /// Domain of what whoever joins a cluster believes.
 pub const CLUSTER: &str = "strongroom cluster v2";
 
+/// Domain of the keys that voters are to share next.
+pub const NEW_KEYS: &str = "strongroom new keys v1";
+
 /// Groups of five digits. Together about 100 bits: nobody finds something else with the same ones.
 const GROUPS: usize = 6;
 /// Bytes that a group is made of: many more than it shows, so that all groups are alike.

@@ -2,6 +2,7 @@
 
 mod admission;
 mod create;
+mod keys;
 pub(crate) mod restore;
 mod strays;
 
@@ -63,6 +64,9 @@ pub(crate) enum Cluster {
     /// Voters of the metadata group: one is replaced, or their number changes, by two people
     #[command(subcommand)]
     Voter(Voter),
+    /// The keys that voters share, the key-encryption key and the log's key: two people replace them while the cluster runs
+    #[command(subcommand)]
+    Keys(keys::Keys),
     /// Begins anew after most voters were lost, with what the other machines hold: by two people, and nothing is given up in silence
     #[command(subcommand)]
     Restore(restore::Restore),
@@ -181,6 +185,7 @@ impl Cluster {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let this = match self {
             Self::Create(create) => return create.run(globals),
+            Self::Keys(keys) => return keys.run(globals).await,
             Self::Restore(restore) => return restore.run(globals),
             Self::Strays { step } => return strays::run(globals, step).await,
             Self::Admission(admission) => match admission.run_offline(globals)? {
@@ -192,7 +197,7 @@ impl Cluster {
         let approves = matches!(this, Self::Voter(Voter::Approve { .. }) | Self::Admission(Admission::Approve { .. }));
         let client = globals.client(if approves { Usual::Security } else { Usual::Ops })?;
         match this {
-            Self::Create(_) | Self::Restore(_) | Self::Strays { .. } => Ok(()),
+            Self::Create(_) | Self::Keys(_) | Self::Restore(_) | Self::Strays { .. } => Ok(()),
             Self::Admit { request, keys_of } => admission::propose(globals, &client, &request, keys_of).await,
             Self::Admission(admission) => admission.run(globals, &client).await,
             Self::Voter(voter) => voter.run(globals, &client).await,

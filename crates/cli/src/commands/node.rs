@@ -98,12 +98,16 @@ pub(crate) enum Node {
     ///
     /// Example: strongroom node take-keys n7.keys
     TakeKeys {
-        /// What `strongroom node share-keys` wrote, or `strongroom pki issue-renewal`
+        /// What `strongroom node share-keys` wrote, `strongroom cluster keys seal` or `strongroom pki issue-renewal`
         file: PathBuf,
         /// Folder of this node
         #[arg(long, value_name = "DIR", default_value = HOME)]
         home: PathBuf,
     },
+    /// Takes this node one step towards a new authority of nodes; all nodes take a step before any takes the next
+    ///
+    /// Example: strongroom node peer-authority trust n1.authority
+    PeerAuthority(super::peer_authority::Take),
     /// Verifies a backup and puts it on a node that does not run, for a cluster that has lost its metadata
     ///
     /// The node's own metadata stays as it is. `strongroom cluster restore plan` takes whichever is newer.
@@ -219,8 +223,16 @@ impl Node {
     pub(crate) fn run(self, globals: &Globals) -> Result<(), Failure> {
         match self {
             Self::Init(init) => init.run(globals),
+            Self::PeerAuthority(take) => take.run(globals),
             Self::NewKeys { home } => new_keys(globals, &Home::at(home)),
             Self::ShareKeys { request, to, home } => share_keys(globals, &request, &to, &Home::at(home)),
+            Self::TakeKeys { file, home } if Letter::NextKeys.is_in(&file) => {
+                Home::at(home).take_next_keys(&file)?;
+                globals
+                    .output()
+                    .talk_page(|page| page.tell("the new keys are here; the node needs no restart for them"));
+                Ok(())
+            }
             Self::TakeKeys { file, home } => {
                 Home::at(home).take_keys(&file)?;
                 let output = globals.output();

@@ -36,6 +36,12 @@ pub(crate) enum Pki {
         #[command(flatten)]
         passphrase: Passphrase,
     },
+    /// Makes a new authority of nodes, and for each node a file that it takes with `strongroom node peer-authority`
+    ///
+    /// Nodes keep their keys, and the key of the old authority is not needed. Said again with the same folder, it is the same authority.
+    ///
+    /// Example: strongroom pki new-peer-authority n1.pem n2.pem n3.pem --to next
+    NewPeerAuthority(super::peer_authority::New),
     /// Issues a certificate to a person, station or service
     IssueClient {
         /// Name in the certificate
@@ -176,6 +182,7 @@ impl Pki {
                     page.facts(&[("cluster", cluster.to_string()), ("data", to.display().to_string())]);
                 })
             }
+            Self::NewPeerAuthority(new) => new.run(globals),
             Self::IssueClient { name, issue } => {
                 let authority = issue.authority(globals, AuthorityKind::Client)?;
                 let issued = authority.issue_client(&name, issue.life.of(CertificateUse::Client, &authority)?)?;
@@ -241,7 +248,7 @@ impl Issue {
 }
 
 /// Asked before a machine gets what is sealed for it.
-const fn machines(output: Output) -> &'static str {
+pub(super) const fn machines(output: Output) -> &'static str {
     output.pick(
         "is that the fingerprint that its administrator reads out by phone? [y/N]",
         "与该机器管理员在电话中读出的指纹一致吗？[y 一致 / N 不一致]",

@@ -45,6 +45,9 @@ pub(crate) struct Shares {
     /// The cluster's genesis file, which names its key; a node has it as well
     #[arg(long, value_name = "FILE")]
     genesis: Option<PathBuf>,
+    /// Name of the key in force, as `strongroom cluster keys list` shows it
+    #[arg(long, value_name = "NAME", conflicts_with = "genesis")]
+    key: Option<String>,
 }
 
 impl Recovery {
@@ -53,14 +56,18 @@ impl Recovery {
             Self::Check { shares } => (shares, None),
             Self::Restore { shares, to } => (shares, Some(to)),
         };
-        let key = shares.key()?;
+        let key = key_of(&shares.files)?;
         let belongs = shares.genesis.as_deref().map(|path| belongs(&key, path)).transpose()?;
+        if let Some(name) = shares.key.as_ref().filter(|name| !name.eq_ignore_ascii_case(&key.id().to_string())) {
+            return Err(Failure::failed(format!("the shares give key {}, and not {name}", key.id()))
+                .hint("look for the shares that have that name in their line"));
+        }
         if let Some(to) = &to {
             write(&key, to)?;
         }
         let json = json!({
             "key": key.id().to_string(),
-            "belongs": belongs.is_some(),
+            "belongs": belongs.is_some() || shares.key.is_some(),
             "file": to.map(|to| to.display().to_string()),
         });
         let output = globals.output();
@@ -68,26 +75,26 @@ impl Recovery {
             page.thing(&json, &["key", "file"]);
             page.tell("the shares fit together");
             page.tell(match belongs {
-                Some(()) => "they are those of this cluster",
+                Some(()) => "this cluster began with them; `strongroom cluster keys list` says whether their key is still in force",
+                None if shares.key.is_some() => "they are those of this cluster",
                 None => "whether they are this cluster's, its genesis file tells: --genesis FILE",
             });
         })
     }
 }
 
-impl Shares {
-    fn key(&self) -> Result<KeyEncryptionKey, Failure> {
-        let read = |path: &PathBuf| {
-            let page = Zeroizing::new(std::fs::read_to_string(path).map_err(Failure::file("read", path))?);
-            recovery::read_page(&page).map_err(|error| {
-                Failure::caused_by(format!("could not use {}", path.display()), &error).hint(
-                    "groups are what stands between dashes, and SRSHARE1 is the first: compare that place with the paper",
-                )
-            })
-        };
-        let shares = self.files.iter().map(read).collect::<Result<Vec<_>, _>>()?;
-        shares::combine(&shares).map_err(|error| Failure::failed(error.to_string()))
-    }
+/// The key that these pages give.
+pub(super) fn key_of(files: &[PathBuf]) -> Result<KeyEncryptionKey, Failure> {
+    let read = |path: &PathBuf| {
+        let page = Zeroizing::new(std::fs::read_to_string(path).map_err(Failure::file("read", path))?);
+        recovery::read_page(&page).map_err(|error| {
+            Failure::caused_by(format!("could not use {}", path.display()), &error).hint(
+                "groups are what stands between dashes, and SRSHARE1 is the first: compare that place with the paper",
+            )
+        })
+    };
+    let shares = files.iter().map(read).collect::<Result<Vec<_>, _>>()?;
+    shares::combine(&shares).map_err(|error| Failure::failed(error.to_string()))
 }
 
 /// Refuses the key of another cluster.
@@ -99,7 +106,7 @@ fn belongs(key: &KeyEncryptionKey, path: &Path) -> Result<(), Failure> {
         return Ok(());
     }
     Err(Failure::failed(format!("the shares give key {}, and this cluster began with {expected}", key.id()))
-        .hint("they are another cluster's: look for those that were printed with this genesis file"))
+        .hint("they are another cluster's, or of a later key: for that say --key NAME in place of --genesis"))
 }
 
 fn write(key: &KeyEncryptionKey, to: &Path) -> Result<(), Failure> {

@@ -4,7 +4,9 @@
 use std::path::Path;
 
 use minicbor::bytes::ByteVec;
-use strongroom_engine::{Genesis, NodeRequest};
+use strongroom_codec::wrap::KeyEncryptionKey;
+use strongroom_custody::organisation::rotation::NewKeys;
+use strongroom_engine::{Genesis, NodeRequest, key_ring};
 use strongroom_net::{
     pki::{self, Authority, CertificateUse, SERVER_DAYS, Validity},
     sealed::{self, ReceiverKey},
@@ -50,7 +52,15 @@ pub(crate) struct VoterKeys {
     /// What voters renew nodes' certificates with: certificate and key, in PEM.
     #[n(2)]
     pub(crate) renewal: Option<String>,
+    /// Key-encryption keys that came with rotations.
+    #[n(3)]
+    #[cbor(default)]
+    pub(crate) later: Vec<[u8; 32]>,
 }
+
+/// The key-encryption key of a rotation, on its way to one voter.
+#[derive(minicbor::Encode, minicbor::Decode, ZeroizeOnDrop)]
+pub(crate) struct NextKeys(#[cbor(n(0), with = "minicbor::bytes")] [u8; 32]);
 
 /// What voters renew certificates with, alone: certificate and key, in PEM.
 #[derive(minicbor::Encode, minicbor::Decode, ZeroizeOnDrop)]
@@ -73,6 +83,9 @@ struct Receiver {
     /// Fingerprint of its request.
     #[n(1)]
     request: String,
+    /// What is public of the keys in it, where they are those of a rotation.
+    #[n(2)]
+    keys: Option<NewKeys>,
 }
 
 /// Writes something to a file that only the machine which made `request` can read.
@@ -83,11 +96,19 @@ fn write_sealed(
     told: &[String],
     contents: &impl minicbor::Encode<()>,
 ) -> Result<(), Failure> {
-    let open = encode(&Receiver { address: request.client_address.clone(), request: request.fingerprint() });
+    letter.write(path, told, &envelope(request, None, contents)?)
+}
+
+fn envelope(
+    request: &NodeRequest,
+    keys: Option<NewKeys>,
+    contents: &impl minicbor::Encode<()>,
+) -> Result<Vec<u8>, Failure> {
+    let open = encode(&Receiver { address: request.client_address.clone(), request: request.fingerprint(), keys });
     let text = Zeroizing::new(encode(contents));
     let sealed = sealed::seal(&request.sealing_key, &text, &open)
         .map_err(|error| Failure::caused_by(format!("could not seal for {}", request.client_address), &error))?;
-    letter.write(path, told, &encode(&Envelope { open: open.into(), sealed: sealed.into() }))
+    Ok(encode(&Envelope { open: open.into(), sealed: sealed.into() }))
 }
 
 /// Reads such a file with the key of the machine that made `request`.
@@ -178,6 +199,26 @@ impl VoterKeys {
     /// Reads them with the key of the node that made `request`.
     pub(crate) fn read(path: &Path, request: &NodeRequest, key: &ReceiverKey) -> Result<Self, Failure> {
         read_sealed(Letter::VoterKeys, path, request, key)
+    }
+}
+
+impl NextKeys {
+    /// Writes a key for one voter, from which the others get it.
+    pub(crate) fn write(path: &Path, request: &NodeRequest, kek: &KeyEncryptionKey) -> Result<(), Failure> {
+        let contents = envelope(request, Some(key_ring::public(kek)), &Self(*kek.expose()))?;
+        Letter::NextKeys.write(path, std::slice::from_ref(&request.client_address), &contents)
+    }
+
+    /// Reads it with the key of the node that made `request`.
+    pub(crate) fn read(path: &Path, request: &NodeRequest, key: &ReceiverKey) -> Result<KeyEncryptionKey, Failure> {
+        read_sealed(Letter::NextKeys, path, request, key).map(|next: Self| KeyEncryptionKey::from_bytes(next.0))
+    }
+
+    /// What anybody can read of it.
+    pub(crate) fn public(path: &Path) -> Result<NewKeys, Failure> {
+        let envelope = minicbor::decode::<Envelope>(&Letter::NextKeys.read(path)?).ok();
+        let keys = envelope.and_then(|envelope| minicbor::decode::<Receiver>(&envelope.open).ok()?.keys);
+        keys.ok_or_else(|| Failure::failed(format!("{} was changed or cut on its way", path.display())))
     }
 }
 

@@ -66,7 +66,7 @@ impl Founder {
             peers: Authority::create(AuthorityKind::Peer, cluster, now)?,
             now,
             origin: KeyName::of_cluster(name, cluster).map_err(key_failure)?,
-            keys: VoterKeys { key_encryption_key: system.draw(), log_seed: system.draw(), renewal },
+            keys: VoterKeys { key_encryption_key: system.draw(), log_seed: system.draw(), renewal, later: Vec::new() },
         })
     }
 

@@ -3,7 +3,7 @@
 //! ```text
 //!  HOME/node.toml node.request genesis.cbor registration.cbor pid node.log
 //!  HOME/tls/{peer,server}.{key,pem} {client-ca,peer-ca}.pem
-//!  HOME/keys/{cosigner.seed,clock.seed,sealing.key,kek,log.seed,renewal.pem,guard.cbor}      HOME/data/
+//!  HOME/keys/{cosigner.seed,clock.seed,sealing.key,kek,kek-NAME,log.seed,renewal.pem,guard.cbor}      HOME/data/
 //!  HOME/next/…                                             keys that were drawn anew and are not in use yet
 //! ```
 //! Every step may be taken again after it was interrupted: keys are drawn once, the configuration is written last, and a
@@ -16,18 +16,19 @@ use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 
 use sha2::{Digest, Sha256};
+use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_engine::{Genesis, NodeRequest, System};
 use strongroom_ledger::CosignerKey;
 use strongroom_net::pki::{self, OwnKey};
 use strongroom_net::sealed::ReceiverKey;
 use strongroom_node::config::{RawDisk, RawKeys, RawListen, RawTls};
 use strongroom_node::offline::backup::move_durably;
-use strongroom_node::{Config, RawConfig};
+use strongroom_node::{Config, RawConfig, key_files};
 use strongroom_shardstore::{Disk, DiskMarker, MarkerError};
 use strongroom_types::{DiskId, DistrictName, NodeId, rows::encode};
 use zeroize::Zeroizing;
 
-use super::admission::{Admission, RenewalKey, VoterKeys};
+use super::admission::{Admission, NextKeys, RenewalKey, VoterKeys};
 use super::letter::Letter;
 use crate::failure::Failure;
 
@@ -245,6 +246,12 @@ impl Home {
         write_over(&path, config.to_toml().as_bytes())
     }
 
+    /// Takes the key of a rotation, beside those that this voter has.
+    pub(crate) fn take_next_keys(&self, file: &Path) -> Result<(), Failure> {
+        self.voter_keys()?;
+        Ok(key_files::put(&self.load()?.keys.guard, &NextKeys::read(file, &self.request()?, &self.receiver_key()?)?)?)
+    }
+
     /// Lets this node vote with keys that it was given, once it is started again.
     pub(crate) fn keep_secrets(&self, kek: &[u8; 32], log_seed: &[u8; 32]) -> Result<(), Failure> {
         let path = self.config();
@@ -272,6 +279,9 @@ impl Home {
     }
 
     fn keep_keys(&self, keys: &VoterKeys, config: &mut RawConfig) -> Result<(), Failure> {
+        for later in &keys.later {
+            key_files::put(&self.0.join(&config.keys.guard), &KeyEncryptionKey::from_bytes(*later))?;
+        }
         write_seed(&self.0.join(KEK), &keys.key_encryption_key)?;
         write_seed(&self.0.join(LOG_SEED), &keys.log_seed)?;
         (config.keys.key_encryption_key, config.keys.log) = (Some(KEK.into()), Some(LOG_SEED.into()));
@@ -286,6 +296,7 @@ impl Home {
     /// The keys that this node shares with the other voters.
     pub(crate) fn voter_keys(&self) -> Result<VoterKeys, Failure> {
         let config = Config::load(&self.config()).map_err(|error| Failure::caused_by("could not read", &error))?;
+        let later = key_files::read(&config).map_err(|error| Failure::failed(format!("{error:#}")))?;
         let paths = config.keys.voter.ok_or_else(|| {
             Failure::failed(format!("{} holds no voter's keys", config.node))
                 .hint("say it on a voter: `strongroom cluster status` names them")
@@ -295,6 +306,7 @@ impl Home {
             key_encryption_key: *read_seed(&paths.kek)?,
             log_seed: *read_seed(&paths.log)?,
             renewal: paths.renewal.as_ref().map(read).transpose()?,
+            later: later.iter().map(|kek| *kek.expose()).collect(),
         })
     }
 

@@ -20,6 +20,10 @@ pub(crate) enum Letter {
     Welcome,
     /// What voters share, for a node that may take a voter's place.
     VoterKeys,
+    /// The keys that voters are to share next.
+    NextKeys,
+    /// A new authority of nodes, with its certificate for one of them.
+    PeerAuthority,
     /// What voters renew certificates with, where the authority that signed it was replaced.
     RenewalKey,
     /// What a machine holds that does not run.
@@ -36,11 +40,13 @@ const LINE: usize = 96;
 const SUM_BYTES: usize = 4;
 
 impl Letter {
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 10] = [
         Self::NodeRequest,
         Self::Admission,
         Self::Welcome,
         Self::VoterKeys,
+        Self::NextKeys,
+        Self::PeerAuthority,
         Self::RenewalKey,
         Self::Survey,
         Self::RestoreOrder,
@@ -54,6 +60,8 @@ impl Letter {
             Self::Admission => "STRONGROOM ADMISSION",
             Self::Welcome => "STRONGROOM WELCOME",
             Self::VoterKeys => "STRONGROOM VOTER KEYS",
+            Self::NextKeys => "STRONGROOM NEXT KEYS",
+            Self::PeerAuthority => "STRONGROOM PEER AUTHORITY",
             Self::RenewalKey => "STRONGROOM RENEWAL KEY",
             Self::Survey => "STRONGROOM SURVEY",
             Self::RestoreOrder => "STRONGROOM RESTORE ORDER",
@@ -67,6 +75,8 @@ impl Letter {
             Self::Admission => "the admission of a node, which `strongroom cluster create` writes",
             Self::Welcome => "the welcome of a person, which `strongroom cluster create` writes",
             Self::VoterKeys => "a voter's keys for another node, which `strongroom node share-keys` writes",
+            Self::NextKeys => "new keys for a voter, which `strongroom cluster keys seal` writes",
+            Self::PeerAuthority => "a new authority for a node, which `strongroom pki new-peer-authority` writes",
             Self::RenewalKey => "a renewal key for a voter, which `strongroom pki issue-renewal` writes",
             Self::Survey => "the survey of a machine, which `strongroom node survey` writes",
             Self::RestoreOrder => "the order of a restore, which `strongroom cluster restore plan` writes",

@@ -23,10 +23,11 @@ use strongroom_proto::catalog::{
     ShowItemRequest,
 };
 use strongroom_proto::cluster::{
-    AdvanceClockRequest, ApplyPlanRequest, ApproveNodeRequest, ApproveVoterRequest, ChangeMachineRequest,
-    ListAdmissionsRequest, ListScrubsRequest, ListVoterChangesRequest, PlanMachineRequest, PlanStopRequest,
-    PlanVoterRequest, ProposeNodeRequest, ProposeVoterRequest, ShowClockRequest, ShowRepairRequest, ShowStatusRequest,
-    SteerScrubRequest, WithdrawNodeRequest, WithdrawVoterRequest,
+    AdvanceClockRequest, ApplyPlanRequest, ApproveKeysRequest, ApproveNodeRequest, ApproveVoterRequest,
+    ChangeMachineRequest, ListAdmissionsRequest, ListScrubsRequest, ListVoterChangesRequest, PlanMachineRequest,
+    PlanStopRequest, PlanVoterRequest, ProposeKeysRequest, ProposeNodeRequest, ProposeVoterRequest, ShowClockRequest,
+    ShowKeysRequest, ShowRepairRequest, ShowStatusRequest, SteerScrubRequest, WithdrawKeysRequest, WithdrawNodeRequest,
+    WithdrawVoterRequest,
 };
 use strongroom_proto::disposal::close_lost_request::Lost;
 use strongroom_proto::disposal::{
@@ -776,6 +777,22 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
             proposal_record_seq: 0,
         }),
         row("/strongroom.cluster.v1.ClusterService/WithdrawNode", Act::NodeWithdraw, |key| WithdrawNodeRequest {
+            idempotency_key: key,
+            proposal_record_seq: 0,
+            reason: "a test".to_owned(),
+        }),
+        row("/strongroom.cluster.v1.ClusterService/ShowKeys", Act::ClusterStatus, |_| ShowKeysRequest {}),
+        row("/strongroom.cluster.v1.ClusterService/ProposeKeys", Act::KeysPropose, |key| ProposeKeysRequest {
+            idempotency_key: key,
+            key_id: vec![1; 8].into(),
+            log_key: vec![2; 32].into(),
+            reason: String::new(),
+        }),
+        row("/strongroom.cluster.v1.ClusterService/ApproveKeys", Act::KeysApprove, |key| ApproveKeysRequest {
+            idempotency_key: key,
+            proposal_record_seq: 0,
+        }),
+        row("/strongroom.cluster.v1.ClusterService/WithdrawKeys", Act::KeysWithdraw, |key| WithdrawKeysRequest {
             idempotency_key: key,
             proposal_record_seq: 0,
             reason: "a test".to_owned(),

@@ -340,6 +340,16 @@ acts! {
     185 VoterApprove "voter.approve" [Security];
     /// Withdraws the replacement of a voter before it is approved.
     186 VoterWithdraw "voter.withdraw" [Ops Security];
+    /// Proposes to replace the keys that voters share.
+    270 KeysPropose "keys.propose" [Ops];
+    /// Approves that they are replaced.
+    271 KeysApprove "keys.approve" [Security];
+    /// Withdraws new keys before they are in force.
+    272 KeysWithdraw "keys.withdraw" [Ops Security];
+    /// Puts new keys in force, once most voters hold them.
+    273 KeysChange "keys.change" [];
+    /// Begins or ends wrapping the keys of items anew.
+    274 KeysRewrap "keys.rewrap" [];
     /// Drains a node or a disk, or takes it back into service.
     224 NodeDrain "node.drain" [Ops];
     /// Takes a node or a disk that holds nothing out of the cluster for good.
@@ -360,6 +370,8 @@ acts! {
     232 NodeWithdraw "node.withdraw" [Ops Security];
     /// Renews the certificate that a node shows clients.
     237 CertificateRenew "certificate.renew" [];
+    /// Notes which authorities of nodes a node goes by, while one replaces another.
+    275 AuthorityChange "authority.change" [];
     /// Begins the group of voters anew, by an order that two people signed.
     247 ClusterRestore "cluster.restore" [];
     /// Takes a node back that voted before that.

@@ -3,12 +3,28 @@
 
 use std::collections::BTreeMap;
 
-use strongroom_types::{KeyHash, NodeId, RecordSeq, UnixMillis};
+use strongroom_types::{KeyHash, NodeId, RecordSeq, Refusal, UnixMillis, rows::Table};
 
 use crate::{
     base::{act::Act, record::Fact, step::Stop},
     registers::decision::Decision,
 };
+
+/// What each node has said last of its authorities. It decides nothing: operators see by it how far a replacement is.
+pub const PEER_AUTHORITIES: Table<NodeId, NoteAuthorities> = Table::new(222, "peer_authorities");
+/// Authorities that a node names at most.
+pub const AUTHORITIES_MAX: usize = 8;
+
+/// A node says which authorities of nodes it goes by, each by its key.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct NoteAuthorities {
+    /// Those whose certificates it takes.
+    #[n(0)]
+    pub trusted: Vec<KeyHash>,
+    /// Which of them issued its own.
+    #[n(1)]
+    pub issuer: Option<KeyHash>,
+}
 
 /// A voter renews the certificate that a node shows clients.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -31,4 +47,16 @@ pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteCertificate) -> Re
         (Fact::To, command.until.into()),
     ]);
     Ok(decision.record(Act::CertificateRenew, "C3", Vec::new(), facts))
+}
+
+pub(crate) fn note_authorities(decision: &mut Decision<'_>, command: &NoteAuthorities) -> Result<RecordSeq, Stop> {
+    let node = decision.node()?;
+    if command.trusted.len() > AUTHORITIES_MAX {
+        return Err(Refusal::invalid(format!("a node trusts at most {AUTHORITIES_MAX} authorities")).into());
+    }
+    PEER_AUTHORITIES.write(decision.rows, &node, command);
+    let trusted = command.trusted.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");
+    let mut facts = BTreeMap::from([(Fact::Node, node.to_string().into()), (Fact::After, trusted.into())]);
+    facts.extend(command.issuer.map(|issuer| (Fact::Key, issuer.as_bytes().as_slice().into())));
+    Ok(decision.record(Act::AuthorityChange, "C3", Vec::new(), facts))
 }

@@ -45,6 +45,7 @@ fn what_is_signed_is_what_ends_retention_opens_footage_or_says_who_may() {
         Act::MandateConfirm,
         Act::UnitApprove,
         Act::VoterApprove,
+        Act::KeysApprove,
         Act::NodeApprove,
         Act::SecretApprove,
         Act::SecretExecute,
@@ -55,8 +56,15 @@ fn what_is_signed_is_what_ends_retention_opens_footage_or_says_who_may() {
     let known: BTreeSet<_> = expected.map(Act::name).into_iter().collect();
     assert!(acts.is_subset(&known), "{acts:?}");
     // What names rows that a fresh cluster has not asks for nothing yet.
-    let absent = [Act::RequestApprove, Act::VoterApprove, Act::NodeApprove, Act::SecretApprove, Act::SecretExecute]
-        .map(Act::name);
+    let absent = [
+        Act::RequestApprove,
+        Act::VoterApprove,
+        Act::KeysApprove,
+        Act::NodeApprove,
+        Act::SecretApprove,
+        Act::SecretExecute,
+    ]
+    .map(Act::name);
     let missing: Vec<_> = known.difference(&acts).filter(|act| !absent.contains(act)).collect();
     assert!(missing.is_empty(), "a sample of each: {missing:?}");
 }

@@ -661,6 +661,11 @@ fn act_of(command: &Command) -> Act {
         Command::ProposeVoter(_) => Act::VoterPropose,
         Command::ApproveVoter(_) => Act::VoterApprove,
         Command::WithdrawVoter(_) => Act::VoterWithdraw,
+        Command::ProposeKeys(_) => Act::KeysPropose,
+        Command::ApproveKeys(_) => Act::KeysApprove,
+        Command::WithdrawKeys(_) => Act::KeysWithdraw,
+        Command::StepKeys(told) => told.step.work.act(),
+        Command::NoteAuthorities(_) => Act::AuthorityChange,
         Command::ReleaseSlots(_) => Act::SlotRelease,
         Command::NoteCertificate(_) => Act::CertificateRenew,
         Command::ChangeMachine(change) => change.change.act(),
@@ -719,6 +724,11 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         | Command::SweepDisposed(_)
         | Command::ReleaseSlots(_)
         | Command::NoteCertificate(_)
+        | Command::ProposeKeys(_)
+        | Command::ApproveKeys(_)
+        | Command::WithdrawKeys(_)
+        | Command::StepKeys(_)
+        | Command::NoteAuthorities(_)
         | Command::ChangeMachine(_)
         | Command::ApplyPlan(_)
         | Command::RestoreCluster(_)

@@ -48,13 +48,14 @@ use strongroom_custody::{
     },
     organisation::{
         admission::{ApproveNode, Candidate, ProposeNode, WithdrawNode},
-        certificates::NoteCertificate,
+        certificates::{NoteAuthorities, NoteCertificate},
         leave::{LeavePrincipal, StayPrincipal},
         machines::{ChangeMachine, MachineChange},
         plans::{ApplyPlan, PlannedChange, PlannedClass},
         proposal::{ApproveProfile, ProposeProfile, WithdrawProfile},
         register::{AddDevice, AddUnit, NoteRefusal, RegisterPrincipal, RevokePrincipal, RotatePrincipal},
         restore::{RestoreCluster, RestoreNow, RestoreOrder, RestorePlan, ReturnNode, ShownRecord},
+        rotation::{ApproveKeys, KeyStep, KeyWork, KeysNow, NewKeys, ProposeKeys, Rewrap, StepKeys, WithdrawKeys},
         scrub::SteerScrub,
         strays::{AdoptStrays, DisposeStrays, NoteStrays},
         unit_change::{ApproveUnitChange, Moved, ProposeUnitChange, Subject, UnitChange, WithdrawUnitChange},
@@ -490,6 +491,9 @@ fn of_requests() -> Vec<Command> {
         })),
         Command::ApproveVoter(Box::new(ApproveVoter { change: RecordSeq(999), now: VotersNow::default() })),
         Command::WithdrawVoter(WithdrawVoter { change: RecordSeq(999), reason: "it runs again".to_owned() }),
+        Command::ProposeKeys(ProposeKeys { keys: NewKeys { kek: [1; 8], log: [2; 32] }, reason: "a year".to_owned() }),
+        Command::ApproveKeys(ApproveKeys { rotation: RecordSeq(999) }),
+        Command::WithdrawKeys(WithdrawKeys { rotation: RecordSeq(999), reason: "a share is lost".to_owned() }),
         Command::ChangeMachine(Box::new(ChangeMachine {
             node: NodeId(3),
             disk: Some(DiskId::new([0xd3; 16])),
@@ -652,6 +656,21 @@ pub(crate) fn of_nodes() -> Vec<Command> {
             vkey: "n1+key".to_owned(),
         })),
         Command::SweepDisposed(SweepDisposed { limit: 500 }),
+        Command::StepKeys(Box::new(StepKeys {
+            step: KeyStep {
+                rotation: RecordSeq(999),
+                keys: NewKeys { kek: [1; 8], log: [2; 32] },
+                work: KeyWork::Rewrap(Rewrap {
+                    after: None,
+                    through: Some(item(2)),
+                    masked: vec![(item(1), vec![3].into())],
+                    damaged_count: 1,
+                }),
+            },
+            signatures: vec![vec![4].into()],
+            now: KeysNow::default(),
+        })),
+        Command::NoteAuthorities(NoteAuthorities { trusted: vec![KeyHash::new([0xca; 32])], issuer: None }),
         Command::NoteCertificate(NoteCertificate {
             node: NodeId(4),
             key: KeyHash::new([0xce; 32]),
@@ -785,6 +804,11 @@ pub(crate) const fn number(command: &Command) -> u8 {
         Command::ProposeVoter(_) => 150,
         Command::ApproveVoter(_) => 151,
         Command::WithdrawVoter(_) => 152,
+        Command::ProposeKeys(_) => 230,
+        Command::ApproveKeys(_) => 231,
+        Command::WithdrawKeys(_) => 232,
+        Command::StepKeys(_) => 233,
+        Command::NoteAuthorities(_) => 234,
         Command::ProposeNode(_) => 200,
         Command::ApproveNode(_) => 201,
         Command::WithdrawNode(_) => 202,
@@ -844,6 +868,7 @@ fn there_is_a_sample_of_every_command() {
             .chain([207])
             .chain(215..=216)
             .chain([223])
+            .chain(230..=234)
             .chain(240..=245)
             .collect::<Vec<_>>()
     );

@@ -19,6 +19,7 @@ use strongroom_custody::{
         machines::ChangeMachine,
         plans::ApplyPlan,
         restore::RestoreCluster,
+        rotation::StepKeys,
         strays::AdoptStrays,
         voters::{self, ApproveVoter, ProposeVoter, VotersNow},
     },
@@ -34,7 +35,7 @@ use super::{follow_up::change_machine, only_nodes, plans::apply_plan};
 use crate::{
     late,
     node_request::{Hosts, NodeRequest},
-    policies, removal, restore,
+    policies, removal, restore, rotation,
 };
 
 /// Completes a command with facts that custody cannot know: disks and replicas, voters, and the keys by which nodes
@@ -83,6 +84,16 @@ pub(super) fn filled_in(
     if let Of::CommitProgress(told) = command {
         let filled = |step| Of::CommitProgress(CommitProgress { step, ..told.clone() });
         return Ok(late::step(rows, &told.step)?.map(|step| step.map(filled)));
+    }
+    if let Of::OpenUpload(open) | Of::SealOriginal(SealOriginal { open, .. }) = command
+        && let Some(refusal) = rotation::outdated(rows, &open.wrapped_key)?
+    {
+        return Ok(Err(refusal));
+    }
+    if let Of::StepKeys(told) = command {
+        return Ok(
+            rotation::now(rows, told)?.map(|now| Some(Of::StepKeys(Box::new(StepKeys { now, ..(**told).clone() }))))
+        );
     }
     if let Of::SealOriginal(told) = command {
         let filled = |step| Of::SealOriginal(SealOriginal { step, ..told.clone() });

@@ -9,6 +9,7 @@ use strongroom_custody::{
         admission::{self, ApproveNode},
         machines::{ChangeMachine, MachineChange},
         restore::RestorePlan,
+        rotation::KeyWork,
         strays,
         voters::{self, ApproveVoter},
     },
@@ -46,6 +47,14 @@ pub(super) fn follow_up(
         && let strongroom_custody::Answer::Recorded(seq) = answer
     {
         begin_anew(rows, *seq, &restored.order.plan)?;
+    }
+    if let strongroom_custody::Command::StepKeys(told) = command
+        && let (KeyWork::Change(_), strongroom_custody::Answer::Recorded(seq)) = (&told.step.work, answer)
+        && let Some(before) = policies::current(rows)?
+    {
+        // The log's new key counts as a new voter does: once the policy before has taken a checkpoint of this record.
+        let row = PolicyChangeRow { seq: *seq, before, after: told.now.policy.clone(), settled: None, restored: None };
+        POLICY_CHANGES.write(rows, seq, &row);
     }
     if let strongroom_custody::Command::ChangeMachine(change) = command
         && let Err(refusal) = change_machine(rows, change)?

@@ -278,6 +278,17 @@ impl MetaService for Service {
         Err(Status::unimplemented("not here"))
     }
 
+    async fn fetch_key(&self, _: Request<peer::FetchKeyRequest>) -> Result<Response<peer::FetchKeyResponse>, Status> {
+        Err(Status::unimplemented("not here"))
+    }
+
+    async fn confirm_key_step(
+        &self,
+        _: Request<peer::ConfirmKeyStepRequest>,
+    ) -> Result<Response<peer::ConfirmKeyStepResponse>, Status> {
+        Err(Status::unimplemented("not here"))
+    }
+
     async fn renew_certificate(
         &self,
         _: Request<peer::RenewCertificateRequest>,

@@ -95,6 +95,17 @@ pub fn keys_of_authorities(pem: &[u8]) -> Result<KeyHash, PkiError> {
     }
 }
 
+/// The key of each authority in a file, and whether that authority issued a certificate.
+///
+/// # Errors
+/// [`PkiError::NotACertificate`] where one of them is none.
+pub fn issuers_among(authorities_pem: &str, certificate_pem: &str) -> Result<Vec<(KeyHash, bool)>, PkiError> {
+    const END: &str = "-----END CERTIFICATE-----";
+    let certificate = parse(certificate_pem.as_bytes())?;
+    let each = authorities_pem.split_inclusive(END).filter(|pem| pem.ends_with(END)).map(str::as_bytes);
+    each.map(|pem| Ok((key_hash_of_certificate(pem)?, is_proved_by(&certificate, certificate_pem, pem)?))).collect()
+}
+
 /// The key in a certificate: its SubjectPublicKeyInfo in DER.
 ///
 /// # Errors

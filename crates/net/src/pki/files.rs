@@ -16,6 +16,14 @@ pub fn write_private(path: &Path, key: &PrivateKeyPem) -> Result<(), PkiError> {
     replace(path, key.expose().as_bytes(), 0o600).map_err(|source| PkiError::Write { path: path.to_owned(), source })
 }
 
+/// As [`write_private`], for any other secret.
+///
+/// # Errors
+/// As there.
+pub fn write_secret(path: &Path, secret: &[u8]) -> Result<(), PkiError> {
+    replace(path, secret, 0o600).map_err(|source| PkiError::Write { path: path.to_owned(), source })
+}
+
 /// Writes a certificate for all to read (mode 0644), replacing what was there.
 ///
 /// # Errors

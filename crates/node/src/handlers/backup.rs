@@ -78,7 +78,7 @@ async fn take(caller: Caller, asked: TakeBackupRequest) -> Result<Answers<TakeBa
     caller.look(Act::BackupBegin, (), |_, ()| Ok(())).await?;
     let folder: IdempotencyKey = convert::parsed("folder_id", &asked.folder_id)?;
     let (key, slot) = (node.catalog.backup_key()?, caller.edge.streams.reads.take(caller.key)?);
-    let key_id = Bytes::copy_from_slice(key.kek().as_bytes());
+    let kek = key.kek();
     // Without an idempotency key: a repeated call takes another copy, and so is another record.
     let begin = BeginBackup { folder: folder.clone(), place: asked.place, keep_ms: asked.keep_ms };
     node.catalog.submit(caller.actor(), Command::from(begin).into(), None).await?;
@@ -91,7 +91,7 @@ async fn take(caller: Caller, asked: TakeBackupRequest) -> Result<Answers<TakeBa
         policies::count(&*rows)?
     };
     let backup = node.metastore.backup(key, SNAPSHOT_PATIENCE).await.map_err(|error| not_given(&error))?;
-    if policies::count(&*caller.rows().await?)? != changes {
+    if policies::count(&*caller.rows().await?)? != changes || node.catalog.backup_key()?.kek() != kek {
         return Err(not_given(&"the voters of now have cosigned no checkpoint").into());
     }
     let parts = backup.parts().map(|(name, size_bytes)| BackupPart { name: name.to_vec().into(), size_bytes });
@@ -99,7 +99,7 @@ async fn take(caller: Caller, asked: TakeBackupRequest) -> Result<Answers<TakeBa
         cluster_id: node.genesis.create.cluster.cluster.into(),
         record_seq: begun.seq.0,
         taken_at_unix_ms: begun.at.0,
-        key_id,
+        key_id: Bytes::copy_from_slice(kek.as_bytes()),
         contents: backup.contents().into(),
         parts: parts.collect(),
         endpoint: String::new(),

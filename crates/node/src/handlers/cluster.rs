@@ -14,6 +14,7 @@ use strongroom_custody::{
     keeping::outage::{OUTAGE_CORRECTION, OUTAGES, OutageRow},
     organisation::{
         admission::{ADMISSIONS, AdmissionRow, ApproveNode, Candidate, ProposeNode, WithdrawNode},
+        rotation::{ApproveKeys, WithdrawKeys},
         scrub::{self, SteerScrub},
         voters::{self, ApproveVoter, ProposeVoter, VOTER_CHANGES, VoterChangeRow, VotersNow, WithdrawVoter},
     },
@@ -35,6 +36,7 @@ use strongroom_proto::cluster::{
     ShowClockRequest, ShowClockResponse, ShowRepairRequest, ShowStatusRequest, ShowStatusResponse, SteerScrubRequest,
     VolumeStatus, VoterChange, WithdrawNodeRequest, WithdrawVoterRequest, cluster_service_server::ClusterService,
 };
+use strongroom_proto::cluster::{ApproveKeysRequest, ProposeKeysRequest, ShowKeysRequest, WithdrawKeysRequest};
 use strongroom_topology::{
     Hindrance, NodeRow, NodeState, Part, RepairRow, ScrubCounts, ScrubPlace, ScrubRow, VolumeRow, VolumeState, faults,
     read, scrubs, voters as topology_voters,
@@ -44,7 +46,7 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
-use super::{machines, service::service, wire::text};
+use super::{keys, machines, service::service, wire::text};
 use crate::{
     edge::{Caller, Look},
     jobs,
@@ -74,6 +76,13 @@ service! { ClusterService, caller, asked;
         change: RecordSeq(asked.proposal_record_seq),
         reason: asked.reason,
     };
+    propose_keys(ProposeKeysRequest) records keys::proposed(asked)?;
+    approve_keys(ApproveKeysRequest) records ApproveKeys { rotation: RecordSeq(asked.proposal_record_seq) };
+    withdraw_keys(WithdrawKeysRequest) records WithdrawKeys {
+        rotation: RecordSeq(asked.proposal_record_seq),
+        reason: asked.reason,
+    };
+    show_keys(ShowKeysRequest) => caller.look(Act::ClusterStatus, asked, |look, _| keys::shown(look)).await?;
     change_machine(ChangeMachineRequest) records machines::asked(&caller, asked)?;
     apply_plan(ApplyPlanRequest) records machines::asked_plan(&caller, asked)?;
     plan_machine(PlanMachineRequest) => caller.look(Act::ClusterStatus, asked, machines::plan).await?;

@@ -1,8 +1,14 @@
 //! Has the certificate renewed in time that this node shows clients, and takes up renewed ones without a restart.
+//! While the authority of nodes is replaced, it tells the cluster how far this node is.
 
 use std::{sync::Arc, time::Duration};
 
 use futures::future::join_all;
+use strongroom_custody::{
+    Actor, Command,
+    organisation::certificates::{AUTHORITIES_MAX, NoteAuthorities, PEER_AUTHORITIES},
+};
+use strongroom_engine::Catalog;
 use strongroom_net::{
     pki::{self, OwnKey},
     tls::{CertificateFiles, Reloaded},
@@ -18,7 +24,35 @@ const DEADLINE: Duration = Duration::from_secs(10);
 
 pub(super) async fn run(node: Arc<Node>) {
     let watched = join_all(node.certificates.iter().map(|files| Arc::clone(files).watch(PACE)));
-    tokio::join!(watched, renew_in_time(&node));
+    tokio::join!(watched, renew_in_time(&node), tell_of_authorities(&node));
+}
+
+async fn tell_of_authorities(node: &Node) {
+    loop {
+        if let Err(error) = note_authorities(node).await {
+            tracing::debug!(%error, "the cluster was not told of this node's authorities");
+        }
+        tokio::time::sleep(RETRY_PACE).await;
+    }
+}
+
+/// Says nothing until some node trusts two authorities, and from then on every change.
+async fn note_authorities(node: &Node) -> anyhow::Result<()> {
+    let [_, own] = &node.certificates;
+    let all = pki::issuers_among(&node.peers_pem, &own.certificate_pem())?;
+    let now = NoteAuthorities {
+        trusted: all.iter().map(|(key, _)| *key).take(AUTHORITIES_MAX).collect(),
+        issuer: all.iter().find(|(_, issued)| *issued).map(|(key, _)| *key),
+    };
+    let is_news = {
+        let rows = node.catalog.read_here()?;
+        let has_begun = all.len() > 1 || !PEER_AUTHORITIES.scan(&*rows, &(), None, 1)?.is_empty();
+        has_begun && PEER_AUTHORITIES.read(&*rows, &node.id)?.as_ref() != Some(&now)
+    };
+    if is_news {
+        node.catalog.submit(Actor::Node(node.id), Command::from(now).into(), None).await?;
+    }
+    Ok(())
 }
 
 async fn renew_in_time(node: &Node) {

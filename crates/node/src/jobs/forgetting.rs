@@ -2,14 +2,21 @@
 //!
 //! The word is given only after the log is purged past the execution, older snapshots are deleted and the column of keys
 //! is compacted to its bottom level (`Metastore::forget_through`). One look covers all batches that wait by then.
+//! After a rotation of keys it forgets in the same way how item keys were wrapped before.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
 
 use strongroom_custody::{
     Actor,
     disposal::erasure::{self, AttestKeys, Keeper},
+    organisation::rotation::{self, RotationState},
 };
 use strongroom_engine::{Catalog, catalog::broken};
+use strongroom_net::pki;
 use strongroom_types::{BatchId, Refusal, limits};
 
 use crate::node::Node;
@@ -20,14 +27,36 @@ const WITHIN: Duration = Duration::from_secs(120);
 /// After a try that failed.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-pub(super) async fn run(node: Arc<Node>) {
+/// The file `rotated` names the key in force, once this replica holds nothing that an earlier one opens.
+pub(super) async fn run(node: Arc<Node>, rotated: PathBuf) {
     loop {
         tokio::time::sleep(PACE).await;
         if let Err(error) = forget(&node).await {
             tracing::warn!(error, "keys of disposed items are not forgotten yet");
             tokio::time::sleep(PATIENCE).await;
         }
+        if let Err(error) = forget_old_wrapping(&node, &rotated).await {
+            tracing::warn!(%error, "item keys under the old key-encryption key are not forgotten yet");
+            tokio::time::sleep(PATIENCE).await;
+        }
     }
+}
+
+async fn forget_old_wrapping(node: &Node, rotated: &Path) -> anyhow::Result<()> {
+    let (in_force, newest, applied) = {
+        let view = node.metastore.view();
+        let rows = view.rows();
+        (rotation::in_force(&*rows)?, rotation::newest(&*rows)?, rows.applied_index()?)
+    };
+    let is_wrapping = newest.is_some_and(|row| matches!(row.state, RotationState::Wrapping(_)));
+    let Some(name) = in_force.filter(|_| !is_wrapping).map(|keys| hex::encode(keys.kek)) else { return Ok(()) };
+    if std::fs::read_to_string(rotated).is_ok_and(|done| done == name) {
+        return Ok(());
+    }
+    node.metastore.forget_through(applied, WITHIN).await?;
+    tracing::info!(name, "item keys under the old key-encryption key are forgotten");
+    let rotated = rotated.to_owned();
+    Ok(tokio::task::spawn_blocking(move || pki::write_public(&rotated, &name)).await??)
 }
 
 async fn forget(node: &Node) -> Result<(), String> {

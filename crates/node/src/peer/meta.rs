@@ -12,12 +12,13 @@ use strongroom_metastore::abort_process;
 use strongroom_net::listen::identity_of;
 use strongroom_proto::{
     peer::{
-        AppendRequest, AppendResponse, CosignRequest, CosignResponse, InstallSnapshotRequest, InstallSnapshotResponse,
-        IntroduceRequest, IntroduceResponse, JoinRequest, JoinResponse, NewItemKeyRequest, NewItemKeyResponse,
-        PingRequest, PingResponse, ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse,
-        RenewCertificateRequest, RenewCertificateResponse, SignStateRequest, SignStateResponse,
-        UnwrapSessionKeyRequest, UnwrapSessionKeyResponse, UnwrapUploadKeyRequest, UnwrapUploadKeyResponse,
-        VoteRequest, VoteResponse, meta_service_server::MetaService,
+        AppendRequest, AppendResponse, ConfirmKeyStepRequest, ConfirmKeyStepResponse, CosignRequest, CosignResponse,
+        FetchKeyRequest, FetchKeyResponse, InstallSnapshotRequest, InstallSnapshotResponse, IntroduceRequest,
+        IntroduceResponse, JoinRequest, JoinResponse, NewItemKeyRequest, NewItemKeyResponse, PingRequest, PingResponse,
+        ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse, RenewCertificateRequest,
+        RenewCertificateResponse, SignStateRequest, SignStateResponse, UnwrapSessionKeyRequest,
+        UnwrapSessionKeyResponse, UnwrapUploadKeyRequest, UnwrapUploadKeyResponse, VoteRequest, VoteResponse,
+        meta_service_server::MetaService,
     },
     status,
 };
@@ -88,6 +89,20 @@ impl MetaService for Meta {
 
     async fn cosign(&self, request: Request<CosignRequest>) -> Result<Response<CosignResponse>, Status> {
         respond(self.node.catalog.handle_cosign(request.get_ref()).await)
+    }
+
+    async fn fetch_key(&self, request: Request<FetchKeyRequest>) -> Result<Response<FetchKeyResponse>, Status> {
+        respond(self.node.give_key(caller(&request)?, request.get_ref()).await)
+    }
+
+    async fn confirm_key_step(
+        &self,
+        request: Request<ConfirmKeyStepRequest>,
+    ) -> Result<Response<ConfirmKeyStepResponse>, Status> {
+        let step = minicbor::decode(&request.get_ref().step_cbor)
+            .map_err(|error| status::from_refusal(&Refusal::invalid(format!("step_cbor: {error}"))))?;
+        let signed = self.node.confirm_key_step(&step).await;
+        respond(signed.map(|signature| ConfirmKeyStepResponse { signature: signature.into() }))
     }
 
     async fn sign_state(&self, request: Request<SignStateRequest>) -> Result<Response<SignStateResponse>, Status> {

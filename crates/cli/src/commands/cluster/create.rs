@@ -368,7 +368,7 @@ fn write_authority(folder: &Path, authority: &Authority, passphrase: &str, syste
 }
 
 /// A recovery share as it is printed.
-fn share_page(lang: Lang, index: u8, text: &str) -> String {
+pub(super) fn share_page(lang: Lang, index: u8, text: &str) -> String {
     match lang {
         Lang::En => format!(
             "Recovery share {index} of {SHARES}. Any {SHARES_NEEDED} of them open all footage of this cluster.\n\

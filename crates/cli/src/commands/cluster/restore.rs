@@ -138,8 +138,8 @@ impl Plan {
         let sent = sent.and_then(|key| Some(Zeroizing::new(<[u8; 32]>::try_from(key.as_slice()).ok()?)));
         match (&self.key_encryption_key, &config.keys.voter, sent) {
             (Some(path), ..) => read_seed(path),
-            (None, Some(keys), _) => read_seed(&keys.kek),
-            (None, None, Some(sent)) => Ok(sent),
+            (None, Some(keys), None) => Ok(Zeroizing::new(*strongroom_node::key_files::in_force(config, &keys.kek).map_err(of_node)?.expose())),
+            (None, _, Some(sent)) => Ok(sent),
             (None, None, None) => Err(Failure::usage(format!("{} never voted, and has no key that opens footage", config.node))
                 .hint("say it on a voter, where one is left; otherwise name the key's file, which recovery shares give: --key-encryption-key FILE")),
         }

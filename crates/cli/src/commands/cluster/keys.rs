@@ -1,0 +1,168 @@
+//! `strongroom cluster keys`: the keys that voters share are replaced (ADR 0043). A new key exists first as recovery shares, and
+//! reaches a voter only out of them: so nothing is ever wrapped by a key that the shares do not give.
+
+use std::fs::File;
+use std::path::{Path, PathBuf};
+
+use clap::Subcommand;
+use serde_json::json;
+use strongroom_codec::{shares, wrap::KeyEncryptionKey};
+use strongroom_engine::key_ring;
+use strongroom_net::pki;
+use strongroom_proto::cluster::{ProposeKeysRequest, ShowKeysRequest, WithdrawKeysRequest};
+use strongroom_types::RecordSeq;
+use zeroize::Zeroizing;
+
+use super::create::share_page;
+use crate::commands::{pki::machines, recovery};
+use crate::failure::Failure;
+use crate::founding::admission::NextKeys;
+use crate::founding::cluster::{SHARES, SHARES_NEEDED};
+use crate::founding::compared::Compared;
+use crate::founding::home::{make_folder, read_request};
+use crate::session::{Globals, Usual};
+use crate::{clock, json, shown};
+
+/// What can be done with the keys that voters share.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Keys {
+    /// Draws new keys and writes them as recovery shares, to be printed; needs no cluster
+    ///
+    /// Example: strongroom cluster keys draw --to new-shares
+    Draw {
+        /// Folder to write to
+        #[arg(long, value_name = "DIR")]
+        to: PathBuf,
+    },
+    /// Seals the keys that recovery shares give for one voter, which takes them with `strongroom node take-keys`; needs no cluster
+    ///
+    /// Example: strongroom cluster keys seal share-1.txt share-3.txt --for n1.request --to next.keys
+    Seal {
+        /// Files with one share each, as they were printed or typed off
+        #[arg(required = true, value_name = "SHARE")]
+        shares: Vec<PathBuf>,
+        /// Request of the voter, HOME/node.request there
+        #[arg(long = "for", value_name = "FILE")]
+        request: PathBuf,
+        /// File to write
+        #[arg(long, value_name = "FILE")]
+        to: PathBuf,
+        #[command(flatten)]
+        compared: Compared,
+    },
+    /// Proposes new keys, as ops; security approves them
+    ///
+    /// Example: strongroom cluster keys propose next.keys --reason 定期轮换
+    Propose {
+        /// What `strongroom cluster keys seal` wrote
+        file: PathBuf,
+        /// Why
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+    },
+    /// Approves new keys, as security, once their recovery shares are in the safes; the voters do the rest
+    ///
+    /// Example: strongroom --as security cluster keys approve 57
+    Approve {
+        /// Record of the proposal
+        record: u64,
+        #[command(flatten)]
+        compared: Compared,
+    },
+    /// Withdraws new keys before they are in force
+    Withdraw {
+        /// Record of the proposal
+        record: u64,
+        /// Why
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+    },
+    /// Which key is in force, and how far rotations are
+    List,
+}
+
+impl Keys {
+    pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
+        match self {
+            Self::Draw { to } => draw(globals, &to),
+            Self::Seal { shares, request, to, compared } => {
+                let (kek, request) = (recovery::key_of(&shares)?, read_request(&request)?);
+                compared.check(globals, "fingerprint", &request.fingerprint(), machines(globals.output()))?;
+                NextKeys::write(&to, &request, &kek)?;
+                show(
+                    globals,
+                    &kek,
+                    "next, that voter takes the file, and ops propose it: `strongroom node take-keys`, `strongroom cluster keys propose`",
+                )
+            }
+            Self::Propose { file, reason } => {
+                let keys = NextKeys::public(&file)?;
+                let (key_id, log_key) = (keys.kek.to_vec().into(), keys.log.to_vec().into());
+                let request = ProposeKeysRequest { key_id, log_key, reason, ..Default::default() };
+                let record = globals.client(Usual::Ops)?.ask(request).await?.record_seq;
+                shown::done(globals, "proposal", record, record)
+            }
+            Self::Approve { record, compared } => approve(globals, RecordSeq(record), &compared).await,
+            Self::Withdraw { record, reason } => {
+                let request = WithdrawKeysRequest { proposal_record_seq: record, reason, ..Default::default() };
+                let done = globals.client(Usual::Ops)?.ask(request).await?.record_seq;
+                shown::done(globals, "proposal", record, done)
+            }
+            Self::List => list(globals).await,
+        }
+    }
+}
+
+fn draw(globals: &Globals, to: &Path) -> Result<(), Failure> {
+    make_folder(to)?;
+    if to.read_dir().map_err(Failure::file("read", to))?.next().is_some() {
+        return Err(Failure::failed(format!("{} is there already", to.display()))
+            .hint("recovery shares are never overwritten: name a new folder"));
+    }
+    let system = clock::system()?;
+    let kek = KeyEncryptionKey::generate(system.draw());
+    let shares = shares::split(&kek, SHARES_NEEDED, SHARES, |bytes| (system.random)(bytes))
+        .map_err(|error| Failure::caused_by("could not make the recovery shares", &error))?;
+    for share in &shares {
+        let page = Zeroizing::new(share_page(globals.output().lang, share.index(), &share.to_text()));
+        pki::write_secret(&to.join(format!("share-{}.txt", share.index())), page.as_bytes())?;
+    }
+    File::open(to.join("..")).and_then(|above| above.sync_all()).map_err(Failure::file("write", to))?;
+    show(globals, &kek, "next, print the shares, and seal their key for a voter: `strongroom cluster keys seal`")
+}
+
+fn show(globals: &Globals, kek: &KeyEncryptionKey, next: &str) -> Result<(), Failure> {
+    let json = json!({ "key": kek.id().to_string(), "fingerprint": key_ring::public(kek).fingerprint() });
+    globals.output().show(&json, |page| {
+        page.thing(&json, &["key", "fingerprint of the keys=fingerprint"]);
+        page.tell(next);
+    })
+}
+
+async fn approve(globals: &Globals, proposal: RecordSeq, compared: &Compared) -> Result<(), Failure> {
+    let client = globals.client(Usual::Security)?;
+    let rotations = client.ask(ShowKeysRequest {}).await?.rotations;
+    let rotation = rotations.iter().find(|rotation| rotation.record_seq == proposal.0).ok_or_else(|| {
+        Failure::failed(format!("record {proposal} proposes no keys")).hint("see `strongroom cluster keys list`")
+    })?;
+    let question = globals.output().pick(
+        "is that the fingerprint that the keeper of the new recovery shares reads out, and are they in their safes? [y/N]",
+        "与新恢复份额保管人读出的指纹一致，且份额已存入保险柜吗？[y 是 / N 否]",
+    );
+    compared.check(globals, "fingerprint of the keys", &rotation.fingerprint, question)?;
+    let record = client.approve_keys(proposal, &rotation.fingerprint).await?.record_seq;
+    shown::done(globals, "proposal", proposal.0, record)
+}
+
+async fn list(globals: &Globals) -> Result<(), Failure> {
+    let json = json::of(&globals.client(Usual::Ops)?.ask(ShowKeysRequest {}).await?);
+    globals.output().show(&json, |page| {
+        page.thing(&json, &["key in force=key"]);
+        let columns = ["proposal=record", "key", "state", "wrapped anew", "damaged keys", "reason", "proposed by", "approved by"];
+        page.things(&json["rotations"], &columns);
+        page.things(&json["peer_authorities"], &["node", "trusted authorities=trusts", "issuer"]);
+        if json["rotations"][0]["state"] == "approved" {
+            page.tell("most voters do not hold the new keys yet; one of them has to be given the file: `strongroom node take-keys`");
+        }
+    })
+}

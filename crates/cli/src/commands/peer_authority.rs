@@ -1,0 +1,170 @@
+//! The authority of nodes is replaced in three rounds, so that any two nodes take each other's certificates at every moment.
+//!
+//! ```text
+//!            before   trust      use        finish
+//!  trusts    old      old, new   old, new   new
+//!  shows     old      old        new        new
+//! ```
+//! It takes no two people: a certificate alone opens nothing, and every node keeps the key that it is registered with (ADR 0037).
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use clap::{Args, ValueEnum};
+use serde_json::json;
+use strongroom_net::pki::{self, Authority, AuthorityKind, IssuedBy};
+use strongroom_types::{ClusterId, NodeId, rows::encode};
+
+use super::node::HOME;
+use super::{file_stem, load_authority};
+use crate::clock::{self, now};
+use crate::failure::Failure;
+use crate::founding::home::{Home, make_folder};
+use crate::founding::letter::Letter;
+use crate::founding::passphrase::Passphrase;
+use crate::session::Globals;
+
+#[derive(Debug, Args)]
+pub(crate) struct New {
+    /// The present certificate of each node, HOME/tls/peer.pem there
+    #[arg(required = true, value_name = "FILE")]
+    certificates: Vec<PathBuf>,
+    /// Folder to write to
+    #[arg(long, value_name = "DIR")]
+    to: PathBuf,
+    #[command(flatten)]
+    passphrase: Passphrase,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Take {
+    /// Which step
+    step: Step,
+    /// What `strongroom pki new-peer-authority` wrote for this node
+    file: PathBuf,
+    /// Folder of this node
+    #[arg(long, value_name = "DIR", env = "STRONGROOM_HOME", default_value = HOME)]
+    home: PathBuf,
+}
+
+/// Each includes those before it, for a node that was away.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
+enum Step {
+    /// Trust the new authority beside the old one
+    Trust,
+    /// Show the certificate of the new authority
+    Use,
+    /// Trust the new authority alone
+    Finish,
+}
+
+/// What is carried to a node, in PEM. Nothing in it is secret.
+#[derive(minicbor::Encode, minicbor::Decode)]
+struct Carried {
+    #[n(0)]
+    authority: String,
+    #[n(1)]
+    certificate: String,
+}
+
+impl New {
+    pub(super) fn run(self, globals: &Globals) -> Result<(), Failure> {
+        let nodes = self.certificates.iter().map(|path| Present::read(path)).collect::<Result<Vec<_>, _>>()?;
+        let authority = self.authority(globals, nodes.first().expect("one file is required").cluster)?;
+        let issuer = pki::key_hash_of_certificate(authority.certificate_pem().as_bytes())?.short();
+        let mut written = Vec::new();
+        for (Present { cluster, node, key }, path) in nodes.iter().zip(&self.certificates) {
+            if *cluster != authority.cluster() {
+                return Err(of_no_node(path));
+            }
+            let certificate = authority.certify_peer(key, *node, &[], authority.whole_life(now()?))?;
+            let carried = Carried { authority: authority.certificate_pem().to_owned(), certificate };
+            let file = self.to.join(format!("{node}.authority"));
+            Letter::PeerAuthority.write(&file, &[node.to_string()], &encode(&carried))?;
+            written.push(json!({ "node": node.to_string(), "issuer": issuer, "file": file.display().to_string() }));
+        }
+        globals.output().things(&written, &["node", "issuer", "file"])
+    }
+
+    /// The authority in the folder; it is made where there is none.
+    fn authority(&self, globals: &Globals, cluster: ClusterId) -> Result<Authority, Failure> {
+        let file = |extension| self.to.join(file_stem(AuthorityKind::Peer)).with_extension(extension);
+        if file("key").exists() {
+            return load_authority(&self.to, AuthorityKind::Peer, &self.passphrase, globals.output());
+        }
+        let authority = Authority::create(AuthorityKind::Peer, cluster, now()?)?;
+        let key = authority.key_pem().locked(self.passphrase.choose(globals.output())?, clock::system()?.draw())?;
+        make_folder(&self.to)?;
+        // The key comes last: where it is, the authority is whole.
+        pki::write_public(&file("pem"), authority.certificate_pem())?;
+        pki::write_private(&file("key"), &key)?;
+        Ok(authority)
+    }
+}
+
+impl Take {
+    pub(super) fn run(self, globals: &Globals) -> Result<(), Failure> {
+        let config = Home::at(&self.home).load()?;
+        let tls = &config.tls;
+        let Carried { authority, certificate } = minicbor::decode(&Letter::PeerAuthority.read(&self.file)?)
+            .map_err(|error| Failure::caused_by(format!("could not use {}", self.file.display()), &error))?;
+        let is_own = Present::of(&certificate) == Some(Present::read(&tls.peer_certificate)?);
+        let issuer = match pki::issuers_among(&authority, &certificate)?.as_slice() {
+            [(issuer, true)] if is_own => *issuer,
+            _ => {
+                return Err(Failure::failed(format!("{} is not for {}", self.file.display(), config.node))
+                    .hint("nothing was changed: take the file that was made of the present certificate of this node"));
+            }
+        };
+        let trusted = read(&tls.peer_ca)?;
+        if !pki::issuers_among(&trusted, &certificate)?.contains(&(issuer, true)) {
+            pki::write_public(&tls.peer_ca, &format!("{}\n{authority}", trusted.trim_end()))?;
+        }
+        if self.step >= Step::Use {
+            pki::write_public(&tls.peer_certificate, &certificate)?;
+        }
+        if self.step == Step::Finish {
+            pki::write_public(&tls.peer_ca, &authority)?;
+        }
+        let json = json!({ "node": config.node.to_string(), "issuer": issuer.short() });
+        globals.output().show(&json, |page| {
+            page.thing(&json, &["node", "issuer"]);
+            page.tell("start the node again; `strongroom cluster keys list` shows when all nodes have taken this step");
+        })
+    }
+}
+
+/// What the certificate of a node says, and its next one has to say as well.
+#[derive(PartialEq, Eq)]
+struct Present {
+    cluster: ClusterId,
+    node: NodeId,
+    key: Vec<u8>,
+}
+
+impl Present {
+    fn read(path: &Path) -> Result<Self, Failure> {
+        Self::of(&read(path)?).ok_or_else(|| of_no_node(path))
+    }
+
+    fn of(pem: &str) -> Option<Self> {
+        let facts = pki::inspect(pem.as_bytes()).ok()?;
+        let IssuedBy::Authority { kind: AuthorityKind::Peer, cluster } = facts.issuer else { return None };
+        Some(Self {
+            cluster,
+            node: facts.subject.parse().ok()?,
+            key: pki::public_key_of_certificate(pem.as_bytes()).ok()?,
+        })
+    }
+}
+
+fn read(path: &Path) -> Result<String, Failure> {
+    fs::read_to_string(path).map_err(Failure::file("read", path))
+}
+
+fn of_no_node(path: &Path) -> Failure {
+    Failure::failed(format!(
+        "{} is not the certificate that a node of this cluster shows to other nodes",
+        path.display()
+    ))
+}

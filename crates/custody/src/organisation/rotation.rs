@@ -1,0 +1,337 @@
+//! The keys that voters share are replaced 密钥轮换: the key-encryption key, and with it the log's key (ADR 0043).
+//!
+//! ```text
+//!  propose(ops) ─▶ waits ─approve(security)─▶ approved ─most voters hold it─▶ wrapping ─batch by batch─▶ finished
+//!                    └────────── withdraw ───────┴─▶ withdrawn
+//! ```
+//! No rule can look into a wrapped key. So each step after the approval is signed by a majority of the voters, who can;
+//! `engine::rotation` verifies that. No secret is in these rows in the open.
+
+use std::collections::BTreeMap;
+
+use minicbor::bytes::ByteVec;
+use strongroom_types::{
+    ItemId, PrincipalId, Reason, RecordSeq, Refusal,
+    rows::{RowError, Rows, Table},
+    spoken,
+};
+
+use crate::{
+    base::{
+        act::Act,
+        check::check_given,
+        cluster::newest_first,
+        record::{Fact, Value},
+        step::Stop,
+    },
+    item::ITEM_KEYS,
+    registers::{
+        access::{different_person, whole_agency},
+        decision::Decision,
+    },
+};
+
+/// Rotations, newest first: the key is [`newest_first`] of the proposal's record.
+pub const ROTATIONS: Table<u64, RotationRow> = Table::new(220, "key_rotations");
+/// Every key that was put in force, newest first, under the same key as its rotation.
+pub const KEYS_IN_FORCE: Table<u64, InForceRow> = Table::new(221, "keys_in_force");
+
+/// What is public of new keys.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct NewKeys {
+    /// Name of the key-encryption key, as its recovery shares have it.
+    #[cbor(n(0), with = "minicbor::bytes")]
+    pub kek: [u8; 8],
+    /// Public half of the log's key, which is derived from it.
+    #[cbor(n(1), with = "minicbor::bytes")]
+    pub log: [u8; 32],
+}
+
+impl NewKeys {
+    /// What the security officer compares with whoever made the recovery shares.
+    #[must_use]
+    pub fn fingerprint(&self) -> String {
+        spoken::fingerprint(spoken::NEW_KEYS, &[&self.kek[..], &self.log].concat())
+    }
+}
+
+/// A rotation, numbered by the record of its proposal.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct RotationRow {
+    #[n(0)]
+    pub seq: RecordSeq,
+    #[n(1)]
+    pub keys: NewKeys,
+    #[n(2)]
+    pub reason: String,
+    #[n(3)]
+    pub proposed_by: PrincipalId,
+    #[n(4)]
+    pub approved_by: Option<PrincipalId>,
+    #[n(5)]
+    pub state: RotationState,
+    /// Item keys that were wrapped anew.
+    #[n(6)]
+    pub wrapped_count: u64,
+    /// Item keys that did not open, and stay as they were.
+    #[n(7)]
+    pub damaged_count: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub enum RotationState {
+    #[n(0)]
+    Waits,
+    #[n(1)]
+    Approved,
+    /// The keys are in force, and those of items up to this one are wrapped anew.
+    #[n(2)]
+    Wrapping(#[n(0)] Option<ItemId>),
+    #[n(3)]
+    Finished,
+    #[n(4)]
+    Withdrawn,
+}
+
+impl RotationState {
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Waits => "waits",
+            Self::Approved => "approved",
+            Self::Wrapping(_) => "under way",
+            Self::Finished => "finished",
+            Self::Withdrawn => "withdrawn",
+        }
+    }
+}
+
+/// Keys that were put in force.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct InForceRow {
+    #[n(0)]
+    pub keys: NewKeys,
+    /// The key-encryption key before, wrapped by this one: so the newest alone opens every row.
+    #[n(1)]
+    pub before: ByteVec,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct ProposeKeys {
+    #[n(0)]
+    pub keys: NewKeys,
+    #[n(1)]
+    pub reason: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct ApproveKeys {
+    /// Record of the proposal.
+    #[n(0)]
+    pub rotation: RecordSeq,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct WithdrawKeys {
+    /// Record of the proposal.
+    #[n(0)]
+    pub rotation: RecordSeq,
+    #[n(1)]
+    pub reason: String,
+}
+
+/// The next step of a rotation that was approved.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct StepKeys {
+    #[n(0)]
+    pub step: KeyStep,
+    /// By cosigner keys of voters.
+    #[n(1)]
+    pub signatures: Vec<ByteVec>,
+    #[n(2)]
+    pub now: KeysNow,
+}
+
+/// What voters sign.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct KeyStep {
+    #[n(0)]
+    pub rotation: RecordSeq,
+    #[n(1)]
+    pub keys: NewKeys,
+    #[n(2)]
+    pub work: KeyWork,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub enum KeyWork {
+    /// Puts the keys in force, with [`InForceRow::before`].
+    #[n(0)]
+    Change(#[n(0)] ByteVec),
+    #[n(1)]
+    Rewrap(#[n(0)] Rewrap),
+}
+
+impl KeyWork {
+    #[must_use]
+    pub const fn act(&self) -> Act {
+        match self {
+            Self::Change(_) => Act::KeysChange,
+            Self::Rewrap(_) => Act::KeysRewrap,
+        }
+    }
+}
+
+/// The keys of a range of items, wrapped anew.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct Rewrap {
+    /// None: from the first item.
+    #[n(0)]
+    pub after: Option<ItemId>,
+    /// None: to the last item.
+    #[n(1)]
+    pub through: Option<ItemId>,
+    /// Each new row, masked by the row that it replaces.
+    #[n(2)]
+    pub masked: Vec<(ItemId, ByteVec)>,
+    #[n(3)]
+    pub damaged_count: u64,
+}
+
+/// What custody cannot work out: `engine::machine` fills it in.
+#[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct KeysNow {
+    /// Text of the policy with the new key of the log.
+    #[n(0)]
+    pub policy: String,
+    /// SHA-256 of that text.
+    #[cbor(n(1), with = "minicbor::bytes")]
+    pub policy_digest: [u8; 32],
+    /// The new rows of those items that still have a key.
+    #[n(2)]
+    pub wrapped: Vec<(ItemId, ByteVec)>,
+}
+
+/// The newest rotation: no other can be under way.
+pub fn newest(rows: &(impl Rows + ?Sized)) -> Result<Option<RotationRow>, RowError> {
+    Ok(ROTATIONS.scan(rows, &(), None, 1)?.pop().map(|(_, row)| row))
+}
+
+/// The keys in force; none while they are those that the cluster began with.
+pub fn in_force(rows: &(impl Rows + ?Sized)) -> Result<Option<NewKeys>, RowError> {
+    Ok(KEYS_IN_FORCE.scan(rows, &(), None, 1)?.pop().map(|(_, row)| row.keys))
+}
+
+pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeKeys) -> Result<RecordSeq, Stop> {
+    let by = decision.authorize(Act::KeysPropose)?;
+    whole_agency(&by)?;
+    check_given("the reason", &command.reason, "C3")?;
+    let is_open = |row: &RotationRow| !matches!(row.state, RotationState::Finished | RotationState::Withdrawn);
+    if let Some(row) = newest(decision.rows)?.filter(is_open) {
+        let message = format!("the rotation of keys of record {} has not ended", row.seq);
+        return Err(Refusal::new(Reason::AlreadyExists, "C3", message, SEE_LIST).into());
+    }
+    if in_force(decision.rows)? == Some(command.keys) {
+        return Err(Refusal::new(Reason::AlreadyExists, "C3", "these keys are in force already", SEE_LIST).into());
+    }
+    let row = RotationRow {
+        seq: decision.next_seq(),
+        keys: command.keys,
+        reason: command.reason.clone(),
+        proposed_by: by.id,
+        approved_by: None,
+        state: RotationState::Waits,
+        wrapped_count: 0,
+        damaged_count: 0,
+    };
+    Ok(keep(decision, &row, Act::KeysPropose, [(Fact::ReasonGiven, command.reason.as_str().into())]))
+}
+
+pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveKeys) -> Result<RecordSeq, Stop> {
+    let by = decision.authorize(Act::KeysApprove)?;
+    whole_agency(&by)?;
+    let row = read(decision, command.rotation, &[RotationState::Waits])?;
+    different_person(&by.id, &row.proposed_by, "one person proposes new keys, another approves them")?;
+    let row = RotationRow { approved_by: Some(by.id), state: RotationState::Approved, ..row };
+    Ok(keep(decision, &row, Act::KeysApprove, []))
+}
+
+pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawKeys) -> Result<RecordSeq, Stop> {
+    whole_agency(&decision.authorize(Act::KeysWithdraw)?)?;
+    check_given("the reason", &command.reason, "C3")?;
+    let row = read(decision, command.rotation, &[RotationState::Waits, RotationState::Approved])?;
+    let row = RotationRow { state: RotationState::Withdrawn, ..row };
+    Ok(keep(decision, &row, Act::KeysWithdraw, [(Fact::ReasonGiven, command.reason.as_str().into())]))
+}
+
+/// Answers the record of the step, or that of the proposal where the step has none.
+pub(crate) fn step(decision: &mut Decision<'_>, command: &StepKeys) -> Result<RecordSeq, Stop> {
+    decision.node()?;
+    let StepKeys { step, now, .. } = command;
+    let expected = match &step.work {
+        KeyWork::Change(_) => RotationState::Approved,
+        KeyWork::Rewrap(batch) => RotationState::Wrapping(batch.after),
+    };
+    let mut row = read(decision, step.rotation, &[expected])?;
+    if row.keys != step.keys {
+        return Err(elsewhere(row.seq));
+    }
+    match &step.work {
+        KeyWork::Change(before) => {
+            KEYS_IN_FORCE.write(
+                decision.rows,
+                &newest_first(row.seq.0),
+                &InForceRow { keys: row.keys, before: before.clone() },
+            );
+            row.state = RotationState::Wrapping(None);
+            let policy =
+                [(Fact::Policy, now.policy_digest.as_slice().into()), (Fact::PolicyText, now.policy.as_str().into())];
+            Ok(keep(decision, &row, Act::KeysChange, policy))
+        }
+        KeyWork::Rewrap(batch) => {
+            for (item, wrapped) in &now.wrapped {
+                ITEM_KEYS.write(decision.rows, item, wrapped);
+            }
+            row.wrapped_count = row.wrapped_count.saturating_add(now.wrapped.len() as u64);
+            row.damaged_count = row.damaged_count.saturating_add(batch.damaged_count);
+            row.state = batch.through.map_or(RotationState::Finished, |item| RotationState::Wrapping(Some(item)));
+            // The first batch has a record as well: it makes the log sign with its new key at once, and a restore needs that checkpoint.
+            if batch.after.is_some() && batch.through.is_some() {
+                ROTATIONS.write(decision.rows, &newest_first(row.seq.0), &row);
+                return Ok(row.seq);
+            }
+            Ok(keep(decision, &row, Act::KeysRewrap, [(Fact::Count, row.wrapped_count.into())]))
+        }
+    }
+}
+
+const SEE_LIST: &str = "see `strongroom cluster keys list`";
+
+/// The rotation of this record, where it is in one of these states.
+fn read(decision: &Decision<'_>, seq: RecordSeq, states: &[RotationState]) -> Result<RotationRow, Stop> {
+    let row = ROTATIONS.read(&*decision.rows, &newest_first(seq.0))?;
+    let row = row.ok_or_else(|| Refusal::not_found(format!("rotation of keys {seq}")))?;
+    if states.contains(&row.state) { Ok(row) } else { Err(elsewhere(seq)) }
+}
+
+fn elsewhere(seq: RecordSeq) -> Stop {
+    Refusal::new(Reason::WrongState, "C3", format!("the rotation of keys of record {seq} is at another step"), SEE_LIST)
+        .into()
+}
+
+/// Writes the row, and the record of how it came to be so.
+fn keep(
+    decision: &mut Decision<'_>,
+    row: &RotationRow,
+    act: Act,
+    more: impl IntoIterator<Item = (Fact, Value)>,
+) -> RecordSeq {
+    ROTATIONS.write(decision.rows, &newest_first(row.seq.0), row);
+    let mut facts = BTreeMap::from([
+        (Fact::Proposal, row.seq.0.into()),
+        (Fact::Key, row.keys.kek.as_slice().into()),
+        (Fact::State, row.state.name().into()),
+    ]);
+    facts.extend(more);
+    decision.record(act, "C3", Vec::new(), facts)
+}

@@ -1,0 +1,107 @@
+//! The key-encryption keys that a voter holds. The rows say which of them is in force, and that one opens all before it.
+
+use std::sync::{PoisonError, RwLock};
+
+use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair as _};
+use strongroom_codec::{
+    seal::ItemKey,
+    wrap::{self, KekId, KeyEncryptionKey, WrappedKey},
+};
+use strongroom_custody::organisation::rotation::{self, KEYS_IN_FORCE, NewKeys};
+use strongroom_types::{ItemId, Reason, Refusal, limits, rows::Rows};
+use zeroize::Zeroizing;
+
+use crate::catalog::broken;
+
+/// Keys that are durable on this machine.
+pub struct KeyRing {
+    /// What the configuration names.
+    first: KeyEncryptionKey,
+    /// That one, and those that came with rotations.
+    held: RwLock<Vec<(NewKeys, KeyEncryptionKey)>>,
+}
+
+impl KeyRing {
+    #[must_use]
+    pub fn new(first: KeyEncryptionKey) -> Self {
+        Self { held: RwLock::new(vec![(public(&first), first.clone())]), first }
+    }
+
+    /// Takes a key that has reached the disk.
+    pub fn add(&self, kek: KeyEncryptionKey) {
+        let keys = public(&kek);
+        if self.find(&keys).is_none() {
+            self.held.write().unwrap_or_else(PoisonError::into_inner).push((keys, kek));
+        }
+    }
+
+    /// Every key here, in force or not.
+    #[must_use]
+    pub fn held(&self) -> Vec<KeyEncryptionKey> {
+        self.held.read().unwrap_or_else(PoisonError::into_inner).iter().map(|(_, kek)| kek.clone()).collect()
+    }
+
+    /// The key of a rotation, where it is here.
+    #[must_use]
+    pub fn find(&self, keys: &NewKeys) -> Option<KeyEncryptionKey> {
+        let held = self.held.read().unwrap_or_else(PoisonError::into_inner);
+        held.iter().find(|(known, _)| known == keys).map(|(_, kek)| kek.clone())
+    }
+
+    /// The key that new item keys are wrapped by. It alone opens everything in these rows.
+    ///
+    /// # Errors
+    /// `NO_LEADER` where it is not here: another voter has it.
+    pub fn in_force(&self, rows: &dyn Rows) -> Result<KeyEncryptionKey, Refusal> {
+        match rotation::in_force(rows).map_err(|error| broken(&error))? {
+            Some(keys) => self.find(&keys).ok_or_else(|| not_here(&keys)),
+            None => Ok(self.first.clone()),
+        }
+    }
+
+    /// The key in force and all that were before it, newest first.
+    ///
+    /// # Errors
+    /// As [`Self::in_force`].
+    pub fn history(&self, rows: &dyn Rows) -> Result<Vec<KeyEncryptionKey>, Refusal> {
+        let mut history = vec![self.in_force(rows)?];
+        for (_, row) in KEYS_IN_FORCE.scan(rows, &(), None, limits::PAGE_ROWS_MAX).map_err(|error| broken(&error))? {
+            let wrapped = minicbor::decode(&row.before).map_err(|error| broken(&error))?;
+            history.extend(history.last().and_then(|kek| wrap::unwrap_kek(kek, &wrapped)));
+        }
+        Ok(history)
+    }
+
+    /// Opens the key of an item, whichever key of the cluster wrapped it.
+    ///
+    /// # Errors
+    /// As [`Self::in_force`], or a fault of ours where it does not open.
+    pub fn open(&self, rows: &dyn Rows, item: ItemId, wrapped: &WrappedKey) -> Result<ItemKey, Refusal> {
+        let history = self.history(rows)?;
+        let kek = history.iter().find(|kek| kek.id() == wrapped.kek()).unwrap_or(&self.first);
+        wrap::unwrap(kek, item, wrapped).map_err(|error| broken(&error))
+    }
+}
+
+/// Seed of the log's key that comes into force with a key-encryption key.
+#[must_use]
+pub fn log_seed(kek: &KeyEncryptionKey) -> Zeroizing<[u8; 32]> {
+    kek.derive("log of the cluster after a rotation")
+}
+
+/// What a rotation to this key names.
+#[must_use]
+pub fn public(kek: &KeyEncryptionKey) -> NewKeys {
+    let pair = Ed25519KeyPair::from_seed_unchecked(&*log_seed(kek)).expect("any 32 bytes are a seed");
+    let log = pair.public_key().as_ref().try_into().expect("an Ed25519 key has 32 bytes");
+    NewKeys { kek: *kek.id().as_bytes(), log }
+}
+
+/// Says that this node lacks a key.
+#[must_use]
+pub fn not_here(keys: &NewKeys) -> Refusal {
+    let message = format!("key-encryption key {} is not here", KekId::new(keys.kek));
+    let remedy =
+        "voters get it from one another; if none has it, its recovery shares give it: `strongroom cluster keys seal`";
+    Refusal::new(Reason::NoLeader, "C3", message, remedy)
+}

@@ -1,0 +1,188 @@
+//! The steps of a rotation of keys after its approval (ADR 0043).
+//!
+//! ```text
+//!  leader: next ─▶ each voter: confirm, by working it out itself ─▶ most sign ─▶ every replica: now
+//! ```
+//! So one voter that lies changes no item key, and puts no key in force that it alone holds.
+
+use minicbor::bytes::ByteVec;
+use strongroom_codec::wrap::{self, KekId, WrappedKey};
+use strongroom_custody::{
+    item::ITEM_KEYS,
+    organisation::rotation::{self, KeyStep, KeyWork, KeysNow, NewKeys, Rewrap, RotationState, StepKeys},
+};
+use strongroom_ledger::{Policy, VerifierKey};
+use strongroom_topology::read;
+use strongroom_types::{
+    ItemId, NodeId, Reason, Refusal,
+    rows::{RowError, Rows, encode},
+};
+
+use crate::{
+    catalog::broken,
+    key_ring::{KeyRing, not_here},
+    policies,
+};
+
+/// Items of one step: about 50 KiB of the log.
+pub const BATCH_ITEMS: usize = 500;
+/// A voter looks at so many for one step: new items may have come into its range.
+const BATCH_ITEMS_MAX: usize = 2 * BATCH_ITEMS;
+/// Begins the text that a cosigner key signs here, so that the signature fits nothing else.
+const DOMAIN: &[u8] = b"strongroom key step v1\n";
+
+/// The keys that a node is to hold: for a voter those in force and those that are approved, for any other node none.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn due_to(rows: &dyn Rows, node: NodeId) -> Result<Vec<NewKeys>, RowError> {
+    let Some(newest) = rotation::newest(rows)? else { return Ok(Vec::new()) };
+    let votes = read::voters(rows)?.contains(&node);
+    // One that is being replaced may still have to cosign that.
+    let cosigns = votes || policies::cosigners(rows)?.0.contains(&node);
+    let approved = (votes && newest.state == RotationState::Approved).then_some(newest.keys);
+    Ok(rotation::in_force(rows)?.filter(|_| cosigns).into_iter().chain(approved).collect())
+}
+
+/// The step that is due, where there is one.
+///
+/// # Errors
+/// Where a key is missing, or the new one was in force before.
+pub fn next(rows: &dyn Rows, ring: &KeyRing) -> Result<Option<KeyStep>, Refusal> {
+    let through = match rotation::newest(rows).map_err(|error| broken(&error))?.map(|row| row.state) {
+        Some(RotationState::Wrapping(after)) => {
+            item_keys(rows, after, BATCH_ITEMS)?.get(BATCH_ITEMS - 1).map(|(item, _)| *item)
+        }
+        Some(_) | None => None,
+    };
+    due(rows, ring, through)
+}
+
+/// What a voter signs for a step, if it comes to the very same with its own rows and keys.
+///
+/// # Errors
+/// `OUT_OF_ORDER` where it does not; as [`next`].
+pub fn confirm(rows: &dyn Rows, ring: &KeyRing, step: &KeyStep) -> Result<Vec<u8>, Refusal> {
+    let through = match &step.work {
+        KeyWork::Change(_) => None,
+        KeyWork::Rewrap(batch) => batch.through,
+    };
+    if due(rows, ring, through)?.as_ref() == Some(step) { Ok(statement(step)) } else { Err(not_due()) }
+}
+
+/// The bytes that voters sign.
+#[must_use]
+pub fn statement(step: &KeyStep) -> Vec<u8> {
+    [DOMAIN, &encode(step)].concat()
+}
+
+/// Whether a majority of the voters of a policy signed a step.
+#[must_use]
+pub fn is_signed(policy: &Policy, step: &KeyStep, signatures: &[ByteVec]) -> bool {
+    let (statement, voters) = (statement(step), policy.voters());
+    let signed = |voter: &&VerifierKey| {
+        signatures.iter().take(voters.len()).any(|signature| voter.verifies_statement(&statement, signature))
+    };
+    voters.iter().filter(signed).count() >= policy.majority()
+}
+
+/// What custody has to know to take a step, where most voters signed it.
+pub(crate) fn now(rows: &dyn Rows, told: &StepKeys) -> Result<Result<KeysNow, Refusal>, RowError> {
+    let policy = policies::current(rows)?.and_then(|text| Policy::parse_canonical(&text).ok());
+    let Some(policy) = policy.filter(|policy| is_signed(policy, &told.step, &told.signatures)) else {
+        let message = "most voters have not signed this step of a rotation of keys";
+        return Ok(Err(Refusal::new(Reason::RoleNotAllowed, "C3", message, "")));
+    };
+    // One change of the policy at a time.
+    if policies::unsettled(rows)?.is_some() {
+        return Ok(Err(not_due()));
+    }
+    match &told.step.work {
+        KeyWork::Change(_) => Ok(match policy.with_log(told.step.keys.log) {
+            Ok(next) => Ok(KeysNow {
+                policy: next.to_string(),
+                policy_digest: *next.fingerprint().as_bytes(),
+                wrapped: Vec::new(),
+            }),
+            Err(error) => Err(Refusal::invalid(error.to_string())),
+        }),
+        KeyWork::Rewrap(batch) => {
+            let (kek, mut wrapped) = (KekId::new(told.step.keys.kek), Vec::new());
+            for (item, masked) in &batch.masked {
+                // A key that was destroyed meanwhile stays so. Any row but the one that the voters saw gives noise.
+                let row = ITEM_KEYS.read(rows, item)?.map(|before| wrap::mask(&before, kek, masked));
+                wrapped.extend(row.filter(|row| wrapped_by(row) == Some(kek)).map(|row| (*item, row.into())));
+            }
+            Ok(Ok(KeysNow { wrapped, ..KeysNow::default() }))
+        }
+    }
+}
+
+/// Why a new item cannot have this key: it was wrapped just before a rotation, whose batches may be past its place by now.
+pub(crate) fn outdated(rows: &dyn Rows, wrapped: &[u8]) -> Result<Option<Refusal>, RowError> {
+    let is_old = rotation::in_force(rows)?.is_some_and(|keys| wrapped_by(wrapped) != Some(KekId::new(keys.kek)));
+    Ok(is_old.then(|| {
+        Refusal::new(Reason::NoLeader, "C3", "the key-encryption key has just been replaced", "try again in a moment")
+    }))
+}
+
+/// The step that is due; if it is a batch, the one that ends at `through`.
+fn due(rows: &dyn Rows, ring: &KeyRing, through: Option<ItemId>) -> Result<Option<KeyStep>, Refusal> {
+    let Some(row) = rotation::newest(rows).map_err(|error| broken(&error))? else { return Ok(None) };
+    let work = match row.state {
+        RotationState::Approved => change(rows, ring, &row.keys)?,
+        RotationState::Wrapping(after) => {
+            rewrap(rows, ring, Rewrap { after, through, masked: Vec::new(), damaged_count: 0 })?
+        }
+        RotationState::Waits | RotationState::Finished | RotationState::Withdrawn => return Ok(None),
+    };
+    let is_settled = policies::unsettled(rows).map_err(|error| broken(&error))?.is_none();
+    Ok(is_settled.then_some(KeyStep { rotation: row.seq, keys: row.keys, work }))
+}
+
+fn change(rows: &dyn Rows, ring: &KeyRing, keys: &NewKeys) -> Result<KeyWork, Refusal> {
+    let new = ring.find(keys).ok_or_else(|| not_here(keys))?;
+    if ring.history(rows)?.iter().any(|old| old.id() == new.id()) {
+        let remedy = "withdraw them, and draw new ones: `strongroom cluster keys draw`";
+        return Err(Refusal::new(Reason::WrongState, "C3", "the cluster has had these keys before", remedy));
+    }
+    Ok(KeyWork::Change(encode(&wrap::wrap_kek(&new, &ring.in_force(rows)?)).into()))
+}
+
+/// Fills a batch with every key of its range that is not wrapped by the key in force.
+fn rewrap(rows: &dyn Rows, ring: &KeyRing, mut batch: Rewrap) -> Result<KeyWork, Refusal> {
+    let (new, history) = (ring.in_force(rows)?, ring.history(rows)?);
+    let mut page = item_keys(rows, batch.after, BATCH_ITEMS_MAX)?;
+    page.retain(|(item, _)| batch.through.is_none_or(|through| *item <= through));
+    let goes_back = batch.through.is_some() && batch.through <= batch.after;
+    if goes_back || page.len() == BATCH_ITEMS_MAX {
+        return Err(not_due());
+    }
+    let id = new.id();
+    for (item, before) in page.into_iter().filter(|(_, row)| wrapped_by(row) != Some(id)) {
+        let open = |wrapped: WrappedKey| history.iter().find_map(|kek| wrap::unwrap(kek, item, &wrapped).ok());
+        match minicbor::decode(&before).ok().and_then(open) {
+            Some(key) => {
+                let row = encode(&wrap::wrap_alike(&new, item, &key));
+                batch.masked.push((item, wrap::mask(&before, id, &row).into()));
+            }
+            None => batch.damaged_count += 1,
+        }
+    }
+    Ok(KeyWork::Rewrap(batch))
+}
+
+fn item_keys(rows: &dyn Rows, after: Option<ItemId>, limit: usize) -> Result<Vec<(ItemId, ByteVec)>, Refusal> {
+    let after = after.as_ref().map(|item| item.as_bytes().as_slice());
+    let page = ITEM_KEYS.scan(rows, &(), after, limit).map_err(|error| broken(&error))?;
+    let item = |key: &[u8]| <[u8; 16]>::try_from(key).map(ItemId::new).map_err(|error| broken(&error));
+    page.into_iter().map(|(key, row)| Ok((item(&key)?, row))).collect()
+}
+
+fn wrapped_by(row: &[u8]) -> Option<KekId> {
+    minicbor::decode::<WrappedKey>(row).ok().map(|wrapped| wrapped.kek())
+}
+
+fn not_due() -> Refusal {
+    Refusal::new(Reason::OutOfOrder, "C3", "this is not the step of the rotation of keys that is due", "")
+}

@@ -1,0 +1,65 @@
+//! Keys and their rotations, as operators see them: names and fingerprints, never a secret.
+
+use strongroom_custody::{
+    base::step::Stop,
+    organisation::{
+        certificates::PEER_AUTHORITIES,
+        rotation::{self, NewKeys, ProposeKeys, ROTATIONS, RotationRow},
+    },
+};
+use strongroom_proto::{
+    cluster::{KeyRotation, PeerAuthorities, ProposeKeysRequest, ShowKeysResponse},
+    convert::fixed,
+};
+use strongroom_topology::{NodeState, read};
+use strongroom_types::Refusal;
+
+use super::wire::text;
+use crate::edge::Look;
+
+const SHOWN_MAX: usize = 100;
+
+pub(super) fn proposed(asked: ProposeKeysRequest) -> Result<ProposeKeys, Refusal> {
+    let keys = NewKeys { kek: fixed("key_id", &asked.key_id)?, log: fixed("log_key", &asked.log_key)? };
+    Ok(ProposeKeys { keys, reason: asked.reason })
+}
+
+pub(super) fn shown(look: &Look<'_>) -> Result<ShowKeysResponse, Stop> {
+    let in_force = rotation::in_force(look.rows)?;
+    Ok(ShowKeysResponse {
+        key: in_force.map_or_else(|| text(look.node.genesis.kek()), |keys| hex::encode(keys.kek)),
+        rotations: ROTATIONS
+            .scan(look.rows, &(), None, SHOWN_MAX)?
+            .into_iter()
+            .map(|(_, row)| of_rotation(row))
+            .collect(),
+        peer_authorities: authorities(look)?,
+    })
+}
+
+fn of_rotation(row: RotationRow) -> KeyRotation {
+    KeyRotation {
+        record_seq: row.seq.0,
+        key: hex::encode(row.keys.kek),
+        fingerprint: row.keys.fingerprint(),
+        state: row.state.name().to_owned(),
+        reason: row.reason,
+        proposed_by: row.proposed_by.to_string(),
+        approved_by: text(row.approved_by),
+        wrapped_anew: row.wrapped_count,
+        damaged_keys: row.damaged_count,
+    }
+}
+
+fn authorities(look: &Look<'_>) -> Result<Vec<PeerAuthorities>, Stop> {
+    let mut all = Vec::new();
+    for node in read::nodes(look.rows)?.iter().filter(|node| node.state != NodeState::Removed) {
+        let said = PEER_AUTHORITIES.read(look.rows, &node.id)?;
+        all.push(PeerAuthorities {
+            node: node.id.to_string(),
+            trusts: said.iter().flat_map(|said| &said.trusted).map(|key| key.short()).collect(),
+            issuer: text(said.and_then(|said| said.issuer).map(|key| key.short())),
+        });
+    }
+    Ok(if all.iter().all(|node| node.trusts.is_empty()) { Vec::new() } else { all })
+}

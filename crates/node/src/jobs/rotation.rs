@@ -1,0 +1,119 @@
+//! Carries out a rotation of keys that two people approved. Every voter gets the keys that it lacks; whoever leads takes the
+//! step that is due. Nothing is remembered here: where a rotation is stands in the rows.
+
+use std::{sync::Arc, time::Duration};
+
+use anyhow::{Context, bail};
+use futures::{StreamExt, stream::FuturesUnordered};
+use strongroom_codec::wrap::{self, KeyEncryptionKey};
+use strongroom_custody::{
+    Actor, Command,
+    organisation::rotation::{KeyStep, KeysNow, NewKeys, StepKeys},
+};
+use strongroom_engine::{
+    Catalog,
+    key_ring::{self, KeyRing},
+    policies, rotation,
+};
+use strongroom_ledger::Policy;
+use strongroom_proto::peer::{ConfirmKeyStepRequest, FetchKeyRequest};
+use strongroom_topology::NodeRow;
+use strongroom_types::rows::encode;
+
+use crate::{Config, key_files, node::Node};
+
+const PACE: Duration = Duration::from_millis(500);
+/// Between two batches, so that uploads keep most of the log.
+const BATCH_GAP: Duration = Duration::from_millis(20);
+/// One call.
+const DEADLINE: Duration = Duration::from_secs(5);
+/// Voters learn of a step at different moments, so some tries fail as a rule. After so many in a row somebody is told.
+const TRIES_TOLD: u64 = 30;
+
+pub(super) async fn run(node: Arc<Node>, config: Config) {
+    let Ok(secrets) = node.catalog.secrets() else { return std::future::pending().await };
+    let mut failed: u64 = 0;
+    loop {
+        let outcome = look(&node, &config, &secrets.ring).await;
+        failed = if outcome.is_ok() { 0 } else { failed + 1 };
+        if let Err(error) = &outcome
+            && failed.is_multiple_of(TRIES_TOLD)
+        {
+            tracing::warn!(error = format!("{error:#}"), "the rotation of keys waits");
+        }
+        tokio::time::sleep(outcome.unwrap_or(PACE)).await;
+    }
+}
+
+/// Does what is due, and says when to look again.
+async fn look(node: &Node, config: &Config, ring: &KeyRing) -> anyhow::Result<Duration> {
+    let due = rotation::due_to(&*node.catalog.read_here()?, node.id)?;
+    for keys in &due {
+        if ring.find(keys).is_none() {
+            obtain(node, config, ring, keys).await?;
+        }
+    }
+    let step = if node.leads() { rotation::next(&*node.catalog.read_here()?, ring)? } else { None };
+    let Some(step) = step else { return Ok(PACE) };
+    let command = Command::StepKeys(Box::new(signed(node, step).await?));
+    node.catalog.submit(Actor::Node(node.id), command.into(), None).await?;
+    Ok(BATCH_GAP)
+}
+
+/// Takes a key up that an operator has brought, or that another voter gives.
+async fn obtain(node: &Node, config: &Config, ring: &KeyRing, keys: &NewKeys) -> anyhow::Result<()> {
+    let mut found = key_files::read(config)?.into_iter().find(|kek| key_ring::public(kek) == *keys);
+    let others = node.directory.others(node.id);
+    let mut asked: FuturesUnordered<_> =
+        others.iter().filter(|other| other.voter).map(|voter| fetch(node, voter, ring, keys)).collect();
+    while found.is_none()
+        && let Some(answer) = asked.next().await
+    {
+        found = answer;
+    }
+    let (kek, guard) = (found.ok_or_else(|| key_ring::not_here(keys))?, config.keys.guard.clone());
+    // Durable before this voter signs that it holds it.
+    let kek = tokio::task::spawn_blocking(move || key_files::put(&guard, &kek).map(|()| kek)).await??;
+    tracing::info!(name = %kek.id(), "this voter holds a new key-encryption key");
+    ring.add(kek);
+    Ok(())
+}
+
+/// The key from one voter, where it answers with the one that was approved.
+async fn fetch(node: &Node, voter: &NodeRow, ring: &KeyRing, keys: &NewKeys) -> Option<KeyEncryptionKey> {
+    let held = ring.held();
+    let held_key_ids = held.iter().map(|kek| kek.id().as_bytes().to_vec().into()).collect();
+    let request = FetchKeyRequest { key_id: keys.kek.to_vec().into(), held_key_ids };
+    let answer = tokio::time::timeout(DEADLINE, node.meta_client(voter)?.fetch_key(request)).await.ok()?.ok()?;
+    let wrapped = minicbor::decode(&answer.get_ref().wrapped_key).ok()?;
+    held.iter().find_map(|kek| wrap::unwrap_kek(kek, &wrapped)).filter(|kek| key_ring::public(kek) == *keys)
+}
+
+/// Asks all voters at once, until a majority has signed.
+async fn signed(node: &Node, step: KeyStep) -> anyhow::Result<StepKeys> {
+    let policy = policies::current(&*node.catalog.read_here()?)?.context("there is no cluster")?;
+    let (policy, nodes) = (Policy::parse_canonical(&policy)?, node.directory.nodes());
+    let mut asked: FuturesUnordered<_> =
+        nodes.iter().filter(|row| row.voter).map(|voter| signature(node, voter, &step)).collect();
+    let (mut signatures, mut missing) = (Vec::new(), Vec::new());
+    while let Some(answer) = asked.next().await {
+        match answer {
+            Ok(signature) => signatures.push(signature.to_vec().into()),
+            Err(error) => missing.push(format!("{error:#}")),
+        }
+        if rotation::is_signed(&policy, &step, &signatures) {
+            return Ok(StepKeys { step: step.clone(), signatures, now: KeysNow::default() });
+        }
+    }
+    bail!("most voters have not signed its next step: {}", missing.join("; "))
+}
+
+async fn signature(node: &Node, voter: &NodeRow, step: &KeyStep) -> anyhow::Result<[u8; 64]> {
+    if voter.id == node.id {
+        return Ok(node.catalog.secrets()?.cosigner.sign_statement(&rotation::statement(step)));
+    }
+    let mut client = node.meta_client(voter).context(voter.id)?;
+    let asked = client.confirm_key_step(ConfirmKeyStepRequest { step_cbor: encode(step).into() });
+    let answer = tokio::time::timeout(DEADLINE, asked).await.context(voter.id)?.context(voter.id)?;
+    answer.get_ref().signature[..].try_into().context(voter.id)
+}

@@ -1,0 +1,66 @@
+//! Key-encryption keys that came with rotations. Each is a file `kek-NAME` beside the guard, where the node may write. No key is
+//! ever put in the place of another, and none is deleted.
+
+use std::{
+    io,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use anyhow::Context;
+use strongroom_codec::wrap::KeyEncryptionKey;
+use strongroom_engine::key_ring::KeyRing;
+use strongroom_metastore::{MetastoreConfig, catalog::MachineApplier, offline::Replica};
+use strongroom_net::pki::{self, PkiError};
+use zeroize::Zeroizing;
+
+use crate::{Config, keys::read_secret};
+
+const PREFIX: &str = "kek-";
+
+/// Keeps a key beside the guard; durable when it returns.
+///
+/// # Errors
+/// Where the file cannot be written.
+pub fn put(guard: &Path, kek: &KeyEncryptionKey) -> Result<(), PkiError> {
+    let text = Zeroizing::new(hex::encode(kek.expose()));
+    pki::write_secret(&guard.with_file_name(format!("{PREFIX}{}", kek.id())), text.as_bytes())
+}
+
+/// Every key that is kept. A file that is damaged is left out: a voter gets that key again from the others.
+///
+/// # Errors
+/// Where the folder cannot be read.
+pub fn read(config: &Config) -> anyhow::Result<Vec<KeyEncryptionKey>> {
+    let folder = config.keys.guard.with_file_name(".");
+    let entries = match std::fs::read_dir(&folder) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries.with_context(|| format!("could not read {}", folder.display()))?,
+    };
+    let key = |path: PathBuf| {
+        let name = path.file_name()?.to_str()?.strip_prefix(PREFIX)?;
+        Some(KeyEncryptionKey::from_bytes(*read_secret(&path).ok()?)).filter(|kek| kek.id().to_string() == name)
+    };
+    Ok(entries.flatten().filter_map(|entry| key(entry.path())).collect())
+}
+
+/// The key in force by the metadata of a node that does not run. `first` is the file that its configuration names.
+///
+/// # Errors
+/// Where the metadata does not open, or the key is not on this machine.
+pub fn in_force(config: &Config, first: &Path) -> anyhow::Result<KeyEncryptionKey> {
+    let ring = ring(config, first)?;
+    // Whoever uses the only key finds out whether it fits.
+    if let [only] = ring.held().as_slice() {
+        return Ok(only.clone());
+    }
+    let settings = MetastoreConfig::new(&config.meta_dir, config.node, &config.keys.guard);
+    let replica = Replica::open(&settings, Arc::new(MachineApplier))?.context("there is no metadata")?;
+    replica.at_end(|rows| ring.in_force(&*rows))?.map_err(|refusal| anyhow::anyhow!(refusal.message))
+}
+
+pub(crate) fn ring(config: &Config, first: &Path) -> anyhow::Result<KeyRing> {
+    let ring = KeyRing::new(KeyEncryptionKey::from_bytes(*read_secret(first)?));
+    read(config)?.into_iter().for_each(|kek| ring.add(kek));
+    Ok(ring)
+}

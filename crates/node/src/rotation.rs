@@ -1,0 +1,35 @@
+//! What a voter does for the others in a rotation of keys (ADR 0043). It goes by a linearizable read of its own.
+
+use strongroom_codec::wrap;
+use strongroom_custody::organisation::rotation::KeyStep;
+use strongroom_engine::{Catalog, catalog::broken, key_ring::not_here, rotation};
+use strongroom_proto::peer::{FetchKeyRequest, FetchKeyResponse};
+use strongroom_types::{NodeId, Reason, Refusal, rows::encode};
+
+use crate::node::Node;
+
+impl Node {
+    /// Gives a key to a voter, wrapped by an earlier one. So neither a voter's peer key nor an old key is enough to get it.
+    pub(crate) async fn give_key(&self, to: NodeId, asked: &FetchKeyRequest) -> Result<FetchKeyResponse, Refusal> {
+        let ring = &self.catalog.secrets()?.ring;
+        let rows = self.catalog.read().await?;
+        let refused = || {
+            let message = "a key is given only once it is approved, and only to a voter that holds an earlier one";
+            Refusal::new(Reason::RoleNotAllowed, "C3", message, "")
+        };
+        let due = rotation::due_to(&*rows, to).map_err(|error| broken(&error))?;
+        let keys = due.iter().find(|keys| asked.key_id == keys.kek[..]).ok_or_else(refused)?;
+        let kek = ring.find(keys).ok_or_else(|| not_here(keys))?;
+        let is_held = |id: wrap::KekId| asked.held_key_ids.iter().any(|held| held[..] == id.as_bytes()[..]);
+        let earlier = ring.history(&*rows)?.into_iter().find(|earlier| is_held(earlier.id())).ok_or_else(refused)?;
+        tracing::info!(peer_id = %to, name = %kek.id(), "a voter was given a key-encryption key");
+        Ok(FetchKeyResponse { wrapped_key: encode(&wrap::wrap_kek(&earlier, &kek)).into() })
+    }
+
+    /// Signs a step, where this node comes to the same.
+    pub(crate) async fn confirm_key_step(&self, step: &KeyStep) -> Result<Vec<u8>, Refusal> {
+        let secrets = self.catalog.secrets()?;
+        let rows = self.catalog.read().await?;
+        Ok(secrets.cosigner.sign_statement(&rotation::confirm(&*rows, &secrets.ring, step)?).to_vec())
+    }
+}
