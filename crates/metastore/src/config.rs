@@ -8,7 +8,7 @@ use strongroom_types::NodeId;
 /// Raft's clocks. Defaults suit districts a few milliseconds apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RaftTiming {
-    /// The leader lets itself be heard this often; also the time that one append to a follower may take.
+    /// The leader lets itself be heard this often; also the time that one small append to a follower may take.
     pub heartbeat: Duration,
     /// A follower that hears nothing stands for election after at least this.
     pub election_min: Duration,

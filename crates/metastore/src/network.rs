@@ -1,6 +1,9 @@
 //! Raft's messages to the other members, over `MetaService`.
 //!
 //! Owns the trait [`PeerChannels`]: who connects, with which certificates, is the node's affair.
+//!
+//! Raft waits one heartbeat for an append, and then asks again. A large one takes longer between districts, and would never arrive if
+//! it began anew each time. So it goes on by itself, and the next attempt waits for it and sends only the rest.
 
 use std::{error::Error, future::Future, io, sync::Arc, time::Duration};
 
@@ -15,7 +18,7 @@ use strongroom_proto::peer::{
     self, InstallSnapshotRequest, install_snapshot_request::Part, meta_service_client::MetaServiceClient,
 };
 use strongroom_types::{NodeId, limits};
-use tokio::{io::AsyncReadExt, sync::mpsc};
+use tokio::{io::AsyncReadExt, sync::mpsc, task::JoinSet};
 use tonic::{Code, transport::Channel};
 
 use crate::{
@@ -24,7 +27,7 @@ use crate::{
         self, AppendAnswerRow, AppendRow, ManifestRow, SnapshotAnswerRow, SnapshotHeaderRow, VoteAnswerRow, VoteAskRow,
     },
     purges::Transfers,
-    raft::{Opaque, PeerNode, StorageIoError, TypeConfig, Vote},
+    raft::{LogId, Opaque, PeerNode, StorageIoError, TypeConfig, Vote},
     snapshot::SnapshotFolder,
     store_error::blocking,
 };
@@ -69,6 +72,10 @@ const SNAPSHOT_QUEUE: usize = 4;
 const UNSIGNED_PAUSE: Duration = Duration::from_secs(5);
 /// An unreachable peer is tried again after this.
 const RETRY_AFTER: Duration = Duration::from_millis(200);
+/// An append of more than this takes several round trips on a connection that was idle.
+const LARGE_APPEND_BYTES: usize = 32 << 10;
+/// And it has this long.
+const LARGE_APPEND_DEADLINE: Duration = Duration::from_secs(20);
 
 /// Makes a [`Peer`] for each member.
 pub(crate) struct Network {
@@ -95,6 +102,8 @@ impl RaftNetworkFactory<TypeConfig> for Network {
             channels: Arc::clone(&self.channels),
             transfers: self.transfers.clone(),
             led: self.led.clone(),
+            large: JoinSet::new(),
+            arrived: None,
         }
     }
 }
@@ -107,21 +116,28 @@ pub(crate) struct Peer {
     channels: Arc<dyn PeerChannels>,
     transfers: Transfers,
     led: Led,
+    /// The large append that is under way, one at most, with its last entry.
+    large: JoinSet<(Option<LogId>, Appended)>,
+    /// The last entry of the newest large append that the peer took.
+    arrived: Option<LogId>,
 }
 
 type RaftRpcError = RPCError<u64, PeerNode, RaftError<u64>>;
+type Appended = Result<AppendEntriesResponse<u64>, RaftRpcError>;
 
 impl RaftNetwork<TypeConfig> for Peer {
     async fn append_entries(
         &mut self,
-        request: AppendEntriesRequest<TypeConfig>,
+        mut request: AppendEntriesRequest<TypeConfig>,
         _: RPCOption,
     ) -> Result<AppendEntriesResponse<u64>, RaftRpcError> {
-        let request_cbor = Bytes::from(encoding::to_bytes(&AppendRow::from(&request)));
-        let answer = self.client().map_err(unreachable)?.append(peer::AppendRequest { request_cbor }).await;
-        let form = answer.map_err(unreachable)?.into_inner().response_cbor;
-        let row = encoding::from_bytes::<AppendAnswerRow>("an answer to append", &form).map_err(garbled)?;
-        let answer = AppendEntriesResponse::from(row);
+        let left_out = self.leave_out_arrived(&mut request).await;
+        let answer = self.append(&request).await?;
+        if left_out > 0 && matches!(answer, AppendEntriesResponse::Conflict) {
+            // Raft would take it for the answer to what it asked, and that began at another entry.
+            self.arrived = None;
+            return Err(garbled(io::Error::other("the node lacks entries that it had taken")));
+        }
         if let AppendEntriesResponse::HigherVote(higher) = &answer {
             self.led.check_term(request.vote, *higher).map_err(unreachable)?;
         }
@@ -176,6 +192,49 @@ impl RaftNetwork<TypeConfig> for Peer {
 impl Peer {
     fn client(&self) -> Result<MetaServiceClient, ChannelError> {
         client(&*self.channels, self.target, &self.address)
+    }
+
+    /// Takes out of a request what an earlier attempt has brought to the peer. Answers how many entries that is.
+    async fn leave_out_arrived(&mut self, request: &mut AppendEntriesRequest<TypeConfig>) -> usize {
+        if !request.entries.is_empty() {
+            // Its answer is old. Raft gets the one to this request.
+            self.end_of_large().await;
+        }
+        let Some(last) = request.entries.iter().position(|entry| Some(entry.log_id) == self.arrived) else { return 0 };
+        request.prev_log_id = self.arrived;
+        request.entries.drain(..=last).count()
+    }
+
+    async fn append(&mut self, request: &AppendEntriesRequest<TypeConfig>) -> Appended {
+        let request_cbor = Bytes::from(encoding::to_bytes(&AppendRow::from(request)));
+        let is_large = request_cbor.len() > LARGE_APPEND_BYTES;
+        let mut client = self.client().map_err(unreachable)?;
+        let sent = async move {
+            let answer = client.append(peer::AppendRequest { request_cbor }).await;
+            let form = answer.map_err(unreachable)?.into_inner().response_cbor;
+            let row = encoding::from_bytes::<AppendAnswerRow>("an answer to append", &form).map_err(garbled)?;
+            Ok(AppendEntriesResponse::from(row))
+        };
+        if !is_large {
+            return sent.await;
+        }
+        let last = request.entries.last().map(|entry| entry.log_id);
+        self.large.spawn(async move {
+            match tokio::time::timeout(LARGE_APPEND_DEADLINE, sent).await {
+                Ok(answer) => (last, answer),
+                Err(late) => (last, Err(unreachable(late))),
+            }
+        });
+        self.end_of_large().await.ok_or_else(|| unreachable(io::Error::other("this node stops")))?
+    }
+
+    /// Waits for the large append that is under way. It goes on when the waiting is given up.
+    async fn end_of_large(&mut self) -> Option<Appended> {
+        let (last, answer) = self.large.join_next().await?.ok()?;
+        if matches!(answer, Ok(AppendEntriesResponse::Success)) {
+            self.arrived = last;
+        }
+        Some(answer)
     }
 
     async fn send_snapshot(

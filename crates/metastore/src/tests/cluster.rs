@@ -19,7 +19,7 @@ use strongroom_proto::peer;
 use strongroom_types::{NodeId, limits};
 use tokio::time::Instant;
 
-use super::harness::{Cluster, DEADLINE, eventually, in_time, number, row};
+use super::harness::{Cluster, DEADLINE, SLOW, eventually, in_time, number, row};
 use crate::{
     ChangeError, HandleError, ProposeError, RaftRole, ReadError,
     encoding::{self, AppendRow, OpaquesRow, VoteAskRow},
@@ -48,6 +48,22 @@ async fn commands_keep_their_order_and_share_entries() {
     assert!(entries.len() < 100, "{} entries for 1000 commands", entries.len());
     assert!(entries.len() >= 1000 / limits::BATCH_COMMANDS_MAX, "an entry holds too many");
     cluster.agree().await;
+    cluster.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_large_entry_arrives_although_it_takes_longer_than_a_heartbeat() {
+    let cluster = Cluster::of(3, |config| {
+        (config.timing.election_min, config.timing.election_max) = (Duration::from_secs(2), Duration::from_secs(3));
+    })
+    .await;
+    let store = cluster.store(cluster.leader().await);
+    for value in ["a", "b"].map(|letter| letter.repeat(100_000)) {
+        in_time("a large entry", store.propose(format!("{SLOW}{value}"))).await.unwrap();
+        in_time("the next one", store.propose("add")).await.unwrap();
+        cluster.agree().await;
+        assert!(ALL.iter().all(|node| row(cluster.store(*node), "slow").as_ref() == Some(&value)));
+    }
     cluster.end().await;
 }
 

@@ -32,6 +32,8 @@ use crate::{
 };
 
 pub(super) const DEADLINE: Duration = Duration::from_secs(30);
+/// An append with a command that begins so is on its way for three heartbeats, and lost if its sender gives it up before.
+pub(super) const SLOW: &str = "put slow ";
 pub(super) const ROWS: TableId = TableId(1);
 pub(super) const MEMBERS: TableId = TableId(2);
 
@@ -209,6 +211,9 @@ struct Service(Metastore);
 #[tonic::async_trait]
 impl MetaService for Service {
     async fn append(&self, request: Request<peer::AppendRequest>) -> Result<Response<peer::AppendResponse>, Status> {
+        if request.get_ref().request_cbor.windows(SLOW.len()).take(4096).any(|part| part == SLOW.as_bytes()) {
+            tokio::time::sleep(Duration::from_millis(300)).await;
+        }
         Ok(Response::new(self.0.handle_append(caller(&request), request.into_inner()).await?))
     }
 
