@@ -192,6 +192,8 @@ impl Acceptor {
     }
 
     fn begin(&mut self, stream: TcpStream, address: SocketAddr) {
+        // A socket for both families shows a caller of IPv4 as `::ffff:192.0.2.4`.
+        let address = SocketAddr::new(address.ip().to_canonical(), address.port());
         let source = address.ip();
         let full = self.handshakes.len() >= self.limits.handshakes_max
             || self.sources.count(source) >= self.limits.handshakes_per_source_max;

@@ -315,12 +315,7 @@ impl Init {
             Ok(address) => SocketAddr::new(address.into(), port).to_string(),
             Err(_) => format!("{}:{port}", self.address),
         };
-        let everywhere: IpAddr = if self.address.parse::<Ipv6Addr>().is_ok() {
-            Ipv6Addr::UNSPECIFIED.into()
-        } else {
-            Ipv4Addr::UNSPECIFIED.into()
-        };
-        let here = self.listen.unwrap_or(everywhere);
+        let here = self.listen.unwrap_or_else(|| everywhere(&self.address));
         // Prometheus is answered without asking who it is.
         let inside: IpAddr = if here.is_loopback() { here } else { Ipv4Addr::LOCALHOST.into() };
         let listen = |address: IpAddr, port| SocketAddr::new(address, port).to_string();
@@ -338,6 +333,14 @@ impl Init {
             disks: self.disks.iter().map(whole).collect::<Result<_, _>>()?,
         })
     }
+}
+
+/// All addresses of this machine that a host may stand for. A name may have those of IPv4, of IPv6 or both, and others tomorrow.
+fn everywhere(host: &str) -> IpAddr {
+    // The file is missing on a machine without IPv6.
+    let takes_both = || std::fs::read("/proc/sys/net/ipv6/bindv6only").is_ok_and(|only| only.starts_with(b"0"));
+    let is_six = host.parse::<IpAddr>().map_or_else(|_| takes_both(), |address| address.is_ipv6());
+    if is_six { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() }
 }
 
 /// Pairs of disks that one broken drive takes both.
