@@ -14,7 +14,7 @@ const LOOK_PERIOD: Duration = Duration::from_millis(100);
 /// One look may take this long.
 const LOOK_DEADLINE: Duration = Duration::from_secs(2);
 
-/// Waits until every node that runs answers, knows a leader and all nodes, and sees the named ones healthy.
+/// Waits until every node that runs answers, knows a leader, and sees the named ones healthy.
 pub(crate) async fn wait(cluster: &DevFolder, names: &[String], patience: Duration) -> Result<(), Failure> {
     let context = cluster.context()?;
     let deadline = Instant::now() + patience;
@@ -22,7 +22,7 @@ pub(crate) async fn wait(cluster: &DevFolder, names: &[String], patience: Durati
         let client = look_at(&context, &observer.node.client)?;
         while process::running(&observer).is_some() {
             let why = match client.show_status().await {
-                Ok(status) => match fault(&status, cluster.file.nodes.len(), names) {
+                Ok(status) => match fault(&status, names) {
                     None => break,
                     Some(why) => why,
                 },
@@ -63,12 +63,14 @@ pub(crate) async fn status(cluster: &DevFolder) -> Result<Option<ShowStatusRespo
 }
 
 /// The first fault of the cluster, as far as one node sees.
-fn fault(status: &ShowStatusResponse, nodes: usize, healthy: &[String]) -> Option<String> {
+fn fault(status: &ShowStatusResponse, healthy: &[String]) -> Option<String> {
     if status.leader.is_empty() {
         return Some("there is no leader".to_owned());
     }
-    if status.nodes.len() < nodes {
-        return Some(format!("{} of {nodes} nodes are registered", status.nodes.len()));
+    // Only these: the cluster's folder also has nodes that were removed.
+    let (nodes, known) = (healthy.len(), status.nodes.iter().filter(|node| healthy.contains(&node.name)).count());
+    if known < nodes {
+        return Some(format!("{known} of {nodes} nodes are registered"));
     }
     let bad = status.nodes.iter().find(|node| node.state != "healthy" && healthy.contains(&node.name));
     bad.map(|node| format!("{} is {}", node.name, node.state))
@@ -98,11 +100,12 @@ mod tests {
         };
         let both = ["n1".to_owned(), "n2".to_owned()];
         let mut status = ShowStatusResponse { nodes: vec![node("n1", "healthy")], ..ShowStatusResponse::default() };
-        assert_eq!(fault(&status, 2, &both).as_deref(), Some("there is no leader"));
+        assert_eq!(fault(&status, &both).as_deref(), Some("there is no leader"));
         status.leader = "n1".to_owned();
-        assert_eq!(fault(&status, 2, &both).as_deref(), Some("1 of 2 nodes are registered"));
+        assert_eq!(fault(&status, &both).as_deref(), Some("1 of 2 nodes are registered"));
+        assert_eq!(fault(&status, &both[..1]), None, "n2 may have been removed");
         status.nodes.push(node("n2", "unreachable"));
-        assert_eq!(fault(&status, 2, &both).as_deref(), Some("n2 is unreachable"));
-        assert_eq!(fault(&status, 2, &both[..1]), None, "nobody asked for n2");
+        assert_eq!(fault(&status, &both).as_deref(), Some("n2 is unreachable"));
+        assert_eq!(fault(&status, &both[..1]), None, "nobody asked for n2");
     }
 }
