@@ -133,6 +133,7 @@ fn next_orders(node: &Node, stat: &DiskStat) -> Result<Vec<(RecordSeq, EraseOrde
 /// Erases one order on one disk; nothing where no cosigned checkpoint covers it yet.
 async fn erase(node: &Node, disk: DiskId, seq: RecordSeq, order: &EraseOrderRow) -> Result<Option<Erasure>, Failure> {
     let disks = &node.local.0;
+    let turn = node.proving.lock().await;
     let newest = disks.trusted(disk).map_err(|error| Failure::Permit(seq, error))?;
     // An order of today's voters means nothing to a disk that still believes those before.
     let newest = rollback::lead(node, disk, newest).await.map_err(|error| match error {
@@ -150,6 +151,7 @@ async fn erase(node: &Node, disk: DiskId, seq: RecordSeq, order: &EraseOrderRow)
         .await
         .map_err(|error| Failure::Erase(seq, error.to_string()))?
         .map_err(|error| Failure::Permit(seq, error))?;
+    drop(turn);
     disks.erase(disk, &permit).await.map(Some).map_err(|error| Failure::Erase(seq, error.to_string()))
 }
 

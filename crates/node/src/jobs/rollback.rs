@@ -92,6 +92,7 @@ async fn lead_past_restore(node: &Node) -> Result<bool, Refusal> {
     let steps = policies::changes(&*node.catalog.read_here()?).map_err(|error| broken(&error))?;
     let Some(restored) = steps.into_iter().rfind(|step| step.restored == Some(true)) else { return Ok(false) };
     let before = Policy::parse_canonical(&restored.before).map_err(|error| broken(&error))?.fingerprint();
+    let _turn = node.proving.lock().await;
     let mut waits = false;
     for (disk, newest) in verified(node).into_iter().filter(|(_, newest)| newest.size > restored.seq.0) {
         if node.local.0.policy(disk).map_err(|error| broken(&error))? != before {
@@ -129,6 +130,7 @@ fn standing(rows: &dyn Rows, newest: TreeHead) -> Result<Standing, RowError> {
 
 /// Shows each disk the newest checkpoint that the voters cosigned; whether all of them follow.
 async fn show(node: &Node) -> bool {
+    let _turn = node.proving.lock().await;
     let mut all_follow = true;
     for (disk, newest) in verified(node) {
         let newest = match lead(node, disk, newest).await {
