@@ -36,7 +36,9 @@ use crate::{catalog::broken, gather::StoredChunk, system::Engine};
 const CHOSEN_MAX: usize = 128;
 /// Shards that are made at once on one disk: a few hide the way to the others.
 const AT_ONCE: usize = 4;
-/// What could not be made good is tried again after this long.
+/// What could not be made good is tried again after as long as repair has been hindered, within these bounds: a node that only
+/// restarts is back in seconds.
+const REST_MS_MIN: i64 = 3000;
 const REST_MS: i64 = 60_000;
 /// Work in the background rests this many times as long as it took while others need the node: a tenth of its time is left.
 const RESTS: u32 = 9;
@@ -70,6 +72,8 @@ pub struct Mender {
     disk: DiskId,
     /// Until when what is hindered is left alone, by boot time.
     resting: BTreeMap<Shard, i64>,
+    /// Since when something has been hindered without a break.
+    hindered_since: Option<i64>,
 }
 
 /// A shard of a volume.
@@ -82,7 +86,7 @@ const fn shard_of(row: &RepairRow) -> Shard {
 impl Mender {
     #[must_use]
     pub fn new(keeper: Arc<dyn DiskKeeper>, disk: DiskId) -> Self {
-        Self { keeper, disk, resting: BTreeMap::new() }
+        Self { keeper, disk, resting: BTreeMap::new(), hindered_since: None }
     }
 
     /// Tries the most urgent shards that wait, and tells the catalog what came of them. Nothing where none waits.
@@ -94,6 +98,7 @@ impl Mender {
         self.resting.retain(|_, until| *until > now);
         let chosen = self.choose(&*engine.catalog.read_here()?).map_err(|error| broken(&error))?;
         if chosen.is_empty() {
+            self.hindered_since.take_if(|_| self.resting.is_empty());
             return Ok(Mended::default());
         }
         let (keeper, disk) = (&*self.keeper, self.disk);
@@ -118,7 +123,8 @@ impl Mender {
                 }
                 RepairOutcome::NotNeeded => {}
                 RepairOutcome::Hindered(hindrance) => {
-                    self.resting.insert(shard_of(&row), now + REST_MS);
+                    let rest_ms = (now - *self.hindered_since.get_or_insert(now)).clamp(REST_MS_MIN, REST_MS);
+                    self.resting.insert(shard_of(&row), engine.system.clock.boottime_ms() + rest_ms);
                     if row.hindrance == Some(hindrance) {
                         continue;
                     }

@@ -141,6 +141,15 @@ async fn what_cannot_be_mended_says_why_and_what_is_disposed_of_needs_no_repair(
     mend_all(&cluster).await;
     assert_eq!(waiting(&cluster)[0], (1, 0, stuck));
 
+    // Soon at first, since the others may only restart, and then once a minute.
+    let place = chunk.volume.slots[1];
+    let mut mender = Mender::new(Arc::clone(&cluster.disks[node_of(&chunk, 1)]) as Arc<dyn DiskKeeper>, place.disk);
+    let its_engine = cluster.engine_of(place.node.0);
+    for (later_ms, tried) in [(0, 1), (1000, 0), (2000, 1), (600_000, 1), (59_000, 0), (1000, 1)] {
+        cluster.clock.advance(later_ms);
+        assert_eq!(mender.round(&its_engine, &|| false).await.expect("answers").tried, tried, "{later_ms} ms later");
+    }
+
     let week = AdvanceClock { by_ms: limits::UPLOAD_EXPIRY_MS, reason: "a test".to_owned() };
     cluster.submit(client(Role::Ops), Custody::AdvanceClock(week)).await.expect("a trial");
     let expire = Custody::ExpireUploads(ExpireUploads { limit: 9 });
