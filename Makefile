@@ -49,7 +49,7 @@ build: bootstrap ## the binary, in $CARGO_TARGET_DIR/release/strongroom
 deb: build ## a Debian package, in $CARGO_TARGET_DIR/deb
 	deploy/deb.sh "$(CARGO_TARGET_DIR)/release/strongroom" "$(CARGO_TARGET_DIR)/deb"
 
-machines: deb ## founds a cluster out of the package, on six machines of network namespaces; as root, it installs the package
+machines: deb ## the life of a cluster, from the package to a restore, on machines that are namespaces; as root
 	tests/machines/founding.sh "$(CARGO_TARGET_DIR)"/deb/*.deb
 
 bench: build ## what the path costs, stage by stage and end to end: make bench ARGS=--quick

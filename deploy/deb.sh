@@ -19,6 +19,7 @@ sed -i 's,/usr/local/bin/,/usr/bin/,' "$tree/usr/lib/systemd/system/strongroom.s
 for page in operations profiles glossary; do
     install -D -m 644 "$here/../docs/$page.md" "$tree/usr/share/doc/strongroom/$page.md"
 done
+install -D -m 644 -t "$tree/usr/share/strongroom/profiles" "$here"/../profiles/*.toml
 install -D -m 644 "$here/../LICENSE" "$tree/usr/share/doc/strongroom/copyright"
 "$binary" pages --to "$tree/usr/share"
 find "$tree/usr/share/man" -name '*.1' -exec gzip -9n {} +

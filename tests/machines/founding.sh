@@ -1,149 +1,247 @@
 #!/bin/bash
-# Founds a cluster as docs/operations.md says, on six machines that share nothing: network namespaces with addresses and names of their
-# own, the program from the Debian package, each node as the user `strongroom`, and files that are carried by hand. Then a district
-# is lost and comes back while a station writes, and a seventh machine joins.
+# The life of a cluster, as its administrators would live it, on machines that share nothing but files which are carried by hand
+# (town.sh). It is founded by the words of the README, takes footage, loses a district, heals, drains a node, admits another, renews
+# every certificate, is upgraded, backed up, destroyed and restored. In the end every receipt verifies and all footage comes out as it
+# went in.
 #
-# sudo tests/machines/founding.sh PACKAGE.deb    installs the package here; everything else is below /tmp and goes at the end
+# sudo tests/machines/founding.sh PACKAGE.deb [NEXT.deb]
+#
+# NEXT.deb is what it is upgraded to; without it the same package is installed again. MIB=64 is the size of the films whose rate is told,
+# KEEP=1 keeps the folder below /tmp. It needs sudo, iproute2, python3 and a C compiler, and installs nothing on this machine.
 set -euo pipefail
 
-package=$1
-town=$(mktemp -d /tmp/strongroom-town.XXXXXX)
-chmod 755 "$town"
-machines=(n1 n2 n3 n4 n5 n6 n7)
-here=$(cd "$(dirname "$0")/../.." && pwd)
+if [ $$ != 1 ]; then exec unshare --net --pid --mount-proc --kill-child "$0" "$@"; fi
+package=$(realpath "$1")
+next=$(realpath "${2:-$1}")
+# shellcheck source=tests/machines/town.sh
+source "$(dirname "$0")/town.sh"
 
-say() { printf '%5ds  %s\n' "$SECONDS" "$*"; }
-fail() { say "FAILED: $*"; exit 1; }
+nodes=(n1 n2 n3 n4 n5 n6)
+people=(wang li chen zhao station)
+declare -A district=([office]=d1 [n1]=d1 [n2]=d2 [n3]=d3 [n4]=d1 [n5]=d2 [n6]=d3 [n7]=d2 [n8]=d1)
 
-# One machine's command, as one user, with that machine's own /var/lib/strongroom and /srv.
-on() {
-    local machine=$1 user=$2
-    shift 2
-    ip netns exec "sr-$machine" sh -c 'mount --bind "$1/lib" /var/lib/strongroom && mount --bind "$1/srv" /srv && cd "$1" &&
-        user=$2 && shift 2 && exec runuser -u "$user" -- "$@"' sh "$town/$machine" "$user" "$@"
+story() {
+    lay_lines
+    lines 10 1
+    found
+    measure
+    lose_a_district
+    while_a_station_writes drain
+    while_a_station_writes renew
+    while_a_station_writes upgrade
+    back_up_and_destroy
+    restore
+    ingest restored 5
+    check_everything
+    say "all of it works"
 }
-# Somebody at their own machine, which is on the same network.
-as() {
-    local person=$1
-    shift
-    mkdir -p "$town/$person"
-    (cd "$town/$person" && ip netns exec sr-town env -u STRONGROOM_CONTEXT HOME="$town/$person" LANG=C strongroom "$@" < /dev/null 2>> "$town/told")
-}
-value() { sed -n "s/^ *\"$1\": \"\\(.*\\)\",*\$/\\1/p" | head -n 1; }
 
-end() {
-    if [ "$?" != 0 ]; then tail -n 15 "$town/told"; fi
-    for machine in "${machines[@]}"; do
-        if [ -e "$town/$machine/lib/pid" ]; then kill -KILL "$(cat "$town/$machine/lib/pid")" 2> /dev/null || true; fi
-        ip netns del "sr-$machine" 2> /dev/null || true
-        rm -rf "/etc/netns/sr-$machine"
+found() {
+    local who
+    set_up office 100
+    for who in "${nodes[@]}"; do prepare "$who"; done
+    for who in "${people[@]}"; do readme 3 "$who"; carry "$who" "$who.request" founder; done
+    readme 4 founder
+    for who in "${nodes[@]}"; do carry founder "cluster/admissions/$who.admission" "$who"; readme 5 "$who"; done
+    for who in "${people[@]}"; do carry founder "cluster/people/$who.welcome" "$who"; readme 6 "$who"; done
+    for who in zhao station; do carry founder "cluster/people/$who.pem" wang; done
+    await "a healthy cluster" is_healthy
+    readme 7 wang
+    readme 8 zhao
+    head -c 5M /dev/urandom > "$town/station/clip.mp4"
+    readme 9 station
+    say "six machines are a cluster, by the words of the README"
+    for who in legal approver archivist; do
+        readme 3 "$who"
+        carry "$who" "$who.request" founder
+        typed founder "strongroom --context cluster/context.toml pki sign $who.request --authorities cluster/authorities"
+        carry founder "$who.pem" wang
+        typed wang "strongroom principal register $who --certificate $who.pem --role $who"
+        carry founder "$who.welcome" "$who"
+        readme 6 "$who"
+        people+=("$who")
     done
-    ip netns del sr-town 2> /dev/null || true
-    rm -rf /etc/netns/sr-town
-    if [ -z "${KEEP:-}" ]; then rm -rf "$town"; else echo "kept: $town"; fi
 }
-trap end EXIT
 
-dpkg -i "$package" > /dev/null
-say "$(strongroom --version) is installed"
-
-# The network: a switch, and a cable from it to each machine.
-hosts="127.0.0.1 localhost"
-for number in "${!machines[@]}"; do hosts+=$'\n'"10.77.0.$((number + 1)) ${machines[$number]}.example.org"; done
-ip netns add sr-town
-ip -n sr-town link add switch type bridge
-ip -n sr-town addr add 10.77.0.100/24 dev switch
-ip -n sr-town link set switch up
-ip -n sr-town link set lo up
-mkdir -p /etc/netns/sr-town
-echo "$hosts" > /etc/netns/sr-town/hosts
-for number in "${!machines[@]}"; do
-    machine=${machines[$number]}
-    mkdir -p "/etc/netns/sr-$machine" "$town/$machine"/{lib,srv/a,srv/b}
-    echo "$hosts" > "/etc/netns/sr-$machine/hosts"
-    chown -R strongroom: "$town/$machine"
-    chmod 700 "$town/$machine"/{lib,srv/a,srv/b}
-    ip netns add "sr-$machine"
-    ip -n "sr-$machine" link add cable type veth peer name "$machine" netns sr-town
-    ip -n "sr-$machine" addr add "10.77.0.$((number + 1))/24" dev cable
-    ip -n "sr-$machine" link set cable up
-    ip -n "sr-$machine" link set lo up
-    ip -n sr-town link set "$machine" master switch up
-done
-
-# 1. On each machine.
-init() {
-    on "$1" strongroom strongroom node init --district "$2" --address "$1.example.org" --disk /srv/a --disk /srv/b > "$town/$1.told"
-    mkdir -p "$town/founder"
-    cp "$town/$1/lib/node.request" "$town/founder/$1.request"
+measure() {
+    local delay_ms began mib=${MIB:-64}
+    for delay_ms in 0 15 10; do
+        lines "$delay_ms" $((delay_ms > 0))
+        head -c "${mib}M" /dev/urandom > "$town/station/rate-$delay_ms.mp4"
+        began=$(date +%s%3N)
+        upload "rate-$delay_ms"
+        say "$delay_ms ms each way, 0.$((delay_ms > 0)) % lost: one upload takes $((mib * 1000 / ($(date +%s%3N) - began))) MiB/s"
+    done
 }
-districts=(d1 d2 d3 d1 d2 d3 d1)
-for number in 0 1 2 3 4 5; do init "${machines[$number]}" "${districts[$number]}"; done
 
-# 2. The people, and 3. the founder.
-for person in wang li chen; do
-    as "$person" identity new "$person" > /dev/null
-    cp "$(find "$town/$person" -name "$person.request")" "$town/founder/"
-done
-echo "correct horse battery staple" > "$town/founder/passphrase"
-cp "$here/profiles/dev.toml" "$town/founder/"
-fingerprint=$(as founder cluster create --profile dev.toml --security wang.request --security li.request --ops chen.request \
-    --passphrase-file passphrase --output json n1.request n2.request n3.request n4.request n5.request n6.request | value fingerprint)
-say "founded: $fingerprint"
-
-# 4. On each machine again, all at once: the first voters wait for one another.
-join() {
-    install -o strongroom -m 600 "$2" "$town/$1/lib/$1.admission"
-    on "$1" strongroom strongroom node join "/var/lib/strongroom/$1.admission" --fingerprint "$fingerprint" > "$town/$1.joined" 2>&1
+# A fire: n2 comes back, n5 never.
+lose_a_district() {
+    local node
+    for node in n2 n5; do ip link set "$node" down; at "$node" systemctl kill -s KILL strongroom; done
+    ingest without-d2 10
+    copy_out clip.mp4 without-d2.mp4
+    say "without d2, footage goes in and comes out"
+    ip link set n2 up
+    at n2 systemctl start strongroom
+    admit n7
+    at chen strongroom cluster lost n5 --reason "a fire"
+    remove n5
+    say "what n5 held is made anew on n7"
 }
-joining=()
-for machine in n1 n2 n3 n4 n5 n6; do
-    join "$machine" "$town/founder/cluster/admissions/$machine.admission" &
-    joining+=($!)
-done
-for pid in "${joining[@]}"; do wait "$pid" || fail "a machine did not join: $(tail -n 3 "$town"/n?.joined)"; done
-say "six machines are in service"
 
-# 5. The people, and a station.
-accept() {
-    cp "$2" "$town/$1/"
-    as "$1" identity accept "$1.welcome" --fingerprint "$fingerprint" > /dev/null
+drain() {
+    at chen strongroom cluster drain n4 --reason "an old machine"
+    admit n8
+    remove n4
+    say "n4 is drained and gone, n8 has its place"
 }
-for person in wang li chen; do accept "$person" "$town/founder/cluster/people/$person.welcome"; done
-compared=$(as station identity new station --output json | value fingerprint)
-cp "$(find "$town/station" -name station.request)" "$town/founder/"
-as founder --context cluster/context.toml pki sign station.request --authorities cluster/authorities --passphrase-file passphrase \
-    --fingerprint "$compared" > /dev/null
-cp "$town/founder/station.pem" "$town/wang/"
-as wang principal register station --certificate station.pem --role station --unit U1 > /dev/null
-accept station "$town/founder/station.welcome"
 
+# Those of people and among nodes by the keeper. What nodes show clients is brought near its end, and they renew it by themselves.
+renew() {
+    local who
+    for who in "${nodes[@]}"; do
+        reissue "$who" /var/lib/strongroom/tls/server.pem "--days 20"
+        reissue "$who" /var/lib/strongroom/tls/peer.pem ""
+    done
+    for who in "${people[@]}"; do reissue "$who" ".config/strongroom/identities/$who.pem" ""; done
+    for who in "${nodes[@]}"; do
+        await "a new certificate of $who" at "$who" grep -q "clients are shown was renewed" /var/log/strongroom.log
+    done
+    say "every certificate is renewed, and no node was started again for it"
+}
+
+upgrade() {
+    local node
+    for node in "${nodes[@]}"; do
+        at chen strongroom cluster ok-to-stop "$node" --wait 5m
+        cp "$next" "$town/$node/next.deb"
+        typed "$node" "sudo apt install --reinstall ./next.deb && sudo systemctl restart strongroom && rm next.deb"
+    done
+    await "a healthy cluster" is_healthy
+    say "every node is upgraded, one after the other"
+}
+
+back_up_and_destroy() {
+    local node
+    at chen strongroom backup write backup
+    at chen strongroom backup check backup
+    for node in "${nodes[@]}"; do at "$node" systemctl kill -s KILL strongroom; done
+    for node in "${nodes[@]}"; do at "$node" rm -r /var/lib/strongroom/data; done
+    say "backed up, and the metadata of every node is destroyed"
+}
+
+restore() {
+    local who
+    install -d -m 777 "$town/stick"
+    cp -r "$town/chen/backup" "$town/stick/"
+    at founder strongroom recovery restore cluster/recovery-shares/share-{1,3}.txt --genesis cluster/genesis.cbor --to "$town/stick/kek"
+    at n1 chown -R strongroom: "$town/stick"
+    typed n1 "sudo -u strongroom strongroom node load-backup $town/stick/backup --key-encryption-key $town/stick/kek"
+    for who in "${nodes[@]}"; do runbook 1 "$who"; done
+    runbook 2 n1
+    for who in wang chen; do runbook 3 "$who"; done
+    for who in "${nodes[@]}"; do runbook 4 "$who"; done
+    await "a healthy cluster" is_healthy
+    runbook 5 chen
+    say "restored, by the words of the runbook"
+}
+
+# Receipts are judged by the policy that the founder published.
+check_everything() {
+    local films=("$town"/station/*.mp4)
+    at court strongroom verify "${films[@]}" --policy "$town/founder/cluster/policy.tlog-policy"
+    copy_out "${films[@]##*/}"
+    say "${#films[@]} receipts verify, and as many films came out identical"
+}
+
+# readme STEP WHO, with their own name and district. The Chinese one has the same commands.
+readme() {
+    local words
+    words=$(block README.md "## A real cluster, by hand" "$1")
+    [ "$words" = "$(block README.zh-CN.md "## 手工创建真实集群" "$1")" ] || fail "the READMEs differ in step $1"
+    if [ "$2" != founder ]; then words=$(sed -E "s/\b(n1|wang)\b/$2/g; s/\bd1\b/${district[$2]:-}/" <<< "$words"); fi
+    typed "$2" "$words"
+}
+
+runbook() {
+    typed "$2" "$(block docs/operations.md "### All voters are gone" "$1")"
+    # The file system of a stick knows no owners.
+    chmod -R a+rwX "$town/stick"
+}
+
+set_up() {
+    machine "$1" "${district[$1]}" "$2"
+    cp "$package" "$town/$1/"
+    readme 1 "$1"
+    rm "$town/$1"/*.deb
+}
+
+prepare() {
+    set_up "$1" "${1#n}"
+    readme 2 "$1"
+    carry "$1" "$1.request" founder
+}
+
+admit() {
+    prepare "$1"
+    carry "$1" "$1.request" chen
+    typed wang "strongroom cluster admission approve $(at chen strongroom cluster admit "$1.request" --output json | value proposal)"
+    typed founder "strongroom cluster admission write $1.request --node $1 --from cluster"
+    carry founder "$1.admission" "$1"
+    readme 5 "$1"
+    nodes+=("$1")
+    await "$1 in service" status_has "^$1 .* healthy"
+}
+
+# It is refused while the node holds anything.
+remove() {
+    await "the removal of $1" at chen strongroom cluster remove "$1" --reason "it is empty"
+    at "$1" systemctl stop strongroom
+    read -ra nodes <<< "${nodes[*]/$1/}"
+    await "a healthy cluster" is_healthy
+}
+
+# reissue WHO FILE OPTIONS
+reissue() {
+    at "$1" cat "$2" > "$town/founder/renewed.pem"
+    typed founder "strongroom pki renew renewed.pem --authorities cluster/authorities $3"
+    carry founder renewed.pem "$1"
+    if at "$1" cmp -s renewed.pem "$2"; then fail "$2 of $1 is as it was"; fi
+    at "$1" cp renewed.pem "$2.new"
+    at "$1" mv "$2.new" "$2"
+}
+
+# No upload may fail meanwhile.
+while_a_station_writes() {
+    local station number=0
+    until [ -e "$town/$1.over" ]; do ingest "$1-$((++number))" 1; sleep 3; done &
+    station=$!
+    "$1"
+    touch "$town/$1.over"
+    wait "$station"
+}
+
+# ingest NAME MIB
 ingest() {
-    head -c "$2" /dev/urandom > "$town/station/$1"
-    as station ingest "$1" --device D1 --unit U1 > /dev/null || fail "$1 was not taken"
-    as station verify "$1" > /dev/null || fail "the receipt of $1 does not verify"
+    head -c "$2M" /dev/urandom > "$town/station/$1.mp4"
+    upload "$1"
 }
-ingest before.mp4 200000000
-say "200 MB are evidence"
 
-# A district is lost, and comes back.
-for machine in n1 n4; do kill -KILL "$(cat "$town/$machine/lib/pid")"; done
-ingest meanwhile.mp4 50000000
-say "50 MB more without d1"
-for machine in n1 n4; do on "$machine" strongroom strongroom node join "/var/lib/strongroom/$machine.admission" > /dev/null; done
-until as chen cluster status 2> /dev/null | grep -q '^healthy'; do
-    [ "$SECONDS" -lt 900 ] || fail "$(as chen cluster status | head -n 1)"
-    sleep 2
-done
-say "d1 is back, and what it missed is made good"
+upload() { at station strongroom ingest "$1.mp4" --device D1 --unit U1 --patience 2m || fail "$1 was not taken"; }
 
-# A seventh machine.
-init n7 d1
-cp "$town/founder/n7.request" "$town/chen/"
-proposed=$(as chen cluster admit n7.request --output json)
-as wang cluster admission approve "$(sed -n 's/^ *"proposal": \([0-9]*\),*$/\1/p' <<< "$proposed")" > /dev/null
-as founder cluster admission write n7.request --node n7 --from cluster --passphrase-file passphrase \
-    --fingerprint "$(value fingerprint <<< "$proposed")" > /dev/null
-join n7 "$town/founder/n7.admission" || fail "$(tail -n 3 "$town/n7.joined")"
-as chen cluster status | head -n 1
-say "a seventh joined; all of it works"
+# Three people get films of the station out, and they are what the station has.
+copy_out() {
+    local film request items=()
+    for film in "$@"; do items+=(--item "$(value item < "$town/station/$film.receipt")"); done
+    request=$(at legal strongroom request submit --act copy "${items[@]}" --reason "a hearing" --output json | value request)
+    typed approver "strongroom request approve $request"
+    at archivist strongroom copy-out "$request" --to "$request"
+    for film in "$@"; do
+        cmp "$town/station/$film" "$(find "$town/archivist/$request" -name "*$film")" || fail "$film came out different"
+    done
+}
+
+status_has() { at chen strongroom cluster status | tee -a "$town/told" | grep "$1" > /dev/null; }
+is_healthy() { status_has '^healthy'; }
+
+story
