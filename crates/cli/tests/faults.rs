@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use strongroom_testkit::{repairs, rounds};
+use strongroom_testkit::{healing, repairs, rounds};
 
 const BINARY: &str = env!("CARGO_BIN_EXE_strongroom");
 
@@ -23,6 +23,19 @@ fn what_was_acknowledged_survives_the_repairs_of_the_group() {
     if let Err(failed) = repairs::play(Path::new(BINARY), 1, 1..=2, tell) {
         panic!("seed 1 repair {}: {}; kept: {:?}", failed.round, failed.why, failed.folder);
     }
+}
+
+#[test]
+fn a_cluster_that_is_struck_while_it_heals_loses_nothing_and_is_whole_again_by_itself() {
+    let mut healed = 0;
+    let tell = |round, report: &healing::Report| {
+        eprintln!("healing {round}: {report}");
+        healed += report.healed_count();
+    };
+    if let Err(failed) = healing::play(Path::new(BINARY), 1, 1..=3, tell) {
+        panic!("seed 1 healing {}: {}; kept: {:?}", failed.round, failed.why, failed.folder);
+    }
+    assert!(healed > 0, "no shard was moved or mended");
 }
 
 /// RustFS "relaxed", Garage by default: writes were acknowledged before they were synced.

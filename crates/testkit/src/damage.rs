@@ -5,14 +5,15 @@ use std::{
     fs::{self, File, OpenOptions},
     os::unix::fs::FileExt,
     path::PathBuf,
+    sync::LazyLock,
 };
 
 use crate::Cluster;
 
-const BLOCK_BYTES: usize = 4096;
-const HEADER_BYTES: usize = 192;
-const HEADER_CRC_AT: usize = 188;
-const PAYLOAD_CRC_AT: usize = 116;
+pub(crate) const BLOCK_BYTES: usize = 4096;
+pub(crate) const HEADER_BYTES: usize = 192;
+pub(crate) const HEADER_CRC_AT: usize = 188;
+pub(crate) const PAYLOAD_CRC_AT: usize = 116;
 
 /// A shard's record in a segment of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -152,11 +153,17 @@ fn read(path: &PathBuf, at: u64, length: usize) -> Vec<u8> {
     bytes
 }
 
-/// CRC-32C (Castagnoli), bit by bit: small, and not the product's.
-fn crc32c(bytes: &[u8]) -> u32 {
-    !bytes.iter().fold(u32::MAX, |crc, byte| {
-        (0..8).fold(crc ^ u32::from(*byte), |crc, _| (crc >> 1) ^ (0x82f6_3b78 & 0_u32.wrapping_sub(crc & 1)))
-    })
+/// CRC-32C (Castagnoli), byte by byte: small, and not the product's.
+pub(crate) fn crc32c(bytes: &[u8]) -> u32 {
+    static OF_BYTES: LazyLock<Vec<u32>> = LazyLock::new(|| {
+        let of = |byte: u32| (0..8).fold(byte, |crc, _| (crc >> 1) ^ (0x82f6_3b78 & 0_u32.wrapping_sub(crc & 1)));
+        (0..256).map(of).collect()
+    });
+    let (table, mut crc) = (OF_BYTES.as_slice(), u32::MAX);
+    for byte in bytes {
+        crc = (crc >> 8) ^ table[(crc & 0xff) as usize ^ *byte as usize];
+    }
+    !crc
 }
 
 #[cfg(test)]

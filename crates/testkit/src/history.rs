@@ -46,6 +46,10 @@ impl History {
         self.items.len()
     }
 
+    pub(crate) fn all(&self) -> Vec<String> {
+        self.items.keys().cloned().collect()
+    }
+
     /// The items of these files and `others` more.
     pub(crate) fn some(&self, files: &[PathBuf], others: usize, random: &mut Random) -> Vec<String> {
         let mut chosen: BTreeSet<&String> =
@@ -85,11 +89,21 @@ impl History {
 
     /// The receipts of these files verify offline.
     pub(crate) fn check_receipts(&self, cluster: &Cluster, files: &[PathBuf]) {
-        for file in files {
-            let verified = cluster.json(&["verify", file.to_str().expect("UTF-8")]);
-            assert_eq!(verified[0]["verified"], true, "{}: {verified:#}", file.display());
-            assert_eq!(verified[0]["trust"], "trusted", "{}: {verified:#}", file.display());
+        if files.is_empty() {
+            return;
         }
+        let mut words = vec!["verify"];
+        words.extend(files.iter().map(|file| file.to_str().expect("UTF-8")));
+        let verified = cluster.json(&words);
+        for (position, file) in files.iter().enumerate() {
+            assert_eq!(verified[position]["verified"], true, "{}: {verified:#}", file.display());
+            assert_eq!(verified[position]["trust"], "trusted", "{}: {verified:#}", file.display());
+        }
+    }
+
+    /// Others vote from now on, and their policy does not judge the checkpoint of before. So every record is looked at again.
+    pub(crate) fn forget_ledger(&mut self) {
+        *self = Self { items: std::mem::take(&mut self.items), ..Self::default() };
     }
 
     /// The ledger begins with what it was, has no gap, holds every seal, and no grant was used more than once.

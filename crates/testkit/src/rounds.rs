@@ -183,12 +183,16 @@ struct Errand {
 
 impl Stage {
     pub(crate) fn new(binary: &Path) -> Self {
+        Self::with_scheme(binary, Shape::default().scheme)
+    }
+
+    pub(crate) fn with_scheme(binary: &Path, scheme: &'static str) -> Self {
         let folder = tempfile::tempdir().expect("a folder");
         let shim = Shim::new(&folder.path().join("shim"), &folder.path().join("cluster/nodes"));
         let profile = folder.path().join("profile.toml");
         let text = include_str!("../../../profiles/dev.toml").replace("uses = 10", "uses = 1");
         fs::write(&profile, text).expect("writes");
-        let shape = Shape { nodes: NODES, profile: Some(profile), ..Shape::default() };
+        let shape = Shape { nodes: NODES, scheme, profile: Some(profile), ..Shape::default() };
         let cluster = Cluster::up_in(folder, binary, shape, shim.environment(Some("node run")));
         Self { history: History::default(), cluster, shim, rounds: 0 }
     }
@@ -396,7 +400,7 @@ pub(crate) fn ingest_words(file: &Path) -> Vec<&str> {
     words
 }
 
-fn submit_words(items: &[String]) -> Vec<&str> {
+pub(crate) fn submit_words(items: &[String]) -> Vec<&str> {
     let mut words = vec!["--as", "legal", "request", "submit", "--act", "copy", "--reason", "a round"];
     words.extend(items.iter().flat_map(|item| ["--item", item.as_str()]));
     words

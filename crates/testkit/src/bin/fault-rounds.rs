@@ -1,21 +1,27 @@
-//! Plays fault rounds, or repairs: `fault-rounds BINARY --seed S [--of repairs] (--rounds N | --from A --to B)`.
+//! Plays fault rounds: `fault-rounds BINARY --seed S [--of repairs|healing] (--rounds N | --from A --to B)`.
 //! docs/fault-rounds.md says what they are. Exits 1 at the first that fails and names the folder that it kept.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "a command line talks to its terminal")]
 
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use strongroom_testkit::{repairs, rounds};
+use strongroom_testkit::{healing, repairs, rounds};
 
 const USAGE: &str =
-    "usage: fault-rounds BINARY --seed SEED [--of rounds|repairs] (--rounds COUNT | --from ROUND --to ROUND)";
+    "usage: fault-rounds BINARY --seed SEED [--of rounds|repairs|healing] (--rounds COUNT | --from ROUND --to ROUND)";
 
 struct Wanted {
     binary: PathBuf,
     seed: u64,
     from: u64,
     to: u64,
-    repairs: bool,
+    kind: Kind,
+}
+
+enum Kind {
+    Rounds,
+    Repairs,
+    Healing,
 }
 
 fn main() -> ExitCode {
@@ -26,15 +32,22 @@ fn main() -> ExitCode {
     };
     let seed = wanted.seed;
     let range = wanted.from..=wanted.to;
-    let told = if wanted.repairs {
-        let count = range.clone().count();
-        repairs::play(&wanted.binary, seed, range, |number, repair, elapsed| {
-            println!("seed {seed} repair {number}: {repair}; {:.0} s", elapsed.as_secs_f32());
+    let told = match wanted.kind {
+        Kind::Repairs => {
+            let count = range.clone().count();
+            repairs::play(&wanted.binary, seed, range, |number, repair, elapsed| {
+                println!("seed {seed} repair {number}: {repair}; {:.0} s", elapsed.as_secs_f32());
+            })
+            .map(|items| format!("{count} repairs, {items} items acknowledged, 0 lost"))
+        }
+        Kind::Healing => healing::play(&wanted.binary, seed, range, |round, report| {
+            println!("seed {seed} healing {round}: {report}")
         })
-        .map(|items| format!("{count} repairs, {items} items acknowledged, 0 lost"))
-    } else {
-        rounds::play(&wanted.binary, seed, range, |round, report| println!("seed {seed} round {round}: {report}"))
-            .map(|summary| summary.to_string())
+        .map(|summary| summary.to_string()),
+        Kind::Rounds => {
+            rounds::play(&wanted.binary, seed, range, |round, report| println!("seed {seed} round {round}: {report}"))
+                .map(|summary| summary.to_string())
+        }
     };
     match told {
         Ok(summary) => {
@@ -53,11 +66,16 @@ fn main() -> ExitCode {
 
 fn parse(words: &[String]) -> Option<Wanted> {
     let (binary, options) = words.split_first().filter(|(binary, _)| !binary.starts_with('-'))?;
-    let mut wanted = Wanted { binary: std::path::absolute(binary).ok()?, seed: 1, from: 1, to: 10, repairs: false };
+    let mut wanted = Wanted { binary: std::path::absolute(binary).ok()?, seed: 1, from: 1, to: 10, kind: Kind::Rounds };
     for pair in options.chunks(2) {
         let [name, value] = pair else { return None };
         if name == "--of" {
-            wanted.repairs = value == "repairs";
+            wanted.kind = match value.as_str() {
+                "rounds" => Kind::Rounds,
+                "repairs" => Kind::Repairs,
+                "healing" => Kind::Healing,
+                _ => return None,
+            };
             continue;
         }
         let value = value.parse().ok()?;
