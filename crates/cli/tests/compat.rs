@@ -51,6 +51,8 @@ fn goes_on(archive: &Path) {
     }
     let holds = cluster.json(&["--as", "legal", "hold", "list"]);
     assert_eq!(holds.as_array().map(Vec::len), Some(1), "{}: {holds:#}", archive.display());
+    let of_device = cluster.json(&["item", "list", "--device", "D1"]);
+    assert_eq!(of_device.as_array().map(Vec::len), Some(SIZES.len()), "{}: {of_device:#}", archive.display());
     for (number, size) in SIZES.into_iter().enumerate() {
         let file = cluster.path(&format!("before-{number}"));
         let verified = cluster.json(&["verify", file.to_str().expect("UTF-8")]);

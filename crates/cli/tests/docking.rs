@@ -116,3 +116,35 @@ fn a_card_is_docked_whole_and_once() {
     cluster.done(&["verify", "--receipts", text(&receipts), text(&card.join("DCIM/100/a.mp4"))]);
     cluster.done(&["verify", text(&receipts)]);
 }
+
+#[test]
+fn what_was_docked_is_listed_by_device_activity_and_time() {
+    let cluster = Cluster::up(env!("CARGO_BIN_EXE_strongroom"), Shape { nodes: 3, scheme: "1+2", ..Shape::default() });
+    let at = |day_and_hour: &str| format!("2026-03-{day_and_hour}:00:00+08:00");
+    for (name, device, activity, start, end) in [
+        ("late", "D1", "A1", "20T09", "20T10"),
+        ("noon", "D2", "A2", "10T12", "10T13"),
+        ("night", "D1", "A2", "09T23", "10T01"),
+        ("weeks", "D2", "A1", "01T09", "25T09"),
+        ("early", "D1", "A1", "02T09", "02T10"),
+    ] {
+        let (file, start, end) = (cluster.path(name), at(start), at(end));
+        fs::write(&file, name).expect("writes");
+        let times = ["--recorded-start", &start, "--recorded-end", &end];
+        ingest(&cluster, &[&[text(&file), "--device", device, "--activity", activity], &times[..]].concat());
+    }
+    let (from, to) = (at("10T00"), at("11T00"));
+    for (asked, expected) in [
+        (&["--device", "D1"][..], "early night late"),
+        (&["--device", "D2", "--unit", "U1"], "weeks noon"),
+        (&["--device", "D1", "--from", &from, "--to", &to], "night"),
+        (&["--from", &from, "--to", &to], "weeks noon night"),
+        (&["--unit", "U1", "--to", &from], "weeks night early"),
+        (&["--activity", "A1"], "early weeks late"),
+        (&["--activity", "A2", "--device", "D2"], "noon"),
+    ] {
+        let listed = cluster.json(&[&["item", "list"], asked].concat());
+        let names = listed.as_array().expect("a list").iter().map(|item| item["file_name"].as_str().expect("a name"));
+        assert_eq!(names.collect::<Vec<_>>().join(" "), expected, "{asked:?}");
+    }
+}

@@ -34,7 +34,7 @@ use crate::{
     },
     field::naming::NAME_NUMBERS,
     item::{
-        ITEM_KEYS, ITEMS, ITEMS_BY_UNIT, ItemRow,
+        ITEM_KEYS, ITEMS, ITEMS_BY_UNIT, ItemRow, index,
         recording::{RECORDINGS, recording},
         refuse_quarantined, sealed,
         tombstone::{self, Tombstone},
@@ -668,6 +668,7 @@ pub(crate) fn take_out(
     ITEMS.remove(decision.rows, &id);
     NAME_NUMBERS.remove(decision.rows, &id);
     ITEMS_BY_UNIT.remove(decision.rows, &(item.description.unit.clone(), newest_first(item.seq.0)));
+    index::remove(decision.rows, id, item);
     let recording = recording(&item.description, &item.original);
     if RECORDINGS.read(&*decision.rows, &recording)? == Some(id) {
         RECORDINGS.remove(decision.rows, &recording);

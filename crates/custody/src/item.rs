@@ -1,5 +1,6 @@
 //! Sealed items 资料: what is stored of each. Its original cannot be touched, and its first words stay.
 
+pub mod index;
 pub mod manifest;
 pub mod query;
 pub mod recording;

@@ -14,6 +14,7 @@ use crate::{
         step::Stop,
     },
     inspection::{self, draw},
+    item::index,
     keeping::outage,
     organisation::{leave, proposal, unit_change},
     registers::decision::Decision,
@@ -59,6 +60,7 @@ pub(crate) fn tick(decision: &mut Decision<'_>, command: &Tick) -> Result<UnixMi
     leave::take_effect(decision)?;
     draw::pass(decision)?;
     inspection::come_due(decision)?;
+    index::catch_up(decision.rows)?;
     Ok(clock::read(decision.rows)?.t)
 }
 

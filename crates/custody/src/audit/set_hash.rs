@@ -45,7 +45,7 @@ impl SetHash {
     /// The sum as it is stored: the lanes in order, little-endian.
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
-        self.0.iter().flat_map(|lane| lane.to_le_bytes()).collect()
+        self.0.map(u16::to_le_bytes).as_flattened().to_vec()
     }
 
     /// Reads a stored sum; none where it has another length.
@@ -63,7 +63,7 @@ impl SetHash {
         blake3::derive_key("strongroom 2026 retention digest", &self.to_bytes())
     }
 
-    fn each(&mut self, table: TableId, key: &[u8], value: &[u8], change: fn(u16, u16) -> u16) {
+    fn each(&mut self, table: TableId, key: &[u8], value: &[u8], change: impl Fn(u16, u16) -> u16) {
         let mut hasher = blake3::Hasher::new_derive_key("strongroom 2026 retention row");
         hasher.update(&[table.0]);
         // The length parts key from value.

@@ -24,7 +24,7 @@ use crate::{
     disposal::erasure,
     field::{activity, long_term, naming},
     item::{
-        Description, ITEM_KEYS, ITEMS, ITEMS_BY_UNIT, ItemRow, LabelValue, UploadEnd,
+        Description, ITEM_KEYS, ITEMS, ITEMS_BY_UNIT, ItemRow, LabelValue, UploadEnd, index,
         manifest::{self, MANIFEST, ManifestRun, ManifestStep},
         recording::{RECORDINGS, recording},
         sealed,
@@ -622,6 +622,7 @@ fn seal_item(
     activity::note_seal(decision.rows, item, &row, &profile.profile)?;
     naming::number(decision.rows, item, &row, &profile.profile)?;
     ITEMS_BY_UNIT.write(decision.rows, &(row.description.unit.clone(), newest_first(seq.0)), &item);
+    index::add(decision.rows, item, &row);
     count(decision.rows, |counters| counters.items += 1)?;
     let floor = profile.profile.floor.as_ref();
     let rule = floor.map_or_else(|| profile.profile.open_floor_rule(), |floor| (&floor.source).into());

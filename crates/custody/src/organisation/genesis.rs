@@ -12,6 +12,7 @@ use crate::{
         record::Fact,
         step::Stop,
     },
+    item::index::{INDEXED, Indexed},
     organisation::{
         proposal,
         register::{self, AddDevice, AddUnit, RegisterPrincipal},
@@ -49,6 +50,7 @@ pub(crate) fn create(decision: &mut Decision<'_>, command: &CreateCluster) -> Re
         return Err(Refusal::invalid("a cluster begins with at least one security officer").into());
     }
     CLUSTER.write(decision.rows, &(), &command.cluster);
+    INDEXED.write(decision.rows, &(), &Indexed::All);
     let start = ClockRow { t: command.cluster.created_at, wall: command.cluster.created_at, ..ClockRow::default() };
     CLOCK.write(decision.rows, &(), &start);
     let facts = BTreeMap::from([

@@ -23,6 +23,7 @@ use strongroom_custody::{
     item::recording,
     item::{
         self, ITEM_KEYS, ITEMS, ITEMS_BY_UNIT,
+        index::{ITEMS_BY_DEVICE, ITEMS_BY_TIME},
         manifest::{self, MANIFEST},
         query::HoldQuery,
         tombstone::{PermitKind, Tombstone, UNSWEPT},
@@ -416,6 +417,9 @@ fn an_executed_item_is_gone_with_its_key_and_every_call_says_so() {
 
     assert!(ITEMS.read(&cluster.rows, &item(1)).expect("reads").is_none());
     assert!(ITEM_KEYS.read(&cluster.rows, &item(1)).expect("reads").is_none());
+    let left = ITEMS.scan(&cluster.rows, &(), None, 100).expect("reads").len();
+    assert_eq!(ITEMS_BY_DEVICE.scan(&cluster.rows, &(), None, 100).expect("reads").len(), left);
+    assert_eq!(ITEMS_BY_TIME.scan(&cluster.rows, &(), None, 100).expect("reads").len(), left);
     assert!(ITEMS_BY_UNIT.read(&cluster.rows, &(id("U1"), newest_first(was.seq.0))).expect("reads").is_none());
     let known_by = recording::recording(&was.description, &was.original);
     assert_eq!(

@@ -4,7 +4,10 @@ use strongroom_custody::{
     Answer, Command, Fact,
     field::naming::{Named, Names},
     ingest::label::LabelItem,
-    item::DeviceProof,
+    item::{
+        DeviceProof, ITEMS, ItemRow,
+        index::{self, INDEXED, ITEMS_BY_DEVICE, ITEMS_BY_TIME, Period, Recorded},
+    },
     keeping::{
         case::{BindCase, OpenCase},
         retention,
@@ -12,7 +15,7 @@ use strongroom_custody::{
     organisation::register::AddDevice,
     registers::equipment::DeviceType,
 };
-use strongroom_types::{MediaType, Reason, limits};
+use strongroom_types::{ItemId, MediaType, Reason, RecordSeq, UnixMillis, limits};
 
 use crate::fixture::{Cluster, START, fields, id, item, small};
 
@@ -206,4 +209,58 @@ fn every_media_type_of_r_000_2_is_kept_by_the_same_rules() {
     assert!("film".parse::<MediaType>().expect_err("is none").to_string().contains("video, audio, photo, document"));
     cluster.done("station", Command::SealOriginal(small(9, "U1")));
     assert_eq!(cluster.last_record().text(Fact::MediaType), None, "nothing is made up where the station cannot say");
+}
+
+#[test]
+fn a_list_by_time_finds_all_that_overlaps_and_reads_little_else() {
+    const HOUR: i64 = 3600 * 1000;
+    let mut cluster = Cluster::new();
+    let lengths = [0, HOUR, -30 * HOUR, 24 * HOUR];
+    let usual = (0..40).zip(lengths.iter().cycle()).map(|(at, length)| (at * 12 * HOUR, at * 12 * HOUR + length));
+    let odd = [(-HOUR, 23 * HOUR + 1), (-HOUR, 9000 * HOUR), (i64::MIN, i64::MAX), (i64::MAX, i64::MIN)];
+    let mut all = Vec::new();
+    for (number, (start, end)) in (1..=u8::MAX).zip(usual.chain(odd)) {
+        let mut seal = small(number, "U1");
+        (seal.open.description.recorded_start, seal.open.description.recorded_end) =
+            (UnixMillis(start), UnixMillis(end));
+        cluster.done("station", Command::SealOriginal(seal));
+        all.push(Recorded::of(item(number), &cluster.item(number)));
+    }
+    let list = |period: Period| {
+        let (mut found, mut read, mut after) = (Vec::new(), 0, None::<Vec<u8>>);
+        while let Some((key, row)) = ITEMS_BY_TIME.scan(&cluster.rows, &(), after.as_deref(), 1).expect("reads").pop() {
+            read += 1;
+            found.extend(period.overlaps(&row).then_some(row));
+            after = period.outside_through(&key, &row).or(Some(key));
+        }
+        found.sort_by_key(|row| row.item);
+        (found, read)
+    };
+    let instants = [i64::MIN, 0, 23 * HOUR + 1, 60 * HOUR, 60 * HOUR + 1, 240 * HOUR, 264 * HOUR, i64::MAX];
+    let ends = || instants.iter().map(|at| Some(UnixMillis(*at))).chain([None]);
+    for period in ends().flat_map(|from| ends().map(move |to| Period { from, to })) {
+        let (found, read) = list(period);
+        assert_eq!(found, all.iter().copied().filter(|row| period.overlaps(row)).collect::<Vec<_>>(), "{period:?}");
+        assert!(read <= found.len() + 10, "{period:?}: {read} rows were read for {}", found.len());
+    }
+}
+
+#[test]
+fn items_from_before_the_indexes_are_added_tick_by_tick() {
+    let mut cluster = Cluster::with_items();
+    assert!(index::is_whole(&cluster.rows).expect("reads"));
+    let like = cluster.item(1);
+    cluster.replay = None;
+    for number in 10_000..11_500_u64 {
+        let row = ItemRow { seq: RecordSeq(number), ..like.clone() };
+        ITEMS.write(&mut cluster.rows, &ItemId::new(u128::from(number).to_be_bytes()), &row);
+    }
+    INDEXED.remove(&mut cluster.rows, &());
+    for is_whole in [false, true] {
+        cluster.pass(1000);
+        assert_eq!(index::is_whole(&cluster.rows).expect("reads"), is_whole);
+    }
+    let count = ITEMS.scan(&cluster.rows, &(), None, 9000).expect("reads").len();
+    assert_eq!(ITEMS_BY_DEVICE.scan(&cluster.rows, &(), None, 9000).expect("reads").len(), count);
+    assert_eq!(ITEMS_BY_TIME.scan(&cluster.rows, &(), None, 9000).expect("reads").len(), count);
 }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use prost::Message;
 use strongroom_custody::{
     Act,
-    base::step::Stop,
+    base::{cluster::newest_first, step::Stop},
     disposal::{self, removal},
     field::{long_term, naming::Names},
     ingest::{
@@ -15,12 +15,13 @@ use strongroom_custody::{
     },
     item::{
         self, ITEMS, ITEMS_BY_UNIT, ItemRow, LabelValue, RECORDS_BY_ITEM,
+        index::{self, ITEMS_BY_DEVICE, ITEMS_BY_TIME, Period, Recorded},
         tombstone::{self, RemovedItem, Tombstone},
     },
     keeping::{
         self, Class, ClassifyItem, ExtendItem, RestrictItem, RestrictionKind, TriggerItem,
         retention::{self, KeepReason, Keeper, Keepers},
-        shared,
+        shared::{self, ACTIVITY_ITEMS},
         transfer::{reaches_item, within_item},
     },
     registers::equipment::DEVICES,
@@ -36,7 +37,7 @@ use strongroom_proto::{
 };
 use strongroom_types::{
     ActivityId, DeviceId, ItemId, MediaType, Reason, RecordSeq, Refusal, UnixMillis, limits,
-    rows::{RowError, Rows},
+    rows::{MemoryRows, RowError, Rows},
 };
 
 use super::{
@@ -232,8 +233,7 @@ fn followed(look: &Look<'_>, id: ItemId, gone: &RemovedItem) -> Result<Explained
 struct Filter {
     device: Option<DeviceId>,
     activity: Option<ActivityId>,
-    recorded_from: Option<UnixMillis>,
-    recorded_to: Option<UnixMillis>,
+    period: Period,
     /// In lower case; empty fits everything.
     text: String,
 }
@@ -243,8 +243,10 @@ impl Filter {
         Ok(Self {
             device: convert::optional_parsed("device_id", &asked.device_id)?,
             activity: convert::optional_parsed("activity_id", &asked.activity_id)?,
-            recorded_from: convert::optional_instant("recorded_from_unix_ms", asked.recorded_from_unix_ms)?,
-            recorded_to: convert::optional_instant("recorded_to_unix_ms", asked.recorded_to_unix_ms)?,
+            period: Period {
+                from: convert::optional_instant("recorded_from_unix_ms", asked.recorded_from_unix_ms)?,
+                to: convert::optional_instant("recorded_to_unix_ms", asked.recorded_to_unix_ms)?,
+            },
             text: asked.text.to_lowercase(),
         })
     }
@@ -253,8 +255,7 @@ impl Filter {
         let about = &row.description;
         self.device.as_ref().is_none_or(|device| about.device == *device)
             && self.activity.as_ref().is_none_or(|activity| about.activity.as_ref() == Some(activity))
-            && self.recorded_from.is_none_or(|from| about.recorded_end >= from)
-            && self.recorded_to.is_none_or(|to| about.recorded_start < to)
+            && self.period.overlaps(&Recorded::of(id, row))
             && (self.text.is_empty() || self.speaks_of(id, row))
     }
 
@@ -271,14 +272,14 @@ impl Filter {
     }
 }
 
-/// Newest first within a unit.
+/// Newest first within a unit: by the seal, and in a list by time without device and activity by the start of the recording.
 fn list(look: &Look<'_>, asked: ListItemsRequest) -> Result<ListItemsResponse, Stop> {
     let (filter, unit) = (Filter::parse(&asked)?, OfUnit::asked(look, &asked.unit_id)?);
     let (keepers, mut names) = (Keepers::load(look.rows)?, Names::default());
     let latest = convert::optional_instant("kept_until_max_unix_ms", asked.kept_until_max_unix_ms)?;
     let latest = if asked.due { Some(disposal::now(look.rows)?) } else { latest };
     let page = Page::of(asked.page_size, &asked.page_token);
-    let (items, next_page_token) = page.fill(look.rows, &ITEMS_BY_UNIT, &unit, |_, id| {
+    let mut show = |id: ItemId| -> Result<Option<Item>, Stop> {
         let row = ITEMS.read(look.rows, &id)?.ok_or_else(|| missing(id))?;
         if !filter.fits(id, &row) {
             return Ok(None);
@@ -286,8 +287,41 @@ fn list(look: &Look<'_>, asked: ListItemsRequest) -> Result<ListItemsResponse, S
         let item = item_message(look, &keepers, &mut names, id, &row)?;
         let ends_by = |latest: UnixMillis| item.kept_until_unix_ms.is_some_and(|until| until <= latest.0);
         Ok(latest.is_none_or(ends_by).then_some(item))
-    })?;
+    };
+    let (period, is_indexed) = (filter.period, index::is_whole(look.rows)?);
+    let of_activity = filter.activity.as_ref().map(|activity| by_unit_within(look.rows, activity)).transpose()?;
+    let (items, next_page_token) = match (of_activity.flatten(), &filter.device) {
+        (Some(few), _) => page.fill(&few, &ITEMS_BY_UNIT, &unit, |_, id| show(id))?,
+        (None, Some(device)) if is_indexed => page.fill(look.rows, &ITEMS_BY_DEVICE, &(device, &unit), |_, row| {
+            if period.overlaps(&row) { show(row.item) } else { Ok(None) }
+        })?,
+        (None, None) if is_indexed && period != Period::default() => {
+            page.fill(look.rows, &ITEMS_BY_TIME, &unit, |key, row| {
+                if let Some(through) = period.outside_through(key, &row) {
+                    page.skip_through(through);
+                }
+                if period.overlaps(&row) { show(row.item) } else { Ok(None) }
+            })?
+        }
+        (None, _) => page.fill(look.rows, &ITEMS_BY_UNIT, &unit, |_, id| show(id))?,
+    };
     Ok(ListItemsResponse { items, next_page_token })
+}
+
+/// The rows of [`ITEMS_BY_UNIT`] that are of one activity; none where stations have sent too many under its number.
+fn by_unit_within(rows: &dyn Rows, activity: &ActivityId) -> Result<Option<MemoryRows>, RowError> {
+    let attached = ACTIVITY_ITEMS.scan(rows, activity, None, limits::ACTIVITY_ITEMS_MAX + 1)?;
+    if attached.len() > limits::ACTIVITY_ITEMS_MAX {
+        return Ok(None);
+    }
+    let mut few = MemoryRows::default();
+    for (key, _) in attached {
+        let id = ItemId::new(key_end(&ACTIVITY_ITEMS, &key)?);
+        if let Some(row) = ITEMS.read(rows, &id)? {
+            ITEMS_BY_UNIT.write(&mut few, &(row.description.unit, newest_first(row.seq.0)), &id);
+        }
+    }
+    Ok(Some(few))
 }
 
 fn missing(id: ItemId) -> RowError {

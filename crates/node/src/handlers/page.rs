@@ -27,13 +27,20 @@ pub(super) struct Page {
     after: Option<Vec<u8>>,
     looked: Cell<usize>,
     is_over: Cell<bool>,
+    skipped: Cell<Option<Vec<u8>>>,
 }
 
 impl Page {
     /// From the two fields that every request for a list has.
     pub(super) fn of(size: u32, token: &[u8]) -> Self {
         let after = Some(token.to_vec()).filter(|token| !token.is_empty());
-        Self { size: self::size(size), after, looked: Cell::new(0), is_over: Cell::new(false) }
+        Self {
+            size: self::size(size),
+            after,
+            looked: Cell::new(0),
+            is_over: Cell::new(false),
+            skipped: Cell::new(None),
+        }
     }
 
     /// Says that the row at hand and those behind it are no part of the list.
@@ -44,6 +51,13 @@ impl Page {
     /// Whether [`Self::end`] was said.
     pub(super) const fn is_over(&self) -> bool {
         self.is_over.get()
+    }
+
+    /// Says that the rows behind the one at hand, up to and with this key, are no part of the list.
+    pub(super) fn skip_through(&self, key: Vec<u8>) {
+        // So many were fetched for nothing.
+        self.looked_at(self.size);
+        self.skipped.set(Some(key));
     }
 
     /// Counts what `show` looks at besides its row.
@@ -69,7 +83,7 @@ impl Page {
             return Err(Refusal::invalid("page_token: it is of another list").into());
         }
         let (mut shown, mut bytes) = (Vec::new(), 0);
-        loop {
+        'scan: loop {
             // One more than fits says whether there is a next page.
             let found = table.scan(rows, within, after.as_deref(), self.size + 1)?;
             let are_last = found.len() <= self.size;
@@ -85,6 +99,10 @@ impl Page {
                 for message in told {
                     bytes += message.encoded_len();
                     shown.push(message);
+                }
+                if let Some(through) = self.skipped.take() {
+                    after = Some(through.max(key));
+                    continue 'scan;
                 }
                 after = Some(key);
             }

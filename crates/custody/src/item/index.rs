@@ -1,0 +1,144 @@
+//! Items by device and by the time of their recording, so that a list reads about as many rows as it shows.
+//!
+//! A list by time has what *overlaps* a period, and the key has only the start. So the recordings of a unit are in two groups:
+//!
+//! ```text
+//!  long: more than a day, as wrong clocks have it     all that began before the period ends are looked at
+//!  usual                                              only those that began in the period, or on the day before it
+//! ```
+
+use minicbor::bytes::ByteVec;
+use strongroom_types::{
+    DeviceId, ItemId, UnitId, UnixMillis, limits,
+    rows::{Key, RowError, Rows, Table},
+};
+
+use crate::{
+    base::cluster::newest_first,
+    item::{ITEMS, ItemRow},
+};
+
+/// Items of a device, unit by unit, the newest seal first.
+pub const ITEMS_BY_DEVICE: Table<(DeviceId, UnitId, u64), Recorded> = Table::new(230, "items_by_device");
+
+/// Items of a unit: group, the latest start first, the newest seal first.
+pub const ITEMS_BY_TIME: Table<(UnitId, TimeKey), Recorded> = Table::new(231, "items_by_time");
+
+/// How far both are made. A state from before they existed has no such row.
+pub const INDEXED: Table<(), Indexed> = Table::new(232, "items_indexed");
+
+type TimeKey = (u64, UnixMillis, u64);
+const TIME_KEY_BYTES: usize = 24;
+const LONG: u64 = 0;
+const USUAL: u64 = 1;
+const USUAL_MS_MAX: i64 = 24 * 3600 * 1000;
+
+/// An item, and when it was recorded by its device's clock.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct Recorded {
+    #[n(0)]
+    pub item: ItemId,
+    #[n(1)]
+    pub start: UnixMillis,
+    #[n(2)]
+    pub end: UnixMillis,
+}
+
+/// Which items are in the indexes.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub enum Indexed {
+    #[n(0)]
+    All,
+    /// Those up to this key, and all that were sealed since it began.
+    #[n(1)]
+    Through(#[n(0)] ByteVec),
+}
+
+/// The time that a list asks for; either end may be open.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Period {
+    pub from: Option<UnixMillis>,
+    /// The first instant that is no part of it.
+    pub to: Option<UnixMillis>,
+}
+
+impl Recorded {
+    #[must_use]
+    pub const fn of(item: ItemId, row: &ItemRow) -> Self {
+        Self { item, start: row.description.recorded_start, end: row.description.recorded_end }
+    }
+
+    const fn group(&self) -> u64 {
+        if self.end.0.saturating_sub(self.start.0) > USUAL_MS_MAX { LONG } else { USUAL }
+    }
+}
+
+impl Period {
+    #[must_use]
+    pub fn overlaps(&self, recorded: &Recorded) -> bool {
+        self.from.is_none_or(|from| recorded.end >= from) && self.to.is_none_or(|to| recorded.start < to)
+    }
+
+    /// For a row of [`ITEMS_BY_TIME`] that is outside the period: a key up to which all further rows are outside too.
+    #[must_use]
+    pub fn outside_through(&self, key: &[u8], recorded: &Recorded) -> Option<Vec<u8>> {
+        let is_over_by = |from: UnixMillis| recorded.start.0 < from.0.saturating_sub(USUAL_MS_MAX);
+        let start = match self.to {
+            _ if recorded.group() == USUAL && self.from.is_some_and(is_over_by) => UnixMillis(i64::MIN),
+            Some(to) if recorded.start >= to => to,
+            Some(_) | None => return None,
+        };
+        let mut through = key[..key.len().checked_sub(TIME_KEY_BYTES)?].to_vec();
+        (recorded.group(), latest_first(start), u64::MAX).write_to(&mut through);
+        Some(through)
+    }
+}
+
+/// Whether every item is in the indexes, so that lists may rely on them.
+///
+/// # Errors
+/// [`RowError`] where the row cannot be read.
+pub fn is_whole(rows: &(impl Rows + ?Sized)) -> Result<bool, RowError> {
+    Ok(INDEXED.read(rows, &())? == Some(Indexed::All))
+}
+
+pub(crate) fn add(rows: &mut dyn Rows, item: ItemId, row: &ItemRow) {
+    let recorded = Recorded::of(item, row);
+    ITEMS_BY_DEVICE.write(rows, &device_key(row), &recorded);
+    ITEMS_BY_TIME.write(rows, &time_key(&recorded, row), &recorded);
+}
+
+pub(crate) fn remove(rows: &mut dyn Rows, item: ItemId, row: &ItemRow) {
+    ITEMS_BY_DEVICE.remove(rows, &device_key(row));
+    ITEMS_BY_TIME.remove(rows, &time_key(&Recorded::of(item, row), row));
+}
+
+/// Adds the next page of items that were sealed before the indexes existed. Every tick does.
+pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
+    let after = match INDEXED.read(rows, &())? {
+        Some(Indexed::All) => return Ok(()),
+        Some(Indexed::Through(key)) => Some(Vec::from(key)),
+        None => None,
+    };
+    let page = ITEMS.scan(rows, &(), after.as_deref(), limits::PAGE_ROWS_MAX)?;
+    for (key, row) in &page {
+        let item = ItemId::try_from(key.as_slice())
+            .map_err(|error| RowError::Corrupt { table: ITEMS.name, detail: error.to_string() })?;
+        add(rows, item, row);
+    }
+    let last = page.get(limits::PAGE_ROWS_MAX - 1);
+    INDEXED.write(rows, &(), &last.map_or(Indexed::All, |(key, _)| Indexed::Through(key.clone().into())));
+    Ok(())
+}
+
+fn device_key(row: &ItemRow) -> (DeviceId, UnitId, u64) {
+    (row.description.device.clone(), row.description.unit.clone(), newest_first(row.seq.0))
+}
+
+fn time_key(recorded: &Recorded, row: &ItemRow) -> (UnitId, TimeKey) {
+    (row.description.unit.clone(), (recorded.group(), latest_first(recorded.start), newest_first(row.seq.0)))
+}
+
+const fn latest_first(at: UnixMillis) -> UnixMillis {
+    UnixMillis(!at.0)
+}
