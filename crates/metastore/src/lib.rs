@@ -31,6 +31,7 @@ mod encoding;
 mod group;
 mod guard;
 mod live;
+pub mod load;
 mod log_store;
 mod metastore;
 mod network;

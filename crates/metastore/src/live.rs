@@ -8,7 +8,7 @@
 //! There is no write-ahead log: the Raft log is one. RocksDB skips a zeroed piece of its own without a word, so that a
 //! power cut between blocks could leave a state with rows missing in its middle. Tables are synced before they count
 //! and all column families are flushed as one, so what a crash leaves is the state at a flush: a snapshot flushes, and so
-//! does closing.
+//! do closing and some seconds of applying (`state_machine`).
 //!
 //! A [`StateView`] keeps the database that it was taken from open, even when a snapshot from the leader replaces it
 //! meanwhile; the replaced folder is removed with the last view.
@@ -109,7 +109,22 @@ impl Drop for LiveFolder {
 impl Live {
     /// Opens the database in `path`, or creates an empty one.
     pub(crate) fn open(path: &Path) -> Result<Self, StoreError> {
-        let db = match DB::open_cf_with_opts(&database_options(), path, column_families()) {
+        Self::open_with(path, &database_options(), column_families())
+    }
+
+    /// The same for many rows at once: nothing is sorted before [`Self::compact_all`].
+    pub(crate) fn open_for_load(path: &Path) -> Result<Self, StoreError> {
+        let (mut options, mut columns) = (database_options(), column_families());
+        options.set_max_subcompactions(4);
+        for (_, column) in &mut columns {
+            column.set_disable_auto_compactions(true);
+            column.set_write_buffer_size(128 << 20);
+        }
+        Self::open_with(path, &options, columns)
+    }
+
+    fn open_with(path: &Path, options: &Options, columns: [(&'static str, Options); 4]) -> Result<Self, StoreError> {
+        let db = match DB::open_cf_with_opts(options, path, columns) {
             Err(source) if is_damage(&source) => {
                 return Err(StoreError::StateDamaged { path: path.to_owned(), source });
             }
@@ -181,6 +196,21 @@ impl Live {
         self.db.write_opt(batch, &without_wal()).tried("write an entry's rows")
     }
 
+    /// Writes to tables what is in memory. Entries are applied meanwhile.
+    pub(crate) fn flush(&self) -> Result<(), StoreError> {
+        let all = [self.cf(ROWS)?, self.cf(KEYS)?, self.cf(META)?];
+        self.db.flush_cfs_opt(&all, &FlushOptions::default()).tried("flush the state")
+    }
+
+    /// Merges all tables into one level.
+    pub(crate) fn compact_all(&self) -> Result<(), StoreError> {
+        self.flush()?;
+        for name in [ROWS, KEYS, META] {
+            self.db.compact_range_cf(self.cf(name)?, None::<&[u8]>, None::<&[u8]>);
+        }
+        Ok(())
+    }
+
     /// Writes a checkpoint of the whole database into a new folder, by hard links.
     pub(crate) fn checkpoint(&self, path: &Path) -> Result<(), StoreError> {
         let checkpoint = Checkpoint::new(&self.db).tried("begin a checkpoint of the state")?;
@@ -190,8 +220,7 @@ impl Live {
     /// Rewrites the column of wrapped keys to its bottom level, so that removed keys leave the disk.
     pub(crate) fn compact_keys(&self) -> Result<(), StoreError> {
         let cf = self.cf(KEYS)?;
-        let all = [self.cf(ROWS)?, cf, self.cf(META)?];
-        self.db.flush_cfs_opt(&all, &FlushOptions::default()).tried("flush the state")?;
+        self.flush()?;
         let mut options = CompactOptions::default();
         options.set_bottommost_level_compaction(BottommostLevelCompaction::Force);
         self.db.compact_range_cf_opt(cf, None::<&[u8]>, None::<&[u8]>, &options);
@@ -427,15 +456,21 @@ fn column_families() -> [(&'static str, Options); 4] {
     blocks.set_pin_top_level_index_and_filter(true);
     blocks.set_cache_index_and_filter_blocks(true);
     blocks.set_pin_l0_filter_and_index_blocks_in_cache(true);
-    let table = || {
+    let buffered = || {
         let mut options = Options::default();
+        options.set_write_buffer_size(32 << 20);
+        // With two, entries wait whenever the flush of a snapshot meets another one.
+        options.set_max_write_buffer_number(3);
+        options
+    };
+    let table = || {
+        let mut options = buffered();
         options.set_compression_type(DBCompressionType::Lz4);
         options.set_bottommost_compression_type(DBCompressionType::Zstd);
-        options.set_write_buffer_size(32 << 20);
         options.set_block_based_table_factory(&blocks);
         options
     };
-    [("default", Options::default()), (ROWS, table()), (KEYS, table()), (META, Options::default())]
+    [("default", Options::default()), (ROWS, table()), (KEYS, table()), (META, buffered())]
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@
 use std::{
     path::{Path, PathBuf},
     sync::{Arc, Mutex, OnceLock, PoisonError, RwLock},
+    time::{Duration, Instant},
 };
 
 use bytes::Bytes;
@@ -33,6 +34,9 @@ use crate::{
 };
 
 const POINTER_FILE: &str = "CURRENT";
+/// The state is flushed when entries have taken this long to apply. What is not flushed is applied again after a crash, before
+/// the node answers, and an entry takes the longer the larger the state is: so neither entries nor bytes bound that time.
+pub(crate) const REPLAY_MAX: Duration = Duration::from_secs(2);
 
 /// The state of one node. Clones share it.
 #[derive(Clone)]
@@ -46,6 +50,8 @@ struct State {
     live: RwLock<Arc<Live>>,
     /// How far the live database is. Changed only by apply and install, which openraft never runs at once.
     applied: Mutex<Applied>,
+    /// What applying has taken since the last flush for that reason.
+    unflushed: Mutex<Duration>,
     recent: Mutex<RecentDigests>,
     applied_index: watch::Sender<u64>,
     snapshots: Snapshots,
@@ -67,6 +73,7 @@ impl StateMachine {
             applier,
             live: RwLock::new(Arc::new(live)),
             applied: Mutex::new(applied),
+            unflushed: Mutex::default(),
             recent: Mutex::new(recent),
             applied_index,
             snapshots,
@@ -209,6 +216,7 @@ impl RaftSnapshotBuilder<TypeConfig> for StateMachine {
 impl State {
     /// Applies one entry: rules, then one write batch, then everybody who waits for it.
     fn apply(&self, entry: Entry) -> Result<Outcomes, StoreError> {
+        let began = Instant::now();
         let view = StateView { live: self.live() };
         let mut applied = self.applied();
         let index = entry.log_id.index;
@@ -251,7 +259,24 @@ impl State {
         applied.last = Some(entry.log_id);
         view.live.write(&changes, &applied)?;
         self.stands_at(applied);
+        self.bound_replay(began.elapsed());
         Ok(Outcomes(outcomes.into_iter().map(|outcome| Opaque(Bytes::from(outcome))).collect()))
+    }
+
+    fn bound_replay(&self, took: Duration) {
+        let mut unflushed = self.unflushed.lock().unwrap_or_else(PoisonError::into_inner);
+        *unflushed += took;
+        if *unflushed < REPLAY_MAX {
+            return;
+        }
+        *unflushed = Duration::ZERO;
+        let live = self.live();
+        tokio::task::spawn_blocking(move || {
+            // Nothing is lost by it: the log has the entries. A database that cannot write fails the next of them.
+            if let Err(error) = live.flush() {
+                tracing::warn!(%error, "the state was not flushed");
+            }
+        });
     }
 
     /// Puts a snapshot in the place of the live database. Readers of the old one keep it until they are done.
@@ -308,7 +333,7 @@ impl State {
 
 /// The folder that the pointer names; others, left over from a crash, are removed. A new state gets its pointer
 /// before its folder, so that a folder without a pointer is never taken for a new state.
-fn open_live_folder(folder: &Path) -> Result<PathBuf, StoreError> {
+pub(crate) fn open_live_folder(folder: &Path) -> Result<PathBuf, StoreError> {
     let pointer = folder.join(POINTER_FILE);
     let others = durable::names_in(folder)?.into_iter().filter(|name| live_number(name).is_some());
     let others = others.collect::<Vec<_>>();

@@ -19,16 +19,18 @@ use strongroom_types::{
 };
 use tonic::Status;
 
-use super::harness::{Ledger, ROWS};
+use super::harness::{Ledger, ROWS, eventually};
 use crate::{
     Applier, EntryPosition, KEY_TABLE, Members, ReceiveError, StoreError,
     encoding::{self, ManifestRow, SnapshotHeaderRow},
     guard::Guard,
+    live::Live,
+    load::Load,
     log_store::LogStore,
     raft::{Batch, Entry, LogId, Opaque, Payload, RaftMembership, SnapshotData, Vote},
     reception::Parts,
     snapshot::SnapshotFolder,
-    state_machine::StateMachine,
+    state_machine::{REPLAY_MAX, StateMachine},
 };
 
 fn log_id(index: u64) -> LogId {
@@ -72,6 +74,40 @@ async fn an_entry_is_applied_whole_or_not_at_all() {
     let outcomes = state.apply([entry(2, &["put a 2", "del b", "del b"])]).await.unwrap();
     let outcomes = outcomes[0].0.iter().map(|outcome| outcome.0.as_ref()).collect::<Vec<_>>();
     assert_eq!(outcomes, [b"1", b"1", b"-".as_slice()], "later commands of an entry see the earlier ones");
+}
+
+struct Slow;
+
+impl Applier for Slow {
+    fn apply(&self, rows: &mut dyn Rows, at: EntryPosition, commands: &[Bytes]) -> Result<Vec<Vec<u8>>, RowError> {
+        std::thread::sleep(REPLAY_MAX / 2);
+        Ledger.apply(rows, at, commands)
+    }
+}
+
+#[tokio::test]
+async fn what_took_long_to_apply_is_not_applied_again_after_a_crash() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut state = open_state(dir.path(), Slow);
+    state.apply([entry(1, &["put a 1"]), entry(2, &["put a 2"])]).await.unwrap();
+    let on_disk = || Live::applied_in_checkpoint(&dir.path().join("state/live-00000001"));
+    eventually("a flush", || on_disk().is_ok_and(|applied| applied.index() > 0)).await;
+}
+
+#[tokio::test]
+async fn a_loaded_state_is_the_one_that_entries_would_have_made() {
+    let (dir, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    open_state(dir.path(), Ledger).apply([entry(1, &["put a 1", "put b 1"])]).await.unwrap();
+    let mut expected = open_state(other.path(), Ledger);
+    expected.apply([entry(1, &["put a 2", "key k v"])]).await.unwrap();
+    let digest = expected.digest();
+    drop(expected);
+    let mut load = Load::open(dir.path()).unwrap();
+    load.take_all().unwrap();
+    load.add(&Load::open(other.path()).unwrap().take_all().unwrap()).unwrap();
+    load.finish().unwrap();
+    let state = open_state(dir.path(), Ledger);
+    assert_eq!([state.digest(), state.view().live.recompute_digest().unwrap()], [digest; 2]);
 }
 
 struct Short;

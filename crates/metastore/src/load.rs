@@ -1,0 +1,76 @@
+//! Many rows at once into the state of a node that does not run, past the log: how a bench gets ten million items in minutes.
+//!
+//! No command of the product does this. The state gets another digest by it, so every replica of the group has to be given the
+//! same one. A load that is broken off leaves a state that is of no use.
+
+use std::path::Path;
+
+use strongroom_types::rows::{MemoryRows, Rows, TableId};
+
+use crate::{
+    digest::StateDigest,
+    live::{Applied, Change, Live, StateView},
+    state_machine::open_live_folder,
+    store_error::StoreError,
+};
+
+/// A state that takes rows.
+pub struct Load {
+    view: StateView,
+    applied: Applied,
+}
+
+impl Load {
+    /// Opens the state in a node's folder of metadata.
+    ///
+    /// # Errors
+    /// [`StoreError`], also where the node runs.
+    pub fn open(folder: &Path) -> Result<Self, StoreError> {
+        let live = Live::open_for_load(&open_live_folder(&folder.join("state"))?)?;
+        Ok(Self { applied: live.applied()?, view: StateView { live: live.into() } })
+    }
+
+    #[must_use]
+    pub fn digest(&self) -> StateDigest {
+        self.applied.digest()
+    }
+
+    /// Takes every row out of a small state, to be changed and added again.
+    ///
+    /// # Errors
+    /// [`StoreError`] where the state cannot be read or written.
+    pub fn take_all(&mut self) -> Result<MemoryRows, StoreError> {
+        let (mut all, mut changes) = (MemoryRows::default(), Vec::new());
+        for table in (0..=u8::MAX).map(TableId) {
+            let stored = self.view.rows().scan(table, &[], std::ops::Bound::Unbounded, usize::MAX);
+            for (key, value) in stored.map_err(|source| StoreError::Apply { index: self.applied.index(), source })? {
+                self.applied.sum.subtract(table, &key, &value);
+                all.write(table, &key, value.clone());
+                changes.push(Change { table, key, old: Some(value), new: None });
+            }
+        }
+        self.view.live.write(&changes, &self.applied)?;
+        Ok(all)
+    }
+
+    /// Adds rows whose keys are not in the state.
+    ///
+    /// # Errors
+    /// [`StoreError`] where the state cannot be written.
+    pub fn add(&mut self, rows: &MemoryRows) -> Result<(), StoreError> {
+        let mut changes = Vec::new();
+        for (table, key, value) in rows.iter() {
+            self.applied.sum.add(table, key, value);
+            changes.push(Change { table, key: key.to_vec(), old: None, new: Some(value.to_vec()) });
+        }
+        self.view.live.write(&changes, &self.applied)
+    }
+
+    /// Sorts everything into the last level, where old rows are in a state that has grown over years.
+    ///
+    /// # Errors
+    /// [`StoreError`] where the state cannot be written.
+    pub fn finish(self) -> Result<(), StoreError> {
+        self.view.live.compact_all()
+    }
+}
