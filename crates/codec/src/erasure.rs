@@ -18,7 +18,9 @@ use strongroom_types::{
 mod code;
 mod verified;
 
-pub use verified::{COMBINATIONS_MAX, DecodeError, Decoded, decode_agreed, decode_verified, decode_verified_within};
+pub use verified::{
+    COMBINATIONS_MAX, DecodeError, Decoded, decode_agreed, decode_verified, decode_verified_within, remake_agreed,
+};
 
 use code::Code;
 

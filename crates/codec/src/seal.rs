@@ -163,8 +163,14 @@ pub(crate) struct Namer(blake3::Hasher);
 
 impl Namer {
     pub(crate) fn new(ciphertext: &[u8]) -> Self {
+        Self::of_pieces([ciphertext])
+    }
+
+    pub(crate) fn of_pieces<'a>(pieces: impl IntoIterator<Item = &'a [u8]>) -> Self {
         let mut hasher = blake3::Hasher::new();
-        hasher.update(ciphertext);
+        for piece in pieces {
+            hasher.update(piece);
+        }
         Self(hasher)
     }
 

@@ -33,6 +33,8 @@ use crate::{
 
 /// A shard that has not come after this long is hedged with another.
 const HEDGE_AFTER: Duration = Duration::from_millis(250);
+/// The same in a repair, which fills the link by itself: there a further shard only makes the others slower.
+const HEDGE_IN_REPAIR_AFTER: Duration = Duration::from_secs(1);
 /// A shard that has not come after this long does not come.
 pub(crate) const GET_DEADLINE: Duration = Duration::from_secs(5);
 
@@ -137,14 +139,20 @@ impl StoredChunk {
     }
 
     /// The plain chunk, where these shards are k of it and nothing about them is wrong.
-    async fn open(&self, opening: &Opening, shards: &[(ShardIndex, VerifiedShard)]) -> Option<Bytes> {
-        let (scheme, plain_bytes, pieces) = (self.volume.scheme, self.plain_bytes, pieces_of(shards));
+    async fn open(&self, opening: &Opening, pieces: Pieces) -> Option<Bytes> {
+        let (scheme, plain_bytes) = (self.volume.scheme, self.plain_bytes);
         let opening = opening.clone();
         off_the_runtime(plain_bytes, move || {
             let (sealed, tag) = erasure::decode_agreed(scheme, &pieces, plain_bytes)?;
             opening.open(sealed, &tag).ok()
         })
         .await
+    }
+
+    /// The shard of a slot, where these shards are k of the chunk and nothing about them is wrong.
+    async fn remake(&self, slot: ShardIndex, pieces: Pieces) -> Option<(Bytes, GcmTag)> {
+        let (scheme, plain_bytes, name) = (self.volume.scheme, self.plain_bytes, self.entry.name);
+        off_the_runtime(plain_bytes, move || erasure::remake_agreed(scheme, &pieces, plain_bytes, &name, slot)).await
     }
 
     /// The sealed chunk, verified by its name.
@@ -155,14 +163,17 @@ impl StoredChunk {
     }
 }
 
-fn pieces_of(shards: &[(ShardIndex, VerifiedShard)]) -> Vec<(ShardIndex, Bytes, GcmTag)> {
+/// Shards as the codec takes them.
+type Pieces = Vec<(ShardIndex, Bytes, GcmTag)>;
+
+fn pieces_of(shards: &[(ShardIndex, VerifiedShard)]) -> Pieces {
     shards.iter().map(|(slot, shard)| (*slot, shard.payload().clone(), GcmTag::new(shard.header().tag))).collect()
 }
 
 /// A chunk, as far as gathering its shards has verified it.
-pub(crate) enum Gathered {
-    /// Its plain bytes, verified.
-    Open(Bytes),
+pub(crate) enum Gathered<T> {
+    /// What was wanted of it, verified: its plain bytes, or one of its shards.
+    Ready(T),
     /// The sealed chunk, verified by its name.
     Named(Decoded),
 }
@@ -173,17 +184,19 @@ impl Engine {
     /// # Errors
     /// `SHARDS_MISSING` where too few good shards answer.
     pub async fn rebuild(&self, chunk: &StoredChunk, slot: ShardIndex) -> Result<PutShard, Refusal> {
-        let Gathered::Named(decoded) = self.gather(chunk, None, Some(slot)).await? else {
-            unreachable!("nothing is opened without a key");
+        let (scheme, sealed_bytes) = (chunk.volume.scheme, chunk.plain_bytes);
+        let (payload, tag) = match self.gather(chunk, Some(slot), |pieces| chunk.remake(slot, pieces)).await? {
+            Gathered::Ready(made) => made,
+            Gathered::Named(Decoded { sealed, tag, .. }) => (
+                off_the_runtime(sealed_bytes, move || erasure::encode_shard(scheme, &sealed.freeze(), slot)).await,
+                tag,
+            ),
         };
-        let (scheme, tag, sealed) = (chunk.volume.scheme, *decoded.tag.as_bytes(), decoded.sealed.freeze());
-        let sealed_bytes = sealed.len();
-        let payload = off_the_runtime(sealed_bytes, move || erasure::encode_shard(scheme, &sealed, slot)).await;
         Ok(PutShard {
             disk: chunk.volume.slots[usize::from(slot.0)].disk,
             address: chunk.address(slot),
             chunk: chunk.entry.name,
-            tag,
+            tag: *tag.as_bytes(),
             sealed_bytes: sealed_bytes as u64,
             payload,
             payload_crc32c: None,
@@ -191,19 +204,20 @@ impl Engine {
     }
 
     /// The chunk for a reader who has its key.
-    pub(crate) async fn gather_open(&self, chunk: &StoredChunk, opening: &Opening) -> Result<Gathered, Refusal> {
-        self.gather(chunk, Some(opening), None).await
+    pub(crate) async fn gather_open(&self, chunk: &StoredChunk, opening: &Opening) -> Result<Gathered<Bytes>, Refusal> {
+        self.gather(chunk, None, |pieces| chunk.open(opening, pieces)).await
     }
 
     /// Collects good shards until they decode: k to begin with, more where one is slow, bad, or where they do not fit. The
-    /// slot that is `left_out` is not asked.
-    async fn gather(
+    /// slot that is `left_out` is not asked. `at_once` makes what is wanted out of the first k, if they are right.
+    async fn gather<T, F: Future<Output = Option<T>>>(
         &self,
         chunk: &StoredChunk,
-        opening: Option<&Opening>,
         left_out: Option<ShardIndex>,
-    ) -> Result<Gathered, Refusal> {
+        at_once: impl FnOnce(Pieces) -> F,
+    ) -> Result<Gathered<T>, Refusal> {
         let needed = chunk.volume.scheme.data();
+        let hedge_after = if left_out.is_some() { HEDGE_IN_REPAIR_AFTER } else { HEDGE_AFTER };
         let mut waiting: Vec<_> = self.by_preference(chunk);
         waiting.retain(|slot| Some(*slot) != left_out);
         waiting.reverse();
@@ -218,17 +232,14 @@ impl Engine {
             start(&running, &mut waiting);
         }
         while good.len() < needed && !running.is_empty() {
-            match tokio::time::timeout(HEDGE_AFTER, running.next()).await {
+            match tokio::time::timeout(hedge_after, running.next()).await {
                 Ok(Some((slot, Some(shard)))) => good.push((slot, shard)),
                 Ok(Some((_, None))) | Err(_) => start(&running, &mut waiting),
                 Ok(None) => break,
             }
         }
-        // The usual case: only bytes that were sealed for this very place open there, so nothing has to be named.
-        if let Some(opening) = opening
-            && let Some(plain) = chunk.open(opening, &good).await
-        {
-            return Ok(Gathered::Open(plain));
+        if let Some(wanted) = at_once(pieces_of(&good)).await {
+            return Ok(Gathered::Ready(wanted));
         }
         let error = match chunk.decode(&good).await {
             Ok(decoded) => return Ok(self.named(chunk, decoded)),
@@ -250,7 +261,7 @@ impl Engine {
         Ok(self.named(chunk, decoded))
     }
 
-    fn named(&self, chunk: &StoredChunk, decoded: Decoded) -> Gathered {
+    fn named<T>(&self, chunk: &StoredChunk, decoded: Decoded) -> Gathered<T> {
         for slot in &decoded.liars {
             self.report(chunk, *slot, FaultKind::Lying);
         }

@@ -38,10 +38,10 @@ use crate::{
 
 /// Items between two looks at the rows.
 const ITEMS_PER_LOOK: usize = 128;
-/// Shards that are fetched or made at once for one volume.
-const SHARDS_AT_ONCE: usize = 4;
-/// The same for all volumes that come to a node.
+/// Shards that are fetched or made at once on a node, of one volume or of several. Some of them always wait for a sync.
 const LANES: usize = 8;
+/// Shards that a disk is asked to list at first for an item: what it lists behind the item is read for nothing.
+const LISTED_AT_FIRST: usize = 8;
 
 /// Where slots come to: the disks of this node, and what else goes on there.
 pub struct Workplace {
@@ -235,7 +235,7 @@ impl Engine {
             }
             let (mut missing, mut running) = (missing.into_iter(), FuturesUnordered::new());
             loop {
-                while running.len() < SHARDS_AT_ONCE {
+                while running.len() < LANES {
                     let Some(chunk) = missing.next() else { break };
                     running.push(self.bring_one(at, row, chunk, &others));
                 }
@@ -413,10 +413,10 @@ async fn held(
         placement_epoch: PlacementEpoch(0),
         slot: ShardIndex(0),
     };
-    let mut held = Vec::new();
+    let (mut held, mut limit) = (Vec::new(), LISTED_AT_FIRST);
     loop {
-        let page = at.disks.list(disk, Some(after), limits::PAGE_ROWS_MAX).await?;
-        let is_last = page.len() < limits::PAGE_ROWS_MAX || page.last().is_some_and(|last| last.address.item != item);
+        let page = at.disks.list(disk, Some(after), limit).await?;
+        let is_last = page.len() < limit || page.last().is_some_and(|last| last.address.item != item);
         let of_slot = |address: &ShardAddress| {
             (address.item, address.volume, address.slot) == (item, row.volume, row.slot)
                 && address.placement_epoch == row.new_epoch()
@@ -427,5 +427,6 @@ async fn held(
             Some(last) if !is_last => after = last.address,
             Some(_) | None => return Ok(held),
         }
+        limit = (limit * 4).min(limits::PAGE_ROWS_MAX);
     }
 }

@@ -248,7 +248,7 @@ impl Engine {
         let (mut chunk, opening) = ticket.chunk(index)?;
         self.follow_moves(&mut chunk)?;
         let decoded = match self.gather_open(&chunk, &opening).await? {
-            Gathered::Open(plain) => return Ok(plain),
+            Gathered::Ready(plain) => return Ok(plain),
             Gathered::Named(decoded) => decoded,
         };
         let plain_bytes = chunk.plain_bytes;

@@ -295,3 +295,24 @@ proptest! {
         prop_assert_eq!(decoded.liars, vec![shard_index(liar)]);
     }
 }
+
+#[test]
+fn a_shard_is_made_anew_from_any_k_right_ones_and_from_no_others() {
+    for (scheme, len) in [(scheme(4, 2), 1), (scheme(4, 2), 4097), (scheme(3, 2), 3000), (scheme(1, 2), 50)] {
+        let sealed = pattern(len);
+        let (shards, name) = (encode(scheme, &sealed), name_of(&sealed));
+        for kept in subsets(scheme.total(), scheme.data()) {
+            let honest: Vec<_> = kept.iter().rev().map(|index| given(&shards).remove(*index)).collect();
+            for (wanted, shard) in shards.iter().enumerate() {
+                let remake = |from: &[_]| remake_agreed(scheme, from, len, &name, shard_index(wanted));
+                assert_eq!(remake(&honest), Some((shard.clone(), TAG)), "{scheme}, {wanted} from {kept:?}");
+                assert_eq!(remake(&honest[1..]), None);
+                for (liar, at) in (0..kept.len()).flat_map(|liar| [(liar, 0), (liar, shard.len() - 1)]) {
+                    let mut lying = honest.clone();
+                    change_byte(&mut lying[liar].1, at);
+                    assert_eq!(remake(&lying), None, "{scheme}, byte {at} of the {liar}. of {kept:?}");
+                }
+            }
+        }
+    }
+}

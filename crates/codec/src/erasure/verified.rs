@@ -1,7 +1,7 @@
 //! Decoding that believes no shard: the chunk has the name that was asked for, and liars are named.
 
 use bytes::{Bytes, BytesMut};
-use strongroom_types::{ChunkDigest, ErasureScheme, ShardIndex};
+use strongroom_types::{ChunkDigest, ErasureScheme, ShardIndex, buffer};
 
 use super::{
     code::{self, Code},
@@ -80,18 +80,7 @@ pub fn decode_agreed(
     shards: &[(ShardIndex, Bytes, GcmTag)],
     sealed_bytes: usize,
 ) -> Option<(BytesMut, GcmTag)> {
-    let (_, _, tag) = *shards.first()?;
-    let shard_bytes = scheme.shard_bytes(sealed_bytes);
-    let mut chosen: Vec<(usize, &[u8])> =
-        shards.iter().map(|(index, bytes, _)| (usize::from(index.0), bytes.as_ref())).collect();
-    chosen.sort_unstable_by_key(|(index, _)| *index);
-    chosen.dedup_by_key(|(index, _)| *index);
-    let agreed = chosen.len() == scheme.data()
-        && chosen.iter().all(|(index, bytes)| *index < scheme.total() && bytes.len() == shard_bytes)
-        && shards.iter().all(|(_, _, other)| *other == tag);
-    if !agreed {
-        return None;
-    }
+    let (chosen, tag) = agreed(scheme, shards, sealed_bytes)?;
     let mut sealed = BytesMut::new();
     decode_into(&mut sealed, scheme, &chosen);
     if sealed[sealed_bytes..].iter().any(|byte| *byte != 0) {
@@ -99,6 +88,61 @@ pub fn decode_agreed(
     }
     sealed.truncate(sealed_bytes);
     Some((sealed, tag))
+}
+
+/// One shard of the chunk called `name`, and its tag, from exactly k others; none unless all of them are right. The quick way
+/// of repair: the chunk is named from its shards where they lie, and never put together.
+#[must_use]
+pub fn remake_agreed(
+    scheme: ErasureScheme,
+    shards: &[(ShardIndex, Bytes, GcmTag)],
+    sealed_bytes: usize,
+    name: &ChunkDigest,
+    wanted: ShardIndex,
+) -> Option<(Bytes, GcmTag)> {
+    let wanted = Some(usize::from(wanted.0)).filter(|wanted| *wanted < scheme.total())?;
+    let (chosen, tag) = agreed(scheme, shards, sealed_bytes)?;
+    let (present, inputs): (Vec<usize>, Vec<&[u8]>) = chosen.into_iter().unzip();
+    let shard_bytes = scheme.shard_bytes(sealed_bytes);
+    let calculated = |index: usize| {
+        let mut shard = buffer::aligned(shard_bytes);
+        shard.resize(shard_bytes, 0);
+        code::combine(&Code::of(scheme).rows_from(&present, &[index]), &inputs, &mut [&mut shard]);
+        shard.freeze()
+    };
+    let given =
+        |index: usize| shards.iter().find(|(at, ..)| usize::from(at.0) == index).map(|(_, bytes, _)| bytes.clone());
+    let data: Vec<Bytes> = (0..scheme.data()).map(|index| given(index).unwrap_or_else(|| calculated(index))).collect();
+    let parts = data
+        .iter()
+        .enumerate()
+        .map(|(index, shard)| shard.split_at(sealed_bytes.saturating_sub(index * shard_bytes).min(shard_bytes)));
+    let (sealed, padding): (Vec<&[u8]>, Vec<&[u8]>) = parts.unzip();
+    // The name does not cover the padding, and parity is made of that too.
+    let is_right = padding.into_iter().flatten().all(|byte| *byte == 0) && Namer::of_pieces(sealed).with(&tag) == *name;
+    is_right.then(|| (data.get(wanted).cloned().unwrap_or_else(|| calculated(wanted)), tag))
+}
+
+/// Shards in the order of their indexes.
+type Chosen<'a> = Vec<(usize, &'a [u8])>;
+
+/// The shards and their tag, where they are k different ones of the right length with one tag.
+fn agreed(
+    scheme: ErasureScheme,
+    shards: &[(ShardIndex, Bytes, GcmTag)],
+    sealed_bytes: usize,
+) -> Option<(Chosen<'_>, GcmTag)> {
+    let (_, _, tag) = *shards.first()?;
+    let shard_bytes = scheme.shard_bytes(sealed_bytes);
+    let mut chosen: Vec<(usize, &[u8])> =
+        shards.iter().map(|(index, bytes, _)| (usize::from(index.0), bytes.as_ref())).collect();
+    chosen.sort_unstable_by_key(|(index, _)| *index);
+    chosen.dedup_by_key(|(index, _)| *index);
+    let agreed = chosen.len() == scheme.data()
+        && chosen.len() == shards.len()
+        && chosen.iter().all(|(index, bytes)| *index < scheme.total() && bytes.len() == shard_bytes)
+        && shards.iter().all(|(_, _, other)| *other == tag);
+    agreed.then_some((chosen, tag))
 }
 
 /// The sealed chunk of `sealed_bytes` (> 0) called `name`, from k or more of its shards (index, bytes, the tag in its

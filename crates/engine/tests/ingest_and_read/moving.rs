@@ -93,11 +93,15 @@ fn assert_whole(cluster: &Cluster, item: ItemId) {
 
 /// A cluster with two originals, large and small, on five nodes of six.
 async fn stored() -> (Cluster, Vec<(ItemId, Vec<u8>)>) {
+    stored_with(6).await
+}
+
+async fn stored_with(full_chunks: usize) -> (Cluster, Vec<(ItemId, Vec<u8>)>) {
     let cluster = Cluster::new().await;
     set_fault(&cluster, FREE, MemoryFault::Unreachable);
     let engine = cluster.engine();
     let mut items = Vec::new();
-    for size in [6 * CHUNK_BYTES + 77, 5000] {
+    for size in [full_chunks * CHUNK_BYTES + 77, 5000] {
         let bytes = footage(size);
         engine.health().failed(NodeId(FREE), cluster.clock.boottime_ms());
         let (item, ..) = cluster.ingest(&engine, &bytes).await.expect("ingests");
@@ -159,7 +163,7 @@ async fn a_drained_node_is_copied_without_asking_the_others() {
 
 #[tokio::test(start_paused = true)]
 async fn a_move_that_was_broken_off_goes_on_where_it_stood() {
-    let (cluster, items) = stored().await;
+    let (cluster, items) = stored_with(10).await;
     change(&cluster, 3, MachineChange::Drain).await;
     let planned = plan(&cluster).await;
     let large = items[0].0;
@@ -171,7 +175,7 @@ async fn a_move_that_was_broken_off_goes_on_where_it_stood() {
     let row = *planned.iter().find(has_large).expect("a slot of it moves");
     let engine = cluster.engine_of(row.to.node.0);
     let target = usize::try_from(row.to.node.0 - 1).expect("few");
-    // Four shards come at a time, and after the first of them the work ends.
+    // Eight shards come at a time, and after the first of them the work ends.
     set_fault(&cluster, 3, MemoryFault::Slow(Duration::from_millis(100)));
     let working = work_off(&cluster, &engine, &row);
     assert!(tokio::time::timeout(Duration::from_millis(150), working).await.is_err(), "it was broken off");

@@ -28,8 +28,8 @@ const VOLUMES_AT_ONCE: usize = 4;
 const AGAIN: Duration = Duration::from_secs(5);
 /// After a look that found shards which nobody can make now.
 const LATER: Duration = Duration::from_secs(60);
-/// Over so many looks the rate is measured.
-const SAMPLES: usize = 30;
+/// Over so long a time the rate is measured.
+const LATELY: Duration = Duration::from_secs(30);
 
 /// What comes to this node, for people who ask.
 #[derive(Default)]
@@ -81,14 +81,23 @@ impl Arrivals {
     fn sample(&self) {
         let mut known = self.lock();
         let brought = known.finished + known.under_way.values().map(|progress| progress.bytes_brought()).sum::<u64>();
-        known.samples.push_back((Instant::now(), brought));
-        if known.samples.len() > SAMPLES {
-            known.samples.pop_front();
-        }
+        known.sample(Instant::now(), brought);
     }
 
     fn lock(&self) -> MutexGuard<'_, Known> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Known {
+    fn sample(&mut self, now: Instant, brought: u64) {
+        // Time in which nothing was to come says nothing of how fast it comes.
+        if self.under_way.is_empty() {
+            self.samples.clear();
+            return;
+        }
+        self.samples.retain(|(at, _)| now.duration_since(*at) <= LATELY);
+        self.samples.push_back((now, brought));
     }
 }
 
@@ -101,8 +110,12 @@ pub(super) async fn run(node: Arc<Node>) {
     let mut worked_at = BTreeSet::new();
     let mut resting: BTreeMap<VolumeId, Instant> = BTreeMap::new();
     loop {
-        tokio::time::sleep(PACE).await;
-        while let Some(ended) = working.try_join_next() {
+        // The next volume begins as soon as one has ended.
+        let ended = tokio::select! {
+            Some(ended) = working.join_next() => Some(ended),
+            () = tokio::time::sleep(PACE) => None,
+        };
+        if let Some(ended) = ended {
             let (volume, outcome): (VolumeId, Result<bool, MoveError>) = ended.expect("moves do not panic");
             worked_at.remove(&volume);
             let pause = tell(&node, volume, outcome).await;
@@ -149,13 +162,14 @@ async fn tell(node: &Node, volume: VolumeId, outcome: Result<bool, MoveError>) -
     match outcome {
         Ok(true) => {
             tracing::info!(%volume, "a slot of a volume has come to this node");
-            Duration::ZERO
+            // This node's own rows may not show it yet.
+            PACE
         }
         Ok(false) => {
             tracing::warn!(%volume, "shards are missing at the new place of a slot, and nobody can make them now");
             LATER
         }
-        Err(MoveError::Over) => Duration::ZERO,
+        Err(MoveError::Over) => PACE,
         Err(MoveError::Later(refusal)) if refusal.reason.kind() == ErrorKind::TryAgain => {
             tracing::info!(%volume, error = %refusal, "a slot comes to this node later");
             AGAIN
@@ -171,5 +185,25 @@ async fn tell(node: &Node, volume: VolumeId, outcome: Result<bool, MoveError>) -
             }
             AGAIN
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_rate_is_that_of_the_last_half_minute_of_work() {
+        let (arrivals, start) = (Arrivals::default(), Instant::now());
+        let sample = |second, brought| arrivals.lock().sample(start + Duration::from_secs(second), brought);
+        (0..60).for_each(|second| sample(second, 0));
+        arrivals.begin(VolumeId(1));
+        (0..=3).for_each(|second| sample(60 + second, 100 * second));
+        assert_eq!(arrivals.bytes_per_second(), 100, "the idle minute before does not count");
+        (1..=30).for_each(|second| sample(63 + second, 300 + 10 * second));
+        assert_eq!(arrivals.bytes_per_second(), 10);
+        arrivals.keep(|_| false);
+        sample(94, 600);
+        assert_eq!(arrivals.bytes_per_second(), 0, "a node that is done does not shorten what others have left");
     }
 }
