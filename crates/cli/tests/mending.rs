@@ -123,6 +123,49 @@ fn one_scrub_finds_every_bad_shard_and_all_of_them_are_mended() {
     read_without_the_sound(&cluster, &kept);
 }
 
+/// What a reader meets is mended at once, and a scrub would not find it. So there are two sets of items with the same kinds of
+/// damage: one is read, and the other is left to the scrub alone.
+#[test]
+fn every_flipped_bit_is_masked_on_read_and_one_scrub_finds_all_that_nobody_read() {
+    let cluster = up();
+    let sizes = [3 * CHUNK + 70_001, 2 * CHUNK, 9000];
+    let kept: Vec<_> = (0..6)
+        .zip(sizes.iter().cycle())
+        .map(|(seed, size)| ingest(&cluster, &format!("film-{seed}"), *size, seed))
+        .collect();
+    let (unread, read) = kept.split_at(sizes.len());
+    let shards =
+        |kept: &[Kept]| kept.iter().flat_map(|kept| present_shards_of(&cluster, &kept.item)).collect::<Vec<_>>();
+    let payloads = || shards(&kept).iter().map(StoredShard::payload).collect::<Vec<_>>();
+    let before = payloads();
+    // Two of six shards of each chunk, data and parity in turn. They are chosen before any header is damaged.
+    let [for_scrub, for_readers] = [unread, read].map(|kept| {
+        shards(kept).into_iter().filter(|shard| u64::from(shard.slot) % 3 == shard.chunk % 3).collect::<Vec<_>>()
+    });
+    let flip = |harmed: &[StoredShard]| {
+        for (number, shard) in harmed.iter().enumerate() {
+            match number % 5 {
+                0 => shard.flip_in_payload(0),
+                1 => shard.flip_in_payload(shard.payload().len() * 8 - 1),
+                2 => shard.flip_in_payload(number * 1_000_003),
+                _ => shard.flip_in_header(number * 131),
+            }
+        }
+    };
+    flip(&for_scrub);
+    flip(&for_readers);
+    read_all(&cluster, read, "before");
+    let passes = scrub(&cluster);
+    let found: u64 = passes.iter().map(|pass| pass["corrupt"].as_u64().expect("a count")).sum();
+    // The repair of the first bad shard of a chunk may meet the second before the scrub of that disk does.
+    assert!(for_scrub.len() > 10 && 2 * found >= for_scrub.len() as u64, "{passes:#?}");
+    assert_eq!(records(&cluster, "shard.fault").len(), for_scrub.len() + for_readers.len(), "each once, and no other");
+    assert!(payloads() == before, "every shard is as it was, bit for bit");
+    let now = shards(&kept);
+    assert!(!for_scrub.iter().chain(&for_readers).any(|old| now.contains(old)), "each was written anew");
+    read_without_the_sound(&cluster, &kept);
+}
+
 #[test]
 fn a_repair_goes_on_after_its_node_died_in_the_middle_of_it() {
     let cluster = up();

@@ -64,7 +64,8 @@ fn in_segment(node: &str, path: &PathBuf, item: &str) -> Vec<StoredShard> {
     let (mut at, mut found) = (BLOCK_BYTES as u64, Vec::new());
     let mut header = [0; HEADER_BYTES];
     while file.read_exact_at(&mut header, at).is_ok() {
-        if !header.starts_with(b"SRrecord") {
+        if !header.starts_with(b"SRrecord") || header[HEADER_CRC_AT..] != crc32c(&header[..HEADER_CRC_AT]).to_be_bytes()
+        {
             // Damage: the next record begins at some block behind it.
             at += BLOCK_BYTES as u64;
             continue;
@@ -91,9 +92,22 @@ impl StoredShard {
 
     /// Flips one bit of the payload.
     pub fn flip(&self) {
-        let mut payload = self.payload();
-        payload[1000] ^= 1;
-        self.write(self.payload_at(), &payload);
+        self.flip_in_payload(8000);
+    }
+
+    /// Flips one bit of the header; `bit` may be any number.
+    pub fn flip_in_header(&self, bit: usize) {
+        self.flip_behind(self.at, bit % (HEADER_BYTES * 8));
+    }
+
+    /// Flips one bit of the payload; `bit` may be any number.
+    pub fn flip_in_payload(&self, bit: usize) {
+        self.flip_behind(self.payload_at(), bit % (self.payload_bytes * 8));
+    }
+
+    fn flip_behind(&self, start: u64, bit: usize) {
+        let at = start + bit as u64 / 8;
+        self.write(at, &[read(&self.path, at, 1)[0] ^ (1 << (bit % 8))]);
     }
 
     /// Puts zeros in place of the payload.
