@@ -118,7 +118,17 @@ async fn ingest(context: &Context, clients: usize, folder: &Path) -> Result<(u64
     Ok((done.iter().map(|(bytes, _)| bytes).sum(), done.into_iter().map(|(_, item)| item).collect()))
 }
 
-fn original(file: &Path) -> Result<Original> {
+/// One client for each node, which it asks first.
+pub(crate) fn one_for_each_node(context: &Context, identity: &str) -> Result<Vec<Client>> {
+    let of_node = |number| {
+        let mut context = context.clone();
+        context.endpoints.rotate_left(number);
+        Ok(Client::connect(&context, Some(identity))?)
+    };
+    (0..context.endpoints.len()).map(of_node).collect()
+}
+
+pub(crate) fn original(file: &Path) -> Result<Original> {
     let name = file.file_name().and_then(|name| name.to_str()).context("a file has a name")?;
     Ok(Original {
         device: "D1".parse()?,
@@ -134,7 +144,9 @@ fn original(file: &Path) -> Result<Original> {
     })
 }
 
-fn verifier(context: &Context) -> Result<impl Fn(&[u8]) -> Result<ReceiptFacts, String> + Send + Sync + 'static> {
+pub(crate) fn verifier(
+    context: &Context,
+) -> Result<impl Fn(&[u8]) -> Result<ReceiptFacts, String> + Send + Sync + 'static> {
     let policy = std::fs::read_to_string(context.policy.as_deref().context("the context names a policy")?)?;
     Ok(move |receipt: &[u8]| {
         let verdict =

@@ -97,7 +97,7 @@ pub(crate) fn measure(binary: &Path, scale: Scale) -> Result<Whole> {
     let item = ingest.took.items.first().context("one was ingested")?;
     let commits = bench.run("labels, one after the other", &["label", item, &scale.pick(500, 50).to_string()])?;
     let read = bench.copy_out("read", item)?;
-    let node_rss_max_mib = bench.resident_max()?;
+    let node_rss_max_mib = resident_max_mib(&bench.cluster)?;
     bench.lose_two_nodes()?;
     let degraded_read = bench.copy_out("read, two nodes lost", item)?;
     Ok(Whole {
@@ -118,7 +118,7 @@ pub(crate) fn measure_seals(binary: &Path, scale: Scale) -> Result<Run> {
     Bench::up(binary)?.seals(scale)
 }
 
-fn memory_folder() -> Result<TempDir> {
+pub(crate) fn memory_folder() -> Result<TempDir> {
     let folder = if Path::new(MEMORY).is_dir() { PathBuf::from(MEMORY) } else { std::env::temp_dir() };
     tempfile::tempdir_in(&folder).with_context(|| format!("could not make a folder in {}", folder.display()))
 }
@@ -170,40 +170,16 @@ impl Bench {
     /// The client's job in a process of its own.
     fn run(&self, name: &'static str, words: &[&str]) -> Result<Run> {
         say(&format!("e2e: {name}"));
-        let before = self.nodes_cpu()?;
+        let before = nodes_cpu(&self.cluster)?;
         let output = Command::new(std::env::current_exe()?)
             .args(["client", "--context", path(&self.cluster.file("context.toml"))?])
             .args(words)
             .output()
             .context("could not start a client")?;
-        let nodes_cpu = since(&before, &self.nodes_cpu()?);
+        let nodes_cpu = since(&before, &nodes_cpu(&self.cluster)?);
         ensure!(output.status.success(), "{name}: {}", String::from_utf8_lossy(&output.stderr));
         let took = serde_json::from_slice(&output.stdout).context("could not understand the client")?;
         Ok(Run { name, took, nodes_cpu })
-    }
-
-    fn nodes_cpu(&self) -> Result<BTreeMap<u32, Duration>> {
-        self.processes()?.into_iter().map(|pid| Ok((pid, sys::cpu_of(pid)?))).collect()
-    }
-
-    fn resident_max(&self) -> Result<f64> {
-        let all = self.processes()?.into_iter().map(sys::resident_max_of).collect::<Result<Vec<_>>>()?;
-        let most = all.into_iter().max().context("there are nodes")?;
-        Ok(f64::from(u32::try_from(most / 1024)?) * 1024.0 / MIB)
-    }
-
-    /// The nodes that run.
-    fn processes(&self) -> Result<Vec<u32>> {
-        let mut processes = Vec::new();
-        for name in self.cluster.names() {
-            let file = self.cluster.file(&format!("nodes/{name}/pid"));
-            let text = std::fs::read_to_string(&file).with_context(|| format!("could not read {}", file.display()))?;
-            let pid = text.trim().parse().with_context(|| format!("{} holds no number", file.display()))?;
-            if Path::new(&format!("/proc/{pid}")).exists() {
-                processes.push(pid);
-            }
-        }
-        Ok(processes)
     }
 
     /// Two nodes that do not vote: metadata goes on, and what is read costs only what the lost shards cost.
@@ -219,8 +195,33 @@ impl Bench {
     }
 }
 
+pub(crate) fn nodes_cpu(cluster: &Cluster) -> Result<BTreeMap<u32, Duration>> {
+    processes(cluster)?.into_iter().map(|pid| Ok((pid, sys::cpu_of(pid)?))).collect()
+}
+
+/// The most memory that any node that runs ever had.
+pub(crate) fn resident_max_mib(cluster: &Cluster) -> Result<f64> {
+    let all = processes(cluster)?.into_iter().map(sys::resident_max_of).collect::<Result<Vec<_>>>()?;
+    let most = all.into_iter().max().context("there are nodes")?;
+    Ok(f64::from(u32::try_from(most / 1024)?) * 1024.0 / MIB)
+}
+
+/// The nodes that run.
+fn processes(cluster: &Cluster) -> Result<Vec<u32>> {
+    let mut processes = Vec::new();
+    for node in std::fs::read_dir(cluster.file("nodes"))? {
+        let file = node?.path().join("pid");
+        let text = std::fs::read_to_string(&file).with_context(|| format!("could not read {}", file.display()))?;
+        let pid = text.trim().parse().with_context(|| format!("{} holds no number", file.display()))?;
+        if Path::new(&format!("/proc/{pid}")).exists() {
+            processes.push(pid);
+        }
+    }
+    Ok(processes)
+}
+
 /// What the processes that are still there have used. One that was killed may be shown for a moment longer.
-fn since(before: &BTreeMap<u32, Duration>, after: &BTreeMap<u32, Duration>) -> Duration {
+pub(crate) fn since(before: &BTreeMap<u32, Duration>, after: &BTreeMap<u32, Duration>) -> Duration {
     after.iter().filter_map(|(pid, cpu)| cpu.checked_sub(*before.get(pid)?)).sum()
 }
 

@@ -32,7 +32,7 @@ use strongroom_testkit::{Cluster, Shape};
 use strongroom_types::{CaseId, HoldId, ItemDigest, ItemId, KeyHash, NodeId, Sha256Digest, UnixMillis, limits};
 use tokio::task::JoinSet;
 
-use crate::{Scale, one_worker, say};
+use crate::{Scale, client, one_worker, say};
 
 /// Batches under way at once: one is decided while the next is written and sent.
 const UNDER_WAY: usize = 4;
@@ -63,7 +63,7 @@ pub(crate) fn measure(binary: &Path, scale: Scale) -> Result<Custody> {
     one_worker()?.block_on(async {
         let items = fill(&cluster, count).await?;
         let context = Context::load(&cluster.file("context.toml"))?;
-        let nodes = clients(&context)?;
+        let nodes = client::one_for_each_node(&context, "legal")?;
         let case = bind(&nodes[0], &items[..case_count]).await?;
         let hold_in_force = hold(&nodes, &case, items[case_count - 1]).await?;
         let mut took = explain(&nodes, &items, explained).await?;
@@ -78,27 +78,17 @@ pub(crate) fn measure(binary: &Path, scale: Scale) -> Result<Custody> {
     })
 }
 
-/// One client of the legal office for each node, which it asks first.
-fn clients(context: &Context) -> Result<Vec<Client>> {
-    let of_node = |number| {
-        let mut context = context.clone();
-        context.endpoints.rotate_left(number);
-        Ok(Client::connect(&context, Some("legal"))?)
-    };
-    (0..context.endpoints.len()).map(of_node).collect()
-}
-
 /// The stored form in which commands travel between nodes.
 #[derive(minicbor::Encode, minicbor::Decode)]
-struct Batch {
+pub(crate) struct Batch {
     #[n(0)]
-    items: Vec<ByteVec>,
+    pub(crate) items: Vec<ByteVec>,
 }
 
 /// Seals `count` empty originals.
 async fn fill(cluster: &Cluster, count: usize) -> Result<Vec<ItemId>> {
     let leader = Leader::find(cluster)?;
-    let station = key_hash_of_certificate(&std::fs::read(cluster.file("identities/station.pem"))?)?;
+    let station = key_of(cluster, "station")?;
     let items: Vec<ItemId> = (1..=count as u64).map(item).collect();
     let (start, mut done, mut said) = (Instant::now(), 0, 0);
     let mut running = JoinSet::new();
@@ -131,14 +121,14 @@ fn item(number: u64) -> ItemId {
 }
 
 /// The leader's peer port, called by another node.
-struct Leader {
+pub(crate) struct Leader {
     node: NodeId,
     address: String,
     channels: Channels,
 }
 
 impl Leader {
-    fn find(cluster: &Cluster) -> Result<Self> {
+    pub(crate) fn find(cluster: &Cluster) -> Result<Self> {
         let status = cluster.json(&["dev", "status", "--dir", &cluster.dir()]);
         let name = status["leader"].as_str().context("there is a leader")?.to_owned();
         let other = cluster.names().into_iter().find(|other| *other != name).context("there are others")?;
@@ -155,16 +145,25 @@ impl Leader {
         Ok(Self { node: NodeId(number), address, channels })
     }
 
-    fn call(&self) -> Result<MetaServiceClient> {
+    pub(crate) fn call(&self) -> Result<MetaServiceClient> {
         let channel = self.channels.peer(self.node, &self.address)?;
         Ok(MetaServiceClient::new(channel))
     }
 }
 
-/// One empty original of the station, sealed in one command.
+/// The key of one of the cluster's identities.
+pub(crate) fn key_of(cluster: &Cluster, identity: &str) -> Result<KeyHash> {
+    Ok(key_hash_of_certificate(&std::fs::read(cluster.file(&format!("identities/{identity}.pem")))?)?)
+}
+
 #[expect(clippy::disallowed_methods, reason = "a bench proposes as a node does, at the time of this machine")]
+pub(crate) fn now() -> Result<UnixMillis> {
+    Ok(UnixMillis(i64::try_from(SystemTime::now().duration_since(SystemTime::UNIX_EPOCH)?.as_millis())?))
+}
+
+/// One empty original of the station, sealed in one command.
 fn seal(station: KeyHash, item: ItemId) -> Result<ByteVec> {
-    let wall = UnixMillis(i64::try_from(SystemTime::now().duration_since(SystemTime::UNIX_EPOCH)?.as_millis())?);
+    let wall = now()?;
     let open = OpenUpload {
         item,
         description: Description {
@@ -193,7 +192,7 @@ fn seal(station: KeyHash, item: ItemId) -> Result<ByteVec> {
 }
 
 /// Proposes a batch; answers how many it sealed.
-async fn propose(leader: Result<MetaServiceClient>, batch_cbor: Vec<u8>) -> Result<usize> {
+pub(crate) async fn propose(leader: Result<MetaServiceClient>, batch_cbor: Vec<u8>) -> Result<usize> {
     let answer = leader?.propose(ProposeRequest { batch_cbor: batch_cbor.into() }).await?.into_inner();
     let outcomes: Batch = minicbor::decode(&answer.outcomes_cbor)?;
     for outcome in &outcomes.items {

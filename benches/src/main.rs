@@ -1,14 +1,16 @@
 //! What the path costs: each stage alone, then all of it over a cluster of real processes, in one run on one machine.
 //!
-//! `make bench`, or `cargo run --release -p strongroom-benches -- [--quick] [--only stages,e2e,seals,custody] [--binary FILE]`. The
+//! `make bench`, or `cargo run --release -p strongroom-benches -- [--quick] [--only stages,e2e,seals,custody,repair,catalogue] [--binary FILE]`. The
 //! table goes to stdout, talk to stderr; `bench/summary.json` and `bench/cpu.svg` go to the target folder.
 //! `docs/performance.md` says how the figures are defined.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "a command line talks to its terminal")]
 
+mod catalogue;
 mod client;
 mod cluster;
 mod custody;
 mod peer;
+mod repair;
 mod report;
 mod stages;
 mod sums;
@@ -41,6 +43,15 @@ struct Arguments {
     /// A shell command that does the same work with another system, and prints a line of JSON for each job
     #[arg(long, value_name = "COMMAND")]
     peer: Option<String>,
+    /// For `repair`: what the lost node holds; 8192 without. Six times as much is written to the temporary folder
+    #[arg(long, value_name = "MIB")]
+    node_mib: Option<u32>,
+    /// For `catalogue`: how many items; ten million without
+    #[arg(long, value_name = "COUNT")]
+    items: Option<u64>,
+    /// For `catalogue`: a folder in which the items are made and stay, so that the next run only measures
+    #[arg(long, value_name = "DIR")]
+    keep: Option<PathBuf>,
     #[command(subcommand)]
     role: Option<Role>,
 }
@@ -53,6 +64,10 @@ enum Part {
     Seals,
     /// Holds and explanations over a large catalogue, on a cluster of its own.
     Custody,
+    /// A lost node's shards are made anew; measures the stages too. Only where it is named: it takes 51 GiB of disk.
+    Repair,
+    /// Restarts, snapshots, memory and lists with ten million items. Only where it is named.
+    Catalogue,
 }
 
 /// What this program does as a process of its own, so that a client's CPU time is apart from the bench's.
@@ -108,8 +123,16 @@ fn measure(arguments: &Arguments) -> Result<()> {
     if arguments.only == [Part::Seals] {
         return Ok(());
     }
-    if is_asked(Part::Stages) {
-        measured.stages = Some(stages::measure(scale)?);
+    if is_asked(Part::Stages) || is_asked(Part::Repair) {
+        let stages = measured.stages.insert(stages::measure(scale)?);
+        if arguments.only.contains(&Part::Repair) {
+            let node_mib = arguments.node_mib.unwrap_or_else(|| scale.pick(8192, 512));
+            measured.figures.extend(repair::measure(&binary, scale, node_mib)?.named(stages));
+        }
+    }
+    if arguments.only.contains(&Part::Catalogue) {
+        let count = arguments.items.unwrap_or_else(|| scale.pick(10_000_000, 20_000));
+        measured.figures.extend(catalogue::measure(&binary, scale, count, arguments.keep.as_deref())?);
     }
     if is_asked(Part::E2e) {
         measured.whole = Some(cluster::measure(&binary, scale)?);
@@ -130,6 +153,8 @@ struct Measured {
     stages: Option<stages::Stages>,
     whole: Option<cluster::Whole>,
     custody: Option<custody::Custody>,
+    /// Of repair and the catalogue, each under its key.
+    figures: Vec<(&'static str, f64)>,
     peer: Vec<peer::PeerRun>,
 }
 

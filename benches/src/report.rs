@@ -17,6 +17,23 @@ use crate::{
     sums::{self, Term},
 };
 
+/// What figures are meant to be at full size, by the end of their keys.
+const AIMS: [(&str, Aim); 8] = [
+    ("percent_of_ceiling", Aim::AtLeast(70.0)),
+    ("ingest_kept_percent", Aim::AtLeast(95.0)),
+    ("eta_error_percent", Aim::AtMost(25.0)),
+    ("restart_s", Aim::AtMost(10.0)),
+    ("restart_after_kill_s", Aim::AtMost(10.0)),
+    ("snapshot_pause_ms", Aim::AtMost(200.0)),
+    ("voter_resident_mib", Aim::AtMost(1024.0)),
+    ("p99_ms", Aim::AtMost(200.0)),
+];
+
+enum Aim {
+    AtLeast(f64),
+    AtMost(f64),
+}
+
 /// Writes and prints everything that was measured.
 pub(crate) fn write(folder: &Path, measured: &Measured) -> Result<()> {
     let (stages, whole) = (measured.stages.as_ref(), measured.whole.as_ref());
@@ -31,6 +48,7 @@ pub(crate) fn write(folder: &Path, measured: &Measured) -> Result<()> {
     if let Some(custody) = &measured.custody {
         print!("{}", custody_table(custody));
     }
+    print!("{}", figure_table(&measured.figures));
     let summary = serde_json::to_string_pretty(&summary(measured))?;
     fs::write(folder.join("summary.json"), summary + "\n")?;
     if let (Some(stages), Some(whole)) = (stages, whole) {
@@ -55,6 +73,7 @@ fn stage_table(stages: &Stages) -> String {
         let _ = writeln!(table, "{name:<26}{cost:>14.3}");
     }
     let _ = writeln!(table, "{:<26}{:>14.0} MiB/s", "shard_append", stages.shard_append_mib_s);
+    let _ = writeln!(table, "{:<26}{:>14.0} MiB/s", "shard_read", stages.shard_read_mib_s);
     table
 }
 
@@ -114,6 +133,22 @@ fn custody_table(custody: &Custody) -> String {
     table
 }
 
+fn figure_table(figures: &[(&str, f64)]) -> String {
+    let mut table = String::new();
+    for (key, value) in figures {
+        let _ = write!(table, "\n{key:<38}{value:>12.2}");
+        if let Some((_, aim)) = AIMS.iter().find(|(end, _)| key.ends_with(end)) {
+            let _ = match *aim {
+                Aim::AtLeast(least) => {
+                    write!(table, "   at least {least}{}", if *value >= least { "" } else { ": MISSED" })
+                }
+                Aim::AtMost(most) => write!(table, "   at most {most}{}", if *value <= most { "" } else { ": MISSED" }),
+            };
+        }
+    }
+    table + "\n"
+}
+
 fn summary(measured: &Measured) -> Value {
     let (stages, whole) = (measured.stages.as_ref(), measured.whole.as_ref());
     let mut flat = Map::new();
@@ -155,6 +190,9 @@ fn summary(measured: &Measured) -> Value {
             put(format!("{name}_stages_cpu_s_per_gib"), sums::total(&terms));
             put(format!("{name}_cost_ratio"), run.nodes_cpu_s_per_gib() / sums::total(&terms));
         }
+    }
+    for (key, value) in &measured.figures {
+        put((*key).to_owned(), *value);
     }
     Value::Object(flat)
 }
@@ -254,7 +292,7 @@ mod tests {
             explain_p99: Duration::from_millis(9),
         };
         let measured =
-            Measured { stages: Some(stages), whole: Some(whole()), custody: Some(custody), peer: Vec::new() };
+            Measured { stages: Some(stages), whole: Some(whole()), custody: Some(custody), ..Measured::default() };
         let summary = summary(&measured);
         for (key, expected) in [
             ("ingest_mib_s", 512.0),

@@ -42,8 +42,10 @@ pub(crate) struct Stages {
     pub(crate) shard_append: f64,
     /// The same by the clock on the wall, in MiB/s.
     pub(crate) shard_append_mib_s: f64,
-    /// Shards out of a store, verified, from the page cache.
+    /// Shards out of a store, verified, past the page cache.
     pub(crate) shard_read: f64,
+    /// The same by the clock on the wall, in MiB/s.
+    pub(crate) shard_read_mib_s: f64,
     /// Sending over plain TCP in writes of 1 MiB.
     pub(crate) tcp_send: f64,
     /// Receiving that.

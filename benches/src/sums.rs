@@ -61,6 +61,18 @@ fn reading(stages: &Stages, reconstructed: f64) -> Vec<Term> {
     ]
 }
 
+/// One GiB of *shards* made anew on a node that has no others of their chunks, each out of so many `sources`.
+pub(crate) fn rebuild(stages: &Stages, sources: f64) -> Vec<Term> {
+    vec![
+        ("reading shards", stages.shard_read * sources),
+        ("between nodes", (between_nodes(stages) + stages.crc32c) * sources),
+        // Encoding calculates two shards of a chunk.
+        ("Reed-Solomon", stages.rs_encode / 2.0 * sources),
+        ("BLAKE3 of the sealed chunk", stages.blake3_sealed * sources),
+        ("appending shards", stages.shard_append),
+    ]
+}
+
 /// Both ends.
 fn between_nodes(stages: &Stages) -> f64 {
     stages.tcp_send + stages.aes_seal + stages.tcp_receive + stages.aes_open
@@ -92,6 +104,7 @@ mod tests {
         let stages = Stages { shard_append: 1.0, shard_read: 10.0, ..Stages::default() };
         check(&ingest(&stages), 1.5);
         check(&read(&stages), 10.0);
+        check(&rebuild(&stages, 4.0), 41.0);
         check(&degraded_read(&stages), 10.0);
     }
 

@@ -26,18 +26,20 @@ pub(super) fn measure(scale: Scale, stages: &mut Stages) -> Result<()> {
     let runtime = one_worker()?;
     let store = Arc::new(open(folder.path().join("disk"))?);
     let (rounds, shards) = (scale.pick(5, 3), scale.pick(256, 64));
-    let (mut append, mut rate, mut read) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut append, mut rate, mut read, mut read_rate) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
     for round in 0..rounds {
         let (first, bytes) = (round * shards, shards * SHARD_BYTES);
         let (cpu, clock) = (sys::process_cpu(), Instant::now());
         runtime.block_on(for_each(first..first + shards, |index| put(Arc::clone(&store), index)));
         append.push(per_gib(sys::process_cpu() - cpu, bytes));
         rate.push(f64::from(u32::try_from(shards)?) / clock.elapsed().as_secs_f64());
-        let cpu = sys::process_cpu();
+        let (cpu, clock) = (sys::process_cpu(), Instant::now());
         runtime.block_on(for_each(first..first + shards, |index| read_back(Arc::clone(&store), index)));
         read.push(per_gib(sys::process_cpu() - cpu, bytes));
+        read_rate.push(f64::from(u32::try_from(shards)?) / clock.elapsed().as_secs_f64());
     }
     runtime.block_on(store.shutdown());
+    stages.shard_read_mib_s = median(read_rate);
     (stages.shard_append, stages.shard_append_mib_s, stages.shard_read) = (median(append), median(rate), median(read));
     Ok(())
 }

@@ -84,6 +84,15 @@ impl Cluster {
         cluster
     }
 
+    /// As [`Cluster::up`], with the cluster in a folder that stays when its nodes are ended. One that is there is started.
+    #[must_use]
+    pub fn up_lasting(lasting: &Path, binary: impl Into<PathBuf>, shape: Shape) -> Self {
+        let folder = tempfile::tempdir().expect("a folder");
+        let lasting = lasting.canonicalize().expect("the folder is there");
+        std::os::unix::fs::symlink(lasting, folder.path().join("cluster")).expect("links");
+        Self::up_in(folder, binary, shape, Vec::new())
+    }
+
     /// Ends the nodes, and keeps the folder, so that people can look for what went wrong.
     pub fn keep(&mut self) -> PathBuf {
         self.kept = true;
@@ -325,6 +334,10 @@ impl Cluster {
 impl Drop for Cluster {
     fn drop(&mut self) {
         if self.kept {
+            return;
+        }
+        if self.path("cluster").is_symlink() {
+            let _ = self.run(&["dev", "down", "--dir", &self.dir()]);
             return;
         }
         let output = self.run(&["dev", "down", "--delete", "--dir", &self.dir()]);

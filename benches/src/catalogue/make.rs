@@ -1,0 +1,200 @@
+//! Makes the items once, while the nodes are stopped, and gives every voter the same state.
+//!
+//! Each item is a command that the product's own state machine decides and records. What is saved is the log, the other
+//! replicas, looking for ids in the database that cannot be there, and sorting its tables more than once.
+
+use std::fs;
+use std::ops::Bound;
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::sync_channel;
+use std::thread;
+use std::time::Instant;
+
+use anyhow::{Context, Result, bail};
+use strongroom_custody::{
+    Actor, Command,
+    keeping::case::{BindCase, OpenCase},
+    organisation::register::{AddDevice, AddUnit},
+    registers::equipment::DeviceType,
+};
+use strongroom_engine::{Envelope, Machine};
+use strongroom_metastore::load::Load;
+use strongroom_testkit::{Cluster, Random};
+use strongroom_types::{
+    KeyHash,
+    rows::{MemoryRows, RowError, Rows, StoredRow, TableId},
+};
+
+use super::agency::{self, ITEMS_PER_CASE, STATION};
+use crate::{
+    custody::{key_of, now},
+    say,
+};
+
+/// Tables whose rows are of one item or one record (`docs/formats.md`): commands about other items do not read them. A table
+/// that is missing here only costs memory.
+const OF_ONE_ITEM: [u8; 14] = [8, 9, 10, 16, 22, 23, 51, 59, 74, 151, 152, 153, 230, 231];
+/// But the hashes of the ledger are read again, when the subtree beside them is complete.
+const LEDGER_HASHES: TableId = TableId(151);
+const HASH_ROW_BYTES: usize = 34;
+
+/// Leaves the cluster stopped, with `count` items.
+pub(super) fn items(cluster: &Cluster, count: u64) -> Result<()> {
+    let path = |name: &str| cluster.file(name).display().to_string();
+    cluster.done(&["pki", "issue-client", STATION, "--authorities", &path("pki"), "--to", &path("identities")]);
+    let certificate = path(&format!("identities/{STATION}.pem"));
+    cluster.done(&["principal", "register", STATION, "--certificate", &certificate, "--role", "station"]);
+    let folders: Vec<_> = cluster.names().iter().map(|node| cluster.file(&format!("nodes/{node}/data/meta"))).collect();
+    stop_alike(cluster, &folders)?;
+
+    let (start, mut load) = (Instant::now(), Load::open(&folders[0])?);
+    let mut maker = Maker { rows: Making::default(), random: Random::new(1) };
+    load.take_all()?.iter().for_each(|(table, key, value)| maker.rows.write(table, key, value.to_vec()));
+    maker.register(cluster)?;
+    let (made, to_write) = sync_channel::<MemoryRows>(16);
+    let writer = thread::spawn(move || to_write.iter().try_for_each(|rows| load.add(&rows)).map(|()| load));
+    for first in (0..count / ITEMS_PER_CASE).map(|case| case * ITEMS_PER_CASE) {
+        maker.case(cluster, first)?;
+        if made.send(std::mem::take(&mut maker.rows.new)).is_err() {
+            break;
+        }
+        let done = first + ITEMS_PER_CASE;
+        if done * 20 / count > first * 20 / count {
+            say(&format!("catalogue: {done} of {count} items, {:.0?}", start.elapsed()));
+        }
+    }
+    drop(made);
+    let mut load = writer.join().expect("writing rows does not panic")?;
+    load.add(&maker.rows.shared)?;
+    load.finish()?;
+    say(&format!("catalogue: the tables are sorted, {:.0?}", start.elapsed()));
+    for other in &folders[1..] {
+        fs::remove_dir_all(other.join("state"))?;
+        link(&folders[0].join("state"), &other.join("state"))?;
+    }
+    Ok(())
+}
+
+/// Stops all nodes after the same entry. Now and then a tick comes in between.
+fn stop_alike(cluster: &Cluster, folders: &[PathBuf]) -> Result<()> {
+    for _ in 0..10 {
+        cluster.bring_up();
+        cluster.done(&["dev", "down", "--dir", &cluster.dir()]);
+        let digests = folders.iter().map(|folder| Ok(Load::open(folder)?.digest())).collect::<Result<Vec<_>>>()?;
+        if digests.iter().all(|digest| *digest == digests[0]) {
+            return Ok(());
+        }
+    }
+    bail!("the nodes never stopped after the same entry")
+}
+
+/// Tables never change and are linked; the rest is copied.
+fn link(from: &Path, to: &Path) -> Result<()> {
+    if from.is_dir() {
+        fs::create_dir(to)?;
+        for entry in fs::read_dir(from)? {
+            let name = entry?.file_name();
+            link(&from.join(&name), &to.join(&name))?;
+        }
+    } else if from.extension().is_some_and(|extension| extension == "sst") {
+        fs::hard_link(from, to)?;
+    } else {
+        fs::copy(from, to)?;
+    }
+    Ok(())
+}
+
+struct Maker {
+    rows: Making,
+    random: Random,
+}
+
+impl Maker {
+    fn register(&mut self, cluster: &Cluster) -> Result<()> {
+        let (security, custodian) = (key_of(cluster, "security")?, key_of(cluster, "custodian")?);
+        for name in (0..agency::UNITS).map(agency::unit) {
+            self.apply(security, AddUnit { unit: name.parse()?, full_name: name, profile: "dev".parse()? }.into())?;
+        }
+        for number in 0..agency::DEVICES {
+            let (device, unit) = (agency::device(number).parse()?, agency::unit(number).parse()?);
+            let add = AddDevice {
+                device,
+                unit,
+                device_type: DeviceType::Bwc,
+                brand_model: "a camera".to_owned(),
+                asset: None,
+            };
+            self.apply(custodian, add.into())?;
+        }
+        Ok(())
+    }
+
+    /// The items from this number on, and their case.
+    fn case(&mut self, cluster: &Cluster, first: u64) -> Result<()> {
+        let (station, legal, mut items) = (key_of(cluster, STATION)?, key_of(cluster, "legal")?, Vec::new());
+        for number in first..first + ITEMS_PER_CASE {
+            let (item, seal) = agency::seal(number, &mut self.random)?;
+            self.apply(station, seal)?;
+            items.extend(number.is_multiple_of(10).then_some(item));
+        }
+        let (name, unit) = (agency::case(first), agency::unit(agency::device_of(first)).parse()?);
+        self.apply(legal, OpenCase { case: name.parse()?, unit, title: name.clone() }.into())?;
+        self.apply(legal, BindCase { case: name.parse()?, items }.into())
+    }
+
+    fn apply(&mut self, by: KeyHash, command: Command) -> Result<()> {
+        let seed = agency::drawn(&mut self.random);
+        let envelope =
+            Envelope { command: command.into(), actor: Actor::Client(by), wall: now()?, seed, idempotency: None };
+        Machine.apply(&mut self.rows, &envelope)?.into_result().map(drop).context("a command was refused")
+    }
+}
+
+/// The rows that the next command may need.
+#[derive(Default)]
+struct Making {
+    shared: MemoryRows,
+    /// Those of [`OF_ONE_ITEM`] that are not in the database yet.
+    new: MemoryRows,
+    /// By their keys, which count from 0.
+    hashes: Vec<[u8; HASH_ROW_BYTES]>,
+}
+
+impl Making {
+    fn of(&self, table: TableId) -> &MemoryRows {
+        if OF_ONE_ITEM.contains(&table.0) { &self.new } else { &self.shared }
+    }
+
+    fn of_mut(&mut self, table: TableId) -> &mut MemoryRows {
+        if OF_ONE_ITEM.contains(&table.0) { &mut self.new } else { &mut self.shared }
+    }
+}
+
+impl Rows for Making {
+    fn read(&self, table: TableId, key: &[u8]) -> Result<Option<Vec<u8>>, RowError> {
+        if table != LEDGER_HASHES {
+            return self.of(table).read(table, key);
+        }
+        Ok(self.hashes.get(position(key)).map(|hash| hash.to_vec()))
+    }
+
+    fn scan(&self, table: TableId, from: &[u8], to: Bound<&[u8]>, limit: usize) -> Result<Vec<StoredRow>, RowError> {
+        self.of(table).scan(table, from, to, limit)
+    }
+
+    fn write(&mut self, table: TableId, key: &[u8], value: Vec<u8>) {
+        if table == LEDGER_HASHES {
+            assert_eq!(position(key), self.hashes.len(), "hashes are written in order");
+            self.hashes.push(value.as_slice().try_into().expect("the CBOR of 32 bytes"));
+        }
+        self.of_mut(table).write(table, key, value);
+    }
+
+    fn remove(&mut self, table: TableId, key: &[u8]) {
+        self.of_mut(table).remove(table, key);
+    }
+}
+
+fn position(key: &[u8]) -> usize {
+    key.iter().fold(0, |number, byte| (number << 8) | usize::from(*byte))
+}

@@ -1,0 +1,298 @@
+//! A node is lost with everything on it, and a new one makes its shards anew: first alone, then beside an ingest.
+//!
+//! Six nodes at 4+2 are filled through the whole path, which also gives the highest rate of ingest. The lost node's files are
+//! deleted before anything is rebuilt, so the run takes six times one node's data on the disk.
+
+use std::fs;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::{Duration, Instant};
+
+use anyhow::{Context as _, Result, ensure};
+use strongroom_client::{Client, Context, IngestOptions, Station};
+use strongroom_proto::cluster::{ShowRepairRequest, ShowRepairResponse};
+use strongroom_testkit::{Cluster, Shape, bytes};
+use tempfile::TempDir;
+use tokio::{task::JoinSet, time::sleep};
+
+use crate::{Scale, client, cluster, one_worker, say, stages::Stages, sums};
+
+const MIB: f64 = (1 << 20) as f64;
+/// Stations that send at once, each through a node of its own that is never lost.
+const STATIONS: usize = 4;
+/// Room for metadata and for the paced ingest.
+const SPARE_BYTES: u64 = 3 << 30;
+const LOOK_PERIOD: Duration = Duration::from_millis(250);
+/// Without progress for this long, the run ends.
+const PATIENCE: Duration = Duration::from_secs(90);
+/// Nodes tell each other once a second how far they are. So the error of an ETA is a share of at least this time.
+const LEFT_S_MIN: f64 = 5.0;
+
+/// What was measured.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Repair {
+    alone: Alone,
+    ingest_max: Ingested,
+    paced: Ingested,
+    paced_beside: Ingested,
+    rebuilt_beside_mib_s: f64,
+}
+
+/// From the word that a node is lost until every volume is whole.
+#[derive(Clone, Copy, Debug)]
+struct Alone {
+    mib: f64,
+    seconds: f64,
+    nodes_cpu_s: f64,
+    /// Shards that were read for each that was made: 4, unless a node was slow and some volumes are narrower.
+    sources: f64,
+    eta_error: f64,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Ingested {
+    mib_s: f64,
+    /// What the middle original took.
+    each_s: f64,
+}
+
+impl Repair {
+    /// Every figure under its key.
+    pub(crate) fn named(&self, stages: &Stages) -> Vec<(&'static str, f64)> {
+        let Alone { mib, seconds, nodes_cpu_s, sources, eta_error } = self.alone;
+        let cores = std::thread::available_parallelism().map_or(1, usize::from) as f64;
+        let stages_cpu = sums::total(&sums::rebuild(stages, sources));
+        let by_cpu = cores * 1024.0 / stages_cpu;
+        let by_disk = 1.0 / (sources / stages.shard_read_mib_s + 1.0 / stages.shard_append_mib_s);
+        vec![
+            ("repair_mib", mib),
+            ("repair_s", seconds),
+            ("repair_mib_s", mib / seconds),
+            ("repair_cpu_s_per_gib", nodes_cpu_s * 1024.0 / mib),
+            ("repair_stages_cpu_s_per_gib", stages_cpu),
+            ("repair_ceiling_of_cpu_mib_s", by_cpu),
+            ("repair_ceiling_of_disk_mib_s", by_disk),
+            ("repair_percent_of_ceiling", 100.0 * mib / seconds / by_cpu.min(by_disk)),
+            ("repair_eta_error_percent", 100.0 * eta_error),
+            ("repair_ingest_max_mib_s", self.ingest_max.mib_s),
+            ("repair_ingest_paced_mib_s", self.paced.mib_s),
+            ("repair_ingest_kept_percent", 100.0 * self.paced_beside.mib_s / self.paced.mib_s),
+            ("repair_original_alone_s", self.paced.each_s),
+            ("repair_original_beside_s", self.paced_beside.each_s),
+            ("repair_beside_ingest_mib_s", self.rebuilt_beside_mib_s),
+        ]
+    }
+}
+
+/// Brings a cluster up, stores `node_mib` on each node, measures, and takes it down.
+pub(crate) fn measure(binary: &Path, scale: Scale, node_mib: u32) -> Result<Repair> {
+    ensure!(binary.is_file(), "{} is not there: build strongroom-cli first", binary.display());
+    let node_bytes = u64::from(node_mib) << 20;
+    let (needed, free) =
+        (6 * node_bytes + SPARE_BYTES, strongroom_shardstore::space(&std::env::temp_dir())?.available_bytes);
+    ensure!(
+        needed <= free,
+        "{} MiB are needed and {} are free: lower --node-mib, or set TMPDIR",
+        needed >> 20,
+        free >> 20
+    );
+    say("repair: six nodes come up");
+    let cluster = Cluster::up(binary, Shape::default());
+    let capacity_bytes = node_bytes * 3 / 2 + SPARE_BYTES;
+    set_capacity(&cluster, &["n1", "n2", "n3", "n4", "n5", "n6"], capacity_bytes)?;
+    one_worker()?.block_on(async {
+        let context = Context::load(&cluster.file("context.toml"))?;
+        let ops = Client::connect(&context, Some("ops"))?;
+        let stations = Stations::new(context, scale.pick(64, 16))?;
+        say(&format!("repair: {} MiB of originals come in", 4 * node_mib));
+        let count = (4 * node_mib).div_ceil(stations.original_mib);
+        let ingest_max = stations.send(Duration::ZERO, async |sent| Ok(sent < count)).await?;
+        say(&format!("repair: that was {:.0} MiB/s; now a quarter of it", ingest_max.mib_s));
+        let gap = Duration::from_secs_f64(4.0 * f64::from(stations.original_mib) / ingest_max.mib_s);
+        let paced = stations.send(gap, async |sent| Ok(sent < 8)).await?;
+
+        let lost = Held::by(&ops, "n6").await?;
+        replace(&cluster, "n6", capacity_bytes).await?;
+        let alone = rebuild_alone(&cluster, &ops, &lost).await?;
+        say(&format!("repair: {alone:.2?}"));
+        ensure!(Held::by(&ops, "n6").await?.user_bytes == 0, "volumes still name the lost node");
+        let start = Instant::now();
+        while !Held::by(&ops, "n7").await?.is_there {
+            ensure!(start.elapsed() < PATIENCE, "the new node has fewer shards than its volumes have chunks");
+            sleep(LOOK_PERIOD).await;
+        }
+
+        replace(&cluster, "n7", capacity_bytes).await?;
+        let (paced_beside, rebuilt_beside_mib_s) = rebuild_beside(&ops, &stations, gap).await?;
+        Ok(Repair { alone, ingest_max, paced, paced_beside, rebuilt_beside_mib_s })
+    })
+}
+
+/// Without a capacity, a disk keeps a twentieth of the whole file system free, which may be more than the run leaves.
+fn set_capacity(cluster: &Cluster, nodes: &[&str], capacity_bytes: u64) -> Result<()> {
+    cluster.on("stop", nodes);
+    for node in nodes {
+        let file = cluster.file(&format!("nodes/{node}/node.toml"));
+        let disk = format!("[[disk]]\ncapacity = \"{}MiB\"\n", capacity_bytes >> 20);
+        fs::write(&file, fs::read_to_string(&file)?.replace("[[disk]]\n", &disk))?;
+    }
+    cluster.on("start", nodes);
+    Ok(())
+}
+
+/// Adds a node to the third district, destroys this one of it, and says that it is lost.
+async fn replace(cluster: &Cluster, node: &str, capacity_bytes: u64) -> Result<()> {
+    let added = cluster.json(&["dev", "add-node", "--district", "d3", "--dir", &cluster.dir()]);
+    set_capacity(cluster, &[added["name"].as_str().context("a node has a name")?], capacity_bytes)?;
+    cluster.on("kill", &[node]);
+    fs::remove_dir_all(cluster.file(&format!("nodes/{node}/disk0")))?;
+    let start = Instant::now();
+    // It is refused while the last answer of that node is fresh.
+    while !cluster.run(&["cluster", "lost", node, "--reason", "a bench"]).status.success() {
+        ensure!(start.elapsed() < PATIENCE, "{node} cannot be declared lost");
+        sleep(LOOK_PERIOD).await;
+    }
+    say(&format!("repair: {node} is lost"));
+    Ok(())
+}
+
+/// What the volumes have on a node.
+struct Held {
+    /// Bytes of the originals.
+    user_bytes: u64,
+    /// Whether its disk has as many shards as they have chunks.
+    is_there: bool,
+}
+
+impl Held {
+    async fn by(ops: &Client, node: &str) -> Result<Self> {
+        let status = ops.show_status().await?;
+        let volumes = status.volumes.iter().filter(|volume| volume.nodes.iter().any(|name| name == node));
+        let user_bytes: u64 = volumes.map(|volume| volume.user_bytes).sum();
+        let disks = status.nodes.iter().filter(|told| told.name == node).flat_map(|told| &told.disks);
+        let chunks = user_bytes / strongroom_types::limits::CHUNK_BYTES as u64;
+        Ok(Self { user_bytes, is_there: disks.map(|disk| disk.shards).sum::<u64>() >= chunks })
+    }
+}
+
+async fn rebuild_alone(cluster: &Cluster, ops: &Client, lost: &Held) -> Result<Alone> {
+    let (start, cpu) = (Instant::now(), cluster::nodes_cpu(cluster)?);
+    let mut told = ops.ask(ShowRepairRequest {}).await?;
+    let (bytes, mut etas, mut progress_at) = (told.left_bytes, Vec::new(), start);
+    ensure!(bytes > 0, "nothing was lost");
+    while !is_whole(&told) {
+        sleep(LOOK_PERIOD).await;
+        let before = std::mem::replace(&mut told, ops.ask(ShowRepairRequest {}).await?);
+        if told.left_bytes < before.left_bytes {
+            progress_at = Instant::now();
+        }
+        ensure!(progress_at.elapsed() < PATIENCE, "the repair stands still: {told:?}");
+        if told.left_bytes <= bytes - bytes / 10 {
+            etas.push((start.elapsed(), Duration::from_millis(told.left_ms)));
+        }
+    }
+    let took = start.elapsed();
+    Ok(Alone {
+        mib: bytes as f64 / MIB,
+        seconds: took.as_secs_f64(),
+        nodes_cpu_s: cluster::since(&cpu, &cluster::nodes_cpu(cluster)?).as_secs_f64(),
+        sources: lost.user_bytes as f64 / bytes as f64,
+        eta_error: eta_error(&etas, took),
+    })
+}
+
+/// The paced ingest for up to 24 originals while shards are rebuilt, and how many MiB of those in a second.
+async fn rebuild_beside(ops: &Client, stations: &Arc<Stations>, gap: Duration) -> Result<(Ingested, f64)> {
+    let (asked, look) = (Instant::now(), || ops.ask(ShowRepairRequest {}));
+    let mut before = look().await?;
+    while before.moves.iter().all(|one| one.done_bytes == 0) {
+        ensure!(!is_whole(&before), "the repair was over before an ingest could begin: raise --node-mib");
+        ensure!(asked.elapsed() < PATIENCE, "the repair does not begin: {before:?}");
+        sleep(LOOK_PERIOD).await;
+        before = look().await?;
+    }
+    let start = Instant::now();
+    let ingested = stations.send(gap, async |sent| Ok(sent == 0 || sent < 24 && !is_whole(&look().await?))).await?;
+    let rebuilt = before.left_bytes.saturating_sub(look().await?.left_bytes);
+    Ok((ingested, rebuilt as f64 / MIB / start.elapsed().as_secs_f64()))
+}
+
+fn is_whole(told: &ShowRepairResponse) -> bool {
+    told.waiting_volumes == 0 && told.moves.is_empty()
+}
+
+/// The worst error among (when it was asked, the time that was said to be left), as a share of the time that was left.
+fn eta_error(etas: &[(Duration, Duration)], took: Duration) -> f64 {
+    let error = |(at, said): &(Duration, Duration)| {
+        let left = took.saturating_sub(*at);
+        said.abs_diff(left).as_secs_f64() / left.as_secs_f64().max(LEFT_S_MIN)
+    };
+    etas.iter().map(error).fold(0.0, f64::max)
+}
+
+/// Each sends one file in memory under ever new names. Each item has a key of its own, so no two shards are alike.
+struct Stations {
+    context: Context,
+    clients: Vec<Client>,
+    folder: TempDir,
+    original_mib: u32,
+    sent: AtomicU32,
+}
+
+impl Stations {
+    fn new(context: Context, original_mib: u32) -> Result<Arc<Self>> {
+        let folder = cluster::memory_folder()?;
+        let original = bytes(usize::try_from(original_mib)? << 20, 1);
+        (0..STATIONS).try_for_each(|station| fs::write(folder.path().join(station.to_string()), &original))?;
+        let mut clients = client::one_for_each_node(&context, "station")?;
+        clients.truncate(STATIONS);
+        Ok(Arc::new(Self { context, clients, folder, original_mib, sent: AtomicU32::new(0) }))
+    }
+
+    /// Begins an original after every `gap`, where a station is free, while `goes_on` says so of the number that were begun.
+    async fn send(self: &Arc<Self>, gap: Duration, goes_on: impl AsyncFn(u32) -> Result<bool>) -> Result<Ingested> {
+        let (start, mut sent, mut running, mut took) = (Instant::now(), 0, JoinSet::new(), Vec::new());
+        while goes_on(sent).await? {
+            let mut free = running.len();
+            if free == STATIONS {
+                let (station, time) = running.join_next().await.context("some run")???;
+                took.push(time);
+                free = station;
+            }
+            running.spawn(Arc::clone(self).send_one(free));
+            sent += 1;
+            sleep((gap * sent).saturating_sub(start.elapsed())).await;
+        }
+        while let Some(ended) = running.join_next().await {
+            took.push(ended??.1);
+        }
+        took.sort_unstable();
+        let mib_s = f64::from(sent * self.original_mib) / start.elapsed().as_secs_f64();
+        Ok(Ingested { mib_s, each_s: took.get(took.len() / 2).context("nothing was sent")?.as_secs_f64() })
+    }
+
+    async fn send_one(self: Arc<Self>, by: usize) -> Result<(usize, Duration)> {
+        let (start, number) = (Instant::now(), self.sent.fetch_add(1, Ordering::Relaxed));
+        let file = self.folder.path().join(format!("{number}.mp4"));
+        std::os::unix::fs::symlink(by.to_string(), &file)?;
+        let station = Arc::new(Station::new(file.with_extension("station")));
+        let options = IngestOptions { patience: PATIENCE, ..IngestOptions::new(station) };
+        let (original, verify) = (client::original(&file)?, client::verifier(&self.context)?);
+        self.clients[by].ingest_file(&file, &original, &options, &verify, |_| {}).await?;
+        Ok((by, start.elapsed()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_error_of_an_eta_is_the_worst_share_of_what_was_left() {
+        for (etas, expected) in [([(10, 90), (60, 40)], 0.0), ([(10, 99), (60, 20)], 0.5), ([(10, 90), (99, 2)], 0.2)] {
+            let etas = etas.map(|(at, said)| (Duration::from_secs(at), Duration::from_secs(said)));
+            assert!((eta_error(&etas, Duration::from_secs(100)) - expected).abs() < 1e-9, "{etas:?}");
+        }
+    }
+}
