@@ -158,7 +158,7 @@ async fn a_command_cut_from_the_log_is_unknown_and_never_proposed_again() {
     cluster.cuts.heal();
     let lost = in_time("the lost command is answered", lost).await.unwrap();
     let Err(ProposeError::Unknown { detail }) = &lost else { panic!("{lost:?}") };
-    assert!(detail.contains("forward"), "it was not cut but timed out: {detail}");
+    assert!(detail.contains("does not lead"), "it was not cut but timed out: {detail}");
     in_time("the old leader follows", cluster.store(old).wait_applied(answer.log_index, DEADLINE)).await.unwrap();
     cluster.agree().await;
     assert_eq!(row(cluster.store(old), "count"), None, "the command was proposed again");
