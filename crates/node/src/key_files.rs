@@ -4,17 +4,15 @@
 use std::{
     io,
     path::{Path, PathBuf},
-    sync::Arc,
 };
 
 use anyhow::Context;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_engine::key_ring::KeyRing;
-use strongroom_metastore::{MetastoreConfig, catalog::MachineApplier, offline::Replica};
 use strongroom_net::pki::{self, PkiError};
 use zeroize::Zeroizing;
 
-use crate::{Config, keys::read_secret};
+use crate::{Config, keys::read_secret, offline};
 
 const PREFIX: &str = "kek-";
 
@@ -54,8 +52,7 @@ pub fn in_force(config: &Config, first: &Path) -> anyhow::Result<KeyEncryptionKe
     if let [only] = ring.held().as_slice() {
         return Ok(only.clone());
     }
-    let settings = MetastoreConfig::new(&config.meta_dir, config.node, &config.keys.guard);
-    let replica = Replica::open(&settings, Arc::new(MachineApplier))?.context("there is no metadata")?;
+    let replica = offline::open(config)?.context("there is no metadata")?;
     replica.at_end(|rows| ring.in_force(&*rows))?.map_err(|refusal| anyhow::anyhow!(refusal.message))
 }
 

@@ -139,7 +139,7 @@ fn ledger(by: String, head: TreeHead) -> KnownLedger {
 }
 
 /// The node's own metadata, or a backup that was loaded there, whichever is newer.
-fn open(config: &Config) -> Result<Option<Replica>, OpenError> {
+pub(crate) fn open(config: &Config) -> Result<Option<Replica>, OpenError> {
     if has_newer_backup(config)? {
         Replica::open(&backup::settings(config), Arc::new(MachineApplier))
     } else {
@@ -449,14 +449,21 @@ pub fn standing(config: &Config, plan: &RestorePlan) -> anyhow::Result<Standing>
 
 /// The disks of a node that cannot follow a plan: they believe voters that came after its state, or have verified more than those knew
 /// who signed it.
-#[must_use]
-pub fn disks_ahead(config: &Config, plan: &RestorePlan) -> Vec<PathBuf> {
+///
+/// # Errors
+/// Where metadata that knows of the plan cannot be read.
+pub fn disks_ahead(config: &Config, plan: &RestorePlan, standing: Standing) -> anyhow::Result<Vec<PathBuf>> {
+    let mut followed = vec![plan.policy.clone()];
+    if standing == Standing::Knows {
+        let steps = open(config)?.context("there is no metadata")?.at_end(|rows| policies::changes(&*rows))??;
+        followed.extend(steps.into_iter().map(|step| step.after));
+    }
     let is_ahead = |trust: DiskTrust| match *trust.policy.fingerprint().as_bytes() == plan.before {
         true => trust.newest.size > plan.known,
-        false => trust.newest.size > plan.size && trust.policy.to_string() != plan.policy,
+        false => trust.newest.size > plan.size && !followed.contains(&trust.policy.to_string()),
     };
     let paths = config.disks.iter().map(|disk| disk.path.clone());
-    paths.filter(|path| Disk::read_trust(path).ok().flatten().is_some_and(is_ahead)).collect()
+    Ok(paths.filter(|path| Disk::read_trust(path).ok().flatten().is_some_and(is_ahead)).collect())
 }
 
 fn refused(refusal: Refusal) -> anyhow::Error {

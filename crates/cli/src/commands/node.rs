@@ -405,8 +405,8 @@ fn refuse_old(order: &RestoreOrder) -> Result<(), Failure> {
 
 /// A disk that cannot follow the plan would stop its node. Where somebody says so, it forgets what it has verified, and follows
 /// the voters from the genesis file on again.
-fn release_disks(config: &Config, plan: &RestorePlan, set_aside: bool) -> Result<(), Failure> {
-    for disk in offline::disks_ahead(config, plan) {
+fn release_disks(config: &Config, plan: &RestorePlan, standing: Standing, set_aside: bool) -> Result<(), Failure> {
+    for disk in offline::disks_ahead(config, plan, standing).map_err(of_node)? {
         if !set_aside {
             return Err(Failure::failed(format!("{} knows of later voters or records than this order does", disk.display()))
                 .hint("look for a newer backup or order. If there is none, run the same with --set-aside: the disk keeps all its shards"));
@@ -442,6 +442,8 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
     };
     let done = match standing {
         Standing::Knows => {
+            // One of them may have been out of the machine when this was first said.
+            release_disks(&config, plan, standing, set_aside)?;
             keep_order()?;
             "nothing: it knows that the cluster began anew"
         }
@@ -452,7 +454,7 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
                 ));
         }
         Standing::Empty | Standing::Ahead | Standing::Behind { voted: true } if !votes => {
-            release_disks(&config, plan, set_aside)?;
+            release_disks(&config, plan, standing, set_aside)?;
             // The order comes first: a former voter of the genesis file that has neither would found a cluster of its own.
             keep_order()?;
             home.set_aside(&config, plan.key.as_str())?;
@@ -469,7 +471,7 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
             if node == plan.node {
                 refuse_old(&file.order)?;
             }
-            release_disks(&config, plan, set_aside)?;
+            release_disks(&config, plan, standing, set_aside)?;
             if let Some(kek) = file.key_of(node, &home.receiver_key()?)? {
                 home.keep_secrets(kek.expose(), &log_seed(&kek, plan.key.as_str()))?;
             }

@@ -256,10 +256,19 @@ impl Home {
     pub(crate) fn keep_secrets(&self, kek: &[u8; 32], log_seed: &[u8; 32]) -> Result<(), Failure> {
         let path = self.config();
         let mut config = RawConfig::read(&path).map_err(|error| Failure::caused_by("could not read", &error))?;
+        self.write_secrets(kek, log_seed, &mut config)?;
+        write_over(&path, config.to_toml().as_bytes())
+    }
+
+    /// Another key-encryption key that was here is kept beside the new one: backups may need it.
+    fn write_secrets(&self, kek: &[u8; 32], log_seed: &[u8; 32], config: &mut RawConfig) -> Result<(), Failure> {
+        if let Some(before) = read_seed(&self.0.join(KEK)).ok().filter(|before| **before != *kek) {
+            key_files::put(&self.0.join(&config.keys.guard), &KeyEncryptionKey::from_bytes(*before))?;
+        }
         write_seed(&self.0.join(KEK), kek)?;
         write_seed(&self.0.join(LOG_SEED), log_seed)?;
         (config.keys.key_encryption_key, config.keys.log) = (Some(KEK.into()), Some(LOG_SEED.into()));
-        write_over(&path, config.to_toml().as_bytes())
+        Ok(())
     }
 
     /// Puts the metadata of this node away, so that it begins without. Nothing is deleted. Broken off anywhere, the node does not start
@@ -282,9 +291,7 @@ impl Home {
         for later in &keys.later {
             key_files::put(&self.0.join(&config.keys.guard), &KeyEncryptionKey::from_bytes(*later))?;
         }
-        write_seed(&self.0.join(KEK), &keys.key_encryption_key)?;
-        write_seed(&self.0.join(LOG_SEED), &keys.log_seed)?;
-        (config.keys.key_encryption_key, config.keys.log) = (Some(KEK.into()), Some(LOG_SEED.into()));
+        self.write_secrets(&keys.key_encryption_key, &keys.log_seed, config)?;
         keys.renewal.iter().try_for_each(|renewal| self.keep_renewal(renewal, config))
     }
 

@@ -264,6 +264,15 @@ pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawKeys) -> R
     Ok(keep(decision, &row, Act::KeysWithdraw, [(Fact::ReasonGiven, command.reason.as_str().into())]))
 }
 
+/// Ends a rotation whose keys are not in force yet, when the cluster begins anew. It may have been withdrawn after the state that was
+/// restored, and its recovery shares destroyed.
+pub(crate) fn end_waiting(rows: &mut dyn Rows) -> Result<(), RowError> {
+    if let Some(row) = newest(rows)?.filter(|row| matches!(row.state, RotationState::Waits | RotationState::Approved)) {
+        ROTATIONS.write(rows, &newest_first(row.seq.0), &RotationRow { state: RotationState::Withdrawn, ..row });
+    }
+    Ok(())
+}
+
 /// Answers the record of the step, or that of the proposal where the step has none.
 pub(crate) fn step(decision: &mut Decision<'_>, command: &StepKeys) -> Result<RecordSeq, Stop> {
     decision.node()?;

@@ -3,7 +3,10 @@
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::{
     ingest::upload::{ExpireUploads, ResumeUpload, UPLOADS},
-    organisation::restore::{self as rules, RestoreOrder, RestorePlan},
+    organisation::{
+        restore::{self as rules, RestoreOrder, RestorePlan},
+        rotation::{self, NewKeys, ProposeKeys, RotationState},
+    },
 };
 use strongroom_engine::{policies, restore, succession};
 use strongroom_package::{Receipt, Trust, verify_receipt};
@@ -187,4 +190,16 @@ fn c3_disks_receipts_and_nodes_follow_and_nothing_unknown_is_debris() {
     cluster.done(&Actor::Node(LEFT), back(NodeId(1)), None);
     assert_eq!(rules::set_aside(&cluster.rows).expect("reads"), [NodeId(2)].into());
     cluster.refused(&Actor::Node(LEFT), back(NodeId(1)), None, Reason::NotFound);
+}
+
+/// It may have been withdrawn since, and its recovery shares destroyed.
+#[test]
+fn c3_a_restore_ends_a_rotation_that_waited() {
+    let mut cluster = cluster();
+    let keys = NewKeys { kek: [1; 8], log: *cluster.keys.voters[0].verifier().public() };
+    let propose = ProposeKeys { keys, reason: "a share was seen".to_owned() };
+    cluster.done(&client(Role::Ops), strongroom_custody::Command::from(propose).into(), None);
+    let order = signed(plan(&cluster), &[Role::Security, Role::Ops]);
+    Machine.apply(&mut cluster.rows, &restore::command(&order)).expect("reads").into_result().expect("begins anew");
+    assert_eq!(rotation::newest(&cluster.rows).expect("reads").map(|row| row.state), Some(RotationState::Withdrawn));
 }

@@ -13,7 +13,10 @@ use std::{
 use strongroom_custody::{
     Actor,
     disposal::erasure::{self, AttestKeys, Keeper},
-    organisation::rotation::{self, RotationState},
+    organisation::{
+        restore,
+        rotation::{self, RotationState},
+    },
 };
 use strongroom_engine::{Catalog, catalog::broken};
 use strongroom_net::pki;
@@ -43,13 +46,15 @@ pub(super) async fn run(node: Arc<Node>, rotated: PathBuf) {
 }
 
 async fn forget_old_wrapping(node: &Node, rotated: &Path) -> anyhow::Result<()> {
-    let (in_force, newest, applied) = {
+    let (in_force, newest, restored, applied) = {
         let view = node.metastore.view();
         let rows = view.rows();
-        (rotation::in_force(&*rows)?, rotation::newest(&*rows)?, rows.applied_index()?)
+        (rotation::in_force(&*rows)?, rotation::newest(&*rows)?, restore::last(&*rows)?, rows.applied_index()?)
     };
     let is_wrapping = newest.is_some_and(|row| matches!(row.state, RotationState::Wrapping(_)));
     let Some(name) = in_force.filter(|_| !is_wrapping).map(|keys| hex::encode(keys.kek)) else { return Ok(()) };
+    // A restore may bring old rows back, and the same key may be put in force again after it.
+    let name = name + restored.as_ref().map_or("", |row| row.plan.key.as_str());
     if std::fs::read_to_string(rotated).is_ok_and(|done| done == name) {
         return Ok(());
     }
