@@ -86,7 +86,10 @@ mod tests {
     fn a_piece_opens_only_unchanged_and_with_its_key() {
         let [key, other] = [1, 2].map(|byte| BackupKey::of(&KeyEncryptionKey::from_bytes([byte; 32])));
         let piece = key.seal(b"rows");
-        assert_eq!(hex::encode(&piece), "GOLDEN");
+        assert_eq!(
+            hex::encode(&piece),
+            "7a56adfb8f5220c82b142b171ca6c14a7bc247d4f4e4fb477782ff7666e0f1558d1c345c99ac42a437fa39a036d0b51dfb303115"
+        );
         assert_eq!(piece.len() as u64, sealed_bytes(4));
         assert_eq!(key.open(&mut piece.clone()), Some(&b"rows"[..]));
         assert_eq!(other.open(&mut piece.clone()), None);

@@ -296,7 +296,7 @@ commands! {
     242 ForgetFolder(ForgetFolder) BackupForget [], backups::forget => Recorded;
     243 NoteStrays(NoteStrays) StrayNote [], strays::note => Recorded;
     244 AdoptStrays(Box<AdoptStrays>) StrayAdopt [], strays::adopt => Recorded;
-    245 DisposeStrays(DisposeStrays) StrayDispose [], strays::dispose => Recorded;
+    245 DisposeStrays(DisposeStrays) StrayDispose [items ..ERASE_TARGETS_MAX], strays::dispose => Recorded;
     195 ReleaseSlots(ReleaseSlots) SlotRelease [], erasure::release => Recorded;
     207 NoteCertificate(NoteCertificate) CertificateRenew
         {note => []; Node = note.node.to_string()}, certificates::note => Recorded;

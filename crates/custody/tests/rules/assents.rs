@@ -52,6 +52,8 @@ fn what_is_signed_is_what_ends_retention_opens_footage_or_says_who_may() {
         Act::DisposalCloseLost,
         Act::CaseArchive,
         Act::QuarantineRelease,
+        Act::StrayAdopt,
+        Act::StrayDispose,
     ];
     let known: BTreeSet<_> = expected.map(Act::name).into_iter().collect();
     assert!(acts.is_subset(&known), "{acts:?}");

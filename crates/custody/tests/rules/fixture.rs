@@ -711,6 +711,7 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         Command::BindCase(bind) => bind.items.iter().take(limits::BATCH_ITEMS_MAX).copied().collect(),
         Command::PlaceHold(place) => place.scope.items.iter().take(limits::BATCH_ITEMS_MAX).copied().collect(),
         Command::ProposeCorrection(propose) => propose.mistake.item().into_iter().collect(),
+        Command::DisposeStrays(dispose) => dispose.items.iter().take(limits::ERASE_TARGETS_MAX).copied().collect(),
         Command::ProposeDisposal(propose) => {
             propose.items.iter().take(limits::DISPOSAL_ITEMS_MAX).map(|proposed| proposed.item).collect()
         }
@@ -758,7 +759,6 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         | Command::ForgetFolder(_)
         | Command::NoteStrays(_)
         | Command::AdoptStrays(_)
-        | Command::DisposeStrays(_)
         | Command::SteerScrub(_) => Vec::new(),
         Command::OfferDevice(_)
         | Command::AnswerOffer(_)
