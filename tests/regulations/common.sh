@@ -157,6 +157,8 @@ record() {
 watch() {
     local who=$1 file=$2 address=''
     shift 2
+    # Emptied here: the loop may read it before the player has opened it.
+    : >"$folder/view"
     "$binary" --as "$who" --output json view "$@" >"$folder/view" 2>"$folder/stderr" &
     player=$!
     for _ in $(seq 600); do
