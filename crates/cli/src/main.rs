@@ -19,7 +19,6 @@ mod receipts;
 mod session;
 mod shown;
 mod signals;
-mod signing;
 
 use std::ffi::OsString;
 use std::io::Write as _;

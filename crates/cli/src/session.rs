@@ -11,13 +11,13 @@ use strongroom_client::{Client, ClientSettings, Confirm, Context, MetNodes};
 use strongroom_proto::admin::{AgencyWords, ListWordsRequest};
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_types::{ItemId, Reason, Refusal};
+use strongroom_words::signing;
 
 use crate::commands::RENEW_BEFORE_MS;
 use crate::failure::Failure;
 use crate::lang::{Lang, agency, office};
 use crate::output::{Format, Output};
 use crate::shown::time;
-use crate::signing;
 
 /// Where help shows them: apart from what a command has of its own.
 const COMMON: &str = "Common options";

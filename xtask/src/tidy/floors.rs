@@ -15,7 +15,7 @@ enum Floor {
 }
 
 /// The table of ARCHITECTURE.md.
-const FLOORS: [(&str, Floor); 19] = [
+const FLOORS: [(&str, Floor); 20] = [
     ("strongroom-types", Floor::At(0)),
     ("strongroom-proto", Floor::At(1)),
     ("strongroom-codec", Floor::At(1)),
@@ -24,6 +24,7 @@ const FLOORS: [(&str, Floor); 19] = [
     ("strongroom-topology", Floor::At(1)),
     ("strongroom-shardstore", Floor::At(2)),
     ("strongroom-package", Floor::At(2)),
+    ("strongroom-words", Floor::At(2)),
     ("strongroom-engine", Floor::At(3)),
     ("strongroom-net", Floor::At(3)),
     ("strongroom-metastore", Floor::At(4)),

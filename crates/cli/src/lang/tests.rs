@@ -1,9 +1,13 @@
 //! Checks that every text for people has its Chinese, and that no Chinese text is left without its English.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
 
 use clap::CommandFactory as _;
 use strongroom_custody::base::record::Fact;
+use strongroom_custody::rulebook::{profile::Profile, words};
+use strongroom_proto::admin::{AgencyWords, Word};
+use strongroom_words::WORDS;
 
 use super::sources::Literal;
 use super::*;
@@ -89,7 +93,7 @@ fn all_help_has_its_chinese() {
 }
 
 /// Crates whose messages reach people. Messages of other crates are only for the logs of nodes.
-const SPEAKING: [&str; 13] = [
+const SPEAKING: [&str; 14] = [
     "types",
     "proto",
     "codec",
@@ -102,6 +106,7 @@ const SPEAKING: [&str; 13] = [
     "node",
     "metastore",
     "ledger",
+    "words",
     "cli",
 ];
 /// Of these also what their error types say.
@@ -113,7 +118,7 @@ fn is_message(name: &str, literal: &Literal) -> bool {
     let is_talk = ["expect", "tracing", "debug!", "info!", "warn!", "error!", "assert"].into_iter().any(is_in);
     let is_told = is_in("Refusal::")
         || (ERRORS_SHOWN.contains(&name) && literal.within.iter().any(|within| within == "error"))
-        || (name == "cli" && ["Failure::", "Self::failed", "hint", "tell"].into_iter().any(is_in));
+        || (["cli", "words"].contains(&name) && ["Failure::", "Self::failed", "hint", "tell"].into_iter().any(is_in));
     let is_statement =
         ["let message =", "let remedy =", "let hint ="].iter().any(|start| literal.before.contains(start));
     // Commands that people are to type are the same in both languages.
@@ -270,6 +275,24 @@ fn what_is_shown_is_said_and_what_people_typed_stays() {
     }
 }
 
+/// Every agency whose profile is here.
+pub(super) fn agencies() -> Vec<AgencyWords> {
+    let profiles = [
+        include_str!("../../../../profiles/qidong-chengguan.toml"),
+        include_str!("../../../../profiles/renfang.toml"),
+        include_str!("../../../../profiles/shier-shi-zhujian.toml"),
+        include_str!("../../../../profiles/xiamen-chengguan.toml"),
+        include_str!("../../../../profiles/neiqiu-weijian.toml"),
+    ];
+    let agency = |toml| {
+        let profile = Profile::from_toml(toml).expect("a profile");
+        let word = |word: words::Word| Word { of: word.of.name().to_owned(), code: word.code, words: word.words };
+        let words = words::of(&profile).into_iter().map(word).collect();
+        AgencyWords { profile: profile.name.to_string(), unit_ids: vec![String::new()], words }
+    };
+    profiles.into_iter().map(agency).collect()
+}
+
 /// What nodes said in the tests of the rules, each kind of message once, with the values that it had there.
 const HEARD: &str = include_str!("heard.txt");
 
@@ -280,7 +303,7 @@ const NAMES: &str = "recorder station custodian unit-head legal archivist approv
 
 #[test]
 fn what_nodes_say_is_chinese_throughout() {
-    agency::learn_by(agency::tests::all);
+    agency::learn_by(agencies);
     let mixed = HEARD.lines().filter_map(|heard| {
         let said = Lang::Zh.say(heard);
         let english = strongroom_testkit::chinese::english_in(&said, NAMES)?;
@@ -295,7 +318,7 @@ fn every_fact_of_a_record_has_its_chinese_name() {
     let is_told =
         |fact: &Fact| is_chinese(&Lang::Zh.name("facts", fact.name())) || NAMES_OF_SUMS.contains(&fact.name());
     let missing: Vec<_> = Fact::ALL.into_iter().filter(|fact| !is_told(fact)).map(Fact::name).collect();
-    assert!(missing.is_empty(), "lang.rs has no word for {missing:?}");
+    assert!(missing.is_empty(), "the crate `words` has no word for {missing:?}");
 }
 
 /// Digests are called what they are called everywhere.
@@ -304,7 +327,7 @@ const NAMES_OF_SUMS: [&str; 2] = ["blake3", "sha256"];
 /// What records say of themselves, as trails show it.
 #[test]
 fn a_trail_is_told_without_codes() {
-    agency::learn_by(agency::tests::all);
+    agency::learn_by(agencies);
     let facts = serde_json::json!({ "facts": {
         "activity": "A-1", "activity_kind": "patrol_inspection", "basis": "activity A-1", "call": "item.seal",
         "cause": "device_fault", "complete": "true", "field": "activity_ended", "finding": "LATE_INGEST",

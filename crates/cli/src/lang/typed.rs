@@ -183,7 +183,7 @@ mod tests {
 
     #[test]
     fn an_office_is_known_by_what_each_text_calls_it() {
-        for agency in super::super::agency::tests::all() {
+        for agency in super::super::tests::agencies() {
             for word in agency.words.iter().filter(|word| word.of == "role") {
                 assert_eq!(office(&word.words), Some(word.code.as_str()), "{}: {}", agency.profile, word.words);
             }

@@ -17,6 +17,7 @@ use strongroom_node::{
     offline::{self, Planning, Survey, Wanted},
 };
 use strongroom_types::NodeId;
+use strongroom_words::signing;
 use zeroize::Zeroizing;
 
 use crate::clock;
@@ -26,7 +27,6 @@ use crate::founding::home::{Home, read_seed};
 use crate::founding::letter::Letter;
 use crate::founding::restore::RestoreFile;
 use crate::session::{Globals, Usual};
-use crate::signing;
 
 /// What can be done once most voters are lost.
 #[derive(Debug, Subcommand)]

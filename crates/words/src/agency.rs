@@ -14,12 +14,12 @@ static ASK: OnceLock<Ask> = OnceLock::new();
 static TOLD: OnceLock<Agencies> = OnceLock::new();
 
 /// Sets how to ask the cluster. A command talks to one cluster, so only the first call counts.
-pub(crate) fn learn_by(ask: impl Fn() -> Vec<AgencyWords> + Send + Sync + 'static) {
+pub fn learn_by(ask: impl Fn() -> Vec<AgencyWords> + Send + Sync + 'static) {
     let _ = ASK.set(Box::new(ask));
 }
 
 /// The word for a code of one of these kinds.
-pub(crate) fn word(of: &[Of], code: &str, whose: &[&str]) -> Option<&'static str> {
+pub fn word(of: &[Of], code: &str, whose: &[&str]) -> Option<&'static str> {
     told().word(of, code, whose)
 }
 
@@ -75,7 +75,7 @@ impl Agencies {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+mod tests {
     use strongroom_custody::rulebook::profile::Profile;
 
     use super::*;
@@ -87,22 +87,10 @@ pub(super) mod tests {
         AgencyWords { profile: profile.name.to_string(), unit_ids: vec![unit.to_owned()], words }
     }
 
-    /// Every agency whose profile is here.
-    pub(in super::super) fn all() -> Vec<AgencyWords> {
-        let profiles = [
-            include_str!("../../../../profiles/qidong-chengguan.toml"),
-            include_str!("../../../../profiles/renfang.toml"),
-            include_str!("../../../../profiles/shier-shi-zhujian.toml"),
-            include_str!("../../../../profiles/xiamen-chengguan.toml"),
-            include_str!("../../../../profiles/neiqiu-weijian.toml"),
-        ];
-        profiles.into_iter().map(|toml| agency(toml, "")).collect()
-    }
-
     #[test]
     fn each_agency_has_its_words_and_an_office_with_two_names_has_none() {
-        let qidong = agency(include_str!("../../../../profiles/qidong-chengguan.toml"), "U1");
-        let xiamen = agency(include_str!("../../../../profiles/xiamen-chengguan.toml"), "U2");
+        let qidong = agency(include_str!("../../../profiles/qidong-chengguan.toml"), "U1");
+        let xiamen = agency(include_str!("../../../profiles/xiamen-chengguan.toml"), "U2");
         let (one, both) = (Agencies::new(vec![qidong.clone()]), Agencies::new(vec![qidong, xiamen]));
         assert_eq!(one.word(&[Of::Role], "legal", &[]), Some("局法制科"));
         assert_eq!(both.word(&[Of::Role], "legal", &[]), None);

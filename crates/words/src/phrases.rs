@@ -84,13 +84,11 @@ impl Phrases {
     }
 
     /// The English of every line.
-    #[cfg(test)]
     pub(super) fn english(&self) -> impl Iterator<Item = String> {
         self.0.iter().map(|phrase| phrase.english.join("{}"))
     }
 
     /// Every line whose Chinese names a value that its English does not have.
-    #[cfg(test)]
     pub(super) fn torn(&self) -> Vec<String> {
         let is_torn = |phrase: &&Phrase| {
             let mut next = 0;

@@ -8,7 +8,6 @@ use strongroom_types::{Reason, UnixMillis};
 
 use super::agency;
 use super::phrases::Phrases;
-use crate::parse::length;
 
 const SENTENCES: &str = include_str!("sentences.txt");
 const VALUES: &str = include_str!("values.txt");
@@ -76,7 +75,7 @@ fn sections(text: &'static str) -> Vec<Section> {
 }
 
 /// A message, hint or answer. One that was put together of several is said part by part; what people wrote stays as it is.
-pub(super) fn said(text: &str) -> String {
+pub fn said(text: &str) -> String {
     known(text).unwrap_or_else(|| text.split('\n').map(line).collect::<Vec<_>>().join("\n"))
 }
 
@@ -95,7 +94,7 @@ fn line(text: &str) -> String {
 }
 
 /// A cell under `head`, which may be named `table.head`. Only what is expected there is said: a person may be called `legal`.
-pub(super) fn value(head: &str, text: &str) -> String {
+pub fn value(head: &str, text: &str) -> String {
     let name = head.rsplit_once('.').map_or(head, |(_, name)| name);
     if LENGTHS.contains(&name) {
         return span(text);
@@ -120,7 +119,7 @@ pub(super) fn value(head: &str, text: &str) -> String {
 }
 
 /// The code among `known` that is shown by this word, or by words of which it is a part that no other's have.
-pub(super) fn code(known: &[String], said: &str) -> Option<String> {
+pub fn code(known: &[String], said: &str) -> Option<String> {
     let named = |fits: &dyn Fn(&str) -> bool| {
         let shown =
             |code: &str| Tables::get().sections.iter().any(|section| section.words.word(code).is_some_and(fits));
@@ -132,7 +131,7 @@ pub(super) fn code(known: &[String], said: &str) -> Option<String> {
 }
 
 /// A value of the command line by the word that may be typed for it.
-pub(super) fn word_for(code: &str) -> &str {
+pub fn word_for(code: &str) -> &str {
     Tables::get().sections.iter().find_map(|section| section.words.word(code)).unwrap_or(code)
 }
 
@@ -285,10 +284,12 @@ fn parts(time: UnixMillis) -> (String, String) {
 
 /// A length of time such as `3d4h`.
 fn span(text: &str) -> String {
+    const UNITS: [char; 4] = ['d', 'h', 'm', 's'];
     if let Some(ms) = text.strip_suffix(" ms") {
         return format!("{ms} 毫秒");
     }
-    if length(text).is_err() {
+    let is_part = |part: &str| part.strip_suffix(UNITS).is_some_and(|count| count.parse::<i64>().is_ok());
+    if !text.split_inclusive(UNITS).all(is_part) {
         return text.to_owned();
     }
     let named = [('d', "天"), ('h', "小时"), ('m', "分钟"), ('s', "秒")];
@@ -296,18 +297,15 @@ fn span(text: &str) -> String {
 }
 
 /// The English of every sentence of our own, and those whose Chinese is torn.
-#[cfg(test)]
-pub(super) fn sentences() -> (std::collections::BTreeSet<String>, Vec<String>) {
+pub fn sentences() -> (std::collections::BTreeSet<String>, Vec<String>) {
     let own = SENTENCES.split(OTHERS).next().unwrap_or_default();
     (Phrases::read(own.lines()).english().collect(), Phrases::read(SENTENCES.lines()).torn())
 }
 
 /// Every word that stands under some head.
-#[cfg(test)]
-pub(super) fn words() -> std::collections::BTreeSet<String> {
+pub fn words() -> std::collections::BTreeSet<String> {
     Tables::get().sections.iter().flat_map(|section| section.words.english()).collect()
 }
 
 /// From this line on the English is put together from pieces, or that of a library.
-#[cfg(test)]
 const OTHERS: &str = "\n# Not in one piece in the code\n";

@@ -29,12 +29,12 @@ impl<'a> Lines<'a> {
 }
 
 /// The items that the assent `text` is about.
-pub(crate) fn items(text: &str) -> Vec<ItemId> {
+pub fn items(text: &str) -> Vec<ItemId> {
     text.lines().filter_map(|line| line.strip_prefix("item ")?.parse().ok()).collect()
 }
 
 /// What signing the assent `text` does, and what follows, sentence by sentence.
-pub(crate) fn told(text: &str) -> Vec<String> {
+pub fn told(text: &str) -> Vec<String> {
     let mut told = Vec::new();
     let mut tell = |sentence: String| told.push(sentence);
     let lines = Lines(text.lines().filter_map(|line| line.split_once(' ')).collect());
@@ -218,7 +218,7 @@ mod tests {
     use strongroom_types::{Assent, BatchId, ClusterId, RequestId};
 
     use super::*;
-    use crate::lang::Lang;
+    use crate::Lang;
 
     fn zh(assent: &Assent) -> String {
         let text = assent.text(ClusterId::new([1; 16]), &"k".parse().expect("a key"), UnixMillis(7));
