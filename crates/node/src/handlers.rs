@@ -24,6 +24,7 @@ mod profile;
 mod record;
 mod report;
 mod request;
+mod samples;
 mod secret;
 mod service;
 mod wire;
@@ -48,6 +49,8 @@ use strongroom_topology::NodeState;
 use strongroom_types::limits;
 use tonic::service::Routes;
 use tonic_health::pb::health_server::{Health, HealthServer};
+
+pub(crate) use samples::sample;
 
 use crate::{edge::Edge, node::Node, unknown};
 

@@ -21,6 +21,7 @@ mod placement;
 mod repair;
 mod rollback;
 mod rotation;
+mod samples;
 mod scrub;
 mod serving;
 mod strays;
@@ -111,6 +112,7 @@ pub(crate) fn start(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: Heal
     jobs.spawn("forgetting", forgetting::run(Arc::clone(node), config.meta_dir.with_file_name("rotated")));
     jobs.spawn("rotation", rotation::run(Arc::clone(node), config.clone()));
     jobs.spawn("gauges", gauges::run(Arc::clone(node)));
+    jobs.spawn("samples", samples::run(Arc::clone(node)));
     jobs.spawn("certificates", certificates::run(Arc::clone(node)));
     jobs.spawn("serving", serving::run(Arc::clone(node), health));
     jobs.once("checkpoints", Arc::clone(&node.catalog).publish_checkpoints(jobs.stop_signal()));

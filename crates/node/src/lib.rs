@@ -41,6 +41,7 @@ mod refusals;
 mod renewal;
 mod room;
 mod rotation;
+mod samples;
 
 pub mod clock;
 pub mod key_files;

@@ -39,6 +39,7 @@ use crate::{
     ready::Ready,
     renewal::Renewing,
     room::{Room, VotersRoom},
+    samples::Samples,
 };
 
 /// A running node.
@@ -65,6 +66,7 @@ pub(crate) struct Node {
     pub(crate) fingerprint: String,
     pub(crate) directory: Arc<Directory>,
     pub(crate) beats: Beats,
+    pub(crate) samples: Samples,
     pub(crate) clock_key: ClockKey,
     pub(crate) history: History,
     pub(crate) settled: Settled,

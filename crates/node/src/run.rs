@@ -48,6 +48,7 @@ use crate::{
     refusals::Refusals,
     renewal::Renewing,
     room::{Door, Room, VotersRoom},
+    samples::Samples,
 };
 
 /// Streams under way at the end have this long.
@@ -288,6 +289,7 @@ async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
         fingerprint,
         directory,
         beats: Beats::default(),
+        samples: Samples::at(config.meta_dir.with_file_name("samples")),
         clock_key,
         history: History::default(),
         settled: Settled::default(),

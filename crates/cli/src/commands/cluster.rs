@@ -13,7 +13,7 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use strongroom_client::Client;
 use strongroom_proto::cluster::{
-    AdvanceClockRequest, DiskStatus, ListScrubsRequest, ListScrubsResponse, ListVoterChangesRequest, NodeStatus,
+    AdvanceClockRequest, DiskStatus, ListSamplesRequest, ListScrubsRequest, ListScrubsResponse, ListVoterChangesRequest, NodeStatus,
     Outage, PlanVoterRequest, PlanVoterResponse, ProposeVoterRequest, ShowClockRequest, ShowClockResponse,
     ShowStatusResponse, SteerScrubRequest, WithdrawVoterRequest,
 };
@@ -54,6 +54,14 @@ pub(crate) enum Cluster {
     Status,
     /// The compliance clock, how far it is from the wall clocks, and why
     Clock,
+    /// Figures of the whole cluster over time, as one node saw them: disks, ingest, repair, clock and checkpoints
+    ///
+    /// Example: strongroom cluster samples --for 365d --output csv
+    Samples {
+        /// For how long, such as 8h
+        #[arg(long = "for", value_name = "LENGTH", value_parser = length, default_value = "1h")]
+        span_ms: i64,
+    },
     /// How far each disk has been read again, shard by shard, and what was found
     ///
     /// Every shard is read within a month by itself, and what is bad is repaired. `start` has all disks read now.
@@ -204,6 +212,21 @@ impl Cluster {
             Self::Machine(machine) => machine.run(globals, &client).await,
             Self::Status => show_status(globals, &client.show_status().await?),
             Self::Clock => show_clock(globals, &client.ask(ShowClockRequest {}).await?),
+            Self::Samples { span_ms } => {
+                let samples = client.ask(ListSamplesRequest { span_ms }).await?.samples;
+                let columns = [
+                    "at",
+                    "shards=used_bytes",
+                    "room left=free_bytes",
+                    "ingest=ingested_bytes",
+                    "still to move=moving_bytes",
+                    "bad shards",
+                    "clock behind wall=clock_lag_ms",
+                    "receipts wait=checkpoint_lag_ms",
+                    "silent nodes",
+                ];
+                globals.output().things(&samples.iter().map(json::of).collect::<Vec<_>>(), &columns)
+            }
             Self::Scrub { step: None } => show_scrubs(globals, &client.ask(ListScrubsRequest {}).await?),
             Self::Scrub { step: Some(step) } => {
                 let (rest_ms, reason) = match step {

@@ -24,7 +24,7 @@ use strongroom_proto::catalog::{
 };
 use strongroom_proto::cluster::{
     AdvanceClockRequest, ApplyPlanRequest, ApproveKeysRequest, ApproveNodeRequest, ApproveVoterRequest,
-    ChangeMachineRequest, ListAdmissionsRequest, ListScrubsRequest, ListVoterChangesRequest, PlanMachineRequest,
+    ChangeMachineRequest, ListAdmissionsRequest, ListSamplesRequest, ListScrubsRequest, ListVoterChangesRequest, PlanMachineRequest,
     PlanStopRequest, PlanVoterRequest, ProposeKeysRequest, ProposeNodeRequest, ProposeVoterRequest, ShowClockRequest,
     ShowKeysRequest, ShowRepairRequest, ShowStatusRequest, SteerScrubRequest, WithdrawKeysRequest, WithdrawNodeRequest,
     WithdrawVoterRequest,
@@ -814,6 +814,9 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
             reason: "a test".to_owned(),
         }),
         row("/strongroom.cluster.v1.ClusterService/ListScrubs", Act::ClusterStatus, |_| ListScrubsRequest {}),
+        row("/strongroom.cluster.v1.ClusterService/ListSamples", Act::ClusterStatus, |_| ListSamplesRequest {
+            span_ms: 60_000,
+        }),
         row("/strongroom.cluster.v1.ClusterService/SteerScrub", Act::ScrubSteer, |key| SteerScrubRequest {
             idempotency_key: key,
             rest_ms: 1,

@@ -36,7 +36,9 @@ use strongroom_proto::cluster::{
     ShowClockRequest, ShowClockResponse, ShowRepairRequest, ShowStatusRequest, ShowStatusResponse, SteerScrubRequest,
     VolumeStatus, VoterChange, WithdrawNodeRequest, WithdrawVoterRequest, cluster_service_server::ClusterService,
 };
-use strongroom_proto::cluster::{ApproveKeysRequest, ProposeKeysRequest, ShowKeysRequest, WithdrawKeysRequest};
+use strongroom_proto::cluster::{
+    ApproveKeysRequest, ListSamplesRequest, ProposeKeysRequest, ShowKeysRequest, WithdrawKeysRequest,
+};
 use strongroom_topology::{
     Hindrance, NodeRow, NodeState, Part, RepairRow, ScrubCounts, ScrubPlace, ScrubRow, VolumeRow, VolumeState, faults,
     read, scrubs, voters as topology_voters,
@@ -46,7 +48,7 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
-use super::{keys, machines, service::service, wire::text};
+use super::{keys, machines, samples, service::service, wire::text};
 use crate::{
     edge::{Caller, Look},
     jobs,
@@ -90,7 +92,10 @@ service! { ClusterService, caller, asked;
         let unanswered = jobs::unanswered(&caller.edge.node).await;
         caller.look(Act::ClusterStatus, asked, |look, asked| machines::stop(look, asked, unanswered)).await?
     };
-    show_repair(ShowRepairRequest) => caller.look(Act::ClusterStatus, asked, |look, _| machines::repair(look)).await?;
+    show_repair(ShowRepairRequest) => {
+        caller.look(Act::ClusterStatus, asked, |look, _| machines::repair(look.node, look.rows)).await?
+    };
+    list_samples(ListSamplesRequest) => caller.look(Act::ClusterStatus, asked, samples::list).await?;
     list_voter_changes(ListVoterChangesRequest) => caller.look(Act::ClusterStatus, asked, voter_changes).await?;
     list_scrubs(ListScrubsRequest) => caller.look(Act::ClusterStatus, asked, shown_scrubs).await?;
     steer_scrub(SteerScrubRequest) records SteerScrub { rest_ms: asked.rest_ms, reason: asked.reason };

@@ -219,8 +219,7 @@ fn lasts_ms(bytes: u64, rate: u64) -> u64 {
     bytes.saturating_mul(1000).checked_div(rate).unwrap_or(0)
 }
 
-pub(super) fn repair(look: &Look<'_>) -> Result<ShowRepairResponse, Stop> {
-    let Look { rows, node, .. } = *look;
+pub(super) fn repair(node: &Node, rows: &dyn Rows) -> Result<ShowRepairResponse, Stop> {
     let moves: Vec<_> = moves::coming(rows)?.iter().map(|row| moving(node, rows, row)).collect::<Result<_, _>>()?;
     let seen = jobs::seen(node);
     let waiting = moves::waiting(rows, &seen)?;

@@ -1,0 +1,61 @@
+//! The figures that operators see over time.
+
+use strongroom_custody::base::{clock, step::Stop};
+use strongroom_engine::machine::CHECKPOINT;
+use strongroom_proto::{
+    cluster::{ListSamplesRequest, ListSamplesResponse, Sample},
+    peer::PingDisk,
+};
+use strongroom_topology::{NodeState, faults, read};
+use strongroom_types::{
+    RecordSeq, UnixMillis, limits,
+    rows::{RowError, Rows},
+};
+
+use super::{machines, record};
+use crate::{
+    edge::Look,
+    node::{Node, REMOVED},
+};
+
+pub(super) fn list(look: &Look<'_>, asked: ListSamplesRequest) -> Result<ListSamplesResponse, Stop> {
+    let now = sample(look.node, look.rows)?;
+    let mut samples = look.node.samples.before(UnixMillis(now.at_unix_ms), asked.span_ms);
+    samples.push(now);
+    Ok(ListSamplesResponse { samples })
+}
+
+/// The cluster as this node sees it now.
+pub(crate) fn sample(node: &Node, rows: &dyn Rows) -> Result<Sample, Stop> {
+    let (clock, nodes) = (clock::read(rows)?, read::nodes(rows)?);
+    // Not held to the newest tick: there are no ticks while there is no majority, and that time is to be seen.
+    let now = node.system.clock.wall().plus_ms(clock.trial_ms);
+    let living = nodes.iter().filter(|row| row.state != NodeState::Removed);
+    let answers = living.filter_map(|row| node.beats.fresh(row.id, node.boottime_ms()));
+    let disks: Vec<_> = answers.flat_map(|answer| answer.disks).filter(|disk| disk.state != REMOVED).collect();
+    let sum = |bytes: fn(&PingDisk) -> u64| disks.iter().map(bytes).fold(0, u64::saturating_add);
+    let cosigned = CHECKPOINT.read(rows, &())?.map_or(0, |row| row.size);
+    let waiting = record::read(rows, RecordSeq(cosigned))?;
+    Ok(Sample {
+        at_unix_ms: now.0,
+        used_bytes: sum(|disk| disk.used_bytes),
+        free_bytes: sum(|disk| disk.free_bytes),
+        total_bytes: sum(|disk| disk.total_bytes),
+        ingested_bytes: ingested_bytes(rows)?,
+        moving_bytes: machines::repair(node, rows)?.left_bytes,
+        bad_shards: faults::queued(rows)?,
+        clock_lag_ms: clock.unexplained_ms(),
+        checkpoint_lag_ms: waiting.map_or(0, |(_, record)| now.since_ms(record.wall).max(0)),
+        silent_nodes: machines::silent(node, &nodes).len() as u64,
+    })
+}
+
+fn ingested_bytes(rows: &dyn Rows) -> Result<u64, RowError> {
+    let (mut bytes, mut after) = (0, None);
+    loop {
+        let page = read::volumes(rows, after, limits::PAGE_ROWS_MAX)?;
+        let Some(last) = page.last() else { return Ok(bytes) };
+        after = Some(last.id);
+        bytes = page.iter().map(|volume| volume.user_bytes).fold(bytes, u64::saturating_add);
+    }
+}
