@@ -9,7 +9,7 @@
 //! that are there, and spends no second use, unless the session has ended meanwhile: it lasts a day. A file under its final name has had its length, BLAKE3 and SHA-256
 //! compared with what the cluster granted; whatever else comes is thrown away.
 
-mod name;
+pub mod name;
 mod paper;
 mod part;
 

@@ -12,6 +12,7 @@
 
 mod reading;
 mod receipt;
+mod relay;
 mod station;
 mod wire;
 

@@ -13,6 +13,7 @@ pub mod error;
 mod call;
 mod decision;
 
+pub mod media;
 pub mod reading;
 
 pub mod backup;

@@ -183,7 +183,7 @@ impl Ingest {
             recorded_end: self.recorded_end.unwrap_or(end),
             activity: self.activity.clone(),
             labels: self.labels.iter().cloned().collect::<BTreeMap<_, _>>(),
-            media_type: self.media_type.or_else(|| media_type_of(file)),
+            media_type: self.media_type.or_else(|| strongroom_client::media::of_file(file)),
             device_proof: self.device_proof(file)?,
         })
     }
@@ -316,20 +316,6 @@ fn unix_millis(time: SystemTime) -> UnixMillis {
     match time.duration_since(SystemTime::UNIX_EPOCH) {
         Ok(since) => UnixMillis(ms(since)),
         Err(before) => UnixMillis(-ms(before.duration())),
-    }
-}
-
-/// What the ending of a file's name says.
-fn media_type_of(file: &Path) -> Option<MediaType> {
-    let ending = file.extension()?.to_str()?.to_ascii_lowercase();
-    match ending.as_str() {
-        "mp4" | "mov" | "avi" | "mkv" | "ts" | "m2ts" | "mpg" | "mpeg" | "wmv" | "3gp" | "dav" => {
-            Some(MediaType::Video)
-        }
-        "wav" | "mp3" | "m4a" | "aac" | "amr" | "flac" | "ogg" | "wma" => Some(MediaType::Audio),
-        "jpg" | "jpeg" | "png" | "heic" | "tif" | "tiff" | "bmp" | "dng" => Some(MediaType::Photo),
-        "pdf" | "ofd" | "doc" | "docx" | "txt" => Some(MediaType::Document),
-        _ => None,
     }
 }
 

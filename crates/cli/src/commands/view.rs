@@ -16,7 +16,7 @@ use bytes::Bytes;
 use clap::Args;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::json;
-use strongroom_client::{Client, ClientError};
+use strongroom_client::{Client, ClientError, media};
 use strongroom_proto::access::BeginViewRequest;
 use strongroom_types::{IdempotencyKey, ItemId, RequestId, SessionId};
 use tokio::net::TcpListener;
@@ -80,7 +80,7 @@ impl View {
             session,
             item: self.item,
             size_bytes: granted.size_bytes,
-            media_type: media_type(&granted.file_name),
+            media_type: media::content_type(&granted.file_name),
             output,
         });
         let path = format!("/{}", hex::encode(system.draw::<16>()));
@@ -128,7 +128,7 @@ async fn serve(State(shown): State<Arc<Shown>>, method: Method, headers: HeaderM
     let asked = headers.get(header::RANGE).and_then(|value| value.to_str().ok());
     // Other units than bytes are as if nothing had been asked.
     let asked = asked.filter(|asked| asked.starts_with("bytes="));
-    let Some(range) = range(asked, shown.size_bytes) else {
+    let Some(range) = media::range(asked, shown.size_bytes) else {
         return refuse(StatusCode::RANGE_NOT_SATISFIABLE, shown.size_bytes);
     };
     let length = range.end - range.start;
@@ -160,64 +160,4 @@ fn refuse(code: StatusCode, size_bytes: u64) -> Response<Body> {
     let text = format!("bytes */{size_bytes}");
     response.headers_mut().insert(header::CONTENT_RANGE, text.parse().expect("digits are a header's value"));
     response
-}
-
-/// The bytes that a `Range` header asks for; none where it cannot be met. Of several ranges, which players do not ask
-/// for, none is met.
-fn range(asked: Option<&str>, size_bytes: u64) -> Option<Range<u64>> {
-    let Some(asked) = asked else { return Some(0..size_bytes) };
-    let (first, last) = asked.strip_prefix("bytes=")?.split_once('-')?;
-    let range = match (first.trim(), last.trim()) {
-        ("", suffix) => size_bytes.saturating_sub(suffix.parse().ok()?)..size_bytes,
-        (first, "") => first.parse().ok()?..size_bytes,
-        (first, last) => first.parse().ok()?..last.parse::<u64>().ok()?.saturating_add(1).min(size_bytes),
-    };
-    (range.start < range.end).then_some(range)
-}
-
-fn media_type(file_name: &str) -> &'static str {
-    let extension = file_name.rsplit_once('.').map(|(_, extension)| extension.to_ascii_lowercase());
-    match extension.as_deref() {
-        Some("mp4" | "m4v") => "video/mp4",
-        Some("mov") => "video/quicktime",
-        Some("mkv") => "video/x-matroska",
-        Some("ts" | "mts") => "video/mp2t",
-        Some("avi") => "video/x-msvideo",
-        Some("mp3") => "audio/mpeg",
-        Some("wav") => "audio/wav",
-        Some("m4a" | "aac") => "audio/aac",
-        Some("jpg" | "jpeg") => "image/jpeg",
-        Some("png") => "image/png",
-        Some(_) | None => "application/octet-stream",
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn ranges_are_those_of_http() {
-        for (asked, expected) in [
-            (None, Some(0..10)),
-            (Some("bytes=0-"), Some(0..10)),
-            (Some("bytes=3-5"), Some(3..6)),
-            (Some("bytes=3-99"), Some(3..10)),
-            (Some("bytes=-4"), Some(6..10)),
-            (Some("bytes=-99"), Some(0..10)),
-            (Some("bytes=10-"), None),
-            (Some("bytes=5-3"), None),
-            (Some("bytes=0-1,4-5"), None),
-            (Some("bytes=-0"), None),
-        ] {
-            assert_eq!(range(asked, 10), expected, "{asked:?}");
-        }
-        assert_eq!(range(None, 0), Some(0..0), "an empty original has a view, too");
-    }
-
-    #[test]
-    fn players_are_told_what_it_is() {
-        assert_eq!(media_type("a.b.MP4"), "video/mp4");
-        assert_eq!(media_type("mp4"), "application/octet-stream");
-    }
 }

@@ -20,7 +20,8 @@ const DEVICE_CHARS_MAX: usize = 20;
 const EXTENSION_CHARS_MAX: usize = 9;
 
 /// One name for each item, the same each time for the same grant.
-pub(super) fn plan(items: &[GrantedItem]) -> Vec<String> {
+#[must_use]
+pub fn plan(items: &[GrantedItem]) -> Vec<String> {
     let mut taken = HashSet::new();
     items
         .iter()

@@ -1,0 +1,103 @@
+//! Bytes that somebody else reads from a file, passed on to an open upload as they come: what the console does for a browser.
+//!
+//! It is one stream at one node, and nothing is kept here. Where it breaks off, the sender asks what is committed and sends from
+//! there. It never tells the node that the original is complete unless exactly the announced bytes came.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use bytes::Bytes;
+use strongroom_proto::ingest::upload_request::Part as Sent;
+use strongroom_proto::ingest::upload_response::Part as Told;
+use strongroom_proto::ingest::{UploadData, UploadHeader, UploadRequest, UploadResponse};
+use strongroom_types::{ItemId, limits};
+use tokio::sync::mpsc;
+use tokio_stream::{Stream, StreamExt as _};
+use tonic::{Status, Streaming};
+
+use super::wire::{self, Outgoing};
+use super::{PIECES_AHEAD, ended_early};
+use crate::call::{Attempts, Client};
+use crate::error::ClientError;
+
+/// Neither the sender nor the node is waited for longer.
+const SILENCE_MAX: Duration = Duration::from_secs(120);
+
+impl Client {
+    /// Sends `pieces`, which are the `rest` of an original up to its end. True when all of it is durable and can be sealed; false
+    /// where more or fewer bytes came, or the node needs earlier ones.
+    ///
+    /// # Errors
+    /// [`ClientError`]. The next call goes to another node where this one failed.
+    pub async fn relay(
+        &self,
+        item: ItemId,
+        rest: Range<u64>,
+        pieces: &mut (dyn Stream<Item = Bytes> + Send + Unpin),
+    ) -> Result<bool, ClientError> {
+        let endpoint = self.endpoint()?;
+        let channel = self.upload_channel(&endpoint)?;
+        let (send, requests) = mpsc::channel(PIECES_AHEAD);
+        send.try_send(message(Sent::Header(UploadHeader { item_id: item.into() }))).expect("a new channel has room");
+        let relayed = async {
+            let mut answers = in_time(wire::upload(channel, requests)).await??;
+            let Told::Accepted(accepted) = next(&mut answers).await? else { return Err(ended_early()) };
+            if !pass_on(rest, accepted.offset_bytes, pieces, send).await? {
+                return Ok(false);
+            }
+            while !matches!(next(&mut answers).await?, Told::Received(_)) {}
+            Ok::<bool, Status>(true)
+        };
+        match relayed.await {
+            Ok(is_whole) => Ok(is_whole),
+            Err(status) => {
+                self.recover(&mut Attempts::new(Duration::ZERO, 1), &endpoint, &status).await.map(|()| false)
+            }
+        }
+    }
+}
+
+/// Sends what lies behind `wanted`: the node may have more than the sender knew. False where the sender failed.
+async fn pass_on(
+    rest: Range<u64>,
+    wanted: u64,
+    pieces: &mut (dyn Stream<Item = Bytes> + Send + Unpin),
+    send: mpsc::Sender<Outgoing>,
+) -> Result<bool, Status> {
+    if !(rest.start..=rest.end).contains(&wanted) {
+        return Ok(false);
+    }
+    let mut at = rest.start;
+    while let Ok(Some(mut piece)) = in_time(pieces.next()).await {
+        if piece.len() as u64 > rest.end - at {
+            return Ok(false);
+        }
+        let known = usize::try_from(wanted.saturating_sub(at)).unwrap_or(usize::MAX).min(piece.len());
+        at += piece.split_to(known).len() as u64;
+        while !piece.is_empty() {
+            let (offset_bytes, data) = (at, piece.split_to(piece.len().min(limits::SMALL_ORIGINAL_BYTES_MAX)));
+            at += data.len() as u64;
+            if in_time(send.send(message(Sent::Data(UploadData { offset_bytes, data })))).await?.is_err() {
+                // The node has ended the stream, and its answer says why.
+                return Ok(true);
+            }
+        }
+    }
+    if at == rest.end {
+        // A node that had everything already does not wait for this.
+        let _ = in_time(send.send(Outgoing::Finished)).await?;
+    }
+    Ok(at == rest.end)
+}
+
+fn message(part: Sent) -> Outgoing {
+    Outgoing::Message(UploadRequest { part: Some(part) })
+}
+
+async fn next(answers: &mut Streaming<UploadResponse>) -> Result<Told, Status> {
+    in_time(answers.message()).await??.and_then(|answer| answer.part).ok_or_else(ended_early)
+}
+
+async fn in_time<T>(work: impl Future<Output = T>) -> Result<T, Status> {
+    tokio::time::timeout(SILENCE_MAX, work).await.map_err(|_| Status::deadline_exceeded("the node fell silent"))
+}
