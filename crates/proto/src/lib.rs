@@ -32,6 +32,8 @@ pub use strongroom::correction::v1 as correction;
 pub use strongroom::device::v1 as device;
 pub use strongroom::disposal::v1 as disposal;
 pub use strongroom::hold::v1 as hold;
+/// Consoles, passkeys and logins.
+pub use strongroom::identity::v1 as identity;
 /// Writing originals.
 pub use strongroom::ingest::v1 as ingest;
 pub use strongroom::inspection::v1 as inspection;
@@ -59,6 +61,12 @@ pub const NODES_HEADER: &str = "strongroom-nodes";
 /// Metadata of a call that decides something: the caller's time (milliseconds since 1970, eight bytes, big-endian), then their
 /// signature over the [`strongroom_types::Assent`] of that time by the key of their certificate.
 pub const ASSENT_HEADER: &str = "strongroom-assent-bin";
+
+/// Metadata of a call that a passkey decides, in place of [`ASSENT_HEADER`]: an encoded [`identity::Assertion`].
+pub const PASSKEY_HEADER: &str = "strongroom-passkey-bin";
+
+/// Metadata of a call that a console makes for a person: the 32 bytes of their login's token.
+pub const LOGIN_HEADER: &str = "strongroom-login-bin";
 
 /// The descriptors of every service, for reflection.
 pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/strongroom.bin"));

@@ -37,13 +37,15 @@ pub fn to_refusal(status: &Status) -> Refusal {
 #[must_use]
 pub const fn code(reason: Reason) -> Code {
     match reason {
-        Reason::Unauthenticated | Reason::UnknownPrincipal => Code::Unauthenticated,
+        Reason::Unauthenticated | Reason::UnknownPrincipal | Reason::LoginEnded => Code::Unauthenticated,
         Reason::PrincipalRevoked
         | Reason::RoleNotAllowed
         | Reason::OutsideUnit
         | Reason::SamePerson
         | Reason::OutsideGrant
         | Reason::NotYourStep
+        | Reason::PasskeyRefused
+        | Reason::SignElsewhere
         | Reason::AssentMissing => Code::PermissionDenied,
         Reason::ApprovalMissing
         | Reason::ActUnspecified

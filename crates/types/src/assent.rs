@@ -22,7 +22,7 @@ use sha2::{Digest, Sha256};
 
 use crate::{
     BatchId, CaseId, ClusterId, CorrectionId, DiskId, HoldId, IdempotencyKey, ItemId, KeyHash, NodeId, PrincipalId,
-    ProfileName, RecordSeq, RemovalId, RequestId, Role, StraySlot, TreeHash, UnitId, UnixMillis, spoken,
+    ProfileName, RecordSeq, RemovalId, RequestId, Role, Sha256Digest, StraySlot, TreeHash, UnitId, UnixMillis, spoken,
 };
 
 /// Stands for every unit, act or profile.
@@ -55,6 +55,24 @@ impl Assent {
     #[must_use]
     pub const fn act(&self) -> &'static str {
         self.act
+    }
+
+    /// The lines after the act, each as name and value.
+    #[must_use]
+    pub fn lines(&self) -> &[(&'static str, String)] {
+        &self.lines
+    }
+
+    /// What it is about, such as `DSP-7`: the value of the first line after the act.
+    #[must_use]
+    pub fn subject(&self) -> &str {
+        self.lines.first().map_or("", |(_, value)| value)
+    }
+
+    /// The values of its `role` lines.
+    #[must_use]
+    pub fn roles(&self) -> Vec<String> {
+        self.lines.iter().filter(|(name, _)| *name == "role").map(|(_, role)| role.clone()).collect()
     }
 
     /// The text that is signed at `time`: UTF-8, a line feed after each line.
@@ -163,6 +181,34 @@ impl Assent {
     #[must_use]
     pub fn rotate_principal(principal: &PrincipalId, key: &KeyHash) -> Self {
         Self::of("principal.rotate").about("principal", principal).about("public-key", key)
+    }
+
+    /// Says where consoles are, each by its origin and its principal, and which host name passkeys are made for.
+    #[must_use]
+    pub fn set_consoles<'a>(rp_id: &str, consoles: impl IntoIterator<Item = (&'a str, &'a str)>) -> Self {
+        let consoles = consoles.into_iter().map(|(origin, principal)| format!("{origin} {principal}"));
+        Self::of("console.set").about("rp-id", rp_id).about_all("console", consoles)
+    }
+
+    /// Logs in, with the token that has this digest. The passkey itself signs at which console.
+    #[must_use]
+    pub fn open_login(token: &Sha256Digest) -> Self {
+        Self::of("login.open").about("token", token)
+    }
+
+    /// Offers a passkey for a person; signed by that passkey.
+    #[must_use]
+    pub fn offer_passkey(person: &PrincipalId, public_key: &[u8], credential: &[u8]) -> Self {
+        Self::of("passkey.offer")
+            .about("public-key", hex::encode(Sha256::digest(public_key)))
+            .about("principal", person)
+            .about("credential", hex::encode(credential))
+    }
+
+    /// Registers a passkey that a person has offered.
+    #[must_use]
+    pub fn register_passkey(person: &PrincipalId, key: &KeyHash) -> Self {
+        Self::of("passkey.register").about("public-key", key).about("principal", person)
     }
 
     #[must_use]

@@ -161,6 +161,12 @@ reasons! {
     171 SignatureInvalid "SIGNATURE_INVALID" RefusedByPolicy "接收人尚未签名，或者签名与内容不符";
     /// The person who decides did not sign it with the key of their certificate, or signed something else.
     172 AssentMissing "ASSENT_MISSING" RefusedByPolicy "此项决定须由本人以其证书密钥签署，缺少签署或者签署的不是此项决定";
+    /// The login has ended, or was never one of this console.
+    180 LoginEnded "LOGIN_ENDED" RefusedByPolicy "登录已失效，请重新登录";
+    /// The passkey is not one that counts for this person, or what it signed does not pass the checks.
+    181 PasskeyRefused "PASSKEY_REFUSED" RefusedByPolicy "通行密钥未通过核验";
+    /// This decision has to be signed at another console, or with a certificate.
+    182 SignElsewhere "SIGN_ELSEWHERE" RefusedByPolicy "此项决定须在另一控制台或者以证书签署";
 }
 
 impl fmt::Display for Reason {

@@ -45,11 +45,14 @@ pub enum Role {
     /// Secrecy office 保密办: decides on what may be a state secret; sees no footage.
     #[n(12)]
     Secrecy,
+    /// Web console 控制台: passes on the logins of people, and may do nothing itself.
+    #[n(13)]
+    Console,
 }
 
 impl Role {
     /// Every role, in stored order.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::Recorder,
         Self::Station,
         Self::Custodian,
@@ -63,7 +66,14 @@ impl Role {
         Self::Security,
         Self::Auditor,
         Self::Secrecy,
+        Self::Console,
     ];
+
+    /// Whether people have this role, and not machines.
+    #[must_use]
+    pub const fn is_person(self) -> bool {
+        !matches!(self, Self::Station | Self::Console)
+    }
 
     /// The name used in profiles, on the wire and on the command line.
     #[must_use]
@@ -82,6 +92,7 @@ impl Role {
             Self::Security => "security",
             Self::Auditor => "auditor",
             Self::Secrecy => "secrecy",
+            Self::Console => "console",
         }
     }
 }

@@ -46,8 +46,8 @@ pub trait Rows {
     fn remove(&mut self, table: TableId, key: &[u8]);
 }
 
-/// Number of a table; the first byte of its stored keys. `custody` owns 1 to 99, `topology` 100 to 149, the
-/// ledger 150 to 169, the composition (idempotency, meta) 170 to 179. From 180 on they are given out one by one.
+/// Number of a table; the first byte of its stored keys. `custody` owns 1 to 99 and 120 to 149, `topology` 100 to
+/// 119, the ledger 150 to 169, the composition (idempotency, meta) 170 to 179. From 180 on they are given out one by one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct TableId(pub u8);
 
