@@ -34,6 +34,8 @@ pub use strongroom::disposal::v1 as disposal;
 pub use strongroom::hold::v1 as hold;
 /// Consoles, passkeys and logins.
 pub use strongroom::identity::v1 as identity;
+/// What waits for somebody.
+pub use strongroom::inbox::v1 as inbox;
 /// Writing originals.
 pub use strongroom::ingest::v1 as ingest;
 pub use strongroom::inspection::v1 as inspection;
@@ -49,6 +51,8 @@ pub use strongroom::profile::v1 as profile;
 pub use strongroom::report::v1 as report;
 /// Requests and approvals.
 pub use strongroom::request::v1 as request;
+/// Finding items.
+pub use strongroom::search::v1 as search;
 /// What may be a state secret.
 pub use strongroom::secret::v1 as secret;
 

@@ -66,6 +66,16 @@ pub const SWEEP_ROWS_MAX: usize = 1000;
 pub const PROFILE_VERSIONS_MAX: usize = 200;
 /// Most rows in one page of a list.
 pub const PAGE_ROWS_MAX: usize = 1000;
+/// Texts by which one item can be found.
+pub const CARD_LINES_MAX: usize = 160;
+/// Characters at the beginning of a text that are searched.
+pub const CARD_LINE_CHARS_MAX: usize = 256;
+/// Words of one search.
+pub const SEARCH_WORDS_MAX: usize = 8;
+/// Items that a search counts.
+pub const SEARCH_COUNT_MAX: u64 = 10_000;
+/// Entries that one list, such as that of requests, adds to an inbox.
+pub const INBOX_ENTRIES_MAX: usize = 50;
 /// Most data shards of a scheme.
 pub const DATA_SHARDS_MAX: u8 = 16;
 /// Most parity shards of a scheme.
