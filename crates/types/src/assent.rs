@@ -196,6 +196,12 @@ impl Assent {
         Self::of("login.open").about("token", token)
     }
 
+    /// Lets a person offer a passkey, with the code that has this digest.
+    #[must_use]
+    pub fn invite_passkey(person: &PrincipalId, code: &Sha256Digest) -> Self {
+        Self::of("passkey.invite").about("principal", person).about("code", code)
+    }
+
     /// Offers a passkey for a person; signed by that passkey.
     #[must_use]
     pub fn offer_passkey(person: &PrincipalId, public_key: &[u8], credential: &[u8]) -> Self {

@@ -92,6 +92,7 @@ int_key!(
     crate::UploadEpoch
 );
 bytes_key!(crate::ItemId, crate::DiskId, crate::SessionId, crate::KeyHash, crate::NameDigest, crate::RecordingDigest);
+bytes_key!(crate::Sha256Digest);
 text_key!(
     crate::PrincipalId,
     crate::ProfileName,
