@@ -700,7 +700,8 @@ fn check_recipient(fields: &BTreeMap<String, String>, rule: &ActRule) -> Result<
 
 /// What whoever asks says of footage that leaves the agency: to what kind of recipient, by which letter and by whose hand (G8),
 /// whether or not the profile asks for it too; another authority that only looks shows its letter.
-fn asked_handed_on(act: RequestAct, rule: &ActRule) -> &'static [&'static str] {
+#[must_use]
+pub fn asked_handed_on(act: RequestAct, rule: &ActRule) -> &'static [&'static str] {
     match act {
         RequestAct::Transfer | RequestAct::Provide => &[RECIPIENT_KIND, LETTER_NO, AGENT_ID],
         RequestAct::View if !rule.recipients.is_empty() => &[RECIPIENT_KIND, LETTER_NO],
