@@ -6,7 +6,7 @@
 
 use std::fmt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -172,6 +172,8 @@ pub struct CertificateFiles {
     certificate: PathBuf,
     key: PathBuf,
     current: RwLock<Current>,
+    /// Held while the files are read or replaced, so that a slow reader cannot bring the former certificate back.
+    turn: Mutex<()>,
 }
 
 struct Current {
@@ -197,7 +199,12 @@ impl CertificateFiles {
     /// [`TlsError`] where a file cannot be read, does not parse, or the two do not belong together.
     pub fn open(certificate: &Path, key: &Path) -> Result<Arc<Self>, TlsError> {
         let current = load(certificate, key)?;
-        Ok(Arc::new(Self { certificate: certificate.to_owned(), key: key.to_owned(), current: RwLock::new(current) }))
+        Ok(Arc::new(Self {
+            certificate: certificate.to_owned(),
+            key: key.to_owned(),
+            current: RwLock::new(current),
+            turn: Mutex::default(),
+        }))
     }
 
     /// Reads the files again. Where they cannot be used, or are half replaced, the old certificate goes on being shown.
@@ -205,6 +212,11 @@ impl CertificateFiles {
     /// # Errors
     /// [`TlsError`] as for [`open`](Self::open).
     pub fn reload(&self) -> Result<Reloaded, TlsError> {
+        let _turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
+        self.read_again()
+    }
+
+    fn read_again(&self) -> Result<Reloaded, TlsError> {
         let new = load(&self.certificate, &self.key)?;
         let mut current = self.current.write().unwrap_or_else(PoisonError::into_inner);
         if current.certificate_pem == new.certificate_pem {
@@ -248,9 +260,10 @@ impl CertificateFiles {
     /// [`TlsError`] where a file cannot be written or used; the old pair is then shown as before.
     pub fn replace(&self, certificate_pem: &str, key: &PrivateKeyPem) -> Result<Reloaded, TlsError> {
         let unwritten = |source| TlsError::Replace { path: self.certificate.clone(), source };
+        let _turn = self.turn.lock().unwrap_or_else(PoisonError::into_inner);
         write_private(&next(&self.key), key).map_err(unwritten)?;
         write_public(&self.certificate, certificate_pem).map_err(unwritten)?;
-        self.reload()
+        self.read_again()
     }
 
     /// What the certificate in use says.

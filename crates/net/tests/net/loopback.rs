@@ -192,6 +192,26 @@ async fn a_new_key_and_its_certificate_are_put_in_place_also_after_that_was_brok
     CertificateFiles::open(&certificate, &key).expect("they belong together");
 }
 
+#[test]
+fn a_certificate_is_renewed_while_its_files_are_watched() {
+    let pki = Pki::new();
+    let files = pki.server();
+    std::thread::scope(|scope| {
+        let renewing = scope.spawn(|| {
+            for days in 500..520 {
+                let new = pki.clients.issue_server("n1", &["127.0.0.1".to_owned()], Validity::days_from(NOW, days));
+                let new = new.expect("issued");
+                assert!(matches!(files.replace(&new.certificate_pem, &new.key_pem), Ok(Reloaded::Renewed(_))));
+                assert_eq!(files.certificate_pem(), new.certificate_pem);
+            }
+        });
+        while !renewing.is_finished() {
+            assert_eq!(files.reload().expect("reads"), Reloaded::Unchanged);
+            std::thread::yield_now();
+        }
+    });
+}
+
 #[tokio::test]
 async fn a_half_replaced_pair_leaves_the_old_certificate_in_use() {
     let pki = Pki::new();
