@@ -98,6 +98,7 @@ fn c3_keys_are_rotated_twice_while_a_voter_is_away_and_the_newest_shares_restore
         trust.expect("reads").expect("is pinned").policy
     };
     let first = believed("n3");
+    say(&cluster, "ledger checkpoint --to D/first.checkpoint");
     cluster.wait_until_mended();
     cluster.on("kill", &["n3"]);
     rotate(&cluster, "second", "n2");
@@ -117,6 +118,13 @@ fn c3_keys_are_rotated_twice_while_a_voter_is_away_and_the_newest_shares_restore
     wait_for("a replica without old rows", || {
         fs::read_to_string(cluster.file("nodes/n4/data/rotated")).is_ok_and(|name| name == key)
     });
+
+    // An auditor who takes the new policy can still show that the ledger begins with what they noted before.
+    let policy = cluster.file("policy.tlog-policy");
+    let first_policy = fs::read(&policy).expect("reads");
+    fs::write(&policy, believed("n2").to_string()).expect("writes");
+    say(&cluster, "ledger checkpoint --since D/first.checkpoint");
+    fs::write(&policy, first_policy).expect("writes");
 
     say(&cluster, "--yes node share-keys D/nodes/n4/node.request --to D/n4.keys --home D/nodes/n3");
     say(&cluster, "node take-keys D/n4.keys --home D/nodes/n4");

@@ -176,11 +176,11 @@ async fn checkpoint(
         let older = std::fs::read(path).map_err(Failure::file("read", path))?;
         let older = SignedCheckpoint::parse_canonical(&older)
             .map_err(|error| Failure::caused_by(format!("could not read {}", path.display()), &error))?;
-        let older = auditor
-            .policy()
-            .await?
-            .verify_signed(&older)
-            .map_err(|error| Failure::caused_by(format!("could not verify {}", path.display()), &error))?;
+        // Former voters or keys may have signed it. If the ledger begins with it, today's signatures vouch for it too.
+        let older = older.checkpoint();
+        if older.origin() != verified.origin() {
+            return Err(Failure::failed(format!("{} is a checkpoint of another cluster", path.display())));
+        }
         auditor.prove_consistency(older.head(), head).await?;
         since_size = Some(older.head().size);
     }
