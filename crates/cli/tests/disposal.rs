@@ -120,3 +120,31 @@ fn an_item_is_disposed_of_only_when_it_may_be_and_then_everywhere() {
     let copied = cluster.copy_out(kept, "out");
     assert_eq!(fs::read(copied).expect("reads"), fs::read(kept_file).expect("reads"), "the other item is whole");
 }
+
+#[test]
+fn a_disk_that_hangs_keeps_no_other_disk_of_its_node_from_erasing() {
+    let profile = profile();
+    let shape = Shape { nodes: 3, scheme: "2+1", profile: Some(profile.path().to_owned()), ..Shape::default() };
+    let cluster = Cluster::up(env!("CARGO_BIN_EXE_strongroom"), shape);
+    let (_, item) = cluster.ingest_bytes("gone", &bytes(50_000, 1));
+    let [config, folder] =
+        ["node.toml", "disk1"].map(|name| cluster.file(&format!("nodes/n2/{name}")).display().to_string());
+    let added = cluster.json(&["node", "add-disk", &folder, "--config", &config]);
+    wait_for("the second disk", || cluster.status().to_string().contains(text(&added, "disk")));
+    // Opening a pipe that nobody reads never ends, as a write to a dying disk may not.
+    let pipe = cluster.file("nodes/n2/disk0/strongroom-trust.cbor.tmp");
+    wait_for("a pipe", || std::process::Command::new("mkfifo").arg(&pipe).status().expect("runs").success());
+
+    let say = |line: &str| cluster.done(&line.split(' ').collect::<Vec<_>>());
+    let_pass(&cluster, "34");
+    say(&format!("--as archivist disposal propose --item {} --basis 到期", text(&item, "item")));
+    let_pass(&cluster, "8");
+    say("--as legal disposal approve DSP-1");
+    say("--as head disposal approve DSP-1");
+    say("--as custodian disposal execute DSP-1 --supervisor inspector --supervisor unit-head");
+    wait_for("the erasure everywhere else", || pending(&cluster) == 1);
+    cluster.on("kill", &["n2"]);
+    fs::remove_file(&pipe).expect("is there");
+    cluster.on("start", &["n2"]);
+    wait_for("the erasure on the disk that hung", || pending(&cluster) == 0);
+}

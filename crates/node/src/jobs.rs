@@ -9,6 +9,7 @@ mod digests;
 mod disk_changes;
 mod disks;
 mod draws;
+mod each_disk;
 mod erasure;
 mod expiry;
 mod faults;
@@ -35,6 +36,7 @@ use tonic_health::server::HealthReporter;
 use tracing::Instrument;
 
 pub(crate) use arrivals::Arrivals;
+pub(crate) use each_disk::ProofTurns;
 pub(crate) use pings::unanswered;
 pub(crate) use placement::seen;
 
@@ -93,6 +95,7 @@ impl Jobs {
 pub(crate) fn start(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: HealthReporter) {
     jobs.once("bootstrap", bootstrap::run(Arc::clone(node), Arc::clone(&jobs.on_fatal)));
     jobs.once("rollback", rollback::run(Arc::clone(node), Arc::clone(&jobs.on_fatal)));
+    jobs.spawn("showing checkpoints", rollback::show_checkpoints(Arc::clone(node)));
     jobs.once("join", join::run(Arc::clone(node)));
     jobs.spawn("topology", topology::run(Arc::clone(node)));
     jobs.spawn("disk changes", disk_changes::run(Arc::clone(node), config.clone()));

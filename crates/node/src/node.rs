@@ -70,8 +70,7 @@ pub(crate) struct Node {
     pub(crate) clock_key: ClockKey,
     pub(crate) history: History,
     pub(crate) settled: Settled,
-    /// Held while a disk is shown a proof. It begins at the checkpoint that the disk has verified, so no other job may move that meanwhile.
-    pub(crate) proving: tokio::sync::Mutex<()>,
+    pub(crate) proving: crate::jobs::ProofTurns,
     pub(crate) draw_shares: DrawShares,
     pub(crate) room: Room,
     pub(crate) voters_room: VotersRoom,

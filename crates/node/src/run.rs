@@ -293,7 +293,7 @@ async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
         clock_key,
         history: History::default(),
         settled: Settled::default(),
-        proving: tokio::sync::Mutex::default(),
+        proving: crate::jobs::ProofTurns::default(),
         draw_shares: DrawShares::open(&config.draws_dir)?,
         room,
         voters_room,

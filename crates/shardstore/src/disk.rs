@@ -127,6 +127,8 @@ pub struct Disk {
     cluster: ClusterId,
     /// The voters that it believes, from its trust file; or why it has none.
     trust: Mutex<Result<DiskTrust, TrustError>>,
+    /// Held while the trust file is written. `trust` is not, so that it can be read while the disk hangs.
+    trust_turn: Mutex<()>,
 }
 
 impl Disk {
@@ -259,6 +261,7 @@ impl Disk {
             writer: Mutex::new(Some(writer)),
             cluster,
             trust: Mutex::new(trust),
+            trust_turn: Mutex::default(),
         };
         Ok(Opening { disk, builds_index, outcome })
     }
@@ -375,17 +378,12 @@ impl Disk {
     /// [`TrustError`] where the file is damaged or cannot be written, or other voters are pinned.
     pub fn pin(&self, policy: &Policy) -> Result<(), TrustError> {
         let disk = self.shared.disk;
-        let mut trust = self.trust.lock().unwrap_or_else(PoisonError::into_inner);
-        match &*trust {
+        let _turn = self.trust_turn.lock().unwrap_or_else(PoisonError::into_inner);
+        match self.trust() {
             Ok(trust) if trust.pinned == policy.fingerprint() => Ok(()),
             Ok(_) => Err(TrustError::OtherPolicy { disk }),
-            Err(TrustError::NotPinned { .. }) => {
-                let pinned = DiskTrust::pinned(disk, self.cluster, policy.clone());
-                trust::write(&self.shared.path, &pinned)?;
-                *trust = Ok(pinned);
-                Ok(())
-            }
-            Err(error) => Err(error.clone()),
+            Err(TrustError::NotPinned { .. }) => self.keep_trust(DiskTrust::pinned(disk, self.cluster, policy.clone())),
+            Err(error) => Err(error),
         }
     }
 
@@ -413,11 +411,8 @@ impl Disk {
     /// # Errors
     /// [`PermitError`]; then it believes whom it did before.
     pub fn succeed(&self, change: &VoterChangeProof) -> Result<(), PermitError> {
-        let mut trust = self.trust.lock().unwrap_or_else(PoisonError::into_inner);
-        let next = trust.as_ref().map_err(Clone::clone)?.succeeded(change)?;
-        trust::write(&self.shared.path, &next)?;
-        *trust = Ok(next);
-        Ok(())
+        let _turn = self.trust_turn.lock().unwrap_or_else(PoisonError::into_inner);
+        Ok(self.keep_trust(self.trust()?.succeeded(change)?)?)
     }
 
     /// Verifies a permit and remembers its checkpoint; durable when it returns. Blocks for a sync.
@@ -425,13 +420,11 @@ impl Disk {
     /// # Errors
     /// [`PermitError`]; then nothing may be erased.
     pub fn admit(&self, proof: &PermitProof) -> Result<ErasePermit, PermitError> {
-        let mut trust = self.trust.lock().unwrap_or_else(PoisonError::into_inner);
-        let pinned = trust.as_ref().map_err(Clone::clone)?;
-        let (permit, newest) = ErasePermit::verify(pinned, proof)?;
+        let _turn = self.trust_turn.lock().unwrap_or_else(PoisonError::into_inner);
+        let pinned = self.trust()?;
+        let (permit, newest) = ErasePermit::verify(&pinned, proof)?;
         if newest != pinned.newest {
-            let next = DiskTrust { newest, ..pinned.clone() };
-            trust::write(&self.shared.path, &next)?;
-            *trust = Ok(next);
+            self.keep_trust(DiskTrust { newest, ..pinned })?;
         }
         Ok(permit)
     }
@@ -441,10 +434,18 @@ impl Disk {
     /// # Errors
     /// [`PermitError`]; then it remembers what it did before.
     pub fn follow(&self, proof: &CheckpointProof) -> Result<(), PermitError> {
-        let mut trust = self.trust.lock().unwrap_or_else(PoisonError::into_inner);
-        let next = trust.as_ref().map_err(Clone::clone)?.followed(proof)?;
+        let _turn = self.trust_turn.lock().unwrap_or_else(PoisonError::into_inner);
+        Ok(self.keep_trust(self.trust()?.followed(proof)?)?)
+    }
+
+    fn trust(&self) -> Result<DiskTrust, TrustError> {
+        self.trust.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// The caller holds `trust_turn`.
+    fn keep_trust(&self, next: DiskTrust) -> Result<(), TrustError> {
         trust::write(&self.shared.path, &next)?;
-        *trust = Ok(next);
+        *self.trust.lock().unwrap_or_else(PoisonError::into_inner) = Ok(next);
         Ok(())
     }
 

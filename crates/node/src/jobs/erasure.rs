@@ -4,11 +4,7 @@
 //! disk itself, and only then erased against; what was done is signed and committed. A disk that was away goes on where
 //! it stopped. A permit that does not verify is refused by the disk, recorded, and tried again later: nothing goes.
 
-use std::{
-    collections::BTreeMap,
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use strongroom_custody::{
     Act, Actor,
@@ -20,7 +16,10 @@ use strongroom_engine::{Catalog, catalog::broken, disposal::permit_proof};
 use strongroom_shardstore::{DiskKeeper, DiskStat, DiskState, Erasure, PermitError};
 use strongroom_types::{DiskId, ErrorKind, RecordSeq, Refusal, limits};
 
-use super::rollback::{self, LeadError};
+use super::{
+    each_disk,
+    rollback::{self, LeadError},
+};
 use crate::{metrics, node::Node};
 
 const PACE: Duration = Duration::from_secs(1);
@@ -30,39 +29,36 @@ const PATIENCE: Duration = Duration::from_secs(60);
 const ORDERS_PER_LOOK: usize = 64;
 
 pub(super) async fn run(node: Arc<Node>) {
-    let mut disks = Disks::default();
-    loop {
-        tokio::time::sleep(PACE).await;
-        for stat in node.local.stat() {
-            // The cluster takes no word of a disk that it has not been told of yet.
-            if !node.directory.node(node.id).is_some_and(|own| own.disks.iter().any(|disk| disk.id == stat.disk)) {
-                continue;
-            }
-            if disks.resting.get(&stat.disk).is_some_and(|until| *until > Instant::now()) {
-                continue;
-            }
-            if let Err(failure) = follow(&node, &stat, &mut disks.unsaid).await {
-                failure.tell(&node, stat.disk).await;
-                disks.resting.insert(stat.disk, Instant::now() + PATIENCE);
+    let sweeping = async {
+        loop {
+            tokio::time::sleep(PACE).await;
+            if node.leads() {
+                sweep(&node).await;
             }
         }
-        if node.leads() {
-            sweep(&node).await;
+    };
+    tokio::join!(each_disk::run(&node, |disk| keep_following(&node, disk)), sweeping);
+}
+
+async fn keep_following(node: &Node, disk: DiskId) {
+    let mut unsaid = Unsaid::new();
+    loop {
+        tokio::time::sleep(PACE).await;
+        // The cluster takes no word of a disk that it has not been told of yet.
+        if !node.directory.node(node.id).is_some_and(|own| own.disks.iter().any(|known| known.id == disk)) {
+            continue;
+        }
+        let Some(stat) = node.local.stat().into_iter().find(|stat| stat.disk == disk) else { continue };
+        if let Err(failure) = follow(node, &stat, &mut unsaid).await {
+            failure.tell(node, disk).await;
+            tokio::time::sleep(PATIENCE).await;
         }
     }
 }
 
-/// What the job knows of this node's disks between two looks.
-#[derive(Default)]
-struct Disks {
-    /// Until when a disk that did not get on is left alone.
-    resting: BTreeMap<DiskId, Instant>,
-    unsaid: Unsaid,
-}
-
 /// Erasures that are done but not recorded yet. Their counts are kept here, because a repeated erasure finds nothing to
 /// count.
-type Unsaid = BTreeMap<(DiskId, RecordSeq), Erasure>;
+type Unsaid = BTreeMap<RecordSeq, Erasure>;
 
 /// Why a disk did not get on.
 enum Failure {
@@ -105,12 +101,12 @@ async fn follow(node: &Node, stat: &DiskStat, unsaid: &mut Unsaid) -> Result<(),
     }
     for (seq, order) in next_orders(node, stat)? {
         let Some(now) = erase(node, stat.disk, seq, &order).await? else { return Ok(()) };
-        let erased = unsaid.entry((stat.disk, seq)).or_default();
+        let erased = unsaid.entry(seq).or_default();
         erased.shards += now.shards;
         erased.payload_bytes += now.payload_bytes;
         let command = strongroom_custody::Command::NoteErasure(Box::new(receipt(node, stat.disk, seq, erased)));
         node.catalog.submit(Actor::Node(node.id), command.into(), None).await?;
-        unsaid.remove(&(stat.disk, seq));
+        unsaid.remove(&seq);
         tracing::info!(disk = %stat.disk, order = %seq, "an order to erase was followed");
     }
     Ok(())
@@ -133,7 +129,7 @@ fn next_orders(node: &Node, stat: &DiskStat) -> Result<Vec<(RecordSeq, EraseOrde
 /// Erases one order on one disk; nothing where no cosigned checkpoint covers it yet.
 async fn erase(node: &Node, disk: DiskId, seq: RecordSeq, order: &EraseOrderRow) -> Result<Option<Erasure>, Failure> {
     let disks = &node.local.0;
-    let turn = node.proving.lock().await;
+    let turn = node.proving.wait(disk).await;
     let newest = disks.trusted(disk).map_err(|error| Failure::Permit(seq, error))?;
     // An order of today's voters means nothing to a disk that still believes those before.
     let newest = rollback::lead(node, disk, newest).await.map_err(|error| match error {

@@ -14,10 +14,7 @@
 //!                                                          └ it still has fewer ────▶ end
 //! ```
 
-use std::{
-    sync::Arc,
-    time::{Duration, Instant},
-};
+use std::{sync::Arc, time::Duration};
 
 use strongroom_engine::{Catalog, catalog::broken, disposal::checkpoint_proof, policies};
 use strongroom_ledger::{Policy, TreeHead, tree};
@@ -28,6 +25,7 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
+use super::each_disk;
 use crate::node::Node;
 
 /// Between two looks before the first comparison: clients wait for it.
@@ -39,15 +37,11 @@ const SHOWN_EVERY: Duration = Duration::from_secs(5);
 const PATIENCE: Duration = Duration::from_secs(60);
 
 pub(super) async fn run(node: Arc<Node>, on_fatal: FatalHook) {
-    let mut next = Instant::now() + SHOWN_EVERY;
     loop {
         match compare(&node).await {
             Ok(None) => node.settled.becomes_known(),
             Ok(Some(suspicion)) => return on_fatal(&suspicion),
             Err(refusal) => tracing::debug!(error = %refusal, "disks and ledger are not compared yet"),
-        }
-        if node.settled.is_known() && Instant::now() >= next {
-            next = Instant::now() + if show(&node).await { SHOWN_EVERY } else { PATIENCE };
         }
         tokio::time::sleep(if node.settled.is_known() { PACE } else { FIRST_PACE }).await;
     }
@@ -92,13 +86,14 @@ async fn lead_past_restore(node: &Node) -> Result<bool, Refusal> {
     let steps = policies::changes(&*node.catalog.read_here()?).map_err(|error| broken(&error))?;
     let Some(restored) = steps.into_iter().rfind(|step| step.restored == Some(true)) else { return Ok(false) };
     let before = Policy::parse_canonical(&restored.before).map_err(|error| broken(&error))?.fingerprint();
-    let _turn = node.proving.lock().await;
     let mut waits = false;
-    for (disk, newest) in verified(node).into_iter().filter(|(_, newest)| newest.size > restored.seq.0) {
+    for (disk, _) in verified(node).into_iter().filter(|(_, newest)| newest.size > restored.seq.0) {
         if node.local.0.policy(disk).map_err(|error| broken(&error))? != before {
             continue;
         }
         waits |= restored.settled.is_none();
+        let _turn = node.proving.wait(disk).await;
+        let newest = node.local.0.trusted(disk).map_err(|error| broken(&error))?;
         if let Err(error) = lead(node, disk, newest).await {
             tracing::error!(%disk, %error, "a disk does not take it that the cluster began anew");
         }
@@ -128,41 +123,46 @@ fn standing(rows: &dyn Rows, newest: TreeHead) -> Result<Standing, RowError> {
     }
 }
 
-/// Shows each disk the newest checkpoint that the voters cosigned; whether all of them follow.
-async fn show(node: &Node) -> bool {
-    let _turn = node.proving.lock().await;
-    let mut all_follow = true;
-    for (disk, newest) in verified(node) {
-        let newest = match lead(node, disk, newest).await {
-            Ok(newest) => newest,
-            Err(error) => {
-                tracing::error!(%disk, %error, "a disk does not follow the voters to those after them");
-                all_follow = false;
-                continue;
-            }
-        };
-        let proof = node.catalog.read_here().and_then(|rows| checkpoint_proof(&*rows, newest));
-        let proof = match proof {
-            Ok(Some(proof)) => proof,
-            Ok(None) => continue,
-            Err(error) => {
-                tracing::error!(%disk, %error, "there is no checkpoint to show to a disk");
-                all_follow = false;
-                continue;
-            }
-        };
-        let disks = Arc::clone(&node.local.0);
-        let followed = tokio::task::spawn_blocking(move || disks.follow(disk, &proof)).await;
-        match followed.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic())) {
-            Ok(()) => {}
-            Err(error) => {
-                // A full disk, for one, keeps what it had.
-                tracing::warn!(%disk, %error, "a disk does not follow the ledger");
-                all_follow = false;
+/// Shows each disk the newest checkpoint that the voters cosigned, again and again.
+pub(super) async fn show_checkpoints(node: Arc<Node>) {
+    let node = &*node;
+    each_disk::run(node, |disk| async move {
+        loop {
+            tokio::time::sleep(SHOWN_EVERY).await;
+            if node.settled.is_known() && !show(node, disk).await {
+                tokio::time::sleep(PATIENCE - SHOWN_EVERY).await;
             }
         }
-    }
-    all_follow
+    })
+    .await;
+}
+
+/// Answers false where the disk should follow and does not.
+async fn show(node: &Node, disk: DiskId) -> bool {
+    let _turn = node.proving.wait(disk).await;
+    let Ok(newest) = node.local.0.trusted(disk) else { return true };
+    let newest = match lead(node, disk, newest).await {
+        Ok(newest) => newest,
+        Err(error) => {
+            tracing::error!(%disk, %error, "a disk does not follow the voters to those after them");
+            return false;
+        }
+    };
+    let proof = match node.catalog.read_here().and_then(|rows| checkpoint_proof(&*rows, newest)) {
+        Ok(Some(proof)) => proof,
+        Ok(None) => return true,
+        Err(error) => {
+            tracing::error!(%disk, %error, "there is no checkpoint to show to a disk");
+            return false;
+        }
+    };
+    let disks = Arc::clone(&node.local.0);
+    let followed = tokio::task::spawn_blocking(move || disks.follow(disk, &proof)).await;
+    // A full disk, for one, keeps what it had.
+    followed
+        .unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
+        .inspect_err(|error| tracing::warn!(%disk, %error, "a disk does not follow the ledger"))
+        .is_ok()
 }
 
 /// Why a disk was not led to the voters of today.

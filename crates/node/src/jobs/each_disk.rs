@@ -1,0 +1,44 @@
+//! Work that goes on for each disk by itself, so that a disk that hangs holds up no other.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use futures::{StreamExt, stream::FuturesUnordered};
+use strongroom_types::DiskId;
+use tokio::sync::{Mutex, OwnedMutexGuard};
+
+use crate::node::Node;
+
+/// Between two looks for disks that were added.
+const PACE: Duration = Duration::from_secs(1);
+
+/// Begins `work` once for every disk that the node has or gets. It goes on while its disk is taken out, which may come back.
+pub(super) async fn run<W: Future<Output = ()>>(node: &Node, work: impl Fn(DiskId) -> W) {
+    let (mut begun, mut running) = (BTreeSet::new(), FuturesUnordered::new());
+    loop {
+        for stat in node.local.stat() {
+            if begun.insert(stat.disk) {
+                running.push(work(stat.disk));
+            }
+        }
+        tokio::select! {
+            Some(()) = running.next() => {}
+            () = tokio::time::sleep(PACE) => {}
+        }
+    }
+}
+
+/// Whose turn it is to show a disk a proof. A proof begins at the checkpoint that the disk has verified, so no other job may
+/// move that meanwhile.
+#[derive(Default)]
+pub(crate) struct ProofTurns(Mutex<BTreeMap<DiskId, Arc<Mutex<()>>>>);
+
+impl ProofTurns {
+    pub(super) async fn wait(&self, disk: DiskId) -> OwnedMutexGuard<()> {
+        let turn = Arc::clone(self.0.lock().await.entry(disk).or_default());
+        turn.lock_owned().await
+    }
+}
