@@ -5,6 +5,7 @@
 
 mod agency;
 mod make;
+mod searches;
 
 use std::fs;
 use std::path::Path;
@@ -72,6 +73,15 @@ pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Pat
             for node in nodes.iter().cycle().take(scale.pick(300, 12)) {
                 let (item, start) = (random.below(count), Instant::now());
                 ensure!(list.rows(node, item).await? > 0, "{key}: nothing is listed for item number {item}");
+                took.push(start.elapsed());
+            }
+            note(key, percentile_ms(&took, 99));
+        }
+        for (key, search) in searches::ALL {
+            let mut took = Vec::new();
+            for node in nodes.iter().cycle().take(scale.pick(200, 6)) {
+                let (item, start) = (random.below(count), Instant::now());
+                search.ask(node, item).await.with_context(|| format!("{key}, item number {item}"))?;
                 took.push(start.elapsed());
             }
             note(key, percentile_ms(&took, 99));

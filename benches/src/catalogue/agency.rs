@@ -22,6 +22,35 @@ const FIRST_START: UnixMillis = UnixMillis(1_704_067_200_000);
 const GAP_MS: i64 = 6300;
 const LENGTH_MS: i64 = 600_000;
 
+/// Different parties and places: a search by words alone reads the list of them.
+const PARTIES: u64 = 100_000;
+const PLACES: u64 = 20_000;
+/// What names are made of, with the pinyin.
+const SYLLABLES: &str = "安an 宝bao 长chang 达da 恩en 福fu 广guang 禾he 佳jia 康kang 乐le 明ming 宁ning 欧ou 平ping 庆qing \
+    荣rong 单shan 泰tai 旺wang 鑫xin 永yong 曾zeng 华hua 金jin 林lin 顺shun 祥xiang 云yun 中zhong 东dong 和he";
+
+/// A name, and the pinyin of the characters that tell it from others.
+pub(super) type Name = (String, Vec<&'static str>);
+
+pub(super) fn officer(of_device: u64) -> Name {
+    name(of_device, 3, "")
+}
+
+pub(super) fn party(of_item: u64) -> Name {
+    name(DEVICES + of_item % PARTIES, 4, "餐饮店")
+}
+
+pub(super) fn place(of_item: u64) -> Name {
+    name(DEVICES + PARTIES + of_item % PLACES, 3, &format!("路{}号", of_item % 200))
+}
+
+fn name(seed: u64, length: usize, ending: &str) -> Name {
+    let all: Vec<_> = SYLLABLES.split(' ').map(|syllable| syllable.split_at("安".len())).collect();
+    let drawn = drawn::<8>(&mut Random::new(seed)).map(|byte| all[usize::from(byte) % all.len()]);
+    let (text, pinyin): (String, _) = drawn.into_iter().take(length).unzip();
+    (text + ending, pinyin)
+}
+
 pub(super) fn unit(of_device: u64) -> String {
     format!("unit-{}", of_device % UNITS)
 }
@@ -45,7 +74,7 @@ pub(super) fn start_of(item: u64) -> UnixMillis {
 /// The seal of an empty original. Id, digests and key are drawn, so that they spread and do not compress, like real ones.
 pub(super) fn seal(number: u64, random: &mut Random) -> Result<(ItemId, Command)> {
     let (item, camera, start) = (ItemId::new(drawn(random)), device_of(number), start_of(number));
-    let labels = [("officer", format!("officer {camera}")), ("content", "patrol".to_owned())];
+    let labels = [("officer", officer(camera).0), ("content", "日常巡查".to_owned()), ("party", party(number).0), ("place", place(number).0)];
     let description = Description {
         device: device(camera).parse()?,
         unit: unit(camera).parse()?,

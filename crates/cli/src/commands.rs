@@ -25,6 +25,7 @@ mod correction;
 mod disposal;
 mod draw;
 mod hold;
+mod inbox;
 mod ingest;
 mod inspection;
 mod item;
@@ -102,6 +103,8 @@ pub(crate) enum Command {
     /// Receipts that were lost
     #[command(subcommand)]
     Receipt(receipt::Receipt),
+    /// What waits for you, the earliest deadline first
+    Inbox(inbox::Inbox),
     /// The catalogue
     #[command(subcommand)]
     Item(item::Item),
@@ -177,6 +180,7 @@ impl Command {
             Self::Profile(command) => on_one_thread(command.run(globals)),
             Self::Ingest(command) => on_threads(command.run(globals)),
             Self::Receipt(command) => on_one_thread(command.run(globals)),
+            Self::Inbox(command) => on_one_thread(command.run(globals)),
             Self::Item(command) => on_one_thread(command.run(globals)),
             Self::Case(command) => on_one_thread(command.run(globals)),
             Self::Hold(command) => on_one_thread(command.run(globals)),

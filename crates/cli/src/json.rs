@@ -110,6 +110,8 @@ const NAMES: &[(&str, &str)] = &[
     ("profile.v1.UnitEffects.unending_count", "unending"),
     ("request.v1.Approval.mandate_record_seq", "mandate"),
     ("request.v1.Request.executor_role", "executor"),
+    ("search.v1.DueItem.item", ""),
+    ("search.v1.Hit.item", ""),
     ("secret.v1.ShowRemovalResponse.copies", "copy_list"),
     ("secret.v1.ShowRemovalResponse.removal", ""),
 ];

@@ -12,6 +12,7 @@ use crate::{
     command::{Answer, Command},
     registers::decision::Decision,
     said,
+    search::filing,
 };
 
 /// What a command came to.
@@ -40,12 +41,14 @@ pub fn apply(rows: &mut dyn Rows, context: &Context, command: &Command) -> Resul
             let records = decision.records;
             let changes = overlay.into_changes();
             let sum = digest::changed(&*rows, &changes)?;
+            let touched = filing::touched(&*rows, &changes)?;
             for ((table, key), value) in changes {
                 match value {
                     Some(value) => rows.write(table, &key, value),
                     None => rows.remove(table, &key),
                 }
             }
+            filing::refile(rows, touched)?;
             if let Some(sum) = sum {
                 digest::write(rows, &sum)?;
             }

@@ -7,6 +7,7 @@ pub mod check;
 pub mod clock;
 pub mod cluster;
 pub mod context;
+pub(crate) mod meter;
 mod named;
 pub mod record;
 pub mod step;

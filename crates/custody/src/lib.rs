@@ -26,6 +26,8 @@ pub mod request;
 
 pub mod ingest;
 
+pub mod search;
+
 pub mod organisation;
 
 pub mod audit;
@@ -39,6 +41,8 @@ pub mod said;
 pub mod assent;
 
 pub mod apply;
+
+pub mod inbox;
 
 pub use apply::{Applied, apply};
 pub use base::{

@@ -437,7 +437,7 @@ pub(crate) fn come_due(decision: &mut Decision<'_>) -> Result<(), Stop> {
 }
 
 /// A key of [`REQUESTS_DUE`]: the instant in offset binary, and the number.
-fn due_of(key: &[u8]) -> Result<(UnixMillis, RequestId), RowError> {
+pub(crate) fn due_of(key: &[u8]) -> Result<(UnixMillis, RequestId), RowError> {
     let (parts, []) = key.as_chunks::<8>() else { return Err(corrupt()) };
     let [due, id] = parts else { return Err(corrupt()) };
     Ok((UnixMillis(i64::from_be_bytes(*due) ^ i64::MIN), RequestId(u64::from_be_bytes(*id))))
@@ -541,7 +541,7 @@ pub fn still_missing(row: &RequestRow, rule: &ActRule) -> Vec<String> {
     rule.approvers.missing(&roles_given(row))
 }
 
-fn roles_given(row: &RequestRow) -> Vec<Role> {
+pub(crate) fn roles_given(row: &RequestRow) -> Vec<Role> {
     row.approvals.iter().map(|approval| approval.role).collect()
 }
 

@@ -19,6 +19,7 @@ use crate::{
     organisation::{leave, proposal, unit_change},
     registers::decision::Decision,
     request,
+    search::filing,
 };
 
 /// Advances the compliance clock. `engine::machine` has verified the signatures and counted the voters.
@@ -61,6 +62,7 @@ pub(crate) fn tick(decision: &mut Decision<'_>, command: &Tick) -> Result<UnixMi
     draw::pass(decision)?;
     inspection::come_due(decision)?;
     index::catch_up(decision.rows)?;
+    filing::catch_up(decision.rows)?;
     Ok(clock::read(decision.rows)?.t)
 }
 

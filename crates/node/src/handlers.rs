@@ -12,6 +12,7 @@ mod correction;
 mod device;
 mod disposal;
 mod hold;
+mod inbox;
 mod ingest;
 mod inspection;
 mod keys;
@@ -25,6 +26,7 @@ mod record;
 mod report;
 mod request;
 mod samples;
+mod search;
 mod secret;
 mod service;
 mod wire;
@@ -45,6 +47,7 @@ use strongroom_proto::{
     profile::profile_service_server::ProfileServiceServer, report::report_service_server::ReportServiceServer,
     request::request_service_server::RequestServiceServer, secret::secret_service_server::SecretServiceServer,
 };
+use strongroom_proto::{inbox::inbox_service_server::InboxServiceServer, search::search_service_server::SearchServiceServer};
 use strongroom_topology::NodeState;
 use strongroom_types::limits;
 use tonic::service::Routes;
@@ -62,6 +65,8 @@ pub(crate) fn routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::
         .add_service(reflection)
         .add_service(IngestServiceServer::new(edge.clone()))
         .add_service(CatalogServiceServer::new(edge.clone()))
+        .add_service(SearchServiceServer::new(edge.clone()))
+        .add_service(InboxServiceServer::new(edge.clone()))
         .add_service(HoldServiceServer::new(edge.clone()))
         .add_service(CaseServiceServer::new(edge.clone()))
         .add_service(CorrectionServiceServer::new(edge.clone()))

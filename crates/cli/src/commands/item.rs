@@ -1,5 +1,7 @@
 //! `strongroom item`: what is kept, why and until when. Never footage, and never the end of any.
 
+mod find;
+
 use clap::{Args, Subcommand, builder::PossibleValuesParser};
 use serde_json::json;
 use strongroom_client::Client;
@@ -42,6 +44,14 @@ pub(crate) enum Item {
         #[command(flatten)]
         list: List,
     },
+    /// Finds items by party, place, officer, case and labels, also in pinyin; the latest recording first
+    ///
+    /// Example: strongroom item find xinhe --from 2026-12-08 --to 2026-12-14
+    Find(find::Find),
+    /// How many items were recorded on each day
+    Count(find::Count),
+    /// Items whose retention has ended, and that are in no batch of disposal
+    Due(find::Due),
     /// Why an item is kept and until when
     Explain {
         /// The item
@@ -175,6 +185,9 @@ impl Item {
             }
             Self::List(list) => return list.show(globals, &client, String::new()).await,
             Self::Search { text, list } => return list.show(globals, &client, text).await,
+            Self::Find(find) => return find.show(globals, &client).await,
+            Self::Count(count) => return count.show(globals, &client).await,
+            Self::Due(due) => return due.show(globals, &client).await,
             Self::Explain { item } => return explain(globals, &client, item).await,
             Self::History { item } => return history(globals, &client, item).await,
             Self::Delete { item } => return Err(delete(globals, item).await?),

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use clap::{Subcommand, ValueEnum};
+use clap::{Subcommand, ValueEnum, builder::PossibleValuesParser};
 use strongroom_client::Client;
+use strongroom_custody::request::Standing;
 use strongroom_proto::catalog::ShowItemRequest;
 use strongroom_proto::request::{
     self, AttestPaperRequest, ConfirmOralApprovalRequest, EnterOralApprovalRequest, FilePaperRequest,
@@ -135,6 +136,21 @@ pub(crate) enum Request {
         /// Only those that still wait for approvals
         #[arg(long)]
         pending: bool,
+        /// Only those that you submitted
+        #[arg(long)]
+        mine: bool,
+        /// Only those at which you can take the next step
+        #[arg(long)]
+        my_turn: bool,
+        /// Only requests in this state
+        #[arg(long, value_parser = PossibleValuesParser::new(Standing::ALL.map(Standing::name)), value_name = "CODE")]
+        state: Option<String>,
+        /// Only footage of this unit
+        #[arg(long)]
+        unit: Option<UnitId>,
+        /// Only those that name this item
+        #[arg(long)]
+        item: Option<ItemId>,
         /// At most so many
         #[arg(long, default_value_t = 100, value_name = "COUNT")]
         limit: usize,
@@ -231,8 +247,8 @@ impl Request {
                 client.decide(ConfirmOralApprovalRequest { request_id, ..Default::default() }).await?.request
             }
             Self::Show { request } => client.ask(ShowRequestRequest { request_id: request.to_string() }).await?.request,
-            Self::List { pending, limit } => {
-                let request = ListRequestsRequest { pending_only: pending, ..Default::default() };
+            Self::List { pending, mine, my_turn, state, unit, item, limit } => {
+                let request = ListRequestsRequest { pending_only: pending, mine, my_turn, state: shown::or_empty(state), unit_id: shown::or_empty(unit), item_id: item.map(Into::into).unwrap_or_default(), ..Default::default() };
                 let columns = [
                     "request",
                     "act",

@@ -46,6 +46,8 @@ acts! {
     6 ItemShow "item.show" [Recorder Custodian UnitHead Legal Archivist Approver Head Inspector Auditor Secrecy];
     /// Lists catalogue entries.
     7 ItemList "item.list" [Recorder Custodian UnitHead Legal Archivist Approver Head Inspector Auditor Secrecy];
+    /// Asks what waits for oneself.
+    330 InboxList "inbox.list" [Recorder Custodian UnitHead Legal Archivist Approver Head Inspector Ops Security Auditor Secrecy];
     /// Asks why an item is kept.
     8 ItemExplain "item.explain" [Recorder Custodian UnitHead Legal Archivist Approver Head Inspector Auditor Secrecy];
     /// Appends a label.

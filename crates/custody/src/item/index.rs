@@ -115,20 +115,25 @@ pub(crate) fn remove(rows: &mut dyn Rows, item: ItemId, row: &ItemRow) {
 
 /// Adds the next page of items that were sealed before the indexes existed. Every tick does.
 pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
-    let after = match INDEXED.read(rows, &())? {
-        Some(Indexed::All) => return Ok(()),
+    next_page(rows, &INDEXED)?.iter().for_each(|(item, row)| add(rows, *item, row));
+    Ok(())
+}
+
+/// The next items that an index lacks. From now on, `progress` says that it has them.
+pub(crate) fn next_page(rows: &mut dyn Rows, progress: &Table<(), Indexed>) -> Result<Vec<(ItemId, ItemRow)>, RowError> {
+    let after = match progress.read(rows, &())? {
+        Some(Indexed::All) => return Ok(Vec::new()),
         Some(Indexed::Through(key)) => Some(Vec::from(key)),
         None => None,
     };
     let page = ITEMS.scan(rows, &(), after.as_deref(), limits::PAGE_ROWS_MAX)?;
-    for (key, row) in &page {
-        let item = ItemId::try_from(key.as_slice())
-            .map_err(|error| RowError::Corrupt { table: ITEMS.name, detail: error.to_string() })?;
-        add(rows, item, row);
-    }
     let last = page.get(limits::PAGE_ROWS_MAX - 1);
-    INDEXED.write(rows, &(), &last.map_or(Indexed::All, |(key, _)| Indexed::Through(key.clone().into())));
-    Ok(())
+    progress.write(rows, &(), &last.map_or(Indexed::All, |(key, _)| Indexed::Through(key.clone().into())));
+    let named = |(key, row): (Vec<u8>, ItemRow)| match ItemId::try_from(key.as_slice()) {
+        Ok(item) => Ok((item, row)),
+        Err(error) => Err(RowError::Corrupt { table: ITEMS.name, detail: error.to_string() }),
+    };
+    page.into_iter().map(named).collect()
 }
 
 fn device_key(row: &ItemRow) -> (DeviceId, UnitId, u64) {

@@ -13,6 +13,7 @@ use crate::{
         step::Stop,
     },
     item::index::{INDEXED, Indexed},
+    search::filing::FILED,
     organisation::{
         proposal,
         register::{self, AddDevice, AddUnit, RegisterPrincipal},
@@ -51,6 +52,7 @@ pub(crate) fn create(decision: &mut Decision<'_>, command: &CreateCluster) -> Re
     }
     CLUSTER.write(decision.rows, &(), &command.cluster);
     INDEXED.write(decision.rows, &(), &Indexed::All);
+    FILED.write(decision.rows, &(), &Indexed::All);
     let start = ClockRow { t: command.cluster.created_at, wall: command.cluster.created_at, ..ClockRow::default() };
     CLOCK.write(decision.rows, &(), &start);
     let facts = BTreeMap::from([

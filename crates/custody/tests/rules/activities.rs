@@ -2,6 +2,7 @@
 //! recorded.
 
 use strongroom_custody::{
+    inbox::Kind,
     Command, Fact,
     field::{
         activity::{
@@ -25,7 +26,7 @@ use strongroom_custody::{
 };
 use strongroom_types::{ActivityId, Reason, RecordSeq, UnitId, UnixMillis, limits};
 
-use crate::{
+use crate::{inboxes::told, 
     devices::{dock, staffed},
     fixture::{Cluster, DAY, HOUR, MINUTE, START, id, item, small},
     golden,
@@ -383,7 +384,9 @@ fn what_is_late_says_so_in_the_month_in_which_it_was_due() {
     let delay = found.delay.expect("a reason was given");
     assert_eq!((found.state, delay.by.as_str()), (LateState::Late, "recorder"), "and waits for the head");
     let confirm = AnswerDelay { activity: id("A-7"), delay: delay.seq, refused: None };
+    assert_eq!(told(&cluster, Kind::ConfirmDelay), "unit-head");
     cluster.done("unit-head", Command::AnswerDelay(confirm));
+    assert_eq!(told(&cluster, Kind::ConfirmDelay), "");
     assert_eq!(state(&cluster), Some(LateState::Excused), "24 hours from the return: START");
     let mut in_time = opened();
     record(&mut in_time, 1, 0, 60);

@@ -2,6 +2,7 @@
 
 use proptest::prelude::*;
 use strongroom_custody::{
+    inbox::Kind,
     Act, Command, Fact,
     field::{
         clearance::{self, CLEARANCES, ClearPerson, ClearanceRow},
@@ -21,7 +22,7 @@ use strongroom_custody::{
 };
 use strongroom_types::{DeviceId, Reason, RecordSeq, Role, UnixMillis, limits};
 
-use crate::{
+use crate::{inboxes::told, 
     fixture::{Cluster, DAY, HOUR, START, id, key, unit},
     golden,
     samples::docking,
@@ -558,7 +559,9 @@ fn a_notice_is_answered_for_once_by_the_head() {
     };
     cluster.refused("custodian", acknowledge("U1"), Reason::RoleNotAllowed);
     cluster.refused("head", acknowledge("U2"), Reason::NotFound);
+    assert_eq!(told(&cluster, Kind::ReadNotice), "unit-head");
     cluster.done("head", acknowledge("U1"));
+    assert_eq!(told(&cluster, Kind::ReadNotice), "");
     cluster.refused("unit-head", acknowledge("U1"), Reason::WrongState);
 }
 

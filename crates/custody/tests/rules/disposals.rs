@@ -56,7 +56,7 @@ pub(crate) fn propose(items: &[u8]) -> Command {
     Command::ProposeDisposal(ProposeDisposal { items: items.collect(), basis: "到期鉴定".to_owned() })
 }
 
-fn approve() -> Command {
+pub(crate) fn approve() -> Command {
     Command::ApproveDisposal(ApproveDisposal { batch: BATCH })
 }
 
@@ -73,7 +73,7 @@ fn execute_under(supervisors: &[&str]) -> Command {
     }))
 }
 
-fn execute() -> Command {
+pub(crate) fn execute() -> Command {
     execute_under(&SUPERVISORS)
 }
 

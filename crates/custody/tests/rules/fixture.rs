@@ -432,6 +432,7 @@ impl Cluster {
             assert_eq!(record.wall, self.wall.max(t), "the proposer's time stands, and never before compliance time");
         }
         absurd::check_siblings(&before, &context, command);
+        crate::inboxes::check_turn(&before, &context, command, &outcome);
         self.follow(next_seq, &records);
         self.records.extend(records);
         outcome

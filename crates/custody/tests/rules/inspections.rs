@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_custody::{
+    inbox::Kind,
     Act, Answer, Command, Fact,
     audit::figures::{self, Figure},
     field::notice::NOTICES,
@@ -14,7 +15,7 @@ use strongroom_custody::{
 };
 use strongroom_types::{Reason, RecordSeq, Role, UnixMillis, limits};
 
-use crate::{
+use crate::{inboxes::told, 
     draws::{a_draw, agencies, drawn},
     fixture::{Cluster, DAY, START, id, item, small},
     golden,
@@ -167,7 +168,10 @@ fn what_is_to_be_put_right_is_answered_for_or_becomes_a_finding() {
         let row = bad(cluster, of, number);
         seq(&cluster.done("inspector", entered(row)))
     };
+    assert_eq!(told(&cluster, Kind::EnterResults), "inspector");
     let first = asked(&mut cluster, items[0]);
+    assert_eq!(told(&cluster, Kind::Rectify), "recorder");
+    assert_eq!(told(&cluster, Kind::UrgeRectification), "");
     let refusal = cluster.refused("custodian", answered(of, items[0], first, "已培训"), Reason::NotYourStep);
     assert!(refusal.message.contains("recorder does"), "{refusal:?}");
     cluster.refused("recorder", answered(of, items[0], first, " "), Reason::FieldMissing);
@@ -195,7 +199,10 @@ fn what_is_to_be_put_right_is_answered_for_or_becomes_a_finding() {
     cluster.pass(DAY);
     let again = cluster.records.iter().filter(|record| record.act == Act::InspectionOverdue).count();
     assert_eq!(again, 1, "it is found once");
+    assert_eq!(told(&cluster, Kind::Rectify), "recorder unit-head");
+    assert_eq!(told(&cluster, Kind::UrgeRectification), "inspector");
     cluster.done("unit-head", answered(of, items[1], second, "补训"));
+    assert_eq!(told(&cluster, Kind::Rectify), "");
     assert_eq!(cluster.last_record().text(Fact::Finding), Some("RECTIFIED_LATE"));
     assert_eq!(state(&cluster, items[1]), Some("answered-late"));
 }

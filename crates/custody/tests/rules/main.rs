@@ -14,6 +14,7 @@ mod disposals;
 mod draws;
 mod golden;
 mod holds;
+mod inboxes;
 mod inspections;
 mod items;
 mod keeping;
@@ -31,6 +32,7 @@ mod retained;
 mod roles;
 mod said;
 mod samples;
+mod searches;
 mod sessions;
 mod uploads;
 

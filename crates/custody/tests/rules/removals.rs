@@ -545,6 +545,7 @@ fn b10_no_period_is_counted_and_a_clock_that_is_not_trusted_freezes_nothing() {
 #[test]
 fn b10_a_permit_of_a_removal_is_none_of_a_disposal_and_the_other_way_round() {
     let cluster = executed(&[1, 2]);
+    crate::searches::check_filed(&cluster);
     let record = cluster.records.iter().find(|record| record.act == Act::SecretExecute && record.refused.is_none());
     let record = record.expect("is recorded");
     let list = EraseList::new([EraseTarget::Item(item(1)), EraseTarget::Item(item(2))]).expect("a list");

@@ -361,7 +361,7 @@ fn history(look: &Look<'_>, id: ItemId) -> Result<ListItemRecordsResponse, Stop>
 }
 
 /// The entry as this caller may see it: the words of a restricted item are for those of the lawful chains.
-fn item_message(
+pub(super) fn item_message(
     look: &Look<'_>,
     keepers: &Keepers<'_, dyn Rows + '_>,
     names: &mut Names,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use strongroom_custody::{
     Act, Answer, Command,
     base::{clock, step::Stop},
-    item,
+    inbox, item,
     keeping::transfer::reaches_item,
     registers::access::PrincipalRow,
     request::{
@@ -28,7 +28,7 @@ use strongroom_proto::{
         request_service_server::RequestService,
     },
 };
-use strongroom_types::{PrincipalId, RecordSeq, Refusal, RequestId, Role, UnixMillis, rows::Rows};
+use strongroom_types::{ItemId, UnitId, PrincipalId, RecordSeq, Refusal, RequestId, Role, UnixMillis, rows::Rows};
 
 use super::{
     page::Page,
@@ -36,6 +36,9 @@ use super::{
     wire::{item_ids, items, text},
 };
 use crate::edge::{Caller, Look, unexpected};
+
+/// Finding the rule of a request takes as long as so many rows.
+const ROWS_A_RULE: usize = 10;
 
 service! { RequestService, caller, asked;
     submit_request(SubmitRequestRequest) => {
@@ -122,10 +125,24 @@ const ITEMS_A_ROW: usize = 5;
 
 fn list(look: &Look<'_>, asked: ListRequestsRequest) -> Result<ListRequestsResponse, Stop> {
     let (page, now) = (Page::of(asked.page_size, &asked.page_token), look.now()?);
+    let unit: Option<UnitId> = convert::optional_parsed("unit_id", &asked.unit_id)?;
+    let item: Option<ItemId> = convert::optional_fixed("item_id", &asked.item_id)?;
+    let state = |name: &str| convert::one_of("state", name, Standing::from_name, &Standing::ALL.map(Standing::name));
+    let state = Some(asked.state.as_str()).filter(|name| !name.is_empty()).map(state).transpose()?;
+    let standing = |row: &RequestRow| {
+        page.looked_at(ROWS_A_RULE);
+        request::rule_of_row(look.rows, row).map(|rule| request::standing(row, &rule, now))
+    };
+    let wall = look.node.system.clock.wall();
     let (requests, next_page_token) = page.fill(look.rows, &REQUESTS, &(), |_, row| {
         page.looked_at(row.items.len() / ITEMS_A_ROW);
-        let wanted = !asked.pending_only || row.state == RequestState::Pending;
-        let shown = wanted && is_visible(look, &row)?;
+        let shown = (!asked.pending_only || row.state == RequestState::Pending)
+            && (!asked.mine || row.requester == look.principal.id)
+            && item.is_none_or(|item| row.items.contains(&item))
+            && (unit.is_none() || request::units(look.rows, &row)?.iter().any(|own| Some(own) == unit.as_ref()))
+            && (!asked.my_turn || inbox::is_turn(look.rows, &look.principal, wall, &row)?)
+            && is_visible(look, &row)?
+            && (state.is_none() || state == Some(standing(&row)?));
         shown.then(|| message(look.rows, &row, now)).transpose()
     })?;
     Ok(ListRequestsResponse { requests, next_page_token })

@@ -1,0 +1,123 @@
+//! `strongroom item find`, `count` and `due`: what the indexes of the catalogue answer.
+
+use clap::Args;
+use strongroom_client::Client;
+use strongroom_proto::search::{CountItemsRequest, ListDueRequest, SearchItemsRequest};
+use strongroom_types::{CaseId, DeviceId, UnitId, UnixMillis};
+
+use crate::failure::Failure;
+use crate::json;
+use crate::parse;
+use crate::session::Globals;
+use crate::shown::{self, or_empty};
+
+#[derive(Debug, Args)]
+pub(crate) struct Find {
+    /// Words, their pinyin or its initials
+    #[arg(value_name = "TEXT")]
+    words: Vec<String>,
+    /// Only this unit; without one, all that one's rights reach
+    #[arg(long)]
+    unit: Option<UnitId>,
+    /// Only those recorded from this instant on
+    #[arg(long, value_name = "TIME")]
+    from: Option<UnixMillis>,
+    /// Only those recorded before this instant
+    #[arg(long, value_parser = parse::end, value_name = "TIME")]
+    to: Option<UnixMillis>,
+    /// Only this device's
+    #[arg(long)]
+    device: Option<DeviceId>,
+    /// Only evidence of this case
+    #[arg(long)]
+    case: Option<CaseId>,
+    /// Words in an officer's name or certificate number
+    #[arg(long, value_name = "TEXT")]
+    officer: Option<String>,
+    /// Words in the party's name
+    #[arg(long, value_name = "TEXT")]
+    party: Option<String>,
+    /// Words in the place
+    #[arg(long, value_name = "TEXT")]
+    place: Option<String>,
+    /// Only those that lack labels
+    #[arg(long)]
+    unlabelled: bool,
+    /// Only those in quarantine
+    #[arg(long)]
+    quarantined: bool,
+    /// Only those that you recorded or uploaded
+    #[arg(long)]
+    mine: bool,
+    /// At most so many
+    #[arg(long, default_value_t = 100, value_name = "COUNT")]
+    limit: usize,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Count {
+    /// Only this unit; without one, all that one's rights reach
+    #[arg(long)]
+    unit: Option<UnitId>,
+    /// The last day that is counted; without one, today
+    #[arg(long, value_name = "TIME")]
+    last_day: Option<UnixMillis>,
+    /// How many days are counted
+    #[arg(long, default_value_t = 31)]
+    days: u32,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Due {
+    /// Only this unit; without one, all that one's rights reach
+    #[arg(long)]
+    unit: Option<UnitId>,
+    /// Also those that end within so many days
+    #[arg(long, default_value_t = 0, value_name = "DAYS")]
+    within: u32,
+    /// Only those that this rule kept last
+    #[arg(long, value_name = "CODE")]
+    rule: Option<String>,
+    /// At most so many
+    #[arg(long, default_value_t = 100, value_name = "COUNT")]
+    limit: usize,
+}
+
+impl Find {
+    pub(super) async fn show(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
+        let request = SearchItemsRequest {
+            text: self.words.join(" "),
+            unit_id: or_empty(self.unit),
+            from_unix_ms: self.from.map(|from| from.0),
+            to_unix_ms: self.to.map(|to| to.0),
+            device_id: or_empty(self.device),
+            case_id: or_empty(self.case),
+            officer: or_empty(self.officer),
+            party: or_empty(self.party),
+            place: or_empty(self.place),
+            unlabelled: self.unlabelled,
+            quarantined: self.quarantined,
+            mine: self.mine,
+            ..Default::default()
+        };
+        let columns = ["item", "started", "unit", "device", "officers", "party", "place", "matter", "case=cases"];
+        shown::list(globals, client, request, self.limit, &columns).await
+    }
+}
+
+impl Count {
+    pub(super) async fn show(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
+        let (unit_id, last_day_unix_ms) = (or_empty(self.unit), self.last_day.map(|day| day.0));
+        let counted = client.ask(CountItemsRequest { unit_id, last_day_unix_ms, days: self.days }).await?;
+        globals.output().things(&counted.days.iter().map(json::of).collect::<Vec<_>>(), &["date=day", "count=items"])
+    }
+}
+
+impl Due {
+    pub(super) async fn show(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
+        let (unit_id, rule) = (or_empty(self.unit), or_empty(self.rule));
+        let request = ListDueRequest { unit_id, within_days: self.within, rule, ..Default::default() };
+        let columns = ["item", "unit", "file=file_name", "kept until=retention.kept_until", "rule", "deadline=decide_by"];
+        shown::list(globals, client, request, self.limit, &columns).await
+    }
+}

@@ -1,0 +1,317 @@
+//! The inbox 待办: what waits for somebody (ADR 0046).
+//!
+//! Nothing is stored, and no rule is written a second time. For each open matter the command of its next step is *tried* in the person's
+//! name, on rows that are thrown away. If the rules would grant it, it is their turn. Work that is no single command, such as missing
+//! labels, comes from the same reports as the monthly figures.
+//!
+//! Each list is looked through with a bounded amount of work. One that was too long is named, so that a short inbox never misleads.
+
+mod decisions;
+mod work;
+
+use std::ops::Bound;
+
+use strongroom_types::{
+    ItemId, PrincipalId, Reason, RecordSeq, Role, UnitId, UnixMillis, limits,
+    rows::{Key, Overlay, Rows, Table, TableId, prefix_end},
+};
+
+use crate::{
+    assent,
+    base::{act::Act, clock, context::Context, meter::Meter, named, record::{Actor, Fact}, step::Stop},
+    command::Command,
+    registers::{access::PrincipalRow, decision::Decision},
+    request::RequestRow,
+};
+
+/// What looking through one list may cost, in short rows read in order.
+const LIST_COST_MAX: usize = 60_000;
+/// Rows that are fetched at a time.
+const FETCH_ROWS: usize = 64;
+/// Stands for what the person would type.
+const TYPED: &str = "-";
+
+named! {
+    /// The step that is to be taken.
+    pub enum Kind {
+        0 ApproveRequest = "approve-request",
+        1 AttestPaper = "attest-paper",
+        2 ConfirmOral = "confirm-oral",
+        3 CarryOut = "carry-out",
+        4 ReleaseHold = "release-hold",
+        5 ApproveCorrection = "approve-correction",
+        6 ApproveDisposal = "approve-disposal",
+        7 ExecuteDisposal = "execute-disposal",
+        8 SignDisposal = "sign-disposal",
+        9 ApproveRemoval = "approve-removal",
+        10 HandOverRemoval = "hand-over-removal",
+        11 ExecuteRemoval = "execute-removal",
+        12 CloseRemoval = "close-removal",
+        13 ApproveProfile = "approve-profile",
+        14 ApproveUnits = "approve-units",
+        15 ConfirmMandate = "confirm-mandate",
+        16 ApproveVoter = "approve-voter",
+        17 ApproveNode = "approve-node",
+        18 ApproveKeys = "approve-keys",
+        19 ReleaseQuarantine = "release-quarantine",
+        20 TakeCase = "take-case",
+        21 ArchiveCase = "archive-case",
+        22 ReviewList = "review-list",
+        23 TakeDevice = "take-device",
+        24 ConfirmFault = "confirm-fault",
+        25 CollectDevice = "collect-device",
+        26 OpenSealedDevice = "open-sealed-device",
+        27 ReadNotice = "read-notice",
+        28 ConfirmDelay = "confirm-delay",
+        29 BringIn = "bring-in",
+        30 LabelActivity = "label-activity",
+        31 ExplainGaps = "explain-gaps",
+        32 LabelItems = "label-items",
+        33 Appraise = "appraise",
+        34 EnterResults = "enter-results",
+        35 Rectify = "rectify",
+        36 UrgeRectification = "urge-rectification",
+        37 PrepareLeave = "prepare-leave",
+        38 RegisterPasskey = "register-passkey",
+        39 CheckPasskey = "check-passkey",
+        40 CheckDisowned = "check-disowned",
+    }
+}
+
+/// What waits for one person.
+#[derive(Debug, Default)]
+pub struct Inbox {
+    /// Their turn: the earliest deadline first, then what has waited longest.
+    pub entries: Vec<Entry>,
+    /// What they began, while it is the turn of others.
+    pub waiting: Vec<Entry>,
+    /// Lists in which more may wait.
+    pub cut: Vec<&'static str>,
+}
+
+/// Something that waits.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Entry {
+    pub kind: Kind,
+    /// The id of what it is about; empty where it is about many items.
+    pub subject: String,
+    /// What people wrote of it.
+    pub text: String,
+    /// A code that tells it apart within its kind.
+    pub detail: String,
+    /// Who began it.
+    pub from: Option<PrincipalId>,
+    pub unit: Option<UnitId>,
+    pub items: u64,
+    /// The one item of its subject that it concerns.
+    pub item: Option<ItemId>,
+    pub since: Option<UnixMillis>,
+    pub due: Option<UnixMillis>,
+    pub needs_signature: bool,
+    /// The person's role for the step; where others are waited for, the roles that can take it.
+    pub roles: Vec<Role>,
+    pub rule: String,
+    /// The record that it rests on.
+    pub seq: Option<RecordSeq>,
+}
+
+type List = fn(&mut Desk<'_>) -> Result<(), Stop>;
+
+/// Every list, with an act that a role must have for anything in it to be theirs.
+const LISTS: &[(&str, Act, List)] = &[
+    ("requests", Act::RequestShow, decisions::requests),
+    ("holds", Act::HoldRelease, decisions::holds),
+    ("corrections", Act::CorrectionApprove, decisions::corrections),
+    ("disposals", Act::DisposalShow, decisions::disposals),
+    ("removals", Act::DisposalShow, decisions::removals),
+    ("proposals", Act::ProfileWithdraw, decisions::proposals),
+    ("mandates", Act::MandateRevoke, decisions::mandates),
+    ("machines", Act::NodeWithdraw, decisions::machines),
+    ("quarantine", Act::QuarantineRelease, decisions::quarantine),
+    ("transfers", Act::CaseAccept, decisions::transfers),
+    ("cases", Act::CaseArchive, decisions::cases),
+    ("reviews", Act::ListClose, work::reviews),
+    ("devices", Act::DeviceAccept, work::devices),
+    ("devices", Act::DeviceRestore, work::sealed_devices),
+    ("notices", Act::NoticeAcknowledge, work::notices),
+    ("activities", Act::ActivityInterruption, work::activities),
+    ("labels", Act::ItemLabel, work::labels),
+    ("due", Act::DisposalPropose, work::appraisal),
+    ("inspections", Act::InspectionResult, work::inspections),
+    ("rectifications", Act::InspectionRectify, work::rectifications),
+    ("leaves", Act::PrincipalLeave, work::leaves),
+    ("passkeys", Act::PasskeyRegister, work::passkeys),
+    ("signatures", Act::AssentList, work::disowned),
+];
+
+/// Somebody's inbox. `wall` is the clock of the node, as a command would carry it.
+///
+/// # Errors
+/// [`Stop`] where a row cannot be read.
+pub fn of(rows: &dyn Rows, who: &PrincipalRow, wall: UnixMillis) -> Result<Inbox, Stop> {
+    let mut inbox = Inbox::default();
+    for (name, _, list) in LISTS.iter().filter(|(_, act, _)| act.roles().iter().any(|role| who.roles.contains(role))) {
+        let meter = Meter::new(rows);
+        let mut desk = Desk::new(&meter, who, wall)?;
+        list(&mut desk)?;
+        inbox.entries.append(&mut desk.entries);
+        inbox.waiting.append(&mut desk.waiting);
+        inbox.cut.extend(desk.is_cut.then_some(name));
+    }
+    inbox.cut.dedup();
+    for entries in [&mut inbox.entries, &mut inbox.waiting] {
+        entries.sort_by_key(|entry| (entry.due.is_none(), entry.due, entry.since.is_none(), entry.since));
+    }
+    Ok(inbox)
+}
+
+/// Whether a request is in somebody's inbox.
+///
+/// # Errors
+/// [`Stop`] where a row cannot be read.
+pub fn is_turn(rows: &dyn Rows, who: &PrincipalRow, wall: UnixMillis, request: &RequestRow) -> Result<bool, Stop> {
+    let meter = Meter::new(rows);
+    let mut desk = Desk::new(&meter, who, wall)?;
+    decisions::request(&mut desk, request)?;
+    Ok(!desk.entries.is_empty())
+}
+
+impl Entry {
+    fn new(kind: Kind, subject: &dyn std::fmt::Display) -> Self {
+        Self {
+            kind,
+            subject: subject.to_string(),
+            text: String::new(),
+            detail: String::new(),
+            from: None,
+            unit: None,
+            items: 0,
+            item: None,
+            since: None,
+            due: None,
+            needs_signature: false,
+            roles: Vec::new(),
+            rule: String::new(),
+            seq: None,
+        }
+    }
+
+    fn begun(self, by: &PrincipalId, at: UnixMillis, seq: RecordSeq) -> Self {
+        Self { from: Some(by.clone()), since: Some(at), seq: Some(seq), ..self }
+    }
+}
+
+/// One list while it is looked through for one person.
+struct Desk<'a> {
+    rows: &'a dyn Rows,
+    meter: &'a Meter<'a>,
+    who: &'a PrincipalRow,
+    context: Context,
+    now: UnixMillis,
+    entries: Vec<Entry>,
+    waiting: Vec<Entry>,
+    is_cut: bool,
+}
+
+impl<'a> Desk<'a> {
+    fn new(meter: &'a Meter<'a>, who: &'a PrincipalRow, wall: UnixMillis) -> Result<Self, Stop> {
+        // Behind every record that there is.
+        let next_seq = RecordSeq(u64::MAX / 2);
+        let context = Context { actor: Actor::Client(who.key), wall, next_seq, signed: None };
+        let now = clock::read(meter)?.bounded_wall(wall);
+        Ok(Self { rows: meter, meter, who, context, now, entries: Vec::new(), waiting: Vec::new(), is_cut: false })
+    }
+
+    fn has(&self, role: Role) -> bool {
+        self.who.roles.contains(&role)
+    }
+
+    /// Asked before each further piece of work. After a no, the list counts as cut.
+    fn goes_on(&mut self) -> bool {
+        let goes_on = self.meter.cost() < LIST_COST_MAX && self.entries.len() < limits::INBOX_ENTRIES_MAX;
+        self.is_cut |= !goes_on;
+        goes_on
+    }
+
+    /// Shows `look` the rows under a prefix, for as long as the list goes on.
+    fn each<K: Key, V>(
+        &mut self,
+        table: &Table<K, V>,
+        prefix: &impl Key,
+        mut look: impl FnMut(&mut Self, &[u8], V) -> Result<(), Stop>,
+    ) -> Result<(), Stop>
+    where
+        V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
+    {
+        let mut look = |desk: &mut Self, key: &[u8], value: &[u8]| look(desk, key, table.decode(value)?).map(|()| true);
+        self.walk(table.id, prefix.to_bytes(), &mut look)
+    }
+
+    /// The same with rows as they are stored. `look` says whether later rows are wanted.
+    fn walk(&mut self, table: TableId, mut from: Vec<u8>, look: &mut Look<'_, Self>) -> Result<(), Stop> {
+        let end = prefix_end(&from);
+        let end = end.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
+        while self.goes_on() {
+            let found = self.rows.scan(table, &from, end, FETCH_ROWS)?;
+            for (key, value) in &found {
+                if !self.goes_on() || !look(self, key, value)? {
+                    return Ok(());
+                }
+            }
+            let Some((last, _)) = found.get(FETCH_ROWS - 1) else { break };
+            from = [last.as_slice(), &[0]].concat();
+        }
+        Ok(())
+    }
+
+    /// Tries the step. It is the person's turn if the rules grant it, or miss only what is typed with it, such as supervisors.
+    fn try_step(&mut self, mut entry: Entry, step: Command) -> Result<(), Stop> {
+        let mut overlay = Overlay::new(self.rows);
+        let mut decision = Decision::about_nothing(&mut overlay, &self.context, step.act())?;
+        match step.decide(&mut decision) {
+            Ok(_) => {
+                if let Some(record) = decision.records.first() {
+                    entry.rule.clone_from(&record.rule);
+                    if let Some(role) = record.text(Fact::Role).and_then(|role| role.parse().ok()) {
+                        entry.roles = vec![role];
+                    }
+                }
+            }
+            Err(Stop::Refused(refusal)) if refusal.reason == Reason::FieldMissing => entry.rule = refusal.rule,
+            Err(Stop::Refused(_)) => {
+                self.wait(entry, step.act());
+                return Ok(());
+            }
+            Err(stop @ Stop::Rows(_)) => return Err(stop),
+        }
+        entry.needs_signature = assent::asked(self.rows, &step)?.is_some();
+        self.add(entry, step.act());
+        Ok(())
+    }
+
+    fn add(&mut self, mut entry: Entry, act: Act) {
+        let own = entry.roles.iter().chain(act.roles()).copied().find(|role| self.has(*role));
+        // By a mandate, people approve in a role that is not their own.
+        if entry.kind != Kind::ApproveRequest {
+            entry.roles = own.into_iter().collect();
+        }
+        self.entries.push(entry);
+    }
+
+    /// Only the person who began a matter is told that it waits for others.
+    fn wait(&mut self, mut entry: Entry, act: Act) {
+        if entry.from.as_ref() == Some(&self.who.id) && self.waiting.len() < limits::INBOX_ENTRIES_MAX {
+            if entry.roles.is_empty() {
+                entry.roles = act.roles().to_vec();
+            }
+            self.waiting.push(entry);
+        }
+    }
+}
+
+type Look<'a, D> = dyn FnMut(&mut D, &[u8], &[u8]) -> Result<bool, Stop> + 'a;
+
+/// The name that is the whole of a key.
+fn name_in<T: std::str::FromStr>(key: &[u8]) -> Option<T> {
+    str::from_utf8(key.strip_suffix(&[0])?).ok()?.parse().ok()
+}

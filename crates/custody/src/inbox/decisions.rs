@@ -1,0 +1,269 @@
+//! Matters that take several people, each with the command of its next step.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strongroom_types::{Role, SessionId, limits};
+
+use crate::{
+    base::{act::Act, step::Stop},
+    command::Command,
+    disposal::{
+        ApproveDisposal, BatchState, DISPOSALS, ExecuteDisposal, SignDisposal,
+        removal::{ExecuteRemoval, REMOVALS, RemovalState, RemovalStep, StepRemoval},
+    },
+    inbox::{Desk, Entry, Kind, LIST_COST_MAX, TYPED, name_in},
+    ingest::quarantine::{QUARANTINE_RELEASES, ReleaseQuarantine},
+    keeping::{
+        case::{ArchiveCase, CASES, CaseState, Term},
+        correction::{ApproveCorrection, CORRECTIONS},
+        hold::{HOLDS, HoldState, ReleaseHold},
+        transfer::{AnswerCase, CASE_OFFERS},
+    },
+    organisation::{
+        admission::{ADMISSIONS, ApproveNode, Candidate},
+        proposal::{ApproveProfile, PROPOSALS},
+        rotation::{self, ApproveKeys, RotationState},
+        unit_change::{ApproveUnitChange, UNIT_CHANGES},
+        voters,
+    },
+    registers::access::whole_agency,
+    request::{
+        self, ApproveRequest, REQUESTS_DUE, RequestRow, RequestState, Standing,
+        approval::{self, AttestPaper, ConfirmOral},
+        mandate::{ConfirmMandate, MANDATES},
+        session::{BeginSession, Under},
+    },
+    rulebook::profile::acts::RequestAct,
+    search::{
+        self, Page, Query,
+        card::{Field, Position},
+    },
+};
+
+/// Every request that is pending or granted has an end that is still to come, so the others are never read.
+pub(super) fn requests(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    let mut seen = BTreeSet::new();
+    desk.each(&REQUESTS_DUE, &(), |desk, key, ()| {
+        let (_, id) = request::due_of(key)?;
+        if seen.insert(id) {
+            request(desk, &request::read(desk.rows, id)?)?;
+        }
+        Ok(())
+    })
+}
+
+pub(super) fn request(desk: &mut Desk<'_>, row: &RequestRow) -> Result<(), Stop> {
+    let orals = row.approvals.iter().filter_map(|approval| approval.oral.as_ref());
+    let confirm_by = orals.filter(|oral| oral.confirmed.is_none()).map(|oral| oral.confirm_by).min();
+    let is_open = match row.state {
+        RequestState::Pending => true,
+        // Once everything was handed out or shown, further uses are a right and no task.
+        RequestState::Approved(until) => desk.now < until && (confirm_by.is_some() || unused(row).is_some()),
+        RequestState::Rejected(..) | RequestState::Withdrawn(..) | RequestState::Revoked(..) | RequestState::Lapsed(_) => false,
+    };
+    if !is_open {
+        return Ok(());
+    }
+    let (request, rule) = (row.id, request::rule_of_row(desk.rows, row)?);
+    let entry = |kind, due, roles| Entry {
+        text: row.fields.get("reason").cloned().unwrap_or_default(),
+        detail: row.act.name().to_owned(),
+        from: Some(row.requester.clone()),
+        items: row.items.len() as u64,
+        since: Some(row.steps.last().map_or(row.submitted_at, |step| step.at)),
+        due: Some(due),
+        roles,
+        seq: row.steps.last().map(|step| step.seq),
+        ..Entry::new(kind, &request)
+    };
+    if let Some(due) = confirm_by {
+        desk.try_step(entry(Kind::ConfirmOral, due, Vec::new()), ConfirmOral { request }.into())?;
+    }
+    let standing = request::standing(row, &rule, desk.now);
+    if standing == Standing::Pending {
+        let (due, open) = (request::decide_by(row, &rule), rule.approvers.open_roles(&request::roles_given(row)));
+        desk.try_step(entry(Kind::ApproveRequest, due, open), ApproveRequest { request }.into())?;
+        if let Some(paper) = &row.paper {
+            desk.try_step(entry(Kind::AttestPaper, due, Vec::new()), AttestPaper { request, paper: paper.seq }.into())?;
+        }
+    } else if let (Standing::Approved, RequestState::Approved(until)) = (standing, request::state(row, &rule))
+        && let Some(under) = unused(row)
+        // The rule asks this after the register, which a try leaves empty.
+        && approval::refuse_unconfirmed(row, &rule, desk.now).is_ok()
+    {
+        desk.try_step(entry(Kind::CarryOut, until, rule.executors), begin(under))?;
+    }
+    Ok(())
+}
+
+pub(super) fn holds(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.each(&HOLDS, &(), |desk, _, row| {
+        let HoldState::Releasing(first, text) = row.state else { return Ok(()) };
+        let due = first.at.plus_ms(limits::SECOND_STEP_MS);
+        if desk.now >= due {
+            return Ok(());
+        }
+        let entry = Entry::new(Kind::ReleaseHold, &row.id).begun(&first.by, first.at, first.seq);
+        let roles = others(Act::HoldRelease, first.role);
+        let entry = Entry { text, unit: row.unit, items: row.items, due: Some(due), roles, ..entry };
+        desk.try_step(entry, ReleaseHold { hold: row.id, reason: TYPED.to_owned() }.into())
+    })
+}
+
+pub(super) fn corrections(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.each(&CORRECTIONS, &(), |desk, _, row| {
+        if row.approved.is_some() || row.withdrawn.is_some() {
+            return Ok(());
+        }
+        let first = row.proposed;
+        let entry = Entry::new(Kind::ApproveCorrection, &row.id).begun(&first.by, first.at, first.seq);
+        let entry = Entry { text: row.reason, roles: others(Act::CorrectionApprove, first.role), ..entry };
+        desk.try_step(entry, ApproveCorrection { correction: row.id }.into())
+    })
+}
+
+pub(super) fn disposals(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.each(&DISPOSALS, &(), |desk, _, row| {
+        let (batch, (supervisors, disks, replicas)) = (row.id, Default::default());
+        let (kind, roles, step) = match row.state {
+            BatchState::Proposed => (Kind::ApproveDisposal, vec![Role::Legal], ApproveDisposal { batch }.into()),
+            BatchState::LegalApproved => (Kind::ApproveDisposal, vec![Role::Head], ApproveDisposal { batch }.into()),
+            BatchState::Approved => {
+                (Kind::ExecuteDisposal, Vec::new(), Box::new(ExecuteDisposal { batch, supervisors, disks, replicas }).into())
+            }
+            BatchState::Executed => (Kind::SignDisposal, Vec::new(), SignDisposal { batch }.into()),
+            BatchState::Closed | BatchState::Withdrawn(..) => return Ok(()),
+        };
+        let entry = Entry::new(kind, &batch).begun(&row.proposer, row.proposed_at, row.seq);
+        desk.try_step(Entry { text: row.basis, items: row.items.into(), roles, ..entry }, step)
+    })
+}
+
+pub(super) fn removals(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.each(&REMOVALS, &(), |desk, _, row| {
+        let (removal, (supervisors, disks, replicas, copies)) = (row.id, Default::default());
+        let step = |step| Command::from(StepRemoval { removal, step });
+        let (kind, roles, step) = match row.state {
+            RemovalState::Proposed => (Kind::ApproveRemoval, vec![Role::Secrecy], step(RemovalStep::Approve)),
+            RemovalState::SecrecyApproved => (Kind::ApproveRemoval, vec![Role::Head], step(RemovalStep::Approve)),
+            RemovalState::Approved => (Kind::HandOverRemoval, Vec::new(), begin(Under::Removal(removal))),
+            RemovalState::Signed => {
+                let execute = ExecuteRemoval { removal, supervisors, disks, replicas, copies };
+                (Kind::ExecuteRemoval, Vec::new(), Box::new(execute).into())
+            }
+            RemovalState::Executed => (Kind::CloseRemoval, Vec::new(), step(RemovalStep::Close)),
+            RemovalState::Closed | RemovalState::Withdrawn(..) => return Ok(()),
+        };
+        // Without its basis: an inbox stands open on a screen all day.
+        let entry = Entry::new(kind, &removal).begun(&row.proposer, row.proposed_at, row.seq);
+        desk.try_step(Entry { items: row.items.into(), roles, ..entry }, step)
+    })
+}
+
+pub(super) fn proposals(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.each(&PROPOSALS, &(), |desk, _, row| {
+        if row.approval.is_some() {
+            return Ok(());
+        }
+        let entry = Entry::new(Kind::ApproveProfile, &row.profile.name).begun(&row.proposed_by, row.proposed_at, row.seq);
+        desk.try_step(entry, ApproveProfile { profile: row.profile.name, proposal: row.seq }.into())
+    })?;
+    desk.each(&UNIT_CHANGES, &(), |desk, _, row| {
+        if row.effective_at().is_some() {
+            return Ok(());
+        }
+        let entry = Entry::new(Kind::ApproveUnits, &row.seq.0).begun(&row.proposed_by, row.proposed_at, row.seq);
+        desk.try_step(Entry { text: row.basis, ..entry }, ApproveUnitChange { proposal: row.seq }.into())
+    })
+}
+
+pub(super) fn mandates(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.each(&MANDATES, &(), |desk, key, row| {
+        for one in row.mandates {
+            let Some(holder) = name_in(key).filter(|_| one.state_name(desk.now) == "unconfirmed") else { continue };
+            let step = ConfirmMandate { holder, mandate: one.seq };
+            let entry = Entry::new(Kind::ConfirmMandate, &step.holder).begun(&one.given_by, one.at, one.seq);
+            desk.try_step(Entry { text: one.document, unit: one.scope.unit, ..entry }, step.into())?;
+        }
+        Ok(())
+    })
+}
+
+pub(super) fn machines(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    if let Some(row) = voters::waiting(desk.rows)? {
+        let entry = Entry::new(Kind::ApproveVoter, &row.seq.0).begun(&row.proposed_by, row.proposed_at, row.seq);
+        let entry = Entry { text: row.reason, ..entry };
+        // Its command cannot be tried here: it carries who votes now, which custody does not know.
+        let may = Act::VoterApprove.roles().iter().any(|role| desk.has(*role)) && whole_agency(desk.who).is_ok();
+        if may && desk.who.id != row.proposed_by {
+            desk.add(Entry { needs_signature: true, ..entry }, Act::VoterApprove);
+        } else {
+            desk.wait(entry, Act::VoterApprove);
+        }
+    }
+    if let Some(row) = rotation::newest(desk.rows)?.filter(|row| row.state == RotationState::Waits) {
+        let entry = Entry::new(Kind::ApproveKeys, &row.seq.0);
+        let entry = Entry { text: row.reason, from: Some(row.proposed_by), seq: Some(row.seq), ..entry };
+        desk.try_step(entry, ApproveKeys { rotation: row.seq }.into())?;
+    }
+    desk.each(&ADMISSIONS, &(), |desk, _, row| {
+        if row.end.is_some() {
+            return Ok(());
+        }
+        let entry = Entry::new(Kind::ApproveNode, &row.node).begun(&row.proposed_by, row.proposed_at, row.seq);
+        desk.try_step(entry, Box::new(ApproveNode { admission: row.seq, candidate: Candidate::default() }).into())
+    })
+}
+
+pub(super) fn quarantine(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    let query = Query { quarantined: true, ..Query::default() };
+    let page = Page { cost_max: LIST_COST_MAX / 2, ..Page::new(Position::default(), 4 * limits::INBOX_ENTRIES_MAX) };
+    let found = search::find(desk.rows, desk.who, &query, page)?;
+    desk.is_cut = found.next.is_some();
+    for card in found.hits.into_iter().map(|hit| hit.card) {
+        if !desk.goes_on() {
+            break;
+        }
+        let mut entry = Entry { text: card.texts(Field::Device).collect(), ..Entry::new(Kind::ReleaseQuarantine, &card.item) };
+        if let Some(first) = QUARANTINE_RELEASES.read(desk.rows, &card.item)? {
+            entry = Entry { roles: others(Act::QuarantineRelease, first.role), ..entry.begun(&first.by, first.at, first.seq) };
+        }
+        desk.try_step(entry, ReleaseQuarantine { item: card.item, reason: TYPED.to_owned() }.into())?;
+    }
+    Ok(())
+}
+
+pub(super) fn transfers(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.each(&CASE_OFFERS, &(), |desk, _, row| {
+        let entry = Entry::new(Kind::TakeCase, &row.case).begun(&row.offered.by, row.offered.at, row.offered.seq);
+        let entry = Entry { text: row.reason, unit: Some(row.from), items: row.items, ..entry };
+        desk.try_step(entry, AnswerCase { case: row.case, offer: row.offered.seq, declined: None }.into())
+    })
+}
+
+pub(super) fn cases(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.each(&CASES, &(), |desk, _, row| {
+        let CaseState::Closed(_, seq) = row.state else { return Ok(()) };
+        let entry = Entry::new(Kind::ArchiveCase, &row.id);
+        let entry = Entry { text: row.title, unit: Some(row.unit), items: row.items, seq: Some(seq), ..entry };
+        desk.try_step(entry, ArchiveCase { case: row.id, date: desk.now, term: Some(Term::Permanent) }.into())
+    })
+}
+
+/// What a grant was given for and nobody has done yet.
+fn unused(row: &RequestRow) -> Option<Under> {
+    if row.act != RequestAct::View {
+        return (row.uses == 0).then_some(Under::CopyOut(row.id));
+    }
+    let unseen = row.items.iter().find(|item| row.steps.iter().all(|step| step.item != Some(**item)));
+    unseen.map(|item| Under::View(row.id, *item))
+}
+
+fn begin(under: Under) -> Command {
+    BeginSession { session: SessionId::new(*b"tried, not begun"), under, registered: BTreeMap::new() }.into()
+}
+
+/// The offices of an act that have not spoken yet.
+fn others(act: Act, spoken: Role) -> Vec<Role> {
+    act.roles().iter().copied().filter(|role| *role != spoken).collect()
+}

@@ -1,0 +1,284 @@
+//! Daily work: devices, notices, footage that is missing or lacks labels, inspections, items at their end.
+
+use strongroom_types::{
+    DeviceId, DrawId, ItemId, PrincipalId, RecordSeq, Role, limits,
+    rows::Key,
+};
+
+use crate::{
+    base::{act::Act, step::Stop},
+    disposal,
+    field::{
+        activity::{self, ACTIVITIES_BY_UNIT, row::ActivityRow},
+        deadline::{Deadline, Standing},
+        delay::{self, AnswerDelay},
+        device::{
+            DEVICE_CUSTODY,
+            row::{AnswerOffer, ConfirmFault, Place, RestoreDevice},
+        },
+        notice::{self, AcknowledgeNotice, NOTICES},
+        report::{self, Preservation},
+    },
+    inbox::{Desk, Entry, Kind, LIST_COST_MAX, TYPED, name_in},
+    inspection::{
+        self, AnswerRectification, INSPECTION_RESULTS, InspectionOf,
+        draw::{DRAWS, TARGETS, row::DrawState},
+    },
+    organisation::{enrolment::RegisterPasskey, leave::LEAVES_DUE},
+    registers::{access, equipment::DEVICES, passkey::{PASSKEYS, PasskeyState}, signature::DISOWNED},
+    request::viewlist::VIEW_LISTS,
+    search::{self, Page, Query, card::Position, due},
+};
+
+/// What is still open of older activities is a matter of the monthly figures.
+const ACTIVITIES_MS: i64 = 31 * 24 * 3600 * 1000;
+/// No act ends the alarm of a disowned signature. It is shown so long after the signature, and stays in its own list.
+const DISOWNED_MS: i64 = 90 * 24 * 3600 * 1000;
+
+pub(super) fn reviews(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.each(&VIEW_LISTS, &desk.who.id, |desk, _, row| {
+        if row.is_open(desk.now) {
+            let entry = Entry::new(Kind::ReviewList, &row.seq.0).begun(&row.given_by, row.at, row.seq);
+            desk.add(Entry { text: row.document, items: row.items.len() as u64, due: Some(row.until), ..entry }, Act::ListClose);
+        }
+        Ok(())
+    })
+}
+
+pub(super) fn devices(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    let mut uncollected = Vec::new();
+    desk.each(&DEVICE_CUSTODY, &(), |desk, key, row| {
+        let Some(device) = name_in::<DeviceId>(key) else { return Ok(()) };
+        if let Some(offer) = row.offer {
+            let entry = Entry { from: Some(offer.by), since: Some(offer.at), ..Entry::new(Kind::TakeDevice, &device) };
+            desk.try_step(entry, AnswerOffer { device: device.clone(), declined: None }.into())?;
+        } else if let Place::Person(holder) = row.place
+            && desk.has(Role::Custodian)
+            && row.since < search::day_of(desk.now)
+        {
+            uncollected.push((row.since, device.clone(), holder));
+        }
+        let Some(fault) = row.fault.filter(|fault| !fault.confirmed) else { return Ok(()) };
+        desk.try_step(Entry { from: Some(fault.by), ..Entry::new(Kind::ConfirmFault, &device) }, ConfirmFault { device }.into())
+    })?;
+    // Where officers keep their devices overnight there are many. They must not push out what somebody waits for.
+    uncollected.sort();
+    for (since, device, holder) in uncollected {
+        if desk.goes_on()
+            && let Some(row) = DEVICES.read(desk.rows, &device)?.filter(|row| desk.who.covers(&row.unit))
+        {
+            let entry = Entry { roles: vec![Role::Custodian], ..Entry::new(Kind::CollectDevice, &device) };
+            desk.add(Entry { from: Some(holder), unit: Some(row.unit), since: Some(since), ..entry }, Act::DeviceAccept);
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn sealed_devices(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.each(&DEVICE_CUSTODY, &(), |desk, key, row| {
+        let (Place::Sealed(..), Some(device)) = (row.place, name_in::<DeviceId>(key)) else { return Ok(()) };
+        let entry = Entry { since: Some(row.since), ..Entry::new(Kind::OpenSealedDevice, &device) };
+        desk.try_step(entry, RestoreDevice { device, note: TYPED.to_owned() }.into())
+    })
+}
+
+pub(super) fn notices(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    for unit in search::units(desk.rows, desk.who, None)? {
+        desk.each(&NOTICES, &unit, |desk, _, row| {
+            // The head of the agency may answer every notice, but is told only of those about requests.
+            let is_told = row.request.is_some() || desk.has(Role::UnitHead);
+            if row.seen.is_some() || !is_told || !notice::waits(desk.rows, &row)? {
+                return Ok(());
+            }
+            let (entry, step) = match row.activity {
+                Some(activity) if row.finding == delay::TO_CONFIRM => {
+                    (Entry::new(Kind::ConfirmDelay, &activity), AnswerDelay { activity, delay: row.seq, refused: None }.into())
+                }
+                activity => {
+                    let about = [activity.map(|id| id.to_string()), row.device.map(|id| id.to_string()), row.request.map(|id| id.to_string())];
+                    let text = about.into_iter().flatten().collect::<Vec<_>>().join(" ");
+                    let step = AcknowledgeNotice { unit: row.unit.clone(), notice: row.seq, opinion: TYPED.to_owned() };
+                    (Entry { text, detail: row.finding, ..Entry::new(Kind::ReadNotice, &row.seq.0) }, step.into())
+                }
+            };
+            desk.try_step(Entry { unit: Some(row.unit), since: Some(row.at), seq: Some(row.seq), ..entry }, step)
+        })?;
+    }
+    Ok(())
+}
+
+pub(super) fn activities(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    if ![Role::Recorder, Role::Custodian, Role::UnitHead].into_iter().any(|role| desk.has(role)) {
+        return Ok(());
+    }
+    for unit in search::units(desk.rows, desk.who, None)? {
+        desk.walk(ACTIVITIES_BY_UNIT.id, unit.to_bytes(), &mut |desk, _, id| {
+            let row = activity::read(desk.rows, &ACTIVITIES_BY_UNIT.decode(id)?)?;
+            let is_recent = desk.now.since_ms(row.opened_at) < ACTIVITIES_MS;
+            if is_recent {
+                open_ends(desk, &row)?;
+            }
+            Ok(is_recent)
+        })?;
+    }
+    Ok(())
+}
+
+/// Its officers are told at once. The custodian is told of footage that is overdue, the head of the unit of gaps and overdue labels.
+fn open_ends(desk: &mut Desk<'_>, row: &ActivityRow) -> Result<(), Stop> {
+    let me = &desk.who.id;
+    let is_own = row.opened_by == *me || row.officers.iter().any(|officer| officer.name == me.as_str());
+    let (keeps, leads) = (desk.has(Role::Custodian), desk.has(Role::UnitHead));
+    if !(is_own || keeps || leads) {
+        return Ok(());
+    }
+    let report = report::of(desk.rows, row, desk.now)?;
+    let entry = |kind, due: Option<&Deadline>| Entry {
+        text: format!("{} {}", row.place, row.matter).trim().to_owned(),
+        unit: Some(row.unit.clone()),
+        due: due.map(|due| due.earliest),
+        ..Entry::new(kind, &row.id).begun(&row.opened_by, row.started_at, row.seq)
+    };
+    let is_overdue = report.ingest == Standing::Overdue;
+    if (is_own && report.preservation == Preservation::NoFootage) || (is_overdue && (is_own || keeps)) {
+        desk.add(entry(Kind::BringIn, report.ingest_due.as_ref()), Act::ActivityAttach);
+    }
+    let unlabelled = report.items.iter().filter(|item| item.counts && item.times.labelled_at.is_none());
+    let items = unlabelled.filter(|item| is_own || (leads && item.label == Standing::Overdue)).count() as u64;
+    if items > 0 {
+        desk.add(Entry { items, ..entry(Kind::LabelActivity, report.label_due.as_ref()) }, Act::ItemLabel);
+    }
+    if matches!(report.preservation, Preservation::Gaps(_)) && (is_own || leads) {
+        desk.add(entry(Kind::ExplainGaps, None), Act::ActivityInterruption);
+    }
+    Ok(())
+}
+
+/// One entry for all of somebody's items that lack labels, also those of no activity.
+pub(super) fn labels(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    let mine = !desk.has(Role::Custodian);
+    if mine && !desk.has(Role::Recorder) {
+        return Ok(());
+    }
+    let page = Page { cost_max: LIST_COST_MAX, ..Page::new(Position::default(), 0) };
+    let found = search::find(desk.rows, desk.who, &Query { unlabelled: true, mine, ..Query::default() }, page)?;
+    desk.is_cut = !found.count_is_exact;
+    if found.count > 0 {
+        let roles = vec![if mine { Role::Recorder } else { Role::Custodian }];
+        desk.add(Entry { items: found.count, roles, ..Entry::new(Kind::LabelItems, &"") }, Act::ItemLabel);
+    }
+    Ok(())
+}
+
+pub(super) fn appraisal(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    let now = match disposal::now(desk.rows) {
+        // While the clock is not trusted, nothing can be proposed.
+        Err(Stop::Refused(_)) => return Ok(()),
+        now => now?,
+    };
+    let page = Page { cost_max: LIST_COST_MAX, ..Page::new(Position::default(), limits::DISPOSAL_ITEMS_MAX) };
+    let (found, next) = due::list(desk.rows, &search::units(desk.rows, desk.who, None)?, now, page)?;
+    desk.is_cut = next.is_some();
+    if let Some(first) = found.iter().min_by_key(|one| one.until) {
+        let (items, since, due) = (found.len() as u64, Some(first.until), Some(first.decide_by()));
+        desk.add(Entry { items, since, due, ..Entry::new(Kind::Appraise, &"") }, Act::DisposalPropose);
+    }
+    Ok(())
+}
+
+pub(super) fn inspections(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    let mut own = Vec::new();
+    desk.each(&DRAWS, &(), |desk, _, row| {
+        if row.inspector == desk.who.id && matches!(row.state, DrawState::Completed(..)) {
+            own.push((row.seq, InspectionOf::Draw(row.id), row.recorded_at, row.reason));
+        }
+        Ok(())
+    })?;
+    desk.each(&TARGETS, &(), |desk, _, row| {
+        if row.inspector == desk.who.id {
+            own.push((row.seq, InspectionOf::Target(row.seq), row.recorded_at, row.reason));
+        }
+        Ok(())
+    })?;
+    own.sort_by_key(|(seq, ..)| *seq);
+    while let Some((seq, of, at, text)) = own.pop().filter(|_| desk.goes_on()) {
+        let items = inspection::sheet(desk.rows, of)?.missing() as u64;
+        if items > 0 {
+            let entry = Entry::new(Kind::EnterResults, &number(of)).begun(&desk.who.id, at, seq);
+            desk.add(Entry { text, items, ..entry }, Act::InspectionResult);
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn rectifications(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.each(&INSPECTION_RESULTS, &(), |desk, key, row| {
+        let (Some(asked), None, Some((of, item))) = (row.rectification, row.answered, result_of(key)) else { return Ok(()) };
+        let (me, is_late) = (&desk.who.id, desk.now > asked.due);
+        let entry = Entry::new(Kind::Rectify, &number(of)).begun(&row.by, row.at, row.seq);
+        let entry = Entry { text: asked.measure, item: Some(item), due: Some(asked.due), rule: row.rule, ..entry };
+        if asked.responsible == *me || (is_late && desk.has(Role::UnitHead)) {
+            desk.try_step(entry, AnswerRectification { of, item, entry: row.seq, done: TYPED.to_owned() }.into())?;
+        } else if is_late && row.by == *me {
+            desk.add(Entry { kind: Kind::UrgeRectification, from: Some(asked.responsible), ..entry }, Act::InspectionResult);
+        } else {
+            desk.wait(entry, Act::InspectionRectify);
+        }
+        Ok(())
+    })
+}
+
+pub(super) fn leaves(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.each(&LEAVES_DUE, &(), |desk, _, person| {
+        if let Some(row) = access::waiting(desk.rows, &person)? && reaches(desk, &person)?
+        {
+            let entry = Entry::new(Kind::PrepareLeave, &person).begun(&row.noted.by, row.noted.at, row.noted.seq);
+            desk.add(Entry { text: row.reason, due: Some(row.on), ..entry }, Act::PrincipalLeave);
+        }
+        Ok(())
+    })
+}
+
+pub(super) fn passkeys(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    desk.each(&PASSKEYS, &(), |desk, _, row| {
+        let entry = |kind| Entry { text: row.name.clone(), ..Entry::new(kind, &row.person) };
+        if row.state == PasskeyState::Offered {
+            let entry = entry(Kind::RegisterPasskey).begun(&row.person, row.at, row.seq);
+            desk.try_step(entry, RegisterPasskey { person: row.person, key: row.key }.into())?;
+        } else if row.state == PasskeyState::Registered && row.copied.is_some() && reaches(desk, &row.person)? {
+            desk.add(Entry { seq: row.copied, ..entry(Kind::CheckPasskey) }, Act::PasskeyRegister);
+        }
+        Ok(())
+    })
+}
+
+pub(super) fn disowned(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    let Some(role) = [Role::Head, Role::Security, Role::Auditor].into_iter().find(|role| desk.has(*role)) else { return Ok(()) };
+    desk.each(&DISOWNED, &(), |desk, _, row| {
+        if desk.now.since_ms(row.at) < DISOWNED_MS && reaches(desk, &row.by)? {
+            let entry = Entry::new(Kind::CheckDisowned, &row.by).begun(&row.by, row.at, row.seq);
+            // It is overdue from the start, and so stands at the top.
+            desk.add(Entry { text: row.subject, due: Some(row.at), roles: vec![role], ..entry }, Act::AssentList);
+        }
+        Ok(())
+    })
+}
+
+fn reaches(desk: &Desk<'_>, person: &PrincipalId) -> Result<bool, Stop> {
+    Ok(access::principal(desk.rows, person)?.is_some_and(|row| access::reaches(desk.who, row.unit.as_ref()).is_ok()))
+}
+
+fn number(of: InspectionOf) -> String {
+    match of {
+        InspectionOf::Draw(draw) => draw.to_string(),
+        InspectionOf::Target(seq) => seq.0.to_string(),
+    }
+}
+
+/// What a key of [`INSPECTION_RESULTS`] names.
+fn result_of(key: &[u8]) -> Option<(InspectionOf, ItemId)> {
+    let number = u64::from_be_bytes(*key.get(8..)?.first_chunk()?);
+    let both = [InspectionOf::Draw(DrawId(number)), InspectionOf::Target(RecordSeq(number))];
+    let of = both.into_iter().find(|of| key.starts_with(&of.to_bytes()))?;
+    Some((of, ItemId::new(*key.get(16..)?.first_chunk()?)))
+}

@@ -1,0 +1,386 @@
+//! Finds items among millions, by words, pinyin, unit, time, device and case (ADR 0046).
+//!
+//! Whether an item fits is decided by its [`Card`] alone. The other tables only say which cards need not be read. A search does a
+//! bounded amount of work; when that is spent, it says where to go on.
+
+pub mod card;
+pub mod due;
+pub mod filing;
+mod merge;
+mod word;
+
+use std::ops::Bound;
+
+use strongroom_types::{
+    CaseId, DeviceId, ItemId, Refusal, UnitId, UnixMillis, limits,
+    rows::{Key, RowError, Rows, encode},
+};
+
+use self::{
+    card::{Card, Field, Line, Position},
+    filing::{CARDS, DAYS, POSTINGS, TEXTS, Term},
+    merge::Merge,
+    word::Word,
+};
+use crate::{
+    base::{check::every, clock, meter::Meter, step::Stop},
+    item::{ITEMS, index::Period},
+    keeping::{self, case, correction, transfer::reaches_item},
+    registers::{
+        access::{PrincipalRow, within_unit},
+        unit::{self, UNITS},
+    },
+};
+
+const DAY_MS: i64 = 24 * 3600 * 1000;
+const CHINA_MS: i64 = 8 * 3600 * 1000;
+/// Fewer digits of an id would be met by chance.
+const ID_DIGITS_MIN: usize = 8;
+
+/// What is looked for: items that meet every condition.
+#[derive(Clone, Debug, Default)]
+pub struct Query {
+    /// Words, each in any text of the card.
+    pub text: String,
+    /// Words in an officer's name or certificate number.
+    pub officer: String,
+    /// Words in the party's name.
+    pub party: String,
+    /// Words in the place.
+    pub place: String,
+    /// None for all that the caller's rights reach.
+    pub unit: Option<UnitId>,
+    /// When the recording began, by corrected time.
+    pub period: Period,
+    pub device: Option<DeviceId>,
+    pub case: Option<CaseId>,
+    pub unlabelled: bool,
+    pub quarantined: bool,
+    /// Recorded or uploaded by the caller.
+    pub mine: bool,
+}
+
+/// Which page is asked for, and how much work it may take. No limit changes what all pages have together.
+#[derive(Clone, Copy, Debug)]
+pub struct Page {
+    pub from: Position,
+    pub size: usize,
+    /// In short rows read in order. Half of it is spent on counting, once the page is full.
+    pub cost_max: usize,
+    /// So many cards are read sooner than the list of texts.
+    pub cards_max: u64,
+    /// The cost at which the list of texts is given up.
+    pub texts_cost_max: usize,
+    /// A word that is in more texts is met soon enough among the cards.
+    pub terms_max: usize,
+}
+
+/// A page of a search.
+#[derive(Debug, Default)]
+pub struct Found {
+    pub hits: Vec<Hit>,
+    /// Where the next page begins.
+    pub next: Option<Position>,
+    /// From the first of this page on.
+    pub count: u64,
+    pub count_is_exact: bool,
+}
+
+/// An item that was found.
+#[derive(Debug)]
+pub struct Hit {
+    /// Without the lines that are not the caller's to see.
+    pub card: Card,
+    pub position: Position,
+    /// What the words stand for here.
+    pub matches: Vec<String>,
+}
+
+impl Page {
+    /// With the limits that nodes use.
+    #[must_use]
+    pub const fn new(from: Position, size: usize) -> Self {
+        Self { from, size, cost_max: 120_000, cards_max: 20_000, texts_cost_max: 1_000_000, terms_max: 2000 }
+    }
+}
+
+/// A page of the items that fit, the latest recording first.
+///
+/// # Errors
+/// [`Stop`] with `OUTSIDE_UNIT`, `NOT_FOUND` of a unit, or `INVALID_ARGUMENT` for too many words.
+pub fn find(rows: &dyn Rows, who: &PrincipalRow, query: &Query, page: Page) -> Result<Found, Stop> {
+    let search = Search { who, query, units: units(rows, who, query.unit.as_ref())?, words: wanted(query)? };
+    let mut at = query.period.to.map_or(page.from, |to| page.from.max(Position::first_of(to.plus_ms(-1))));
+    let mut lists = search.lists(rows, at, page)?;
+    let mut cards = Merge::of(CARDS.id);
+    search.units.iter().for_each(|unit| cards.add(unit, at));
+    let (rows, mut found) = (&Meter::new(rows), Found::default());
+    loop {
+        let next = if lists.is_empty() { search.next_card(rows, &mut cards, at) } else { search.next_of(rows, &mut lists, at) };
+        let within = |(position, _): &(Position, _)| query.period.from.is_none_or(|from| position.instant() >= from);
+        let Some((position, seen)) = next?.filter(within) else { return Ok(Found { count_is_exact: true, ..found }) };
+        at = if matches!(seen, Seen::NotYet) { position } else { position.next() };
+        if let Seen::Card(unit, card) = seen
+            && let Some(card) = search.fitting(rows, &unit, card)?
+        {
+            if found.count == limits::SEARCH_COUNT_MAX {
+                return Ok(found);
+            }
+            found.count += 1;
+            if found.hits.len() < page.size {
+                found.hits.push(Hit { matches: search.matches(&card), card, position });
+            } else {
+                found.next.get_or_insert(position);
+            }
+        }
+        if found.next.is_some() && rows.cost() > page.cost_max / 2 {
+            return Ok(found);
+        }
+        if rows.cost() > page.cost_max {
+            // `at` may tell when another unit recorded something with these words. The caller's next own card does not.
+            let next = match search.follows_case() {
+                true => Some(at),
+                false => cards.first_from(rows, at)?.map(|head| head.position),
+            };
+            return Ok(Found { next, count_is_exact: next.is_none(), ..found });
+        }
+    }
+}
+
+/// How many items these units have of each of `count` days, the last of which holds `last`. The earliest day comes first.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn days(rows: &dyn Rows, units: &[UnitId], last: UnixMillis, count: u16) -> Result<Vec<(UnixMillis, u64)>, RowError> {
+    let last = day_of(last);
+    let mut days: Vec<_> = (0..count).rev().map(|back| (last.plus_ms(-i64::from(back) * DAY_MS), 0)).collect();
+    let first = days.first().map_or(last, |(day, _)| *day);
+    for unit in units {
+        for (day, items) in days_of(rows, unit, [first, last])? {
+            if let Ok(index) = days.binary_search_by_key(&day, |(day, _)| *day) {
+                days[index].1 += items;
+            }
+        }
+    }
+    Ok(days)
+}
+
+/// The unit that is asked for, or else all that somebody's rights reach.
+///
+/// # Errors
+/// [`Stop`] with `NOT_FOUND` or `OUTSIDE_UNIT`.
+pub fn units(rows: &dyn Rows, who: &PrincipalRow, asked: Option<&UnitId>) -> Result<Vec<UnitId>, Stop> {
+    match (asked, &who.unit) {
+        (Some(asked), _) => {
+            within_unit(who, asked)?;
+            Ok(vec![unit::known(rows, asked)?.id])
+        }
+        (None, Some(own)) => Ok([own].into_iter().chain(&who.formers).cloned().collect()),
+        (None, None) => Ok(every(&UNITS, rows)?.into_iter().map(|row| row.id).collect()),
+    }
+}
+
+/// The cases that an item is evidence of now. Its card also has those that it was bound to by mistake.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn cases(rows: &dyn Rows, item: ItemId) -> Result<Vec<CaseId>, RowError> {
+    let mut cases = Vec::new();
+    for (case, binding) in case::ever_of_item(rows, item)? {
+        if binding.corrected.is_none() || !correction::in_force(rows, binding.corrected, clock::read(rows)?.t)? {
+            cases.push(case.id);
+        }
+    }
+    Ok(cases)
+}
+
+/// Midnight in Beijing at which the day of an instant began.
+pub(crate) const fn day_of(at: UnixMillis) -> UnixMillis {
+    at.plus_ms(-at.plus_ms(CHINA_MS).0.rem_euclid(DAY_MS))
+}
+
+struct Search<'a> {
+    who: &'a PrincipalRow,
+    query: &'a Query,
+    units: Vec<UnitId>,
+    words: Vec<Wanted>,
+}
+
+/// A word, and where it has to be.
+struct Wanted {
+    word: Word,
+    fields: &'static [Field],
+    /// The first and the last id that begin with it.
+    ids: Option<[ItemId; 2]>,
+}
+
+/// What there is at a position.
+enum Seen {
+    Card(UnitId, Card),
+    /// An item of a unit that is not searched.
+    Other,
+    /// Nothing before it is in all lists; whether this is, is not known yet.
+    NotYet,
+}
+
+impl Search<'_> {
+    /// Lists of postings, each of which has every item that fits. None where reading the cards is quicker.
+    fn lists(&self, rows: &dyn Rows, at: Position, page: Page) -> Result<Vec<Merge>, RowError> {
+        let list_of = |term: Term| {
+            let mut list = Merge::of(POSTINGS.id);
+            list.add(&term, at);
+            list
+        };
+        let Query { case, device, quarantined, unlabelled, .. } = self.query;
+        let terms = [
+            case.as_ref().map(|case| Term::listed(case.as_str())),
+            device.as_ref().map(|device| Term::listed(device.as_str())),
+            quarantined.then_some(Term::QUARANTINED),
+            unlabelled.then_some(Term::UNLABELLED),
+        ];
+        let mut lists: Vec<_> = terms.into_iter().flatten().map(list_of).collect();
+        if self.words.is_empty() || case.is_some() || device.is_some() || self.has_few_cards(rows, at, page)? {
+            return Ok(lists);
+        }
+        let mut open: Vec<_> = self.words.iter().map(|one| (one, list_of(Term::whole(&one.word.text())))).collect();
+        let (rows, mut after) = (&Meter::new(rows), None::<Vec<u8>>);
+        while !open.is_empty() {
+            let mut texts = TEXTS.scan(rows, &(), after.as_deref(), limits::PAGE_ROWS_MAX)?;
+            for text in texts.iter().filter_map(|(text, ())| str::from_utf8(text).ok()) {
+                for (_, list) in open.iter_mut().filter(|(one, _)| one.word.is_in(text)) {
+                    list.add(&Term::listed(text), at);
+                }
+            }
+            open.retain(|(_, list)| list.range_count() <= page.terms_max && rows.cost() <= page.texts_cost_max);
+            let Some((last, ())) = texts.pop() else { break };
+            after = Some(last);
+        }
+        open.sort_by_key(|(_, list)| list.range_count());
+        let mut range_count = 0;
+        for (one, mut list) in open {
+            range_count += list.range_count();
+            if range_count <= page.terms_max {
+                one.add_ids(rows, &mut list)?;
+                lists.push(list);
+            }
+        }
+        Ok(lists)
+    }
+
+    fn has_few_cards(&self, rows: &dyn Rows, at: Position, page: Page) -> Result<bool, RowError> {
+        let (first, mut count) = (self.query.period.from.map_or(UnixMillis(i64::MIN), day_of), 0);
+        for unit in &self.units {
+            count += days_of(rows, unit, [first, at.instant()])?.iter().map(|(_, items)| items).sum::<u64>();
+            if count > page.cards_max {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+
+    fn next_card(&self, rows: &dyn Rows, cards: &mut Merge, at: Position) -> Result<Option<(Position, Seen)>, RowError> {
+        let Some(head) = cards.first_from(rows, at)? else { return Ok(None) };
+        Ok(Some((head.position, Seen::Card(self.units[head.range_index].clone(), CARDS.decode(head.value)?))))
+    }
+
+    /// One step towards the next position that all lists have: each skips to where the one before it stands.
+    fn next_of(&self, rows: &dyn Rows, lists: &mut [Merge], at: Position) -> Result<Option<(Position, Seen)>, RowError> {
+        let Some((first, others)) = lists.split_first_mut() else { return Ok(None) };
+        let Some(head) = first.first_from(rows, at)? else { return Ok(None) };
+        let (position, unit) = (head.position, POSTINGS.decode(head.value)?);
+        for other in others {
+            let there = other.first_from(rows, position)?.map(|head| head.position);
+            if there != Some(position) {
+                return Ok(there.map(|there| (there, Seen::NotYet)));
+            }
+        }
+        if !self.follows_case() && !self.units.contains(&unit) {
+            return Ok(Some((position, Seen::Other)));
+        }
+        let card = CARDS.read(rows, &(unit.clone(), position))?;
+        Ok(Some((position, card.map_or(Seen::Other, |card| Seen::Card(unit, card)))))
+    }
+
+    /// A unit that took a case over reaches its evidence, which other units recorded.
+    const fn follows_case(&self) -> bool {
+        self.query.case.is_some() && self.query.unit.is_none()
+    }
+
+    /// The card as the caller may see it, if that fits.
+    fn fitting(&self, rows: &dyn Rows, unit: &UnitId, mut card: Card) -> Result<Option<Card>, RowError> {
+        if card.guarded && !keeping::sees_restricted(self.who) {
+            card.lines.retain(|line| line.field.is_never_guarded());
+        }
+        let (query, me) = (self.query, &self.who.id);
+        let has = |field, text: &str| card.texts(field).any(|own| own == text);
+        let fits = query.device.as_ref().is_none_or(|device| has(Field::Device, device.as_str()))
+            && query.case.as_ref().is_none_or(|case| has(Field::Case, case.as_str()))
+            && (!query.quarantined || card.quarantined)
+            && (!query.unlabelled || card.unlabelled)
+            && (!query.mine || card.sent_by == *me || has(Field::User, me.as_str()) || has(Field::Officer, me.as_str()))
+            && self.words.iter().all(|one| one.is_on(&card));
+        let Some(case) = query.case.as_ref().filter(|_| fits) else { return Ok(fits.then_some(card)) };
+        match reaches_item(rows, self.who, card.item, unit) {
+            Ok(()) => Ok(cases(rows, card.item)?.contains(case).then_some(card)),
+            Err(Stop::Refused(_)) => Ok(None),
+            Err(Stop::Rows(error)) => Err(error),
+        }
+    }
+
+    fn matches(&self, card: &Card) -> Vec<String> {
+        let part = |one: &Wanted| one.word.part_of(&card.lines.iter().find(|line| one.is_in(line))?.text);
+        self.words.iter().filter_map(part).map(str::to_owned).collect()
+    }
+}
+
+impl Wanted {
+    fn is_on(&self, card: &Card) -> bool {
+        self.ids.is_some_and(|[first, last]| (first..=last).contains(&card.item))
+            || card.lines.iter().any(|line| self.is_in(line))
+    }
+
+    fn is_in(&self, Line { field, text }: &Line) -> bool {
+        self.fields.contains(field) && if field.is_found_whole() { self.word.is_all_of(text) } else { self.word.is_in(text) }
+    }
+
+    fn add_ids(&self, rows: &dyn Rows, list: &mut Merge) -> Result<(), RowError> {
+        let Some([first, last]) = self.ids else { return Ok(()) };
+        for (key, value) in rows.scan(ITEMS.id, first.as_bytes(), Bound::Included(last.as_bytes()), limits::PAGE_ROWS_MAX)? {
+            let (Ok(id), item) = (ItemId::try_from(key.as_slice()), ITEMS.decode(&value)?) else { continue };
+            list.add_row(Position::of_card(rows, id, &item)?.0, encode(&item.description.unit));
+        }
+        Ok(())
+    }
+}
+
+fn wanted(query: &Query) -> Result<Vec<Wanted>, Refusal> {
+    let typed: [(&str, &'static [Field]); 4] = [
+        (&query.text, &Field::ALL),
+        (&query.officer, &[Field::Officer, Field::User, Field::Certificate]),
+        (&query.party, &[Field::Party]),
+        (&query.place, &[Field::Place]),
+    ];
+    let (mut words, max) = (Vec::new(), limits::SEARCH_WORDS_MAX);
+    for (text, fields) in typed {
+        for typed in text.split_whitespace() {
+            if words.len() == max {
+                return Err(Refusal::invalid(format!("a search takes at most {max} words")));
+            }
+            let word = Word::new(typed)?;
+            let digits = Some(word.text()).filter(|text| text.len() >= ID_DIGITS_MIN && fields == Field::ALL);
+            let ids = |digits| Some([format!("{digits:0<32}").parse().ok()?, format!("{digits:f<32}").parse().ok()?]);
+            words.push(Wanted { word, fields, ids: digits.and_then(ids) });
+        }
+    }
+    Ok(words)
+}
+
+/// The days that begin from `first` to `last` and have items.
+fn days_of(rows: &dyn Rows, unit: &UnitId, [first, last]: [UnixMillis; 2]) -> Result<Vec<(UnixMillis, u64)>, RowError> {
+    if last < first {
+        return Ok(Vec::new());
+    }
+    let [from, to] = [last, first].map(|day| (unit, Position::first_of(day)).to_bytes());
+    let found = rows.scan(DAYS.id, &from, Bound::Included(&to), 10 * limits::PAGE_ROWS_MAX)?;
+    found.iter().map(|(key, value)| Ok((Position::ending(key).unwrap_or_default().instant(), DAYS.decode(value)?))).collect()
+}

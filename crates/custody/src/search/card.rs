@@ -1,0 +1,225 @@
+//! The card of an item: everything that it can be found by, gathered from its labels, activities and cases.
+
+use std::collections::BTreeSet;
+
+use strongroom_types::{
+    ActivityId, ItemId, PrincipalId, UnixMillis, limits,
+    rows::{Key, RowError, Rows},
+};
+
+use crate::{
+    base::{cluster::newest_first, named, step::Stop},
+    field::{
+        activity::{
+            self, ACTIVITIES,
+            row::{ActivityRow, ItemTimesRow},
+        },
+        deadline, known,
+    },
+    item::ItemRow,
+    keeping::{
+        self, Class,
+        case::CASES_BY_ITEM,
+        shared::{self, ACTIVITY_ITEMS},
+    },
+    registers::unit,
+    rulebook::in_force::newest_profile,
+};
+
+/// What an item can be found by.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct Card {
+    #[n(0)]
+    pub item: ItemId,
+    #[n(1)]
+    pub lines: Vec<Line>,
+    #[n(2)]
+    pub sent_by: PrincipalId,
+    /// Restricted, or classed as a state secret: only people of the lawful chains find it by its words.
+    #[n(3)]
+    pub guarded: bool,
+    #[n(4)]
+    pub quarantined: bool,
+    /// It never had all labels that it must have.
+    #[n(5)]
+    pub unlabelled: bool,
+}
+
+/// One text of a card.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, minicbor::Encode, minicbor::Decode)]
+pub struct Line {
+    #[n(0)]
+    pub field: Field,
+    #[n(1)]
+    pub text: String,
+}
+
+named! {
+    /// What a line says. A card with too many lines loses those of the last fields.
+    pub enum Field {
+        0 Device = "device",
+        1 File = "file",
+        2 Case = "case",
+        3 Activity = "activity",
+        4 Party = "party",
+        5 Place = "place",
+        6 Matter = "matter",
+        7 Officer = "officer",
+        /// Who had the device.
+        8 User = "user",
+        9 Certificate = "certificate",
+        /// Any other label.
+        10 Label = "label",
+    }
+}
+
+/// Where an item stands in an index: the latest instant first, then the newest seal. It is also the token of a page.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Position(u128);
+
+impl Field {
+    /// Nearly every item has another such text. They are found only as a whole, which keeps the list of texts short.
+    pub(super) const fn is_found_whole(self) -> bool {
+        matches!(self, Self::File | Self::Activity)
+    }
+
+    /// Whether the catalogue shows it of a restricted item too.
+    pub(super) const fn is_never_guarded(self) -> bool {
+        matches!(self, Self::Device)
+    }
+
+    fn of_label(name: &str) -> Self {
+        match name {
+            "officer" | "officers" | "执法人员" => Self::Officer,
+            "party" | "当事人" => Self::Party,
+            "place" | "地点" => Self::Place,
+            "content" | "inspect_content" | "摄录内容" => Self::Matter,
+            _ => Self::Label,
+        }
+    }
+}
+
+impl Card {
+    /// The texts of one field.
+    pub fn texts(&self, field: Field) -> impl Iterator<Item = &str> {
+        self.lines.iter().filter(move |line| line.field == field).map(|line| line.text.as_str())
+    }
+
+    /// At its seal an item has no case, restriction or second activity. Not looking for them keeps a seal cheap.
+    pub(super) fn at_seal(rows: &dyn Rows, id: ItemId, item: &ItemRow, times: &ItemTimesRow) -> Result<Self, RowError> {
+        let mut lines = own_lines(item, times);
+        if let Some(activity) = &item.description.activity {
+            lines.extend(activity_lines(rows, activity, item)?);
+        }
+        Ok(Self::with(id, item, times, lines))
+    }
+
+    pub(super) fn of(rows: &dyn Rows, id: ItemId, item: &ItemRow, times: &ItemTimesRow) -> Result<Self, RowError> {
+        let mut lines = own_lines(item, times);
+        for activity in shared::activities_of(rows, id, item)? {
+            if ACTIVITY_ITEMS.read(rows, &(activity.clone(), id))?.is_some_and(|row| row.detached.is_none()) {
+                lines.extend(activity_lines(rows, &activity, item)?);
+            }
+        }
+        let cases = CASES_BY_ITEM.scan(rows, &id, None, limits::CARD_LINES_MAX)?;
+        lines.extend(cases.iter().map(|(_, case)| line(Field::Case, case.as_str())));
+        let (said, card) = (keeping::read(rows, id)?, Self::with(id, item, times, lines));
+        Ok(Self {
+            guarded: said.restriction.is_some() || said.class.is_some_and(|set| set.class == Class::StateSecret),
+            unlabelled: card.unlabelled && lacks_labels(rows, id, item)?,
+            ..card
+        })
+    }
+
+    fn with(id: ItemId, item: &ItemRow, times: &ItemTimesRow, lines: BTreeSet<Line>) -> Self {
+        Self {
+            item: id,
+            lines: lines.into_iter().filter(|line| !line.text.is_empty()).take(limits::CARD_LINES_MAX).collect(),
+            sent_by: item.sent_by.clone(),
+            guarded: false,
+            quarantined: item.quarantined,
+            unlabelled: times.labelled_at.is_none() && !item.description.is_paper(),
+        }
+    }
+}
+
+impl Position {
+    /// The position that these bytes end in.
+    #[must_use]
+    pub fn ending(key: &[u8]) -> Option<Self> {
+        key.last_chunk().map(|bytes| Self(u128::from_be_bytes(*bytes)))
+    }
+
+    #[must_use]
+    pub fn instant(self) -> UnixMillis {
+        UnixMillis(u64::try_from(self.0 >> 64).expect("half of the bits are left").cast_signed() ^ i64::MAX)
+    }
+
+    /// The first position of an instant.
+    pub(super) fn first_of(at: UnixMillis) -> Self {
+        Self(u128::from((at.0 ^ i64::MAX).cast_unsigned()) << 64)
+    }
+
+    pub(super) fn of(at: UnixMillis, item: &ItemRow) -> Self {
+        Self(Self::first_of(at).0 | u128::from(newest_first(item.seq.0)))
+    }
+
+    /// By the corrected start of the recording. The correction is fixed at the seal, so a card never moves.
+    pub(super) fn of_card(rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<(Self, ItemTimesRow), RowError> {
+        let times = activity::times(rows, id)?;
+        Ok((Self::of(times.corrected(item.description.recorded_start), item), times))
+    }
+
+    /// No item has the very last position: record 0 is no seal.
+    pub(super) const fn next(self) -> Self {
+        Self(self.0.saturating_add(1))
+    }
+}
+
+impl Key for Position {
+    fn write_to(&self, bytes: &mut Vec<u8>) {
+        bytes.extend_from_slice(&self.0.to_be_bytes());
+    }
+}
+
+/// What an activity adds to the cards of its items.
+pub(super) fn lines_of(activity: &ActivityRow) -> Vec<Line> {
+    let said = [(Field::Party, &activity.party), (Field::Place, &activity.place), (Field::Matter, &activity.matter)];
+    let officers = activity.officers.iter();
+    let officers = officers.flat_map(|one| [(Field::Officer, &one.name), (Field::Certificate, &one.certificate)]);
+    said.into_iter().chain(officers).map(|(field, text)| line(field, text)).collect()
+}
+
+fn own_lines(item: &ItemRow, times: &ItemTimesRow) -> BTreeSet<Line> {
+    let about = &item.description;
+    let mut lines = BTreeSet::from([line(Field::Device, about.device.as_str()), line(Field::File, &about.file_name)]);
+    lines.extend(times.user.iter().map(|user| line(Field::User, user.as_str())));
+    for (name, values) in &item.labels {
+        lines.extend(values.last().map(|label| line(Field::of_label(name), &label.value)));
+    }
+    lines
+}
+
+fn activity_lines(rows: &dyn Rows, id: &ActivityId, item: &ItemRow) -> Result<Vec<Line>, RowError> {
+    let mut lines = vec![line(Field::Activity, id.as_str())];
+    // A station can name any number. That must not show one unit the words of another.
+    if let Some(row) = ACTIVITIES.read(rows, id)?
+        && unit::same(rows, &row.unit, &item.description.unit)?
+    {
+        lines.extend(lines_of(&row));
+    }
+    Ok(lines)
+}
+
+/// An activity that was opened after the seal may have said what was missing.
+fn lacks_labels(rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<bool, RowError> {
+    match newest_profile(rows, &item.retention.profile) {
+        Ok((_, row)) => Ok(!known::untyped(rows, &deadline::of_profile(&row.profile), id, item)?.missing.is_empty()),
+        Err(Stop::Refused(_)) => Ok(false),
+        Err(Stop::Rows(error)) => Err(error),
+    }
+}
+
+fn line(field: Field, text: &str) -> Line {
+    Line { field, text: text.trim_ascii().chars().take(limits::CARD_LINE_CHARS_MAX).collect() }
+}

@@ -1,0 +1,82 @@
+//! Items at their end 到期鉴定: nothing keeps them any more, or not for long.
+//!
+//! No end is stored, since one hold or one new floor would change millions. But no item ends before the newest floor of its profile has
+//! passed, so younger ones are never read. The list begins with the youngest: old items that are kept for good come last.
+
+use std::collections::BTreeSet;
+
+use strongroom_types::{ItemId, UnitId, UnixMillis, rows::Rows};
+
+use crate::{
+    base::{check::every, meter::Meter, step::Stop},
+    disposal::DISPOSAL_BY_ITEM,
+    item::{self, ItemRow},
+    keeping::retention::{Keepers, Kept},
+    registers::unit::UNITS,
+    rulebook::floors,
+    search::{DAY_MS, Page, card::Position, day_of, filing::ITEMS_BY_AGE, merge::Merge},
+};
+
+/// The time that an office has to extend an item or propose its disposal.
+const APPRAISAL_MS: i64 = 30 * DAY_MS;
+
+/// An item at its end, which is in no batch and not in quarantine.
+#[derive(Debug)]
+pub struct Due {
+    pub id: ItemId,
+    pub item: ItemRow,
+    pub position: Position,
+    pub until: UnixMillis,
+    /// What keeps it longest.
+    pub kept: Kept,
+}
+
+impl Due {
+    /// By when somebody should have decided about it.
+    #[must_use]
+    pub const fn decide_by(&self) -> UnixMillis {
+        self.until.plus_ms(APPRAISAL_MS)
+    }
+}
+
+/// A page of the items of these units that nothing keeps beyond `by`, and where the next page begins.
+///
+/// # Errors
+/// [`Stop`] where a row cannot be read.
+pub fn list(rows: &dyn Rows, units: &[UnitId], by: UnixMillis, page: Page) -> Result<(Vec<Due>, Option<Position>), Stop> {
+    let mut old = Merge::of(ITEMS_BY_AGE.id);
+    for profile in every(&UNITS, rows)?.into_iter().map(|unit| unit.profile).collect::<BTreeSet<_>>() {
+        if let Some(months) = floors::versions(rows, &profile)?.newest().and_then(|newest| newest.floor_months) {
+            old.add(&profile, Position::first_of(latest_start(months, by)));
+        }
+    }
+    let rows: &Meter<'_> = &Meter::new(rows);
+    let (keepers, mut due, mut at) = (Keepers::<dyn Rows>::load(rows)?, Vec::new(), page.from);
+    while let Some(head) = old.first_from(rows, at)? {
+        let position = head.position;
+        if at > page.from && (due.len() >= page.size || rows.cost() > page.cost_max) {
+            return Ok((due, Some(position)));
+        }
+        at = position.next();
+        let (unit, id) = ITEMS_BY_AGE.decode(head.value)?;
+        if !units.contains(&unit) || DISPOSAL_BY_ITEM.read(rows, &id)?.is_some() {
+            continue;
+        }
+        let item = item::sealed(rows as &dyn Rows, id)?;
+        if let Some(kept) = keepers.of(id, &item)?.into_iter().max_by_key(|kept| (kept.until.is_none(), kept.until))
+            && let Some(until) = kept.until.filter(|until| *until <= by && !item.quarantined)
+        {
+            due.push(Due { id, item, position, until, kept });
+        }
+    }
+    Ok((due, None))
+}
+
+/// The latest start of retention whose floor has passed at `by`. Floors end at midnight, so this is a midnight too.
+fn latest_start(months: u32, by: UnixMillis) -> UnixMillis {
+    let mut start = day_of(by).plus_ms(-31 * DAY_MS * i64::from(months));
+    while start < by && start.plus_ms(DAY_MS).plus_months_rounded_up(months) <= by {
+        start = start.plus_ms(DAY_MS);
+    }
+    start
+}

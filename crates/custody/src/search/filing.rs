@@ -1,0 +1,201 @@
+//! The tables that searches read, and how they follow every command.
+//!
+//! ```text
+//!  TEXTS      鑫禾餐饮店                 every different text, once
+//!  POSTINGS   digest of it, position     who has this text
+//!  CARDS      unit, position             all texts of one item
+//! ```
+//! No rule has to remember them: [`crate::apply()`] sees which rows a command changes, and files those items anew. The entry that takes
+//! an item away also takes its card, and every text that no other item has.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strongroom_types::{
+    ItemId, ProfileName, UnitId, UnixMillis, limits,
+    rows::{Key, RowError, Rows, Table, TableId},
+};
+
+use crate::{
+    field::activity::ACTIVITIES,
+    item::{
+        ITEMS, ItemRow,
+        index::{self, Indexed},
+    },
+    keeping::{KEEPING, case::CASES_BY_ITEM, shared::ACTIVITY_ITEMS},
+    search::{
+        card::{self, Card, Line, Position},
+        day_of, word,
+    },
+};
+
+/// The card of each item.
+pub const CARDS: Table<(UnitId, Position), Card> = Table::new(233, "search_cards");
+
+/// The cards that have a term.
+pub const POSTINGS: Table<(Term, Position), UnitId> = Table::new(234, "search_postings");
+
+/// Every text of which a part can be searched for.
+pub const TEXTS: Table<Text, ()> = Table::new(235, "search_texts");
+
+/// How many cards a unit has of each day, the latest day first.
+pub const DAYS: Table<(UnitId, Position), u64> = Table::new(236, "items_by_day");
+
+/// Items by the start of their retention, the latest first.
+pub const ITEMS_BY_AGE: Table<(ProfileName, Position), (UnitId, ItemId)> = Table::new(237, "items_by_age");
+
+/// Which items are in these tables. A state from before they existed has no such row.
+pub const FILED: Table<(), Indexed> = Table::new(238, "items_filed");
+
+/// A text or a mark that cards have in common, by its digest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Term([u8; 12]);
+
+/// A text in its plain form, as a key.
+#[derive(Debug)]
+pub struct Text(String);
+
+/// The items whose cards a command may change, each as it was before; none for one that it seals.
+pub(crate) type Touched = BTreeMap<ItemId, Option<ItemRow>>;
+
+impl Term {
+    pub(super) const QUARANTINED: Self = Self([0; 12]);
+    pub(super) const UNLABELLED: Self = Self([1; 12]);
+
+    /// Of a text that is in [`TEXTS`].
+    pub(super) fn listed(text: &str) -> Self {
+        Self::of(0, text)
+    }
+
+    /// Of a text that is found only as a whole.
+    pub(super) fn whole(text: &str) -> Self {
+        Self::of(1, text)
+    }
+
+    fn of(kind: u8, text: &str) -> Self {
+        let digest = blake3::Hasher::new().update(&[kind]).update(Text::of(text).0.as_bytes()).finalize();
+        Self(*digest.as_bytes().first_chunk().expect("a digest has 32 bytes"))
+    }
+}
+
+impl Key for Term {
+    fn write_to(&self, bytes: &mut Vec<u8>) {
+        bytes.extend_from_slice(&self.0);
+    }
+}
+
+impl Text {
+    fn of(text: &str) -> Self {
+        Self(text.chars().map(word::plain).collect())
+    }
+}
+
+impl Key for Text {
+    fn write_to(&self, bytes: &mut Vec<u8>) {
+        bytes.extend_from_slice(self.0.as_bytes());
+    }
+}
+
+/// Whether every item is filed.
+///
+/// # Errors
+/// [`RowError`] where the row cannot be read.
+pub fn is_whole(rows: &dyn Rows) -> Result<bool, RowError> {
+    Ok(FILED.read(rows, &())? == Some(Indexed::All))
+}
+
+/// Asked before the changes of a command are written.
+pub(crate) fn touched(
+    before: &dyn Rows,
+    changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>,
+) -> Result<Touched, RowError> {
+    let mut ids = BTreeSet::<[u8; 16]>::new();
+    for ((table, key), value) in changes {
+        if [ITEMS.id, KEEPING.id, CASES_BY_ITEM.id].contains(table) {
+            ids.extend(key.first_chunk::<16>());
+        } else if *table == ACTIVITY_ITEMS.id {
+            ids.extend(key.last_chunk::<16>());
+        } else if let Some(value) = value.as_ref().filter(|_| *table == ACTIVITIES.id) {
+            let row = ACTIVITIES.decode(value)?;
+            if ACTIVITIES.read(before, &row.id)?.is_none_or(|was| card::lines_of(&was) != card::lines_of(&row)) {
+                let attached = ACTIVITY_ITEMS.scan(before, &row.id, None, limits::ACTIVITY_ITEMS_MAX)?;
+                ids.extend(attached.iter().filter_map(|(key, _)| key.last_chunk::<16>()));
+            }
+        }
+    }
+    ids.into_iter().map(ItemId::new).map(|id| Ok((id, ITEMS.read(before, &id)?))).collect()
+}
+
+/// Done after the changes of a command are written.
+pub(crate) fn refile(rows: &mut dyn Rows, touched: Touched) -> Result<(), RowError> {
+    let mut dropped = BTreeMap::new();
+    for (id, before) in touched {
+        let after = ITEMS.read(rows, &id)?;
+        let Some(item) = after.as_ref().or(before.as_ref()) else { continue };
+        let (position, times) = Position::of_card(rows, id, item)?;
+        let key = (item.description.unit.clone(), position);
+        let (old, new) = match (&before, &after) {
+            (None, _) => (None, Some(Card::at_seal(rows, id, item, &times)?)),
+            (Some(_), Some(_)) => (CARDS.read(rows, &key)?, Some(Card::of(rows, id, item, &times)?)),
+            (Some(_), None) => (CARDS.read(rows, &key)?, None),
+        };
+        if old == new {
+            continue;
+        }
+        let mut had = old.as_ref().map(terms).unwrap_or_default();
+        for (term, text) in new.iter().flat_map(terms).filter(|(term, _)| had.remove(term).is_none()) {
+            POSTINGS.write(rows, &(term, position), &key.0);
+            if let Some(text) = text
+                && TEXTS.read(rows, &text)?.is_none()
+            {
+                TEXTS.write(rows, &text, &());
+            }
+        }
+        for (term, text) in had {
+            POSTINGS.remove(rows, &(term, position));
+            dropped.extend(text.map(|text| (term, text)));
+        }
+        let age = (item.retention.profile.clone(), Position::of(item.retention.start, item));
+        if let Some(card) = &new {
+            CARDS.write(rows, &key, card);
+        } else {
+            CARDS.remove(rows, &key);
+            ITEMS_BY_AGE.remove(rows, &age);
+            count(rows, &key.0, position.instant(), -1)?;
+        }
+        if old.is_none() {
+            ITEMS_BY_AGE.write(rows, &age, &(key.0.clone(), id));
+            count(rows, &key.0, position.instant(), 1)?;
+        }
+    }
+    for (term, text) in dropped {
+        if POSTINGS.scan(rows, &term, None, 1)?.is_empty() {
+            TEXTS.remove(rows, &text);
+        }
+    }
+    Ok(())
+}
+
+/// Files the next page of items that were sealed before these tables existed. Every tick does.
+pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
+    let page = index::next_page(rows, &FILED)?;
+    refile(rows, page.into_iter().map(|(id, item)| (id, Some(item))).collect())
+}
+
+/// Each with its row of [`TEXTS`], where it has one.
+fn terms(card: &Card) -> BTreeMap<Term, Option<Text>> {
+    let of_line = |Line { field, text }: &Line| match field.is_found_whole() {
+        true => (Term::whole(text), None),
+        false => (Term::listed(text), Some(Text::of(text))),
+    };
+    let marks = [card.quarantined.then_some(Term::QUARANTINED), card.unlabelled.then_some(Term::UNLABELLED)];
+    card.lines.iter().map(of_line).chain(marks.into_iter().flatten().map(|mark| (mark, None))).collect()
+}
+
+fn count(rows: &mut dyn Rows, unit: &UnitId, at: UnixMillis, more: i64) -> Result<(), RowError> {
+    let key = (unit.clone(), Position::first_of(day_of(at)));
+    match DAYS.read(rows, &key)?.unwrap_or(0).saturating_add_signed(more) {
+        0 => DAYS.remove(rows, &key),
+        count => DAYS.write(rows, &key, &count),
+    }
+    Ok(())
+}

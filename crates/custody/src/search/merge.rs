@@ -1,0 +1,88 @@
+//! Reads many ranges of one table as one list, in the order of the positions that their keys end in.
+
+use std::cmp::Reverse;
+use std::collections::{BinaryHeap, VecDeque};
+use std::ops::Bound;
+
+use strongroom_types::rows::{Key, RowError, Rows, TableId};
+
+use crate::search::card::Position;
+
+const FETCH_ROWS_MIN: usize = 4;
+const FETCH_ROWS_MAX: usize = 256;
+
+/// It only goes forward, and reads nothing before it is asked.
+pub(super) struct Merge {
+    table: TableId,
+    ranges: Vec<Range>,
+    /// For each range that has not ended, a position before which it has nothing more.
+    heads: BinaryHeap<Reverse<(Position, usize)>>,
+}
+
+/// A row of the list.
+pub(super) struct Head<'a> {
+    pub(super) position: Position,
+    /// Ranges are counted as they were added.
+    pub(super) range_index: usize,
+    pub(super) value: &'a [u8],
+}
+
+#[derive(Default)]
+struct Range {
+    /// None once its last row is fetched.
+    prefix: Option<Vec<u8>>,
+    fetched: VecDeque<(Position, Vec<u8>)>,
+    /// Since the last fetch. A reader who skips most rows gets few at a time.
+    asked_count: usize,
+}
+
+impl Merge {
+    pub(super) const fn of(table: TableId) -> Self {
+        Self { table, ranges: Vec::new(), heads: BinaryHeap::new() }
+    }
+
+    /// Adds the rows under a prefix, from a position on.
+    pub(super) fn add(&mut self, prefix: &impl Key, from: Position) {
+        self.heads.push(Reverse((from, self.ranges.len())));
+        self.ranges.push(Range { prefix: Some(prefix.to_bytes()), ..Range::default() });
+    }
+
+    /// Adds one row that is not in the table.
+    pub(super) fn add_row(&mut self, position: Position, value: Vec<u8>) {
+        self.heads.push(Reverse((position, self.ranges.len())));
+        self.ranges.push(Range { fetched: [(position, value)].into(), ..Range::default() });
+    }
+
+    pub(super) const fn range_count(&self) -> usize {
+        self.ranges.len()
+    }
+
+    /// The first row at this position or behind it.
+    pub(super) fn first_from(&mut self, rows: &dyn Rows, from: Position) -> Result<Option<Head<'_>>, RowError> {
+        while let Some(Reverse((before, range_index))) = self.heads.pop() {
+            let Some(position) = self.ranges[range_index].go_to(rows, self.table, from.max(before))? else { continue };
+            self.heads.push(Reverse((position, range_index)));
+            if position == before {
+                return Ok(Some(Head { position, range_index, value: &self.ranges[range_index].fetched[0].1 }));
+            }
+        }
+        Ok(None)
+    }
+}
+
+impl Range {
+    fn go_to(&mut self, rows: &dyn Rows, table: TableId, from: Position) -> Result<Option<Position>, RowError> {
+        self.asked_count += 1;
+        self.fetched.drain(..self.fetched.partition_point(|(position, _)| *position < from));
+        if let Some(prefix) = self.prefix.as_deref().filter(|_| self.fetched.is_empty()) {
+            let limit = std::mem::take(&mut self.asked_count).clamp(FETCH_ROWS_MIN, FETCH_ROWS_MAX);
+            let (first, last) = ([prefix, &from.to_bytes()].concat(), [prefix, &[u8::MAX; 16]].concat());
+            let found = rows.scan(table, &first, Bound::Included(&last), limit)?;
+            if found.len() < limit {
+                self.prefix = None;
+            }
+            self.fetched.extend(found.into_iter().filter_map(|(key, value)| Some((Position::ending(&key)?, value))));
+        }
+        Ok(self.fetched.front().map(|(position, _)| *position))
+    }
+}

@@ -1,0 +1,100 @@
+//! A word of a search, and what it stands for: `鑫禾`, `xinhe`, `xh` and `鑫h` are all in 鑫禾餐饮店.
+//!
+//! Every reading of a character counts, so 单 is found by `dan` and by `shan`. Only searches ask for readings. Nothing that is stored
+//! depends on them, so nodes with different tables of readings still have the same rows.
+
+use pinyin::ToPinyinMulti;
+use strongroom_types::Refusal;
+
+/// Bit `n` says that the first `n` letters of a word are matched.
+type Matched = u128;
+const LETTERS_MAX: usize = 127;
+
+/// A word that is looked for.
+#[derive(Clone, Debug)]
+pub(super) struct Word {
+    letters: Vec<char>,
+    may_be_pinyin: bool,
+}
+
+impl Word {
+    pub(super) fn new(typed: &str) -> Result<Self, Refusal> {
+        let letters: Vec<_> = typed.chars().map(plain).collect();
+        if letters.len() > LETTERS_MAX {
+            return Err(Refusal::invalid(format!("a word of a search takes at most {LETTERS_MAX} characters")));
+        }
+        Ok(Self { may_be_pinyin: letters.iter().any(char::is_ascii_lowercase), letters })
+    }
+
+    pub(super) fn text(&self) -> String {
+        self.letters.iter().collect()
+    }
+
+    pub(super) fn is_all_of(&self, text: &str) -> bool {
+        text.chars().map(plain).eq(self.letters.iter().copied())
+    }
+
+    pub(super) fn is_in(&self, text: &str) -> bool {
+        self.end_in(text).is_some()
+    }
+
+    /// The first part of `text` that it stands for.
+    pub(super) fn part_of<'a>(&self, text: &'a str) -> Option<&'a str> {
+        let text = &text[..self.end_in(text)?];
+        text.char_indices().rev().map(|(start, _)| &text[start..]).find(|part| self.is_in(part))
+    }
+
+    fn end_in(&self, text: &str) -> Option<usize> {
+        let mut matched = 0;
+        for (at, character) in text.char_indices() {
+            matched = self.step(matched | 1, plain(character));
+            if matched >> self.letters.len() != 0 {
+                return Some(at + character.len_utf8());
+            }
+        }
+        None
+    }
+
+    fn step(&self, mut before: Matched, character: char) -> Matched {
+        let readings = if self.may_be_pinyin { character.to_pinyin_multi() } else { None };
+        let mut after = 0;
+        while before != 0 {
+            let at = before.trailing_zeros() as usize;
+            before &= before - 1;
+            let rest = &self.letters[at..];
+            after |= Matched::from(rest.first() == Some(&character)) << (at + 1);
+            for reading in readings.into_iter().flatten() {
+                after |= spellings(reading.plain(), rest) << at;
+            }
+        }
+        after
+    }
+}
+
+/// How many letters at the beginning of `typed` can stand for a reading: its first letter, `zh` `ch` `sh`, or all of it.
+fn spellings(reading: &str, typed: &[char]) -> Matched {
+    let (mut lengths, mut length) = (0, 0);
+    for letter in reading.chars() {
+        if !typed.get(length).is_some_and(|typed| *typed == plain(letter) || (letter, *typed) == ('ü', 'u')) {
+            return lengths;
+        }
+        length += 1;
+        lengths |= Matched::from(length == 1 || letter == 'h') << length;
+    }
+    lengths | (1 << length)
+}
+
+/// A character without what keyboards differ in: case, width, the kind of bracket. Stored keys are made with this, so it is a part
+/// of the format, and asks no table of Unicode.
+pub(super) fn plain(character: char) -> char {
+    let narrow = match character {
+        '！'..='～' => char::from_u32(u32::from(character) - 0xfee0).unwrap_or(character),
+        _ => character,
+    };
+    match narrow {
+        '[' | '〔' | '【' => '(',
+        ']' | '〕' | '】' => ')',
+        'ü' => 'v',
+        _ => narrow.to_ascii_lowercase(),
+    }
+}

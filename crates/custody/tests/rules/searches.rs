@@ -1,0 +1,298 @@
+//! Searches: every way through the indexes finds the same, nothing that the caller may not see, and nothing that is gone.
+
+use strongroom_custody::{
+    Command,
+    base::step::Stop,
+    field::activity::row::{AttachItem, CorrectActivity, Corrected},
+    ingest::label::LabelItem,
+    item::index::Period,
+    keeping::{
+        Class, ClassifyItem, RestrictItem, RestrictionKind,
+        case::number::RenumberCase,
+        transfer::{AnswerCase, OfferCase},
+    },
+    registers::access::{self, PrincipalRow},
+    search::{
+        self, Page, Query,
+        card::Position,
+        due,
+        filing::{self, CARDS, FILED, TEXTS},
+    },
+};
+use strongroom_types::{
+    Reason, RecordSeq, UnixMillis,
+    rows::{Rows, TableId},
+};
+
+use crate::{
+    activities, cases, devices, disposals,
+    fixture::{Cluster, DAY, HOUR, START, fields, id, item, key, small},
+    golden, holds,
+};
+
+const NONE: [u8; 0] = [];
+
+fn person(cluster: &Cluster, name: &str) -> PrincipalRow {
+    access::identify(&cluster.rows, &key(name)).expect("is registered")
+}
+
+/// Item `number` was recorded so many hours ago.
+fn seal(cluster: &mut Cluster, number: u8, unit: &str, labels: &[(&str, &str)]) {
+    let mut seal = small(number, unit);
+    let about = &mut seal.open.description;
+    about.recorded_start = START.plus_ms(-i64::from(number) * HOUR);
+    (about.activity, about.labels, about.file_name) = (None, fields(labels), format!("MOV{number}.mp4"));
+    cluster.done("station", seal.into());
+}
+
+fn street() -> Cluster {
+    let mut cluster = Cluster::new();
+    seal(&mut cluster, 3, "U1", &[("party", "鑫禾餐饮店"), ("officer", "单国强"), ("content", "占道经营")]);
+    seal(&mut cluster, 1, "U1", &[("party", "馨和药房"), ("officer", "曾丽"), ("place", "长江路12号")]);
+    seal(&mut cluster, 2, "U2", &[("place", "新河早市"), ("officer", "吕亮"), ("note", "ＡＢＣ Shop")]);
+    seal(&mut cluster, 30, "U2", &[("party", "鑫禾餐饮店")]);
+    cluster
+}
+
+fn words(text: &str) -> Query {
+    Query { text: text.to_owned(), ..Query::default() }
+}
+
+/// What all pages have: by cards, by texts, with the texts given up, and with pages that end after every step.
+#[track_caller]
+fn found(cluster: &Cluster, name: &str, query: &Query) -> Vec<u8> {
+    let by_cards = Page::new(Position::default(), 1000);
+    let by_texts = Page { cards_max: 0, ..by_cards };
+    let ways = [
+        by_cards,
+        by_texts,
+        Page { size: 1, ..by_cards },
+        Page { size: 2, ..by_texts },
+        Page { cost_max: 0, ..by_cards },
+        Page { cost_max: 0, ..by_texts },
+        Page { terms_max: 2, ..by_texts },
+        Page { texts_cost_max: 0, ..by_texts },
+    ];
+    let all = ways.map(|mut page| {
+        let (mut numbers, mut counted) = (Vec::new(), None);
+        loop {
+            let found = search::find(&cluster.rows, &person(cluster, name), query, page).expect("searches");
+            counted = counted.or_else(|| found.count_is_exact.then_some(numbers.len() as u64 + found.count));
+            numbers.extend(found.hits.iter().map(|hit| hit.card.item.as_bytes()[0]));
+            let Some(next) = found.next else { break };
+            assert!(next > page.from, "every page goes further");
+            page.from = next;
+        }
+        assert_eq!(counted, Some(numbers.len() as u64), "{page:?}");
+        numbers
+    });
+    assert!(all.iter().all(|numbers| *numbers == all[0]), "{query:?}: {all:?}");
+    all[0].clone()
+}
+
+fn filed(cluster: &Cluster) -> Vec<(TableId, Vec<u8>, Vec<u8>)> {
+    let rows = cluster.rows.iter().filter(|(table, ..)| (CARDS.id..=FILED.id).contains(table));
+    rows.map(|(table, key, value)| (table, key.to_vec(), value.to_vec())).collect()
+}
+
+/// The tables are what a state from before them gets at its next tick: nothing is missing, and nothing was left behind.
+#[track_caller]
+pub(crate) fn check_filed(cluster: &Cluster) {
+    let mut older = cluster.clone();
+    filed(cluster).iter().for_each(|(table, key, _)| older.rows.remove(*table, key));
+    assert!(!filing::is_whole(&older.rows).expect("reads"));
+    older.pass(1);
+    assert_eq!(filed(&older), filed(cluster));
+}
+
+#[test]
+fn a_word_is_found_as_written_by_its_pinyin_and_by_its_initials() {
+    let cluster = street();
+    for (text, expected) in [
+        ("", &[1, 2, 3, 30][..]),
+        ("鑫禾", &[3, 30]),
+        ("饮", &[3, 30]),
+        ("xinhe", &[1, 2, 3, 30]),
+        ("XHCYD", &[3, 30]),
+        ("鑫hcanyin", &[3, 30]),
+        ("xinhe\u{3000}占道", &[3]),
+        ("xihe", &[]),
+        ("sgq", &[3]),
+        ("dgq", &[3]),
+        ("shgq", &[3]),
+        ("zengli", &[1]),
+        ("cengli", &[1]),
+        ("changjianglu12", &[1]),
+        ("lvliang", &[2]),
+        ("luliang", &[2]),
+        ("abc shop", &[2]),
+        ("店单", &[]),
+        ("mov3.mp4", &[3]),
+        ("mov3", &[]),
+        ("1e1e1e1e1", &[30]),
+        ("1e1e", &[]),
+        ("\0 <script>", &[]),
+    ] {
+        assert_eq!(found(&cluster, "legal", &words(text)), expected, "{text}");
+    }
+    let find = |text: &str| search::find(&cluster.rows, &person(&cluster, "legal"), &words(text), Page::new(Position::default(), 1));
+    assert_eq!(find("yaofang cjl").expect("searches").hits[0].matches, ["药房", "长江路"]);
+    assert!(find(&"a".repeat(127)).is_ok() && find(&"a".repeat(128)).is_err() && find(&"a ".repeat(9)).is_err());
+}
+
+#[test]
+fn every_condition_narrows() {
+    let mut cluster = street();
+    let mut stranger = small(40, "U1");
+    (stranger.open.description.device, stranger.open.description.recorded_start) = (id("D9"), UnixMillis(0));
+    cluster.done("station", stranger.into());
+    let hours = |from: i64, to: i64| Period { from: Some(START.plus_ms(-from * HOUR)), to: Some(START.plus_ms(-to * HOUR)) };
+    for (query, expected) in [
+        (Query { unit: Some(id("U2")), ..words("xh") }, &[2, 30][..]),
+        (Query { period: hours(3, 1), ..words("xh") }, &[2, 3]),
+        (Query { period: hours(1, 30), ..words("xh") }, &[]),
+        (Query { party: "xh".to_owned(), ..words("") }, &[1, 3, 30]),
+        (Query { place: "xh".to_owned(), ..words("") }, &[2]),
+        (Query { officer: "zl".to_owned(), ..words("xh") }, &[1]),
+        (Query { device: Some(id("D9")), ..words("") }, &[40]),
+        (Query { device: Some(id("d9")), ..words("") }, &[]),
+        (Query { quarantined: true, ..words("") }, &[40]),
+        (Query { unlabelled: true, unit: Some(id("U1")), ..words("xh") }, &[1]),
+        (Query { mine: true, ..words("") }, &[]),
+    ] {
+        assert_eq!(found(&cluster, "legal", &query), expected, "{query:?}");
+    }
+    let days = search::days(&cluster.rows, &[id("U1"), id("U2")], START, 3).expect("reads");
+    assert_eq!(days, [(id("2026-02-27"), 0), (id("2026-02-28"), 1), (id("2026-03-01"), 3)]);
+}
+
+#[test]
+fn long_lists_of_several_words_are_gone_through_together() {
+    let mut cluster = Cluster::new();
+    for number in 1..=90 {
+        let (party, place) = (format!("店{}号", number % 3), format!("路{}段{}", number % 5, number % 2));
+        seal(&mut cluster, number, if number % 4 == 0 { "U2" } else { "U1" }, &[("party", &party), ("place", &place)]);
+    }
+    assert_eq!(found(&cluster, "legal", &words("dian0 lu0")), [15, 30, 45, 60, 75, 90]);
+    assert_eq!(found(&cluster, "legal-u2", &words("dian0 lu0")), [60]);
+    assert_eq!(found(&cluster, "legal", &words("路")), Vec::from_iter(1..=90));
+    let at_once = |cards_max| {
+        let page = Page { cards_max, cost_max: 150, ..Page::new(Position::default(), 9) };
+        search::find(&cluster.rows, &person(&cluster, "legal"), &words("mov89.mp4"), page).expect("searches").count
+    };
+    assert_eq!((at_once(0), at_once(100)), (1, 0), "a rare word is found without reading the cards before it");
+}
+
+#[test]
+fn a_recording_is_found_on_its_true_day_whatever_the_device_said() {
+    let mut cluster = Cluster::new();
+    cluster.done("station", devices::dock(-2 * DAY, 0));
+    seal(&mut cluster, 49, "U1", &[]);
+    let period = Period { from: Some(START.plus_ms(-HOUR)), to: None };
+    assert_eq!(found(&cluster, "legal", &Query { period, ..words("") }), [49]);
+}
+
+#[test]
+fn nobody_finds_another_units_items_but_by_a_case_that_they_took_over() {
+    let mut cluster = street();
+    assert_eq!(found(&cluster, "legal-u2", &words("鑫禾")), [30]);
+    assert_eq!(found(&cluster, "legal-u2", &words("03030303")), NONE);
+    let other = search::units(&cluster.rows, &person(&cluster, "legal-u2"), Some(&id("U1")));
+    assert!(matches!(other, Err(Stop::Refused(refusal)) if refusal.reason == Reason::OutsideUnit));
+
+    cluster.done("legal", cases::open("C-1", "U1"));
+    cluster.done("legal", cases::bind("C-1", &[3]));
+    let (of_case, offer) = (Query { case: Some(id("C-1")), ..words("") }, RecordSeq(cluster.records.len() as u64));
+    cluster.done("legal", OfferCase { case: id("C-1"), to: id("U2"), reason: "管辖".to_owned(), document: String::new() }.into());
+    assert_eq!(found(&cluster, "legal-u2", &of_case), NONE);
+    cluster.done("legal-u2", AnswerCase { case: id("C-1"), offer, declined: None }.into());
+    assert_eq!(found(&cluster, "legal-u2", &of_case), [3]);
+}
+
+#[test]
+fn the_words_of_restricted_and_secret_items_find_them_only_for_the_lawful_chains() {
+    let mut cluster = street();
+    let restrict = |kind| Command::from(RestrictItem { item: item(3), kind, reason: "申请".to_owned() });
+    cluster.done("legal", restrict(Some(RestrictionKind::ALL[0])));
+    cluster.done("legal", ClassifyItem { item: item(30), class: Class::StateSecret, basis: "定密".to_owned() }.into());
+    assert_eq!(found(&cluster, "legal", &words("鑫禾")), [3, 30]);
+    for text in ["鑫禾", "xhcy", "mov3.mp4"] {
+        assert_eq!(found(&cluster, "inspector", &words(text)), NONE, "{text}");
+    }
+    let all = search::find(&cluster.rows, &person(&cluster, "inspector"), &words("d1"), Page::new(Position::default(), 9));
+    let all = all.expect("searches");
+    assert!(all.count == 4 && !format!("{all:?}").contains('鑫'), "{all:?}");
+    cluster.done("legal", restrict(None));
+    assert_eq!(found(&cluster, "inspector", &words("鑫禾")), [3]);
+}
+
+#[test]
+fn cards_follow_labels_activities_and_cases() {
+    // Items 1 and 2 are of U1. Those of other units were sent under the same number of an activity.
+    let mut cluster = Cluster::with_items();
+    let (activity, reason) = (|| id("A-7"), || "笔误".to_owned());
+    let label = |value: &str| LabelItem { item: item(1), name: "content".to_owned(), value: value.to_owned() }.into();
+    let correct = CorrectActivity { activity: activity(), to: Corrected::Place("西站".to_owned()), reason: reason() };
+    let detach = AttachItem { activity: activity(), item: item(2), phase: None, angle: None, detach: Some(reason()) };
+    let renumber = RenumberCase { case: id("C-1"), number: id("云城〔2026〕7号"), reason: reason() };
+    cluster.done("legal", cases::open("C-1", "U1"));
+    for (command, text, before, after) in [
+        (activities::open("A-7", "U1"), "南门 zhangsan zf002", &[][..], &[2, 1][..]),
+        (small(6, "U1").into(), "南门", &[2, 1], &[6, 2, 1]),
+        (correct.into(), "南门", &[6, 2, 1], &[]),
+        (detach.into(), "西站", &[6, 2, 1], &[6, 1]),
+        (label("油烟"), "油烟", &[], &[1]),
+        (label("噪声"), "油烟", &[1], &[]),
+        (cases::bind("C-1", &[2]), "c-1", &[], &[2]),
+        (renumber.into(), "[2026]7", &[], &[2]),
+    ] {
+        assert_eq!(found(&cluster, "legal", &words(text)), before, "before {command:?}");
+        cluster.done(if matches!(command, Command::SealOriginal(_)) { "station" } else { "legal" }, command);
+        assert_eq!(found(&cluster, "legal", &words(text)), after, "{text}");
+        check_filed(&cluster);
+    }
+}
+
+#[test]
+fn what_is_due_is_listed_until_it_is_proposed_and_its_words_go_with_it() {
+    let mut cluster = street();
+    seal(&mut cluster, 4, "U1", &[]);
+    seal(&mut cluster, 5, "U3", &[]);
+    cluster.done("legal", holds::on_items("H-1", &[4]));
+    let due = |cluster: &Cluster, name: &str, by: UnixMillis| {
+        let units = search::units(&cluster.rows, &person(cluster, name), None).expect("reads");
+        let (mut numbers, mut next) = (Vec::new(), Some(Position::default()));
+        while let Some(from) = next {
+            let page = due::list(&cluster.rows, &units, by, Page::new(from, 1)).expect("reads");
+            numbers.extend(page.0.iter().map(|one| one.id.as_bytes()[0]));
+            next = page.1;
+        }
+        numbers
+    };
+    let end = cluster.item(1).retention.floor_until.expect("six months");
+    assert_eq!(due(&cluster, "legal", end.plus_ms(-1)), NONE);
+    assert_eq!(due(&cluster, "legal", end), [1, 3]);
+    assert_eq!(due(&cluster, "legal", end.plus_ms(999 * DAY)), [30, 2, 1, 3]);
+    assert_eq!(due(&cluster, "legal-u2", end.plus_ms(999 * DAY)), [30, 2]);
+
+    cluster.pass(200 * DAY);
+    cluster.done("archivist", disposals::propose(&[3]));
+    assert_eq!(due(&cluster, "legal", end), [1]);
+    cluster.pass(7 * DAY);
+    cluster.done("legal", disposals::approve());
+    cluster.done("head", disposals::approve());
+    cluster.done("custodian", disposals::execute());
+    assert_eq!(found(&cluster, "legal", &words("鑫禾")), [30]);
+    assert_eq!(cluster.rows.read(TEXTS.id, "单国强".as_bytes()).expect("reads"), None);
+    check_filed(&cluster);
+}
+
+#[test]
+fn the_rows_of_a_filed_item_keep_their_bytes() {
+    let mut cluster = Cluster::new();
+    // Records so far are a part of the keys.
+    (cluster.replay, cluster.records) = (None, cluster.records[..1].to_vec());
+    seal(&mut cluster, 1, "U1", &[("party", "Ａ〔单〕")]);
+    let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
+    golden::check("searches", filed(&cluster).iter().map(|(table, key, value)| (format!("{} {}", table.0, hex(key)), hex(value))).collect());
+}

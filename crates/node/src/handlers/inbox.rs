@@ -1,0 +1,53 @@
+//! The inbox: whose turn it is, is decided in `custody::inbox`.
+
+use strongroom_custody::{
+    Act,
+    base::step::Stop,
+    inbox::{self, Entry},
+};
+use strongroom_proto::inbox::{InboxEntry, ListInboxRequest, ListInboxResponse, inbox_service_server::InboxService};
+
+use super::{
+    service::service,
+    wire::{text, texts},
+};
+use crate::edge::Look;
+
+/// Of what people wrote: enough for a line. The matter itself has all of it.
+const TEXT_CHARS_MAX: usize = 120;
+
+service! { InboxService, caller, asked;
+    list_inbox(ListInboxRequest) => caller.look(Act::InboxList, asked, list).await?;
+}
+
+fn list(look: &Look<'_>, _: ListInboxRequest) -> Result<ListInboxResponse, Stop> {
+    let inbox = inbox::of(look.rows, &look.principal, look.node.system.clock.wall())?;
+    Ok(ListInboxResponse {
+        entries: inbox.entries.into_iter().map(message).collect(),
+        waiting: inbox.waiting.into_iter().map(message).collect(),
+        cut_lists: texts(inbox.cut),
+        now_unix_ms: look.now()?.0,
+    })
+}
+
+fn message(mut entry: Entry) -> InboxEntry {
+    if let Some((end, _)) = entry.text.char_indices().nth(TEXT_CHARS_MAX) {
+        entry.text.replace_range(end.., "…");
+    }
+    InboxEntry {
+        kind: entry.kind.name().to_owned(),
+        subject: entry.subject,
+        text: entry.text,
+        detail: entry.detail,
+        from: text(entry.from),
+        unit_id: text(entry.unit),
+        items: entry.items,
+        since_unix_ms: entry.since.map(|at| at.0),
+        due_unix_ms: entry.due.map(|at| at.0),
+        needs_signature: entry.needs_signature,
+        roles: texts(entry.roles),
+        rule: entry.rule,
+        record_seq: entry.seq.map(|seq| seq.0),
+        item_id: entry.item.map(Into::into).unwrap_or_default(),
+    }
+}

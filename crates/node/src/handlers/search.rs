@@ -1,0 +1,135 @@
+//! Finding items: what fits and who may see it is decided in `custody::search`.
+
+use bytes::Bytes;
+use prost::Message;
+use strongroom_custody::{
+    Act,
+    base::step::Stop,
+    disposal,
+    field::naming::Names,
+    item::{self, index::Period},
+    keeping::retention::{self, Keepers},
+    search::{
+        self, Page, Query,
+        card::{Field, Position},
+        due, filing,
+    },
+};
+use strongroom_proto::{
+    convert,
+    search::{
+        CountItemsRequest, CountItemsResponse, DayCount, DueItem, Hit, ListDueRequest, ListDueResponse,
+        SearchItemsRequest, SearchItemsResponse, search_service_server::SearchService,
+    },
+};
+use strongroom_types::{Refusal, UnitId, rows::Key};
+
+use super::{catalog::item_message, page, service::service, wire::texts};
+use crate::edge::Look;
+
+const DAY_MS: i64 = 24 * 3600 * 1000;
+
+service! { SearchService, caller, asked;
+    search_items(SearchItemsRequest) => caller.look(Act::ItemList, asked, find).await?;
+    count_items(CountItemsRequest) => caller.look(Act::ItemList, asked, count).await?;
+    list_due(ListDueRequest) => caller.look(Act::ItemList, asked, at_their_end).await?;
+}
+
+fn find(look: &Look<'_>, asked: SearchItemsRequest) -> Result<SearchItemsResponse, Stop> {
+    let query = Query {
+        text: asked.text,
+        officer: asked.officer,
+        party: asked.party,
+        place: asked.place,
+        unit: convert::optional_parsed("unit_id", &asked.unit_id)?,
+        period: Period {
+            from: convert::optional_instant("from_unix_ms", asked.from_unix_ms)?,
+            to: convert::optional_instant("to_unix_ms", asked.to_unix_ms)?,
+        },
+        device: convert::optional_parsed("device_id", &asked.device_id)?,
+        case: convert::optional_parsed("case_id", &asked.case_id)?,
+        unlabelled: asked.unlabelled,
+        quarantined: asked.quarantined,
+        mine: asked.mine,
+    };
+    let mut found = search::find(look.rows, &look.principal, &query, page_of(asked.page_size, &asked.page_token)?)?;
+    let (keepers, mut names) = (Keepers::load(look.rows)?, Names::default());
+    let (mut hits, mut bytes) = (Vec::new(), 0);
+    for search::Hit { card, position, matches } in found.hits {
+        if bytes > page::BYTES_MAX {
+            found.next = Some(position);
+            break;
+        }
+        let has = |field| card.texts(field).next().is_some();
+        let all = |field| texts(card.texts(field)).join("、");
+        let hit = Hit {
+            item: Some(item_message(look, &keepers, &mut names, card.item, &item::sealed(look.rows, card.item)?)?),
+            started_unix_ms: position.instant().0,
+            officers: texts(card.texts(if has(Field::Officer) { Field::Officer } else { Field::User })),
+            party: all(Field::Party),
+            place: all(Field::Place),
+            matter: all(Field::Matter),
+            case_ids: if has(Field::Case) { texts(search::cases(look.rows, card.item)?) } else { Vec::new() },
+            matches,
+        };
+        bytes += hit.encoded_len();
+        hits.push(hit);
+    }
+    Ok(SearchItemsResponse {
+        hits,
+        next_page_token: token(found.next),
+        count: found.count,
+        count_is_exact: found.count_is_exact,
+        indexing: !filing::is_whole(look.rows)?,
+    })
+}
+
+fn count(look: &Look<'_>, asked: CountItemsRequest) -> Result<CountItemsResponse, Stop> {
+    let count = match u16::try_from(asked.days) {
+        Ok(0) => 31,
+        Ok(count @ ..=366) => count,
+        Ok(_) | Err(_) => return Err(Refusal::invalid("at most 366 days are counted at once").into()),
+    };
+    let last = convert::optional_instant("last_day_unix_ms", asked.last_day_unix_ms)?.map_or_else(|| look.now(), Ok)?;
+    let days = search::days(look.rows, &units(look, &asked.unit_id)?, last, count)?;
+    Ok(CountItemsResponse { days: days.into_iter().map(|(day, items)| DayCount { day_unix_ms: day.0, items }).collect() })
+}
+
+fn at_their_end(look: &Look<'_>, asked: ListDueRequest) -> Result<ListDueResponse, Stop> {
+    let (now, page) = (disposal::now(look.rows)?, page_of(asked.page_size, &asked.page_token)?);
+    let by = convert::instant("within_days", now.plus_ms(i64::from(asked.within_days) * DAY_MS).0)?;
+    let (found, mut next) = due::list(look.rows, &units(look, &asked.unit_id)?, by, page)?;
+    let (keepers, mut names) = (Keepers::load(look.rows)?, Names::default());
+    let (mut items, mut bytes) = (Vec::new(), 0);
+    for due in found {
+        if bytes > page::BYTES_MAX {
+            next = Some(due.position);
+            break;
+        }
+        let (ended, decide_by_unix_ms) = (due.until <= now, due.decide_by().0);
+        let rule = retention::explain(look.rows, &due.item, vec![due.kept])?.pop().map(|why| why.rule).unwrap_or_default();
+        if asked.rule.is_empty() || asked.rule == rule {
+            let item = item_message(look, &keepers, &mut names, due.id, &due.item)?;
+            bytes += item.encoded_len();
+            items.push(DueItem { item: Some(item), rule, ended, decide_by_unix_ms });
+        }
+    }
+    Ok(ListDueResponse { items, next_page_token: token(next) })
+}
+
+fn units(look: &Look<'_>, unit_id: &str) -> Result<Vec<UnitId>, Stop> {
+    search::units(look.rows, &look.principal, convert::optional_parsed("unit_id", unit_id)?.as_ref())
+}
+
+/// A token is a position in time and names no unit, so no token widens what its caller sees.
+fn page_of(size: u32, token: &[u8]) -> Result<Page, Refusal> {
+    let from = Position::ending(token).unwrap_or_default();
+    if !token.is_empty() && from.to_bytes() != token {
+        return Err(Refusal::invalid("page_token: it is of another list"));
+    }
+    Ok(Page::new(from, page::size(size)))
+}
+
+fn token(next: Option<Position>) -> Bytes {
+    next.map(|next| next.to_bytes().into()).unwrap_or_default()
+}
