@@ -1,0 +1,184 @@
+//! A table that is the same on the page, in CSV and in XLSX. What people typed is text in all three, and never a formula.
+
+use maud::{Markup, html};
+use rust_xlsxwriter::{Format, Workbook, XlsxError};
+use strongroom_proto::rpc::Paged;
+
+use crate::parts::{self, Table};
+use crate::reply::{Answer, Reply, Stop};
+use crate::visit::Visit;
+use crate::words::t;
+
+/// A longer sheet is refused. One that was cut would be taken for the whole.
+const ROWS_MAX: usize = 10_000;
+/// What a cell of a spreadsheet holds, also where each character counts as two.
+const CELL_CHARS_MAX: usize = 16_000;
+const XLSX: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
+
+pub(crate) struct Sheet {
+    pub(crate) title: String,
+    heads: Vec<String>,
+    pub(crate) rows: Vec<Vec<Cell>>,
+}
+
+pub(crate) enum Cell {
+    Text(String),
+    /// With the address at which it is explained, if any.
+    Number(u64, Option<String>),
+    /// A part of a whole, in percent. Of nothing there is no share.
+    Share(u64, u64),
+}
+
+impl Cell {
+    pub(crate) fn record(seq: u64) -> Self {
+        Self::Number(seq, Some(format!("/ledger/{seq}")))
+    }
+
+    fn text(&self) -> String {
+        match self {
+            Self::Text(text) => plain(text),
+            Self::Number(number, _) => number.to_string(),
+            Self::Share(..) => self.permille().map(|share| format!("{}.{}%", share / 10, share % 10)).unwrap_or_default(),
+        }
+    }
+
+    /// Rounded down: 100 % means all.
+    fn permille(&self) -> Option<u64> {
+        let Self::Share(part, whole) = self else { return None };
+        (part * 1000).checked_div(*whole)
+    }
+}
+
+impl Sheet {
+    pub(crate) fn new(title: &str, heads: &[&str]) -> Self {
+        Self { title: title.to_owned(), heads: heads.iter().map(|head| plain(head)).collect(), rows: Vec::new() }
+    }
+
+    /// Every row of a list, if a sheet can have so many.
+    pub(crate) async fn all<Q: Paged>(v: &Visit, request: Q) -> Result<Vec<Q::Row>, Stop> {
+        let listed = Box::pin(v.client.list(request, ROWS_MAX + 1)).await?;
+        Self::check_length(v, listed.rows.len())?;
+        Ok(listed.rows)
+    }
+
+    pub(crate) fn check_length(v: &Visit, row_count: usize) -> Result<(), Stop> {
+        if row_count <= ROWS_MAX {
+            return Ok(());
+        }
+        Err(v.mistake(t!(v, "超过 {ROWS_MAX} 行。请限定单位或其他条件。", "There are more than {ROWS_MAX} rows. Choose a unit or another condition.")))
+    }
+
+    /// Adds a row, which further cells can be added to.
+    pub(crate) fn texts(&mut self, texts: impl IntoIterator<Item = String>) -> &mut Vec<Cell> {
+        self.rows.push(texts.into_iter().map(Cell::Text).collect());
+        self.rows.last_mut().expect("a row was added just now")
+    }
+
+    /// Links to this page as a file.
+    pub(crate) fn buttons(v: &Visit) -> Markup {
+        html! {
+            a.btn href=(v.here_with("format", "xlsx")) { (v.t("导出 Excel", "Export XLSX")) }
+            a.btn href=(v.here_with("format", "csv")) { (v.t("导出 CSV", "Export CSV")) }
+        }
+    }
+
+    pub(crate) fn table(&self, v: &Visit) -> Table {
+        let shown = |cell: &Cell| match cell {
+            Cell::Number(1.., Some(address)) => parts::link(v, address, &cell.text()),
+            Cell::Text(_) | Cell::Number(..) | Cell::Share(..) => parts::typed(&cell.text()),
+        };
+        let first = self.rows.first().into_iter().flatten().enumerate();
+        let numbers: Vec<_> = first.filter(|(_, cell)| !matches!(cell, Cell::Text(_))).map(|(column, _)| column).collect();
+        let table = Table::new(&self.heads.iter().map(String::as_str).collect::<Vec<_>>()).numbers(&numbers);
+        table.rows(self.rows.iter().map(|row| row.iter().map(shown).collect()))
+    }
+
+    /// The file that the query's `format` names.
+    pub(crate) fn download(&self, v: &Visit) -> Answer {
+        let name = format!("{}.{}", self.title, v.get("format"));
+        match v.get("format") {
+            "csv" => Ok(Reply::download(&name, "text/csv; charset=utf-8", self.csv())),
+            "xlsx" => Ok(Reply::download(&name, XLSX, self.xlsx().map_err(|error| v.mistake(error.to_string()))?)),
+            _ => Err(v.mistake(v.t("只能导出 CSV 或 XLSX", "A list is exported as CSV or XLSX"))),
+        }
+    }
+
+    /// Without the mark at its beginning, Excel takes it for GBK.
+    fn csv(&self) -> String {
+        let cell = |text: String| {
+            let is_formula = text.trim_start().starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
+            format!("\"{}{}\"", if is_formula { "'" } else { "" }, text.replace('"', "\"\""))
+        };
+        let rows = [self.heads.clone()].into_iter().chain(self.rows.iter().map(|row| row.iter().map(Cell::text).collect()));
+        rows.fold("\u{feff}".to_owned(), |csv, row| csv + &row.into_iter().map(cell).collect::<Vec<_>>().join(",") + "\r\n")
+    }
+
+    fn xlsx(&self) -> Result<Vec<u8>, XlsxError> {
+        const A4: u8 = 9;
+        let (mut book, bold, percent) = (Workbook::new(), Format::new().set_bold(), Format::new().set_num_format("0.0%"));
+        let sheet = book.add_worksheet().set_paper_size(A4).set_landscape().set_print_fit_to_pages(1, 0);
+        sheet.set_freeze_panes(2, 0)?.set_repeat_rows(0, 1)?.write_string_with_format(0, 0, plain(&self.title), &bold)?;
+        for (column, head) in (0..u16::MAX).zip(&self.heads) {
+            let cells = self.rows.iter().filter_map(|row| row.get(usize::from(column)));
+            // A Chinese character takes three bytes, and a little more than two places.
+            let width = cells.map(|cell| cell.text().len()).fold(head.len(), usize::max).clamp(6, 48) + 1;
+            sheet.set_column_width(column, width as f64)?.write_string_with_format(1, column, head, &bold)?;
+        }
+        for (line, row) in (2..).zip(&self.rows) {
+            for (column, cell) in (0..u16::MAX).zip(row) {
+                match (cell, cell.permille()) {
+                    (_, Some(share)) => sheet.write_number_with_format(line, column, share as f64 / 1000.0, &percent)?,
+                    (Cell::Number(number, _), _) => sheet.write_number(line, column, *number as f64)?,
+                    (Cell::Text(_) | Cell::Share(..), None) => sheet.write_string(line, column, cell.text())?,
+                };
+            }
+        }
+        book.save_to_buffer()
+    }
+}
+
+/// On one line, without characters that hide text or that XML cannot hold.
+fn plain(text: &str) -> String {
+    let shown = |letter: char| match letter {
+        _ if letter.is_ascii_whitespace() => ' ',
+        _ if parts::is_unseen(letter) || matches!(letter, '\u{fffe}' | '\u{ffff}') => char::REPLACEMENT_CHARACTER,
+        _ => letter,
+    };
+    let mut letters = text.chars();
+    let mut plain: String = letters.by_ref().take(CELL_CHARS_MAX).map(shown).collect();
+    plain.extend(letters.next().map(|_| '…'));
+    plain
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_text_becomes_a_formula_another_cell_or_another_row() {
+        for (typed, expected) in [
+            ("=1+1", "'=1+1"),
+            ("\t@SUM(A1)", "' @SUM(A1)"),
+            ("＋1", "'＋1"),
+            ("-2+cmd|' /C calc'!A0", "'-2+cmd|' /C calc'!A0"),
+            ("a\",=1\r\n=2", "a\"\",=1  =2"),
+            ("\u{202e}\0\u{ffff}", "\u{fffd}\u{fffd}\u{fffd}"),
+        ] {
+            let mut sheet = Sheet::new(typed, &[typed]);
+            sheet.texts([typed.to_owned()]);
+            assert_eq!(sheet.csv(), format!("\u{feff}\"{expected}\"\r\n\"{expected}\"\r\n"));
+        }
+    }
+
+    #[test]
+    fn a_text_that_is_too_long_for_a_cell_does_not_stop_the_export() {
+        let mut sheet = Sheet::new("a/b", &["a"]);
+        sheet.texts(["长".repeat(40_000)]);
+        assert!(sheet.xlsx().is_ok() && sheet.csv().ends_with("长…\"\r\n"));
+    }
+
+    #[test]
+    fn only_all_is_a_hundred_percent() {
+        assert_eq!([(9999, 10_000), (2, 2), (0, 0)].map(|(part, whole)| Cell::Share(part, whole).text()), ["99.9%", "100.0%", ""]);
+    }
+}

@@ -1,0 +1,96 @@
+//! 登记簿与报表: a month's report and the registers. Each is one sheet, for the screen, for paper and for a file.
+
+mod figures;
+mod registers;
+
+use bytes::Bytes;
+use maud::{Markup, html};
+use strongroom_proto::rpc::Paged;
+use strongroom_types::UnixMillis;
+
+use crate::parts::{self, filter, sheet::Sheet, time};
+use crate::reply::{Answer, Page, Reply, Stop};
+use crate::route::{address, routes};
+use crate::visit::Visit;
+
+routes! {
+    Page "/reports" [RegisterShow] first;
+    Page "/reports/month" [FiguresShow] figures::month;
+    Page "/reports/counted" [FiguresShow] figures::counted;
+    Page "/reports/uses" [RegisterShow] registers::uses;
+    Page "/reports/interruptions" [ActivityShow] registers::interruptions;
+    Page "/reports/exemptions" [ActivityShow] registers::exemptions;
+    Page "/reports/devices" [DeviceList] registers::devices;
+}
+
+const CALL_ROWS: u32 = 1000;
+
+/// The month that the query names, or else the present one.
+struct Month {
+    name: String,
+    from: i64,
+    to: i64,
+}
+
+impl Month {
+    fn asked(v: &Visit) -> Result<Self, Stop> {
+        let name = if v.has("month") { v.text("month") } else { time::written(v.now().0, "%Y-%m") };
+        let from = format!("{name}-01").parse::<UnixMillis>();
+        let from = from.map_err(|_| v.mistake(v.t("月份应写作 2026-12", "A month is written like 2026-12")))?;
+        Ok(Self { name: time::written(from.0, "%Y-%m"), from: from.0, to: from.plus_months_rounded_up(1).0 })
+    }
+
+    fn title(&self, v: &Visit, what: &str) -> String {
+        format!("{what} {} {}", self.name, v.unit(if v.has("unit") { v.get("unit") } else { &v.me.unit })).trim().to_owned()
+    }
+
+    fn field(&self, v: &Visit) -> Markup {
+        filter::input("month", "month", v.t("月份", "Month"), &self.name)
+    }
+}
+
+async fn first(v: &Visit) -> Answer {
+    Ok(Reply::redirect(if v.may_open("/reports/month") { "/reports/month" } else { "/reports/uses" }))
+}
+
+/// The sheet as a page with its conditions and a note below it, or as the file that is asked for.
+fn answer(v: &Visit, sheet: &Sheet, conditions: &Markup, note: &str) -> Answer {
+    if v.has("format") {
+        return sheet.download(v);
+    }
+    let tabs = [
+        ("/reports/month", v.t("月度通报", "Monthly report")),
+        ("/reports/uses", v.t("调取使用登记", "Viewings and copies")),
+        ("/reports/interruptions", v.t("中断登记", "Interruptions")),
+        ("/reports/exemptions", v.t("免录登记", "Exemptions")),
+        ("/reports/devices", v.t("设备台账", "Devices")),
+    ];
+    let kept = ["month", "unit"].map(|name| (name, v.get(name)));
+    Page::new(&sheet.title).asset("lists.css").action(parts::print_button(v)).action(Sheet::buttons(v)).show(html! {
+        nav.tabs aria-label=(v.t("登记簿与报表", "Registers and reports")) {
+            @for (path, words) in tabs.into_iter().filter(|(path, _)| v.may_open(path)) {
+                a href=(address(path, &kept)) aria-current=[(v.path() == path).then_some("page")] { (words) }
+            }
+        }
+        form.box.conditions.no-print action=(v.path()) { .line { (filter::unit(v)) (conditions) button.btn.go { (v.t("查看", "Show")) } } }
+        .box.sheet { (sheet.table(v).show(v.t("没有记录。可另选月份或单位。", "Nothing is entered. Try another month or unit."))) }
+        @if !note.is_empty() { p.small.dim { (note) } }
+    })
+}
+
+/// Shows `take` the rows of a list, without keeping them, for as long as it answers that it wants more.
+async fn walk<Q: Paged>(v: &Visit, mut request: Q, take: &mut (dyn FnMut(Q::Row) -> bool + Send)) -> Result<(), Stop> {
+    request.turn_to(CALL_ROWS, Bytes::new());
+    loop {
+        let (rows, next) = Q::rows(v.ask(request.clone()).await?);
+        if !rows.into_iter().all(&mut *take) || next.is_empty() {
+            return Ok(());
+        }
+        request.turn_to(CALL_ROWS, next);
+    }
+}
+
+/// The unit that is asked for, or else all that the person's rights reach.
+fn units(v: &Visit) -> Vec<String> {
+    if v.has("unit") { vec![v.text("unit")] } else { filter::units(v).iter().map(|unit| unit.unit_id.clone()).collect() }
+}

@@ -1,0 +1,159 @@
+//! The registers 登记簿 of a month, in the order in which their lines were entered.
+
+use std::collections::BTreeSet;
+
+use maud::html;
+use strongroom_proto::activity::{ListExemptionsRequest, ListInterruptionsRequest};
+use strongroom_proto::admin::ListDevicesRequest;
+use strongroom_proto::report::{Field, ListUsesRequest, Use};
+use strongroom_proto::rpc::Paged;
+
+use super::{Month, answer, units, walk};
+use crate::parts::sheet::{Cell, Sheet};
+use crate::parts::{filter, time, time::DAY_MS};
+use crate::reply::{Answer, Stop};
+use crate::visit::Visit;
+
+/// Everything that was shown or handed out. One register alone has the columns that the agency's text gives it.
+pub(super) async fn uses(v: &Visit) -> Answer {
+    let month = Month::asked(v)?;
+    let (from_unix_ms, to_unix_ms) = (Some(month.from), Some(month.to));
+    let request = ListUsesRequest { unit_id: v.text("unit"), act: v.text("act"), from_unix_ms, to_unix_ms, ..Default::default() };
+    let all = Sheet::all(v, request).await?;
+    let register = v.get("register");
+    let uses: Vec<_> = all.iter().rev().filter(|one| register.is_empty() || one.title == register).collect();
+    let sheet = if register.is_empty() { of_all(v, &month, &uses) } else { of_register(v, &month.title(v, register), &uses) };
+    let any = ("", v.t("全部", "All"));
+    let acts = v.values("request act", &["view", "copy", "transfer", "provide"]);
+    let acts: Vec<_> = [any].into_iter().chain(acts.iter().map(|(code, words)| (code.as_str(), words.as_str()))).collect();
+    let titles: BTreeSet<_> = all.iter().map(|one| one.title.as_str()).chain([register, ""]).collect();
+    let titles: Vec<_> = titles.into_iter().map(|title| if title.is_empty() { any } else { (title, title) }).collect();
+    let conditions = html! {
+        (month.field(v))
+        (filter::choice(v, "act", v.t("方式", "Act"), &acts))
+        @if titles.len() > 1 { (filter::choice(v, "register", v.t("登记簿", "Register"), &titles)) }
+    };
+    answer(v, &sheet, &conditions, "")
+}
+
+fn of_all(v: &Visit, month: &Month, uses: &[&Use]) -> Sheet {
+    let heads = [
+        v.t("时间", "Time"),
+        v.t("方式", "Act"),
+        v.t("资料编号（前 12 位）", "Items (first 12 digits)"),
+        v.t("事由", "Reason"),
+        v.t("申请人", "Requester"),
+    ];
+    let mut sheet = Sheet::new(&month.title(v, v.t("调取使用登记", "Viewings and copies")), &[&heads[..], &last_heads(v)].concat());
+    for one in uses {
+        let items = v.join(one.item_ids.iter().map(|id| hex::encode(&id[..id.len().min(6)])));
+        let texts = [time::full(one.at_unix_ms), v.value("request act", &one.act), items, one.reason.clone(), one.requester.clone()];
+        sheet.texts(texts).extend(last_cells(v, one));
+    }
+    sheet
+}
+
+fn of_register(v: &Visit, title: &str, uses: &[&Use]) -> Sheet {
+    // A new version of the profile may have added fields during the month.
+    let mut seen = BTreeSet::new();
+    let fields: Vec<_> = uses.iter().flat_map(|one| &one.fields).filter(|field| seen.insert(&field.name)).collect();
+    let mut sheet = Sheet::new(title, &fields.iter().map(|field| field.words.as_str()).chain(last_heads(v)).collect::<Vec<_>>());
+    for one in uses {
+        let text = |field: &&Field| one.fields.iter().find(|own| own.name == field.name).map(|own| own.text.clone()).unwrap_or_default();
+        sheet.texts(fields.iter().map(text)).extend(last_cells(v, one));
+    }
+    sheet
+}
+
+fn last_heads(v: &Visit) -> [&'static str; 4] {
+    [v.t("批准人", "Approved by"), v.t("经办人", "Done by"), v.t("申请", "Request"), v.t("存证", "Record")]
+}
+
+fn last_cells(v: &Visit, one: &Use) -> [Cell; 4] {
+    let approvers = v.join(one.approvers.iter().map(|approver| v.value("approved by", approver)));
+    [Cell::Text(approvers), Cell::Text(one.by.clone()), Cell::Text(one.request_id.clone()), Cell::record(one.record_seq)]
+}
+
+pub(super) async fn interruptions(v: &Visit) -> Answer {
+    let month = Month::asked(v)?;
+    let heads = [
+        v.t("单位", "Unit"),
+        v.t("执法活动", "Activity"),
+        v.t("中断时间", "From"),
+        v.t("恢复时间", "To"),
+        v.t("原因", "Cause"),
+        v.t("说明", "Explanation"),
+        v.t("报告对象", "Reported to"),
+        v.t("登记人", "Entered by"),
+        v.t("存证", "Record"),
+    ];
+    let mut sheet = Sheet::new(&month.title(v, v.t("中断登记", "Interruptions")), &heads);
+    for one in entered(v, &month, |unit_id| ListInterruptionsRequest { unit_id, ..Default::default() }, |one| one.at_unix_ms).await? {
+        let (from, to, cause) = (time::full(one.from_unix_ms), time::full(one.to_unix_ms), cause(v, &one.cause, &one.cause_zh));
+        sheet.texts([v.unit(&one.unit_id), one.activity_id, from, to, cause, one.text, one.reported_to, one.by]).push(Cell::record(one.record_seq));
+    }
+    answer(v, &sheet, &month.field(v), "")
+}
+
+pub(super) async fn exemptions(v: &Visit) -> Answer {
+    let month = Month::asked(v)?;
+    let heads = [
+        v.t("单位", "Unit"),
+        v.t("执法活动", "Activity"),
+        v.t("原因", "Cause"),
+        v.t("说明", "Explanation"),
+        v.t("依据", "Legal basis"),
+        v.t("同意人", "Consented by"),
+        v.t("同意时间", "Consented at"),
+        v.t("异常", "Findings"),
+        v.t("登记人", "Entered by"),
+        v.t("存证", "Record"),
+    ];
+    let mut sheet = Sheet::new(&month.title(v, v.t("免录登记", "Exemptions")), &heads);
+    for one in entered(v, &month, |unit_id| ListExemptionsRequest { unit_id, ..Default::default() }, |one| one.at_unix_ms).await? {
+        let (unit, at, cause) = (v.unit(&one.unit_id), time::full(one.consented_unix_ms), cause(v, &one.cause, &one.cause_zh));
+        let findings = v.join(one.findings.iter().map(|finding| v.value("finding", finding)));
+        sheet.texts([unit, one.activity_id, cause, one.text, one.legal_basis, one.consented_by, at, findings, one.by]).push(Cell::record(one.record_seq));
+    }
+    answer(v, &sheet, &month.field(v), "")
+}
+
+pub(super) async fn devices(v: &Visit) -> Answer {
+    let heads = [
+        v.t("设备号", "Device"),
+        v.t("单位", "Unit"),
+        v.t("类型", "Kind"),
+        v.t("品牌型号", "Brand and model"),
+        v.t("资产编号", "Asset number"),
+        v.t("配件", "Accessories"),
+        v.t("专管人", "Custodian"),
+    ];
+    let mut sheet = Sheet::new(&format!("{} {}", v.t("设备台账", "Devices"), time::date(v.now().0)), &heads);
+    for one in v.ask(ListDevicesRequest {}).await?.devices {
+        if !v.has("unit") || one.unit_id == v.get("unit") {
+            let (unit, kind) = (v.unit(&one.unit_id), v.value("device.kind", &one.device_type));
+            sheet.texts([one.device_id, unit, kind, one.brand_model, one.asset_no, one.accessories, one.custodian]);
+        }
+    }
+    answer(v, &sheet, &html! {}, "")
+}
+
+/// What was entered in the month. The list of each unit has the newest first, but for clocks that were set back.
+async fn entered<Q: Paged<Row: Send>>(v: &Visit, month: &Month, of_unit: fn(String) -> Q, at: fn(&Q::Row) -> i64) -> Result<Vec<Q::Row>, Stop> {
+    let mut rows = Vec::new();
+    for unit in units(v) {
+        let mut take = |row| {
+            let at = at(&row);
+            rows.extend((month.from..month.to).contains(&at).then_some(row));
+            at >= month.from - DAY_MS
+        };
+        walk(v, of_unit(unit), &mut take).await?;
+        Sheet::check_length(v, rows.len())?;
+    }
+    rows.sort_by_key(at);
+    Ok(rows)
+}
+
+fn cause(v: &Visit, code: &str, words: &str) -> String {
+    v.t(if words.is_empty() { code } else { words }, code).replace('_', " ")
+}

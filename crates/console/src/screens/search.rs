@@ -1,0 +1,261 @@
+//! 资料: from a million items to fifty, by words, unit and days. It shows no picture: that would be a viewing.
+
+use maud::{Markup, html};
+use strongroom_custody::rulebook::words::Of;
+use strongroom_proto::catalog::Item;
+use strongroom_proto::search::{CountItemsRequest, DayCount, Hit, SearchItemsRequest, SearchItemsResponse};
+
+use crate::parts::{self, Table, Tone, cells, filter, sheet::Sheet, time, time::DAY_MS};
+use crate::reply::{Answer, Page, Stop};
+use crate::route::{address, routes, segment};
+use crate::visit::Visit;
+use crate::words::t;
+
+routes! {
+    Page "/items" [ItemList] search;
+}
+
+const PAGE_ROWS: u32 = 50;
+/// A call can end before it has found anything. So many are made before the person is asked whether to go on.
+const CALLS_MAX: usize = 10;
+const BAR_DAYS: u32 = 31;
+const BAR_HEIGHT: u64 = 40;
+/// Conditions that are folded away until one of them is used.
+const FURTHER: [&str; 6] = ["officer", "party", "place", "device", "case", "mine"];
+
+async fn search(v: &Visit) -> Answer {
+    let request = asked(v)?;
+    if v.has("format") {
+        return export(v, request).await;
+    }
+    let (from, to, now) = (request.from_unix_ms, request.to_unix_ms, v.now().0);
+    let around = to.filter(|to| *to > now || now - to >= i64::from(BAR_DAYS - 1) * DAY_MS).map(|to| to - 1);
+    let last_day_unix_ms = if v.has("bars") { Some(v.instant("bars")?) } else { around };
+    let days = v.ask(CountItemsRequest { unit_id: request.unit_id.clone(), last_day_unix_ms, days: BAR_DAYS });
+    let (found, days) = futures::future::try_join(find(v, request), days).await?;
+    let count = parts::count(found.count);
+    let count = if found.count_is_exact { t!(v, "共 {count} 件", "{count} found") } else { t!(v, "至少 {count} 件", "at least {count} found") };
+    let page = Page::new(v.t("资料", "Footage")).asset("lists.css");
+    let page = page.beside(html! { span.dim { @if v.has("page") { (v.t("从本页起", "from this page on, ")) } (count) } });
+    page.action(html! { @if !found.hits.is_empty() { (Sheet::buttons(v)) } }).show(html! {
+        (conditions(v))
+        (bars(v, &days.days, &|day| from.is_none_or(|from| from <= day) && to.is_none_or(|to| day < to)))
+        @if found.indexing {
+            (parts::note(Tone::Amber, v.t("较早的资料正在编入索引，结果可能不全。", "Older items are still being indexed: some may be missing.")))
+        }
+        (results(v, &found))
+    })
+}
+
+fn asked(v: &Visit) -> Result<SearchItemsRequest, Stop> {
+    Ok(SearchItemsRequest {
+        text: v.text("q"),
+        unit_id: v.text("unit"),
+        from_unix_ms: v.has("from").then(|| v.instant("from")).transpose()?,
+        to_unix_ms: v.has("to").then(|| v.day_end("to")).transpose()?,
+        device_id: v.text("device"),
+        case_id: v.text("case"),
+        officer: v.text("officer"),
+        party: v.text("party"),
+        place: v.text("place"),
+        unlabelled: v.get("mark") == "unlabelled",
+        quarantined: v.get("mark") == "quarantined",
+        mine: v.has("mine"),
+        page_size: PAGE_ROWS,
+        page_token: v.page_token()?,
+    })
+}
+
+async fn find(v: &Visit, request: SearchItemsRequest) -> Result<SearchItemsResponse, Stop> {
+    let mut found = v.ask(request.clone()).await?;
+    for _ in 1..CALLS_MAX {
+        if !found.hits.is_empty() || found.next_page_token.is_empty() {
+            break;
+        }
+        found = v.ask(SearchItemsRequest { page_token: found.next_page_token, ..request.clone() }).await?;
+    }
+    Ok(found)
+}
+
+fn conditions(v: &Visit) -> Markup {
+    let any = ("", v.t("不限", "Any"));
+    let marks = [any, ("unlabelled", v.t("缺标注", "Lacks labels")), ("quarantined", v.t("隔离中", "In quarantine"))];
+    html! {
+        form.box.conditions action="/items" {
+            .line {
+                label {
+                    (v.t("关键词", "Words"))
+                    input type="search" name="q" value=(v.get("q")) placeholder=(v.t("汉字、拼音或首字母", "Also pinyin or initials"));
+                }
+                (filter::unit(v))
+                (filter::input("date", "from", v.t("录制日期", "Recorded"), v.get("from")))
+                (filter::input("date", "to", v.t("至", "to"), v.get("to")))
+                (filter::choice(v, "mark", v.t("标记", "Mark"), &marks))
+                button.btn.go { (v.t("查找", "Search")) }
+                a href="/items" { (v.t("清除条件", "Clear")) }
+            }
+            details open[FURTHER.iter().any(|name| v.has(name))] {
+                summary { (v.t("更多条件", "More conditions")) }
+                .line {
+                    (filter::input("text", "officer", v.t("执法人员", "Officer"), v.get("officer")))
+                    (filter::input("text", "party", v.t("当事人", "Party"), v.get("party")))
+                    (filter::input("text", "place", v.t("地点", "Place"), v.get("place")))
+                    (filter::input("text", "device", v.t("设备号", "Device"), v.get("device")))
+                    (filter::input("text", "case", v.t("完整案号", "Case number"), v.get("case")))
+                    (filter::choice(v, "mine", v.t("来源", "By"), &[any, ("yes", v.t("本人", "Me"))]))
+                }
+            }
+        }
+    }
+}
+
+/// A bar for each day, which narrows the search to it. Bars count all items of the unit, whatever the words are.
+fn bars(v: &Visit, days: &[DayCount], is_chosen: &dyn Fn(i64) -> bool) -> Markup {
+    let (Some(first), Some(last)) = (days.first(), days.last()) else { return html! {} };
+    let most = days.iter().map(|day| day.items).max().unwrap_or(0).max(1);
+    let kept: Vec<_> = ["q", "unit", "mark", "bars"].into_iter().chain(FURTHER).map(|name| (name, v.get(name))).collect();
+    let later = last.day_unix_ms.saturating_add(i64::from(BAR_DAYS) * DAY_MS).min(v.now().0);
+    html! {
+        nav.box.days.no-print aria-label=(v.t("每天件数", "Items by day")) {
+            .small {
+                span.dim { (v.t("每天件数", "Items by day")) }
+                a href=(v.here_with("bars", &time::date(first.day_unix_ms.saturating_sub(1)))) { (v.t("‹ 更早", "‹ Earlier")) }
+                @if later.saturating_sub(last.day_unix_ms) >= DAY_MS { a href=(v.here_with("bars", &time::date(later))) { (v.t("更晚 ›", "Later ›")) } }
+            }
+            ol { @for day in days {
+                @let (date, height) = (time::date(day.day_unix_ms), day.items.saturating_mul(BAR_HEIGHT).div_ceil(most));
+                @let words = t!(v, "{date}：{} 件", "{date}, items: {}", parts::count(day.items));
+                @let only = address("/items", &[&kept[..], &[("from", date.as_str()), ("to", date.as_str())]].concat());
+                li { a.chosen[is_chosen(day.day_unix_ms)] href=(only) title=(words) {
+                    svg viewBox={ "0 0 1 " (BAR_HEIGHT) } preserveAspectRatio="none" aria-hidden="true" {
+                        rect y=(BAR_HEIGHT - height) width="1" height=(height) {}
+                    }
+                    (time::written(day.day_unix_ms, if day == first || date.ends_with("-01") { "%-m-%-d" } else { "%-d" }))
+                    span.spoken { " " (words) }
+                } }
+            } }
+        }
+    }
+}
+
+fn results(v: &Visit, found: &SearchItemsResponse) -> Markup {
+    let actions = [
+        ("/requests/new", v.t("申请调取使用", "Ask for them")),
+        ("/labels", v.t("标注", "Label")),
+        ("/cases/bind", v.t("关联入案", "Bind to a case")),
+        ("/activities/attach", v.t("归入执法活动", "Attach to an activity")),
+        ("/holds/new", v.t("设暂缓销毁", "Place a hold")),
+        ("/lists/new", v.t("交人查阅", "Hand over for viewing")),
+        ("/inspections/target", v.t("专项检查", "Inspect")),
+    ];
+    let actions: Vec<_> = actions.into_iter().filter(|(address, _)| v.may_open(address)).collect();
+    let heads = [
+        "",
+        v.t("录制时间", "Recorded"),
+        v.t("时长", "Length"),
+        v.t("名称", "Name"),
+        v.t("执法人员", "Officers"),
+        v.t("设备", "Device"),
+        v.t("案件", "Case"),
+        v.t("保存至", "Kept until"),
+        v.t("标记", "Marks"),
+    ];
+    let row = |(hit, item): (&Hit, &Item)| {
+        let name = parts::item_name(item);
+        let choice = html! { @if !actions.is_empty() { input type="checkbox" name="item" value=(hex::encode(&item.item_id)) aria-label=(name); } };
+        let about = [&hit.party, &hit.place, &hit.matter].into_iter().filter(|text| !name.contains(*text));
+        let named = html! {
+            a href=(parts::item_address(&item.item_id)) { (marked(&name, &hit.matches)) }
+            @for text in about { " " span.small.dim { (marked(text, &hit.matches)) } }
+        };
+        let cases = html! { @for case in &hit.case_ids { (parts::link(v, &format!("/case/{}", segment(case)), case)) " " } };
+        let (officers, device) = (marked(&v.join(hit.officers.clone()), &hit.matches), marked(&item.device_id, &hit.matches));
+        let until = time::until(v, item.kept_until_unix_ms);
+        cells![choice, time::at(v, hit.started_unix_ms), length(item), named, officers, device, cases, until, marks(v, item)]
+    };
+    let empty = match found.next_page_token.is_empty() {
+        true => v.t("没有符合条件的资料。可减少关键词，或放宽日期。", "Nothing fits. Try fewer words or more days."),
+        false => v.t("较新的资料中没有符合的。下一页继续查找更早的。", "None of the newer items fits. The next page looks at older ones."),
+    };
+    let table = Table::new(&heads).numbers(&[2]).rows(with_items(&found.hits).map(row)).next(v, &found.next_page_token);
+    html! {
+        form.hits action=[actions.first().map(|(address, _)| address)] {
+            .box { (table.show(empty)) }
+            @if !found.hits.is_empty() && !actions.is_empty() {
+                .actionbar {
+                    b { (v.t("已选 ", "Chosen: ")) span.tally {} (v.t(" 件", "")) }
+                    @for (index, (address, words)) in actions.iter().enumerate() { button.btn.go[index == 0] formaction=(address) { (words) } }
+                    button.btn type="reset" { (v.t("取消选择", "Choose none")) }
+                }
+            }
+        }
+    }
+}
+
+fn marks(v: &Visit, item: &Item) -> Markup {
+    let missing = v.join(item.labels_missing.iter().map(|label| v.word(Of::Label, label)));
+    html! {
+        @if item.quarantined { (parts::tag(Tone::Amber, v.t("隔离中", "in quarantine"))) }
+        @if !item.hold_ids.is_empty() { (parts::tag(Tone::Blue, v.t("暂缓销毁", "on hold"))) }
+        @if !item.restriction.is_empty() { (parts::tag(Tone::Plain, v.t("限制处理", "restricted"))) }
+        @if !["", "open"].contains(&item.class.as_str()) { (parts::tag(Tone::Plain, v.value("class", &item.class))) }
+        @if !["", "video"].contains(&item.media_type.as_str()) { (parts::tag(Tone::Plain, v.value("media type", &item.media_type))) }
+        @if !missing.is_empty() && item.media_type != "document" { (parts::tag(Tone::Amber, t!(v, "缺标注：{missing}", "lacks: {missing}"))) }
+        @for finding in &item.findings { (parts::tag(Tone::Amber, v.value("finding", finding))) }
+    }
+}
+
+/// A text with what the search found in it.
+fn marked(text: &str, matches: &[String]) -> Markup {
+    let first_in = |text: &str| matches.iter().filter(|one| !one.is_empty()).filter_map(|one| Some((text.find(one)?, one.len()))).min();
+    let (mut pieces, mut rest) = (Vec::new(), text);
+    while let Some((at, length)) = first_in(rest) {
+        pieces.push(rest[..at + length].split_at(at));
+        rest = &rest[at + length..];
+    }
+    html! { bdi { @for (before, found) in pieces { (before) mark { (found) } } (rest) } }
+}
+
+async fn export(v: &Visit, request: SearchItemsRequest) -> Answer {
+    let hits = Sheet::all(v, request).await?;
+    let heads = [
+        v.t("资料编号", "Item"),
+        v.t("录制时间", "Recorded"),
+        v.t("时长", "Length"),
+        v.t("名称", "Name"),
+        v.t("单位", "Unit"),
+        v.t("执法人员", "Officers"),
+        v.t("当事人", "Party"),
+        v.t("地点", "Place"),
+        v.t("设备", "Device"),
+        v.t("案件", "Case"),
+        v.t("保存至", "Kept until"),
+        "SHA-256",
+    ];
+    let mut sheet = Sheet::new(v.t("资料清单", "List of footage"), &heads);
+    for (hit, item) in with_items(&hits) {
+        sheet.texts([
+            hex::encode(&item.item_id),
+            time::full(hit.started_unix_ms),
+            length(item),
+            parts::item_name(item),
+            v.unit(&item.unit_id),
+            v.join(hit.officers.clone()),
+            hit.party.clone(),
+            hit.place.clone(),
+            item.device_id.clone(),
+            v.join(hit.case_ids.clone()),
+            time::until(v, item.kept_until_unix_ms),
+            hex::encode(&item.sha256),
+        ]);
+    }
+    sheet.download(v)
+}
+
+fn with_items(hits: &[Hit]) -> impl Iterator<Item = (&Hit, &Item)> {
+    hits.iter().filter_map(|hit| Some((hit, hit.item.as_ref()?)))
+}
+
+fn length(item: &Item) -> String {
+    time::length(item.recorded_end_unix_ms.saturating_sub(item.recorded_start_unix_ms))
+}
