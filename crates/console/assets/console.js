@@ -1,0 +1,29 @@
+// Shortcuts and the print button. Every page works without them, and no key signs.
+
+for (const button of document.querySelectorAll("[data-print]")) {
+  button.hidden = false;
+  button.addEventListener("click", () => print());
+}
+
+const row = () => document.activeElement.closest("tbody tr");
+
+function move(by) {
+  const rows = [...document.querySelectorAll("main tbody tr")].filter((row) => row.querySelector("a"));
+  rows[Math.max(0, rows.indexOf(row()) + by)]?.querySelector("a").focus();
+}
+
+const shortcuts = {
+  "/": () => document.getElementById("find")?.focus(),
+  "?": () => open("/check"),
+  j: () => move(1),
+  k: () => move(-1),
+  x: () => row()?.querySelector("[type=checkbox]")?.click(),
+};
+
+document.addEventListener("keydown", (event) => {
+  const shortcut = shortcuts[event.key?.toLowerCase()];
+  const isTyping = event.target.matches("input:not([type=checkbox]), textarea, select");
+  if (!shortcut || isTyping || event.ctrlKey || event.altKey || event.metaKey || localStorage.shortcuts === "off") return;
+  event.preventDefault();
+  shortcut();
+});

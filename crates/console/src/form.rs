@@ -1,0 +1,240 @@
+//! Forms. One function serves a form's page and its sending: it describes the form, calls [`Form::filled`], and then does
+//! the work. If that is refused, the form is shown again with what was typed, under the refusal.
+
+use http::StatusCode;
+use maud::{Markup, html};
+
+use crate::reply::{Page, Reply, Stop};
+use crate::visit::Visit;
+use crate::words::t;
+
+/// A page that is one form, sent to its own address.
+#[derive(Clone)]
+pub(crate) struct Form {
+    page: Page,
+    back: String,
+    about: Markup,
+    fields: Vec<Field>,
+    button: Option<String>,
+}
+
+/// A labelled input. It must be filled in unless it is [`optional`](Self::optional). The query may fill it in beforehand.
+#[derive(Clone)]
+pub(crate) struct Field {
+    name: String,
+    label: String,
+    input: Input,
+    hint: String,
+    preset: Vec<String>,
+    is_required: bool,
+}
+
+/// Values with the words that people read for them.
+pub(crate) type Choices = Vec<(String, String)>;
+
+#[derive(Clone)]
+enum Input {
+    /// With the `type` of the element.
+    Line(&'static str),
+    Area,
+    Suggest(Choices),
+    Choice(Choices),
+    Several(Choices),
+    Check,
+    Hidden,
+}
+
+impl Form {
+    /// A form whose button says what its title says. `back` is where people go who do not send it.
+    pub(crate) fn new(title: impl Into<String>, back: impl Into<String>) -> Self {
+        Self { page: Page::new(title), back: back.into(), about: html! {}, fields: Vec::new(), button: None }
+    }
+
+    /// Adds something to read above the fields: what it is about, and what will follow.
+    pub(crate) fn about(self, about: impl maud::Render) -> Self {
+        Self { about: html! { (self.about) div { (about) } }, ..self }
+    }
+
+    pub(crate) fn field(mut self, field: Field) -> Self {
+        self.fields.push(field);
+        self
+    }
+
+    pub(crate) fn fields(mut self, fields: impl IntoIterator<Item = Field>) -> Self {
+        self.fields.extend(fields);
+        self
+    }
+
+    /// Other words for the button.
+    pub(crate) fn button(self, words: impl Into<String>) -> Self {
+        Self { button: Some(words.into()), ..self }
+    }
+
+    /// Stops with the form's page until it was sent with every field that it requires.
+    pub(crate) fn filled(self, v: &Visit) -> Result<(), Stop> {
+        if !v.is_sent() {
+            return Err(Stop::Shown(self.reply(v, StatusCode::OK, html! {})));
+        }
+        let empty = self.fields.iter().find(|field| field.is_required && v.get(&field.name).is_empty());
+        let missing = empty.map(|Field { label, .. }| v.mistake(t!(v, "请填写：{label}", "Please fill in: {label}")));
+        v.notes().form = Some(self);
+        missing.map_or(Ok(()), Err)
+    }
+
+    pub(crate) fn reply(self, v: &Visit, status: StatusCode, refusal: Markup) -> Reply {
+        let body = html! {
+            (refusal)
+            form.box.form method="post" action=(v.here()) {
+                (v.key_field())
+                (self.about)
+                @for field in &self.fields { (field.show(v)) }
+                .buttons {
+                    button.btn.go { (self.button.as_ref().unwrap_or(&self.page.title)) }
+                    a.btn href=(self.back) { (v.t("返回", "Back")) }
+                }
+            }
+        };
+        Page { status, ..self.page }.reply(body)
+    }
+
+    /// What the form calls a field.
+    pub(crate) fn label(&self, name: &str) -> Option<&str> {
+        self.fields.iter().find(|field| field.name == name).map(|field| field.label.as_str())
+    }
+}
+
+/// A row of fields that narrow a list. It is sent by GET, so the result has an address; no field is required.
+pub(crate) fn filters(v: &Visit, fields: Vec<Field>) -> Markup {
+    html! {
+        form.box.filters method="get" action=(v.path()) {
+            @for field in fields { (field.optional().show(v)) }
+            button.btn.go { (v.t("查找", "Find")) }
+        }
+    }
+}
+
+impl Field {
+    fn new(name: &str, label: &str, input: Input) -> Self {
+        let (name, label) = (name.to_owned(), label.to_owned());
+        Self { name, label, input, hint: String::new(), preset: Vec::new(), is_required: true }
+    }
+
+    pub(crate) fn text(name: &str, label: &str) -> Self {
+        Self::new(name, label, Input::Line("text"))
+    }
+
+    /// Several lines. [`Visit::get`] gives them as they are, [`Visit::text`] as one line.
+    pub(crate) fn area(name: &str, label: &str) -> Self {
+        Self::new(name, label, Input::Area)
+    }
+
+    /// The field `reason`, which most forms have.
+    pub(crate) fn reason(v: &Visit) -> Self {
+        Self::area("reason", v.t("事由", "Reason"))
+    }
+
+    pub(crate) fn number(name: &str, label: &str) -> Self {
+        Self::new(name, label, Input::Line("number"))
+    }
+
+    /// A day; [`Visit::instant`] reads its beginning and [`Visit::day_end`] its end.
+    pub(crate) fn date(name: &str, label: &str) -> Self {
+        Self::new(name, label, Input::Line("date"))
+    }
+
+    /// A day and a time in Beijing; [`Visit::instant`] reads it.
+    pub(crate) fn time(name: &str, label: &str) -> Self {
+        Self::new(name, label, Input::Line("datetime-local"))
+    }
+
+    /// One of these.
+    pub(crate) fn choice(name: &str, label: &str, choices: Choices) -> Self {
+        Self::new(name, label, Input::Choice(choices))
+    }
+
+    /// One of these, or any other text.
+    pub(crate) fn suggest(name: &str, label: &str, choices: Choices) -> Self {
+        Self::new(name, label, Input::Suggest(choices))
+    }
+
+    /// Some of these; [`Visit::all`] reads them.
+    pub(crate) fn several(name: &str, label: &str, choices: Choices) -> Self {
+        Self::new(name, label, Input::Several(choices))
+    }
+
+    /// Yes or no; [`Visit::has`] reads it.
+    pub(crate) fn check(name: &str, label: &str) -> Self {
+        Self::new(name, label, Input::Check).optional()
+    }
+
+    /// A value that travels with the form. What is in the query does so by itself.
+    pub(crate) fn hidden(name: &str, value: impl Into<String>) -> Self {
+        Self::new(name, name, Input::Hidden).optional().preset(value)
+    }
+
+    pub(crate) fn optional(self) -> Self {
+        Self { is_required: false, ..self }
+    }
+
+    /// A sentence under the input.
+    pub(crate) fn hint(self, hint: impl Into<String>) -> Self {
+        Self { hint: hint.into(), ..self }
+    }
+
+    /// What it holds at first. Call it again for each further box of [`several`](Self::several).
+    pub(crate) fn preset(mut self, value: impl Into<String>) -> Self {
+        self.preset.push(value.into());
+        self
+    }
+
+    /// The field by itself, for a form that a screen lays out.
+    pub(crate) fn show(&self, v: &Visit) -> Markup {
+        let Self { name, label, is_required, .. } = self;
+        let values = if v.is_sent() || v.has(name) { v.all(name) } else { self.preset.clone() };
+        let value = values.first().map_or("", String::as_str);
+        let id = format!("field-{}", crate::route::segment(name));
+        let hint_id = (!self.hint.is_empty()).then(|| format!("{id}-hint"));
+        let hint = html! { @if let Some(id) = &hint_id { small.dim id=(id) { (self.hint) } } };
+        let words = html! { (label) @if !is_required { span.optional { (v.t("（选填）", " (optional)")) } } };
+        let labelled = |input: Markup| html! { .field { label for=(id) { (words) } (input) (hint) } };
+        let tick = |value: &str, words: &str, is_on: bool| {
+            html! { label.tick { input type="checkbox" name=(name) value=(value) checked[is_on]; bdi { (words) } } }
+        };
+        match &self.input {
+            Input::Line(kind) => labelled(html! {
+                input id=(id) type=(kind) name=(name) value=(value) required[*is_required] aria-describedby=[&hint_id]
+                    step=[(*kind == "datetime-local").then_some(1)] autocomplete="off";
+            }),
+            Input::Area => labelled(html! {
+                textarea id=(id) name=(name) rows=(value.lines().count().clamp(3, 24)) required[*is_required]
+                    aria-describedby=[&hint_id] { (value) }
+            }),
+            Input::Suggest(choices) => labelled(html! {
+                input id=(id) type="text" name=(name) value=(value) list={ (id) "-list" } required[*is_required]
+                    aria-describedby=[&hint_id] autocomplete="off";
+                datalist id={ (id) "-list" } { @for (code, words) in choices { option value=(code) { (words) } } }
+            }),
+            Input::Choice(choices) => labelled(html! {
+                select id=(id) name=(name) required[*is_required] aria-describedby=[&hint_id] {
+                    @if !(*is_required && choices.len() == 1) && choices.iter().all(|(code, _)| !code.is_empty()) {
+                        option value="" { @if *is_required { (v.t("请选择", "Choose")) } @else { "—" } }
+                    }
+                    @for (code, words) in choices { option value=(code) selected[code == value] { (words) } }
+                }
+            }),
+            // The empty value says that the boxes were on the form, so that the query does not tick them again.
+            Input::Several(choices) => html! {
+                fieldset.field {
+                    legend { (words) }
+                    input type="hidden" name=(name) value="";
+                    .ticks { @for (code, words) in choices { (tick(code, words, values.contains(code))) } }
+                    (hint)
+                }
+            },
+            Input::Check => html! {
+                .field { input type="hidden" name=(name) value=""; (tick("yes", label, !value.is_empty())) (hint) }
+            },
+            Input::Hidden => html! { @for value in &values { input type="hidden" name=(name) value=(value); } },
+        }
+    }
+}

@@ -1,0 +1,213 @@
+//! The pieces that pages are made of. `assets/console.css` begins with the classes that lay them out.
+
+mod chain;
+mod table;
+pub(crate) mod time;
+
+use maud::{Markup, Render, html};
+use strongroom_proto::catalog::Item;
+
+pub(crate) use chain::{Progress, Step, chain};
+pub(crate) use table::{Facts, Table, cells};
+
+use crate::visit::Visit;
+use crate::words::t;
+
+/// The colour of a tag or a note. The words say the same without it.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Tone {
+    Plain,
+    Blue,
+    /// Late, waiting or refused.
+    Amber,
+    Green,
+    /// Only for what somebody signs.
+    Sign,
+}
+
+impl Tone {
+    const fn class(self) -> &'static str {
+        match self {
+            Self::Plain => "plain",
+            Self::Blue => "blue",
+            Self::Amber => "amber",
+            Self::Green => "green",
+            Self::Sign => "sign",
+        }
+    }
+}
+
+/// A white box with a heading.
+pub(crate) fn section(title: &str, body: impl Render) -> Markup {
+    html! { section.box { h2 { (title) } (body) } }
+}
+
+pub(crate) fn tag(tone: Tone, words: impl Render) -> Markup {
+    html! { span.tag.(tone.class()) { (words) } " " }
+}
+
+/// A sentence that stands out.
+pub(crate) fn note(tone: Tone, words: impl Render) -> Markup {
+    html! { .note.(tone.class()) { (words) } }
+}
+
+/// What somebody typed, inside a sentence of ours: its direction of writing does not reach the words around it.
+pub(crate) fn typed(text: &str) -> Markup {
+    html! { bdi { (text) } }
+}
+
+/// The words of a rule with its id. Where `article` is empty, those of the general rule.
+pub(crate) fn law(v: &Visit, rule: &str, article: &str) -> Markup {
+    html! {
+        @if !article.is_empty() {
+            blockquote.law { p lang="zh-CN" { "“" (article) "”" } small { (rule) } }
+        } @else if let Some((zh, en)) = strongroom_types::rule::words(rule) {
+            blockquote.law { p { (v.t(zh, en)) } small { (v.t("通用规则 ", "General rule ")) (rule) } }
+        }
+    }
+}
+
+/// A link; only its words for somebody whose roles do not open the address.
+pub(crate) fn link(v: &Visit, address: &str, words: &str) -> Markup {
+    html! { @if !words.is_empty() && v.may_open(address) { a href=(address) { (typed(words)) } } @else { (typed(words)) } }
+}
+
+/// A button that leads to a page; nothing for somebody whose roles do not open it.
+pub(crate) fn button(v: &Visit, address: &str, words: &str) -> Markup {
+    html! { @if v.may_open(address) { a.btn href=(address) { (words) } } }
+}
+
+/// Like [`button`], for the usual next step.
+pub(crate) fn main_button(v: &Visit, address: &str, words: &str) -> Markup {
+    html! { @if v.may_open(address) { a.btn.go href=(address) { (words) } } }
+}
+
+/// Like [`button`], for what leads to a signature.
+pub(crate) fn sign_button(v: &Visit, address: &str, words: &str) -> Markup {
+    html! { @if v.may_open(address) { a.btn.sign href=(address) { (words) } } }
+}
+
+/// A button that does something at once, by POST.
+pub(crate) fn post_button(v: &Visit, address: &str, words: &str) -> Markup {
+    html! { @if v.may_open(address) { form.inline method="post" action=(address) { (v.key_field()) button.btn { (words) } } } }
+}
+
+/// Prints the page. Without JavaScript it is not shown, and the browser's own menu prints the same.
+pub(crate) fn print_button(v: &Visit) -> Markup {
+    html! { button.btn type="button" data-print hidden { (v.t("打印", "Print")) } }
+}
+
+/// The record that a fact rests on; nothing for 0.
+pub(crate) fn record(v: &Visit, seq: u64) -> Markup {
+    let words = t!(v, "存证 {}", "record {}", count(seq));
+    html! { @if seq > 0 { span.record { (link(v, &format!("/ledger/{seq}"), &words)) } } }
+}
+
+/// The address of an item's page.
+pub(crate) fn item_address(id: &[u8]) -> String {
+    format!("/items/{}", hex::encode(id))
+}
+
+/// What people call an item.
+pub(crate) fn item_name(item: &Item) -> String {
+    let name = [&item.display_name, &item.file_name].into_iter().find(|name| !name.is_empty());
+    name.cloned().unwrap_or_else(|| hex::encode(&item.item_id))
+}
+
+/// An item's name as a link to its page.
+pub(crate) fn item(v: &Visit, item: &Item) -> Markup {
+    link(v, &item_address(&item.item_id), &item_name(item))
+}
+
+/// A table of items, as [`Visit::items`] gives them.
+pub(crate) fn items(v: &Visit, items: &[Item]) -> Markup {
+    let heads = [
+        v.t("名称", "Name"),
+        v.t("录制时间", "Recorded"),
+        v.t("时长", "Length"),
+        v.t("大小", "Size"),
+        v.t("编号尾号", "Id ends in"),
+    ];
+    let row = |one: &Item| {
+        let tail = html! { span.mono.dim { (hex::encode(&one.item_id[one.item_id.len().saturating_sub(3)..])) } };
+        if one.size_bytes == 0 {
+            return cells![item(v, one), "", "", "", tail];
+        }
+        let length = time::length(one.recorded_end_unix_ms.saturating_sub(one.recorded_start_unix_ms));
+        cells![item(v, one), time::at(v, one.recorded_start_unix_ms), length, size(one.size_bytes), tail]
+    };
+    Table::new(&heads).numbers(&[2, 3]).rows(items.iter().map(row)).show(v.t("没有资料。", "No items."))
+}
+
+/// What a page says that needs items and was given none.
+pub(crate) fn choose_items_first(v: &Visit) -> Markup {
+    html! { .box.form {
+        p { (v.t("请先查找并勾选资料。", "First find the items and tick them.")) }
+        .buttons { (main_button(v, "/items", v.t("查找资料", "Find items"))) }
+    } }
+}
+
+/// Words with a capital first letter, to begin a line.
+pub(crate) fn capital(words: &str) -> String {
+    let mut letters = words.chars();
+    letters.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(letters).collect()
+}
+
+/// A number with commas between thousands.
+pub(crate) fn count(number: u64) -> String {
+    if number < 1000 { number.to_string() } else { format!("{},{:03}", count(number / 1000), number % 1000) }
+}
+
+/// A size such as `1.4 GB`.
+pub(crate) fn size(bytes: u64) -> String {
+    let units =
+        [(5, "PB"), (4, "TB"), (3, "GB"), (2, "MB"), (1, "kB")].map(|(power, name)| (1000_u64.pow(power), name));
+    match units.into_iter().find(|(unit, _)| bytes >= *unit) {
+        Some((unit, name)) => format!("{:.1} {name}", bytes as f64 / unit as f64),
+        None => format!("{bytes} B"),
+    }
+}
+
+/// Whether a character is not seen itself, and can hide text or turn it round.
+pub(crate) fn is_unseen(letter: char) -> bool {
+    let is_mark = matches!(
+        letter,
+        '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}'
+    );
+    is_mark || (letter.is_control() && !letter.is_ascii_whitespace())
+}
+
+/// A text that is signed. Every character stays in the page; one that is not seen stands alone in a marked box.
+pub(crate) fn exact(text: &str) -> Markup {
+    html! {
+        @for letter in text.chars() {
+            @if is_unseen(letter) { bdi.unseen { (maud::PreEscaped(format!("&#{};", u32::from(letter)))) } } @else { (letter) }
+        }
+    }
+}
+
+/// A whole page with U+FFFD for every unseen character of its text, so that no screen can forget it. Values of attributes
+/// stay, because forms send them back. maud has escaped every `<` and `>` that is not part of a tag.
+pub(crate) fn disarmed(page: &Markup) -> String {
+    let mut is_in_tag = false;
+    let shown = |letter| {
+        is_in_tag = letter == '<' || (is_in_tag && letter != '>');
+        if !is_in_tag && is_unseen(letter) { char::REPLACEMENT_CHARACTER } else { letter }
+    };
+    page.0.chars().map(shown).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn marks_that_turn_text_round_are_made_visible_and_a_signed_text_keeps_them() {
+        let hostile = "<b>\u{202e}4pm";
+        assert_eq!(
+            disarmed(&html! { p { (hostile) } input value=(hostile); pre { (exact(hostile)) } }),
+            "<p>&lt;b&gt;\u{fffd}4pm</p><input value=\"&lt;b&gt;\u{202e}4pm\">\
+             <pre>&lt;b&gt;<bdi class=\"unseen\">&#8238;</bdi>4pm</pre>"
+        );
+    }
+}

@@ -1,0 +1,40 @@
+//! The steps of a matter in a row: which are taken, whose turn it is, and what comes then.
+
+use maud::{Markup, html};
+
+use crate::visit::Visit;
+
+pub(crate) struct Step {
+    pub(crate) progress: Progress,
+    pub(crate) title: String,
+    /// Short lines under the title: who, when, which record.
+    pub(crate) lines: Vec<Markup>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Progress {
+    Done,
+    Now,
+    Later,
+    /// The matter ended here: rejected, withdrawn or lapsed.
+    Ended,
+}
+
+/// The steps in a box of their own.
+pub(crate) fn chain(v: &Visit, steps: &[Step]) -> Markup {
+    html! {
+        ol.box.chain { @for (number, step) in (1_u32..).zip(steps) {
+            @let (class, mark, said) = match step.progress {
+                Progress::Done => ("done", "✓".to_owned(), v.t("已完成", "done")),
+                Progress::Now => ("now", number.to_string(), v.t("当前环节", "now")),
+                Progress::Later => ("later", number.to_string(), v.t("尚未开始", "later")),
+                Progress::Ended => ("ended", "×".to_owned(), v.t("已终止", "ended")),
+            };
+            li class=(class) {
+                span.bead role="img" aria-label=(said) { (mark) }
+                b { (step.title) }
+                @for line in &step.lines { div { (line) } }
+            }
+        } }
+    }
+}

@@ -1,0 +1,93 @@
+//! Rows under heads, and facts beside their names.
+
+use maud::{Markup, Render, html};
+
+use crate::visit::Visit;
+
+/// The cells of a row, of anything that can be shown: `cells![name, 3, parts::record(v, seq)]`.
+macro_rules! cells {
+    ($($cell:expr),* $(,)?) => { vec![$(maud::html! { ($cell) }),*] };
+}
+pub(crate) use cells;
+
+/// A table. It belongs in a box.
+#[derive(Default)]
+pub(crate) struct Table {
+    heads: Vec<String>,
+    numbers: Vec<usize>,
+    rows: Vec<Vec<Markup>>,
+    pages: Markup,
+}
+
+impl Table {
+    /// The head over a column of buttons may be empty.
+    pub(crate) fn new(heads: &[&str]) -> Self {
+        Self { heads: heads.iter().map(|head| (*head).to_owned()).collect(), ..Self::default() }
+    }
+
+    /// The columns with these indexes are set to the right.
+    pub(crate) fn numbers(self, columns: &[usize]) -> Self {
+        Self { numbers: columns.to_vec(), ..self }
+    }
+
+    pub(crate) fn rows(mut self, rows: impl IntoIterator<Item = Vec<Markup>>) -> Self {
+        self.rows.extend(rows);
+        self
+    }
+
+    /// Links to the next page and the first one, by the token that [`Visit::page`] gave.
+    pub(crate) fn next(self, v: &Visit, token: &[u8]) -> Self {
+        let pages = html! {
+            @if v.has("page") || !token.is_empty() {
+                .buttons.end {
+                    @if v.has("page") { a.btn href=(v.here_with("page", "")) { (v.t("回到第一页", "First page")) } }
+                    @if !token.is_empty() {
+                        a.btn rel="next" href=(v.here_with("page", &hex::encode(token))) { (v.t("下一页 →", "Next page →")) }
+                    }
+                }
+            }
+        };
+        Self { pages, ..self }
+    }
+
+    /// The table; without rows the sentence `empty`, which says why and what comes next.
+    pub(crate) fn show(self, empty: &str) -> Markup {
+        let class = |column| self.numbers.contains(&column).then_some("number");
+        html! {
+            @if self.rows.is_empty() { p.empty { (empty) } } @else {
+                // On a narrow screen it scrolls sideways, also by keyboard.
+                .scroll tabindex="0" { table {
+                    thead { tr { @for (column, head) in self.heads.iter().enumerate() {
+                        @if head.is_empty() { td {} } @else { th scope="col" class=[class(column)] { (head) } }
+                    } } }
+                    tbody { @for row in &self.rows {
+                        tr { @for (column, cell) in row.iter().enumerate() { td class=[class(column)] { (cell) } } }
+                    } }
+                } }
+            }
+            (self.pages)
+        }
+    }
+}
+
+/// Names with their values. A fact whose value is empty is left out.
+#[derive(Default)]
+pub(crate) struct Facts(Vec<(String, Markup)>);
+
+impl Facts {
+    pub(crate) fn new() -> Self {
+        Self::default()
+    }
+
+    pub(crate) fn fact(mut self, name: &str, value: impl Render) -> Self {
+        self.0.push((name.to_owned(), value.render()));
+        self
+    }
+}
+
+impl Render for Facts {
+    fn render(&self) -> Markup {
+        let told = self.0.iter().filter(|(_, value)| !["", "<bdi></bdi>"].contains(&value.0.as_str()));
+        html! { dl.facts { @for (name, value) in told { dt { (name) } dd { (value) } } } }
+    }
+}

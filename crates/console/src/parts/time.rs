@@ -1,0 +1,68 @@
+//! Times as people read them: always in Beijing, whatever the browser's zone is. Instants are milliseconds since 1970.
+
+use jiff::{Timestamp, civil::DateTime};
+use maud::{Markup, html};
+use strongroom_types::{CHINA, UnixMillis};
+
+use crate::visit::Visit;
+use crate::words::t;
+
+pub(crate) const DAY_MS: i64 = 86_400_000;
+
+/// 今天 17:30, 昨天 16:42, 12-15 09:05 or 2025-12-15 09:05; in full on hover and in print. Nothing for 0.
+pub(crate) fn at(v: &Visit, ms: i64) -> Markup {
+    let now = v.now().0;
+    let near = [(0, v.t("今天", "today")), (-DAY_MS, v.t("昨天", "yesterday")), (DAY_MS, v.t("明天", "tomorrow"))];
+    let day = match near.into_iter().find(|(away_ms, _)| date(now.saturating_add(*away_ms)) == date(ms)) {
+        Some((_, word)) => word.to_owned(),
+        None if written(ms, "%Y") == written(now, "%Y") => written(ms, "%m-%d"),
+        None => date(ms),
+    };
+    html! { @if ms != 0 { time datetime=(UnixMillis(ms)) title=(full(ms)) { span { (day) " " (written(ms, "%H:%M")) } } } }
+}
+
+/// The last day of a period that ends at `ms`: at midnight the day before ends. None is a period without an end.
+pub(crate) fn until(v: &Visit, ms: Option<i64>) -> String {
+    match ms.filter(|ms| civil(*ms).is_some()) {
+        Some(ms) => date(ms - 1),
+        None => v.t("没有期限", "no end").to_owned(),
+    }
+}
+
+/// 2026-12-15, also as a date field holds it.
+pub(crate) fn date(ms: i64) -> String {
+    written(ms, "%Y-%m-%d")
+}
+
+/// 2026-12-15 09:05:00, also as a time field takes it.
+pub(crate) fn full(ms: i64) -> String {
+    written(ms, "%Y-%m-%d %H:%M:%S")
+}
+
+/// By a pattern of `strftime`; empty outside the calendar.
+pub(crate) fn written(ms: i64, pattern: &str) -> String {
+    civil(ms).map(|time| time.strftime(pattern).to_string()).unwrap_or_default()
+}
+
+/// The length of a recording: 33:37 or 1:02:03.
+pub(crate) fn length(ms: i64) -> String {
+    let seconds = ms.max(0) / 1000;
+    match (seconds / 3600, seconds / 60 % 60, seconds % 60) {
+        (0, minutes, seconds) => format!("{minutes:02}:{seconds:02}"),
+        (hours, minutes, seconds) => format!("{hours}:{minutes:02}:{seconds:02}"),
+    }
+}
+
+/// Roughly how long: 3 天, 5 小时, 12 分钟.
+pub(crate) fn span(v: &Visit, ms: i64) -> String {
+    match ms.unsigned_abs() / 1000 {
+        seconds @ ..60 => t!(v, "{seconds} 秒", "{seconds} s"),
+        seconds @ 60..7200 => t!(v, "{} 分钟", "{} min", seconds / 60),
+        seconds @ 7200..172_800 => t!(v, "{} 小时", "{} hours", seconds / 3600),
+        seconds => t!(v, "{} 天", "{} days", seconds / 86_400),
+    }
+}
+
+fn civil(ms: i64) -> Option<DateTime> {
+    Some(CHINA.to_datetime(Timestamp::from_millisecond(ms).ok()?))
+}

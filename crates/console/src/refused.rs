@@ -1,0 +1,201 @@
+//! Says why something was not done: what was wrong, the words of the rule, who can help, and the way to ask them.
+
+use http::{Method, StatusCode};
+use maud::{Markup, html};
+use strongroom_client::ClientError;
+use strongroom_proto::identity::Person;
+use strongroom_types::{ErrorKind, Reason, Refusal, Role};
+use strongroom_words::Lang;
+
+use crate::parts::{self, Facts, time};
+use crate::reply::{Answer, Page, Reply, Stop};
+use crate::route::{self, Route};
+use crate::visit::Visit;
+use crate::words::t;
+use crate::{guard, server, session};
+
+/// So many holders of a role are named.
+const NAMED_MAX: usize = 6;
+
+/// The answer to a visit that ended with this error.
+pub(crate) async fn reply(v: &Visit, error: &ClientError) -> Reply {
+    let refusal = error.refusal().cloned().unwrap_or_else(|| {
+        let reason = if matches!(error, ClientError::Unreachable { .. }) { Reason::NoLeader } else { Reason::Internal };
+        Refusal::new(reason, "", error.to_string(), "")
+    });
+    let (status, title) = match refusal.reason.kind() {
+        _ if refusal.reason == Reason::NotFound => (StatusCode::NOT_FOUND, v.t("没有找到", "Not found")),
+        ErrorKind::FixYourRequest => (StatusCode::UNPROCESSABLE_ENTITY, v.t("未能办理", "Not done")),
+        ErrorKind::RefusedByPolicy => (StatusCode::FORBIDDEN, v.t("按规定不能办理", "The rules do not allow this")),
+        ErrorKind::TryAgain => (StatusCode::SERVICE_UNAVAILABLE, v.t("暂时不能办理", "Not possible just now")),
+        ErrorKind::WeAreBroken => (StatusCode::BAD_GATEWAY, v.t("系统故障", "A fault of the system")),
+    };
+    if v.request.method == Method::PUT {
+        return server::plain(status, v.say(&refusal.message)).into();
+    }
+    let page = Page { status, ..Page::new(title) };
+    if status.is_server_error() {
+        return page.reply(outage(v, &refusal));
+    }
+    let is_by_rule = status == StatusCode::FORBIDDEN;
+    let helpers = helpers(v, &if is_by_rule { roles_in(&refusal.remedy) } else { Vec::new() }).await;
+    let (form, offers, change_count) = {
+        let mut notes = v.notes();
+        (notes.form.take(), std::mem::take(&mut notes.offers), notes.change_count)
+    };
+    let told = html! {
+        section.box.refusal role="alert" {
+            h2 { (heading(v, refusal.reason)) }
+            p { (sentence(v, &refusal.message)) }
+            (parts::law(v, &refusal.rule, &refusal.article))
+            @if change_count > 0 {
+                p.late { (t!(v, "前 {change_count} 项已经办理，其余没有办理。", "Changes made before this: {change_count}. The rest was not done.")) }
+            }
+            @if !refusal.remedy.is_empty() {
+                h3 { (v.t("可以这样做", "What can be done")) }
+                p { (sentence(v, &refusal.remedy)) }
+            }
+            (helpers)
+            .buttons {
+                @if is_by_rule { @for (address, words) in &offers { (parts::main_button(v, address, words)) } }
+                @if form.is_none() { (back(v)) }
+            }
+            @if is_by_rule { (to_read_out(v, refusal.reason)) }
+        }
+    };
+    match form {
+        Some(form) => form.reply(v, status, told),
+        None => page.reply(told),
+    }
+}
+
+/// The cluster does not answer. What was sent stays in the page with its key, so the button does nothing twice.
+fn outage(v: &Visit, refusal: &Refusal) -> Markup {
+    html! {
+        section.box.refusal role="alert" {
+            @if refusal.reason == Reason::NoLeader {
+                h2 { (v.t("集群暂时没有应答", "The cluster does not answer")) }
+                p { (v.t(
+                    "联系不上多数表决节点，现在不能查看，也不能提交。请稍后再试，或者告知系统管理员。",
+                    "A majority of its voters cannot be reached, so nothing can be read or sent. Try again soon, or tell whoever runs the machines.",
+                )) }
+            } @else { h2 { (heading(v, refusal.reason)) } }
+            p.dim { (sentence(v, &refusal.message)) }
+            @if v.is_sent() {
+                p { (v.t(
+                    "尚不能确定是否已经办理。填写的内容还在，再次提交不会重复办理。",
+                    "It is not known whether it was done. Your text is kept, and sending it again does nothing twice.",
+                )) }
+                form method="post" action=(v.here()) {
+                    @for (name, value) in &v.input { input type="hidden" name=(name) value=(value); }
+                    button.btn.go { (v.t("再次提交", "Send again")) }
+                }
+            } @else { .buttons { a.btn.go href=(v.here()) { (v.t("再试一次", "Try again")) } } }
+            (to_read_out(v, refusal.reason))
+        }
+    }
+}
+
+/// None of the person's roles has an act of this route.
+pub(crate) async fn other_roles(v: &Visit, route: &Route) -> Answer {
+    let roles: Vec<_> =
+        Role::ALL.into_iter().filter(|role| route.acts.iter().any(|act| act.roles().contains(role))).collect();
+    let acts = v.join(route.acts.iter().map(|act| v.value("act", act.name())));
+    let own = v.join(v.me.roles.iter().map(|role| v.role(role.name())));
+    let helpers = helpers(v, &roles).await;
+    let body = html! {
+        p #other-roles { (t!(v, "您是{own}，不能办理：{acts}。可以请下列人员办理。", "As {own} you may not do this: {acts}. These people can.")) }
+        (helpers)
+        (to_read_out(v, Reason::RoleNotAllowed))
+    };
+    page(v, StatusCode::FORBIDDEN, v.t("这不是您的职责", "This is not for your role"), body)
+}
+
+/// Nobody is logged in. What a form held is in it again after the login.
+pub(crate) fn log_in(v: &Visit) -> Stop {
+    if v.request.method == Method::PUT {
+        let words = v.t("登录已结束，请重新登录", "The login has ended: log in again");
+        return Stop::Shown(server::plain(StatusCode::UNAUTHORIZED, words.to_owned()).into());
+    }
+    // The cookie of an ended login would be refused, with a record, at every further request.
+    if !v.cookie(guard::SESSION).is_empty() {
+        v.set_cookie(guard::SESSION, "");
+    }
+    let next = Some(v.here_filled()).filter(|next| next != "/").unwrap_or_default();
+    Stop::Shown(Reply::redirect(&route::address("/login", &[("next", &next)])))
+}
+
+pub(crate) fn no_such_page(v: &Visit) -> Answer {
+    let body = html! { p { (v.t("请核对网址。", "Please check the address.")) } };
+    page(v, StatusCode::NOT_FOUND, v.t("没有这个页面", "There is no such page"), body)
+}
+
+/// What was sent is from another site, or from another login.
+pub(crate) fn foreign(v: &Visit) -> Answer {
+    let words = v.t(
+        "这份表单不是本次登录时打开的，没有办理。请重新打开页面再填写。",
+        "This form was not opened in this login, and nothing was done. Please open its page again.",
+    );
+    page(v, StatusCode::FORBIDDEN, v.t("表单已失效", "The form does not count"), html! { p #foreign { (words) } })
+}
+
+pub(crate) fn too_large(v: &Visit) -> Answer {
+    let body = html! { p { (v.t("内容过多或者传送过慢，没有办理。", "It was too large or too slow, and nothing was done.")) } };
+    page(v, StatusCode::PAYLOAD_TOO_LARGE, v.t("表单没有收全", "The form did not arrive"), body)
+}
+
+/// The roles that a sentence of the cluster names.
+pub(crate) fn roles_in(sentence: &str) -> Vec<Role> {
+    let prose: String = sentence.split('`').step_by(2).collect();
+    let unit_heads = ["unit's head", "head of the unit", "head of unit", "unit head"];
+    let prose = unit_heads.iter().fold(prose, |prose, words| prose.replace(words, "unit-head"));
+    let words: Vec<_> = prose.split(|letter: char| !letter.is_alphanumeric() && letter != '-').collect();
+    Role::ALL.into_iter().filter(|role| words.contains(&role.name())).collect()
+}
+
+/// The names of some people who have one of these roles for a unit.
+pub(crate) fn holders(v: &Visit, people: &[Person], roles: &[Role], unit: &str) -> String {
+    let reaches = |person: &&Person| unit.is_empty() || person.unit_id.is_empty() || person.unit_id == unit;
+    let holders = people.iter().filter(reaches).filter(|person| session::holds(person, roles));
+    let mut names = holders.map(|person| person.principal_id.clone());
+    let named = v.join(names.by_ref().take(NAMED_MAX));
+    if names.next().is_some() { t!(v, "{named}等", "{named} and others") } else { named }
+}
+
+async fn helpers(v: &Visit, roles: &[Role]) -> Markup {
+    if roles.is_empty() || v.me.name.is_empty() {
+        return html! {};
+    }
+    let mut people = v.everybody().await;
+    people.retain(|person| person.principal_id != v.me.name);
+    let add = |facts: Facts, role: &Role| facts.fact(&v.role(role.name()), holders(v, &people, &[*role], &v.me.unit));
+    html! { (roles.iter().fold(Facts::new(), add)) }
+}
+
+fn page(v: &Visit, status: StatusCode, title: &str, body: Markup) -> Answer {
+    Page { status, ..Page::new(title) }.show(html! { .box.refusal { (body) .buttons { (back(v)) } } })
+}
+
+fn back(v: &Visit) -> Markup {
+    let before = v.header("referer").strip_prefix(&v.console.site.origin).map_or("/", route::local);
+    let address = v.notes().back.clone().unwrap_or_else(|| before.to_owned());
+    html! { a.btn href=(address) { (v.t("返回", "Back")) } }
+}
+
+fn heading(v: &Visit, reason: Reason) -> String {
+    match v.lang {
+        Lang::Zh => reason.chinese().to_owned(),
+        Lang::En if reason == Reason::InvalidArgument => "Please check what was given".to_owned(),
+        Lang::En => parts::capital(&v.value("result", reason.name())),
+    }
+}
+
+fn sentence(v: &Visit, english: &str) -> Markup {
+    html! { span.lines { (v.say(english)) } }
+}
+
+/// With these and the person's name an auditor finds the record of a refusal.
+fn to_read_out(v: &Visit, reason: Reason) -> Markup {
+    let at = time::full(v.now().0);
+    html! { p.small.dim { (t!(v, "电话咨询时请报：{reason}，{at}。", "If you call for help, read out: {reason}, {at}.")) } }
+}

@@ -1,0 +1,66 @@
+//! Why an item is kept and until when: each reason in words, and as a bar on one scale of time.
+
+use maud::{Markup, html};
+use strongroom_proto::catalog::{ExplainItemResponse, Item, RetentionReason};
+use strongroom_types::UnixMillis;
+
+use crate::parts::{self, time};
+use crate::visit::Visit;
+use crate::words::t;
+
+/// The latest date stands at this percentage of the width. Only a bar without an end goes further.
+const DATED_PERCENT: f64 = 80.0;
+
+pub(super) fn show(v: &Visit, item: &Item, why: &ExplainItemResponse) -> Markup {
+    let (start, now) = (item.retention_start_unix_ms, v.now().0);
+    let last = why.reasons.iter().filter_map(|reason| reason.until_unix_ms).fold(now, i64::max);
+    let span = last.saturating_sub(start).max(time::DAY_MS) as f64;
+    let place = |ms: i64| format!("{:.1}%", (ms.saturating_sub(start) as f64 / span * DATED_PERCENT).max(0.3));
+    let day = time::until(v, why.kept_until_unix_ms);
+    let verdict = match why.kept_until_unix_ms {
+        None => t!(v, "必须保存，没有到期日", "It must be kept, without an end"),
+        Some(until) if until > now => t!(v, "必须保存至 {day}", "It must be kept until {day}"),
+        Some(_) => t!(
+            v,
+            "保存期限至 {day}；经批准销毁之前仍然保存",
+            "Its term ran until {day}; it stays until a disposal is approved"
+        ),
+    };
+    html! {
+        section.box.kept {
+            h2 { (verdict) @if why.reasons.len() > 1 { " " small { (v.t("几个理由中最长的算数", "The longest reason counts")) } } }
+            @for (index, reason) in why.reasons.iter().enumerate() {
+                .reason {
+                    (told(v, reason, start))
+                    svg.counts[reason.until_unix_ms == why.kept_until_unix_ms] aria-hidden="true" {
+                        rect y="20" height="14" width=(reason.until_unix_ms.map_or_else(|| "96%".to_owned(), place)) {}
+                        @if let Some(until) = reason.until_unix_ms {
+                            text x=(place(until)) dx="6" y="31" { (time::until(v, Some(until))) }
+                        } @else { svg x="96%" y="17" { path d="M0 0l11 10-11 10z" {} } }
+                        line x1=(place(now)) x2=(place(now)) y2="100%" {}
+                        @if index == 0 { text x=(place(now)) dx="5" y="12" { (v.t("今天", "today")) } }
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn told(v: &Visit, reason: &RetentionReason, start: i64) -> Markup {
+    let text = v.t(&reason.text_zh, &reason.text_en).replace(&UnixMillis(start).to_string(), &time::date(start));
+    // Where a reason rests on an article, the cluster puts its words last.
+    let floor = text.split_once("起算。").map(|(said, article)| (&text[..said.len() + "起算".len()], article));
+    let parted = text.rsplit_once("; ").or(floor).filter(|_| reason.rule.starts_with("R-"));
+    let (said, article) = parted.unwrap_or((&text, ""));
+    let until = time::until(v, reason.until_unix_ms);
+    html! {
+        div {
+            b { (parts::typed(said)) }
+            @if !article.is_empty() { p.quote lang="zh-CN" { "“" (article) "”" } }
+            p.small.dim {
+                @if reason.until_unix_ms.is_some() { (v.t("至 ", "until ")) }
+                (until) " · " (reason.rule) " · " (parts::record(v, reason.record_seq))
+            }
+        }
+    }
+}

@@ -1,0 +1,285 @@
+//! Requests 申请: their list, and one request with its chain of approvals.
+
+mod decide;
+mod new;
+
+use maud::{Markup, html};
+use strongroom_custody::request::{PURPOSE, RECIPIENT_KIND};
+use strongroom_custody::rulebook::profile::acts::{ActRule, RequestAct};
+use strongroom_custody::rulebook::words::Of;
+use strongroom_proto::convert::required;
+use strongroom_proto::identity::Person;
+use strongroom_proto::request::{Act, Approval, ListRequestsRequest, Request, RequestState, ShowRequestRequest};
+use strongroom_types::Role;
+
+use crate::parts::{self, Facts, Progress, Step, Table, Tone, cells, time};
+use crate::refused::{holders, roles_in};
+use crate::reply::{Answer, Page, Stop};
+use crate::route::{routes, segment};
+use crate::visit::Visit;
+use crate::words::t;
+
+routes! {
+    Page "/requests" [RequestList] list;
+    Form "/requests/new" [RequestSubmit] new::ask;
+    Page "/requests/{request}" [RequestShow] show;
+    Form "/requests/{request}/approve" [RequestApprove] decide::approve;
+    Form "/requests/{request}/reject" [RequestReject] decide::reject;
+    Form "/requests/{request}/withdraw" [RequestWithdraw] decide::withdraw;
+    Form "/requests/{request}/revoke" [RequestRevoke] decide::revoke;
+    Form "/requests/{request}/paper" [PaperFile] decide::file_paper;
+    Form "/requests/{request}/attest" [PaperAttest] decide::attest;
+    Form "/requests/{request}/oral" [OralEnter] decide::enter_oral;
+    Form "/requests/{request}/confirm" [OralConfirm] decide::confirm;
+}
+
+/// The five acts, on the wire and in profiles.
+const ACTS: [(Act, RequestAct); 5] = [
+    (Act::View, RequestAct::View),
+    (Act::Copy, RequestAct::Copy),
+    (Act::Transfer, RequestAct::Transfer),
+    (Act::Provide, RequestAct::Provide),
+    (Act::Publish, RequestAct::Publish),
+];
+
+async fn list(v: &Visit) -> Answer {
+    let which = v.get("which");
+    let asked = ListRequestsRequest {
+        mine: which == "mine",
+        my_turn: which == "my-turn",
+        state: if ["pending", "approved"].contains(&which) { which.to_owned() } else { String::new() },
+        item_id: v.item_ids()?.pop().unwrap_or_default(),
+        ..Default::default()
+    };
+    let (requests, next) = v.page(asked).await?;
+    let tabs = [
+        ("", v.t("全部", "All")),
+        ("my-turn", v.t("轮到我", "My turn")),
+        ("mine", v.t("我提交的", "Mine")),
+        ("pending", v.t("待审批", "Pending")),
+        ("approved", v.t("已批准", "Approved")),
+    ];
+    let row = |request: &Request| {
+        cells![
+            html! { span.nowrap { (parts::link(v, &address_of(request), &request.request_id)) } },
+            title(v, request),
+            request.fields.get("reason").map_or("", String::as_str),
+            request.requester,
+            time::at(v, request.submitted_at_unix_ms),
+            state(v, request),
+        ]
+    };
+    let heads = [
+        v.t("编号", "Number"),
+        v.t("事项", "What"),
+        v.t("事由", "Reason"),
+        v.t("申请人", "Requester"),
+        v.t("提交时间", "Submitted"),
+        v.t("状态", "State"),
+    ];
+    let table = Table::new(&heads).rows(requests.iter().map(row)).next(v, &next);
+    Page::new(if v.has("item") {
+        v.t("这件资料的申请", "Requests for this item")
+    } else {
+        v.t("申请", "Requests")
+    })
+    .action(parts::button(v, "/lists", v.t("查阅清单", "Viewing lists")))
+    .action(parts::main_button(
+        v,
+        &crate::route::address("/requests/new", &[("item", v.get("item"))]),
+        v.t("新的申请", "New request"),
+    ))
+    .show(html! {
+        .tabs { @for (name, words) in tabs {
+            a href=(v.here_with("which", name)) aria-current=[(name == which).then_some("page")] { (words) }
+        } }
+        .box { (table.show(v.t("没有这样的申请。", "There is no such request."))) }
+    })
+}
+
+async fn show(v: &Visit) -> Answer {
+    let request = entry(v).await?;
+    let items = v.items(&request.item_ids).await;
+    let unit = items.first().map_or("", |item| &item.unit_id);
+    let profile = v.profile_of(&items).await?;
+    let rule = act_of(&request).and_then(|act| profile.rule(act, request.fields.get(PURPOSE).map(String::as_str)).ok());
+    let mut people = v.everybody().await;
+    people.retain(|person| !has_part(&request, &person.principal_id));
+    let steps = Table::new(&[v.t("时间", "When"), v.t("行为人", "Who"), v.t("事项", "What"), v.t("存证", "Record")])
+        .numbers(&[3])
+        .rows(request.steps.iter().rev().map(|step| {
+            cells![time::at(v, step.at_unix_ms), step.by, v.value("act", &step.act), parts::record(v, step.record_seq)]
+        }));
+    let is_shown = request.act() == Act::View && request.state() == RequestState::Approved;
+    Page::new(format!("{} {}", request.request_id, title(v, &request)))
+        .crumb("/requests", v.t("申请", "Requests"))
+        .beside(state(v, &request))
+        .action(actions(v, &request, rule))
+        .action(parts::print_button(v))
+        .show(html! {
+            (parts::chain(v, &chain(v, &request, &people, unit)))
+            .split.wide {
+                .stack {
+                    section.box {
+                        h2 { (v.t("申请的资料", "The items")) " " small { (v.t("批准只及于这些资料，增减须另行申请", "An approval covers these and no others")) } }
+                        (parts::items(v, &items))
+                        @if is_shown { .buttons { @for item in &items {
+                            @let address = format!("/view/{}?request={}", hex::encode(&item.item_id), segment(&request.request_id));
+                            (parts::main_button(v, &address, &t!(v, "查阅 {}", "View {}", parts::item_name(item))))
+                        } } }
+                    }
+                    (parts::section(v.t("经过", "History"), steps.show("")))
+                }
+                .stack {
+                    .box { (form(v, &request)) }
+                    @if let Some(rule) = rule {
+                        (parts::section(v.t("为什么要这样批", "Why this chain"), html! {
+                            (parts::law(v, &rule.source.rule, &rule.source.article))
+                            p.small.dim { (v.t("现行制度的条文。申请、批准、提供须为不同的人。", "From the rules now in force. Different people ask, approve and hand out.")) }
+                        }))
+                    }
+                }
+            }
+        })
+}
+
+fn chain(v: &Visit, request: &Request, people: &[Person], unit: &str) -> Vec<Step> {
+    let step = |progress, title: &str, lines| Step { progress, title: parts::capital(title), lines };
+    let first = parts::record(v, request.steps.first().map_or(0, |step| step.record_seq));
+    let lines = cells![request.requester, time::at(v, request.submitted_at_unix_ms), first];
+    let mut steps = vec![step(Progress::Done, v.t("提交", "Submitted"), lines)];
+    steps.extend(request.approvals.iter().map(|approval| approved(v, approval)));
+    let executors = holders(v, people, &roles_in(&request.executor_role), unit);
+    let uses = t!(v, "已用 {} 次，共 {} 次", "{} of {} uses made", request.uses, request.uses_max);
+    let handing = v.t("提供并登记", "Handing out");
+    match request.state() {
+        RequestState::Pending => {
+            let lapses = t!(v, "{} 前不决定即失效", "lapses on {}", time::date(request.decide_by_unix_ms));
+            steps.extend(request.missing.iter().map(|missing| {
+                let lines = cells![holders(v, people, &roles_in(missing), unit), html! { span.late { (lapses) } }];
+                step(Progress::Now, &v.say(missing), lines)
+            }));
+            steps.push(step(Progress::Later, handing, cells![executors, v.role(&request.executor_role)]));
+        }
+        RequestState::Approved => {
+            let until = t!(v, "有效期至 {}", "good until {}", time::until(v, request.valid_until_unix_ms));
+            steps.push(step(
+                if request.uses > 0 { Progress::Done } else { Progress::Now },
+                handing,
+                cells![executors, uses, until],
+            ));
+        }
+        RequestState::Spent => steps.push(step(Progress::Done, handing, cells![uses])),
+        RequestState::Unspecified
+        | RequestState::Rejected
+        | RequestState::Expired
+        | RequestState::Withdrawn
+        | RequestState::Revoked
+        | RequestState::Lapsed => {
+            steps.extend((request.uses > 0).then(|| step(Progress::Done, handing, cells![uses])));
+            let ended = v.state("state", request.state().as_str_name());
+            steps.push(step(Progress::Ended, &ended, cells![v.value("rejection", &request.rejection)]));
+        }
+    }
+    steps
+}
+
+fn approved(v: &Visit, approval: &Approval) -> Step {
+    let Approval { witness, mandate_given_by, .. } = approval;
+    let how = html! {
+        @if approval.said_at_unix_ms.is_some() { (t!(v, "口头批准，{witness} 在场", "said before {witness}")) }
+        @else if approval.form_item_id.is_empty() { (v.t("已签署", "signed")) }
+        @else { (parts::link(v, &parts::item_address(&approval.form_item_id), &t!(v, "签字件，{witness} 证明", "on paper, attested by {witness}"))) }
+        " · " (parts::record(v, approval.record_seq))
+    };
+    let mut lines = cells![approval.approver, time::at(v, approval.approved_at_unix_ms), how];
+    if !mandate_given_by.is_empty() {
+        lines.extend(cells![t!(v, "经 {mandate_given_by} 授权", "by a mandate of {mandate_given_by}")]);
+    }
+    if let Some(by) = confirm_by(approval) {
+        lines.push(html! { span.late { (v.t("确认期限 ", "to be confirmed by ")) (time::at(v, by)) } });
+    }
+    Step { progress: Progress::Done, title: t!(v, "{}批准", "Approved as {}", v.role(&approval.role)), lines }
+}
+
+/// The steps that are likely to be the reader's. The cluster decides whether they are.
+fn actions(v: &Visit, request: &Request, rule: Option<&ActRule>) -> Markup {
+    let to = |verb: &str| format!("{}/{verb}", address_of(request));
+    let is_pending = request.state() == RequestState::Pending;
+    let is_granted = [RequestState::Approved, RequestState::Spent].contains(&request.state());
+    let has_approved = request.approvals.iter().any(|approval| approval.approver == v.me.name);
+    let is_free = !has_part(request, &v.me.name);
+    let is_named = |roles: &str| roles_in(roles).iter().any(|role| v.me.roles.contains(role));
+    // An approver may hold a mandate for another office.
+    let decides = is_named(&request.missing.join(" ")) || v.me.roles.contains(&Role::Approver);
+    html! {
+        @if is_pending {
+            @if is_free && decides {
+                (parts::sign_button(v, &to("approve"), v.t("批准", "Approve")))
+                (parts::button(v, &to("reject"), v.t("驳回", "Reject")))
+            }
+            @if request.paper.is_some() && is_free { (parts::sign_button(v, &to("attest"), v.t("证明签字件", "Attest the paper"))) }
+            @if rule.is_some_and(|rule| rule.paper) { (parts::button(v, &to("paper"), v.t("提交签字件", "File a signed paper"))) }
+            @if rule.is_some_and(|rule| rule.urgent_oral) { (parts::button(v, &to("oral"), v.t("登记口头批准", "Enter an oral approval"))) }
+            @if request.requester == v.me.name { (parts::button(v, &to("withdraw"), v.t("撤回", "Withdraw"))) }
+        }
+        @if request.approvals.iter().any(|approval| confirm_by(approval).is_some()) {
+            (parts::sign_button(v, &to("confirm"), v.t("确认口头批准", "Confirm the oral approval")))
+        }
+        @if is_granted && request.act() != Act::View && is_free && is_named(&request.executor_role) {
+            (parts::main_button(v, &format!("/copy/{}", segment(&request.request_id)), v.t("提供副本", "Hand out the copy")))
+        }
+        @if (has_approved && (is_pending || is_granted)) || (is_granted && v.me.roles.contains(&Role::Legal)) {
+            (parts::button(v, &to("revoke"), v.t("撤销批准", "Revoke")))
+        }
+    }
+}
+
+/// What the requester filled in.
+fn form(v: &Visit, request: &Request) -> Facts {
+    request.fields.iter().fold(
+        Facts::new().fact(v.t("申请人", "Requester"), &request.requester),
+        |facts, (name, value)| {
+            let value = match name.as_str() {
+                PURPOSE => v.word(Of::Purpose, value),
+                RECIPIENT_KIND => v.word(Of::Recipient, value),
+                _ => value.clone(),
+            };
+            facts.fact(&parts::capital(&v.word(Of::Field, name)), value)
+        },
+    )
+}
+
+async fn entry(v: &Visit) -> Result<Request, Stop> {
+    Ok(required("request", v.ask(ShowRequestRequest { request_id: v.text("request") }).await?.request)?)
+}
+
+fn title(v: &Visit, request: &Request) -> String {
+    let act = parts::capital(&v.value("request act", act_of(request).map_or("", RequestAct::name)));
+    match request.item_ids.len() {
+        1 => t!(v, "{act} 1 件资料", "{act} 1 item"),
+        count => t!(v, "{act} {count} 件资料", "{act} {count} items"),
+    }
+}
+
+fn state(v: &Visit, request: &Request) -> Markup {
+    let tones = [(RequestState::Pending, Tone::Amber), (RequestState::Approved, Tone::Green)];
+    let tone = tones.into_iter().find(|(state, _)| *state == request.state()).map_or(Tone::Plain, |(_, tone)| tone);
+    parts::tag(tone, v.state("state", request.state().as_str_name()))
+}
+
+fn has_part(request: &Request, person: &str) -> bool {
+    request.requester == person || request.approvals.iter().any(|approval| approval.approver == person)
+}
+
+fn confirm_by(approval: &Approval) -> Option<i64> {
+    approval.confirm_by_unix_ms.filter(|_| approval.confirmed_by.is_empty())
+}
+
+fn act_of(request: &Request) -> Option<RequestAct> {
+    ACTS.into_iter().find(|(wire, _)| *wire == request.act()).map(|(_, act)| act)
+}
+
+fn address_of(request: &Request) -> String {
+    format!("/requests/{}", segment(&request.request_id))
+}

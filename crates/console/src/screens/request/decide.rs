@@ -1,0 +1,143 @@
+//! The steps that people take at a request: by their own key, by a signed paper, or by word of mouth.
+
+use maud::{Markup, html};
+use strongroom_custody::base::act::Act;
+use strongroom_proto::request::{
+    ApproveRequestRequest, AttestPaperRequest, ConfirmOralApprovalRequest, EnterOralApprovalRequest, FilePaperRequest,
+    RejectRequestRequest, Request, RequestState, RevokeRequestRequest, WithdrawRequestRequest,
+};
+
+use super::{address_of, entry, title};
+use crate::form::{Field, Form};
+use crate::parts::{self, Facts, time};
+use crate::reply::{Answer, Reply};
+use crate::sign::Signing;
+use crate::visit::Visit;
+use crate::words::t;
+
+pub(super) async fn approve(v: &Visit) -> Answer {
+    let request = entry(v).await?;
+    let back = address_of(&request);
+    if !v.is_sent() && request.state() != RequestState::Pending {
+        return Ok(Reply::redirect(&back));
+    }
+    let executor = v.role(&request.executor_role);
+    let about = Facts::new()
+        .fact(v.t("提交", "Submitted"), time::at(v, request.submitted_at_unix_ms))
+        .fact(v.t("已批准", "Approved by"), v.join(request.approvals.iter().map(|approval| approval.approver.clone())))
+        .fact(v.t("尚缺", "Missing"), v.say(&request.missing.join("; ")))
+        .fact(
+            v.t("然后", "Then"),
+            t!(v, "由{executor}提供，至多 {} 次", "{executor} hands it out; uses: {}", request.uses_max),
+        )
+        .fact(
+            v.t("如不决定", "If nobody decides"),
+            t!(v, "申请于 {} 失效", "it lapses on {}", time::date(request.decide_by_unix_ms)),
+        );
+    Signing::new(t!(v, "批准{}？", "Approve: {}?", title(v, &request).to_lowercase()), &back)
+        .about(about)
+        .otherwise(parts::button(v, &format!("{back}/reject"), v.t("驳回", "Reject")))
+        .decide(v, ApproveRequestRequest { request_id: v.text("request"), ..Default::default() })
+        .await?;
+    v.done(&back)
+}
+
+pub(super) async fn reject(v: &Visit) -> Answer {
+    let request = entry(v).await?;
+    form(v, &request, v.t("驳回申请", "Reject the request")).field(Field::reason(v)).filled(v)?;
+    v.ask(RejectRequestRequest { request_id: v.text("request"), reason: v.text("reason"), ..Default::default() })
+        .await?;
+    v.done(&address_of(&request))
+}
+
+pub(super) async fn withdraw(v: &Visit) -> Answer {
+    let request = entry(v).await?;
+    form(v, &request, v.t("撤回申请", "Withdraw the request")).field(Field::reason(v)).filled(v)?;
+    v.ask(WithdrawRequestRequest { request_id: v.text("request"), reason: v.text("reason"), ..Default::default() })
+        .await?;
+    v.done(&address_of(&request))
+}
+
+pub(super) async fn revoke(v: &Visit) -> Answer {
+    let request = entry(v).await?;
+    form(v, &request, v.t("撤销批准", "Revoke the approval"))
+        .about(v.t(
+            "申请随之终止，正在进行的查阅和复制也将停止。",
+            "The request ends with it, and so do views and copies under way.",
+        ))
+        .field(Field::reason(v))
+        .filled(v)?;
+    v.ask(RevokeRequestRequest { request_id: v.text("request"), reason: v.text("reason"), ..Default::default() })
+        .await?;
+    v.done(&address_of(&request))
+}
+
+pub(super) async fn file_paper(v: &Visit) -> Answer {
+    let request = entry(v).await?;
+    let approvers = v.people(Act::RequestApprove.roles()).await;
+    let hint = v.t("先上传扫描件，再从它的资料页复制编号。", "Upload the scan first, and copy the id from its page.");
+    form(v, &request, v.t("提交签字件", "File a signed paper"))
+        .field(Field::text("scan", v.t("扫描件的资料编号", "Id of the scan")).hint(hint))
+        .field(Field::choice("approver", v.t("签字人", "Signed by"), approvers))
+        .filled(v)?;
+    let (request_id, form_item_id, approver) = (v.text("request"), v.item_id("scan")?, v.text("approver"));
+    v.ask(FilePaperRequest { request_id, form_item_id, approver, ..Default::default() }).await?;
+    v.done(&address_of(&request))
+}
+
+pub(super) async fn attest(v: &Visit) -> Answer {
+    let request = entry(v).await?;
+    let back = address_of(&request);
+    let Some(paper) = &request.paper else { return Ok(Reply::redirect(&back)) };
+    let scan = parts::link(v, &parts::item_address(&paper.form_item_id), v.t("扫描件", "The scan"));
+    let facts =
+        super::form(v, &request).fact(v.t("签字人", "Signed by"), &paper.approver).fact(v.t("签字件", "Paper"), scan);
+    let attest =
+        AttestPaperRequest { request_id: v.text("request"), paper_record_seq: paper.record_seq, ..Default::default() };
+    Signing::new(v.t("证明签字件", "Attest the signed paper"), &back)
+        .about(named(v, &request))
+        .about(facts)
+        .decide(v, attest)
+        .await?;
+    v.done(&back)
+}
+
+pub(super) async fn enter_oral(v: &Visit) -> Answer {
+    let request = entry(v).await?;
+    let (approvers, people) = (v.people(Act::RequestApprove.roles()).await, v.people(&[]).await);
+    let title = v.t("登记口头批准", "Enter an oral approval");
+    form(v, &request, title)
+        .field(Field::choice("approver", v.t("批准人", "Approved by"), approvers))
+        .field(Field::choice("witness", v.t("在场证明人", "Heard by"), people))
+        .field(Field::time("said_at", v.t("批准时间", "Said at")).preset(time::full(v.now().0)))
+        .field(Field::area("reason", v.t("紧急事由", "Why it could not wait")))
+        .filled(v)?;
+    let enter = EnterOralApprovalRequest {
+        request_id: v.text("request"),
+        approver: v.text("approver"),
+        witness: v.text("witness"),
+        said_at_unix_ms: v.instant("said_at")?,
+        reason: v.text("reason"),
+        ..Default::default()
+    };
+    Signing::new(title, address_of(&request)).about(named(v, &request)).decide(v, enter).await?;
+    v.done(&address_of(&request))
+}
+
+pub(super) async fn confirm(v: &Visit) -> Answer {
+    let request = entry(v).await?;
+    Signing::new(v.t("确认口头批准", "Confirm the oral approval"), address_of(&request))
+        .about(named(v, &request))
+        .about(super::form(v, &request))
+        .decide(v, ConfirmOralApprovalRequest { request_id: v.text("request"), ..Default::default() })
+        .await?;
+    v.done(&address_of(&request))
+}
+
+fn form(v: &Visit, request: &Request, title: &str) -> Form {
+    Form::new(title, address_of(request)).about(named(v, request)).about(super::form(v, request))
+}
+
+fn named(v: &Visit, request: &Request) -> Markup {
+    html! { b { (parts::link(v, &address_of(request), &format!("{} {}", request.request_id, title(v, request)))) } }
+}

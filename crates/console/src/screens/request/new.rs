@@ -1,0 +1,150 @@
+//! A new request: people choose what for, and the form then asks what the agency's rules ask for that.
+
+use maud::{Markup, html};
+use strongroom_custody::request::{PURPOSE, RECIPIENT, RECIPIENT_KIND, asked_handed_on};
+use strongroom_custody::rulebook::profile::Profile;
+use strongroom_custody::rulebook::profile::acts::{ActRule, RecipientKind, RequestAct};
+use strongroom_custody::rulebook::words::Of;
+use strongroom_proto::catalog::Item;
+use strongroom_proto::convert::required;
+use strongroom_proto::request::SubmitRequestRequest;
+use strongroom_types::Role;
+
+use super::{ACTS, address_of};
+use crate::form::{Field, Form};
+use crate::parts::{self, Facts, Table, cells};
+use crate::reply::{Answer, Page};
+use crate::route;
+use crate::visit::Visit;
+use crate::words::t;
+
+pub(super) async fn ask(v: &Visit) -> Answer {
+    let item_ids = v.item_ids()?;
+    let page = Page::new(v.t("申请调取使用", "Ask for footage")).crumb("/requests", v.t("申请", "Requests"));
+    if item_ids.is_empty() {
+        return page.show(parts::choose_items_first(v));
+    }
+    let items = v.items(&item_ids).await;
+    let profile = v.profile_of(&items).await?;
+    let chosen = ACTS.into_iter().find(|(_, act)| act.name() == v.get("act"));
+    let ruled = chosen.and_then(|(wire, act)| Some((wire, act, profile.rule(act, Some(v.get(PURPOSE))).ok()?)));
+    let Some((wire, act, rule)) = ruled else { return page.show(choices(v, &profile, &items)) };
+
+    let mut names = vec!["reason"];
+    for name in rule
+        .fields
+        .iter()
+        .map(String::as_str)
+        .chain(asked_handed_on(act, rule).iter().copied())
+        .chain(rule.recipients.first().map(|_| RECIPIENT_KIND))
+    {
+        if !names.contains(&name) && (name != PURPOSE || rule.purpose.is_none()) {
+            names.push(name);
+        }
+    }
+    let mut fields: Vec<_> = names.iter().map(|name| field(v, rule, name)).collect();
+    if names.contains(&RECIPIENT_KIND) && !names.contains(&RECIPIENT) {
+        names.push(RECIPIENT);
+        fields.push(field(v, rule, RECIPIENT).optional());
+    }
+    let follows = Facts::new()
+        .fact(v.t("审批", "Approval"), approvers(v, rule))
+        .fact(v.t("提供", "Handed out by"), roles(v, &rule.executors))
+        .fact(
+            v.t("批准以后", "Once approved"),
+            t!(v, "{} 天内可用 {} 次", "good for {} days; uses: {}", rule.valid_days, rule.uses),
+        );
+    Form::new(t!(v, "申请{}", "Ask to {}", named(v, act, rule)), address(v, "", ""))
+        .about(parts::items(v, &items))
+        .about(parts::law(v, &rule.source.rule, &rule.source.article))
+        .about(follows)
+        .fields(fields)
+        .button(v.t("提交申请", "Submit the request"))
+        .filled(v)?;
+    let given = names.into_iter().chain([PURPOSE]).filter(|name| v.has(name));
+    let fields = given.map(|name| (name.to_owned(), v.text(name))).collect();
+    let submitted = v.ask(SubmitRequestRequest { act: wire.into(), item_ids, fields, ..Default::default() }).await?;
+    v.done(&address_of(&required("request", submitted.request)?))
+}
+
+/// Every use that the rules know. What the reader may not ask for stands there too, with who may.
+fn choices(v: &Visit, profile: &Profile, items: &[Item]) -> Markup {
+    let mut table = Table::new(&[v.t("用途", "Use"), v.t("审批", "Approval"), ""]).numbers(&[2]);
+    for (_, act) in ACTS {
+        let rules = profile.acts.get(&act).map_or(&[][..], Vec::as_slice);
+        let name = html! { b { (parts::capital(&v.value("request act", act.name()))) } };
+        let closed = |why: &str| [cells![name, html! { span.dim { (why) } }, ""]];
+        table = if rules.is_empty() {
+            table
+                .rows(closed(v.t("本机关的制度未规定由谁审批，不能申请", "The agency's rules name no approver for it")))
+        } else if act == RequestAct::Publish {
+            table.rows(closed(v.t(
+                "原件不得公开：请申请复制，遮挡处理后再公开",
+                "No original is published: ask for a copy, and mask it",
+            )))
+        } else {
+            table.rows(rules.iter().map(|rule| choice(v, act, rule)))
+        };
+    }
+    html! {
+        (parts::section(v.t("作什么用？", "What for?"), table.show("")))
+        (parts::section(v.t("申请的资料", "The items"), parts::items(v, items)))
+    }
+}
+
+fn choice(v: &Visit, act: RequestAct, rule: &ActRule) -> Vec<Markup> {
+    let purpose = rule.purpose.as_ref().map_or("", |purpose| &purpose.code);
+    let step = if v.me.roles.iter().any(|role| rule.requesters.contains(role)) {
+        let words = t!(v, "申请{}", "Ask to {}", v.value("request act", act.name()));
+        parts::main_button(v, &address(v, act.name(), purpose), &words)
+    } else {
+        html! { span.dim { (t!(v, "须由{}申请", "for {} to ask", roles(v, &rule.requesters))) } }
+    };
+    let what =
+        html! { b { (parts::capital(&named(v, act, rule))) } p.quote lang="zh-CN" { "“" (rule.source.article) "”" } };
+    cells![what, approvers(v, rule), step]
+}
+
+fn field(v: &Visit, rule: &ActRule, name: &str) -> Field {
+    let label = parts::capital(&v.word(Of::Field, name));
+    match name {
+        "reason" => Field::reason(v),
+        RECIPIENT_KIND => {
+            let kinds = RecipientKind::ALL
+                .into_iter()
+                .filter(|kind| rule.recipients.is_empty() || rule.recipients.contains(kind));
+            Field::choice(
+                name,
+                &label,
+                kinds.map(|kind| (kind.name().to_owned(), v.word(Of::Recipient, kind.name()))).collect(),
+            )
+        }
+        _ => Field::text(name, &label),
+    }
+}
+
+fn address(v: &Visit, act: &str, purpose: &str) -> String {
+    let items = v.all("item");
+    let query: Vec<_> =
+        items.iter().map(|id| ("item", id.as_str())).chain([("act", act), (PURPOSE, purpose)]).collect();
+    route::address("/requests/new", &query)
+}
+
+fn named(v: &Visit, act: RequestAct, rule: &ActRule) -> String {
+    let purpose =
+        rule.purpose.as_ref().map(|purpose| v.lang.in_brackets(v.t(&purpose.words, &purpose.code.replace('_', " "))));
+    v.value("request act", act.name()) + &purpose.unwrap_or_default()
+}
+
+fn approvers(v: &Visit, rule: &ActRule) -> String {
+    let missing = rule.approvers.missing(&[]);
+    if missing.is_empty() {
+        t!(v, "无须审批，登记即可", "none: it is only registered")
+    } else {
+        v.say(&missing.join("; "))
+    }
+}
+
+fn roles(v: &Visit, roles: &[Role]) -> String {
+    v.join(roles.iter().map(|role| v.role(role.name())))
+}

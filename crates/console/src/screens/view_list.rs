@@ -1,0 +1,74 @@
+//! Viewing lists 查阅清单: items that one person hands to another for review.
+
+use maud::html;
+use strongroom_proto::request::{CloseViewListRequest, GiveViewListRequest, ListViewListsRequest, ViewList};
+use strongroom_types::Role;
+
+use crate::form::{Field, Form};
+use crate::parts::{self, Table, Tone, cells, time};
+use crate::reply::{Answer, Page};
+use crate::route::{routes, segment};
+use crate::visit::Visit;
+use crate::words::t;
+
+routes! {
+    Page "/lists" [ListShow] list;
+    Form "/lists/new" [ListGive] give;
+    Form "/lists/{viewer}/{record}/close" [ListClose] close;
+}
+
+async fn list(v: &Visit) -> Answer {
+    let (lists, next) = v.page(ListViewListsRequest::default()).await?;
+    let row = |list: &ViewList| {
+        let items = html! { @for (number, id) in (1_u32..).zip(&list.item_ids) {
+            (parts::link(v, &parts::item_address(id), &t!(v, "第 {number} 件", "item {number}"))) " "
+        } };
+        let close = format!("/lists/{}/{}/close", segment(&list.viewer), list.record_seq);
+        let state = html! {
+            @if list.open { (parts::button(v, &close, v.t("关闭", "Close"))) }
+            @else { (parts::tag(Tone::Plain, v.t("已关闭", "closed"))) (list.result) }
+        };
+        let until = time::until(v, Some(list.until_unix_ms));
+        cells![list.document, list.given_by, list.viewer, items, until, parts::record(v, list.record_seq), state]
+    };
+    let heads = [
+        v.t("案卷号", "Dossier"),
+        v.t("交付人", "Given by"),
+        v.t("查阅人", "Viewer"),
+        v.t("资料", "Items"),
+        v.t("有效期至", "Until"),
+        v.t("存证", "Record"),
+        v.t("结果", "Result"),
+    ];
+    let table = Table::new(&heads).rows(lists.iter().map(row)).next(v, &next);
+    let empty =
+        v.t("没有查阅清单。可以在资料页交付查阅。", "There is no viewing list. One is given from an item's page.");
+    Page::new(v.t("查阅清单", "Viewing lists"))
+        .crumb("/requests", v.t("申请", "Requests"))
+        .show(html! { .box { (table.show(empty)) } })
+}
+
+async fn give(v: &Visit) -> Answer {
+    let (item_ids, title) = (v.item_ids()?, v.t("交付查阅", "Give for review"));
+    if item_ids.is_empty() {
+        return Page::new(title).show(parts::choose_items_first(v));
+    }
+    let (items, viewers) = (v.items(&item_ids).await, v.people(&[Role::Legal, Role::Head, Role::Inspector]).await);
+    Form::new(title, "/lists")
+        .about(parts::items(v, &items))
+        .field(Field::choice("viewer", v.t("查阅人", "Viewer"), viewers))
+        .field(Field::text("document", v.t("案卷号", "Number of the dossier")))
+        .field(Field::date("until", v.t("有效期至", "Until")))
+        .filled(v)?;
+    let (viewer, document, until_unix_ms) = (v.text("viewer"), v.text("document"), v.day_end("until")?);
+    v.ask(GiveViewListRequest { viewer, item_ids, document, until_unix_ms, ..Default::default() }).await?;
+    v.done("/lists")
+}
+
+async fn close(v: &Visit) -> Answer {
+    let result = Field::area("result", v.t("查阅结果", "What came of it"));
+    Form::new(v.t("关闭查阅清单", "Close the viewing list"), "/lists").field(result).filled(v)?;
+    let (viewer, list_record_seq, result) = (v.text("viewer"), v.parse("record")?, v.text("result"));
+    v.ask(CloseViewListRequest { viewer, list_record_seq, result, ..Default::default() }).await?;
+    v.done("/lists")
+}

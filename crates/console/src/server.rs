@@ -1,0 +1,165 @@
+//! Takes connections, and leads each request through the checks to its screen. Connections, heads and forms have bounds in
+//! number, size and time.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::Request;
+use axum::response::Response;
+use http::{HeaderValue, Method, StatusCode, header, request::Parts};
+use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use hyper_util::server::conn::auto;
+use hyper_util::service::TowerToHyperService;
+use strongroom_net::tls::CertificateFiles;
+use strongroom_words::Lang;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+use tokio_rustls::TlsAcceptor;
+
+use crate::reply::{self, Answer, Reply, Stop};
+use crate::route::{self, Kind, Route};
+use crate::session::{self, Me};
+use crate::visit::Visit;
+use crate::{Console, assets, guard, layout, refused};
+
+const CONNECTIONS_MAX: usize = 900;
+/// A head has room for an address with a thousand chosen items, twice: it is the referrer too.
+const HEAD_BYTES_MAX: usize = 128 << 10;
+/// A form has room for the text of a profile.
+const FORM_BYTES_MAX: usize = 1 << 20;
+const FORM_FIELDS_MAX: usize = 4096;
+/// How long a browser may take for the handshake, for a head, and for a form.
+const SENDING_PATIENCE: Duration = Duration::from_secs(30);
+/// The pause after a connection could not be taken, as when no more files can be opened.
+const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+pub(crate) fn acceptor(certificate: Arc<CertificateFiles>) -> Result<TlsAcceptor, rustls::Error> {
+    let provider = Arc::new(rustls::crypto::aws_lc_rs::default_provider());
+    let config = rustls::ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?;
+    Ok(Arc::new(config.with_no_client_auth().with_cert_resolver(certificate)).into())
+}
+
+/// Serves for ever. The connections end when this is dropped.
+pub(crate) async fn serve(console: &Arc<Console>, listener: TcpListener, tls: Option<TlsAcceptor>) {
+    let console = Arc::clone(console);
+    let router = Router::new().fallback(move |request: Request| async move {
+        let mut response = Box::pin(respond(Arc::clone(&console), request)).await;
+        guard::protect(response.headers_mut());
+        response
+    });
+    let mut connections = JoinSet::new();
+    loop {
+        tokio::select! {
+            Some(_) = connections.join_next() => {}
+            accepted = listener.accept(), if connections.len() < CONNECTIONS_MAX => match accepted {
+                Ok((stream, _)) => drop(connections.spawn(converse(router.clone(), stream, tls.clone()))),
+                Err(error) => {
+                    tracing::debug!(%error, "connection not taken");
+                    tokio::time::sleep(ACCEPT_PAUSE).await;
+                }
+            },
+        }
+    }
+}
+
+trait Connection: AsyncRead + AsyncWrite + Unpin + Send {}
+impl<T: AsyncRead + AsyncWrite + Unpin + Send> Connection for T {}
+
+/// A connection that breaks is the browser's matter, and nothing is told of it.
+async fn converse(router: Router, stream: TcpStream, tls: Option<TlsAcceptor>) -> Option<()> {
+    stream.set_nodelay(true).ok()?;
+    let stream: Box<dyn Connection> = match tls {
+        Some(tls) => Box::new(timeout(SENDING_PATIENCE, tls.accept(stream)).await.ok()?.ok()?),
+        None => Box::new(stream),
+    };
+    let mut http = auto::Builder::new(TokioExecutor::new()).http1_only();
+    http.http1().timer(TokioTimer::new()).header_read_timeout(SENDING_PATIENCE).max_buf_size(HEAD_BYTES_MAX);
+    http.serve_connection(TokioIo::new(stream), TowerToHyperService::new(router)).await.ok()
+}
+
+async fn respond(console: Arc<Console>, request: Request) -> Response {
+    let (request, body) = request.into_parts();
+    // A foreign name that points to this machine must not make a foreign page ours.
+    if !guard::header(&request, "host").eq_ignore_ascii_case(&console.site.host) {
+        return plain(StatusCode::MISDIRECTED_REQUEST, format!("请访问 Please open {}\n", console.site.origin));
+    }
+    if let Some(asset) = assets::response(request.uri.path()) {
+        return asset;
+    }
+    let route = route::find(&request.method, request.uri.path());
+    let mut v = Visit {
+        client: console.client.clone(),
+        me: Me { now: console.client.now(), ..Me::default() },
+        lang: Lang::Zh,
+        known: Arc::default(),
+        console,
+        request,
+        input: Vec::new(),
+        notes: Mutex::default(),
+    };
+    if v.cookie(guard::LANG) == "en" {
+        v.lang = Lang::En;
+    }
+    let reply = match answer(&mut v, route, body).await {
+        Ok(reply) | Err(Stop::Shown(reply)) => reply,
+        Err(Stop::Failed(error)) => refused::reply(&v, &error).await,
+    };
+    let mut response = match reply {
+        Reply::Raw(response) => *response,
+        Reply::Page(page) if v.request.method == Method::PUT => plain(page.status, page.title),
+        Reply::Page(page) => layout::response(&v, &page, v.inbox_count().await),
+    };
+    for cookie in v.notes().cookies.iter().filter_map(|cookie| HeaderValue::from_str(cookie).ok()) {
+        response.headers_mut().append(header::SET_COOKIE, cookie);
+    }
+    response
+}
+
+async fn answer(v: &mut Visit, route: Option<&Route>, body: Body) -> Answer {
+    let Some(route) = route else { return refused::no_such_page(v) };
+    if v.is_sent() && !v.is_from_here() {
+        return refused::foreign(v);
+    }
+    let mut form = bytes::Bytes::new();
+    if v.request.method == Method::POST {
+        match timeout(SENDING_PATIENCE, axum::body::to_bytes(body, FORM_BYTES_MAX)).await {
+            Ok(Ok(sent)) if sent.split(|byte| *byte == b'&').count() <= FORM_FIELDS_MAX => form = sent,
+            Ok(_) | Err(_) => return refused::too_large(v),
+        }
+    } else {
+        v.notes().body = body;
+    }
+    v.input = input(route, &v.request, &form);
+    if v.is_sent() && !v.has_form_key() {
+        return refused::foreign(v);
+    }
+    if route.kind != Kind::Public {
+        session::identify(v).await?;
+    }
+    if !v.may_take(route) {
+        return refused::other_roles(v, route).await;
+    }
+    (route.answer)(v).await
+}
+
+/// Everything that was sent. Names that begin with `_` are the frame's own, and a link cannot give them.
+fn input(route: &Route, request: &Parts, form: &[u8]) -> Vec<(String, String)> {
+    let pairs = |text: &[u8]| form_urlencoded::parse(text).into_owned().collect::<Vec<_>>();
+    let mut query = pairs(request.uri.query().unwrap_or_default().as_bytes());
+    query.retain(|(name, _)| !name.starts_with('_'));
+    let mut input = route.named(request.uri.path());
+    for later in [pairs(form), query] {
+        let taken: BTreeSet<_> = input.iter().map(|(name, _)| name.clone()).collect();
+        input.extend(later.into_iter().filter(|(name, _)| !taken.contains(name)));
+    }
+    input
+}
+
+pub(crate) fn plain(status: StatusCode, text: String) -> Response {
+    reply::response(status, &[(header::CONTENT_TYPE, "text/plain; charset=utf-8")], text.into())
+}

@@ -1,0 +1,224 @@
+//! The signing page 签署, which serves every decision. It shows the text that two nodes agree on, says in words what these very
+//! lines mean, and has the browser sign the text as it stands on the page. The screen then runs again, and sends its request
+//! with the signature; every replica makes the text anew from that request.
+
+use bytes::Bytes;
+use http::StatusCode;
+use maud::{Markup, Render, html};
+use strongroom_client::{Agreed, Signable};
+use strongroom_proto::identity::{Assertion, Console};
+use strongroom_types::{Assent, IdempotencyKey, ItemId, UnixMillis};
+use strongroom_words::signing;
+
+use crate::guard::{self, Site};
+use crate::parts;
+use crate::reply::{Answer, Page, Stop};
+use crate::visit::Visit;
+
+/// The field with the digest of what the page showed.
+const MATTER: &str = "_matter";
+/// The field with the idempotency key that the signed text names.
+const ASSENT_KEY: &str = "_assent_key";
+
+/// A decision on its way to be signed.
+pub(crate) struct Signing {
+    title: String,
+    back: String,
+    about: Markup,
+    otherwise: Markup,
+}
+
+impl Signing {
+    /// `back` is where people go who do not sign now.
+    pub(crate) fn new(title: impl Into<String>, back: impl Into<String>) -> Self {
+        Self { title: title.into(), back: back.into(), about: html! {}, otherwise: html! {} }
+    }
+
+    /// Adds something that helps to decide and is not signed.
+    pub(crate) fn about(self, about: impl Render) -> Self {
+        Self { about: html! { (self.about) div { (about) } }, ..self }
+    }
+
+    /// A button for whoever does not agree.
+    pub(crate) fn otherwise(self, otherwise: Markup) -> Self {
+        Self { otherwise, ..self }
+    }
+
+    /// Stops with the signing page until the person has signed, and then makes the call.
+    pub(crate) async fn decide<Q: Signable>(self, v: &Visit, mut request: Q) -> Result<Q::Answer, Stop> {
+        v.notes().back = Some(self.back.clone());
+        if v.has(MATTER) && v.token().is_some() {
+            let (key, assertion) = signed(v)?;
+            return Ok(Box::pin(v.client.send_signed(request, &key, &assertion)).await?);
+        }
+        let agreed = Box::pin(v.client.assent_of(&request)).await?;
+        if v.get(MATTER) != matter(&agreed.assent) {
+            return Err(Stop::Shown(Box::pin(self.page(v, &agreed)).await?));
+        }
+        // An identity of a trial signs with its certificate.
+        if let Some(key) = request.idempotency_key() {
+            *key = v.text(ASSENT_KEY);
+        }
+        Ok(Box::pin(v.client.agree(&agreed.assent, request)).await?)
+    }
+
+    async fn page(self, v: &Visit, Agreed { assent, witnesses }: &Agreed) -> Answer {
+        if v.token().is_some() {
+            let plan = v.client.plan_signing(assent).await?;
+            if !plan.is_here {
+                return self.elsewhere(v, &plan.consoles);
+            }
+        }
+        let text = Text::of(v, assent);
+        let items = v.items(&items_of(assent)).await;
+        let (matter, told) = (matter(assent), signing::told(&text.text));
+        let fields = html! {
+            @for (name, value) in v.input.iter().filter(|(name, _)| !name.starts_with('_')) {
+                input type="hidden" name=(name) value=(value);
+            }
+            input type="hidden" name=(MATTER) value=(matter);
+        };
+        let nodes = v.join(witnesses.iter().map(|one| format!("{}{}", one.node, v.lang.in_brackets(&one.district))));
+        Page::new(&self.title).asset("sign.js").show(html! { .split.wide {
+            .stack {
+                section.box {
+                    h2 { (v.t("您要签署的内容", "What you sign")) }
+                    // What people wrote is in these sentences: only our own advice loses its command.
+                    ul.told { @for line in &told {
+                        li { (parts::capital(&if line.starts_with("you can ") { v.say(line) } else { v.lang.say(line) })) }
+                    } }
+                    @if !items.is_empty() { (parts::items(v, &items)) }
+                }
+                @if !self.about.0.is_empty() { (parts::section(v.t("供参考", "For your information"), &self.about)) }
+                details.box open { summary { (v.t("密钥实际签署的原文", "The very text that the key signs")) } (text) }
+            }
+            .box.signing {
+                div {
+                    @if witnesses.len() > 1 { b { "✓ " (v.t("不同节点给出的原文一致", "Different nodes give the same text")) } }
+                    @else { b.late { (v.t("只有一个节点可以询问", "There is only one node to ask")) } }
+                    p.small.dim { (nodes) }
+                }
+                div {
+                    span.dim { (v.t("核对码", "Check code")) " " }
+                    span.code { (matter[..4].to_uppercase()) " " (matter[4..8].to_uppercase()) }
+                    p.small.dim { (v.t("在另一个控制台打开同一事项，应显示同一个码。", "The same matter shows the same code at any other console.")) }
+                }
+                @if v.token().is_some() {
+                    (text.form(v, &v.me.rp_id, html! {
+                        (fields)
+                        button.btn.sign.tall { (v.t("用我的密钥签署", "Sign with my key")) }
+                        p.small.dim { (v.t(
+                            "请插入 USB 密钥或者使用本机密钥，并输入 PIN。签署写入存证日志，不能抹去。",
+                            "Use your USB key or this computer's key, with its PIN. The signature stays in the ledger for good.",
+                        )) }
+                    }))
+                } @else {
+                    form.stack method="post" action=(v.here()) {
+                        (v.key_field()) (fields) (text.fields())
+                        button.btn.sign.tall { (v.t("以试用身份签署", "Sign as this trial identity")) }
+                        p.small.dim { (v.t("正式集群中，此处须用本人的密钥和 PIN。", "In a real cluster this takes your own key and its PIN.")) }
+                    }
+                }
+                .buttons { (self.otherwise) a.btn href=(self.back) { (v.t("先放着", "Not now")) } }
+            }
+        } })
+    }
+
+    /// Takes the person to the same page at a console where they can sign. A redirect would not do: the content policy lets no
+    /// form lead to another origin.
+    fn elsewhere(self, v: &Visit, consoles: &[Console]) -> Answer {
+        let sites = consoles.iter().filter_map(|console| Site::of(&console.origin));
+        let others: Vec<_> = sites.filter(|site| site.origin != v.console.site.origin).collect();
+        let address = |site: &Site| format!("{}{}", site.origin, v.here_filled());
+        let Some(first) = others.first() else {
+            return Page { status: StatusCode::FORBIDDEN, ..Page::new(self.title) }.show(html! { .box.refusal {
+                h2 { (v.t("此项决定不能在这个控制台签署", "This cannot be signed at this console")) }
+                p { (v.t(
+                    "为了不让一台机器独自促成此事，它须在别处签署，而现在没有可用的其他控制台。请用本人证书在命令行签署；安全管理员可以协助。",
+                    "No single machine may bring this about, and there is no other console for it. Sign it with your certificate on the command line; the security officer can help.",
+                )) }
+                .buttons { a.btn href=(self.back) { (v.t("返回", "Back")) } }
+            } });
+        };
+        Page::new(self.title).asset("sign.js").show(html! { .box.form {
+            p { (v.t(
+                "此事的两次签署须经由不同的控制台。请在下面的地址用同一把密钥继续。",
+                "The two signatures of this matter go through different consoles. Go on there, with the same key.",
+            )) }
+            .buttons {
+                a.btn.go #elsewhere href=(address(first)) { (first.host) }
+                @for site in &others[1..] { a.btn href=(address(site)) { (site.host) } }
+            }
+        } })
+    }
+}
+
+/// The text of an assent, for one signature. A page shows it once, and has its [`form`](Self::form) and `sign.js`.
+pub(crate) struct Text {
+    text: String,
+    key: IdempotencyKey,
+    time: UnixMillis,
+}
+
+impl Text {
+    pub(crate) fn of(v: &Visit, assent: &Assent) -> Self {
+        let (key, time) = (guard::random().parse().expect("hexadecimal digits are a name"), v.client.now());
+        Self { text: assent.text(v.client.cluster(), &key, time), key, time }
+    }
+
+    /// A form around a button, which a passkey signs before it is sent to this address.
+    pub(crate) fn form(&self, v: &Visit, rp_id: &str, inside: Markup) -> Markup {
+        self.form_for(v, rp_id, &v.me.credential_ids, inside)
+    }
+
+    /// The same for one of these passkeys; for any, where none is named.
+    pub(crate) fn form_for(&self, v: &Visit, rp_id: &str, credentials: &[Bytes], inside: Markup) -> Markup {
+        let credentials: Vec<_> = credentials.iter().map(hex::encode).collect();
+        html! {
+            form.stack method="post" action=(v.here()) data-sign data-rp=(rp_id) data-credentials=(credentials.join(" ")) {
+                (v.key_field()) (self.fields())
+                @for name in ASSERTION { input type="hidden" name=(name); }
+                (inside)
+                .note.amber role="alert" hidden {
+                    (v.t("密钥没有签署，什么也没有办理。可以再试一次，或者", "The key did not sign, and nothing was done. Try again, or "))
+                    a href="/check" { (v.t("检查这台电脑", "check this computer")) }
+                }
+                noscript { .note.amber { (v.t("使用密钥需要启用 JavaScript。", "A key needs JavaScript.")) } }
+            }
+        }
+    }
+
+    fn fields(&self) -> Markup {
+        html! { input type="hidden" name=(ASSENT_KEY) value=(self.key); input type="hidden" name="_time" value=(self.time.0); }
+    }
+}
+
+impl Render for Text {
+    fn render(&self) -> Markup {
+        html! { pre #assent translate="no" { (parts::exact(&self.text)) } }
+    }
+}
+
+/// The fields that `sign.js` fills in, in hexadecimal.
+const ASSERTION: [&str; 4] = ["_credential_id", "_authenticator_data", "_client_data", "_signature"];
+
+/// The idempotency key and the assertion that a [`Text::form`] sent.
+pub(crate) fn signed(v: &Visit) -> Result<(IdempotencyKey, Assertion), Stop> {
+    let read = |name| hex::decode(v.get(name)).ok().filter(|bytes| (1..=1024).contains(&bytes.len())).map(Bytes::from);
+    let [Some(credential_id), Some(authenticator_data), Some(client_data), Some(signature)] = ASSERTION.map(read)
+    else {
+        return Err(v.mistake(v.t("没有收到密钥的签名", "No signature of a key came with it")));
+    };
+    let signed_unix_ms = v.parse("_time")?;
+    Ok((v.parse(ASSENT_KEY)?, Assertion { signed_unix_ms, credential_id, authenticator_data, client_data, signature }))
+}
+
+/// The digest of what is decided, without key and time. Its first eight digits are the check code.
+fn matter(assent: &Assent) -> String {
+    guard::digest([assent.act()].into_iter().chain(assent.lines().iter().flat_map(|(name, value)| [*name, value])))
+}
+
+fn items_of(assent: &Assent) -> Vec<Bytes> {
+    let lines = assent.lines().iter().filter(|(name, _)| *name == "item");
+    lines.filter_map(|(_, line)| line.split(' ').next()?.parse::<ItemId>().ok()).map(Bytes::from).collect()
+}

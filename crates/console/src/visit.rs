@@ -1,0 +1,294 @@
+//! One request of a browser, as a screen sees it: who asks, what they sent, and the cluster in their name.
+
+use std::str::FromStr;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use axum::body::Body;
+use bytes::Bytes;
+use futures::StreamExt as _;
+use http::{Method, request::Parts};
+use maud::{Markup, html};
+use strongroom_client::Client;
+use strongroom_custody::base::act::Act;
+use strongroom_custody::rulebook::profile::Profile;
+use strongroom_proto::admin::ShowProfileRequest;
+use strongroom_proto::catalog::{Item, ShowItemRequest};
+use strongroom_proto::rpc::{Call, Paged};
+use strongroom_types::{ItemId, Refusal, UnixMillis};
+use strongroom_words::Lang;
+
+use crate::form::Form;
+use crate::parts::time::DAY_MS;
+use crate::reply::{Answer, Reply, Stop};
+use crate::route::{self, Route};
+use crate::session::{Known, Me};
+use crate::words::t;
+use crate::{Console, guard};
+
+/// Rows of one page of a list.
+const PAGE_ROWS: u32 = 50;
+/// So many items of one list are looked up for their names.
+const ITEMS_NAMED_MAX: usize = 200;
+/// The longest address that carries the text of a form.
+const FILLED_BYTES_MAX: usize = 8000;
+/// So many calls of one page are under way at once.
+const CALLS_AT_ONCE: usize = 8;
+
+pub(crate) struct Visit {
+    pub(crate) console: Arc<Console>,
+    /// The cluster in the person's name; before login, in the console's own.
+    pub(crate) client: Client,
+    /// Before login it has no name and no roles.
+    pub(crate) me: Me,
+    pub(crate) lang: Lang,
+    pub(crate) known: Arc<Known>,
+    /// Method, address and headers.
+    pub(crate) request: Parts,
+    /// Names with their values. A name counts from the first of these that has it: the path, the form, the query.
+    pub(crate) input: Vec<(String, String)>,
+    pub(crate) notes: Mutex<Notes>,
+}
+
+/// What changes while a screen runs.
+#[derive(Default)]
+pub(crate) struct Notes {
+    /// The body of a PUT, until it is taken.
+    pub(crate) body: Body,
+    /// The form that was sent.
+    pub(crate) form: Option<Form>,
+    /// The key that the forms of the answer carry.
+    pub(crate) form_key: Option<String>,
+    /// Idempotency keys that were given out.
+    pub(crate) key_count: u32,
+    /// Changes that the cluster has made.
+    pub(crate) change_count: u32,
+    /// Buttons for the case of a refusal: address and words.
+    pub(crate) offers: Vec<(String, String)>,
+    /// Where a refusal leads back to.
+    pub(crate) back: Option<String>,
+    /// Values of `Set-Cookie`.
+    pub(crate) cookies: Vec<String>,
+}
+
+/// What was sent.
+impl Visit {
+    /// The value of a name in the path, the form or the query, without outer spaces; empty where there is none.
+    pub(crate) fn get(&self, name: &str) -> &str {
+        self.given(name).next().unwrap_or_default()
+    }
+
+    /// The same on one line, as the cluster takes texts.
+    pub(crate) fn text(&self, name: &str) -> String {
+        self.get(name).replace("\r\n", " ").replace(['\n', '\t'], " ")
+    }
+
+    pub(crate) fn has(&self, name: &str) -> bool {
+        !self.get(name).is_empty()
+    }
+
+    /// Every value of a name that comes several times.
+    pub(crate) fn all(&self, name: &str) -> Vec<String> {
+        self.given(name).map(str::to_owned).collect()
+    }
+
+    /// A number or an id.
+    pub(crate) fn parse<T: FromStr>(&self, name: &str) -> Result<T, Stop> {
+        self.get(name).parse().map_err(|_| self.unreadable(name))
+    }
+
+    /// Like [`parse`](Self::parse), where it may be empty.
+    pub(crate) fn optional<T: FromStr>(&self, name: &str) -> Result<Option<T>, Stop> {
+        self.has(name).then(|| self.parse(name)).transpose()
+    }
+
+    /// A time, or the beginning of a day.
+    pub(crate) fn instant(&self, name: &str) -> Result<i64, Stop> {
+        Ok(self.parse::<UnixMillis>(name)?.0)
+    }
+
+    /// The midnight at which a day ends.
+    pub(crate) fn day_end(&self, name: &str) -> Result<i64, Stop> {
+        Ok(self.instant(name)? + DAY_MS)
+    }
+
+    /// An item's id as calls take it.
+    pub(crate) fn item_id(&self, name: &str) -> Result<Bytes, Stop> {
+        Ok(self.parse::<ItemId>(name)?.into())
+    }
+
+    /// The chosen items: every `item=`.
+    pub(crate) fn item_ids(&self) -> Result<Vec<Bytes>, Stop> {
+        self.given("item")
+            .map(|id| id.parse::<ItemId>().map(Bytes::from).map_err(|_| self.unreadable("item")))
+            .collect()
+    }
+
+    /// A header; empty where there is none.
+    pub(crate) fn header(&self, name: &str) -> &str {
+        guard::header(&self.request, name)
+    }
+
+    /// The body of a PUT. Whoever takes it bounds its size and the wait for it.
+    pub(crate) fn body(&self) -> Body {
+        std::mem::take(&mut self.notes().body)
+    }
+
+    /// Whether this is a POST or a PUT. Its origin and its form key are checked before a screen runs.
+    pub(crate) fn is_sent(&self) -> bool {
+        self.request.method != Method::GET
+    }
+
+    pub(crate) fn path(&self) -> &str {
+        self.request.uri.path()
+    }
+
+    /// Path and query.
+    pub(crate) fn here(&self) -> &str {
+        route::local(self.request.uri.path_and_query().map_or("/", |here| here.as_str()))
+    }
+
+    /// This address with one value of the query changed, or left out where it is empty. A list begins again at its first page.
+    pub(crate) fn here_with(&self, name: &str, value: &str) -> String {
+        let query: Vec<_> = form_urlencoded::parse(self.request.uri.query().unwrap_or_default().as_bytes()).collect();
+        let kept =
+            query.iter().map(|(name, value)| (&**name, &**value)).filter(|(known, _)| ![name, "page"].contains(known));
+        route::address(route::local(self.path()), &kept.chain([(name, value)]).collect::<Vec<_>>())
+    }
+
+    /// The address at which this page opens again, with what was sent already filled in where that is short enough.
+    pub(crate) fn here_filled(&self) -> String {
+        if route::find(&Method::GET, self.path()).is_none() {
+            return "/".to_owned();
+        }
+        let sent = self.input.iter().filter(|(name, _)| !name.starts_with('_'));
+        let filled = route::address(self.path(), &sent.map(|(name, value)| (&**name, &**value)).collect::<Vec<_>>());
+        if self.is_sent() && filled.len() <= FILLED_BYTES_MAX { filled } else { self.here().to_owned() }
+    }
+
+    fn given<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a str> {
+        let named = self.input.iter().filter(move |(known, _)| known == name);
+        named.map(|(_, value)| value.trim()).filter(|value| !value.is_empty())
+    }
+
+    fn unreadable(&self, name: &str) -> Stop {
+        let label = self.notes().form.as_ref().and_then(|form| form.label(name)).unwrap_or(name).to_owned();
+        self.mistake(t!(self, "无法识别“{label}”的内容", "What was given as “{label}” cannot be read"))
+    }
+}
+
+/// The person and the cluster.
+impl Visit {
+    /// The cluster's time.
+    pub(crate) const fn now(&self) -> UnixMillis {
+        self.me.now
+    }
+
+    /// Whether one of the person's roles may ask for this act at all.
+    pub(crate) fn may(&self, act: Act) -> bool {
+        self.me.roles.iter().any(|role| act.roles().contains(role))
+    }
+
+    /// Whether there is such an address, and the person's roles open it.
+    pub(crate) fn may_open(&self, address: &str) -> bool {
+        let path = address.split(['?', '#']).next().unwrap_or_default();
+        let route = route::find(&Method::GET, path).or_else(|| route::find(&Method::POST, path));
+        route.is_some_and(|route| self.may_take(route))
+    }
+
+    pub(crate) fn may_take(&self, route: &Route) -> bool {
+        route.acts.is_empty() || route.acts.iter().any(|act| self.may(*act))
+    }
+
+    /// Makes a call. One that changes something gets its idempotency key from the form, so that a second click does nothing
+    /// twice; it is never made for a GET.
+    pub(crate) async fn ask<Q: Call>(&self, mut request: Q) -> Result<Q::Answer, Stop> {
+        let changes = request.idempotency_key().map(|key| self.give_key(key)).transpose()?.is_some();
+        let answer = Box::pin(self.client.ask(request)).await?;
+        self.notes().change_count += u32::from(changes);
+        Ok(answer)
+    }
+
+    /// The page of a list that the query's `page` names, and the token for [`Table::next`](crate::parts::Table::next).
+    pub(crate) async fn page<Q: Paged>(&self, mut request: Q) -> Result<(Vec<Q::Row>, Bytes), Stop> {
+        request.turn_to(PAGE_ROWS, self.page_token()?);
+        Ok(Q::rows(self.ask(request).await?))
+    }
+
+    pub(crate) fn page_token(&self) -> Result<Bytes, Stop> {
+        hex::decode(self.get("page")).map(Bytes::from).map_err(|_| self.unreadable("page"))
+    }
+
+    /// The entries of these items. One that the person may not see, or that is gone, has nothing but its id.
+    pub(crate) async fn items(&self, ids: &[Bytes]) -> Vec<Item> {
+        let calls: Vec<_> = ids.iter().enumerate().map(|(index, id)| self.item_at(index, id.clone())).collect();
+        futures::stream::iter(calls).buffered(CALLS_AT_ONCE).collect().await
+    }
+
+    async fn item_at(&self, index: usize, item_id: Bytes) -> Item {
+        let bare = Item { item_id: item_id.clone(), ..Item::default() };
+        if index >= ITEMS_NAMED_MAX || !self.may(Act::ItemShow) {
+            return bare;
+        }
+        let shown = self.ask(ShowItemRequest { item_id }).await.ok().and_then(|shown| shown.item);
+        shown.filter(|item| item.item_id == bare.item_id).unwrap_or(bare)
+    }
+
+    /// The profile in force for a unit. Where that is not known, the one of the person's own unit, or the first.
+    pub(crate) async fn profile(&self, unit: &str) -> Result<Profile, Stop> {
+        let of = |id: &str| self.known.units.iter().find(|unit| unit.unit_id == id);
+        let unit = of(unit).or_else(|| of(&self.me.unit)).or_else(|| self.known.units.first());
+        self.profile_named(unit.map_or("", |unit| &unit.profile)).await
+    }
+
+    /// The profile that sealed the first of these items, in the version that is in force.
+    pub(crate) async fn profile_of(&self, items: &[Item]) -> Result<Profile, Stop> {
+        match items.iter().find_map(|item| item.profile.rsplit_once('@')) {
+            Some((name, _)) => self.profile_named(name).await,
+            None => self.profile("").await,
+        }
+    }
+
+    async fn profile_named(&self, name: &str) -> Result<Profile, Stop> {
+        let shown = self.ask(ShowProfileRequest { name: name.to_owned() }).await?;
+        Profile::from_toml(&shown.toml).map_err(|mistakes| self.mistake(mistakes.to_string()))
+    }
+
+    fn give_key(&self, key: &mut String) -> Result<(), Stop> {
+        if !self.is_sent() {
+            return Err(self.mistake(self.t("此操作须通过表单提交", "This is done only by sending its form")));
+        }
+        if key.is_empty() {
+            *key = self.call_key();
+        }
+        Ok(())
+    }
+}
+
+/// The answer.
+impl Visit {
+    /// Goes on to a page, which says that it was done.
+    pub(crate) fn done(&self, address: &str) -> Answer {
+        self.console.sessions.changed(&self.me.name);
+        self.set_cookie(guard::DONE, "yes");
+        Ok(Reply::redirect(address))
+    }
+
+    /// A mistake in what was sent, said in the reader's language.
+    pub(crate) fn mistake(&self, words: impl Into<String>) -> Stop {
+        Refusal::invalid(words).into()
+    }
+
+    /// If the rules refuse what follows, the refusal offers this button: the way to ask for what is missing.
+    pub(crate) fn if_refused(&self, address: &str, words: &str) {
+        self.notes().offers.push((address.to_owned(), words.to_owned()));
+    }
+
+    /// What every form that is sent by POST must hold.
+    pub(crate) fn key_field(&self) -> Markup {
+        html! { input type="hidden" name=(guard::KEY_FIELD) value=(self.form_key()); }
+    }
+
+    pub(crate) fn notes(&self) -> MutexGuard<'_, Notes> {
+        self.notes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

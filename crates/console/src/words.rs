@@ -1,0 +1,123 @@
+//! What people read, in their language. The console's own words stand where they are used, Chinese and English side by side,
+//! so a missing one does not compile. What the cluster says is translated by the tables that the command line uses.
+
+use strongroom_custody::rulebook::words::Of;
+use strongroom_proto::admin::Word;
+use strongroom_words::Lang;
+
+use crate::form::Choices;
+use crate::visit::Visit;
+
+/// `format!` in both languages: `t!(v, "{count} 件", "{count} items")`.
+macro_rules! t {
+    ($visit:expr, $zh:literal, $en:literal $(, $value:expr)* $(,)?) => {
+        match $visit.lang {
+            strongroom_words::Lang::Zh => format!($zh $(, $value)*),
+            strongroom_words::Lang::En => format!($en $(, $value)*),
+        }
+    };
+}
+pub(crate) use t;
+
+impl Visit {
+    /// The words of the reader's language.
+    pub(crate) const fn t<'a>(&self, zh: &'a str, en: &'a str) -> &'a str {
+        self.lang.pick(en, zh)
+    }
+
+    /// A sentence of the cluster, such as what a request still lacks. Commands to type are left out.
+    pub(crate) fn say(&self, english: &str) -> String {
+        without_commands(&self.lang.say(english))
+    }
+
+    /// A code under its head in `values.txt`: `value("state", "pending")`, `value("act", "item.seal")`.
+    pub(crate) fn value(&self, head: &str, code: &str) -> String {
+        match self.lang {
+            Lang::En if code.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_') => {
+                code.to_lowercase().replace('_', " ")
+            }
+            Lang::En | Lang::Zh => self.lang.value(head, code),
+        }
+    }
+
+    /// The state in a wire enum's `as_str_name()`, such as `HOLD_STATE_STANDING`.
+    pub(crate) fn state(&self, head: &str, wire_name: &str) -> String {
+        let code = wire_name.split_once("STATE_").map_or(wire_name, |(_, code)| code);
+        self.value(head, &code.to_lowercase().replace('_', "-"))
+    }
+
+    /// These codes to choose from, each said under `head`.
+    pub(crate) fn values(&self, head: &str, codes: &[&str]) -> Choices {
+        codes.iter().map(|code| ((*code).to_owned(), self.value(head, code))).collect()
+    }
+
+    /// What the agency calls the holders of a role.
+    pub(crate) fn role(&self, name: &str) -> String {
+        self.value("role", name)
+    }
+
+    /// The agency's word for one of its codes; in English the code itself, with spaces.
+    pub(crate) fn word(&self, of: Of, code: &str) -> String {
+        let every = self.known.agencies.iter().flat_map(|agency| &agency.words);
+        let word = self.own_words().chain(every).find(|word| word.of == of.name() && word.code == code);
+        word.filter(|_| self.lang == Lang::Zh).map_or_else(|| code.replace('_', " "), |word| word.words.clone())
+    }
+
+    /// Every code of this kind that the person's agency has, to choose from.
+    pub(crate) fn words(&self, of: Of) -> Choices {
+        let mut choices = Choices::new();
+        for word in self.own_words().filter(|word| word.of == of.name()) {
+            if choices.iter().all(|(code, _)| *code != word.code) {
+                choices.push((word.code.clone(), self.word(of, &word.code)));
+            }
+        }
+        choices
+    }
+
+    /// The name and the value of a record's fact.
+    pub(crate) fn fact(&self, name: &str, value: &str) -> (String, String) {
+        let value = match name {
+            "label" => self.word(Of::Label, value),
+            "trigger" => self.word(Of::Trigger, value),
+            "purpose" => self.word(Of::Purpose, value),
+            "activity_kind" => self.word(Of::Activity, value),
+            _ => self.lang.value(&name.replace('_', " "), value),
+        };
+        (self.lang.name("facts", name), value)
+    }
+
+    /// The full name of a unit.
+    pub(crate) fn unit(&self, id: &str) -> String {
+        self.known.units.iter().find(|unit| unit.unit_id == id).map_or(id, |unit| &unit.full_name).to_owned()
+    }
+
+    /// The units that have not ended, to choose from.
+    pub(crate) fn units(&self) -> Choices {
+        let standing = self.known.units.iter().filter(|unit| unit.ended_unix_ms.is_none());
+        standing.map(|unit| (unit.unit_id.clone(), unit.full_name.clone())).collect()
+    }
+
+    /// Several words in a row.
+    pub(crate) fn join(&self, words: impl IntoIterator<Item = String>) -> String {
+        words.into_iter().collect::<Vec<_>>().join(self.t("、", ", "))
+    }
+
+    fn own_words(&self) -> impl Iterator<Item = &Word> {
+        let unit = &self.me.unit;
+        let own = self.known.agencies.iter().filter(move |agency| unit.is_empty() || agency.unit_ids.contains(unit));
+        own.flat_map(|agency| &agency.words)
+    }
+}
+
+/// A sentence without the commands that follow a colon in it.
+fn without_commands(sentence: &str) -> String {
+    let mut said = sentence.to_owned();
+    for opening in [": `strongroom ", "：`strongroom "] {
+        while let Some((before, (_, after))) =
+            said.split_once(opening).and_then(|(before, rest)| Some((before, rest.split_once('`')?)))
+        {
+            said = format!("{before}{after}");
+        }
+    }
+    said
+}
