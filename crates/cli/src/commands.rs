@@ -12,6 +12,7 @@ mod recovery;
 
 mod activity;
 mod device;
+mod passkey;
 mod principal;
 mod profile;
 mod register;
@@ -77,6 +78,9 @@ pub(crate) enum Command {
     /// People, stations and services
     #[command(subcommand)]
     Principal(principal::Principal),
+    /// Passkeys 通行密钥, with which people log in and sign at a web console
+    #[command(subcommand)]
+    Passkey(passkey::Passkey),
     /// Organisational units
     #[command(subcommand)]
     Unit(unit::Unit),
@@ -171,6 +175,7 @@ impl Command {
             Self::Recovery(command) => command.run(globals),
             Self::Identity(command) => command.run(globals),
             Self::Principal(command) => on_one_thread(command.run(globals)),
+            Self::Passkey(command) => on_one_thread(command.run(globals)),
             Self::Unit(command) => on_one_thread(command.run(globals)),
             Self::Device(command) => on_one_thread(command.run(globals)),
             Self::Activity(command) => on_one_thread(command.run(globals)),

@@ -456,7 +456,7 @@ fn a_node_decides_nothing_in_anybodys_name(stage: &Stage) {
         let at = TlsTime::system().now();
         let text = Assent::release_hold(&release(reason).hold, reason).text(cluster_id, key, at);
         let value = own.sign(text.as_bytes()).expect("signs");
-        Signature { public_key: spki.to_vec().into(), value: value.into(), at }
+        Signature { public_key: spki.to_vec().into(), value: value.into(), at, passkey: None }
     };
     let key = |name: &str| -> IdempotencyKey { name.parse().expect("a key") };
     let nodes_own = signature(&node, &key_of_node, "no case", &key("forged-2"));

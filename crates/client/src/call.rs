@@ -11,7 +11,7 @@ use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
 use strongroom_net::tuning::NetTuning;
 use strongroom_proto::cluster::{ShowStatusRequest, ShowStatusResponse};
 use strongroom_proto::rpc::{self, Call, Paged};
-use strongroom_proto::{ASSENT_HEADER, NODES_HEADER, TRIAL_HEADER, status};
+use strongroom_proto::{ASSENT_HEADER, LOGIN_HEADER, NODES_HEADER, TRIAL_HEADER, convert, status};
 use strongroom_types::{Assent, ClusterId, IdempotencyKey, Refusal, UnixMillis, limits};
 use tokio::time::Instant;
 use tonic::codegen::BoxFuture;
@@ -22,6 +22,7 @@ use tonic::{Code, Request, Response, Status};
 use crate::context::Context;
 use crate::decision::Decision;
 use crate::error::ClientError;
+use crate::login::LoginToken;
 
 /// How a client calls.
 #[derive(Clone)]
@@ -78,8 +79,8 @@ type Sending<'a, A> = dyn Fn(Channel) -> BoxFuture<Response<A>, Status> + Send +
 /// Rows that one call of a list asks for.
 const PAGE_ROWS: usize = 100;
 
-/// What travels with a call that decides something.
-type Signature = MetadataValue<Binary>;
+/// What travels with a call that decides something: the name of the metadata, and its value.
+type Signature = (&'static str, MetadataValue<Binary>);
 
 /// A client of one cluster, with one identity. Cheap to clone; clones share connections.
 #[derive(Clone)]
@@ -87,6 +88,10 @@ pub struct Client {
     inner: Arc<Inner>,
     /// No call goes on for longer than this.
     patience_max: Duration,
+    /// The login of the person for whom a console calls.
+    login: Option<LoginToken>,
+    /// Index of the one endpoint to ask, where it matters which node answers.
+    only: Option<usize>,
 }
 
 struct Inner {
@@ -137,6 +142,8 @@ impl Client {
                 settings,
             }),
             patience_max: Duration::MAX,
+            login: None,
+            only: None,
         };
         for index in 0..context.endpoints.len() {
             client.endpoint_at(index)?;
@@ -158,12 +165,36 @@ impl Client {
 
     /// This client for a call that is part of a longer wait, and ends with it.
     pub(crate) fn within(&self, attempts: &Attempts) -> Self {
-        Self { inner: Arc::clone(&self.inner), patience_max: attempts.patience_left() }
+        Self { patience_max: attempts.patience_left(), ..self.clone() }
+    }
+
+    /// This console's client, calling for the person who logged in with `token`. It shares the connections.
+    #[must_use]
+    pub fn for_login(&self, token: &LoginToken) -> Self {
+        Self { login: Some(token.clone()), ..self.clone() }
+    }
+
+    /// For each known node a client that asks no other, and tries for `patience`. The node that answered last is first.
+    #[must_use]
+    pub fn each_node(&self, patience: Duration) -> Vec<Self> {
+        let (first, count) = (self.inner.preferred.load(Ordering::Relaxed), self.endpoint_count());
+        (0..count).map(|at| Self { only: Some((first + at) % count), patience_max: patience, ..self.clone() }).collect()
+    }
+
+    /// A message as it is sent: with the login, where there is one.
+    pub(crate) fn request<T>(&self, message: T) -> Request<T> {
+        let mut request = Request::new(message);
+        if let Some(token) = &self.login {
+            let mut value = MetadataValue::from_bytes(token.as_bytes());
+            value.set_sensitive(true);
+            request.metadata_mut().insert_bin(LOGIN_HEADER, value);
+        }
+        request
     }
 
     /// The node to ask now.
     pub(crate) fn endpoint(&self) -> Result<Endpoint, ClientError> {
-        self.endpoint_at(self.inner.preferred.load(Ordering::Relaxed))
+        self.endpoint_at(self.only.unwrap_or_else(|| self.inner.preferred.load(Ordering::Relaxed)))
     }
 
     /// Turns to the next node, unless somebody has already turned away from this one.
@@ -188,7 +219,8 @@ impl Client {
     }
 
     /// This machine's time.
-    pub(crate) fn now(&self) -> UnixMillis {
+    #[must_use]
+    pub fn now(&self) -> UnixMillis {
         self.inner.settings.time.now()
     }
 
@@ -236,9 +268,12 @@ impl Client {
     }
 
     /// Like [`decide`](Self::decide), for what cannot be said from the request alone.
-    pub(crate) async fn agree<Q: Call>(&self, assent: &Assent, mut request: Q) -> Result<Q::Answer, ClientError> {
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn agree<Q: Call>(&self, assent: &Assent, mut request: Q) -> Result<Q::Answer, ClientError> {
         let key = give_key(&mut request).expect("what is decided changes something");
-        let signature = self.sign(assent, &key.parse().expect("it was drawn as a name"))?;
+        let signature = self.sign(assent, &convert::parsed("idempotency_key", key).map_err(ClientError::Refused)?)?;
         self.inner.settings.changed.store(true, Ordering::Relaxed);
         self.call(request, Some(signature)).await
     }
@@ -276,15 +311,15 @@ impl Client {
         Ok(status)
     }
 
-    async fn call<Q: Call>(&self, request: Q, signature: Option<Signature>) -> Result<Q::Answer, ClientError> {
+    pub(crate) async fn call<Q: Call>(&self, request: Q, signature: Option<Signature>) -> Result<Q::Answer, ClientError> {
         let request = Bytes::from(request.encode_to_vec());
         let sending = Duration::from_secs(request.len() as u64 / limits::CALL_BYTES_PER_SECOND_MIN);
         let deadline = self.inner.settings.call_deadline + sending;
         let send = |channel| {
-            let mut message = Request::new(request.clone());
+            let mut message = self.request(request.clone());
             message.set_timeout(deadline);
-            if let Some(signature) = &signature {
-                message.metadata_mut().insert_bin(ASSENT_HEADER, signature.clone());
+            if let Some((name, signature)) = &signature {
+                message.metadata_mut().insert_bin(*name, signature.clone());
             }
             rpc::ask_encoded(channel, Q::PATH, message)
         };
@@ -299,7 +334,7 @@ impl Client {
             confirm(&text).map_err(ClientError::Refused)?;
         }
         let signature = self.inner.certificate.sign(text.as_bytes())?;
-        Ok(MetadataValue::from_bytes(&[&time.0.to_be_bytes(), &signature[..]].concat()))
+        Ok((ASSENT_HEADER, MetadataValue::from_bytes(&[&time.0.to_be_bytes(), &signature[..]].concat())))
     }
 
     async fn attempt<A>(&self, sending: Duration, send: &Sending<'_, A>) -> Result<A, ClientError> {

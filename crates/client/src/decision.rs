@@ -2,16 +2,19 @@
 //! people cannot sign one thing and send another. If the request only names a number, the thing behind it is looked up
 //! first.
 
+use std::pin::Pin;
+
 use bytes::Bytes;
+use sha2::{Digest as _, Sha256};
 use strongroom_net::pki::key_hash_of_certificate;
 use strongroom_proto::convert::{fixed, optional_parsed, parsed, stray_slots};
 use strongroom_proto::rpc::Call;
 use strongroom_proto::{
-    admin, backup, case, catalog, cluster, correction, disposal, hold, mandate, organisation, profile, request, secret,
+    admin, backup, case, catalog, cluster, correction, disposal, hold, identity, mandate, organisation, profile, request, secret,
 };
 use strongroom_types::{
     Assent, BatchId, ItemId, KeyHash, MandateTerms, NodeId, PrincipalId, RecordSeq, Refusal, RemovalId, RequestId,
-    Role, UnixMillis,
+    Role, Sha256Digest, UnixMillis,
 };
 
 use crate::call::Client;
@@ -27,12 +30,63 @@ pub trait Decision: Call {
     fn assent(&self) -> Result<Assent, Refusal>;
 }
 
+/// Any request that is signed: a [`Decision`], or one whose text needs a look at the cluster.
+pub trait Signable: Call + Sync {
+    /// The text that is signed, by what `client` is told.
+    fn assent_by<'a>(&'a self, client: &'a Client) -> LookedUp<'a>;
+}
+
+type LookedUp<'a> = Pin<Box<dyn Future<Output = Result<Assent, ClientError>> + Send + 'a>>;
+
+macro_rules! looked_up {
+    ($($request:ty: |$asked:ident, $client:ident| $assent:expr;)*) => {
+        $(impl Signable for $request {
+            fn assent_by<'a>(&'a self, $client: &'a Client) -> LookedUp<'a> {
+                let $asked = self;
+                Box::pin(async move { Ok($assent) })
+            }
+        })*
+    };
+}
+
+looked_up! {
+    request::ApproveRequestRequest: |asked, client| {
+        let request = parsed("request_id", &asked.request_id).map_err(ClientError::Refused)?;
+        let shown = client.show_request(request).await?;
+        let items = items(shown.item_ids.iter())?;
+        Assent::approve_request(request, &shown.requester, act_name(shown.act()), items, &shown.fields)
+    };
+    disposal::ApproveDisposalRequest: |asked, client| {
+        let batch = parsed("disposal_id", &asked.disposal_id).map_err(ClientError::Refused)?;
+        let shown = client.ask(disposal::ShowDisposalRequest { disposal_id: asked.disposal_id.clone() }).await?.items;
+        let listed = items(shown.iter().map(|item| &item.item_id))?;
+        Assent::approve_disposal(batch, listed.into_iter().zip(shown.iter().map(|item| item.basis.as_str())))
+    };
+    secret::ApproveRemovalRequest: |asked, client| {
+        let removal = parsed("removal_id", &asked.removal_id).map_err(ClientError::Refused)?;
+        let (statement, receiver_key) = client.removal_statement(removal).await?;
+        Assent::approve_removal(removal, &statement, &receiver_key)
+    };
+    secret::ExecuteRemovalRequest: |asked, client| {
+        let removal = parsed("removal_id", &asked.removal_id).map_err(ClientError::Refused)?;
+        let supervisors = people(&asked.supervisors).map_err(ClientError::Refused)?;
+        let (statement, receiver_key) = client.removal_statement(removal).await?;
+        Assent::execute_removal(removal, &statement, &receiver_key, &supervisors)
+    };
+}
+
 macro_rules! decisions {
     ($($request:ty: |$asked:ident| $assent:expr;)*) => {
         $(impl Decision for $request {
             fn assent(&self) -> Result<Assent, Refusal> {
                 let $asked = self;
                 Ok($assent)
+            }
+        }
+
+        impl Signable for $request {
+            fn assent_by<'a>(&'a self, _: &'a Client) -> LookedUp<'a> {
+                Box::pin(std::future::ready(self.assent().map_err(ClientError::Refused)))
             }
         })*
     };
@@ -79,6 +133,21 @@ decisions! {
         None => return Err(Refusal::invalid("neither a disk nor a replica is named")),
     };
     hold::ReleaseHoldRequest: |asked| Assent::release_hold(&parsed("hold_id", &asked.hold_id)?, &asked.reason);
+    identity::SetConsolesRequest: |asked| Assent::set_consoles(
+        &asked.rp_id,
+        asked.consoles.iter().map(|console| (console.origin.as_str(), console.principal_id.as_str())),
+    );
+    identity::OpenLoginRequest: |asked| Assent::open_login(&fixed("token_sha256", &asked.token_sha256)?);
+    identity::InvitePasskeyRequest: |asked| Assent::invite_passkey(
+        &parsed("principal_id", &asked.principal_id)?,
+        &Sha256Digest::new(Sha256::digest(&asked.code).into()),
+    );
+    identity::OfferPasskeyRequest: |asked| {
+        Assent::offer_passkey(&parsed("principal_id", &asked.principal_id)?, &asked.public_key, &asked.credential_id)
+    };
+    identity::RegisterPasskeyRequest: |asked| {
+        Assent::register_passkey(&parsed("principal_id", &asked.principal_id)?, &fixed("key_hash", &asked.key_hash)?)
+    };
     mandate::AppointDeputyRequest: |asked| mandate_terms(
         None,
         &asked.holder,
@@ -152,12 +221,8 @@ impl Client {
     /// # Errors
     /// [`ClientError`].
     pub async fn approve_request(&self, request: RequestId) -> Result<request::ApproveRequestResponse, ClientError> {
-        let request_id = request.to_string();
-        let shown = self.show_request(request).await?;
-        let items = items(shown.item_ids.iter())?;
-        let assent = Assent::approve_request(request, &shown.requester, act_name(shown.act()), items, &shown.fields);
-        let approve = request::ApproveRequestRequest { request_id, ..Default::default() };
-        self.agree(&assent, approve).await
+        let approve = request::ApproveRequestRequest { request_id: request.to_string(), ..Default::default() };
+        self.agree(&approve.assent_by(self).await?, approve).await
     }
 
     /// A request as the cluster has it.
@@ -177,12 +242,8 @@ impl Client {
     /// # Errors
     /// [`ClientError`].
     pub async fn approve_disposal(&self, batch: BatchId) -> Result<disposal::ApproveDisposalResponse, ClientError> {
-        let disposal_id = batch.to_string();
-        let shown = self.ask(disposal::ShowDisposalRequest { disposal_id: disposal_id.clone() }).await?.items;
-        let listed = items(shown.iter().map(|item| &item.item_id))?;
-        let listed = listed.into_iter().zip(shown.iter().map(|item| item.basis.as_str()));
-        let approve = disposal::ApproveDisposalRequest { disposal_id, ..Default::default() };
-        self.agree(&Assent::approve_disposal(batch, listed), approve).await
+        let approve = disposal::ApproveDisposalRequest { disposal_id: batch.to_string(), ..Default::default() };
+        self.agree(&approve.assent_by(self).await?, approve).await
     }
 
     /// Approves a removal: the statement of what goes, and the key of who receives it.
@@ -190,9 +251,8 @@ impl Client {
     /// # Errors
     /// [`ClientError`].
     pub async fn approve_removal(&self, removal: RemovalId) -> Result<secret::ApproveRemovalResponse, ClientError> {
-        let (statement, receiver_key) = self.removal_statement(removal).await?;
         let approve = secret::ApproveRemovalRequest { removal_id: removal.to_string(), ..Default::default() };
-        self.agree(&Assent::approve_removal(removal, &statement, &receiver_key), approve).await
+        self.agree(&approve.assent_by(self).await?, approve).await
     }
 
     /// Executes a removal that the receiver has signed for: the point of no return.
@@ -204,14 +264,12 @@ impl Client {
         removal: RemovalId,
         supervisors: &[PrincipalId],
     ) -> Result<secret::ExecuteRemovalResponse, ClientError> {
-        let (statement, receiver_key) = self.removal_statement(removal).await?;
-        let assent = Assent::execute_removal(removal, &statement, &receiver_key, supervisors);
         let execute = secret::ExecuteRemovalRequest {
             removal_id: removal.to_string(),
             supervisors: supervisors.iter().map(ToString::to_string).collect(),
             ..Default::default()
         };
-        self.agree(&assent, execute).await
+        self.agree(&execute.assent_by(self).await?, execute).await
     }
 
     async fn removal_statement(&self, removal: RemovalId) -> Result<(Bytes, Bytes), ClientError> {

@@ -713,7 +713,7 @@ impl Ingest<'_> {
         let channel = self.client.upload_channel(endpoint)?;
         course.attempts.pause_longest = PAUSE_LONGEST;
         let begun = tokio::time::timeout(ACCEPT_MAX.min(course.attempts.time_left()), async {
-            let mut answers = wire::upload(channel, requests).await?;
+            let mut answers = wire::upload(channel, self.client.request(requests)).await?;
             let first = answers.message().await?;
             Ok::<_, Status>((answers, first))
         });

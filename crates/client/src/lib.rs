@@ -12,6 +12,7 @@ pub mod error;
 
 mod call;
 mod decision;
+mod login;
 
 pub mod media;
 pub mod reading;
@@ -28,10 +29,11 @@ mod testing;
 pub use call::{Client, ClientSettings, Confirm, Listed, MetNodes};
 pub use context::{Context, ContextError, ContextFile, IdentityFiles};
 pub use copy_out::{CopiedItem, CopiedOut, CopyOutError, CopyOutProgress, HandedOver};
-pub use decision::Decision;
+pub use decision::{Decision, Signable};
 pub use error::{ClientError, ExitKind};
 pub use ingest::{
     IngestError, IngestOptions, IngestProgress, IngestedItem, Original, ReceiptFacts, ReceiptPlace, SealedAs, Station,
     VerifyReceipt,
 };
+pub use login::{Agreed, LoginToken, Witness, invitation_code};
 pub use reading::Reading;

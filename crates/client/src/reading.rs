@@ -10,7 +10,7 @@ use bytes::Bytes;
 use strongroom_proto::access::{ReadRequest, ReadResponse};
 use strongroom_proto::rpc;
 use strongroom_types::{ItemId, SessionId};
-use tonic::{Request, Status, Streaming};
+use tonic::{Status, Streaming};
 
 use crate::call::{Attempts, Client, Endpoint};
 use crate::error::ClientError;
@@ -81,7 +81,7 @@ impl Reading {
             offset_bytes: self.left.start,
             length_bytes: self.left.end - self.left.start,
         };
-        Ok(rpc::listen(endpoint.channel.clone(), Request::new(request)).await?.into_inner())
+        Ok(rpc::listen(endpoint.channel.clone(), self.client.request(request)).await?.into_inner())
     }
 
     fn take(&mut self, message: ReadResponse) -> Result<Bytes, ClientError> {

@@ -10,6 +10,7 @@ use crate::{
     audit::digest,
     base::{act::Act, context::Context, record::Record, step::Stop},
     command::{Answer, Command},
+    organisation::place::{self, Place},
     registers::decision::Decision,
     said,
     search::filing,
@@ -32,10 +33,16 @@ pub fn apply(rows: &mut dyn Rows, context: &Context, command: &Command) -> Resul
     let mut overlay = Overlay::new(&*rows);
     let mut decision = Decision::new(&mut overlay, context, command.act(), command.about())?;
     let signed = assent::asked(&*decision.rows, command)?;
-    let decided = decision.check_assent(signed).and_then(|()| match said::in_codes(&decision, command)? {
+    let place = match &signed {
+        Some(assent) => place::of(&*decision.rows, assent.act(), assent.subject(), &assent.roles())?,
+        None => Place::Anywhere,
+    };
+    let decided = decision.check_assent(signed.as_ref()).and_then(|()| match said::in_codes(&decision, command)? {
         Some(coded) => coded.decide(&mut decision),
         None => command.decide(&mut decision),
     });
+    // Last, so that nobody is sent to another console only to be refused there.
+    let decided = decided.and_then(|answer| place.check(&mut decision, command.act()).map(|()| answer));
     match decided {
         Ok(answer) => {
             let records = decision.records;

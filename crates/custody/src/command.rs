@@ -60,6 +60,8 @@ use crate::{
     organisation::{
         admission::{self, ApproveNode, ProposeNode, WithdrawNode},
         certificates::{self, NoteAuthorities, NoteCertificate},
+        disown::{self, DisownAssent},
+        enrolment::{self, InvitePasskey, OfferPasskey, RegisterPasskey, RevokePasskey},
         genesis::{self, CreateCluster},
         leave::{self, LeavePrincipal, StayPrincipal},
         machines::{self, ChangeMachine},
@@ -75,7 +77,9 @@ use crate::{
     },
     registers::{
         backups::{self, BeginBackup, FinishBackup, ForgetFolder},
+        console::{self, SetConsoles},
         decision::{About, Decision},
+        login::{self, CloseLogin, OpenLogin},
     },
     request::{
         self, ApproveRequest, RejectRequest, RequestRow, RevokeRequest, SubmitRequest, WithdrawRequest,
@@ -307,6 +311,16 @@ commands! {
         {restore => []; Node = restore.order.plan.node.to_string()}, restore::restore => Recorded;
     216 ReturnNode(ReturnNode) NodeReturn {returns => []; Node = returns.node.to_string()}, restore::return_node => Recorded;
     223 ApplyPlan(Box<ApplyPlan>) ClusterApply [], plans::apply => Recorded;
+    300 SetConsoles(SetConsoles) ConsoleSet
+        {set => []; RpId = first(&set.rp_id, limits::NAME_BYTES_MAX)}, console::set => Recorded;
+    301 OpenLogin(OpenLogin) LoginOpen {open => []; Digest = open.token.as_bytes().as_slice()}, login::open => Recorded;
+    302 CloseLogin(CloseLogin) LoginClose [], login::close => Recorded;
+    303 InvitePasskey(InvitePasskey) PasskeyInvite [Principal person], enrolment::invite => Recorded;
+    304 OfferPasskey(OfferPasskey) PasskeyOffer [Principal person], enrolment::offer => Recorded;
+    305 RegisterPasskey(RegisterPasskey) PasskeyRegister [Principal person], enrolment::register => Recorded;
+    306 RevokePasskey(RevokePasskey) PasskeyRevoke
+        {revoke => []; Key = revoke.key.as_bytes().as_slice()}, enrolment::revoke => Recorded;
+    307 DisownAssent(DisownAssent) AssentDisown [Corrects assent], disown::disown => Recorded;
 }
 
 /// The beginning of a text: one that is too long is refused, and its record need not be as long.

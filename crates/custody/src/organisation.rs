@@ -2,9 +2,12 @@
 
 pub mod admission;
 pub mod certificates;
+pub mod disown;
+pub mod enrolment;
 pub mod genesis;
 pub mod leave;
 pub mod machines;
+pub mod place;
 pub mod plans;
 pub mod proposal;
 pub mod register;

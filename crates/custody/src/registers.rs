@@ -1,8 +1,12 @@
 //! Registers of people, units and equipment, and the checks that every command goes through.
 
 pub mod access;
+pub mod assertion;
 pub mod backups;
+pub mod console;
 pub mod decision;
 pub mod equipment;
+pub mod login;
+pub mod passkey;
 pub mod signature;
 pub mod unit;

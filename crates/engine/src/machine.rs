@@ -18,7 +18,7 @@ use strongroom_custody::{
         step::Stop,
     },
     item,
-    registers::{access, signature},
+    registers::{access::{self, PRINCIPALS}, login::LOGINS, signature},
 };
 use strongroom_ledger::{
     Policy, TreeHead,
@@ -201,7 +201,7 @@ impl Machine {
 
 fn answer(rows: &mut dyn Rows, envelope: &Envelope) -> Result<Outcome, RowError> {
     let Some(idempotency) = &envelope.idempotency else { return decide(rows, envelope) };
-    let key = (scope(&envelope.actor), idempotency.key.clone());
+    let key = (scope(rows, &envelope.actor)?, idempotency.key.clone());
     if let Some(row) = OUTCOMES.read(rows, &key)? {
         // Check access again before repeating a stored answer.
         if let Some(refusal) = access_ended(rows, &envelope.actor)? {
@@ -255,7 +255,7 @@ fn give_up(rows: &mut dyn Rows, envelope: &Envelope, error: &str) -> Result<Outc
 /// # Errors
 /// [`RowError`] where the row cannot be read.
 pub fn remembered(rows: &dyn Rows, actor: &Actor, idempotency: &Idempotency) -> Result<Option<Outcome>, RowError> {
-    let row = OUTCOMES.read(rows, &(scope(actor), idempotency.key.clone()))?;
+    let row = OUTCOMES.read(rows, &(scope(rows, actor)?, idempotency.key.clone()))?;
     if row.is_some() && access_ended(rows, actor)?.is_some() {
         return Ok(None);
     }
@@ -357,7 +357,8 @@ fn context_of(rows: &dyn Rows, envelope: &Envelope) -> Result<Context, RowError>
     })
 }
 
-/// The caller's signature, where it is theirs and over exactly this decision.
+/// The caller's signature, where it is theirs and over exactly this decision. That of a passkey goes on to custody,
+/// which checks it against its registers.
 fn signed(
     rows: &dyn Rows,
     envelope: &Envelope,
@@ -368,7 +369,7 @@ fn signed(
     let Some(asked) = assent::asked(rows, command)? else { return Ok(None) };
     let text = asked.text(cluster.cluster, &idempotency.key, signature.at);
     let signed = || Signed { key: idempotency.key.clone(), signature: signature.clone() };
-    Ok(signature::is_signed(by, &text, signature).then(signed))
+    Ok((signature.passkey.is_some() || signature::is_signed(by, &text, signature)).then(signed))
 }
 
 fn only_nodes(what: &str) -> Refusal {
@@ -450,12 +451,17 @@ fn forget_outcomes(rows: &mut dyn Rows) -> Result<(), RowError> {
     Ok(())
 }
 
-/// Keys of two callers never meet; those of the cluster's own nodes are drawn at random.
-fn scope(actor: &Actor) -> KeyHash {
-    match actor {
-        Actor::Client(key) => *key,
-        Actor::Node(_) => KeyHash::new([0; 32]),
+/// Keys of two callers never meet; those of the cluster's own nodes are drawn at random. All logins of a person are one
+/// caller, so that an upload goes on tomorrow where it stopped today.
+fn scope(rows: &dyn Rows, actor: &Actor) -> Result<KeyHash, RowError> {
+    let Actor::Client(key) = actor else { return Ok(KeyHash::new([0; 32])) };
+    if LOGINS.read(rows, key)?.is_some()
+        && let Some(id) = access::PRINCIPALS_BY_KEY.read(rows, key)?
+        && let Some(person) = PRINCIPALS.read(rows, &id)?
+    {
+        return Ok(person.key);
     }
+    Ok(*key)
 }
 
 fn reused(key: &IdempotencyKey) -> Refusal {

@@ -3,23 +3,25 @@
 
 use std::{net::IpAddr, sync::Arc};
 
+use futures::future::BoxFuture;
+use prost::Message as _;
 use sha2::{Digest, Sha256};
 use strongroom_custody::{
     self as custody, Act, Actor,
-    base::{clock, context::Signature, step::Stop},
-    registers::access::{self, PRINCIPALS_BY_KEY, PrincipalRow},
+    base::{clock, context::{Asserted, Signature, Signed}, step::Stop},
+    registers::{access::{self, PRINCIPALS_BY_KEY, PrincipalRow}, assertion::PART_BYTES_MAX, login, passkey},
 };
 use strongroom_engine::{
     Answer, Catalog, Engine, Idempotency, Snapshot,
     catalog::{broken, refusal_of},
 };
 use strongroom_net::listen::{PeerIdentity, identity_of};
-use strongroom_proto::{ASSENT_HEADER, convert, rpc::Call, status};
+use strongroom_proto::{ASSENT_HEADER, LOGIN_HEADER, PASSKEY_HEADER, convert, identity::Assertion, rpc::Call, status};
 use strongroom_types::{
-    CommandDigest, ItemId, KeyHash, Reason, Refusal, UnixMillis,
-    rows::{RowError, Rows},
+    CommandDigest, ItemId, KeyHash, Reason, Refusal, RecordSeq, Sha256Digest, UnixMillis,
+    rows::{Overlay, RowError, Rows},
 };
-use tonic::{Request, Response, Status, metadata::MetadataValue};
+use tonic::{Request, Response, Status, metadata::MetadataMap};
 
 use crate::{
     bodies::Bodies,
@@ -41,8 +43,8 @@ pub(crate) struct Edge {
     pub(crate) bodies: Arc<Bodies>,
 }
 
-/// A caller, known by the key that the handshake proved. The rows say which principal has this key, and what they may
-/// do.
+/// A caller, known by the key that the handshake proved, or by that of their login at a console. The rows say which
+/// principal has this key, and what they may do.
 #[derive(Clone)]
 pub(crate) struct Caller {
     pub(crate) edge: Edge,
@@ -110,13 +112,59 @@ impl Edge {
     /// The caller and the message of a request.
     pub(crate) async fn called<Q>(&self, request: Request<Q>) -> Result<(Caller, Q), Status> {
         let identity = identity_of(&request)?;
-        let signature = request.metadata().get_bin(ASSENT_HEADER).map(MetadataValue::to_bytes);
-        self.admit(&identity).await?;
-        // A malformed signature counts as none: a command that needs one is then refused for it.
-        let assent = signature.and_then(Result::ok).and_then(|bytes| signature_of(&identity.public_key, &bytes));
-        let source = identity.address.ip();
-        let caller = Caller { edge: self.clone(), key: identity.key, source, assent, idempotency: None };
-        Ok((caller, request.into_inner()))
+        let (metadata, _, asked) = request.into_parts();
+        Ok((self.caller(identity, metadata).await?, asked))
+    }
+
+    /// Boxed, so that it is compiled once and not for each call.
+    fn caller(&self, identity: PeerIdentity, metadata: MetadataMap) -> BoxFuture<'_, Result<Caller, Status>> {
+        Box::pin(async move {
+            self.admit(&identity).await?;
+            let sent = |name: &str| metadata.get_bin(name).map(|value| value.to_bytes().unwrap_or_default());
+            let key = match sent(LOGIN_HEADER) {
+                Some(token) => self.logged_in(&identity, &token).await.map_err(refused)?,
+                None => identity.key,
+            };
+            // A malformed signature counts as none: a command that needs one is then refused for it.
+            let assent = match sent(PASSKEY_HEADER).and_then(|bytes| Assertion::decode(bytes).ok()) {
+                Some(assertion) => self.asserted(assertion).await.map_err(refused)?,
+                None => sent(ASSENT_HEADER).and_then(|bytes| signature_of(&identity.public_key, &bytes)),
+            };
+            Ok(Caller { edge: self.clone(), key, source: identity.address.ip(), assent, idempotency: None })
+        })
+    }
+
+    /// The key of the login that has this token at this console. Anybody can show a console a cookie, so a token that does
+    /// not count is only counted. The rules check the login again with whatever is asked.
+    async fn logged_in(&self, console: &PeerIdentity, token: &[u8]) -> Result<KeyHash, Stop> {
+        let key = login::key(&console.key, &Sha256Digest::new(Sha256::digest(token).into()));
+        if access::identify(&*self.catalog().read_here()?, &key).is_ok() {
+            return Ok(key);
+        }
+        // Opened a moment ago, perhaps, and not yet applied here.
+        match access::identify(&*self.catalog().read().await?, &key) {
+            Err(Stop::Refused(_)) => {
+                self.refusals.unauthenticated(console.address.ip(), "a login that does not count");
+                Err(login::ended().into())
+            }
+            other => other.map(|_| key),
+        }
+    }
+
+    /// A passkey's signature. Browsers do not send the public key, so it is looked up; it stays empty for an unknown one.
+    async fn asserted(&self, assertion: Assertion) -> Result<Option<Signature>, Stop> {
+        let Assertion { signed_unix_ms, credential_id, authenticator_data, client_data, signature } = assertion;
+        if authenticator_data.len().max(client_data.len()).max(signature.len()) > PART_BYTES_MAX {
+            return Ok(None);
+        }
+        let known = passkey::of_credential(&*self.catalog().read().await?, &credential_id)?;
+        let asserted = Asserted { authenticator: authenticator_data.to_vec().into(), client: client_data.to_vec().into() };
+        Ok(Some(Signature {
+            public_key: known.map_or_else(|| Vec::new().into(), |row| row.public_key),
+            value: signature.to_vec().into(),
+            at: UnixMillis(signed_unix_ms),
+            passkey: Some(Box::new(asserted)),
+        }))
     }
 
     /// Whether a caller may make this request at all. A connection may outlive its certificate, so each request is
@@ -225,6 +273,34 @@ impl Caller {
         }
     }
 
+    /// Says which key made their signature, where no row knows it yet.
+    pub(crate) fn signing_with(mut self, public_key: &[u8]) -> Self {
+        if let Some(signature) = &mut self.assent {
+            signature.public_key = public_key.to_vec().into();
+        }
+        self
+    }
+
+    /// Like [`record`](Self::record), for what a console passes on from somebody who is not logged in. It is tried here
+    /// first, and a refusal is only counted: otherwise anybody who reaches a console could fill the ledger.
+    pub(crate) async fn record_for_stranger(&self, command: custody::Command) -> Result<u64, Stop> {
+        let idempotency = self.idempotency()?;
+        let tried = self.look(command.act(), (), |look, ()| {
+            if let Some(outcome) = strongroom_engine::machine::remembered(look.rows, &self.actor(), &idempotency)? {
+                return Ok(outcome.into_result().err());
+            }
+            let signed = self.assent.clone().map(|signature| Signed { key: idempotency.key, signature });
+            let wall = look.node.system.clock.wall();
+            let context = custody::Context { actor: self.actor(), wall, next_seq: RecordSeq(0), signed };
+            Ok(custody::apply(&mut Overlay::new(look.rows), &context, &command)?.outcome.err())
+        });
+        if let Some(refusal) = tried.await? {
+            self.edge.refusals.unauthenticated(self.source, "a passkey that does not count");
+            return Err(refusal.into());
+        }
+        self.record(command).await
+    }
+
     /// By what their call is known when it comes again.
     pub(crate) fn idempotency(&self) -> Result<Idempotency, Stop> {
         self.idempotency.clone().ok_or_else(|| unexpected(&"a command without an idempotency key"))
@@ -249,6 +325,7 @@ fn signature_of(public_key: &[u8], bytes: &[u8]) -> Option<Signature> {
         public_key: public_key.to_vec().into(),
         value: value.to_vec().into(),
         at: UnixMillis(i64::from_be_bytes(*at)),
+        passkey: None,
     })
 }
 

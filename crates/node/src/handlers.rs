@@ -13,6 +13,7 @@ mod device;
 mod disposal;
 mod hold;
 mod inbox;
+mod identity;
 mod ingest;
 mod inspection;
 mod keys;
@@ -48,6 +49,7 @@ use strongroom_proto::{
     request::request_service_server::RequestServiceServer, secret::secret_service_server::SecretServiceServer,
 };
 use strongroom_proto::{inbox::inbox_service_server::InboxServiceServer, search::search_service_server::SearchServiceServer};
+use strongroom_proto::identity::identity_service_server::IdentityServiceServer;
 use strongroom_topology::NodeState;
 use strongroom_types::limits;
 use tonic::service::Routes;
@@ -78,6 +80,7 @@ pub(crate) fn routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::
         .add_service(ReportServiceServer::new(edge.clone()))
         .add_service(AccessServiceServer::new(edge.clone()))
         .add_service(AdminServiceServer::new(edge.clone()))
+        .add_service(IdentityServiceServer::new(edge.clone()))
         .add_service(DeviceServiceServer::new(edge.clone()))
         .add_service(ActivityServiceServer::new(edge.clone()))
         .add_service(ProfileServiceServer::new(edge.clone()))

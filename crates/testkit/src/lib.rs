@@ -1,5 +1,5 @@
 //! What tests of whole clusters share. It knows the product by its binary alone: a test names the binary, and everything
-//! goes through its command line, real processes, TLS and disks.
+//! goes through its command line, real processes, TLS and disks. Only [`passkey`] uses the client, as a console does.
 
 pub mod boots;
 pub mod chinese;
@@ -9,6 +9,7 @@ pub mod crashes;
 pub mod damage;
 pub mod healing;
 pub mod network;
+pub mod passkey;
 pub mod powercut;
 pub mod repairs;
 pub mod rounds;

@@ -118,6 +118,16 @@ pub fn told(text: &str) -> Vec<String> {
             tell(format!("you register {who} as {roles}"));
             tell(if unit == EVERY { "for the whole agency".to_owned() } else { format!("for unit {unit}") });
         }
+        "console.set" => {
+            tell(format!("you say that passkeys are made for {}", one("rp-id")));
+            lines.all("console").iter().for_each(|console| tell(format!("people may log in and sign at {console}")));
+        }
+        "passkey.invite" => tell(format!("you let {} offer a passkey within ten minutes", one("principal"))),
+        "passkey.register" => {
+            let check = one("public-key").get(..8).unwrap_or_default();
+            tell(format!("you give {} the passkey with check code {check}", one("principal")));
+            tell("whoever has this passkey logs in and signs in their name".to_owned());
+        }
         "principal.rotate" => {
             tell(format!("you give {} another key", one("principal")));
             tell("the old one ends at once".to_owned());

@@ -8,6 +8,7 @@ use strongroom_client::{Client, Context, IdentityFiles};
 use strongroom_proto::admin::{
     ListPrincipalsRequest, RegisterPrincipalRequest, RevokePrincipalRequest, RotatePrincipalRequest,
 };
+use strongroom_proto::identity::{DisownAssentRequest, ListAssentsRequest, ListPeopleRequest, WhoAmIRequest};
 use strongroom_proto::organisation::{LeavePrincipalRequest, ListTasksRequest, StayPrincipalRequest};
 use strongroom_types::{PrincipalId, Role, UnitId, UnixMillis};
 
@@ -16,7 +17,7 @@ use crate::json;
 use crate::lang::Lang;
 use crate::output::Format;
 use crate::session::{Globals, Usual};
-use crate::shown::{done, or_empty};
+use crate::shown::{done, list, or_empty};
 
 /// What can be done with principals.
 #[derive(Debug, Subcommand)]
@@ -89,6 +90,27 @@ pub(crate) enum Principal {
     },
     /// All principals
     List,
+    /// Names, roles and units of the people who have access
+    People,
+    /// Who you are to the cluster
+    Whoami,
+    /// What was signed in your name, newest first
+    Signed {
+        /// What anybody says that they did not sign; for the head, security officers and auditors
+        #[arg(long)]
+        disowned: bool,
+        /// Decisions to show at most
+        #[arg(long, default_value_t = 100)]
+        limit: usize,
+    },
+    /// Says that you did not sign a decision: withdraws it where possible, and revokes the passkey that signed
+    Disown {
+        /// The record of the decision
+        record: u64,
+        /// Why
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+    },
 }
 
 impl Principal {
@@ -135,6 +157,23 @@ impl Principal {
                 return done(globals, "person", principal, client.ask(request).await?.record_seq);
             }
             Self::Tasks { principal } => return tasks(globals, &client, principal.as_ref(), None, None).await,
+            Self::People => {
+                let people: Vec<_> = client.ask(ListPeopleRequest {}).await?.people.iter().map(json::of).collect();
+                return globals.output().things(&people, &["name=principal", "roles", "unit"]);
+            }
+            Self::Whoami => {
+                let facts = ["name=person.principal", "roles=person.roles", "unit=person.unit", "agency", "when=now"];
+                return globals.output().thing(&json::of(&client.ask(WhoAmIRequest {}).await?), &facts);
+            }
+            Self::Signed { disowned, limit } => {
+                let columns = ["record", "when=at", "person=principal", "act", "about=subject", "console", "disowned=disowned_record"];
+                let request = ListAssentsRequest { disowned, ..Default::default() };
+                return list(globals, &client, request, limit, &columns).await;
+            }
+            Self::Disown { record, reason } => {
+                let request = DisownAssentRequest { assent_record_seq: record, reason, ..Default::default() };
+                return done(globals, "disowned", record, client.ask(request).await?.record_seq);
+            }
             Self::List => {
                 let principals = client.ask(ListPrincipalsRequest {}).await?.principals;
                 return globals.output().things(&principals.iter().map(json::of).collect::<Vec<_>>(), &PRINCIPAL);

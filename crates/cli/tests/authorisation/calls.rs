@@ -63,7 +63,7 @@ use strongroom_proto::{activity, device, mandate, secret};
 use tonic::Status;
 use tonic::transport::Channel;
 
-use crate::{kept, wire::call};
+use crate::{identity, kept, wire::call};
 
 type Make = Box<dyn Fn(Channel, &str) -> Answered + Send + Sync>;
 type Answered = Pin<Box<dyn Future<Output = Result<(), Status>> + Send>>;
@@ -857,11 +857,11 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
             reason: "a test".to_owned(),
         }),
     ];
-    rows.into_iter().chain(kept::rows()).collect()
+    rows.into_iter().chain(kept::rows()).chain(identity::rows()).collect()
 }
 
 /// An original of a unit as a station would announce it.
-/// A paper that was scanned at a desk: footage comes from stations alone.
+/// A paper that was scanned at a desk: not every role that uploads may bring in footage.
 fn paper(unit: &str) -> OriginalDescription {
     OriginalDescription { device_id: "desk".to_owned(), media_type: "document".to_owned(), ..original(unit) }
 }

@@ -40,7 +40,7 @@ impl Client {
         let (send, requests) = mpsc::channel(PIECES_AHEAD);
         send.try_send(message(Sent::Header(UploadHeader { item_id: item.into() }))).expect("a new channel has room");
         let relayed = async {
-            let mut answers = in_time(wire::upload(channel, requests)).await??;
+            let mut answers = in_time(wire::upload(channel, self.request(requests))).await??;
             let Told::Accepted(accepted) = next(&mut answers).await? else { return Err(ended_early()) };
             if !pass_on(rest, accepted.offset_bytes, pieces, send).await? {
                 return Ok(false);

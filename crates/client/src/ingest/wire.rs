@@ -30,15 +30,15 @@ pub(super) enum Outgoing {
 /// Begins an upload stream.
 pub(super) async fn upload(
     channel: Channel,
-    messages: mpsc::Receiver<Outgoing>,
+    messages: Request<mpsc::Receiver<Outgoing>>,
 ) -> Result<Streaming<UploadResponse>, Status> {
     let mut grpc = tonic::client::Grpc::new(channel)
         .max_decoding_message_size(limits::MESSAGE_BYTES_MAX)
         .max_encoding_message_size(limits::MESSAGE_BYTES_MAX);
     grpc.ready().await.map_err(|error| Status::from_error(error.into()))?;
     let path = PathAndQuery::from_static("/strongroom.ingest.v1.IngestService/Upload");
-    let body = Body { messages, finished: false };
-    Ok(grpc.streaming(Request::new(body), path, UploadCodec).await?.into_inner())
+    let body = messages.map(|messages| Body { messages, finished: false });
+    Ok(grpc.streaming(body, path, UploadCodec).await?.into_inner())
 }
 
 /// A message, or the word that there will be none although the end was not reached.

@@ -12,6 +12,7 @@ use strongroom_types::{
 use crate::{
     audit::{
         digest::Sum,
+        passkeys::Passkeys,
         retained::{
             ACTIVITIES_BY_ITEM, ACTIVITIES_BY_PAPER, ACTIVITY_KEEPING, CASE_ITEMS, CASE_TRANSFERS, CASES,
             CASES_BY_ITEM, CORRECTIONS, DISPOSAL_BY_ITEM, DISPOSAL_ITEMS, DISPOSALS, HOLDS, HOLDS_BY_ACTIVITY,
@@ -41,6 +42,7 @@ use crate::{
 pub struct Replay {
     rows: MemoryRows,
     sum: Sum,
+    passkeys: Passkeys,
     /// The batch that was executed last, and how many records of items that dropped out of it are still to come.
     dropping: Option<(BatchId, u64)>,
 }
@@ -145,6 +147,7 @@ impl Replay {
             self.drop_out(&said, reason).map_err(failed)?;
             return Ok(None);
         }
+        self.passkeys.follow(record).map_err(failed)?;
         if record.act == Act::LedgerDigest {
             return self.compare(&said).map(Some).map_err(failed);
         }
@@ -152,6 +155,12 @@ impl Replay {
             step(self, &said).map_err(failed)?;
         }
         Ok(None)
+    }
+
+    /// What was checked of passkeys.
+    #[must_use]
+    pub const fn passkeys(&self) -> &Passkeys {
+        &self.passkeys
     }
 
     /// How many rows there are, and their sum.

@@ -33,13 +33,13 @@ macro_rules! acts {
 
 acts! {
     /// Opens an upload.
-    1 UploadOpen "upload.open" [Station Custodian UnitHead Legal Archivist];
+    1 UploadOpen "upload.open" [Station Recorder Custodian UnitHead Legal Archivist];
     /// Takes an upload over with a new stream.
-    2 UploadResume "upload.resume" [Station Custodian UnitHead Legal Archivist];
+    2 UploadResume "upload.resume" [Station Recorder Custodian UnitHead Legal Archivist];
     /// Commits progress of an upload.
     3 UploadProgress "upload.progress" [];
     /// Seals an original.
-    4 ItemSeal "item.seal" [Station Custodian UnitHead Legal Archivist];
+    4 ItemSeal "item.seal" [Station Recorder Custodian UnitHead Legal Archivist];
     /// Fetches the receipt of an item.
     5 ReceiptFetch "receipt.fetch" [Station Recorder Custodian UnitHead Legal Archivist Approver Head Inspector Auditor Secrecy];
     /// Reads one catalogue entry.
@@ -80,6 +80,32 @@ acts! {
     22 PrincipalRevoke "principal.revoke" [Security];
     /// Lists principals.
     23 PrincipalList "principal.list" [Security Auditor];
+    /// Asks who one is, and where one can sign.
+    310 WhoAmI "principal.whoami" [Recorder Custodian UnitHead Legal Archivist Approver Head Inspector Ops Security Auditor Secrecy];
+    /// Lists names, roles and units of people.
+    311 PeopleList "principal.people" [Recorder Custodian UnitHead Legal Archivist Approver Head Inspector Ops Security Auditor Secrecy];
+    /// Takes one of the two steps that say where consoles are.
+    312 ConsoleSet "console.set" [Head Security];
+    /// Reads where consoles are.
+    313 ConsoleShow "console.show" [Recorder Custodian UnitHead Legal Archivist Approver Head Inspector Ops Security Auditor Secrecy Console];
+    /// Passes on a login that a person's passkey has signed.
+    314 LoginOpen "login.open" [Console];
+    /// Logs out.
+    315 LoginClose "login.close" [Recorder Custodian UnitHead Legal Archivist Approver Head Inspector Ops Security Auditor Secrecy];
+    /// Lets a person offer a passkey.
+    316 PasskeyInvite "passkey.invite" [Security];
+    /// Passes on the passkey of a person who was invited.
+    317 PasskeyOffer "passkey.offer" [Console];
+    /// Registers a passkey that was offered.
+    318 PasskeyRegister "passkey.register" [Security];
+    /// Ends a passkey: one's own, or as a security officer.
+    319 PasskeyRevoke "passkey.revoke" [Recorder Custodian UnitHead Legal Archivist Approver Head Inspector Ops Security Auditor Secrecy];
+    /// Lists passkeys.
+    320 PasskeyList "passkey.list" [Recorder Custodian UnitHead Legal Archivist Approver Head Inspector Ops Security Auditor Secrecy];
+    /// Reads what was signed in one's name.
+    321 AssentList "assent.list" [Recorder Custodian UnitHead Legal Archivist Approver Head Inspector Ops Security Auditor Secrecy];
+    /// Says that one did not sign it.
+    322 AssentDisown "assent.disown" [Recorder Custodian UnitHead Legal Archivist Approver Head Inspector Ops Security Auditor Secrecy];
     /// Registers a unit.
     24 UnitAdd "unit.add" [Security];
     /// Lists units.
@@ -440,6 +466,13 @@ mod tests {
             may,
             ["upload.open", "upload.resume", "item.seal", "receipt.fetch", "device.dock", "secret.seal-device"]
         );
+    }
+
+    #[test]
+    fn a_console_only_passes_on_what_passkeys_have_signed() {
+        let may: Vec<_> =
+            Act::ALL.iter().filter(|act| act.roles().contains(&Role::Console)).map(|act| act.name()).collect();
+        assert_eq!(may, ["console.show", "login.open", "passkey.offer"]);
     }
 
     #[test]

@@ -21,7 +21,7 @@ pub struct Context {
 /// A decider's signature, as it came with a call.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Signature {
-    /// The key of their certificate: SubjectPublicKeyInfo in DER.
+    /// The key of their certificate, or their passkey: SubjectPublicKeyInfo in DER.
     #[n(0)]
     pub public_key: ByteVec,
     /// Over the assent's text: ECDSA as DER, or Ed25519.
@@ -30,9 +30,24 @@ pub struct Signature {
     /// When it was made, by the signer's clock; the text names it.
     #[n(2)]
     pub at: UnixMillis,
+    /// Where the key is a passkey: what it signed in place of the text.
+    #[n(3)]
+    pub passkey: Option<Box<Asserted>>,
 }
 
-/// A signature that was found to be the caller's over what they decide.
+/// What a passkey signs (WebAuthn). The digest of the assent is in it.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct Asserted {
+    /// `authenticatorData`: host name, flags and counter.
+    #[n(0)]
+    pub authenticator: ByteVec,
+    /// `clientDataJSON`: challenge and origin.
+    #[n(1)]
+    pub client: ByteVec,
+}
+
+/// A signature that was found to be the caller's over what they decide. That of a passkey is not checked yet: the rules
+/// do that, because it takes their rows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Signed {
     /// The call's idempotency key, which the text names.

@@ -296,6 +296,18 @@ named! {
         219 AssentSignature = "assent_signature",
         /// When they signed, by their own clock.
         220 AssentTime = "assent_time",
+        /// The `authenticatorData` that a passkey signed.
+        300 AssentAuthenticator = "assent_authenticator",
+        /// The `clientDataJSON` that a passkey signed.
+        301 AssentClient = "assent_client",
+        /// The assent that a passkey signed, byte for byte, unless it is very long.
+        302 AssentText = "assent_text",
+        /// The console through which a person acted; in `console.set` every origin with its console, one a line.
+        303 Console = "console",
+        /// The host name that passkeys are made for.
+        304 RpId = "rp_id",
+        /// What the counter of a passkey showed: `KEY_MAYBE_COPIED`.
+        305 KeyFinding = "key_finding",
         /// Removal to a classified carrier.
         200 Removal = "removal",
         /// Number of a classified carrier.

@@ -209,7 +209,7 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenUpload) -> Result<
 pub(crate) fn resume(decision: &mut Decision<'_>, command: &ResumeUpload) -> Result<UploadEpoch, Stop> {
     let station = decision.authorize(Act::UploadResume)?;
     let mut row = read_upload(decision.rows, command.item)?;
-    check_sender(&station, &row.description)?;
+    check_goes_on(&station, &row)?;
     let debris = superseded_debris(command.item, &row);
     row.epoch =
         UploadEpoch(row.epoch.0.checked_add(1).ok_or_else(|| Refusal::invalid("this upload was resumed too often"))?);
@@ -258,7 +258,7 @@ pub(crate) fn seal(decision: &mut Decision<'_>, command: &Seal) -> Result<(ItemI
         return Err(tombstone.refusal(command.item).into());
     }
     let row = read_upload(decision.rows, command.item)?;
-    check_sender(&station, &row.description)?;
+    check_goes_on(&station, &row)?;
     let end = row.end.ok_or_else(|| {
         Refusal::new(
             Reason::WrongState,
@@ -455,7 +455,19 @@ fn check_open(decision: &Decision<'_>, station: &PrincipalRow, command: &OpenUpl
     check_description(description).map_err(Stop::from)
 }
 
-/// Footage comes from stations alone. People bring in papers at a desk, such as a form that was signed.
+/// A station may go on with any upload of its unit. People go on only with their own, so that nobody adds bytes to an
+/// original that another has begun.
+fn check_goes_on(sender: &PrincipalRow, row: &UploadRow) -> Result<(), Refusal> {
+    check_sender(sender, &row.description)?;
+    if sender.roles.contains(&Role::Station) || sender.id == row.opened_by {
+        return Ok(());
+    }
+    let message = format!("this upload was begun by {}", row.opened_by);
+    Err(Refusal::new(Reason::NotYourStep, "C1", message, "let them finish it, or upload the file anew"))
+}
+
+/// Footage comes from stations, and from recorders and custodians where a unit has no station. Other people bring in
+/// papers at a desk, such as a form that was signed.
 fn check_sender(sender: &PrincipalRow, description: &Description) -> Result<(), Refusal> {
     within_unit(sender, &description.unit)?;
     if description.device.is_desk() {
@@ -464,11 +476,12 @@ fn check_sender(sender: &PrincipalRow, description: &Description) -> Result<(), 
             _ => Err(Refusal::invalid("what comes from a desk is a document; a recording names its device")),
         };
     }
-    if sender.roles.contains(&Role::Station) {
+    let senders = [Role::Station, Role::Recorder, Role::Custodian];
+    if senders.iter().any(|role| sender.roles.contains(role)) {
         return Ok(());
     }
     let what = format!("bring in recordings of device {}", description.device);
-    Err(role_refused(sender, &what, &[Role::Station], "C1"))
+    Err(role_refused(sender, &what, &senders, "C1"))
 }
 
 fn check_description(description: &Description) -> Result<(), Refusal> {

@@ -153,6 +153,10 @@ pub(crate) fn write_principal(decision: &mut Decision<'_>, command: &RegisterPri
 /// Refuses roles that one person must not hold together (requirements B9). Every other role can be shared by three people: one who
 /// asks, one who approves and one who hands out.
 fn refuse_together(person: &PrincipalId, roles: &[Role]) -> Result<(), Refusal> {
+    if roles.contains(&Role::Console) && roles.len() > 1 {
+        let message = format!("{person} cannot be a console and have another role");
+        return Err(Refusal::new(Reason::RoleNotAllowed, "C5", message, "give the console a certificate of its own"));
+    }
     let apart = [
         (Role::Ops, Act::ViewBegin, "whoever runs the machines never sees footage"),
         (Role::Auditor, Act::ViewBegin, "whoever audits the ledger never sees footage"),

@@ -14,6 +14,7 @@ use crate::{
     },
     registers::{
         decision::{Decision, principal_of},
+        login::{self, LOGINS},
         unit,
     },
 };
@@ -21,7 +22,7 @@ use crate::{
 /// Principals by name.
 pub const PRINCIPALS: Table<PrincipalId, PrincipalRow> = Table::new(1, "principals");
 
-/// The principal that a key belongs to.
+/// The principal that a key belongs to: that of a certificate, or of a login.
 pub const PRINCIPALS_BY_KEY: Table<KeyHash, PrincipalId> = Table::new(2, "principals_by_key");
 
 /// People who leave or have left.
@@ -52,6 +53,12 @@ impl PrincipalRow {
     #[must_use]
     pub fn covers(&self, unit: &UnitId) -> bool {
         self.unit.as_ref().is_none_or(|own| own == unit || self.formers.contains(unit))
+    }
+
+    /// Whether it is a person, and not only a station or a console.
+    #[must_use]
+    pub fn is_person(&self) -> bool {
+        self.roles.iter().any(|role| role.is_person())
     }
 
     /// The role that lets this principal do `act`. Ask only after [`authorize`] for the same act.
@@ -122,12 +129,15 @@ pub fn authorize(rows: &(impl Rows + ?Sized), key: &KeyHash, act: Act) -> Result
 /// The principal whose key this is, revoked ones refused.
 ///
 /// # Errors
-/// [`Stop`] with `UNKNOWN_PRINCIPAL` or `PRINCIPAL_REVOKED`.
+/// [`Stop`] with `UNKNOWN_PRINCIPAL`, `PRINCIPAL_REVOKED` or `LOGIN_ENDED`.
 pub fn identify(rows: &(impl Rows + ?Sized), key: &KeyHash) -> Result<PrincipalRow, Stop> {
     let id = PRINCIPALS_BY_KEY.read(rows, key)?.ok_or_else(|| unknown(key))?;
     let principal = principal(rows, &id)?.ok_or_else(|| unknown(key))?;
     if principal.key != *key {
-        return Err(replaced(&id, key).into());
+        let login = LOGINS.read(rows, key)?.ok_or_else(|| replaced(&id, key))?;
+        if principal.revoked_at.is_some() || !login::stands(rows, &login)? {
+            return Err(login::ended().into());
+        }
     }
     match principal.revoked_at {
         None => Ok(principal),

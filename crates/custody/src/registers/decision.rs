@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_types::{
-    Assent, Cite, ItemId, NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis,
+    Assent, Cite, ItemId, KeyHash, NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis,
     rows::{RowError, Rows},
 };
 
@@ -11,16 +11,22 @@ use crate::{
     base::{
         act::Act,
         clock,
-        cluster::{CLUSTER, ClusterRow},
+        cluster::{CLUSTER, ClusterRow, newest_first},
         context::{Context, Signed},
         record::{Actor, Fact, Record, Stamp, Value},
         step::Stop,
     },
     registers::{
         access::{self, PRINCIPALS_BY_KEY, PrincipalRow},
-        signature::{self, ASSENTS, NEWEST_ASSENT},
+        console::STEPS_THROUGH,
+        login::{LOGINS, LoginRow},
+        passkey::{self, Touch},
+        signature::{self, ASSENTS, NEWEST_ASSENT, SIGNED, SignedRow},
     },
 };
+
+/// The longest assent that a record holds. A longer one lists many items, which the record names anyway.
+const ASSENT_TEXT_BYTES_MAX: usize = 16 << 10;
 
 /// Items and facts that a command names.
 pub(crate) type About = (Vec<ItemId>, BTreeMap<Fact, Value>);
@@ -37,8 +43,12 @@ pub(crate) struct Decision<'a> {
     items: Vec<ItemId>,
     subject: BTreeMap<Fact, Value>,
     pub(crate) records: Vec<Record>,
-    /// The decider's signature, until it is in a record.
-    assent: Option<Signed>,
+    /// The facts of the decider's signature, until they are in a record.
+    assent: BTreeMap<Fact, Value>,
+    /// The caller's login with its key, where a console calls for them.
+    pub(crate) login: Option<(KeyHash, LoginRow)>,
+    /// The signature, where a passkey made it.
+    pub(crate) touch: Option<Touch>,
 }
 
 impl<'a> Decision<'a> {
@@ -59,16 +69,20 @@ impl<'a> Decision<'a> {
         let wall = clock::read(&*rows)?.bounded_wall(context.wall);
         let stamp = stamp_of(&*rows, &context.actor)?;
         let (items, subject, records) = (Vec::new(), BTreeMap::new(), Vec::new());
-        Ok(Self { rows, wall, context, stamp, asked, items, subject, records, assent: None })
+        let login = match stamp.key {
+            Some(key) => LOGINS.read(&*rows, &key)?.map(|login| (key, login)),
+            None => None,
+        };
+        Ok(Self { rows, wall, context, stamp, asked, items, subject, records, assent: BTreeMap::new(), login, touch: None })
     }
 }
 
 impl Decision<'_> {
     /// What takes the decider's signature has it, and it is not one that was used before. Nodes decide nothing of these.
-    pub(crate) fn check_assent(&mut self, asked: Option<Assent>) -> Result<(), Stop> {
+    pub(crate) fn check_assent(&mut self, asked: Option<&Assent>) -> Result<(), Stop> {
         let Some(assent) = asked else { return Ok(()) };
         let principal = self.authorize(self.asked)?;
-        let Some(signed) = &self.context.signed else { return Err(signature::missing(&assent).into()) };
+        let Some(signed) = &self.context.signed else { return Err(signature::missing(assent).into()) };
         let clock = clock::read(&*self.rows)?;
         // A trial's clock was set ahead, the signer's was not.
         let at = signed.signature.at.plus_ms(clock.trial_ms);
@@ -79,7 +93,7 @@ impl Decision<'_> {
             let remedy = "decide again; where the clocks differ by more than an hour, set the one that is wrong";
             return Err(Refusal::new(Reason::AssentMissing, "C5", message, remedy).into());
         }
-        let used = (principal.id, signed.key.clone());
+        let used = (principal.id.clone(), signed.key.clone());
         if ASSENTS.read(&*self.rows, &used)?.is_some() {
             return Err(Refusal::new(
                 Reason::IdempotencyKeyReused,
@@ -91,8 +105,63 @@ impl Decision<'_> {
         }
         ASSENTS.write(self.rows, &used, &self.next_seq());
         NEWEST_ASSENT.write(self.rows, &(), &newest.max(at));
-        self.assent = Some(signed.clone());
+        self.keep_signature(assent, signed)?;
+        if principal.is_person() {
+            let row = SignedRow {
+                by: principal.id,
+                seq: self.next_seq(),
+                at: self.wall,
+                act: self.asked,
+                subject: assent.subject().to_owned(),
+                key: signature::key_of(&signed.signature),
+                console: self.touch.as_ref().map(|touch| touch.console.principal.clone()),
+                disowned: None,
+            };
+            SIGNED.write(self.rows, &(row.by.clone(), newest_first(row.seq.0)), &row);
+        }
         Ok(())
+    }
+
+    /// Keeps a signature for the record. That of a passkey is checked here.
+    fn keep_signature(&mut self, assent: &Assent, signed: &Signed) -> Result<(), Stop> {
+        let Signed { key, signature } = signed;
+        self.assent = BTreeMap::from([
+            (Fact::AssentKey, key.as_str().into()),
+            (Fact::AssentTime, signature.at.into()),
+            (Fact::AssentBy, signature.public_key.as_slice().into()),
+            (Fact::AssentSignature, signature.value.as_slice().into()),
+        ]);
+        let Some(asserted) = &signature.passkey else { return Ok(()) };
+        let caller = self.stamp.key.ok_or_else(passkey::unknown)?;
+        let (touch, seq) = (passkey::check(&*self.rows, &caller, assent, signed)?, self.next_seq());
+        self.assent.insert(Fact::AssentAuthenticator, asserted.authenticator.as_slice().into());
+        self.assent.insert(Fact::AssentClient, asserted.client.as_slice().into());
+        if touch.text.len() <= ASSENT_TEXT_BYTES_MAX || !signature::LONG_ASSENTS.contains(&self.asked) {
+            self.assent.insert(Fact::AssentText, touch.text.as_bytes().into());
+        }
+        if passkey::note_use(self.rows, &touch, self.wall, seq)? {
+            self.assent.insert(Fact::KeyFinding, passkey::MAYBE_COPIED.into());
+        }
+        self.touch = Some(touch);
+        Ok(())
+    }
+
+    /// The signature of a command that only a passkey can sign.
+    pub(crate) fn touched(&self) -> Result<Touch, Refusal> {
+        self.touch.clone().ok_or_else(passkey::unknown)
+    }
+
+    /// Notes through which console this step was taken, if through any.
+    pub(crate) fn note_console(&mut self) {
+        if let Some((_, login)) = &self.login {
+            let console = self.touch.as_ref().map_or(&login.console, |touch| &touch.console);
+            STEPS_THROUGH.write(self.rows, &self.context.next_seq, console);
+        }
+    }
+
+    /// The fact that names the console, where one calls for a person.
+    fn console_fact(&self) -> Option<(Fact, Value)> {
+        self.login.as_ref().map(|(_, login)| (Fact::Console, Value::from(&login.console.principal)))
     }
 
     /// The principal that asks, where the table lets it do `act`.
@@ -159,12 +228,8 @@ impl Decision<'_> {
         mut facts: BTreeMap<Fact, Value>,
     ) -> RecordSeq {
         // The first record of a decision is the decision's own.
-        if let Some(Signed { key, signature }) = self.assent.take() {
-            facts.insert(Fact::AssentKey, key.as_str().into());
-            facts.insert(Fact::AssentTime, signature.at.into());
-            facts.insert(Fact::AssentBy, signature.public_key.as_slice().into());
-            facts.insert(Fact::AssentSignature, signature.value.as_slice().into());
-        }
+        facts.append(&mut self.assent);
+        facts.extend(self.console_fact());
         let seq = self.next_seq();
         self.records.push(Record {
             wall: self.wall,
@@ -219,6 +284,7 @@ impl Decision<'_> {
             return None;
         }
         let mut facts = self.subject.clone();
+        facts.extend(self.console_fact());
         facts.insert(Fact::Message, refusal.message.as_str().into());
         Some(Record {
             wall: self.wall,
@@ -240,7 +306,7 @@ fn stamp_of(rows: &dyn Rows, actor: &Actor) -> Result<Stamp, RowError> {
 }
 
 /// The principal that a key belongs to, revoked or not.
-pub(crate) fn principal_of(rows: &dyn Rows, key: &strongroom_types::KeyHash) -> Result<Option<PrincipalId>, RowError> {
+pub(crate) fn principal_of(rows: &dyn Rows, key: &KeyHash) -> Result<Option<PrincipalId>, RowError> {
     PRINCIPALS_BY_KEY.read(rows, key)
 }
 

@@ -1,19 +1,57 @@
 //! Checks the signature of a person who decides: it must be theirs, and it must be new.
 
 use aws_lc_rs::signature::{
-    ECDSA_P256_SHA256_ASN1, ECDSA_P384_SHA384_ASN1, ED25519, UnparsedPublicKey, VerificationAlgorithm,
+    ECDSA_P256_SHA256_ASN1, ECDSA_P384_SHA384_ASN1, ED25519, RSA_PKCS1_2048_8192_SHA256, UnparsedPublicKey, VerificationAlgorithm,
 };
 use strongroom_types::{
     Assent, IdempotencyKey, KeyHash, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, rows::Table,
 };
 
-use crate::base::{check, clock::ClockRow, context::Signature};
+use crate::base::{act::Act, check, clock::ClockRow, context::Signature};
 
 /// Assents that were used, by whose and the call's key, with the record of the decision: none counts twice.
 pub const ASSENTS: Table<(PrincipalId, IdempotencyKey), RecordSeq> = Table::new(89, "assents");
 
 /// The latest time at which an assent that counted was made.
 pub const NEWEST_ASSENT: Table<(), UnixMillis> = Table::new(95, "newest_assent");
+
+/// What was signed in each person's name, newest first. Logins are left out.
+pub const SIGNED: Table<(PrincipalId, u64), SignedRow> = Table::new(120, "signed");
+
+/// What people say that they did not sign, newest first by the record of saying so.
+pub const DISOWNED: Table<u64, SignedRow> = Table::new(121, "disowned");
+
+/// A decision that was signed.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct SignedRow {
+    /// In whose name.
+    #[n(0)]
+    pub by: PrincipalId,
+    /// Its record.
+    #[n(1)]
+    pub seq: RecordSeq,
+    /// When it counted.
+    #[n(2)]
+    pub at: UnixMillis,
+    /// What was decided.
+    #[n(3)]
+    pub act: Act,
+    /// What it is about, such as `REQ-7`.
+    #[n(4)]
+    pub subject: String,
+    /// The key that signed.
+    #[n(5)]
+    pub key: KeyHash,
+    /// Where a passkey signed it.
+    #[n(6)]
+    pub console: Option<PrincipalId>,
+    /// The record in which the person said that they did not sign it.
+    #[n(7)]
+    pub disowned: Option<RecordSeq>,
+}
+
+/// Acts whose assent lists items, and may be too long for a record to hold it.
+pub(crate) const LONG_ASSENTS: [Act; 2] = [Act::RequestApprove, Act::DisposalApprove];
 
 /// An assent is good for an hour either way, so that clocks need not agree to the minute.
 const ASSENT_MS_MAX: i64 = 3600 * 1000;
@@ -37,6 +75,15 @@ const ALGORITHMS: [(&[u8], &dyn VerificationAlgorithm); 3] = [
     (&[0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00], &ED25519),
 ];
 
+/// The same for RSA with 2048 bits, which Windows Hello uses on older machines. Only passkeys may be of this kind.
+const RSA_2048: (&[u8], &dyn VerificationAlgorithm) = (
+    &[
+        0x30, 0x82, 0x01, 0x22, 0x30, 0x0d, 0x06, 0x09, 0x2a, 0x86, 0x48, 0x86, 0xf7, 0x0d, 0x01, 0x01, 0x01, 0x05,
+        0x00, 0x03, 0x82, 0x01, 0x0f, 0x00,
+    ],
+    &RSA_PKCS1_2048_8192_SHA256,
+);
+
 /// Whether a key, as SubjectPublicKeyInfo in DER, is of a kind that decisions can be signed with.
 #[must_use]
 pub fn can_sign(key: &[u8]) -> bool {
@@ -46,11 +93,25 @@ pub fn can_sign(key: &[u8]) -> bool {
 /// Whether a signature is that of the key with this hash over a text.
 #[must_use]
 pub fn is_signed(key: &KeyHash, text: &str, signature: &Signature) -> bool {
+    key_of(signature) == *key && verifies(&ALGORITHMS, text.as_bytes(), signature)
+}
+
+/// Whether a passkey's signature (ES256, EdDSA or RS256) is over `message`.
+pub(crate) fn is_asserted(message: &[u8], signature: &Signature) -> bool {
+    let [p256, _, ed25519] = ALGORITHMS;
+    verifies(&[p256, ed25519, RSA_2048], message, signature)
+}
+
+/// The hash of the key that a signature names.
+#[must_use]
+pub fn key_of(signature: &Signature) -> KeyHash {
+    KeyHash::new(check::sha256(&signature.public_key))
+}
+
+fn verifies(kinds: &[(&[u8], &'static dyn VerificationAlgorithm)], message: &[u8], signature: &Signature) -> bool {
     let spki: &[u8] = &signature.public_key;
-    let known = ALGORITHMS.iter().find_map(|(prefix, algorithm)| Some((spki.strip_prefix(*prefix)?, *algorithm)));
-    let Some((public_key, algorithm)) = known else { return false };
-    check::sha256(spki) == *key.as_bytes()
-        && UnparsedPublicKey::new(algorithm, public_key).verify(text.as_bytes(), &signature.value).is_ok()
+    let known = kinds.iter().find_map(|(prefix, algorithm)| Some((spki.strip_prefix(*prefix)?, *algorithm)));
+    known.is_some_and(|(key, algorithm)| UnparsedPublicKey::new(algorithm, key).verify(message, &signature.value).is_ok())
 }
 
 /// Whether an assent was made about now, by the voters' wall clocks or by compliance time. One of them is enough, so
@@ -96,6 +157,7 @@ mod tests {
             public_key: spki.as_ref().to_vec().into(),
             value: value.as_ref().to_vec().into(),
             at: UnixMillis(0),
+            passkey: None,
         }
     }
 
@@ -103,7 +165,7 @@ mod tests {
         let pair = Ed25519KeyPair::generate().expect("a key");
         let spki: PublicKeyX509Der<'_> = pair.public_key().as_der().expect("encodes");
         let value = pair.sign(text.as_bytes()).as_ref().to_vec();
-        Signature { public_key: spki.as_ref().to_vec().into(), value: value.into(), at: UnixMillis(0) }
+        Signature { public_key: spki.as_ref().to_vec().into(), value: value.into(), at: UnixMillis(0), passkey: None }
     }
 
     fn hash(signature: &Signature) -> KeyHash {
@@ -147,7 +209,7 @@ mod tests {
                 }
             }
         }
-        let none = Signature { public_key: Vec::new().into(), value: Vec::new().into(), at: UnixMillis(0) };
+        let none = Signature { public_key: Vec::new().into(), value: Vec::new().into(), at: UnixMillis(0), passkey: None };
         assert!(!is_signed(&hash(&none), text, &none), "no key at all");
     }
 }

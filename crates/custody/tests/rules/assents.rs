@@ -54,6 +54,11 @@ fn what_is_signed_is_what_ends_retention_opens_footage_or_says_who_may() {
         Act::QuarantineRelease,
         Act::StrayAdopt,
         Act::StrayDispose,
+        Act::ConsoleSet,
+        Act::LoginOpen,
+        Act::PasskeyInvite,
+        Act::PasskeyOffer,
+        Act::PasskeyRegister,
     ];
     let known: BTreeSet<_> = expected.map(Act::name).into_iter().collect();
     assert!(acts.is_subset(&known), "{acts:?}");

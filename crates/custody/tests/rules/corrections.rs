@@ -17,11 +17,11 @@ use crate::{
     holds::on_items,
 };
 
-fn propose(mistake: Mistake) -> Command {
+pub(crate) fn propose(mistake: Mistake) -> Command {
     Command::ProposeCorrection(ProposeCorrection { mistake, reason: "a wrong line".to_owned() })
 }
 
-fn approve(number: u64) -> Command {
+pub(crate) fn approve(number: u64) -> Command {
     Command::ApproveCorrection(ApproveCorrection { correction: CorrectionId(number) })
 }
 
@@ -42,7 +42,7 @@ fn far() -> UnixMillis {
 }
 
 /// Item 1 extended, triggered and bound to an archived case by mistake, with the four corrections of that.
-fn mistaken() -> (Cluster, [Mistake; 4]) {
+pub(crate) fn mistaken() -> (Cluster, [Mistake; 4]) {
     let mut cluster = with_case();
     let extend = ExtendItem { item: item(1), until: far(), reason: "typing".to_owned() };
     let extension = recorded(cluster.done("legal", Command::ExtendItem(extend)));

@@ -77,7 +77,7 @@ pub(crate) fn key(name: &str) -> KeyHash {
 
 /// The caller's signature over whatever they decide, as the composition above would have verified it.
 pub(crate) fn signed(seq: RecordSeq, at: UnixMillis) -> Signed {
-    let signature = Signature { public_key: vec![0x30].into(), value: vec![0x31].into(), at };
+    let signature = Signature { public_key: vec![0x30].into(), value: vec![0x31].into(), at, passkey: None };
     Signed { key: id(&format!("k{}", seq.0)), signature }
 }
 
@@ -504,6 +504,8 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
         | (Command::EndSession(_), Answer::Recorded(seq)) => usize::from(*seq >= next_seq),
         // What is handed out may be held by the same entry 复制留存.
         (Command::BeginSession(_), _) => records.len().min(2),
+        // The matter is withdrawn and the passkey revoked, where that is possible.
+        (Command::DisownAssent(_), _) => records.len().clamp(1, 3),
         _ => 1,
     };
     assert_eq!(records.len(), count, "{command:?}: {records:?}");
@@ -535,6 +537,7 @@ fn check_stamp(actor: &Actor, record: &Record) {
     let stamp = &record.stamp;
     match actor {
         Actor::Node(node) => assert_eq!(stamp.node, Some(*node)),
+        Actor::Client(key) if record.facts.contains_key(&Fact::Console) => assert_eq!(stamp.key, Some(*key)),
         Actor::Client(key) => {
             assert_eq!((stamp.key, stamp.node), (Some(*key), None));
             let known: Option<&PrincipalId> = stamp.principal.as_ref();
@@ -548,6 +551,14 @@ fn check_stamp(actor: &Actor, record: &Record) {
 fn act_of(command: &Command) -> Act {
     match command {
         Command::OpenUpload(_) => Act::UploadOpen,
+        Command::SetConsoles(_) => Act::ConsoleSet,
+        Command::OpenLogin(_) => Act::LoginOpen,
+        Command::CloseLogin(_) => Act::LoginClose,
+        Command::InvitePasskey(_) => Act::PasskeyInvite,
+        Command::OfferPasskey(_) => Act::PasskeyOffer,
+        Command::RegisterPasskey(_) => Act::PasskeyRegister,
+        Command::RevokePasskey(_) => Act::PasskeyRevoke,
+        Command::DisownAssent(_) => Act::AssentDisown,
         Command::ResumeUpload(_) => Act::UploadResume,
         Command::CommitProgress(_) => Act::UploadProgress,
         Command::Seal(_) | Command::SealOriginal(_) => Act::ItemSeal,
@@ -800,6 +811,9 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         Command::GiveList(give) => give.items.clone(),
         Command::ProposeUnitChange(_) | Command::ApproveUnitChange(_) | Command::WithdrawUnitChange(_) => Vec::new(),
         Command::OfferCase(_) | Command::AnswerCase(_) => Vec::new(),
+        Command::SetConsoles(_) | Command::OpenLogin(_) | Command::CloseLogin(_) => Vec::new(),
+        Command::InvitePasskey(_) | Command::OfferPasskey(_) | Command::RegisterPasskey(_) => Vec::new(),
+        Command::RevokePasskey(_) | Command::DisownAssent(_) => Vec::new(),
         Command::LeavePrincipal(_) | Command::StayPrincipal(_) => Vec::new(),
         Command::RecordDraw(_) | Command::CommitDraw(_) | Command::RevealDraw(_) => Vec::new(),
         Command::EnterConsequence(enter) => match enter.about {

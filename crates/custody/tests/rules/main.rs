@@ -41,6 +41,7 @@ mod articles;
 mod asking;
 mod assents;
 mod mandates;
+mod passkeys;
 mod people;
 mod viewlists;
 

@@ -90,7 +90,7 @@ fn step(step: RemovalStep) -> Command {
     Command::StepRemoval(StepRemoval { removal: REMOVAL, step })
 }
 
-fn approve() -> Command {
+pub(crate) fn approve() -> Command {
     step(RemovalStep::Approve)
 }
 
@@ -158,6 +158,12 @@ fn suspected() -> Cluster {
     for number in 1..=2 {
         cluster.done("secrecy", restrict(number, RestrictionKind::SuspectedSecret));
     }
+    cluster
+}
+
+pub(crate) fn proposed() -> Cluster {
+    let mut cluster = suspected();
+    cluster.done("legal", propose(&[1]));
     cluster
 }
 

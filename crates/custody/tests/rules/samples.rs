@@ -52,6 +52,8 @@ use strongroom_custody::{
         leave::{LeavePrincipal, StayPrincipal},
         machines::{ChangeMachine, MachineChange},
         plans::{ApplyPlan, PlannedChange, PlannedClass},
+        disown::DisownAssent,
+        enrolment::{InvitePasskey, OfferPasskey, RegisterPasskey, RevokePasskey},
         proposal::{ApproveProfile, ProposeProfile, WithdrawProfile},
         register::{AddDevice, AddUnit, NoteRefusal, RegisterPrincipal, RevokePrincipal, RotatePrincipal},
         restore::{RestoreCluster, RestoreNow, RestoreOrder, RestorePlan, ReturnNode, ShownRecord},
@@ -62,6 +64,8 @@ use strongroom_custody::{
         voters::{ApproveVoter, ProposeVoter, VotersNow, WithdrawVoter},
     },
     registers::backups::{BeginBackup, FinishBackup, ForgetFolder},
+    registers::console::{Console, SetConsoles},
+    registers::login::{CloseLogin, OpenLogin},
     registers::equipment::{DeviceAsset, DeviceType},
     request::{
         ApproveRequest, RejectRequest, RevokeRequest, WithdrawRequest,
@@ -75,7 +79,7 @@ use strongroom_custody::{
 };
 use strongroom_types::{
     BatchId, ChunkIndex, CorrectionId, DiskId, DrawCommitment, DrawId, DrawShare, EraseList, EraseTarget, KeyHash,
-    NodeId, PlacementEpoch, Reason, RecordSeq, Refusal, RemovalId, RequestId, Role, ShardIndex, StraySlot, TreeHash,
+    NodeId, PlacementEpoch, Reason, RecordSeq, Refusal, RemovalId, RequestId, Role, Sha256Digest, ShardIndex, StraySlot, TreeHash,
     UnixMillis, VolumeId,
 };
 
@@ -97,6 +101,23 @@ pub(crate) fn of_clients() -> Vec<Command> {
         Command::ResumeUpload(ResumeUpload { item: item(8), gateway: GATEWAY }),
         Command::Seal(Seal { item: item(8), size_bytes: 7, blake3: Some(end(7).blake3), sha256: None }),
         Command::SealOriginal(SealOriginal { end: end(1000), ..small(9, "U1") }),
+        Command::SetConsoles(SetConsoles {
+            rp_id: "jlzx.example".to_owned(),
+            consoles: vec![Console { principal: id("console"), origin: "https://jlzx.example".to_owned() }],
+        }),
+        Command::OpenLogin(OpenLogin { token: Sha256Digest::new([1; 32]) }),
+        Command::CloseLogin(CloseLogin {}),
+        Command::InvitePasskey(InvitePasskey { person: id("legal"), code: Sha256Digest::new([2; 32]) }),
+        Command::OfferPasskey(OfferPasskey {
+            person: id("legal"),
+            code: Sha256Digest::new([2; 32]),
+            public_key: vec![3].into(),
+            credential: vec![4].into(),
+            name: "USB".to_owned(),
+        }),
+        Command::RegisterPasskey(RegisterPasskey { person: id("legal"), key: key("passkey") }),
+        Command::RevokePasskey(RevokePasskey { key: key("passkey"), reason: "丢失".to_owned() }),
+        Command::DisownAssent(DisownAssent { assent: RecordSeq(3), reason: "非本人".to_owned() }),
         Command::LabelActivity(LabelActivity {
             activity: id("A-7"),
             name: "place".to_owned(),
@@ -707,7 +728,7 @@ pub(crate) fn of_nodes() -> Vec<Command> {
 }
 
 /// Number that a command is stored under.
-pub(crate) const fn number(command: &Command) -> u8 {
+pub(crate) const fn number(command: &Command) -> u16 {
     match command {
         Command::OpenUpload(_) => 0,
         Command::ResumeUpload(_) => 1,
@@ -830,6 +851,14 @@ pub(crate) const fn number(command: &Command) -> u8 {
         Command::ApplyPlan(_) => 223,
         Command::RestoreCluster(_) => 215,
         Command::ReturnNode(_) => 216,
+        Command::SetConsoles(_) => 300,
+        Command::OpenLogin(_) => 301,
+        Command::CloseLogin(_) => 302,
+        Command::InvitePasskey(_) => 303,
+        Command::OfferPasskey(_) => 304,
+        Command::RegisterPasskey(_) => 305,
+        Command::RevokePasskey(_) => 306,
+        Command::DisownAssent(_) => 307,
         Command::SealDevice(_) => 140,
         Command::ProposeRemoval(_) => 141,
         Command::StepRemoval(_) => 142,
@@ -869,7 +898,7 @@ fn there_is_a_sample_of_every_command() {
             .chain(215..=216)
             .chain([223])
             .chain(230..=234)
-            .chain(240..=245)
+            .chain(240..=245).chain(300..=307)
             .collect::<Vec<_>>()
     );
 }

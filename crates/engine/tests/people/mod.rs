@@ -43,7 +43,7 @@ pub(crate) fn sign(role: Role, text: &str, at: UnixMillis) -> Signature {
 /// What is signed with any key.
 pub(crate) fn sign_with(number: u8, text: &str, at: UnixMillis) -> Signature {
     let value = pair(number).sign(text.as_bytes()).as_ref().to_vec();
-    Signature { public_key: public_key(number).into(), value: value.into(), at }
+    Signature { public_key: public_key(number).into(), value: value.into(), at, passkey: None }
 }
 
 /// The call's idempotency, with its caller's signature where they decide something. Where none was given, `fresh` names one.

@@ -26,6 +26,7 @@ use super::export::{HeadLine, RecordLine, RowsLine};
 use crate::failure::Failure;
 use crate::receipts;
 use crate::session::Globals;
+use crate::shown::or_empty;
 
 /// What to recompute from.
 #[derive(Debug, Args)]
@@ -51,6 +52,7 @@ struct Found {
     records: u64,
     digests: Vec<Compared>,
     rows: u64,
+    passkey_signatures: usize,
     compared: Option<u64>,
     checkpoint: u64,
     trusted: bool,
@@ -72,6 +74,7 @@ impl Recompute {
                 ("checkpoint", format!("{} ({trust})", found.checkpoint)),
                 ("digests", found.digests.len().to_string()),
                 ("rows", found.rows.to_string()),
+                ("passkey signatures", or_empty(Some(found.passkey_signatures).filter(|count| *count > 0))),
                 ("rows compared", found.compared.map_or_else(String::new, |count| count.to_string())),
             ]);
             page.line(output.pick(
@@ -121,6 +124,7 @@ fn recompute(records: &Path, rows: Option<&Path>, policy: Option<&str>) -> Resul
     Ok(Found {
         records: audit.next,
         rows: audit.replay.sum().rows,
+        passkey_signatures: audit.replay.passkeys().verified(),
         compared,
         checkpoint: audit.head.size,
         trusted: audit.trusted,
@@ -263,6 +267,7 @@ fn told(found: &Found) -> Value {
         "trust": if found.trusted { "trusted" } else { "self-consistent" },
         "digests": digests.collect::<Vec<_>>(),
         "rows": found.rows,
+        "passkey_signatures": found.passkey_signatures,
         "rows_compared": found.compared,
     })
 }

@@ -1,0 +1,135 @@
+//! `strongroom passkey`: the keys with which people log in and sign in a browser, and the consoles where they may.
+
+use bytes::Bytes;
+use clap::Subcommand;
+use serde_json::json;
+use strongroom_client::{Client, invitation_code};
+use strongroom_proto::identity::{
+    self as wire, Console, InvitePasskeyRequest, ListPasskeysRequest, RegisterPasskeyRequest, RevokePasskeyRequest,
+    SetConsolesRequest, ShowConsolesRequest,
+};
+use strongroom_types::PrincipalId;
+
+use crate::failure::Failure;
+use crate::json;
+use crate::session::{Globals, Usual};
+use crate::shown::{done, or_empty};
+
+/// What can be done with passkeys.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Passkey {
+    /// Gives a code with which a person offers one passkey at a console, within ten minutes
+    Invite {
+        /// Who
+        principal: PrincipalId,
+    },
+    /// Registers the passkey that a person has offered
+    Register {
+        /// Who
+        principal: PrincipalId,
+        /// The check code of the passkey: eight characters
+        #[arg(value_name = "CHECK")]
+        check: String,
+    },
+    /// Ends a passkey and its logins at once
+    Revoke {
+        /// Who
+        principal: PrincipalId,
+        /// The check code of the passkey: eight characters
+        #[arg(value_name = "CHECK")]
+        check: String,
+        /// Why
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+    },
+    /// The passkeys of one person, or all that you may see
+    List {
+        /// Who
+        principal: Option<PrincipalId>,
+    },
+    /// The addresses of the consoles
+    Consoles,
+    /// Lists the addresses of all consoles; in force when the security officer and the head have both said the same
+    SetConsoles {
+        /// The host name that passkeys are made for; another one makes every passkey useless
+        #[arg(long, value_name = "NAME")]
+        rp_id: String,
+        /// The principal of a console and its address; say it again for each
+        #[arg(long = "console", value_name = "NAME=ORIGIN")]
+        consoles: Vec<String>,
+    },
+}
+
+impl Passkey {
+    pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
+        let client = globals.client(Usual::Security)?;
+        match self {
+            Self::Invite { principal } => {
+                let (principal_id, code) = (principal.to_string(), invitation_code());
+                let request = InvitePasskeyRequest { principal_id, code: code.clone(), ..Default::default() };
+                let record = client.decide(request).await?.record_seq;
+                let told = json!({ "person": principal.as_str(), "invitation": code, "record": record });
+                globals.output().thing(&told, &["person", "invitation", "record"])
+            }
+            Self::Register { principal, check } => {
+                let (principal_id, key_hash) = (principal.to_string(), find(&client, &principal, &check).await?);
+                let request = RegisterPasskeyRequest { principal_id, key_hash, ..Default::default() };
+                done(globals, "person", principal, client.decide(request).await?.record_seq)
+            }
+            Self::Revoke { principal, check, reason } => {
+                let key_hash = find(&client, &principal, &check).await?;
+                let request = RevokePasskeyRequest { key_hash, reason, ..Default::default() };
+                done(globals, "person", principal, client.ask(request).await?.record_seq)
+            }
+            Self::List { principal } => {
+                let listed = client.ask(ListPasskeysRequest { principal_id: or_empty(principal) }).await?.passkeys;
+                let told = |passkey: &wire::Passkey| {
+                    let mut told = json::of(passkey);
+                    told["check_code"] = hex::encode(passkey.key_hash.get(..4).unwrap_or_default()).into();
+                    told
+                };
+                let columns = ["person=principal", "check code", "name", "passkey.state", "when=at", "finding", "record"];
+                globals.output().things(&listed.iter().map(told).collect::<Vec<_>>(), &columns)
+            }
+            Self::Consoles => show_consoles(globals, &client).await,
+            Self::SetConsoles { rp_id, consoles } => {
+                let consoles = consoles.iter().map(|said| console(said)).collect::<Result<_, _>>()?;
+                client.decide(SetConsolesRequest { rp_id, consoles, ..Default::default() }).await?;
+                show_consoles(globals, &client).await
+            }
+        }
+    }
+}
+
+/// The one passkey of a person whose hash begins with the check code.
+async fn find(client: &Client, person: &PrincipalId, check: &str) -> Result<Bytes, Failure> {
+    let check = check.replace([' ', '-'], "").to_lowercase();
+    let mut listed = client.ask(ListPasskeysRequest { principal_id: person.to_string() }).await?.passkeys;
+    listed.retain(|passkey| check.len() >= 8 && hex::encode(&passkey.key_hash).starts_with(&check));
+    match listed.as_slice() {
+        [only] => Ok(only.key_hash.clone()),
+        _ => Err(Failure::failed(format!("this check code does not name exactly one passkey of {person}"))
+            .hint("read it again from the person's screen; if it still differs, do not register the passkey")),
+    }
+}
+
+fn console(said: &str) -> Result<Console, Failure> {
+    let parts = said.split_once('=');
+    let (principal, origin) = parts.ok_or_else(|| Failure::usage("a console is given as `NAME=https://HOST`"))?;
+    Ok(Console { principal_id: principal.to_owned(), origin: origin.to_owned() })
+}
+
+async fn show_consoles(globals: &Globals, client: &Client) -> Result<(), Failure> {
+    let told = json::of(&client.ask(ShowConsolesRequest {}).await?);
+    let columns = ["console=principal", "address=origin"];
+    globals.output().show(&told, |page| {
+        page.thing(&told, &["rp id=rp"]);
+        page.things(&told["consoles"], &columns);
+        if let Some(by) = told["proposed_by"].as_str() {
+            page.line("");
+            page.tell(format!("{by} has signed this list; it is in force when the other office signs the same"));
+            page.thing(&told, &["rp id=proposed_rp"]);
+            page.things(&told["proposed_consoles"], &columns);
+        }
+    })
+}

@@ -1,0 +1,165 @@
+//! What a console needs to call for people: their logins, the text of a decision, and sending what a passkey signed.
+
+use std::time::Duration;
+
+use futures::{StreamExt as _, future::BoxFuture, stream::FuturesUnordered};
+use prost::Message as _;
+use sha2::{Digest as _, Sha256};
+use strongroom_proto::{
+    PASSKEY_HEADER,
+    identity::{Assertion, OpenLoginRequest, PlanSigningRequest, PlanSigningResponse, WhoAmIRequest},
+    rpc::Call,
+};
+use strongroom_types::{Assent, ErrorKind, IdempotencyKey, Sha256Digest};
+use tonic::metadata::MetadataValue;
+
+use crate::{call::Client, decision::Signable, error::ClientError};
+
+/// Nodes that are asked for the text of a decision at one time.
+const ASKED_AT_ONCE: usize = 4;
+/// How long each of them is tried.
+const NODE_PATIENCE: Duration = Duration::from_secs(8);
+
+/// The secret of a login. It counts only together with the certificate of the console that opened the login.
+#[derive(Clone, PartialEq, Eq, Hash)]
+pub struct LoginToken([u8; 32]);
+
+impl LoginToken {
+    /// Draws a new one.
+    #[must_use]
+    pub fn draw() -> Self {
+        Self(rand::random())
+    }
+
+    /// The token with these bytes.
+    #[must_use]
+    pub const fn new(bytes: [u8; 32]) -> Self {
+        Self(bytes)
+    }
+
+    /// Its bytes, for a cookie.
+    #[must_use]
+    pub const fn as_bytes(&self) -> &[u8; 32] {
+        &self.0
+    }
+
+    /// The decision that opens its login.
+    #[must_use]
+    pub fn opening(&self) -> OpenLoginRequest {
+        let token_sha256 = Sha256Digest::new(Sha256::digest(self.0).into()).into();
+        OpenLoginRequest { token_sha256, ..Default::default() }
+    }
+}
+
+impl std::fmt::Debug for LoginToken {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("LoginToken").finish_non_exhaustive()
+    }
+}
+
+/// Draws the twelve digits of an invitation.
+#[must_use]
+pub fn invitation_code() -> String {
+    format!("{:012}", rand::random_range(0..1_000_000_000_000_u64))
+}
+
+/// The text of a decision, and the nodes that agree on it.
+#[derive(Clone, Debug)]
+pub struct Agreed {
+    /// What is signed.
+    pub assent: Assent,
+    /// At least two, unless the client knows only one node. They are of two districts if two districts answer.
+    pub witnesses: Vec<Witness>,
+}
+
+/// A node that was asked for the text of a decision.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Witness {
+    /// Its name.
+    pub node: String,
+    /// Its district.
+    pub district: String,
+}
+
+type Asking<'a> = dyn Fn(Client) -> BoxFuture<'a, Result<Assent, ClientError>> + Send + Sync + 'a;
+
+impl Client {
+    /// The text that decides `request`, as two nodes tell it. Nothing is decided.
+    ///
+    /// # Errors
+    /// [`ClientError`], also where nodes disagree, or only one of several answers.
+    pub async fn assent_of<Q: Signable>(&self, request: &Q) -> Result<Agreed, ClientError> {
+        self.agreed(&|node| Box::pin(async move { request.assent_by(&node).await })).await
+    }
+
+    async fn agreed(&self, ask: &Asking<'_>) -> Result<Agreed, ClientError> {
+        let mut nodes = self.each_node(NODE_PATIENCE).into_iter();
+        let mut asked = FuturesUnordered::new();
+        let (mut agreed, mut failure) = (None::<Agreed>, None);
+        loop {
+            while asked.len() < ASKED_AT_ONCE
+                && let Some(node) = nodes.next()
+            {
+                asked.push(witnessed(node.clone(), ask(node)));
+            }
+            let (assent, witness) = match asked.next().await {
+                None => break,
+                Some(Ok(told)) => told,
+                Some(Err(ClientError::Refused(refusal)))
+                    if matches!(refusal.reason.kind(), ErrorKind::RefusedByPolicy | ErrorKind::FixYourRequest) =>
+                {
+                    return Err(ClientError::Refused(refusal));
+                }
+                Some(Err(error)) => {
+                    failure = Some(error);
+                    continue;
+                }
+            };
+            let so_far = agreed.get_or_insert_with(|| Agreed { assent: assent.clone(), witnesses: Vec::new() });
+            if so_far.assent != assent {
+                return Err(ClientError::protocol("two nodes disagree on what is to be signed"));
+            }
+            if so_far.witnesses.iter().all(|other| other.node != witness.node) {
+                so_far.witnesses.push(witness);
+            }
+            if so_far.witnesses.windows(2).any(|pair| pair[0].district != pair[1].district) {
+                break;
+            }
+        }
+        let agreed = agreed.filter(|agreed| agreed.witnesses.len() > 1 || failure.is_none());
+        agreed.ok_or_else(|| failure.expect("a context names a node, which has answered or failed"))
+    }
+
+    /// Whether the caller can sign `assent` where they are, and at which consoles it can be signed.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn plan_signing(&self, assent: &Assent) -> Result<PlanSigningResponse, ClientError> {
+        let (act, subject) = (assent.act().to_owned(), assent.subject().to_owned());
+        self.ask(PlanSigningRequest { act, subject, roles: assent.roles() }).await
+    }
+
+    /// Sends a decision that a passkey has signed. The signed text named `key` and the time in `assertion`.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn send_signed<Q: Call>(
+        &self,
+        mut request: Q,
+        key: &IdempotencyKey,
+        assertion: &Assertion,
+    ) -> Result<Q::Answer, ClientError> {
+        if let Some(own) = request.idempotency_key() {
+            *own = key.to_string();
+        }
+        self.call(request, Some((PASSKEY_HEADER, MetadataValue::from_bytes(&assertion.encode_to_vec())))).await
+    }
+}
+
+async fn witnessed(
+    node: Client,
+    assent: BoxFuture<'_, Result<Assent, ClientError>>,
+) -> Result<(Assent, Witness), ClientError> {
+    let told = node.ask(WhoAmIRequest {}).await?;
+    Ok((assent.await?, Witness { node: told.node, district: told.district }))
+}

@@ -1,0 +1,111 @@
+//! Checks from records alone what passkeys signed: the signature, whose key it was at that place in the ledger, and that
+//! the text which was signed is about what the record says.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strongroom_types::{ClusterId, PrincipalId};
+
+use crate::{
+    base::{
+        act::Act,
+        context::{Asserted, Signature},
+        record::{Fact, Record},
+    },
+    registers::{assertion, console::TRIAL_RP_ID, signature},
+};
+
+/// Lines of an assent, and the facts of its record that say the same.
+const SAID_TWICE: [(&str, Fact); 7] = [
+    ("request", Fact::Request),
+    ("batch", Fact::Batch),
+    ("removal", Fact::Removal),
+    ("hold", Fact::Hold),
+    ("case", Fact::Case),
+    ("principal", Fact::Principal),
+    ("public-key", Fact::Key),
+];
+
+/// What the records so far say about passkeys.
+#[derive(Clone, Debug, Default)]
+pub struct Passkeys {
+    cluster: Option<ClusterId>,
+    rp_id: Option<String>,
+    /// The owner of each key that counts.
+    owners: BTreeMap<Vec<u8>, String>,
+    /// Those that were signed: none counts twice.
+    challenges: BTreeSet<String>,
+}
+
+impl Passkeys {
+    /// How many signatures were verified.
+    #[must_use]
+    pub fn verified(&self) -> usize {
+        self.challenges.len()
+    }
+
+    /// Follows the record of something that was done.
+    pub(super) fn follow(&mut self, record: &Record) -> Result<(), String> {
+        if record.facts.contains_key(&Fact::AssentClient) {
+            self.verify(record)?;
+        }
+        let key = || record.bytes(Fact::Key).unwrap_or_default();
+        match record.act {
+            Act::ClusterCreate => self.cluster = record.bytes(Fact::Cluster).and_then(|id| id.try_into().ok()),
+            Act::ConsoleSet if record.text(Fact::State) == Some("approved") => {
+                self.rp_id = record.text(Fact::RpId).map(str::to_owned);
+            }
+            Act::PasskeyRegister => {
+                self.owners.insert(key().to_vec(), record.text(Fact::Principal).unwrap_or_default().to_owned());
+            }
+            Act::PasskeyRevoke => drop(self.owners.remove(key())),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn verify(&mut self, record: &Record) -> Result<(), String> {
+        let bytes = |fact| record.bytes(fact).unwrap_or_default().to_vec().into();
+        let asserted = Asserted { authenticator: bytes(Fact::AssentAuthenticator), client: bytes(Fact::AssentClient) };
+        let signature = Signature {
+            public_key: bytes(Fact::AssentBy),
+            value: bytes(Fact::AssentSignature),
+            at: record.time(Fact::AssentTime).unwrap_or_default(),
+            passkey: Some(Box::new(asserted)),
+        };
+        let rp_id = self.rp_id.as_deref().unwrap_or(TRIAL_RP_ID);
+        let verified = assertion::verify(rp_id, &signature).map_err(|refusal| refusal.message)?;
+        if !self.is_owned(record, signature::key_of(&signature).as_bytes()) {
+            return Err("this passkey is not registered, was revoked, or is somebody else's".to_owned());
+        }
+        let fits = match record.bytes(Fact::AssentText) {
+            Some(text) => verified.is_over(text) && self.fits(record, text),
+            None => signature::LONG_ASSENTS.contains(&record.act),
+        };
+        if !fits || !self.challenges.insert(verified.challenge.to_owned()) {
+            return Err("the passkey signed another decision".to_owned());
+        }
+        Ok(())
+    }
+
+    fn is_owned(&self, record: &Record, key: &[u8]) -> bool {
+        let signer = match record.act {
+            Act::PasskeyOffer => return record.bytes(Fact::Key) == Some(key),
+            Act::LoginOpen => record.text(Fact::Principal),
+            _ => record.stamp.principal.as_ref().map(PrincipalId::as_str),
+        };
+        self.owners.get(key).is_some_and(|owner| Some(owner.as_str()) == signer)
+    }
+
+    fn fits(&self, record: &Record, text: &[u8]) -> bool {
+        let text = String::from_utf8_lossy(text);
+        let line = |name: &str| text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
+        let agrees = |(name, fact): &(&str, Fact)| {
+            line(name).zip(record.facts.get(fact)).is_none_or(|(signed, recorded)| signed == recorded.to_string())
+        };
+        line("cluster").and_then(|id| id.parse().ok()) == self.cluster
+            && line("key") == record.text(Fact::AssentKey)
+            && line("time").and_then(|ms| ms.parse().ok()) == record.time(Fact::AssentTime).map(|at| at.0)
+            && line("act") == Some(record.act.name())
+            && SAID_TWICE.iter().all(agrees)
+    }
+}

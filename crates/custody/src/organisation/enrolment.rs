@@ -1,0 +1,216 @@
+//! How a person gets a passkey and loses it: the security officer invites, the new key signs its own offer, the officer
+//! registers it. Revoking needs no signature, because taking power away has to be easy.
+
+use std::collections::BTreeMap;
+
+use minicbor::bytes::ByteVec;
+use strongroom_types::{
+    KeyHash, PrincipalId, Reason, RecordSeq, Refusal, Role, Sha256Digest, UnixMillis,
+    rows::{Rows, Table},
+};
+
+use crate::{
+    base::{
+        act::Act,
+        check::{check_given, required, sha256},
+        record::{Fact, Value},
+        step::Stop,
+    },
+    field::notice,
+    registers::{
+        access::{self, PRINCIPALS},
+        assertion::PART_BYTES_MAX,
+        decision::Decision,
+        passkey::{PASSKEYS, PASSKEYS_BY_CREDENTIAL, PASSKEYS_BY_PERSON, PasskeyRow, PasskeyState},
+    },
+};
+
+/// Invitations that were not used, by the digest of their code.
+const INVITATIONS: Table<Sha256Digest, InvitationRow> = Table::new(129, "invitations");
+
+const INVITATION_MS: i64 = 10 * 60 * 1000;
+const PASSKEYS_PER_PERSON_MAX: usize = 16;
+
+/// Lets a person offer one passkey.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct InvitePasskey {
+    /// Who.
+    #[n(0)]
+    pub person: PrincipalId,
+    /// SHA-256 of the code that they are told.
+    #[n(1)]
+    pub code: Sha256Digest,
+}
+
+/// Offers a passkey, which signs this itself.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct OfferPasskey {
+    /// For whom.
+    #[n(0)]
+    pub person: PrincipalId,
+    /// SHA-256 of the invitation's code.
+    #[n(1)]
+    pub code: Sha256Digest,
+    /// SubjectPublicKeyInfo in DER.
+    #[n(2)]
+    pub public_key: ByteVec,
+    /// The name that browsers know it by.
+    #[n(3)]
+    pub credential: ByteVec,
+    /// What the person calls it.
+    #[n(4)]
+    pub name: String,
+}
+
+/// Registers a passkey that was offered.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct RegisterPasskey {
+    /// For whom.
+    #[n(0)]
+    pub person: PrincipalId,
+    /// SHA-256 of its public key.
+    #[n(1)]
+    pub key: KeyHash,
+}
+
+/// Ends a passkey, and with it its logins.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct RevokePasskey {
+    /// SHA-256 of its public key.
+    #[n(0)]
+    pub key: KeyHash,
+    /// Why.
+    #[n(1)]
+    pub reason: String,
+}
+
+/// An invitation.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct InvitationRow {
+    /// For whom.
+    #[n(0)]
+    pub person: PrincipalId,
+    /// Its end.
+    #[n(1)]
+    pub until: UnixMillis,
+    /// Its record.
+    #[n(2)]
+    pub seq: RecordSeq,
+}
+
+/// The invitation with this code, where it can still be used.
+///
+/// # Errors
+/// [`Stop`] with `NOT_FOUND`.
+pub fn invitation(rows: &dyn Rows, code: &Sha256Digest, now: UnixMillis) -> Result<InvitationRow, Stop> {
+    INVITATIONS.read(rows, code)?.filter(|row| now < row.until).ok_or_else(not_invited)
+}
+
+pub(crate) fn invite(decision: &mut Decision<'_>, command: &InvitePasskey) -> Result<RecordSeq, Stop> {
+    let security = decision.authorize(Act::PasskeyInvite)?;
+    let person = access::active(decision, &command.person)?;
+    access::reaches(&security, person.unit.as_ref())?;
+    if !person.is_person() {
+        return Err(Refusal::invalid(format!("{} is a machine, and only people have passkeys", person.id)).into());
+    }
+    if PASSKEYS_BY_PERSON.read(decision.rows, &person.id)?.unwrap_or_default().len() >= PASSKEYS_PER_PERSON_MAX {
+        let message = format!("{} has as many passkeys as one person may have", person.id);
+        return Err(Refusal::new(Reason::WrongState, "C5", message, "revoke one that is not used").into());
+    }
+    let row = InvitationRow { person: person.id, until: decision.wall.plus_ms(INVITATION_MS), seq: decision.next_seq() };
+    INVITATIONS.write(decision.rows, &command.code, &row);
+    let facts = BTreeMap::from([(Fact::Principal, row.person.into()), (Fact::ValidUntil, row.until.into())]);
+    Ok(decision.record(Act::PasskeyInvite, "C5", Vec::new(), facts))
+}
+
+pub(crate) fn offer(decision: &mut Decision<'_>, command: &OfferPasskey) -> Result<RecordSeq, Stop> {
+    decision.authorize(Act::PasskeyOffer)?;
+    let touch = decision.touched()?;
+    let invited = invitation(decision.rows, &command.code, decision.wall)?;
+    if invited.person != command.person {
+        return Err(not_invited());
+    }
+    required("name", &command.name, "C5")?;
+    if !(1..=PART_BYTES_MAX).contains(&command.credential.len()) {
+        return Err(Refusal::invalid(format!("the id of a passkey takes 1 to {PART_BYTES_MAX} bytes")).into());
+    }
+    let credential = Sha256Digest::new(sha256(&command.credential));
+    if PASSKEYS.read(decision.rows, &touch.key)?.is_some() || PASSKEYS_BY_CREDENTIAL.read(decision.rows, &credential)?.is_some() {
+        return Err(Refusal::new(Reason::AlreadyExists, "C5", "this passkey was offered before", "make a new passkey").into());
+    }
+    let mut own = PASSKEYS_BY_PERSON.read(decision.rows, &command.person)?.unwrap_or_default();
+    own.push(touch.key);
+    PASSKEYS_BY_PERSON.write(decision.rows, &command.person, &own);
+    PASSKEYS_BY_CREDENTIAL.write(decision.rows, &credential, &touch.key);
+    INVITATIONS.remove(decision.rows, &command.code);
+    let row = PasskeyRow {
+        key: touch.key,
+        person: invited.person,
+        public_key: command.public_key.clone(),
+        credential: command.credential.clone(),
+        name: command.name.clone(),
+        invited: invited.seq,
+        state: PasskeyState::Offered,
+        at: decision.wall,
+        seq: decision.next_seq(),
+        counter: touch.counter,
+        used: None,
+        copied: None,
+    };
+    let facts = write(decision, row, PasskeyState::Offered);
+    Ok(decision.record(Act::PasskeyOffer, "C5", Vec::new(), facts))
+}
+
+pub(crate) fn register(decision: &mut Decision<'_>, command: &RegisterPasskey) -> Result<RecordSeq, Stop> {
+    let security = decision.authorize(Act::PasskeyRegister)?;
+    let person = access::active(decision, &command.person)?;
+    access::reaches(&security, person.unit.as_ref())?;
+    let row = read(decision.rows, &command.key)?;
+    if row.person != person.id || row.state != PasskeyState::Offered {
+        let message = format!("passkey {} does not wait to be registered for {}", row.key.short(), person.id);
+        return Err(Refusal::new(Reason::WrongState, "C5", message, "invite the person again").into());
+    }
+    if let Some(unit) = &person.unit {
+        notice::give(decision, unit, "PASSKEY_REGISTERED", None, None)?;
+    }
+    let facts = write(decision, row, PasskeyState::Registered);
+    Ok(decision.record(Act::PasskeyRegister, "C5", Vec::new(), facts))
+}
+
+pub(crate) fn revoke(decision: &mut Decision<'_>, command: &RevokePasskey) -> Result<RecordSeq, Stop> {
+    let by = decision.authorize(Act::PasskeyRevoke)?;
+    check_given("the reason", &command.reason, "G9")?;
+    let row = read(decision.rows, &command.key)?;
+    if row.person != by.id {
+        if !by.roles.contains(&Role::Security) {
+            return Err(access::role_refused(&by, Act::PasskeyRevoke.name(), &[Role::Security], "C5").into());
+        }
+        access::reaches(&by, PRINCIPALS.read(decision.rows, &row.person)?.and_then(|owner| owner.unit).as_ref())?;
+    }
+    if row.state == PasskeyState::Revoked {
+        let message = format!("passkey {} is revoked already", row.key.short());
+        return Err(Refusal::new(Reason::WrongState, "C5", message, "ask the security officer for an invitation").into());
+    }
+    let mut own = PASSKEYS_BY_PERSON.read(decision.rows, &row.person)?.unwrap_or_default();
+    own.retain(|key| *key != row.key);
+    PASSKEYS_BY_PERSON.write(decision.rows, &row.person, &own);
+    let mut facts = write(decision, row, PasskeyState::Revoked);
+    facts.insert(Fact::ReasonGiven, command.reason.as_str().into());
+    Ok(decision.record(Act::PasskeyRevoke, "C5", Vec::new(), facts))
+}
+
+fn read(rows: &dyn Rows, key: &KeyHash) -> Result<PasskeyRow, Stop> {
+    PASSKEYS.read(rows, key)?.ok_or_else(|| Refusal::not_found(format!("passkey {}", key.short())).into())
+}
+
+/// Writes a passkey in its new state, and gives the facts for the record that follows.
+fn write(decision: &mut Decision<'_>, row: PasskeyRow, state: PasskeyState) -> BTreeMap<Fact, Value> {
+    let row = PasskeyRow { state, at: decision.wall, seq: decision.next_seq(), ..row };
+    PASSKEYS.write(decision.rows, &row.key, &row);
+    BTreeMap::from([(Fact::Principal, row.person.into()), (Fact::Key, row.key.as_bytes().as_slice().into())])
+}
+
+fn not_invited() -> Stop {
+    let message = "this invitation is unknown, used, or older than ten minutes";
+    Refusal::new(Reason::NotFound, "C5", message, "ask the security officer for an invitation").into()
+}

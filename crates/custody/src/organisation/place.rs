@@ -1,0 +1,134 @@
+//! Where a decision may be signed (ADR 0045).
+//!
+//! A passkey shows no text, so a console that lies can show one thing and have another signed. It cannot choose the origin
+//! that the browser writes into the signature. So the two steps that end retention, or give somebody a passkey, are taken
+//! at two consoles; and what would give the same power by one signature is signed with a certificate.
+
+use strongroom_types::{
+    BatchId, CorrectionId, Reason, RecordSeq, Refusal, RemovalId, Role, limits,
+    rows::{RowError, Rows},
+};
+
+use crate::{
+    base::{act::Act, clock, cluster::newest_first, step::Stop},
+    disposal::{DISPOSALS, removal::REMOVALS},
+    keeping::{
+        correction::CORRECTIONS,
+        hold::{HOLDS, HoldState},
+    },
+    registers::{
+        access::PRINCIPALS,
+        console::{Console, STEPS_THROUGH},
+        decision::Decision,
+        passkey::PASSKEYS,
+    },
+};
+
+/// Acts whose console is remembered, because a second step follows.
+const FIRST_STEPS: [Act; 5] =
+    [Act::DisposalApprove, Act::SecretApprove, Act::HoldRelease, Act::CorrectionPropose, Act::PasskeyInvite];
+
+/// Acts that change the machines, or erase without a disposal.
+const BY_CERTIFICATE: [Act; 6] =
+    [Act::ConsoleSet, Act::VoterApprove, Act::KeysApprove, Act::NodeApprove, Act::StrayAdopt, Act::StrayDispose];
+
+/// Roles that end retention, or decide who does and where. No passkey gives them a certificate.
+const GUARDED_ROLES: [Role; 5] = [Role::Legal, Role::Head, Role::Secrecy, Role::Security, Role::Console];
+
+/// Where a passkey may sign a decision. A certificate always may.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Place {
+    /// At any console.
+    Anywhere,
+    /// At any but the console of the first step.
+    ApartFrom(Console),
+    /// At none.
+    Nowhere,
+}
+
+impl Place {
+    /// Whether a passkey may sign at this console.
+    #[must_use]
+    pub fn allows(&self, console: &Console) -> bool {
+        match self {
+            Self::Anywhere => true,
+            Self::ApartFrom(first) => first.is_apart_from(console),
+            Self::Nowhere => false,
+        }
+    }
+
+    /// Refuses what a passkey signed in the wrong place, and remembers the console of a first step.
+    pub(crate) fn check(&self, decision: &mut Decision<'_>, act: Act) -> Result<(), Stop> {
+        if decision.touch.as_ref().is_some_and(|touch| !self.allows(&touch.console)) {
+            return Err(self.refusal().into());
+        }
+        if FIRST_STEPS.contains(&act) {
+            decision.note_console();
+        }
+        Ok(())
+    }
+
+    fn refusal(&self) -> Refusal {
+        match self {
+            Self::ApartFrom(first) => Refusal::new(
+                Reason::SignElsewhere,
+                "C5",
+                format!("the first step was taken at {}, and one console cannot pass on both", first.origin),
+                "sign at another console, or with your certificate on the command line",
+            ),
+            Self::Anywhere | Self::Nowhere => Refusal::new(
+                Reason::SignElsewhere,
+                "C5",
+                "this decision is not signed in a browser",
+                "sign with your certificate on the command line",
+            ),
+        }
+    }
+}
+
+/// Where the assent with this act, subject and roles may be signed now.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn of(rows: &dyn Rows, act: &str, subject: &str, roles: &[String]) -> Result<Place, RowError> {
+    let Some(&act) = Act::ALL.iter().find(|known| known.name() == act) else { return Ok(Place::Anywhere) };
+    let given: Vec<Role> = match act {
+        Act::PrincipalRegister => roles.iter().filter_map(|role| role.parse().ok()).collect(),
+        Act::PrincipalRotate => named(subject, |id| PRINCIPALS.read(rows, &id))?.map(|row| row.roles).unwrap_or_default(),
+        _ => Vec::new(),
+    };
+    if BY_CERTIFICATE.contains(&act) || given.iter().any(|role| GUARDED_ROLES.contains(role)) {
+        return Ok(Place::Nowhere);
+    }
+    let Some(first) = first_step(rows, act, subject)? else { return Ok(Place::Anywhere) };
+    Ok(STEPS_THROUGH.read(rows, &first)?.map_or(Place::Anywhere, Place::ApartFrom))
+}
+
+/// The record of the step that this one would be the second to.
+fn first_step(rows: &dyn Rows, act: Act, subject: &str) -> Result<Option<RecordSeq>, RowError> {
+    Ok(match act {
+        Act::DisposalApprove => named(subject, |BatchId(id)| DISPOSALS.read(rows, &newest_first(id)))?
+            .and_then(|row| row.approvals.first().map(|step| step.seq)),
+        Act::SecretApprove => named(subject, |RemovalId(id)| REMOVALS.read(rows, &newest_first(id)))?
+            .and_then(|row| row.approvals.first().map(|step| step.seq)),
+        Act::CorrectionApprove => {
+            named(subject, |CorrectionId(id)| CORRECTIONS.read(rows, &newest_first(id)))?.map(|row| row.proposed.seq)
+        }
+        Act::PasskeyRegister => named(subject, |key| PASSKEYS.read(rows, &key))?.map(|row| row.invited),
+        Act::HoldRelease => match named(subject, |id| HOLDS.read(rows, &id))?.map(|row| row.state) {
+            // No command's time is before the clock's, so a step that has lapsed here has lapsed for the hold too.
+            Some(HoldState::Releasing(first, _)) => {
+                (clock::read(rows)?.now().since_ms(first.at) < limits::SECOND_STEP_MS).then_some(first.seq)
+            }
+            Some(HoldState::Standing | HoldState::Released(..)) | None => None,
+        },
+        _ => None,
+    })
+}
+
+fn named<K: std::str::FromStr, V>(
+    subject: &str,
+    read: impl FnOnce(K) -> Result<Option<V>, RowError>,
+) -> Result<Option<V>, RowError> {
+    subject.parse().map_or(Ok(None), read)
+}

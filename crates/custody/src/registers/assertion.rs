@@ -1,0 +1,104 @@
+//! Checks what a passkey signed, by the *limited verification algorithm* of WebAuthn (level 3, 5.8.1.2). It reads no
+//! rows and parses neither JSON nor CBOR, so every replica and every auditor comes to the same result.
+//!
+//! ```text
+//! authenticator data   SHA-256(RP ID): 32 │ flags: 1 │ counter: 4 │ extensions, which are ignored
+//! client data          {"type":"webauthn.get","challenge":"…","origin":"…","crossOrigin":false   then } or ,
+//! signed               authenticator data ‖ SHA-256(client data)
+//! ```
+
+use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+use strongroom_types::{Reason, Refusal};
+
+use crate::{
+    base::{check::sha256, context::Signature},
+    registers::signature,
+};
+
+/// Longest part of an assertion: authenticator data, client data, signature, key or credential.
+pub const PART_BYTES_MAX: usize = 1024;
+
+const USER_PRESENT: u8 = 0x01;
+const USER_VERIFIED: u8 = 0x04;
+const BACKUP_ELIGIBLE: u8 = 0x08;
+const BACKED_UP: u8 = 0x10;
+const ATTESTED: u8 = 0x40;
+const EXTENSIONS: u8 = 0x80;
+
+/// What a signature that verifies says.
+#[derive(Clone, Copy, Debug)]
+pub struct Verified<'a> {
+    /// The address of the page that asked for it. The browser writes it, and no page can choose it.
+    pub origin: &'a str,
+    /// SHA-256 of the assent, in base64url.
+    pub challenge: &'a str,
+    /// How often the key has signed; many keys always say 0.
+    pub counter: u32,
+}
+
+impl Verified<'_> {
+    /// Whether it is over this text.
+    #[must_use]
+    pub fn is_over(&self, text: &[u8]) -> bool {
+        self.challenge == URL_SAFE_NO_PAD.encode(sha256(text))
+    }
+}
+
+/// Verifies a passkey's signature. The caller checks whose key it is, the origin and the text.
+///
+/// # Errors
+/// `PASSKEY_REFUSED`, with the check that failed.
+pub fn verify<'a>(rp_id: &str, signature: &'a Signature) -> Result<Verified<'a>, Refusal> {
+    let asserted = signature.passkey.as_deref().ok_or_else(unreadable)?;
+    let (authenticator, client) = (asserted.authenticator.as_slice(), asserted.client.as_slice());
+    if authenticator.len().max(client.len()) > PART_BYTES_MAX {
+        return Err(unreadable());
+    }
+    let (challenge, origin) = read_client(client).ok_or_else(unreadable)?;
+    let counter = read_authenticator(rp_id, authenticator)?;
+    if !signature::is_asserted(&[authenticator, &sha256(client)].concat(), signature) {
+        let message = "the signature is not that of this passkey";
+        return Err(Refusal::new(Reason::PasskeyRefused, "C5", message, "open the page again and sign again"));
+    }
+    Ok(Verified { origin, challenge, counter })
+}
+
+/// Challenge and origin. Browsers may add fields after the fixed beginning.
+fn read_client(client: &[u8]) -> Option<(&str, &str)> {
+    let rest = str::from_utf8(client).ok()?.strip_prefix("{\"type\":\"webauthn.get\",\"challenge\":\"")?;
+    let (challenge, rest) = rest.split_once('"')?;
+    let (origin, rest) = rest.strip_prefix(",\"origin\":\"")?.split_once('"')?;
+    rest.strip_prefix(",\"crossOrigin\":false")?.starts_with(['}', ',']).then_some((challenge, origin))
+}
+
+/// The counter, where host name and flags are right.
+fn read_authenticator(rp_id: &str, data: &[u8]) -> Result<u32, Refusal> {
+    let (host, rest) = data.split_first_chunk::<32>().ok_or_else(unreadable)?;
+    let (&[flags, counter @ ..], extensions) = rest.split_first_chunk::<5>().ok_or_else(unreadable)?;
+    let has = |flag: u8| flags & flag != 0;
+    if has(ATTESTED) || has(EXTENSIONS) == extensions.is_empty() {
+        return Err(unreadable());
+    }
+    if *host != sha256(rp_id.as_bytes()) {
+        let message = format!("the passkey was not made for {rp_id}");
+        return Err(Refusal::new(Reason::PasskeyRefused, "C5", message, "ask the security officer for an invitation"));
+    }
+    if !has(USER_PRESENT) || !has(USER_VERIFIED) {
+        let message = "the passkey signed without a touch, or without a PIN or a finger";
+        return Err(Refusal::new(Reason::PasskeyRefused, "C5", message, "give the key a PIN, and sign again"));
+    }
+    if has(BACKUP_ELIGIBLE) || has(BACKED_UP) {
+        let message = "this passkey is synced, so there can be copies of it on other devices";
+        return Err(Refusal::new(Reason::PasskeyRefused, "C5", message, "use a USB key or Windows Hello"));
+    }
+    Ok(u32::from_be_bytes(counter))
+}
+
+fn unreadable() -> Refusal {
+    Refusal::new(
+        Reason::PasskeyRefused,
+        "C5",
+        "what the browser sent is not a passkey's signature in the standard form",
+        "open the console in a tab of its own, in a current Chrome, Edge or Firefox",
+    )
+}

@@ -1,0 +1,152 @@
+//! Where the web consoles are: the host name that passkeys are made for, and the console behind each origin (ADR 0045).
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strongroom_types::{
+    PrincipalId, RecordSeq, Refusal, Role, limits,
+    rows::{RowError, Rows, Table},
+};
+
+use crate::{
+    base::{
+        act::Act,
+        cluster::CLUSTER,
+        record::Fact,
+        step::{RoleStepRow, Stop},
+    },
+    registers::{access, decision::Decision},
+};
+
+/// The list in force.
+const CONSOLES: Table<(), SetConsoles> = Table::new(122, "consoles");
+
+/// A list that one person has signed.
+pub const PROPOSED_CONSOLES: Table<(), (RoleStepRow, SetConsoles)> = Table::new(123, "proposed_consoles");
+
+/// The console through which a step was taken, by the step's record. Steps with a certificate have no row.
+pub const STEPS_THROUGH: Table<RecordSeq, Console> = Table::new(124, "steps_through");
+
+/// The host name of trial clusters, until another is set.
+pub const TRIAL_RP_ID: &str = "localhost";
+
+const CONSOLES_MAX: usize = 32;
+const HOST_BYTES_MAX: usize = 253;
+
+/// Says where consoles are. The security officer and the head each sign the same list.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct SetConsoles {
+    /// The host name that passkeys are made for.
+    #[n(0)]
+    pub rp_id: String,
+    /// Each origin once.
+    #[n(1)]
+    pub consoles: Vec<Console>,
+}
+
+/// An address of a console.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct Console {
+    /// Whose certificate the console has.
+    #[n(0)]
+    pub principal: PrincipalId,
+    /// As browsers write it.
+    #[n(1)]
+    pub origin: String,
+}
+
+impl Console {
+    /// Whether the two share neither certificate nor address.
+    #[must_use]
+    pub fn is_apart_from(&self, other: &Self) -> bool {
+        self.principal != other.principal && self.origin != other.origin
+    }
+}
+
+/// The list in force; an empty one where none was set.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn in_force(rows: &(impl Rows + ?Sized)) -> Result<SetConsoles, RowError> {
+    if let Some(set) = CONSOLES.read(rows, &())? {
+        return Ok(set);
+    }
+    let rp_id = if is_trial(rows)? { TRIAL_RP_ID } else { "" };
+    Ok(SetConsoles { rp_id: rp_id.to_owned(), consoles: Vec::new() })
+}
+
+/// Whether this origin is that console's. In a trial, a console may also use any port of `localhost` that is not listed.
+pub(crate) fn is_listed(rows: &(impl Rows + ?Sized), console: &Console) -> Result<bool, RowError> {
+    Ok(match in_force(rows)?.consoles.iter().find(|listed| listed.origin == console.origin) {
+        Some(listed) => listed == console,
+        None => host_of(&console.origin) == Some(TRIAL_RP_ID) && is_trial(rows)?,
+    })
+}
+
+pub(crate) fn set(decision: &mut Decision<'_>, command: &SetConsoles) -> Result<RecordSeq, Stop> {
+    let by = decision.authorize(Act::ConsoleSet)?;
+    access::whole_agency(&by)?;
+    check(decision, command)?;
+    let role = by.role_for(Act::ConsoleSet);
+    let is_second = PROPOSED_CONSOLES.read(decision.rows, &())?.is_some_and(|(first, proposed)| {
+        proposed == *command && first.role != role && decision.wall.since_ms(first.at) < limits::SECOND_STEP_MS
+    });
+    if is_second {
+        PROPOSED_CONSOLES.remove(decision.rows, &());
+        CONSOLES.write(decision.rows, &(), command);
+    } else {
+        let step = RoleStepRow { by: by.id, role, at: decision.wall, seq: decision.next_seq() };
+        PROPOSED_CONSOLES.write(decision.rows, &(), &(step, command.clone()));
+    }
+    let lines: Vec<_> = command.consoles.iter().map(|one| format!("{} {}", one.origin, one.principal)).collect();
+    let facts = BTreeMap::from([
+        (Fact::RpId, command.rp_id.as_str().into()),
+        (Fact::Console, lines.join("\n").into()),
+        (Fact::State, if is_second { "approved" } else { "proposed" }.into()),
+    ]);
+    Ok(decision.record(Act::ConsoleSet, "C5", Vec::new(), facts))
+}
+
+fn check(decision: &Decision<'_>, SetConsoles { rp_id, consoles }: &SetConsoles) -> Result<(), Stop> {
+    if !is_host(rp_id) {
+        return Err(Refusal::invalid("passkeys are made for a host name in lower case, never for an IP address").into());
+    }
+    let origins: BTreeSet<_> = consoles.iter().map(|console| &console.origin).collect();
+    if consoles.len() > CONSOLES_MAX || origins.len() < consoles.len() {
+        return Err(Refusal::invalid(format!("name at most {CONSOLES_MAX} addresses of consoles, each once")).into());
+    }
+    for Console { principal, origin } in consoles {
+        let before = host_of(origin).and_then(|host| host.strip_suffix(rp_id.as_str()));
+        if !before.is_some_and(|before| before.is_empty() || before.ends_with('.')) {
+            let message = format!("the address of {principal} must be `https://HOST[:PORT]` within {rp_id}, without `:443` or a path");
+            return Err(Refusal::invalid(message).into());
+        }
+        if !access::active(decision, principal)?.roles.contains(&Role::Console) {
+            return Err(Refusal::invalid(format!("{principal} is not registered as a console")).into());
+        }
+    }
+    Ok(())
+}
+
+/// The host of an origin, where browsers write it in this way and allow passkeys at it.
+fn host_of(origin: &str) -> Option<&str> {
+    let (scheme, rest) = origin.split_once("://")?;
+    let (host, port) = rest.split_once(':').map_or((rest, None), |(host, port)| (host, Some(port)));
+    let usual_port = match scheme {
+        "https" => 443,
+        "http" if host == TRIAL_RP_ID => 80,
+        _ => return None,
+    };
+    let is_port = |port: &str| port.parse::<u16>().is_ok_and(|number| number != usual_port && number.to_string() == port);
+    (is_host(host) && port.is_none_or(is_port)).then_some(host)
+}
+
+fn is_host(name: &str) -> bool {
+    let is_letter = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
+    name.len() <= HOST_BYTES_MAX
+        && name.split('.').all(|label| !label.is_empty() && label.bytes().all(is_letter))
+        && name.bytes().any(|byte| byte.is_ascii_lowercase())
+}
+
+fn is_trial(rows: &(impl Rows + ?Sized)) -> Result<bool, RowError> {
+    Ok(CLUSTER.read(rows, &())?.is_some_and(|cluster| cluster.trial))
+}

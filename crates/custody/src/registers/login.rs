@@ -1,0 +1,107 @@
+//! Logins: a console calls for a person whose passkey has signed that it may (ADR 0045).
+//!
+//! The rules know a caller by a key. The key of a login is a digest of the console's key and the token, so the token is
+//! worth nothing with another certificate. It is the digest of no public key, so nothing can be signed with it.
+
+use std::collections::BTreeMap;
+
+use strongroom_types::{
+    KeyHash, Reason, RecordSeq, Refusal, Sha256Digest, UnixMillis,
+    rows::{RowError, Rows, Table},
+};
+
+use crate::{
+    base::{act::Act, check::sha256, clock, record::Fact, step::Stop},
+    registers::{
+        access::{self, PRINCIPALS, PRINCIPALS_BY_KEY},
+        console::{self, Console},
+        decision::Decision,
+        passkey::{PASSKEYS, PasskeyState},
+    },
+};
+
+/// Logins by their key. Those that have ended stay, so that no token is taken twice.
+pub const LOGINS: Table<KeyHash, LoginRow> = Table::new(125, "logins");
+
+/// A login lasts for a working day at most.
+pub const LOGIN_MS: i64 = 10 * 3600 * 1000;
+
+/// A login. [`PRINCIPALS_BY_KEY`] says whose it is.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct LoginRow {
+    /// Where it was signed.
+    #[n(0)]
+    pub console: Console,
+    /// The key of that console's certificate.
+    #[n(1)]
+    pub console_key: KeyHash,
+    /// The passkey that signed it.
+    #[n(2)]
+    pub passkey: KeyHash,
+    /// When, without the time that a trial has let pass.
+    #[n(3)]
+    pub at: UnixMillis,
+    /// Whether the person has logged out.
+    #[n(4)]
+    pub is_closed: bool,
+}
+
+/// Logs the person in whose passkey signs it.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct OpenLogin {
+    /// SHA-256 of the token.
+    #[n(0)]
+    pub token: Sha256Digest,
+}
+
+/// Ends the login under which it is called.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct CloseLogin {}
+
+/// The key of a login, from the key of its console and the digest of its token.
+#[must_use]
+pub fn key(console: &KeyHash, token: &Sha256Digest) -> KeyHash {
+    KeyHash::new(sha256(&[b"strongroom login v1\n".as_slice(), console.as_bytes(), token.as_bytes()].concat()))
+}
+
+/// `LOGIN_ENDED`.
+#[must_use]
+pub fn ended() -> Refusal {
+    Refusal::new(Reason::LoginEnded, "C5", "this login has ended, or is not one of this console", "log in again")
+}
+
+/// Whether a login still counts: it is open and recent, and its passkey and its console still count too.
+pub(crate) fn stands(rows: &(impl Rows + ?Sized), login: &LoginRow) -> Result<bool, RowError> {
+    let clock = clock::read(rows)?;
+    let age_ms = clock.now().plus_ms(clock.trial_ms.saturating_neg()).since_ms(login.at);
+    let machine = PRINCIPALS.read(rows, &login.console.principal)?;
+    Ok(!login.is_closed
+        && age_ms.saturating_abs() < LOGIN_MS
+        && PASSKEYS.read(rows, &login.passkey)?.is_some_and(|passkey| passkey.state == PasskeyState::Registered)
+        && machine.is_some_and(|machine| machine.revoked_at.is_none() && machine.key == login.console_key)
+        && console::is_listed(rows, &login.console)?)
+}
+
+pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenLogin) -> Result<RecordSeq, Stop> {
+    let machine = decision.authorize(Act::LoginOpen)?;
+    let touch = decision.touched()?;
+    let (person, key) = (touch.person, key(&machine.key, &command.token));
+    access::refuse_known_key(decision, &key)?;
+    let at = decision.wall.plus_ms(clock::read(decision.rows)?.trial_ms.saturating_neg());
+    let row = LoginRow { console: touch.console, console_key: machine.key, passkey: touch.key, at, is_closed: false };
+    LOGINS.write(decision.rows, &key, &row);
+    PRINCIPALS_BY_KEY.write(decision.rows, &key, &person);
+    let facts = BTreeMap::from([
+        (Fact::Principal, person.into()),
+        (Fact::Key, key.as_bytes().as_slice().into()),
+        (Fact::ValidUntil, decision.wall.plus_ms(LOGIN_MS).into()),
+    ]);
+    Ok(decision.record(Act::LoginOpen, "C5", Vec::new(), facts))
+}
+
+pub(crate) fn close(decision: &mut Decision<'_>, _: &CloseLogin) -> Result<RecordSeq, Stop> {
+    decision.authorize(Act::LoginClose)?;
+    let (key, row) = decision.login.clone().ok_or_else(|| Refusal::invalid("a caller with a certificate has no login"))?;
+    LOGINS.write(decision.rows, &key, &LoginRow { is_closed: true, ..row });
+    Ok(decision.record(Act::LoginClose, "C5", Vec::new(), BTreeMap::new()))
+}

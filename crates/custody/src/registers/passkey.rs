@@ -1,0 +1,175 @@
+//! The register of passkeys 通行密钥, and the check of what one has signed against it (ADR 0045).
+
+use minicbor::bytes::ByteVec;
+use strongroom_types::{
+    Assent, KeyHash, PrincipalId, Reason, RecordSeq, Refusal, Sha256Digest, UnixMillis,
+    rows::{RowError, Rows, Table},
+};
+
+use crate::{
+    base::{act::Act, check::sha256, cluster::CLUSTER, context::Signed, named, step::Stop},
+    registers::{
+        access::{self, PRINCIPALS},
+        assertion,
+        console::{self, Console},
+        login::LOGINS,
+        signature,
+    },
+};
+
+/// Passkeys by SHA-256 of their public key.
+pub const PASSKEYS: Table<KeyHash, PasskeyRow> = Table::new(126, "passkeys");
+
+/// The passkeys of each person that are not revoked.
+pub(crate) const PASSKEYS_BY_PERSON: Table<PrincipalId, Vec<KeyHash>> = Table::new(127, "passkeys_by_person");
+
+/// Passkeys by SHA-256 of the name that browsers know them by.
+pub(crate) const PASSKEYS_BY_CREDENTIAL: Table<Sha256Digest, KeyHash> = Table::new(128, "passkeys_by_credential");
+
+/// The finding that the counter of a passkey did not grow. It refuses nothing: two open pages may be sent in the other order.
+pub const MAYBE_COPIED: &str = "KEY_MAYBE_COPIED";
+
+/// A passkey.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct PasskeyRow {
+    /// SHA-256 of its public key.
+    #[n(0)]
+    pub key: KeyHash,
+    /// Whose it is.
+    #[n(1)]
+    pub person: PrincipalId,
+    /// SubjectPublicKeyInfo in DER.
+    #[n(2)]
+    pub public_key: ByteVec,
+    /// The name that browsers know it by.
+    #[n(3)]
+    pub credential: ByteVec,
+    /// What the person calls it.
+    #[n(4)]
+    pub name: String,
+    /// Record of the invitation.
+    #[n(5)]
+    pub invited: RecordSeq,
+    /// Whether it counts.
+    #[n(6)]
+    pub state: PasskeyState,
+    /// Since when it is in this state.
+    #[n(7)]
+    pub at: UnixMillis,
+    /// The record of that.
+    #[n(8)]
+    pub seq: RecordSeq,
+    /// The highest counter that it has shown.
+    #[n(9)]
+    pub counter: u32,
+    /// When it signed last.
+    #[n(10)]
+    pub used: Option<UnixMillis>,
+    /// The last record at which its counter did not grow.
+    #[n(11)]
+    pub copied: Option<RecordSeq>,
+}
+
+named! {
+    /// Offered ─▶ registered ─▶ revoked. An offer can be revoked too.
+    pub enum PasskeyState {
+        /// It waits for the security officer.
+        0 Offered = "offered",
+        /// It logs in and signs.
+        1 Registered = "registered",
+        /// It has ended for good.
+        2 Revoked = "revoked",
+    }
+}
+
+/// A passkey's signature that counts. Only [`check`] makes one.
+#[derive(Clone, Debug)]
+pub struct Touch {
+    /// Whose passkey it is. For an offer, which is nobody's yet, the console.
+    pub(crate) person: PrincipalId,
+    pub(crate) key: KeyHash,
+    /// Where it was made.
+    pub(crate) console: Console,
+    pub(crate) counter: u32,
+    /// What was signed.
+    pub(crate) text: String,
+}
+
+/// Checks that a passkey signed `assent` on a page of the very console that passes it on, and that it is the right
+/// passkey: the caller's for a decision, anybody's for a login, the new one for an offer.
+///
+/// # Errors
+/// [`Stop`] with `PASSKEY_REFUSED`, or `ASSENT_MISSING` where something else was signed.
+pub fn check(rows: &dyn Rows, caller: &KeyHash, assent: &Assent, signed: &Signed) -> Result<Touch, Stop> {
+    let (by, key) = (access::identify(rows, caller)?, signature::key_of(&signed.signature));
+    let person = if assent.act() == Act::PasskeyOffer.name() {
+        Some(by.id.clone()).filter(|_| assent.subject() == key.to_string())
+    } else {
+        owner(rows, &key)?.filter(|owner| assent.act() == Act::LoginOpen.name() || *owner == by.id)
+    };
+    let person = person.ok_or_else(unknown)?;
+    let verified = assertion::verify(&console::in_force(rows)?.rp_id, &signed.signature)?;
+    let principal = match LOGINS.read(rows, caller)? {
+        Some(login) => login.console.principal,
+        None if by.is_person() => return Err(signature::missing(assent).into()),
+        None => by.id,
+    };
+    let console = Console { principal, origin: verified.origin.to_owned() };
+    if !console::is_listed(rows, &console)? {
+        return Err(Refusal::new(
+            Reason::PasskeyRefused,
+            "C5",
+            format!("the passkey signed at {:?}, which is not an address of {}", console.origin, console.principal),
+            "the security officer and the head list the addresses: `strongroom passkey set-consoles`",
+        )
+        .into());
+    }
+    let text = CLUSTER.read(rows, &())?.map(|row| assent.text(row.cluster, &signed.key, signed.signature.at));
+    let text = text.filter(|text| verified.is_over(text.as_bytes())).ok_or_else(|| signature::missing(assent))?;
+    Ok(Touch { person, key, console, counter: verified.counter, text })
+}
+
+/// The passkeys of a person that are not revoked, oldest first.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn of_person(rows: &dyn Rows, person: &PrincipalId) -> Result<Vec<PasskeyRow>, RowError> {
+    let keys = PASSKEYS_BY_PERSON.read(rows, person)?.unwrap_or_default();
+    keys.iter().filter_map(|key| PASSKEYS.read(rows, key).transpose()).collect()
+}
+
+/// The passkey that browsers know by this name.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn of_credential(rows: &dyn Rows, credential: &[u8]) -> Result<Option<PasskeyRow>, RowError> {
+    let Some(key) = PASSKEYS_BY_CREDENTIAL.read(rows, &Sha256Digest::new(sha256(credential)))? else { return Ok(None) };
+    PASSKEYS.read(rows, &key)
+}
+
+/// Notes that a passkey has signed. True if its counter says that there may be a copy of it.
+pub(crate) fn note_use(rows: &mut dyn Rows, touch: &Touch, at: UnixMillis, seq: RecordSeq) -> Result<bool, RowError> {
+    let Some(mut row) = PASSKEYS.read(rows, &touch.key)? else { return Ok(false) };
+    let is_behind = row.counter != 0 && touch.counter <= row.counter;
+    if is_behind {
+        row.copied = Some(seq);
+    }
+    (row.counter, row.used) = (row.counter.max(touch.counter), Some(at));
+    PASSKEYS.write(rows, &touch.key, &row);
+    Ok(is_behind)
+}
+
+pub(crate) fn unknown() -> Refusal {
+    Refusal::new(
+        Reason::PasskeyRefused,
+        "C5",
+        "this passkey is not registered, was revoked, or is somebody else's",
+        "use your other passkey, or ask the security officer",
+    )
+}
+
+/// The person for whom a passkey counts now.
+fn owner(rows: &dyn Rows, key: &KeyHash) -> Result<Option<PrincipalId>, RowError> {
+    let Some(row) = PASSKEYS.read(rows, key)?.filter(|row| row.state == PasskeyState::Registered) else { return Ok(None) };
+    Ok(PRINCIPALS.read(rows, &row.person)?.filter(|person| person.revoked_at.is_none()).map(|person| person.id))
+}

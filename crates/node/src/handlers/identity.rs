@@ -1,0 +1,255 @@
+//! Who calls; consoles, passkeys and logins.
+
+use bytes::Bytes;
+use sha2::{Digest as _, Sha256};
+use strongroom_custody::{
+    Act,
+    base::{check::every, clock, step::Stop},
+    organisation::{
+        disown::DisownAssent,
+        enrolment::{self, InvitePasskey, OfferPasskey, RegisterPasskey, RevokePasskey},
+        place,
+    },
+    registers::{
+        access::{self, PRINCIPALS, PrincipalRow},
+        console::{self, Console, PROPOSED_CONSOLES, SetConsoles},
+        login::{CloseLogin, LOGIN_MS, LOGINS, OpenLogin},
+        passkey::{self, PASSKEYS, PasskeyRow, PasskeyState},
+        signature::{DISOWNED, SIGNED, SignedRow},
+        unit::UNITS,
+    },
+    rulebook::in_force::newest_profile,
+};
+use strongroom_proto::{
+    convert,
+    identity::{
+        self as wire, CloseLoginRequest, DisownAssentRequest, InvitePasskeyRequest, ListAssentsRequest,
+        ListAssentsResponse, ListPasskeysRequest, ListPasskeysResponse, ListPeopleRequest, ListPeopleResponse,
+        OfferPasskeyRequest, OpenLoginRequest, PlanSigningRequest, PlanSigningResponse, RegisterPasskeyRequest,
+        RevokePasskeyRequest, SetConsolesRequest, ShowConsolesRequest, ShowConsolesResponse, ShowInvitationRequest,
+        ShowInvitationResponse, WhoAmIRequest, WhoAmIResponse, identity_service_server::IdentityService,
+    },
+};
+use strongroom_types::{KeyHash, PrincipalId, RecordSeq, Refusal, Role, Sha256Digest, rows::Rows};
+
+use super::{
+    page::Page,
+    service::service,
+    wire::{text, texts},
+};
+use crate::edge::Look;
+
+/// Who sees the passkeys of others.
+const KEY_KEEPERS: [Role; 2] = [Role::Security, Role::Auditor];
+/// Who is told what others have disowned.
+const ALARMED: [Role; 3] = [Role::Head, Role::Security, Role::Auditor];
+
+service! { IdentityService, caller, asked;
+    who_am_i(WhoAmIRequest) => caller.look(Act::WhoAmI, asked, |look, _| who(look, &caller.key)).await?;
+    list_people(ListPeopleRequest) => caller.look(Act::PeopleList, asked, people).await?;
+    set_consoles(SetConsolesRequest) records new_consoles(asked)?;
+    show_consoles(ShowConsolesRequest) => caller.look(Act::ConsoleShow, asked, shown_consoles).await?;
+    plan_signing(PlanSigningRequest) => caller.look(Act::WhoAmI, &asked, |look, asked| plan(look, &caller.key, asked)).await?;
+    open_login(OpenLoginRequest) => {
+        let command = OpenLogin { token: convert::fixed("token_sha256", &asked.token_sha256)? };
+        Response { record_seq: caller.record_for_stranger(command.into()).await? }
+    };
+    close_login(CloseLoginRequest) records {
+        let CloseLoginRequest { .. } = asked;
+        CloseLogin {}
+    };
+    invite_passkey(InvitePasskeyRequest) records InvitePasskey {
+        person: person(&asked.principal_id)?,
+        code: code(&asked.code)?,
+    };
+    show_invitation(ShowInvitationRequest) => caller.look(Act::PasskeyOffer, code(&asked.code)?, invitation).await?;
+    offer_passkey(OfferPasskeyRequest) => {
+        let command = OfferPasskey {
+            person: person(&asked.principal_id)?,
+            code: code(&asked.code)?,
+            public_key: asked.public_key.to_vec().into(),
+            credential: asked.credential_id.to_vec().into(),
+            name: asked.name,
+        };
+        Response { record_seq: caller.signing_with(&asked.public_key).record_for_stranger(command.into()).await? }
+    };
+    register_passkey(RegisterPasskeyRequest) records RegisterPasskey {
+        person: person(&asked.principal_id)?,
+        key: convert::fixed("key_hash", &asked.key_hash)?,
+    };
+    revoke_passkey(RevokePasskeyRequest) records RevokePasskey {
+        key: convert::fixed("key_hash", &asked.key_hash)?,
+        reason: asked.reason,
+    };
+    list_passkeys(ListPasskeysRequest) => {
+        caller.look(Act::PasskeyList, convert::optional_parsed("principal_id", &asked.principal_id)?, passkeys).await?
+    };
+    list_assents(ListAssentsRequest) => caller.look(Act::AssentList, asked, assents).await?;
+    disown_assent(DisownAssentRequest) records DisownAssent {
+        assent: RecordSeq(asked.assent_record_seq),
+        reason: asked.reason,
+    };
+}
+
+fn who(look: &Look<'_>, key: &KeyHash) -> Result<WhoAmIResponse, Stop> {
+    let (rows, me) = (look.rows, &look.principal);
+    let unit = match &me.unit {
+        Some(unit) => UNITS.read(rows, unit)?,
+        None => UNITS.scan(rows, &(), None, 1)?.pop().map(|(_, row)| row),
+    };
+    let profile = unit.as_ref().map(|unit| newest_profile(rows, &unit.profile)).transpose()?;
+    let (login, set, trial_ms) = (LOGINS.read(rows, key)?, console::in_force(rows)?, clock::read(rows)?.trial_ms);
+    let allowed = Act::ALL.iter().filter(|act| me.roles.iter().any(|role| act.roles().contains(role)));
+    let nodes = look.node.directory.nodes();
+    Ok(WhoAmIResponse {
+        person: Some(person_message(me)),
+        unit_name: text(unit.as_ref().filter(|_| me.unit.is_some()).map(|unit| &unit.full_name)),
+        agency: text(profile.map(|(_, row)| row.profile.agency)),
+        profile: text(unit.map(|unit| unit.profile)),
+        acts: texts(allowed.map(|act| act.name())),
+        now_unix_ms: look.now()?.0,
+        trial: look.node.genesis.create.cluster.trial,
+        console: text(login.as_ref().map(|login| &login.console.principal)),
+        until_unix_ms: login.map(|login| login.at.plus_ms(LOGIN_MS).plus_ms(trial_ms).0),
+        consoles: set.consoles.iter().map(console_message).collect(),
+        rp_id: set.rp_id,
+        credential_ids: credentials(rows, &me.id)?,
+        node: look.node.id.to_string(),
+        district: text(nodes.iter().find(|row| row.id == look.node.id).map(|row| &row.district)),
+    })
+}
+
+fn people(look: &Look<'_>, _: ListPeopleRequest) -> Result<ListPeopleResponse, Stop> {
+    let all = every(&PRINCIPALS, look.rows)?;
+    let active = all.iter().filter(|row| row.is_person() && row.revoked_at.is_none());
+    Ok(ListPeopleResponse { people: active.map(person_message).collect() })
+}
+
+fn new_consoles(asked: SetConsolesRequest) -> Result<SetConsoles, Refusal> {
+    let one = |told: wire::Console| Ok(Console { principal: person(&told.principal_id)?, origin: told.origin });
+    Ok(SetConsoles { rp_id: asked.rp_id, consoles: asked.consoles.into_iter().map(one).collect::<Result<_, Refusal>>()? })
+}
+
+fn shown_consoles(look: &Look<'_>, _: ShowConsolesRequest) -> Result<ShowConsolesResponse, Stop> {
+    let set = console::in_force(look.rows)?;
+    let (first, proposed) = PROPOSED_CONSOLES.read(look.rows, &())?.unzip();
+    Ok(ShowConsolesResponse {
+        consoles: set.consoles.iter().map(console_message).collect(),
+        rp_id: set.rp_id,
+        proposed_by: text(first.map(|step| step.by)),
+        proposed_consoles: proposed.iter().flat_map(|set| &set.consoles).map(console_message).collect(),
+        proposed_rp_id: text(proposed.map(|set| set.rp_id)),
+    })
+}
+
+fn plan(look: &Look<'_>, key: &KeyHash, asked: &PlanSigningRequest) -> Result<PlanSigningResponse, Stop> {
+    let place = place::of(look.rows, &asked.act, &asked.subject, &asked.roles)?;
+    let mut consoles = Vec::new();
+    for console in console::in_force(look.rows)?.consoles.iter().filter(|console| place.allows(console)) {
+        if PRINCIPALS.read(look.rows, &console.principal)?.is_some_and(|row| row.revoked_at.is_none()) {
+            consoles.push(console_message(console));
+        }
+    }
+    let is_here = LOGINS.read(look.rows, key)?.is_none_or(|login| place.allows(&login.console));
+    Ok(PlanSigningResponse { is_here, consoles })
+}
+
+fn invitation(look: &Look<'_>, code: Sha256Digest) -> Result<ShowInvitationResponse, Stop> {
+    let person = enrolment::invitation(look.rows, &code, look.now()?)?.person;
+    Ok(ShowInvitationResponse {
+        principal_id: person.to_string(),
+        rp_id: console::in_force(look.rows)?.rp_id,
+        credential_ids: credentials(look.rows, &person)?,
+    })
+}
+
+fn passkeys(look: &Look<'_>, of: Option<PrincipalId>) -> Result<ListPasskeysResponse, Stop> {
+    if of.as_ref().is_some_and(|person| *person != look.principal.id) {
+        require(look, Act::PasskeyList, &KEY_KEEPERS)?;
+    }
+    let mut rows = every(&PASSKEYS, look.rows)?;
+    rows.retain(|row| of.as_ref().is_none_or(|person| row.person == *person));
+    rows.sort_by(|one, other| (&one.person, one.invited).cmp(&(&other.person, other.invited)));
+    let sees_others = require(look, Act::PasskeyList, &KEY_KEEPERS).is_ok();
+    let mut passkeys = Vec::new();
+    for row in rows {
+        if row.person == look.principal.id || (sees_others && reaches(look, &row.person)?) {
+            passkeys.push(passkey_message(row));
+        }
+    }
+    Ok(ListPasskeysResponse { passkeys })
+}
+
+fn assents(look: &Look<'_>, asked: ListAssentsRequest) -> Result<ListAssentsResponse, Stop> {
+    let page = Page::of(asked.page_size, &asked.page_token);
+    let (assents, next_page_token) = if asked.disowned {
+        require(look, Act::AssentList, &ALARMED)?;
+        page.fill(look.rows, &DISOWNED, &(), |_, row| Ok(reaches(look, &row.by)?.then(|| assent_message(row))))?
+    } else {
+        page.fill(look.rows, &SIGNED, &look.principal.id, |_, row| Ok(Some(assent_message(row))))?
+    };
+    Ok(ListAssentsResponse { assents, next_page_token })
+}
+
+fn require(look: &Look<'_>, act: Act, roles: &[Role]) -> Result<(), Refusal> {
+    if look.principal.roles.iter().any(|role| roles.contains(role)) {
+        return Ok(());
+    }
+    Err(access::role_refused(&look.principal, act.name(), roles, "C5"))
+}
+
+/// Whether a person is within the caller's unit.
+fn reaches(look: &Look<'_>, person: &PrincipalId) -> Result<bool, Stop> {
+    let unit = PRINCIPALS.read(look.rows, person)?.and_then(|row| row.unit);
+    Ok(access::reaches(&look.principal, unit.as_ref()).is_ok())
+}
+
+fn credentials(rows: &dyn Rows, person: &PrincipalId) -> Result<Vec<Bytes>, Stop> {
+    let registered = passkey::of_person(rows, person)?.into_iter().filter(|row| row.state == PasskeyState::Registered);
+    Ok(registered.map(|row| row.credential.to_vec().into()).collect())
+}
+
+fn person(text: &str) -> Result<PrincipalId, Refusal> {
+    convert::parsed("principal_id", text)
+}
+
+fn code(digits: &str) -> Result<Sha256Digest, Refusal> {
+    if digits.len() != 12 || !digits.bytes().all(|digit| digit.is_ascii_digit()) {
+        return Err(Refusal::invalid("the code of an invitation has twelve digits"));
+    }
+    Ok(Sha256Digest::new(Sha256::digest(digits).into()))
+}
+
+fn person_message(row: &PrincipalRow) -> wire::Person {
+    wire::Person { principal_id: row.id.to_string(), roles: texts(&row.roles), unit_id: text(row.unit.as_ref()) }
+}
+
+fn console_message(console: &Console) -> wire::Console {
+    wire::Console { principal_id: console.principal.to_string(), origin: console.origin.clone() }
+}
+
+fn passkey_message(row: PasskeyRow) -> wire::Passkey {
+    wire::Passkey {
+        principal_id: row.person.to_string(),
+        key_hash: row.key.into(),
+        name: row.name,
+        state: row.state.name().to_owned(),
+        at_unix_ms: row.at.0,
+        record_seq: row.seq.0,
+        used_unix_ms: row.used.map(|used| used.0),
+        finding: text(row.copied.map(|_| passkey::MAYBE_COPIED)),
+    }
+}
+
+fn assent_message(row: SignedRow) -> wire::SignedAssent {
+    wire::SignedAssent {
+        principal_id: row.by.to_string(),
+        record_seq: row.seq.0,
+        at_unix_ms: row.at.0,
+        act: row.act.name().to_owned(),
+        subject: row.subject,
+        key_hash: row.key.into(),
+        console: text(row.console),
+        disowned_record_seq: row.disowned.map(|seq| seq.0),
+    }
+}

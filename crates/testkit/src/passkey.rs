@@ -1,0 +1,52 @@
+//! People with passkeys, without a browser: enrolment, login and decisions by the calls that a console makes.
+
+mod key;
+
+use strongroom_client::{Client, ClientError, LoginToken, Signable, invitation_code};
+use strongroom_proto::identity::{Assertion, InvitePasskeyRequest, OfferPasskeyRequest, RegisterPasskeyRequest};
+
+pub use key::{Algorithm, Passkey, Touched};
+
+/// Gives `person` a new passkey: `security` invites and registers with a certificate, `console` passes on the offer.
+pub async fn enrol(security: &Client, console: &Client, origin: &str, person: &str) -> Passkey {
+    let (passkey, code) = (Passkey::new(Algorithm::Es256), invitation_code());
+    let invite = InvitePasskeyRequest { principal_id: person.to_owned(), code: code.clone(), ..Default::default() };
+    security.decide(invite).await.expect("the person is invited");
+    let offer = OfferPasskeyRequest {
+        code,
+        principal_id: person.to_owned(),
+        public_key: passkey.public_key.clone().into(),
+        credential_id: passkey.credential.clone().into(),
+        name: "USB".to_owned(),
+        ..Default::default()
+    };
+    decide(console, origin, &passkey, offer).await.expect("the passkey is offered");
+    let key_hash = passkey.key_hash().to_vec().into();
+    let register = RegisterPasskeyRequest { principal_id: person.to_owned(), key_hash, ..Default::default() };
+    security.decide(register).await.expect("the passkey is registered");
+    passkey
+}
+
+/// Logs the owner of a passkey in at a console.
+pub async fn log_in(console: &Client, origin: &str, passkey: &Passkey) -> LoginToken {
+    let token = LoginToken::draw();
+    decide(console, origin, passkey, token.opening()).await.expect("the person is logged in");
+    token
+}
+
+/// Signs a decision with a passkey at `origin`, and sends it.
+///
+/// # Errors
+/// What the cluster answers.
+pub async fn decide<Q: Signable>(client: &Client, origin: &str, passkey: &Passkey, request: Q) -> Result<Q::Answer, ClientError> {
+    let (key, now) = (invitation_code().parse().expect("digits are a name"), client.now());
+    let touched = passkey.sign(origin, &request.assent_by(client).await?.text(client.cluster(), &key, now));
+    let assertion = Assertion {
+        signed_unix_ms: now.0,
+        credential_id: passkey.credential.clone().into(),
+        authenticator_data: touched.authenticator_data.into(),
+        client_data: touched.client_data.into(),
+        signature: touched.signature.into(),
+    };
+    client.send_signed(request, &key, &assertion).await
+}
