@@ -1,0 +1,77 @@
+//! 登录: one button, and no names. A login is an assent like any other, so the cluster checks it and not this console.
+
+use std::sync::LazyLock;
+
+use maud::html;
+use sha2::{Digest as _, Sha256};
+use strongroom_client::{Decision as _, LoginToken};
+use strongroom_proto::identity::ShowConsolesRequest;
+
+use crate::guard;
+use crate::parts::{self, Tone};
+use crate::reply::{Answer, Page, Reply};
+use crate::route::routes;
+use crate::sign::{self, Text};
+use crate::visit::Visit;
+
+routes! {
+    Public "/login" [] log_in;
+}
+
+/// The cookie that ties a login page to the browser that opened it.
+const BROWSER: &str = "login";
+/// The field that makes each login page one of its own.
+const PAGE: &str = "_page";
+
+static SECRET: LazyLock<String> = LazyLock::new(guard::random);
+
+async fn log_in(v: &Visit) -> Answer {
+    if !v.is_sent() {
+        return page(v).await;
+    }
+    v.notes().back = Some(v.here().to_owned());
+    let (token, (key, assertion)) = (token(v.cookie(BROWSER), v.get(PAGE)), sign::signed(v)?);
+    Box::pin(v.client.send_signed(token.opening(), &key, &assertion)).await?;
+    v.begin_login(&token);
+    Ok(Reply::redirect(v.get("next")))
+}
+
+async fn page(v: &Visit) -> Answer {
+    let rp_id = v.ask(ShowConsolesRequest {}).await?.rp_id;
+    let mut browser = v.cookie(BROWSER).to_owned();
+    if browser.is_empty() {
+        browser = guard::random();
+        v.set_cookie(BROWSER, &browser);
+    }
+    let page = guard::random();
+    let text = Text::of(v, &token(&browser, &page).opening().assent()?);
+    let button = html! {
+        input type="hidden" name=(PAGE) value=(page);
+        button.btn.go.tall { (v.t("用我的密钥登录", "Log in with my key")) }
+    };
+    Page::new(v.t("登录", "Log in")).asset("sign.js").show(html! {
+        .box.stack {
+            @if rp_id.is_empty() {
+                (parts::note(Tone::Amber, v.t(
+                    "尚未设定控制台的网址，现在还不能登录。请安全管理员和局主要负责人办理。",
+                    "Nobody can log in yet: the security officer and the head have not listed the consoles' addresses.",
+                )))
+            } @else {
+                p { (v.t("请插入 USB 密钥或者使用本机密钥，并输入 PIN。", "Use your USB key or this computer's key, with its PIN.")) }
+                (text.form(v, &rp_id, button))
+                details { summary.small.dim { (v.t("密钥实际签署的原文", "The very text that the key signs")) } (text) }
+            }
+            .buttons {
+                a.btn href="/enrol" { (v.t("我有邀请码", "I have an invitation")) }
+                a.btn href="/check" { (v.t("检查这台电脑", "Check this computer")) }
+            }
+        }
+        (super::trial::door(v))
+    })
+}
+
+/// The token of the login that one page opens. Nothing is stored for it, and nobody can work it out who has read the page,
+/// the cookie or the signed form.
+fn token(browser: &str, page: &str) -> LoginToken {
+    LoginToken::new(Sha256::new().chain_update(&*SECRET).chain_update(guard::digest([browser, page])).finalize().into())
+}
