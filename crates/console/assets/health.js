@@ -1,0 +1,14 @@
+// Loads 运行状况 again every 15 seconds, unless somebody works in it by keyboard, and says so when its figures are old.
+// It first asks whether the page can be had: an error page would not load itself again.
+
+const updates = document.getElementById("updates");
+const update = async () => {
+  const answer = !document.querySelector(":focus-visible") && await fetch("/health/stop").catch(() => null);
+  if (answer?.ok) location.reload();
+  else setTimeout(update, 15000);
+};
+if (updates) {
+  updates.hidden = false;
+  setTimeout(update, 15000);
+}
+setTimeout(() => { document.getElementById("stale").hidden = false; }, 60000);

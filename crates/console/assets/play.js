@@ -1,0 +1,82 @@
+// The player: its own buttons, the clock in the watermark, and signs of life for as long as the page is open.
+
+const byId = id => document.getElementById(id);
+const { address, key, now, at } = byId("viewing").dataset;
+const footage = byId("footage"), player = byId("player");
+const IDLE_MS = 30 * 60 * 1000, FRAME_S = 1 / 25;
+// The cluster's time in Beijing, whatever this PC's clock says.
+const ahead = Number(now) + 8 * 3600 * 1000 - Date.now();
+let used = Date.now();
+
+const tell = query =>
+  fetch(`${address}/alive${query}`, { method: "PUT", headers: { "x-form-key": key }, keepalive: true }).catch(() => null);
+const end = () => {
+  clearInterval(beating);
+  player?.remove();
+  byId("broken").hidden = false;
+};
+const beat = async () => {
+  // A player that somebody walked away from keeps neither the view nor the login open.
+  if (Date.now() - used > IDLE_MS) return end();
+  const answer = await tell("");
+  if (answer && answer.status !== 204 && answer.status < 500) end();
+};
+const beating = setInterval(beat, 10000);
+addEventListener("pageshow", beat);
+addEventListener("pagehide", () => tell("?leaving=yes"));
+
+setInterval(() => {
+  const time = new Date(Date.now() + ahead).toISOString().slice(0, 19).replace("T", " ");
+  for (const clock of document.querySelectorAll(".watermark .now")) clock.textContent = time;
+}, 500);
+
+if (footage) {
+  footage.onerror = () => { byId(footage.error?.code === MediaError.MEDIA_ERR_NETWORK ? "broken" : "undecodable").hidden = false; };
+  footage.src = `${address}/footage`;
+  player.oncontextmenu = event => event.preventDefault();
+  byId("full").onclick = () => document.fullscreenElement ? document.exitFullscreen() : player.requestFullscreen();
+}
+
+if (footage instanceof HTMLVideoElement) {
+  const play = byId("play"), seek = byId("seek"), mark = byId("mark");
+  const length = seconds => new Date((isFinite(seconds) ? seconds : 0) * 1000).toISOString().slice(11, 19).replace(/^00:/, "");
+  const toggle = () => footage.paused ? footage.play().catch(() => {}) : footage.pause();
+  const skip = seconds => { footage.currentTime += seconds; };
+  const show = () => {
+    used = Date.now();
+    play.textContent = footage.paused ? play.dataset.play : play.dataset.pause;
+    seek.max = footage.duration;
+    seek.value = footage.currentTime;
+    seek.ariaValueText = byId("position").textContent = `${length(footage.currentTime)} / ${length(footage.duration)}`;
+    byId("broken").querySelector("a").search = `at=${Math.floor(footage.currentTime)}`;
+  };
+  footage.ontimeupdate = footage.onplay = footage.onpause = footage.ondurationchange = show;
+  footage.onloadedmetadata = () => {
+    footage.currentTime = Number(at) || 0;
+    // A browser without H.265 plays the sound alone, and reports no error.
+    byId("undecodable").hidden = footage.videoWidth > 0 || !footage.dataset.type.startsWith("video");
+  };
+  play.onclick = player.querySelector(".picture").onclick = toggle;
+  seek.oninput = () => { footage.currentTime = seek.value; };
+  byId("speed").onchange = event => { footage.playbackRate = event.target.value; };
+  byId("volume").oninput = event => { footage.volume = event.target.value; };
+  for (const button of document.querySelectorAll("[data-skip]")) button.onclick = () => skip(Number(button.dataset.skip));
+  for (const button of document.querySelectorAll("[data-seek]")) button.onclick = () => { footage.currentTime = button.dataset.seek; };
+  mark?.addEventListener("focusin", () => footage.pause());
+  mark?.addEventListener("submit", () => { mark.elements.at.value = Math.floor(footage.currentTime); });
+
+  const frame = count => { footage.pause(); skip(count * FRAME_S); };
+  const keys = {
+    " ": toggle, ArrowLeft: () => skip(-10), ArrowRight: () => skip(10),
+    ",": () => frame(-1), ".": () => frame(1), m: () => mark?.elements.words.focus(),
+  };
+  // Keys count only while the player has the focus.
+  player.onkeydown = event => {
+    const isTaken = event.target.matches(event.key === " " ? "button, select" : "select, #volume");
+    if (isTaken || event.ctrlKey || event.altKey || event.metaKey || !keys[event.key]) return;
+    event.preventDefault();
+    keys[event.key]();
+  };
+  player.tabIndex = -1;
+  play.focus({ preventScroll: true });
+}

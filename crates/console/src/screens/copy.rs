@@ -1,0 +1,179 @@
+//! 复制: whoever hands out downloads what an approved request grants, with receipts and sums, and says whether all arrived.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use maud::html;
+use strongroom_client::copy_out::name;
+use strongroom_custody::rulebook::words::Of;
+use strongroom_proto::access::{BeginCopyOutRequest, EndSessionRequest, GrantedItem};
+use strongroom_proto::convert;
+use strongroom_proto::ingest::FetchReceiptRequest;
+use strongroom_proto::request::{Request, ShowRequestRequest};
+use strongroom_types::Refusal;
+
+use crate::form::{Field, Form};
+use crate::guard;
+use crate::parts::{self, Facts, Table, Tone, cells, time};
+use crate::reply::{Answer, Page, Reply, Stop};
+use crate::route::{routes, segment};
+use crate::viewings::{self, Purpose, Viewing};
+use crate::visit::Visit;
+use crate::words::t;
+
+routes! {
+    Form "/copy/{request}" [CopyOutBegin] begin;
+    Page "/copying/{session}" [CopyOutBegin] files;
+    Page "/copying/{session}/sums" [CopyOutBegin] sums;
+    Page "/copying/{session}/original/{index}" [CopyOutBegin] original;
+    Page "/copying/{session}/receipt/{index}" [CopyOutBegin] receipt;
+    Post "/copying/{session}/end" [CopyOutBegin] end;
+}
+
+/// As long as the cluster lets a session last.
+const LASTS: Duration = Duration::from_secs(24 * 3600);
+const BYTES: &str = "application/octet-stream";
+
+async fn begin(v: &Visit) -> Answer {
+    let request = request(v).await?;
+    let id = &request.request_id;
+    // What was begun goes on, and spends no second use.
+    let open = v.console.viewings.of(&v.me.name);
+    if let Some(copy) = open.iter().find(|one| one.purpose == Purpose::Copy && one.request == *id) {
+        return Ok(Reply::redirect(&format!("/copying/{}", copy.session)));
+    }
+    Form::new(t!(v, "提供副本 {id}", "Hand out {id}"), request_address(id))
+        .about(parts::items(v, &v.items(&request.item_ids).await))
+        .about(t!(
+            v,
+            "先记入存证日志，再提供文件。本申请已使用 {} 次，最多 {} 次。",
+            "It is recorded before any file is given. This request was used {} times of {}.",
+            request.uses,
+            request.uses_max
+        ))
+        .fields(register(v, &request))
+        .button(v.t("登记并开始下载", "Record it and download"))
+        .filled(v)?;
+    v.console.viewings.check_room(v)?;
+    let asked = BeginCopyOutRequest { request_id: id.clone(), registered: registered(v, &request), ..Default::default() };
+    let begun = v.ask(asked).await?;
+    let session = convert::fixed("session_id", &begun.session_id)?;
+    let copy = Viewing {
+        session,
+        purpose: Purpose::Copy,
+        person: v.me.name.clone(),
+        login: v.cookie(guard::SESSION).to_owned(),
+        client: v.client.clone(),
+        request: id.clone(),
+        reason: request.fields.get("reason").cloned().unwrap_or_default(),
+        began: v.now(),
+        record_seq: begun.record_seq,
+        items: begun.items,
+        sent: Default::default(),
+    };
+    v.console.viewings.add(copy, LASTS);
+    Ok(Reply::redirect(&format!("/copying/{session}")))
+}
+
+async fn files(v: &Visit) -> Answer {
+    let copy = v.console.viewings.named(v, Purpose::Copy)?;
+    let (id, here) = (&copy.request, format!("/copying/{}", copy.session));
+    let rows = copy.items.iter().zip(name::plan(&copy.items)).enumerate().map(|(index, (item, name))| {
+        let named = html! {
+            (parts::typed(&name)) " "
+            @if copy.sent().contains(&index) { (parts::tag(Tone::Green, v.t("已发送", "sent"))) }
+            .mono.dim.digest { (hex::encode(&item.sha256)) }
+        };
+        let buttons = html! { .nowrap {
+            a.btn.go href={ (here) "/original/" (index) } { (v.t("下载", "Download")) } " "
+            a.btn href={ (here) "/receipt/" (index) } { (v.t("回执", "Receipt")) }
+        } };
+        cells![named, parts::size(item.size_bytes), buttons]
+    });
+    let table = Table::new(&[v.t("文件及其 SHA-256", "File and its SHA-256"), v.t("大小", "Size"), ""]).numbers(&[1, 2]).rows(rows);
+    let facts = Facts::new()
+        .fact(v.t("事由", "Reason"), parts::typed(&copy.reason))
+        .fact(v.t("开始", "Began"), html! { (time::at(v, copy.began.0)) " " (parts::record(v, copy.record_seq)) });
+    let page = Page::new(t!(v, "提供副本 {id}", "Hand out {id}")).crumb(request_address(id), id).asset("media.css");
+    page.action(parts::print_button(v)).show(html! { .split {
+        .box { (table.show(v.t("没有资料。", "No items."))) }
+        .stack {
+            (parts::section(v.t("核对", "Check the files"), html! {
+                p { (v.t("把校验清单和文件放在同一文件夹，运行：", "Put the list of sums beside the files, and run:")) }
+                p.mono { "sha256sum -c SHA256SUMS" }
+                p.small.dim { (v.t("Windows：", "On Windows: ")) span.mono { "certutil -hashfile … SHA256" } }
+                a.btn href={ (here) "/sums" } { (v.t("下载校验清单", "Download the list of sums")) }
+            }))
+            (parts::section(v.t("本次复制", "This copy"), html! {
+                (facts)
+                p.small.dim { (v.t("结束以前，一天之内可以再次下载。", "Until it is ended, files can be downloaded again for a day.")) }
+                .buttons {
+                    (parts::post_button(v, &format!("{here}/end?complete=yes"), v.t("已全部收到，结束", "All arrived: end it")))
+                    (parts::post_button(v, &format!("{here}/end"), v.t("中止", "Break off")))
+                }
+            }))
+        }
+    } })
+}
+
+async fn sums(v: &Visit) -> Answer {
+    let copy = v.console.viewings.named(v, Purpose::Copy)?;
+    let line = |(item, name): (&GrantedItem, String)| format!("{}  {name}\n", hex::encode(&item.sha256));
+    Ok(Reply::download("SHA256SUMS", BYTES, copy.items.iter().zip(name::plan(&copy.items)).map(line).collect::<String>()))
+}
+
+async fn original(v: &Visit) -> Answer {
+    let copy = v.console.viewings.named(v, Purpose::Copy)?;
+    let (index, name) = file(v, &copy)?;
+    let range = viewings::asked_range(v, copy.items[index].size_bytes)?;
+    let body = copy.clone().read(v, index, range.clone()).await?;
+    Ok(viewings::ranged(v, Reply::download(&name, BYTES, body), &copy.items[index], &range))
+}
+
+async fn receipt(v: &Visit) -> Answer {
+    let copy = v.console.viewings.named(v, Purpose::Copy)?;
+    let (index, name) = file(v, &copy)?;
+    let GrantedItem { item_id, mut receipt, .. } = copy.items[index].clone();
+    if receipt.is_empty() {
+        receipt = v.ask(FetchReceiptRequest { item_id }).await?.receipt;
+    }
+    Ok(Reply::download(&format!("{name}.receipt"), BYTES, receipt))
+}
+
+async fn end(v: &Visit) -> Answer {
+    let copy = v.console.viewings.named(v, Purpose::Copy)?;
+    let (complete, left) = (v.has("complete"), copy.items.len() - copy.sent().len());
+    if complete && left > 0 {
+        v.if_refused(&format!("/copying/{}", copy.session), v.t("继续下载", "Go on downloading"));
+        return Err(v.mistake(t!(v, "还有 {left} 个文件没有下载完", "Files that were not downloaded yet: {left}")));
+    }
+    v.ask(EndSessionRequest { session_id: copy.session.into(), complete, ..Default::default() }).await?;
+    v.console.viewings.forget(copy.session);
+    v.done(&request_address(&copy.request))
+}
+
+/// The request that the address names.
+pub(super) async fn request(v: &Visit) -> Result<Request, Stop> {
+    Ok(v.ask(ShowRequestRequest { request_id: v.text("request") }).await?.request.unwrap_or_default())
+}
+
+/// What the agency's register asks of whoever shows or hands out.
+pub(super) fn register(v: &Visit, request: &Request) -> Vec<Field> {
+    request.to_register.iter().map(|name| Field::text(&format!("field.{name}"), &v.word(Of::Field, name))).collect()
+}
+
+/// What was filled in there.
+pub(super) fn registered(v: &Visit, request: &Request) -> BTreeMap<String, String> {
+    request.to_register.iter().map(|name| (name.clone(), v.text(&format!("field.{name}")))).collect()
+}
+
+/// Index and name of the file that the path names.
+fn file(v: &Visit, copy: &Viewing) -> Result<(usize, String), Stop> {
+    let index = v.parse("index")?;
+    let name = name::plan(&copy.items).into_iter().nth(index);
+    Ok((index, name.ok_or_else(|| Refusal::not_found(format!("item {index}")))?))
+}
+
+fn request_address(id: &str) -> String {
+    format!("/requests/{}", segment(id))
+}

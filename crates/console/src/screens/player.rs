@@ -1,0 +1,246 @@
+//! 查阅: footage on the screen, under the name of who looks. The record of a view is committed before its first byte.
+//!
+//! The watermark, and that the address of the footage opens in no tab, only deter. Whoever films the screen or reads the
+//! browser's traffic has a copy, and the ledger has who looked.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use axum::body::Body;
+use http::{StatusCode, header};
+use maud::{Markup, html};
+use strongroom_client::media;
+use strongroom_custody::base::act::Act;
+use strongroom_proto::access::{BeginViewRequest, EndSessionRequest};
+use strongroom_proto::catalog::{LabelItemRequest, ShowItemRequest};
+use strongroom_proto::convert;
+use strongroom_proto::request::Request;
+use strongroom_types::limits;
+
+use super::copy;
+use crate::form::{Field, Form};
+use crate::guard;
+use crate::parts::{self, Facts, Tone, item_address, time};
+use crate::reply::{Answer, Page, Reply};
+use crate::route::{routes, segment};
+use crate::viewings::{self, Purpose, Viewing};
+use crate::visit::Visit;
+
+routes! {
+    Form "/view/{item}" [ViewBegin] begin;
+    Page "/viewing/{session}" [SessionRead] player;
+    Page "/viewing/{session}/footage" [SessionRead] footage;
+    Put "/viewing/{session}/alive" [SessionRead] alive;
+    Post "/viewing/{session}/mark" [ItemLabel] mark;
+    Post "/viewing/{session}/end" [SessionEnd] end;
+}
+
+/// A page gives a sign of life every ten seconds; in a hidden tab the browser lets it do so once a minute.
+const SILENCE_MAX: Duration = Duration::from_secs(90);
+/// A page that has gone may only be loading again.
+const AFTER_LEAVING: Duration = Duration::from_secs(20);
+/// A time mark is a label with a name such as `@04:12`.
+const MARK: char = '@';
+
+async fn begin(v: &Visit) -> Answer {
+    let item_id = v.item_id("item")?;
+    let item = v.ask(ShowItemRequest { item_id: item_id.clone() }).await?.item.unwrap_or_default();
+    let request = if v.has("request") { copy::request(v).await? } else { Request::default() };
+    let is_strange = !item.file_name.is_empty() && Element::of(&item.file_name).is_none();
+    Form::new(v.t("查阅", "View"), item_address(&item_id))
+        .about(parts::items(v, &[item]))
+        .about(html! {
+            (v.t("本次查阅先记入存证日志，画面上显示您的姓名。", "This view is recorded first, and your name stands over the picture."))
+            @if is_strange { (cannot_show(v)) }
+        })
+        .fields(if v.has("request") { copy::register(v, &request) } else { vec![Field::reason(v)] })
+        .button(v.t("开始查阅", "Begin viewing"))
+        .filled(v)?;
+    v.if_refused(&format!("/requests/new?act=view&item={}", hex::encode(&item_id)), v.t("申请查阅", "Ask to view it"));
+    v.console.viewings.check_room(v)?;
+    let reason = request.fields.get("reason").cloned().unwrap_or_else(|| v.text("reason"));
+    let (request_id, registered) = (request.request_id.clone(), copy::registered(v, &request));
+    let asked = BeginViewRequest { request_id, item_id, reason: v.text("reason"), registered, ..Default::default() };
+    let begun = v.ask(asked).await?;
+    let session = convert::fixed("session_id", &begun.session_id)?;
+    let viewing = Viewing {
+        session,
+        purpose: Purpose::View,
+        person: v.me.name.clone(),
+        login: v.cookie(guard::SESSION).to_owned(),
+        client: v.client.clone(),
+        request: request.request_id,
+        reason,
+        began: v.now(),
+        record_seq: begun.record_seq,
+        items: vec![convert::required("item", begun.item)?],
+        sent: Default::default(),
+    };
+    v.console.viewings.add(viewing, SILENCE_MAX);
+    Ok(Reply::redirect(&format!("/viewing/{session}")))
+}
+
+async fn player(v: &Visit) -> Answer {
+    let viewing = v.console.viewings.named(v, Purpose::View)?;
+    v.console.viewings.keep_for(viewing.session, SILENCE_MAX);
+    let (granted, here) = (&viewing.items[0], format!("/viewing/{}", viewing.session));
+    let item = v.ask(ShowItemRequest { item_id: granted.item_id.clone() }).await?.item.unwrap_or_default();
+    let element = Element::of(&granted.file_name);
+    let basis = match viewing.request.as_str() {
+        "" => html! { (v.t("常设查阅", "A standing view")) },
+        request => parts::link(v, &format!("/requests/{}", segment(request)), request),
+    };
+    let facts = Facts::new()
+        .fact(v.t("依据", "Basis"), basis)
+        .fact(v.t("事由", "Reason"), parts::typed(&viewing.reason))
+        .fact(v.t("开始", "Began"), html! { (time::at(v, viewing.began.0)) " " (parts::record(v, viewing.record_seq)) });
+    let page = Page::new(parts::item_name(&item)).crumb(item_address(&granted.item_id), v.t("资料页", "The item"));
+    page.asset("media.css").asset("play.js").show(html! {
+        .split #viewing data-address=(here) data-key=(v.form_key()) data-now=(v.now().0) data-at=(v.get("at")) {
+            .stack {
+                noscript { (parts::note(Tone::Amber, v.t("播放需要启用 JavaScript。", "The player needs JavaScript."))) }
+                #undecodable role="alert" hidden[element.is_some()] { (cannot_show(v)) }
+                #broken role="alert" hidden { (parts::note(Tone::Amber, html! {
+                    (v.t("播放中断：查阅已结束，或集群没有应答。", "It stopped: the view has ended, or the cluster does not answer. "))
+                    a href=(here) { (v.t("再试一次", "Try again")) }
+                })) }
+                @if let Some(element) = element { (screen(v, &viewing, element)) }
+            }
+            .stack {
+                (parts::section(v.t("本次查阅", "This view"), html! {
+                    (facts)
+                    p.small.dim { (v.t(
+                        "只在屏幕上看，不提供文件。关闭页面即结束，并记入查阅登记。",
+                        "On the screen only; no file is given. It ends when this page is closed, and stands in the register of views.",
+                    )) }
+                    (parts::post_button(v, &format!("{here}/end"), v.t("结束查阅", "End viewing")))
+                }))
+                @if element == Some(Element::Video) { (marks(v, &here, &item.labels)) }
+            }
+        }
+    })
+}
+
+/// Picture, watermark and buttons in one box, which goes to the full screen as a whole.
+fn screen(v: &Visit, viewing: &Viewing, element: Element) -> Markup {
+    let office = v.join(v.me.roles.iter().map(|role| v.role(role.name())));
+    html! {
+        #player {
+            .picture {
+                @match element {
+                    Element::Video => { video #footage data-type=(media::content_type(&viewing.items[0].file_name)) playsinline disablepictureinpicture disableremoteplayback {} }
+                    Element::Image => { img #footage alt=(v.t("正在查阅的照片", "The photo that is viewed")); }
+                }
+                .watermark aria-hidden="true" { @for _ in 0..6 {
+                    span { (v.me.name) " " (office) " " span.now { (time::full(v.now().0)) } " #" (viewing.record_seq) }
+                } }
+            }
+            .controls {
+                @if element == Element::Video {
+                    button #play type="button" data-play=(v.t("播放", "Play")) data-pause=(v.t("暂停", "Pause")) { (v.t("播放", "Play")) }
+                    button type="button" data-skip="-10" { (v.t("−10 秒", "−10 s")) }
+                    button type="button" data-skip="10" { (v.t("+10 秒", "+10 s")) }
+                    span #position { "00:00 / 00:00" }
+                    input #seek type="range" min="0" max="0" step="any" value="0" aria-label=(v.t("播放位置", "Position"));
+                    select #speed aria-label=(v.t("速度", "Speed")) {
+                        @for speed in ["0.5", "1", "2", "4"] { option value=(speed) selected[speed == "1"] { (speed) "×" } }
+                    }
+                    label { (v.t("音量", "Volume")) input #volume type="range" min="0" max="1" step="0.1" value="1"; }
+                }
+                button #full type="button" { (v.t("全屏", "Full screen")) }
+            }
+        }
+        @if element == Element::Video {
+            p.small.dim { (v.t("空格：播放或暂停　← →：10 秒　, .：一帧　M：添加时点", "Space: play or pause · ← →: 10 s · , .: a frame · M: add a mark")) }
+        }
+    }
+}
+
+fn marks(v: &Visit, here: &str, labels: &BTreeMap<String, String>) -> Markup {
+    let mut marks: Vec<_> = labels.iter().filter_map(|(name, words)| Some((seconds_of(name)?, words))).collect();
+    marks.sort_unstable();
+    parts::section(v.t("时点", "Marks"), html! {
+        @if marks.is_empty() { p.dim { (v.t("还没有时点。", "No marks yet.")) } }
+        @for (seconds, words) in marks {
+            button.mark type="button" data-seek=(seconds) { span { (time::length(i64::from(seconds) * 1000)) } (parts::typed(words)) }
+        }
+        @if v.may(Act::ItemLabel) {
+            form #mark .stack method="post" action={ (here) "/mark" } {
+                (v.key_field())
+                input type="hidden" name="at" value="0";
+                (Field::text("words", v.t("此刻发生了什么", "What happens at this moment")).show(v))
+                div { button.btn { (v.t("添加时点", "Add a mark")) } }
+            }
+        }
+    })
+}
+
+/// One range, to the end of its chunk at most: no stream stays open while a player is paused, and every range is checked anew.
+async fn footage(v: &Visit) -> Answer {
+    let viewing = v.console.viewings.named(v, Purpose::View)?;
+    let granted = &viewing.items[0];
+    let mut range = viewings::asked_range(v, granted.size_bytes)?;
+    match (Element::of(&granted.file_name), v.header("sec-fetch-dest")) {
+        (Some(Element::Video), "video") if !v.header("range").is_empty() => {
+            range.end = range.end.min((range.start + 1).next_multiple_of(limits::CHUNK_BYTES as u64));
+        }
+        (Some(Element::Image), "image") => {}
+        _ => return Ok(Reply::raw(StatusCode::FORBIDDEN, &[], Body::empty())),
+    }
+    let body = viewing.clone().read(v, 0, range.clone()).await?;
+    let reply = Reply::raw(StatusCode::OK, &[(header::CONTENT_TYPE, media::content_type(&granted.file_name))], body);
+    Ok(viewings::ranged(v, reply, granted, &range))
+}
+
+async fn alive(v: &Visit) -> Answer {
+    let viewing = v.console.viewings.named(v, Purpose::View)?;
+    v.console.viewings.keep_for(viewing.session, if v.has("leaving") { AFTER_LEAVING } else { SILENCE_MAX });
+    Ok(Reply::raw(StatusCode::NO_CONTENT, &[], Body::empty()))
+}
+
+async fn mark(v: &Visit) -> Answer {
+    let viewing = v.console.viewings.named(v, Purpose::View)?;
+    let seconds: u32 = v.parse("at")?;
+    let (item_id, name) = (viewing.items[0].item_id.clone(), format!("{MARK}{}", time::length(i64::from(seconds) * 1000)));
+    v.ask(LabelItemRequest { item_id, name, value: v.text("words"), ..Default::default() }).await?;
+    Ok(Reply::redirect(&format!("/viewing/{}?at={seconds}", viewing.session)))
+}
+
+async fn end(v: &Visit) -> Answer {
+    let viewing = v.console.viewings.named(v, Purpose::View)?;
+    v.ask(EndSessionRequest { session_id: viewing.session.into(), complete: true, ..Default::default() }).await?;
+    v.console.viewings.forget(viewing.session);
+    v.done(&item_address(&viewing.items[0].item_id))
+}
+
+/// What shows an original. Sound is played by a video element, too.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Element {
+    Video,
+    Image,
+}
+
+impl Element {
+    fn of(file_name: &str) -> Option<Self> {
+        match media::content_type(file_name).split_once('/')? {
+            ("video", "x-msvideo" | "mp2t") => None,
+            ("video" | "audio", _) => Some(Self::Video),
+            ("image", _) => Some(Self::Image),
+            _ => None,
+        }
+    }
+}
+
+fn cannot_show(v: &Visit) -> Markup {
+    parts::note(Tone::Amber, html! {
+        (v.t(
+            "本机浏览器不能显示这种格式（如 H.265、AVI、AMR、PDF）。原件不作转换：请在装有播放器的电脑上用 strongroom view 查阅。",
+            "This browser cannot show this format (such as H.265, AVI, AMR or PDF). Originals are never converted: use strongroom view on a PC with a player. ",
+        ))
+        (parts::link(v, "/check", v.t("检查本机", "Check this PC")))
+    })
+}
+
+fn seconds_of(label: &str) -> Option<u32> {
+    label.strip_prefix(MARK)?.split(':').try_fold(0_u32, |sum, part| sum.checked_mul(60)?.checked_add(part.parse().ok()?))
+}

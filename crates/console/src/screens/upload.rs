@@ -1,0 +1,246 @@
+//! 上传: for units without a station, and for scans of signed forms. The console keeps nothing of an upload.
+//!
+//! ```text
+//!  upload.js: SHA-256 of the file ─ open ─┬─ the rest, from what is committed ─┬─ seal ─ receipt, verified here ─ labels
+//!                                         └────────── broken: again ───────────┘
+//! ```
+//!
+//! The idempotency key is made of the file's digest and what is said of it, so the same file goes on where it stopped, tomorrow
+//! or at another PC. The rest is sent in one request and not in slices: every stream of an upload is a record in the ledger.
+
+use std::path::Path;
+
+use futures::{StreamExt as _, future::ready};
+use http::{StatusCode, header};
+use maud::{Markup, html};
+use prost::Message as _;
+use sha2::{Digest as _, Sha256};
+use strongroom_client::{ClientError, media};
+use strongroom_custody::base::act::Act;
+use strongroom_custody::rulebook::words::Of;
+use strongroom_proto::activity::ListActivitiesRequest;
+use strongroom_proto::admin::ListDevicesRequest;
+use strongroom_proto::catalog::{LabelItemRequest, ShowItemRequest};
+use strongroom_proto::ingest::{FetchReceiptRequest, OpenUploadRequest, OriginalDescription, SealRequest};
+use strongroom_types::{DeviceId, ItemId, MediaType, Reason, Role, Sha256Digest};
+
+use crate::form::{Choices, Field};
+use crate::parts::{self, Table, Tone, cells, time};
+use crate::reply::{Answer, Page, Reply, Stop};
+use crate::route::routes;
+use crate::visit::Visit;
+
+routes! {
+    Page "/upload" [UploadOpen] page;
+    Page "/upload/receipts" [UploadOpen] receipts;
+    Put "/upload/open" [UploadOpen] open;
+    Put "/upload/alive" [UploadOpen] alive;
+    Put "/upload/{item}/bytes" [UploadResume] send;
+    Put "/upload/{item}/seal" [ItemSeal] seal;
+}
+
+/// Labels that a profile may require and nobody types: the cluster takes them from the upload.
+const KNOWN_LABELS: [&str; 4] = ["department", "device_no", "rec_start", "rec_end"];
+
+async fn page(v: &Visit) -> Answer {
+    let fields = fields(v).await?;
+    let about = v.t("没有采集站的单位用本页。资料入库后任何人都不能改、不能删。", "For units without a station. Once it is in, nobody can change or delete it.");
+    let page = Page::new(v.t("上传", "Upload")).beside(html! { span.dim { (about) } });
+    page.asset("media.css").asset("upload.js").show(html! {
+        noscript { (parts::note(Tone::Amber, v.t("上传需要启用 JavaScript。", "Uploading needs JavaScript."))) }
+        form.split #upload data-key=(v.form_key()) {
+            .stack {
+                #drop {
+                    div {
+                        b { (v.t("把记录仪里的文件或整个文件夹拖到这里", "Drop a recorder's files or a whole folder here")) }
+                        p.small.dim { (v.t(
+                            "断电、断网、换电脑都不要紧：七天之内再拖一次，从停下的地方继续。",
+                            "After a power cut, a broken link or at another PC: drop them again within seven days, and it goes on where it stopped.",
+                        )) }
+                    }
+                    input.spoken #files type="file" multiple;
+                    label.btn for="files" { (v.t("选择文件", "Choose files")) }
+                }
+                (list(v))
+            }
+            (parts::section(v.t("这批文件", "These files"), html! { .stack {
+                @for field in &fields { (field.show(v)) }
+                button.btn.go #start disabled { (v.t("时间无误，开始上传", "The times are right: upload")) }
+            } }))
+        }
+    })
+}
+
+/// What is asked once for all files.
+async fn fields(v: &Visit) -> Result<Vec<Field>, Stop> {
+    let is_own = |unit: &str| v.me.unit.is_empty() || v.me.unit == unit;
+    let mut devices = Choices::new();
+    if v.me.roles.iter().any(|role| matches!(role, Role::Recorder | Role::Custodian)) {
+        let listed = v.ask(ListDevicesRequest {}).await?.devices.into_iter().filter(|device| is_own(&device.unit_id));
+        devices.extend(listed.map(|device| (device.device_id.clone(), format!("{} {}", device.device_id, device.brand_model))));
+    }
+    devices.push((DeviceId::DESK.to_owned(), v.t("纸质文书的扫描件", "Scan of a paper").to_owned()));
+    let listed = v.ask(ListActivitiesRequest { page_size: 30, ..Default::default() }).await?.reports;
+    let activities = listed.into_iter().filter_map(|report| report.activity);
+    let activities = activities.map(|one| (one.activity_id, format!("{} {}", time::full(one.started_unix_ms), one.place)));
+    let mut fields = vec![
+        Field::choice("device", v.t("设备", "Device"), devices),
+        Field::choice("unit", v.t("单位", "Unit"), v.units().into_iter().filter(|(unit, _)| is_own(unit)).collect()),
+        Field::suggest("activity", v.t("执法活动", "Activity"), activities.collect()).optional(),
+    ];
+    if v.may(Act::ItemLabel) {
+        let required = v.profile(&v.me.unit).await?.labels.map(|labels| labels.required).unwrap_or_default();
+        let typed = required.iter().filter(|label| !KNOWN_LABELS.contains(&label.name.as_str()));
+        fields.extend(typed.map(|label| Field::text(&format!("label.{}", label.name), &v.word(Of::Label, &label.name)).optional()));
+    }
+    Ok(fields)
+}
+
+/// The table that the script fills, with all words that it says.
+fn list(v: &Visit) -> Markup {
+    let start = v.t("开始录制（设备时间）", "Start (device time)");
+    html! {
+        .box #list hidden
+            data-waits=(v.t("排队", "waits")) data-reads=(v.t("正在读取", "reading")) data-sends=(v.t("已发送", "sent"))
+            data-resumes=(v.t("接着上次，已发送", "resumed, sent")) data-seals=(v.t("等待回执", "waits for its receipt"))
+            data-done=(v.t("✓ 回执已出", "✓ has its receipt")) data-again=(v.t("连接中断，正在重试", "broken off, trying again"))
+            data-failed=(v.t("未能上传，请再按一次上传", "not uploaded: press the button again"))
+            data-unreadable=(v.t("无法读取：请检查存储卡，再拖一次", "cannot be read: check the card and drop it again"))
+        { .scroll tabindex="0" { table {
+            thead { tr {
+                @for head in [v.t("文件", "File"), start, v.t("时长", "Length"), v.t("大小", "Size"), v.t("状态", "State")] {
+                    th scope="col" { (head) }
+                }
+                td {}
+            } }
+            tbody {}
+        } } }
+        template #row { tr {
+            td { a.name {} }
+            td { input type="datetime-local" step="1" required aria-label=(start); }
+            td.length {}
+            td.size.nowrap {}
+            td { progress max="1" value="0" aria-label=(v.t("进度", "Progress")) {} .state {} }
+            td.nowrap {
+                a.receipt download hidden { (v.t("回执", "Receipt")) }
+                button.btn type="button" { (v.t("不传", "Leave out")) }
+            }
+        } }
+        div role="status" {
+            #unfinished hidden { (parts::note(Tone::Amber, html! {
+                b { (v.t("先不要清空记录仪。", "Do not clear the recorder yet. ")) }
+                (v.t("已有回执的文件：", "Files with a receipt: ")) span #count {}
+            })) }
+            #finished hidden { (parts::note(Tone::Green, html! {
+                b { (v.t("以上文件都有回执，可以从记录仪中清除了。", "Every file above has its receipt, and may be cleared from the recorder. ")) }
+                a #receipts href="/upload/receipts" { (v.t("打印回执清单", "Print the list of receipts")) }
+            })) }
+        }
+    }
+}
+
+/// Opens the upload of a file, or finds it again.
+async fn open(v: &Visit) -> Answer {
+    let (file_name, recorded_start_unix_ms) = (v.text("name"), v.instant("start")?);
+    let is_scan = v.get("device") == DeviceId::DESK;
+    let media_type = if is_scan { Some(MediaType::Document) } else { media::of_file(Path::new(&file_name)) };
+    let original = OriginalDescription {
+        device_id: v.text("device"),
+        unit_id: v.text("unit"),
+        file_name,
+        recorded_start_unix_ms,
+        recorded_end_unix_ms: recorded_start_unix_ms.saturating_add(v.parse::<u32>("length_ms")?.into()),
+        activity_id: v.text("activity"),
+        media_type: media_type.map(|known| known.name().to_owned()).unwrap_or_default(),
+        ..Default::default()
+    };
+    let mut asked = OpenUploadRequest { original: Some(original), size_bytes: Some(v.parse("size")?), ..Default::default() };
+    let (sha256, round) = (v.parse::<Sha256Digest>("sha256")?, v.parse::<u8>("round")?);
+    asked.idempotency_key = hex::encode(Sha256::digest([&sha256.as_bytes()[..], &[round], &asked.encode_to_vec()].concat()));
+    match v.ask(asked).await {
+        Ok(opened) if opened.sealed => told(&[("item", &hex::encode(&opened.item_id))]),
+        Ok(opened) => told(&[("item", &hex::encode(&opened.item_id)), ("offset", &opened.committed_bytes.to_string())]),
+        Err(stop) => anew(stop),
+    }
+}
+
+/// Keeps the login from ending for silence while one long file is sent.
+async fn alive(_: &Visit) -> Answer {
+    told(&[])
+}
+
+async fn send(v: &Visit) -> Answer {
+    let (item, rest) = (v.parse("item")?, v.parse("offset")?..v.parse("size")?);
+    let mut pieces = v.body().into_data_stream().scan((), |(), piece| ready(piece.ok())).boxed();
+    if Box::pin(v.client.relay(item, rest, &mut pieces)).await? {
+        return told(&[]);
+    }
+    Ok(Reply::raw(StatusCode::SERVICE_UNAVAILABLE, &[], "".into()))
+}
+
+/// Answers with the item only when its receipt was verified, and is of the bytes that the browser read.
+async fn seal(v: &Visit) -> Answer {
+    let (size_bytes, sha256) = (v.parse("size")?, v.parse::<Sha256Digest>("sha256")?);
+    // All files of a page have one form key. Sealing twice does no harm, so the client draws the key.
+    let asked = SealRequest { item_id: v.item_id("item")?, size_bytes, sha256: sha256.into(), ..Default::default() };
+    let mut sealed = match v.client.ask(asked).await {
+        Ok(sealed) => sealed,
+        Err(error) => return anew(error.into()),
+    };
+    if sealed.receipt.is_empty() {
+        sealed.receipt = v.ask(FetchReceiptRequest { item_id: sealed.item_id }).await?.receipt;
+    }
+    let facts = (v.console.settings.verify_receipt)(&sealed.receipt).map_err(|detail| ClientError::Protocol { detail })?;
+    if (facts.cluster, facts.size_bytes, facts.sha256) != (v.client.cluster(), size_bytes, sha256) {
+        return Err(v.mistake(v.t("回执与文件不符，请告知系统管理员", "The receipt is not of this file: tell the operators")));
+    }
+    let note = match label(v, facts.item).await {
+        _ if facts.sealed_as.quarantined => v.t("已隔离，请找保管人", "in quarantine: ask the custodian"),
+        Ok(()) => "",
+        Err(_) => v.t("未能标注，请在资料页补上", "not labelled: do it on the item's page"),
+    };
+    told(&[("item", &facts.item.to_string()), ("note", note)])
+}
+
+/// Labels come after the seal: whoever goes on with an upload need not type the very same words again.
+async fn label(v: &Visit, item: ItemId) -> Result<(), Stop> {
+    let known = v.ask(ShowItemRequest { item_id: item.into() }).await?.item.unwrap_or_default().labels;
+    for (field, _) in &v.input {
+        let (Some(name), value) = (field.strip_prefix("label."), v.text(field)) else { continue };
+        if !value.is_empty() && known.get(name) != Some(&value) {
+            v.client.ask(LabelItemRequest { item_id: item.into(), name: name.to_owned(), value, ..Default::default() }).await?;
+        }
+    }
+    Ok(())
+}
+
+async fn receipts(v: &Visit) -> Answer {
+    let items = v.items(&v.item_ids()?).await;
+    let rows = items.iter().map(|item| {
+        cells![
+            html! { (parts::item(v, item)) .mono.dim.digest { (hex::encode(&item.sha256)) } },
+            item.device_id,
+            parts::size(item.size_bytes),
+            html! { (time::at(v, item.sealed_at_unix_ms)) " " (parts::record(v, item.record_seq)) },
+            item.sent_by,
+        ]
+    });
+    let heads = [v.t("文件及其 SHA-256", "File and its SHA-256"), v.t("设备", "Device"), v.t("大小", "Size"), v.t("入库", "Sealed"), v.t("上传人", "Sent by")];
+    let table = Table::new(&heads).numbers(&[2]).rows(rows).show(v.t("还没有上传文件。", "No files were uploaded yet."));
+    let page = Page::new(v.t("入库回执清单", "List of receipts")).crumb("/upload", v.t("上传", "Upload")).asset("media.css");
+    page.action(parts::print_button(v)).show(html! { .box { (table) } })
+}
+
+/// Has the script begin another upload where this one can never be sealed.
+fn anew(stop: Stop) -> Answer {
+    match stop {
+        Stop::Failed(error) if error.is(Reason::UploadExpired) || error.is(Reason::DigestMismatch) => told(&[("anew", "yes")]),
+        Stop::Failed(_) | Stop::Shown(_) => Err(stop),
+    }
+}
+
+/// An answer for the script.
+fn told(pairs: &[(&str, &str)]) -> Answer {
+    let text = form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish();
+    Ok(Reply::raw(StatusCode::OK, &[(header::CONTENT_TYPE, "application/x-www-form-urlencoded")], text.into()))
+}
