@@ -118,7 +118,7 @@ says_not() {
 # PROFILE: a cluster of three nodes in three districts, with unit U1 under the profile and device D1 in its store.
 begin() {
     profile=$1
-    if ! said=$("$binary" dev up --dir "$cluster" --nodes 3 --districts 3 --scheme 1+2 \
+    if ! said=$("$binary" dev up --dir "$cluster" --nodes 3 --districts 3 --scheme 1+2 --no-console \
         --profile "$profiles/$profile.toml" 2>&1); then
         fail "the cluster did not come up"
     fi

@@ -1,5 +1,6 @@
 //! The commands, one file each, and the runtime that each of them gets.
 
+mod console;
 mod demo;
 mod dev;
 mod identity;
@@ -66,6 +67,9 @@ pub(crate) enum Command {
     /// Runs a storage node
     #[command(subcommand)]
     Node(node::Node),
+    /// The web console 证据库房, for people who use no terminal
+    #[command(subcommand)]
+    Console(console::Console),
     /// Keys and certificates
     #[command(subcommand)]
     Pki(pki::Pki),
@@ -171,6 +175,7 @@ impl Command {
             Self::Demo(command) => on_threads(command.run(globals)),
             Self::Dev(command) => on_one_thread(command.run(globals)),
             Self::Node(command) => command.run(globals),
+            Self::Console(command) => on_threads(command.run(globals)),
             Self::Pki(command) => command.run(globals),
             Self::Recovery(command) => command.run(globals),
             Self::Identity(command) => command.run(globals),

@@ -4,17 +4,26 @@ use tokio::signal::unix::{SignalKind, signal};
 
 /// Returns when this process is told to end.
 pub(crate) async fn told_to_end() {
-    let terminated = async {
-        match signal(SignalKind::terminate()) {
-            Ok(mut told) => {
-                told.recv().await;
-            }
-            // Then only Ctrl-C ends it.
-            Err(_) => std::future::pending().await,
-        }
-    };
     tokio::select! {
         _ = tokio::signal::ctrl_c() => {}
-        () = terminated => {}
+        () = told(SignalKind::terminate()) => {}
+    }
+}
+
+/// Returns also when its terminal is closed: for a command that has to clean up.
+pub(crate) async fn told_to_end_or_left() {
+    tokio::select! {
+        () = told_to_end() => {}
+        () = told(SignalKind::hangup()) => {}
+    }
+}
+
+async fn told(kind: SignalKind) {
+    match signal(kind) {
+        Ok(mut told) => {
+            told.recv().await;
+        }
+        // Then only Ctrl-C ends it.
+        Err(_) => std::future::pending().await,
     }
 }

@@ -220,7 +220,7 @@ fn machine_and_commands() -> (MemoryRows, Vec<Vec<u8>>) {
         let output = std::process::Command::new(env!("CARGO_BIN_EXE_strongroom")).args(words).output().expect("runs");
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     };
-    run(&["dev", "up", "--dir", dir, "--nodes", "2", "--districts", "2", "--scheme", "1+1"]);
+    run(&["dev", "up", "--dir", dir, "--nodes", "2", "--districts", "2", "--scheme", "1+1", "--no-console"]);
     let genesis = fs::read(Path::new(dir).join("genesis.cbor"));
     let station = fs::read(Path::new(dir).join("identities/station.pem")).expect("reads");
     let legal = fs::read(Path::new(dir).join("identities/legal.pem")).expect("reads");

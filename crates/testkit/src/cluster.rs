@@ -107,7 +107,7 @@ impl Cluster {
         let districts = self.shape.districts.to_string();
         let dir = self.dir();
         let mut words = vec!["dev", "up", "--dir", &dir, "--nodes", &nodes, "--districts", &districts];
-        words.extend(["--scheme", self.shape.scheme]);
+        words.extend(["--scheme", self.shape.scheme, "--no-console"]);
         let profiles = self.shape.profile.iter().chain(&self.shape.further_profiles);
         let profiles: Vec<_> = profiles.map(|path| path.display().to_string()).collect();
         words.extend(profiles.iter().flat_map(|profile| ["--profile", profile]));

@@ -1,10 +1,12 @@
 //! `strongroom demo`: the whole story on one machine, with real processes, real footage and real faults.
 //!
 //! Every step checks what it tells: where something does not come out as told, the demo fails. What it started it
-//! ends, and what it made it deletes, also after Ctrl-C or a failure, unless it is told to keep everything.
+//! ends, and what it made it deletes, also after Ctrl-C or a failure, unless it is told to keep everything. At a terminal it
+//! ends with the web console, for as long as the visitor likes.
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,7 +28,7 @@ use crate::local::create::{self, Plan};
 use crate::local::folder::DevFolder;
 use crate::local::footage::{self, Recording};
 use crate::local::process::Signal;
-use crate::local::{health, process, tamper};
+use crate::local::{console, health, process, samples, tamper};
 use crate::output::{Output, may_colour, short_size};
 use crate::receipts;
 use crate::session::Globals;
@@ -56,10 +58,16 @@ impl Demo {
         let output = globals.output();
         let stage = Stage::set(self.dir, self.keep)?;
         let story = Story::tell(globals, &stage, output);
+        let mut ended = std::pin::pin!(signals::told_to_end_or_left());
         tokio::select! {
-            told = story => told,
-            () = signals::told_to_end() => Err(Failure::failed(output.pick("interrupted", "已中断"))),
+            told = story => told?,
+            () = &mut ended => return Err(Failure::failed(output.pick("interrupted", "已中断"))),
         }
+        if has_visitor() && !stage.keep {
+            output.talk(output.pick("\nCtrl-C ends it and deletes everything", "\n按 Ctrl-C 结束并删除全部内容"));
+            ended.await;
+        }
+        Ok(())
     }
 }
 
@@ -102,6 +110,7 @@ impl Drop for Stage {
             return;
         }
         if let Ok(cluster) = DevFolder::open(&self.cluster()) {
+            process::kill_now(console::all(&cluster));
             process::kill_now(cluster.nodes());
         }
         // What cannot be deleted stays: there is nobody left to tell.
@@ -134,6 +143,9 @@ impl<'a> Story<'a> {
         story.lose_a_district().await?;
         story.flip_a_byte().await?;
         story.check_the_ledger(early).await?;
+        if has_visitor() {
+            Box::pin(story.open_the_console()).await?;
+        }
         story.end(started.elapsed())
     }
 
@@ -388,6 +400,18 @@ impl<'a> Story<'a> {
         }
     }
 
+    async fn open_the_console(&mut self) -> Result<(), Failure> {
+        self.next("The same in a browser, with sample footage, cases and requests", "在浏览器中办理：附示例资料、案件和申请")?;
+        samples::add(&self.cluster).await?;
+        console::bring_up(&self.cluster, self.output).await?;
+        let origin = console::origins(&self.cluster).into_iter().next().unwrap_or_default();
+        self.print(&format!("   {origin}\n   {}\n", console::way_in(self.output)))?;
+        self.say(
+            "`head` has requests to sign, `legal` may view footage, `archivist` has a copy to hand out, `ops` sees the machines",
+            "`head` 有申请待签，`legal` 可以查阅资料，`archivist` 有复制件待提供，`ops` 可以看运行状况",
+        )
+    }
+
     fn end(&self, took: Duration) -> Result<(), Failure> {
         head(self.output, self.step + 1, "Where to look next", "接下来")?;
         if self.stage.keep {
@@ -461,6 +485,10 @@ impl<'a> Story<'a> {
     fn print(&self, text: &str) -> Result<(), Failure> {
         self.output.print(text)
     }
+}
+
+fn has_visitor() -> bool {
+    io::stdin().is_terminal() && io::stdout().is_terminal()
 }
 
 fn head(output: Output, step: u32, en: &str, zh: &str) -> Result<(), Failure> {

@@ -15,7 +15,7 @@ use crate::clock;
 use crate::failure::Failure;
 use crate::local::create::{self, Plan};
 use crate::local::folder::{DevFolder, NodeFolder};
-use crate::local::{health, node, process, process::Signal};
+use crate::local::{console, health, node, process, process::Signal, samples};
 use crate::output::Output;
 use crate::session::Globals;
 
@@ -35,6 +35,12 @@ pub(crate) enum Dev {
         at: At,
         #[command(flatten)]
         shape: Shape,
+        /// Start the nodes alone, without the two web consoles
+        #[arg(long)]
+        no_console: bool,
+        /// Put made-up footage, cases and requests into a cluster that has no items yet
+        #[arg(long, conflicts_with = "profiles")]
+        samples: bool,
     },
     /// Which processes run, and how the cluster sees them
     Status {
@@ -117,8 +123,14 @@ impl Dev {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let output = globals.output();
         match self {
-            Self::Up { at, shape } => {
+            Self::Up { at, shape, no_console, samples } => {
                 let cluster = up(&at.dir, &shape, output).await?;
+                if samples && health::status(&cluster).await?.is_some_and(|status| status.items == 0) {
+                    Box::pin(samples::add(&cluster)).await?;
+                }
+                if !no_console {
+                    Box::pin(console::bring_up(&cluster, output)).await?;
+                }
                 show_places(&cluster, output)
             }
             Self::Status { at } => show_status(&DevFolder::open(&at.dir)?, output).await,
@@ -201,7 +213,7 @@ async fn add_node(dir: &Path, new: node::NewNode, output: Output) -> Result<(), 
 
 fn quorum_runs(cluster: &DevFolder) -> bool {
     let voters: Vec<NodeFolder<'_>> = cluster.nodes().filter(|node| node.node.voter).collect();
-    let running = voters.iter().filter(|node| process::running(node).is_some()).count();
+    let running = voters.iter().filter(|node| process::running(*node).is_some()).count();
     running > voters.len() / 2
 }
 
@@ -217,6 +229,8 @@ async fn end(which: &Which, signal: Signal, patience: Duration, output: Output) 
 
 async fn down(dir: &Path, delete: bool, output: Output) -> Result<(), Failure> {
     let cluster = DevFolder::open(dir)?;
+    // A console keeps nothing.
+    process::kill_now(console::all(&cluster));
     for node in cluster.nodes() {
         // One after the other would hold elections among those that are about to end.
         if let Some(pid) = process::running(&node) {
@@ -248,6 +262,7 @@ fn show_places(cluster: &DevFolder, output: Output) -> Result<(), Failure> {
         "policy": cluster.policy_file().display().to_string(),
         "unit": create::UNIT,
         "device": create::DEVICE,
+        "consoles": console::origins(cluster),
         "nodes": cluster.nodes().map(|node| node_json(&node, None)).collect::<Vec<_>>(),
     });
     output.show(&json, |page| {
@@ -262,6 +277,11 @@ fn show_places(cluster: &DevFolder, output: Output) -> Result<(), Failure> {
         let rows: Vec<_> = cluster.nodes().map(|node| node_row(&node, None)).collect();
         page.table(NODE_HEADS, &rows);
         page.line("");
+        if let Some(origin) = console::origins(cluster).first() {
+            page.line(output.lang.pair(output.pick("web console", "网页控制台"), origin));
+            page.line(console::way_in(output));
+            page.line("");
+        }
         page.line(format!("export STRONGROOM_CONTEXT={context}"));
     })
 }
@@ -272,6 +292,7 @@ async fn show_status(cluster: &DevFolder, output: Output) -> Result<(), Failure>
         "dir": cluster.root().display().to_string(),
         "cluster": cluster.file.cluster,
         "context": cluster.context_file().display().to_string(),
+        "consoles": console::origins(cluster),
         "leader": status.as_ref().map(|status| status.leader.as_str()).filter(|leader| !leader.is_empty()),
         "nodes": cluster.nodes().map(|node| node_json(&node, status.as_ref())).collect::<Vec<_>>(),
     });

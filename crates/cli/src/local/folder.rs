@@ -3,7 +3,7 @@
 //! ```text
 //!  D/dev.toml context.toml genesis.cbor policy.tlog-policy
 //!  D/pki/{client-ca,peer-ca}.{pem,key}      D/identities/NAME.{pem,key}      D/recovery-shares/share-N.txt
-//!  D/nodes/nN/{node.toml,tls/,keys/,data/,disk0/,node.log,pid}
+//!  D/nodes/nN/{node.toml,tls/,keys/,data/,disk0/,node.log,pid}      D/consoles/NAME/{port,console.log,pid}
 //! ```
 
 use std::path::{Path, PathBuf};
@@ -133,11 +133,6 @@ impl NodeFolder<'_> {
     /// What it says on stdout and stderr.
     pub(crate) fn log(&self) -> PathBuf {
         self.path.join("node.log")
-    }
-
-    /// Where its process id is.
-    pub(crate) fn pid_file(&self) -> PathBuf {
-        self.path.join("pid")
     }
 
     /// Its disk.

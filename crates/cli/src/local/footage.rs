@@ -11,6 +11,8 @@ use crate::failure::Failure;
 
 /// Seconds of each recording.
 pub(crate) const SECONDS: u32 = 6;
+/// Seconds of a small one.
+pub(crate) const SMALL_SECONDS: i64 = 30;
 /// Bytes of a file where there is no ffmpeg.
 const RANDOM_BYTES: usize = 3 << 20;
 
@@ -43,6 +45,20 @@ pub(crate) fn make(folder: &Path, number: u32, system: &System) -> Result<Record
     (system.random)(&mut bytes);
     fs::write(&path, bytes).map_err(Failure::file("write", &path))?;
     Ok(Recording { path, start, end, is_video: false })
+}
+
+/// A film that fits into one call.
+pub(crate) fn small(system: &System) -> Vec<u8> {
+    let filmed = || {
+        let file = tempfile::NamedTempFile::new().ok()?;
+        let words = format!(
+            "-nostdin -y -f lavfi -i testsrc=size=640x360:rate=10:duration={SMALL_SECONDS} -c:v libx264 -preset veryfast \
+             -pix_fmt yuv420p -maxrate 200k -bufsize 400k -f mp4"
+        );
+        let done = Command::new("ffmpeg").args(words.split(' ')).arg(file.path()).output().ok()?;
+        fs::read(file.path()).ok().filter(|_| done.status.success())
+    };
+    filmed().unwrap_or_else(|| system.draw::<4096>().to_vec())
 }
 
 /// H.264 and AAC. First with a clock drawn by the font library, then with the test picture's own counter.

@@ -137,15 +137,18 @@ pub(crate) fn join(
     let place = root.join("nodes").join(&name);
     fs::rename(folder, &place).map_err(Failure::file("write", &place))?;
     let path = cluster.context_file();
-    let text = fs::read_to_string(&path).map_err(Failure::file("read", &path))?;
-    let mut context: ContextFile = toml::from_str(&text)
-        .map_err(|error| Failure::failed(format!("could not understand {}: {error}", path.display())))?;
+    let mut context = read_context(&path)?;
     context.endpoints.push(machine.dev.client.clone());
     write_context(&path, &context)?;
     let mut file = cluster.file.clone();
     file.nodes.push(DevNode { name: name.clone(), ..machine.dev });
     *cluster = DevFolder::complete(&root, file)?;
     Ok(name)
+}
+
+pub(super) fn read_context(path: &Path) -> Result<ContextFile, Failure> {
+    let text = fs::read_to_string(path).map_err(Failure::file("read", path))?;
+    toml::from_str(&text).map_err(|error| Failure::failed(format!("could not understand {}: {error}", path.display())))
 }
 
 pub(super) fn write_context(path: &Path, context: &ContextFile) -> Result<(), Failure> {

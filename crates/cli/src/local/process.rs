@@ -1,5 +1,6 @@
 //! The processes of a local cluster: started detached, found again by their pid file, signalled only when they are ours.
 
+use std::ffi::OsString;
 use std::fs::{self, OpenOptions};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -14,42 +15,72 @@ use super::sys;
 use crate::failure::Failure;
 
 const LOOK_PERIOD: Duration = Duration::from_millis(20);
+const PID_FILE: &str = "pid";
 
-/// The node's process, if it runs.
-pub(crate) fn running(node: &NodeFolder<'_>) -> Option<u32> {
-    let pid = fs::read_to_string(node.pid_file()).ok()?.trim().parse().ok()?;
-    is_ours(pid, &node.config()).then_some(pid)
+/// A node or a console.
+pub(crate) trait Process {
+    fn name(&self) -> &str;
+    /// Where it runs, and where its process id is kept.
+    fn folder(&self) -> &Path;
+    /// What it says on stdout and stderr.
+    fn log(&self) -> PathBuf;
+    /// Its command line, which names a file of this cluster.
+    fn arguments(&self) -> Vec<OsString>;
 }
 
-/// Starts the node, unless it runs. It outlives this process.
-pub(crate) fn start(node: &NodeFolder<'_>) -> Result<u32, Failure> {
-    if let Some(pid) = running(node) {
+impl Process for NodeFolder<'_> {
+    fn name(&self) -> &str {
+        &self.node.name
+    }
+
+    fn folder(&self) -> &Path {
+        &self.path
+    }
+
+    fn log(&self) -> PathBuf {
+        NodeFolder::log(self)
+    }
+
+    fn arguments(&self) -> Vec<OsString> {
+        vec!["node".into(), "run".into(), "--config".into(), self.config().into()]
+    }
+}
+
+/// Its process id, if it runs.
+pub(crate) fn running(process: &dyn Process) -> Option<u32> {
+    let pid = fs::read_to_string(process.folder().join(PID_FILE)).ok()?.trim().parse().ok()?;
+    is_ours(pid, &process.arguments()).then_some(pid)
+}
+
+/// Starts it, unless it runs. It outlives this process.
+pub(crate) fn start(process: &dyn Process) -> Result<u32, Failure> {
+    if let Some(pid) = running(process) {
         return Ok(pid);
     }
     let program = program()?;
-    let log_path = node.log();
+    let log_path = process.log();
     let log = OpenOptions::new().create(true).append(true).open(&log_path).map_err(Failure::file("open", &log_path))?;
     let same_log = log.try_clone().map_err(Failure::file("open", &log_path))?;
     let mut command = Command::new(&program);
-    command.args(["node", "run", "--config"]).arg(node.config()).current_dir(&node.path);
+    command.args(process.arguments()).current_dir(process.folder());
     // The log is a file, whatever this terminal can show.
     command.env("NO_COLOR", "1");
     command.stdin(Stdio::null()).stdout(log).stderr(same_log);
     sys::in_own_session(&mut command);
     let child = command.spawn().map_err(Failure::file("start", &program))?;
-    let pid_path = node.pid_file();
+    let pid_path = process.folder().join(PID_FILE);
     fs::write(&pid_path, format!("{}\n", child.id())).map_err(Failure::file("write", &pid_path))?;
     Ok(child.id())
 }
 
-/// Signals the node and waits until its process is gone. Answers whether it ran.
-pub(crate) async fn end(node: &NodeFolder<'_>, signal: Signal, patience: Duration) -> Result<bool, Failure> {
-    let Some(pid) = running(node) else { return Ok(false) };
-    self::signal(node, pid, signal)?;
+/// Signals it and waits until it is gone. Answers whether it ran.
+pub(crate) async fn end(process: &dyn Process, signal: Signal, patience: Duration) -> Result<bool, Failure> {
+    let Some(pid) = running(process) else { return Ok(false) };
+    self::signal(process, pid, signal)?;
     let deadline = Instant::now() + patience;
     while !is_gone(pid) {
         if Instant::now() > deadline {
-            let name = &node.node.name;
+            let name = process.name();
             return Err(Failure::failed(format!("{name} (process {pid}) did not end within {patience:?}"))
                 .hint(format!("`strongroom dev kill {name}` ends it at once")));
         }
@@ -58,12 +89,12 @@ pub(crate) async fn end(node: &NodeFolder<'_>, signal: Signal, patience: Duratio
     Ok(true)
 }
 
-/// Ends every node at once, without waiting long: for cleaning up on the way out.
-pub(crate) fn kill_now<'a>(nodes: impl Iterator<Item = NodeFolder<'a>>) {
-    let pids: Vec<u32> = nodes
-        .filter_map(|node| {
-            let pid = running(&node)?;
-            signal(&node, pid, Signal::Kill).ok().map(|()| pid)
+/// Ends all of them at once, without waiting long: for cleaning up on the way out.
+pub(crate) fn kill_now(processes: impl Iterator<Item = impl Process>) {
+    let pids: Vec<u32> = processes
+        .filter_map(|process| {
+            let pid = running(&process)?;
+            signal(&process, pid, Signal::Kill).ok().map(|()| pid)
         })
         .collect();
     for _ in 0..250 {
@@ -74,10 +105,10 @@ pub(crate) fn kill_now<'a>(nodes: impl Iterator<Item = NodeFolder<'a>>) {
     }
 }
 
-/// Signals the node's process.
-pub(crate) fn signal(node: &NodeFolder<'_>, pid: u32, which: Signal) -> Result<(), Failure> {
+/// Signals its process.
+pub(crate) fn signal(process: &dyn Process, pid: u32, which: Signal) -> Result<(), Failure> {
     sys::send(pid, which)
-        .map_err(|error| Failure::caused_by(format!("could not signal {} (process {pid})", node.node.name), &error))
+        .map_err(|error| Failure::caused_by(format!("could not signal {} (process {pid})", process.name()), &error))
 }
 
 /// This program. One that was rebuilt meanwhile is started as it is now.
@@ -87,12 +118,12 @@ fn program() -> Result<PathBuf, Failure> {
     Ok(text.strip_suffix(" (deleted)").map_or_else(|| path.clone(), PathBuf::from))
 }
 
-/// Whether the process runs a node with this configuration: a pid alone may be somebody else's by now.
-fn is_ours(pid: u32, config: &Path) -> bool {
+/// Whether the process runs with these arguments: a pid alone may be somebody else's by now.
+fn is_ours(pid: u32, expected: &[OsString]) -> bool {
     let Ok(line) = fs::read(format!("/proc/{pid}/cmdline")) else { return false };
     let arguments: Vec<&[u8]> = line.split(|byte| *byte == 0).collect();
-    let expected: [&[u8]; 4] = [b"node", b"run", b"--config", config.as_os_str().as_encoded_bytes()];
-    arguments.get(1..5).is_some_and(|found| found == expected)
+    let expected: Vec<&[u8]> = expected.iter().map(|word| word.as_encoded_bytes()).collect();
+    arguments.get(1..=expected.len()).is_some_and(|found| found == expected)
 }
 
 /// Whether the process has ended and given back its files and ports. One that waits for its parent to ask has.
@@ -121,7 +152,7 @@ mod tests {
 
     #[test]
     fn a_process_with_another_command_line_is_not_ours() {
-        assert!(!is_ours(std::process::id(), Path::new("/nowhere/node.toml")));
+        assert!(!is_ours(std::process::id(), &["/nowhere/node.toml".into()]));
         assert!(!is_gone(std::process::id()));
         assert!(is_gone(u32::MAX));
     }

@@ -1,0 +1,63 @@
+//! `strongroom console`: serves the web console. It keeps nothing on disk, so any machine that reaches the nodes can run one.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use clap::Subcommand;
+use strongroom_client::ClientError;
+use strongroom_console::Settings;
+use strongroom_net::tls::CertificateFiles;
+use strongroom_node::logging::{self, LogFormat};
+use tokio::net::TcpListener;
+
+use crate::failure::Failure;
+use crate::session::Globals;
+use crate::{receipts, signals};
+
+/// What can be done with a console.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Console {
+    /// Serves the console until it is told to end, with an identity that has the role `console`
+    ///
+    /// Example: strongroom console run --origin https://a.jlzx.example:8443 --listen 0.0.0.0:8443 --certificate web.pem --key web.key
+    #[allow(rustdoc::bare_urls, reason = "the example is shown as help")]
+    Run {
+        /// The address that people type into their browsers
+        #[arg(long, value_name = "URL")]
+        origin: String,
+        /// IP address and port to listen on
+        #[arg(long, value_name = "ADDRESS")]
+        listen: SocketAddr,
+        /// Certificate for browsers, from an authority that the office's PCs trust
+        #[arg(long, value_name = "FILE", requires = "key")]
+        certificate: Option<PathBuf>,
+        /// Private key of the certificate for browsers
+        #[arg(long, value_name = "FILE", requires = "certificate")]
+        key: Option<PathBuf>,
+        /// Lets everybody on this machine act as any identity of the context, without a passkey; in a trial cluster only
+        #[arg(long)]
+        trial_identities: bool,
+    },
+}
+
+impl Console {
+    pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
+        let Self::Run { origin, listen, certificate, key, trial_identities } = self;
+        logging::start(LogFormat::from_env());
+        let context = globals.context()?;
+        let tls = certificate.zip(key).map(|(certificate, key)| CertificateFiles::open(&certificate, &key));
+        let usual = context.identity_names().find(|name| *name == "console").map(str::to_owned);
+        let settings = Settings {
+            origin,
+            tls: tls.transpose().map_err(ClientError::from)?,
+            identity: globals.identity.clone().or(usual),
+            trial_identities,
+            verify_receipt: Arc::new(receipts::verifier(receipts::policy_of(&context)?)),
+        };
+        let listener = TcpListener::bind(listen).await;
+        let listener = listener.map_err(|error| Failure::caused_by(format!("could not listen on {listen}"), &error))?;
+        let served = Box::pin(strongroom_console::run(settings, context, listener, signals::told_to_end())).await;
+        served.map_err(|error| Failure::caused_by("could not serve the console", &error))
+    }
+}

@@ -1,0 +1,166 @@
+//! The consoles of a local cluster. There are two, because the two signatures that end retention come through two consoles.
+//!
+//! They are registered and listed by the same calls as real ones. Every step is skipped where it was taken, so a start that
+//! broke off goes on.
+
+use std::ffi::OsString;
+use std::fs;
+use std::net::Ipv4Addr;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use strongroom_client::{Client, IdentityFiles};
+use strongroom_net::pki::AuthorityKind;
+use strongroom_proto::admin::{ListPrincipalsRequest, RegisterPrincipalRequest};
+use strongroom_proto::identity::{Console, SetConsolesRequest, ShowConsolesRequest};
+use strongroom_types::Role;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
+use tokio::time::{sleep, timeout};
+
+use super::folder::DevFolder;
+use super::process::{self, Process};
+use super::{node, ports};
+use crate::clock;
+use crate::commands::{load_authority, write_new};
+use crate::failure::Failure;
+use crate::founding::home::{make_folder, write_over};
+use crate::founding::passphrase::Passphrase;
+use crate::output::Output;
+
+const NAMES: [&str; 2] = ["console", "console-2"];
+const PORT_FILE: &str = "port";
+const UP_PATIENCE: Duration = Duration::from_secs(60);
+const LOOK_PERIOD: Duration = Duration::from_millis(50);
+
+/// One console's folder.
+pub(crate) struct ConsoleFolder {
+    name: &'static str,
+    path: PathBuf,
+    context: PathBuf,
+    port: u16,
+}
+
+/// The consoles that were made, whether they run or not.
+pub(crate) fn all(cluster: &DevFolder) -> impl Iterator<Item = ConsoleFolder> {
+    NAMES.into_iter().filter_map(|name| {
+        let path = folder(cluster, name);
+        let port = fs::read_to_string(path.join(PORT_FILE)).ok()?.trim().parse().ok()?;
+        Some(ConsoleFolder { name, path, context: cluster.context_file(), port })
+    })
+}
+
+/// The addresses of those that run.
+pub(crate) fn origins(cluster: &DevFolder) -> Vec<String> {
+    all(cluster).filter(|console| process::running(console).is_some()).map(|console| console.origin()).collect()
+}
+
+/// How a visitor gets in.
+pub(crate) fn way_in(output: Output) -> &'static str {
+    output.pick(
+        "open it in a browser on this machine and choose who you are: a trial needs no passkey",
+        "请在本机浏览器中打开并选择身份：试验集群不需要通行密钥",
+    )
+}
+
+/// Makes and starts the consoles of a cluster that is in service, and returns when they answer.
+pub(crate) async fn bring_up(cluster: &DevFolder, output: Output) -> Result<(), Failure> {
+    for (name, port) in NAMES.into_iter().zip(ports::free(NAMES.len(), &clock::system()?)?) {
+        let folder = folder(cluster, name);
+        if !folder.join(PORT_FILE).exists() {
+            register(cluster, name, output).await?;
+            make_folder(&folder)?;
+            write_over(&folder.join(PORT_FILE), format!("{port}\n").as_bytes())?;
+        }
+    }
+    list(cluster).await?;
+    for console in all(cluster) {
+        process::start(&console)?;
+        if !timeout(UP_PATIENCE, console.comes_up()).await.unwrap_or(false) {
+            return Err(Failure::failed(format!("the console at {} did not start", console.origin()))
+                .hint(format!("its log is {}", console.log().display())));
+        }
+    }
+    Ok(())
+}
+
+async fn register(cluster: &DevFolder, name: &str, output: Output) -> Result<(), Failure> {
+    let file = |ending: &str| Path::new("identities").join(format!("{name}.{ending}"));
+    let (root, certificate) = (cluster.root(), cluster.root().join(file("pem")));
+    if !certificate.exists() {
+        let authority = load_authority(&root.join("pki"), AuthorityKind::Client, &Passphrase::default(), output)?;
+        let issued = authority.issue_client(name, authority.whole_life(clock::now()?))?;
+        write_new(&root.join("identities"), name, &issued.certificate_pem, &issued.key_pem)?;
+    }
+    let mut context = node::read_context(&cluster.context_file())?;
+    context.identities.insert(name.to_owned(), IdentityFiles { certificate: file("pem"), key: file("key") });
+    node::write_context(&cluster.context_file(), &context)?;
+    let security = Client::connect(&cluster.context()?, Some("security"))?;
+    if security.ask(ListPrincipalsRequest {}).await?.principals.iter().all(|known| known.principal_id != name) {
+        let certificate = fs::read(&certificate).map_err(Failure::file("read", &certificate))?.into();
+        let (principal_id, roles) = (name.to_owned(), vec![Role::Console.name().to_owned()]);
+        security.decide(RegisterPrincipalRequest { principal_id, certificate, roles, ..Default::default() }).await?;
+    }
+    Ok(())
+}
+
+/// Tells the cluster where its consoles are, unless it was told of any.
+async fn list(cluster: &DevFolder) -> Result<(), Failure> {
+    let context = cluster.context()?;
+    let listed = |console: ConsoleFolder| Console { principal_id: console.name.to_owned(), origin: console.origin() };
+    for signer in ["security", "head"] {
+        let client = Client::connect(&context, Some(signer))?;
+        let known = client.ask(ShowConsolesRequest {}).await?;
+        if known.consoles.is_empty() && known.proposed_by != signer {
+            let (rp_id, consoles) = ("localhost".to_owned(), all(cluster).map(listed).collect());
+            client.decide(SetConsolesRequest { rp_id, consoles, ..Default::default() }).await?;
+        }
+    }
+    Ok(())
+}
+
+impl ConsoleFolder {
+    fn origin(&self) -> String {
+        format!("http://localhost:{}", self.port)
+    }
+
+    /// Waits until it answers; false where its process ends first.
+    async fn comes_up(&self) -> bool {
+        let answers = async || {
+            let mut stream = TcpStream::connect((Ipv4Addr::LOCALHOST, self.port)).await?;
+            stream.write_all(format!("GET / HTTP/1.0\r\nHost: localhost:{}\r\n\r\n", self.port).as_bytes()).await?;
+            stream.read_u8().await
+        };
+        loop {
+            sleep(LOOK_PERIOD).await;
+            let (has_answered, runs) = (answers().await.is_ok(), process::running(self).is_some());
+            if has_answered || !runs {
+                return runs;
+            }
+        }
+    }
+}
+
+impl Process for ConsoleFolder {
+    fn name(&self) -> &str {
+        self.name
+    }
+
+    fn folder(&self) -> &Path {
+        &self.path
+    }
+
+    fn log(&self) -> PathBuf {
+        self.path.join("console.log")
+    }
+
+    fn arguments(&self) -> Vec<OsString> {
+        let (origin, Self { name, port, .. }) = (self.origin(), self);
+        let words = format!("console run --as {name} --origin {origin} --listen 127.0.0.1:{port} --trial-identities --context");
+        words.split(' ').map(OsString::from).chain([self.context.clone().into()]).collect()
+    }
+}
+
+fn folder(cluster: &DevFolder, name: &str) -> PathBuf {
+    cluster.root().join("consoles").join(name)
+}

@@ -1,0 +1,117 @@
+//! A made-up week of a squad, for visitors of a trial cluster with the built-in profile: activities with footage, two cases, a
+//! hold, and requests at each step. All of it goes through the calls that people use. No name in it is of a real person.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use strongroom_client::{Client, Context};
+use strongroom_proto::activity::{Activity, Officer, OpenActivityRequest, SetMomentRequest};
+use strongroom_proto::admin::{AddDeviceRequest, Device};
+use strongroom_proto::case::{BindCaseRequest, OpenCaseRequest};
+use strongroom_proto::hold::{PlaceHoldRequest, Scope};
+use strongroom_proto::ingest::{IngestOriginalRequest, OriginalDescription};
+use strongroom_proto::request::{Act, SubmitRequestRequest};
+use strongroom_types::UnixMillis;
+
+use super::create::UNIT;
+use super::folder::DevFolder;
+use super::footage::{self, SMALL_SECONDS};
+use crate::clock;
+use crate::failure::Failure;
+
+const HOUR_MS: i64 = 3_600_000;
+const CLIP_MS: i64 = 1000 * SMALL_SECONDS;
+/// Officers with their recorders.
+const OFFICERS: [(&str, &str); 3] = [("韩立群", "DSJ-0409"), ("马骁", "DSJ-0417"), ("陆明慧", "DSJ-0422")];
+/// Hours ago, place, party and matter of each activity.
+const WEEK: [(i64, &str, &str, &str); 6] = [
+    (146, "江北路 88 号", "鑫禾餐饮店", "占道经营现场检查"),
+    (97, "滨河大道与文昌街路口", "宏达渣土运输公司", "渣土车沿途遗撒"),
+    (50, "学府巷 12 号", "周建国", "违法搭建现场勘验"),
+    (22, "江北路 88 号", "鑫禾餐饮店", "送达责令改正通知书"),
+    (5, "东门早市", "无特定相对人", "早市日常巡查"),
+    (2, "人民广场南侧", "星光广告公司", "户外广告检查"),
+];
+
+/// Puts them into a cluster that has none yet.
+pub(crate) async fn add(cluster: &DevFolder) -> Result<(), Failure> {
+    let (context, system) = (cluster.context()?, clock::system()?);
+    let film = Bytes::from(footage::small(&system));
+    let custodian = Client::connect(&context, Some("custodian"))?;
+    for (_, device) in OFFICERS {
+        let [device_id, unit_id, device_type, brand_model] = [device, UNIT, "bwc", "执法记录仪"].map(str::to_owned);
+        let device = Some(Device { device_id, unit_id, device_type, brand_model, ..Default::default() });
+        custodian.ask(AddDeviceRequest { device, ..Default::default() }).await?;
+    }
+    let mut items = Vec::new();
+    for index in 0..WEEK.len() {
+        items.push(activity(&context, index, system.clock.wall(), &film).await?);
+    }
+    let legal = Client::connect(&context, Some("legal"))?;
+    case(&legal, ("城执罚〔示例〕147号", "鑫禾餐饮店占道经营案"), [&items[0][..], &items[3]].concat()).await?;
+    case(&legal, ("城执罚〔示例〕152号", "宏达公司渣土遗撒案"), items[1].clone()).await?;
+    let [hold_id, authority, document, reason] = ["周建国行政复议", "市司法局", "复字〔示例〕31号", "复议期间保全证据"].map(str::to_owned);
+    let scope = Some(Scope { item_ids: items[2].clone(), ..Default::default() });
+    legal.ask(PlaceHoldRequest { hold_id, authority, document, reason, scope, ..Default::default() }).await?;
+    let approved = request(&legal, Act::Copy, "随案卷移送法制审核", &items[1]).await?;
+    let approved = approved.parse().map_err(|error| Failure::caused_by("could not read the request's number", &error))?;
+    Client::connect(&context, Some("approver"))?.approve_request(approved).await?;
+    request(&legal, Act::Copy, "行政复议答复，需提交现场勘验录像", &items[2]).await?;
+    request(&Client::connect(&context, Some("inspector"))?, Act::View, "核查当事人对执法态度的投诉", &items[0]).await?;
+    Ok(())
+}
+
+/// One activity of the week with its two recordings. The last one still lacks a label, and has a gap.
+async fn activity(context: &Context, index: usize, now: UnixMillis, film: &Bytes) -> Result<Vec<Bytes>, Failure> {
+    let (recorder, station) = (Client::connect(context, Some("recorder"))?, Client::connect(context, Some("station"))?);
+    let (hours, place, party, matter) = WEEK[index];
+    let (is_last, (officer, device)) = (index + 1 == WEEK.len(), OFFICERS[index % OFFICERS.len()]);
+    let (activity_id, started_unix_ms) = (format!("HD-{:04}", index + 1), now.0 / 1000 * 1000 - hours * HOUR_MS);
+    let second_ms = started_unix_ms + if is_last { HOUR_MS / 4 } else { CLIP_MS };
+    let officers = [index, index + 1].map(|index| index % OFFICERS.len());
+    let activity = Activity {
+        activity_id: activity_id.clone(),
+        unit_id: UNIT.to_owned(),
+        kind: "现场检查".to_owned(),
+        officers: officers.map(|index| Officer { name: OFFICERS[index].0.to_owned(), certificate: format!("1206000{index}") }).into(),
+        place: place.to_owned(),
+        started_unix_ms,
+        matter: matter.to_owned(),
+        party: party.to_owned(),
+        ..Default::default()
+    };
+    recorder.ask(OpenActivityRequest { activity: Some(activity), ..Default::default() }).await?;
+    let labels = [("officer", officer), ("content", matter)].map(|(name, value)| (name.to_owned(), value.to_owned()));
+    let mut items = Vec::new();
+    for (number, start) in [(1, started_unix_ms), (2, second_ms)] {
+        let original = OriginalDescription {
+            device_id: device.to_owned(),
+            unit_id: UNIT.to_owned(),
+            file_name: format!("{matter}-{number}.mp4"),
+            recorded_start_unix_ms: start,
+            recorded_end_unix_ms: start + CLIP_MS,
+            activity_id: activity_id.clone(),
+            labels: if is_last { BTreeMap::new() } else { labels.clone().into() },
+            media_type: "video".to_owned(),
+            ..Default::default()
+        };
+        let asked = IngestOriginalRequest { original: Some(original), data: film.clone(), ..Default::default() };
+        items.push(station.ask(asked).await?.item_id);
+    }
+    let (moment, at_unix_ms) = ("activity_ended".to_owned(), second_ms + CLIP_MS);
+    recorder.ask(SetMomentRequest { activity_id, moment, at_unix_ms, ..Default::default() }).await?;
+    Ok(items)
+}
+
+async fn case(legal: &Client, (id, title): (&str, &str), item_ids: Vec<Bytes>) -> Result<(), Failure> {
+    let [case_id, unit_id, title] = [id, UNIT, title].map(str::to_owned);
+    legal.ask(OpenCaseRequest { case_id, unit_id, title, ..Default::default() }).await?;
+    legal.ask(BindCaseRequest { case_id: id.to_owned(), item_ids, ..Default::default() }).await?;
+    Ok(())
+}
+
+async fn request(by: &Client, act: Act, reason: &str, items: &[Bytes]) -> Result<String, Failure> {
+    let fields = BTreeMap::from([("reason".to_owned(), reason.to_owned())]);
+    let asked = SubmitRequestRequest { act: act.into(), item_ids: items.to_vec(), fields, ..Default::default() };
+    Ok(by.ask(asked).await?.request.unwrap_or_default().request_id)
+}
