@@ -5,6 +5,7 @@
 #   scripts/bootstrap.sh           for building
 #   scripts/bootstrap.sh --test    also Python with venv, for the test of a client in another language, and tries to
 #                                  install libfaketime, for the test of clocks, which is skipped without it
+#                                  and Chromium, a Chinese font, ffmpeg and axe-core for the tests of the console
 #   scripts/bootstrap.sh --demo    also tries to install ffmpeg, which makes the demo's footage; goes on without it
 set -euo pipefail
 
@@ -57,6 +58,17 @@ if ! has ccache; then missing+=(ccache); fi
 if ! has_libclang; then missing+=(libclang-dev); fi
 if [ "$purpose" = test ] && ! python3 -c 'import ensurepip, venv' 2>/dev/null; then missing+=(python3-venv); fi
 
+# The checker of accessibility; crates/cli/tests/console/chromium.rs names the same file.
+axe_version=4.14.1
+axe_sha256=e6b0ce02b84d892e2e33e403485e7f3d6c29e2be6df65daf44d89ba564139745
+axe=$HOME/.cache/strongroom/axe-core-$axe_version.js
+if [ "$purpose" = test ]; then
+    if ! has chromedriver; then missing+=(chromium chromium-driver); fi
+    if [ -z "$(fc-list :lang=zh-cn 2>/dev/null)" ]; then missing+=(fontconfig fonts-noto-cjk); fi
+    if ! has ffmpeg; then missing+=(ffmpeg); fi
+    if [ ! -e "$axe" ] && ! has npm; then missing+=(npm); fi
+fi
+
 if [ "${#missing[@]}" -gt 0 ]; then
     say "installing ${missing[*]}"
     if ! install "${missing[@]}"; then
@@ -85,4 +97,15 @@ fi
 if [ "$purpose" = test ] && ! has faketime; then
     say "installing faketime for the test of clocks"
     install faketime || say "could not install faketime; the test of clocks is skipped"
+fi
+
+if [ "$purpose" = test ] && [ ! -e "$axe" ]; then
+    say "fetching axe-core $axe_version from npm"
+    fetched=$(mktemp -d)
+    trap 'rm -r "$fetched"' EXIT
+    archive=$fetched/$(cd "$fetched" && npm pack --loglevel=error "axe-core@$axe_version")
+    echo "$axe_sha256  $archive" | sha256sum --check --quiet
+    mkdir -p "$(dirname "$axe")"
+    tar -xzOf "$archive" package/axe.min.js >"$axe.part"
+    mv "$axe.part" "$axe"
 fi

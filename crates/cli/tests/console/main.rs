@@ -1,0 +1,11 @@
+//! The web console through the real binary: clusters of processes with two consoles, a visitor without JavaScript, and Chromium.
+//!
+//! Screenshots are left in `target/tmp/console`. `make console` takes them of every screen, in both languages and at 200 %.
+
+mod chromium;
+mod visitor;
+mod world;
+
+mod footage;
+mod screens;
+mod stories;
