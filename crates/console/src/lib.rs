@@ -16,6 +16,7 @@ mod session;
 mod visit;
 
 mod form;
+mod pick;
 mod refused;
 mod reply;
 mod sign;

@@ -1,6 +1,7 @@
 //! The pieces that pages are made of. `assets/console.css` begins with the classes that lay them out.
 
 mod chain;
+pub(crate) mod matter;
 mod table;
 pub(crate) mod time;
 

@@ -1,0 +1,127 @@
+//! What the pages of batches, cases, devices and other matters have in common.
+
+use maud::{Markup, Render, html};
+
+use crate::form::Choices;
+use crate::guard;
+use crate::parts::{self, Progress, Step, Table, Tone, time};
+use crate::reply::{Answer, Page};
+use crate::route::segment;
+use crate::visit::Visit;
+
+/// A table whose heads are given in one text for each language, with `|` between them.
+pub(crate) fn table(v: &Visit, zh: &str, en: &str) -> Table {
+    Table::new(&v.t(zh, en).split('|').collect::<Vec<_>>())
+}
+
+/// Links to the lists that belong together: address, Chinese, English.
+pub(crate) fn tabs(v: &Visit, tabs: &[(&str, &str, &str)]) -> Markup {
+    html! {
+        .tabs { @for (address, zh, en) in tabs {
+            @if v.may_open(address) {
+                a href=(address) aria-current=[(v.path() == *address).then_some("page")] { (v.t(zh, en)) }
+            }
+        } }
+    }
+}
+
+/// The address of what people have named, such as a case.
+pub(crate) fn address_of(kind: &str, id: &str) -> String {
+    format!("/{kind}/{}", segment(id))
+}
+
+/// Its name as a link to that address.
+pub(crate) fn named(v: &Visit, kind: &str, id: &str) -> Markup {
+    parts::link(v, &address_of(kind, id), id)
+}
+
+/// A code in words: in English with spaces between them.
+pub(crate) fn said(v: &Visit, head: &str, code: &str) -> String {
+    v.value(head, code).replace(['_', '-'], " ")
+}
+
+/// These codes to choose from.
+pub(crate) fn choices(v: &Visit, head: &str, codes: &[&str]) -> Choices {
+    codes.iter().map(|code| ((*code).to_owned(), said(v, head, code))).collect()
+}
+
+/// A state as a tag, from its code or from the name of a wire enum. What waits for somebody is amber.
+pub(crate) fn state(v: &Visit, head: &str, code: &str) -> Markup {
+    let code =
+        code.split_once("_STATE_").map_or_else(|| code.to_owned(), |(_, end)| end.to_lowercase().replace('_', "-"));
+    let tone = match code.as_str() {
+        "" => return html! {},
+        "closed" | "archived" | "in-force" | "in force" | "complete" | "completed" | "on_time" | "answered"
+        | "taken" | "confirmed" | "store" => Tone::Green,
+        "open" | "standing" | "in_progress" | "person" | "due" | "to come" => Tone::Blue,
+        "withdrawn" | "released" | "revoked" | "over" | "void" | "declined" | "divided" | "exempt" | "listed"
+        | "disposed" | "fixity_unknown" => Tone::Plain,
+        _ => Tone::Amber,
+    };
+    parts::tag(tone, said(v, head, &code))
+}
+
+pub(crate) fn findings(v: &Visit, findings: &[String]) -> Markup {
+    html! { @for finding in findings { (parts::tag(Tone::Amber, v.value("finding", finding))) } }
+}
+
+/// A cell of two lines, the second one smaller.
+pub(crate) fn two_lines(first: impl Render, second: impl Render) -> Markup {
+    html! { div { (first) } .small.dim { (second) } }
+}
+
+/// Who took a step, when, and by which record.
+pub(crate) fn taken(v: &Visit, by: &str, at_ms: i64, seq: u64) -> Markup {
+    two_lines(parts::typed(by), html! { (time::at(v, at_ms)) " " (parts::record(v, seq)) })
+}
+
+/// The steps of a matter. The first one that is not taken is whose turn it is.
+#[derive(Default)]
+pub(crate) struct Steps(Vec<Step>);
+
+impl Steps {
+    /// Adds a step with who has taken it, or else with what it waits for.
+    pub(crate) fn step(mut self, title: &str, taken: Option<Markup>, waits: &str) -> Self {
+        let progress = match taken {
+            Some(_) => Progress::Done,
+            None if self.0.iter().all(|step| step.progress == Progress::Done) => Progress::Now,
+            None => Progress::Later,
+        };
+        self.0.push(Step { progress, title: title.to_owned(), lines: vec![taken.unwrap_or_else(|| waits.render())] });
+        self
+    }
+
+    /// If somebody has withdrawn the matter, that stands in place of the steps that were not taken.
+    pub(crate) fn withdrawn(mut self, v: &Visit, by: &str, reason: &str) -> Self {
+        if !by.is_empty() {
+            self.0.retain(|step| step.progress == Progress::Done);
+            let lines = vec![parts::typed(by), parts::typed(reason)];
+            self.0.push(Step { progress: Progress::Ended, title: v.t("已撤回", "Withdrawn").to_owned(), lines });
+        }
+        self
+    }
+
+    pub(crate) fn show(self, v: &Visit) -> Markup {
+        parts::chain(v, &self.0)
+    }
+}
+
+/// Whether the form comes from its [`preview`].
+pub(crate) fn is_confirmed(v: &Visit) -> bool {
+    v.has("confirmed")
+}
+
+/// Says what a form that was sent would do, with a button that sends it again for good.
+pub(crate) fn preview(v: &Visit, title: &str, back: &str, effects: Markup) -> Answer {
+    Page::new(title).beside(parts::tag(Tone::Amber, v.t("尚未提交", "not done yet"))).show(html! {
+        form.box.form method="post" action=(v.here()) {
+            (v.key_field())
+            @for (name, value) in &v.input {
+                @if name != guard::KEY_FIELD { input type="hidden" name=(name) value=(value); }
+            }
+            input type="hidden" name="confirmed" value="yes";
+            (effects)
+            .buttons { button.btn.go { (v.t("确认提交", "Confirm")) } a.btn href=(back) { (v.t("取消", "Cancel")) } }
+        }
+    })
+}

@@ -1,0 +1,130 @@
+//! Items, people and units to choose from, so that nobody types an id.
+
+use maud::{Markup, html};
+use strongroom_custody::rulebook::profile::parts::Code;
+use strongroom_proto::catalog::Item;
+use strongroom_proto::identity::{ListPeopleRequest, Person};
+use strongroom_proto::search::SearchItemsRequest;
+use strongroom_types::Role;
+
+use crate::form::{self, Choices, Field};
+use crate::parts::matter::table;
+use crate::parts::{self, cells, time};
+use crate::reply::{Page, Stop};
+use crate::visit::Visit;
+
+/// The items that a form is about. Where its address names none, it stops with a page on which to find and tick them.
+pub(crate) async fn items(v: &Visit, title: &str) -> Result<Vec<Item>, Stop> {
+    let ids = v.item_ids()?;
+    if !ids.is_empty() {
+        return Ok(v.items(&ids).await);
+    }
+    let (hits, next) = v.page(SearchItemsRequest { text: v.text("q"), ..Default::default() }).await?;
+    let rows = hits.into_iter().map(|hit| {
+        let item = hit.item.unwrap_or_default();
+        cells![
+            tick(&item, Tick::Off),
+            time::at(v, hit.started_unix_ms),
+            v.unit(&item.unit_id),
+            v.join(hit.officers),
+            hit.party
+        ]
+    });
+    let table =
+        table(v, "资料|录制时间|单位|执法人员|当事人", "Item|Recorded|Unit|Officers|Party").rows(rows).next(v, &next);
+    let mut kept: Vec<_> = ["case", "activity", "hold"].map(|name| Field::hidden(name, v.get(name))).into();
+    let hidden = html! { @for field in &kept { (field.show(v)) } };
+    kept.push(Field::text("q", v.t("当事人、案号、设备或执法人员", "Party, case, device or officer")));
+    Err(Stop::Shown(
+        Page::new(title).beside(html! { span.dim { (v.t("请先勾选资料", "First tick the items")) } }).reply(html! {
+            (form::filters(v, kept))
+            form.box method="get" action=(v.path()) {
+                (hidden)
+                (table.show(v.t("没有找到资料。请换一个词再查。", "Nothing was found. Try another word.")))
+                .actionbar { button.btn.go { (v.t("下一步", "Go on")) } }
+            }
+        }),
+    ))
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Tick {
+    On,
+    Off,
+}
+
+/// An item's name with the box that chooses it.
+pub(crate) fn tick(item: &Item, tick: Tick) -> Markup {
+    html! {
+        label.tick {
+            input type="checkbox" name="item" value=(hex::encode(&item.item_id)) checked[tick == Tick::On];
+            (parts::typed(&parts::item_name(item)))
+        }
+    }
+}
+
+/// Items by name and time of recording.
+pub(crate) fn of_items(items: &[Item]) -> Choices {
+    let words = |item: &Item| format!("{} · {}", parts::item_name(item), time::full(item.recorded_start_unix_ms));
+    items.iter().map(|item| (hex::encode(&item.item_id), words(item))).collect()
+}
+
+/// People with one of these roles who work in this unit or for the whole agency. An empty unit stands for any.
+pub(crate) async fn people(v: &Visit, roles: &[Role], unit: &str, except: &[&str]) -> Result<Choices, Stop> {
+    let mut people = v.ask(ListPeopleRequest {}).await?.people;
+    let heirs = v.known.units.iter().find(|known| known.unit_id == unit).map_or(&[][..], |known| &known.successor_ids);
+    people.retain(|person| {
+        person.roles.iter().any(|name| roles.iter().any(|role| role.name() == name))
+            && (unit.is_empty()
+                || person.unit_id.is_empty()
+                || person.unit_id == unit
+                || heirs.contains(&person.unit_id))
+            && !except.contains(&person.principal_id.as_str())
+    });
+    let words =
+        |person: &Person| format!("{} · {}", person.principal_id, v.join(person.roles.iter().map(|role| v.role(role))));
+    Ok(people.iter().map(|person| (person.principal_id.clone(), words(person))).collect())
+}
+
+/// The field `unit`, with the units that the person acts for.
+pub(crate) fn unit(v: &Visit) -> Field {
+    let own = v.units().into_iter().filter(|(id, _)| v.me.unit.is_empty() || *id == v.me.unit);
+    Field::choice("unit", v.t("单位", "Unit"), own.collect()).preset(&v.me.unit)
+}
+
+/// Codes of a profile, in the words of its text.
+pub(crate) fn of_codes(codes: &[Code]) -> Choices {
+    codes.iter().map(|code| (code.code.clone(), code.words.clone())).collect()
+}
+
+/// One of these; any text where the profile names none.
+pub(crate) fn code(name: &str, label: &str, codes: &[Code]) -> Field {
+    if codes.is_empty() { Field::text(name, label) } else { Field::choice(name, label, of_codes(codes)) }
+}
+
+/// A time that holds the present at first.
+pub(crate) fn now(v: &Visit, name: &str, label: &str) -> Field {
+    Field::time(name, label).preset(time::full(v.now().0))
+}
+
+/// The time in a field that may be empty.
+pub(crate) fn instant(v: &Visit, name: &str) -> Result<Option<i64>, Stop> {
+    v.has(name).then(|| v.instant(name)).transpose()
+}
+
+/// The end of the day in a field that may be empty.
+pub(crate) fn day_end(v: &Visit, name: &str) -> Result<Option<i64>, Stop> {
+    v.has(name).then(|| v.day_end(name)).transpose()
+}
+
+/// The field `from`: the day on which something begins.
+pub(crate) fn first_day(v: &Visit) -> Field {
+    Field::date("from", v.t("开始日期", "From"))
+        .optional()
+        .hint(v.t("不填即从现在起。", "Leave it empty to begin now."))
+}
+
+/// What [`first_day`] holds. Today means at once, because the rules let nothing begin in the past.
+pub(crate) fn beginning(v: &Visit) -> Result<Option<i64>, Stop> {
+    Ok(instant(v, "from")?.filter(|from| time::date(*from) != time::date(v.now().0)))
+}

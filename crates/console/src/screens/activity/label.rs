@@ -1,0 +1,67 @@
+//! The same labels for many items at once.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strongroom_custody::rulebook::words::Of;
+use strongroom_proto::catalog::{Item, LabelActivityRequest, LabelItemRequest};
+
+use super::{back, form_about, read};
+use crate::form::{Field, Form};
+use crate::parts;
+use crate::pick;
+use crate::reply::{Answer, Stop};
+use crate::visit::Visit;
+use crate::words::t;
+
+pub(super) async fn of_activity(v: &Visit) -> Answer {
+    let (one, report) = read(v).await?;
+    let items = super::recordings(v, &report).await;
+    for (name, value) in labels(v, form_about(v, &one, v.t("统一标注", "Label all")), &items)? {
+        v.ask(LabelActivityRequest { activity_id: v.text("id"), name, value, ..Default::default() }).await?;
+    }
+    v.done(&back(v))
+}
+
+pub(super) async fn of_items(v: &Visit) -> Answer {
+    let title = v.t("批量标注", "Label these items");
+    let items = pick::items(v, title).await?;
+    let labels = labels(v, Form::new(title, "/items"), &items)?;
+    for item in items {
+        for (name, value) in labels.clone() {
+            v.ask(LabelItemRequest { item_id: item.item_id.clone(), name, value, ..Default::default() }).await?;
+        }
+    }
+    v.done("/items")
+}
+
+/// Asks for what the items lack or have. The labels come in order of name, so that the same form makes the same calls again.
+fn labels(v: &Visit, form: Form, items: &[Item]) -> Result<BTreeMap<String, String>, Stop> {
+    let names: BTreeSet<_> =
+        items.iter().flat_map(|item| item.labels_missing.iter().chain(item.labels.keys())).collect();
+    let fields = names.iter().map(|name| {
+        let values: BTreeSet<_> = items.iter().filter_map(|item| item.labels.get(*name)).collect();
+        let suggested = values.into_iter().map(|value| (value.clone(), String::new())).collect();
+        let field = Field::suggest(&format!("label.{name}"), &v.word(Of::Label, name), suggested).optional();
+        match items.iter().filter(|item| item.labels_missing.contains(name)).count() {
+            0 => field,
+            count => field.hint(t!(v, "有 {count} 件还缺这一项。", "Items that still lack it: {count}.")),
+        }
+    });
+    form.about(parts::items(v, items))
+        .about(v.t(
+            "填写的项目写到以上每一件资料上，不填的保持不变。",
+            "What you fill in goes to every item above. What you leave empty stays.",
+        ))
+        .fields(fields)
+        .field(Field::text("name", v.t("其他标注：名称", "Another label: its name")).optional())
+        .field(Field::text("value", v.t("其他标注：内容", "Another label: its text")).optional())
+        .filled(v)?;
+    let given = v.input.iter().filter_map(|(field, _)| Some((field.strip_prefix("label.")?.to_owned(), v.text(field))));
+    let labels: BTreeMap<_, _> =
+        given.chain([(v.text("name"), v.text("value"))]).filter(|(_, value)| !value.is_empty()).collect();
+    if labels.is_empty() {
+        Err(v.mistake(v.t("没有填写新的标注", "No new label was filled in")))
+    } else {
+        Ok(labels)
+    }
+}

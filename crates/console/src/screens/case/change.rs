@@ -1,0 +1,155 @@
+//! What people do with a case.
+
+use maud::html;
+use strongroom_proto::case::{
+    AnswerCaseRequest, ArchiveCaseRequest, BindCaseRequest, CloseCaseRequest, OfferCaseRequest, OpenCaseRequest,
+    Outcome, RenumberCaseRequest, ReopenCaseRequest,
+};
+
+use super::back;
+use crate::form::{Field, Form};
+use crate::parts;
+use crate::parts::matter::{address_of, named};
+use crate::pick;
+use crate::reply::Answer;
+use crate::route;
+use crate::sign::Signing;
+use crate::visit::Visit;
+
+pub(super) async fn open(v: &Visit) -> Answer {
+    Form::new(v.t("建立案件", "Open a case"), "/cases")
+        .field(Field::text("case", v.t("案号", "Case number")))
+        .field(Field::text("title", v.t("案由", "What it is about")))
+        .field(pick::unit(v))
+        .filled(v)?;
+    let (case_id, item_ids) = (v.text("case"), v.item_ids()?);
+    v.ask(OpenCaseRequest {
+        case_id: case_id.clone(),
+        unit_id: v.text("unit"),
+        title: v.text("title"),
+        ..Default::default()
+    })
+    .await?;
+    if item_ids.is_empty() {
+        v.done(&address_of("case", &case_id))
+    } else {
+        v.done(&with_items(v, "/cases/bind", &case_id))
+    }
+}
+
+pub(super) async fn bind(v: &Visit) -> Answer {
+    let title = v.t("关联入案", "Bind to a case");
+    let items = pick::items(v, title).await?;
+    let cases = super::choices(v).await?;
+    Form::new(title, "/cases")
+        .about(parts::items(v, &items))
+        .about(html! {
+            (v.t("关联后资料随案卷保存；关联错了须经两个岗位更正。", "They are then kept as long as its file. It takes two offices to undo this. "))
+            (parts::link(v, &with_items(v, "/cases/new", ""), v.t("还没有案件？先建立。", "No case yet? Open it first.")))
+        })
+        .field(Field::suggest("case", v.t("案号", "Case number"), cases))
+        .filled(v)?;
+    v.ask(BindCaseRequest { case_id: v.text("case"), item_ids: v.item_ids()?, ..Default::default() }).await?;
+    v.done(&address_of("case", &v.text("case")))
+}
+
+pub(super) async fn close(v: &Visit) -> Answer {
+    let outcomes = [
+        Outcome::Concluded,
+        Outcome::NotFiled,
+        Outcome::Withdrawn,
+        Outcome::NotPunished,
+        Outcome::Transferred,
+        Outcome::Mistaken,
+    ];
+    let outcomes = outcomes.map(|one| (i32::from(one).to_string(), super::outcome(v, one))).into();
+    form(v, v.t("结案", "Close the case"))
+        .about(v.t(
+            "结案后资料继续保存；保存期限从案卷归档起算。",
+            "Its items stay. Their term begins when the file is archived.",
+        ))
+        .field(Field::choice("outcome", v.t("案件结果", "Outcome"), outcomes))
+        .field(Field::area("reason", v.t("决定文书或事由", "Decision or reason")))
+        .filled(v)?;
+    v.ask(CloseCaseRequest {
+        case_id: v.text("id"),
+        outcome: v.parse("outcome")?,
+        reason: v.text("reason"),
+        ..Default::default()
+    })
+    .await?;
+    v.done(&back(v))
+}
+
+pub(super) async fn archive(v: &Visit) -> Answer {
+    let title = v.t("案卷归档", "Archive the file");
+    form(v, title)
+        .about(v.t("证据资料与案卷保存期限相同。", "Its evidence is kept as long as the file."))
+        .fields(super::term_fields(v))
+        .button(v.t("下一步：签署", "Go on to sign"))
+        .filled(v)?;
+    let (date_unix_ms, term_months, permanent) = (v.instant("date")?, super::term_months(v)?, v.has("permanent"));
+    let request =
+        ArchiveCaseRequest { case_id: v.text("id"), date_unix_ms, term_months, permanent, ..Default::default() };
+    Signing::new(title, back(v)).decide(v, request).await?;
+    v.done(&back(v))
+}
+
+pub(super) async fn reopen(v: &Visit) -> Answer {
+    form(v, v.t("重新办理", "Reopen the case")).field(Field::reason(v)).filled(v)?;
+    v.ask(ReopenCaseRequest { case_id: v.text("id"), reason: v.text("reason"), ..Default::default() }).await?;
+    v.done(&back(v))
+}
+
+pub(super) async fn renumber(v: &Visit) -> Answer {
+    form(v, v.t("更正案号", "Correct the number"))
+        .field(Field::text("number", v.t("正确的案号", "The right number")).preset(v.get("id")))
+        .field(Field::reason(v))
+        .filled(v)?;
+    v.ask(RenumberCaseRequest {
+        case_id: v.text("id"),
+        number: v.text("number"),
+        reason: v.text("reason"),
+        ..Default::default()
+    })
+    .await?;
+    v.done(&address_of("case", &v.text("number")))
+}
+
+pub(super) async fn offer(v: &Visit) -> Answer {
+    form(v, v.t("移交其他单位", "Offer to another unit"))
+        .about(v.t("对方接收之前，案件仍由原单位办理。", "The case stays with its unit until the other one takes it."))
+        .field(Field::choice("unit", v.t("接收单位", "Receiving unit"), v.units()))
+        .field(Field::text("document", v.t("文号", "Number of the letter")).optional())
+        .field(Field::reason(v))
+        .filled(v)?;
+    let (to_unit_id, reason, document) = (v.text("unit"), v.text("reason"), v.text("document"));
+    v.ask(OfferCaseRequest { case_id: v.text("id"), to_unit_id, reason, document, ..Default::default() }).await?;
+    v.done(&back(v))
+}
+
+pub(super) async fn take(v: &Visit) -> Answer {
+    v.ask(AnswerCaseRequest { case_id: v.text("id"), offer_record_seq: v.parse("offer")?, ..Default::default() })
+        .await?;
+    v.done(&back(v))
+}
+
+pub(super) async fn decline(v: &Visit) -> Answer {
+    Form::new(v.t("终止案件移交", "End the offer"), "/cases")
+        .about(html! { b { (v.get("id")) } })
+        .field(Field::reason(v))
+        .filled(v)?;
+    let (case_id, offer_record_seq, reason) = (v.text("id"), v.parse("offer")?, v.text("reason"));
+    v.ask(AnswerCaseRequest { case_id, offer_record_seq, declined: true, reason, ..Default::default() }).await?;
+    v.done("/cases")
+}
+
+fn form(v: &Visit, title: &str) -> Form {
+    Form::new(title, back(v)).about(html! { b { (named(v, "case", v.get("id"))) } })
+}
+
+/// An address to which the chosen items go along.
+fn with_items(v: &Visit, path: &str, case: &str) -> String {
+    let items = v.all("item");
+    route::address(path, &items.iter().map(|id| ("item", id.as_str())).chain([("case", case)]).collect::<Vec<_>>())
+}

@@ -1,0 +1,385 @@
+//! 到期与销毁: items at their end, and batches from the proposal to the certificate.
+
+use maud::{Markup, html};
+use strongroom_custody::base::act::Act;
+use strongroom_proto::disposal::{
+    ApproveDisposalRequest, CloseLostRequest, Disposal, DisposalPart, DisposalState, ExecuteDisposalRequest, Execution,
+    FetchCertificateRequest, ListDisposalsRequest, PlanDisposalRequest, ProposeDisposalRequest, ProposedItem,
+    ShowDisposalRequest, ShowDisposalResponse, SignDisposalRequest, Step, WithdrawDisposalRequest, close_lost_request,
+};
+use strongroom_proto::search::ListDueRequest;
+use strongroom_types::{DiskId, Role};
+
+use crate::form::{self, Choices, Field, Form};
+use crate::parts::matter::{self, Steps, address_of, named, table, taken, two_lines};
+use crate::parts::{self, Facts, Tone, cells, time};
+use crate::pick::{self, Tick};
+use crate::reply::{Answer, Page, Reply, Stop};
+use crate::route::{self, routes};
+use crate::sign::Signing;
+use crate::visit::Visit;
+use crate::words::t;
+
+routes! {
+    Page "/due" [DisposalList] due;
+    Page "/disposals" [DisposalList] list;
+    Form "/disposals/new" [DisposalPropose] propose;
+    Page "/disposals/{id}" [DisposalShow] show;
+    Form "/disposals/{id}/approve" [DisposalApprove] approve;
+    Form "/disposals/{id}/withdraw" [DisposalWithdraw] withdraw;
+    Form "/disposals/{id}/execute" [DisposalExecute] execute;
+    Form "/disposals/{id}/sign" [DisposalSign] sign;
+    Form "/disposals/{id}/lost" [DisposalCloseLost] close_lost;
+    Page "/disposals/{id}/certificate" [DisposalShow] certificate;
+}
+
+pub(super) const TABS: &[(&str, &str, &str)] = &[
+    ("/due", "到期资料", "At their end"),
+    ("/disposals", "销毁批次", "Batches"),
+    ("/corrections", "更正", "Corrections"),
+    ("/quarantine", "隔离待核", "Quarantine"),
+    ("/removals", "移交涉密载体", "Removals"),
+];
+
+async fn due(v: &Visit) -> Answer {
+    let within_days = v.optional("days")?.unwrap_or(30);
+    let (due, next) = v.page(ListDueRequest { unit_id: v.text("unit"), within_days, ..Default::default() }).await?;
+    let proposes = v.may(Act::DisposalPropose) && due.iter().any(|one| one.ended);
+    let rows = due.into_iter().map(|one| {
+        let item = one.item.unwrap_or_default();
+        let address = parts::item_address(&item.item_id);
+        let by = time::until(v, Some(one.decide_by_unix_ms));
+        let standing = match one.ended {
+            true if one.decide_by_unix_ms < v.now().0 => {
+                parts::tag(Tone::Amber, t!(v, "鉴定已逾期（{by}）", "review was due {by}"))
+            }
+            true => parts::tag(Tone::Blue, t!(v, "已到期，{by} 前鉴定", "ended; review by {by}")),
+            false => parts::tag(Tone::Plain, v.t("即将到期", "ends soon")),
+        };
+        cells![
+            if proposes && one.ended {
+                pick::tick(&item, if v.has("all") { Tick::On } else { Tick::Off })
+            } else {
+                parts::item(v, &item)
+            },
+            v.unit(&item.unit_id),
+            time::at(v, item.recorded_start_unix_ms),
+            time::until(v, item.kept_until_unix_ms),
+            parts::link(v, &address, &one.rule),
+            standing,
+            parts::button(v, &format!("{address}/extend"), v.t("延长保存", "Keep longer")),
+        ]
+    });
+    let table = table(v, "资料|单位|录制时间|保存至|依据|情况|", "Item|Unit|Recorded|Kept until|Rule|State|")
+        .rows(rows)
+        .next(v, &next);
+    let all = route::address(
+        "/due",
+        &[("unit", v.get("unit")), ("days", v.get("days")), ("page", v.get("page")), ("all", "yes")],
+    );
+    let mut spans = vec![("0".to_owned(), v.t("已经到期", "has ended").to_owned())];
+    spans.extend([30, 90, 365].map(|days| (days.to_string(), t!(v, "{days} 天内到期", "ends within {days} days"))));
+    Page::new(v.t("到期资料", "Items at their end")).show(html! {
+        (matter::tabs(v, TABS))
+        (form::filters(v, vec![pick::unit(v), Field::choice("days", v.t("保存期限", "Retention"), spans).preset("30")]))
+        form.box method="get" action="/disposals/new" {
+            (table.show(v.t("这里没有到期的资料。资料到期后不会自动销毁，而是列在这里等待鉴定。", "Nothing here is at its end. No item goes by itself: it waits here for review.")))
+            @if proposes { .actionbar {
+                a.btn href=(all) { (v.t("全选本页", "Tick this page")) }
+                button.btn.go { (v.t("提请销毁所选资料", "Propose to dispose of these")) }
+            } }
+        }
+    })
+}
+
+async fn list(v: &Visit) -> Answer {
+    let (batches, next) = v.page(ListDisposalsRequest::default()).await?;
+    let rows = batches.iter().map(|batch| {
+        cells![
+            named(v, "disposals", &batch.disposal_id),
+            two_lines(&batch.basis, v.join(batch.units.iter().map(|unit| v.unit(unit)))),
+            batch.item_count,
+            step(v, batch.proposal.as_ref()).unwrap_or_default(),
+            matter::state(v, "state", batch.state().as_str_name()),
+            next_step(v, batch),
+        ]
+    });
+    let table = table(v, "批次|依据|件数|提出|状态|下一步", "Batch|Basis|Items|Proposed|State|Next")
+        .numbers(&[2])
+        .rows(rows)
+        .next(v, &next);
+    Page::new(v.t("销毁批次", "Batches of disposal")).show(html! {
+        (matter::tabs(v, TABS))
+        .box { (table.show(v.t("还没有销毁批次。法制部门或档案管理员在“到期资料”中勾选后提出。", "No batch yet. The legal office or the archivist proposes one under “At their end”."))) }
+    })
+}
+
+async fn show(v: &Visit) -> Answer {
+    let shown = read(v).await?;
+    let items = listed(v, &shown).await;
+    let batch = shown.disposal.unwrap_or_default();
+    let done = batch.execution.clone().unwrap_or_default();
+    let is_erased = done.step.is_some() && done.disks_pending + done.replicas_pending == 0;
+    let objections = time::written(batch.not_before_unix_ms, "%Y-%m-%d %H:%M");
+    let signatures =
+        html! { @for one in &done.signatures { (taken(v, &one.principal, one.at_unix_ms, one.record_seq)) } };
+    let steps = Steps::default()
+        .step(v.t("提出", "Proposed"), step(v, batch.proposal.as_ref()), "")
+        .step(
+            v.t("法制审核", "Legal approves"),
+            step(v, batch.approvals.first()),
+            &t!(v, "异议期至 {objections}", "objections until {objections}"),
+        )
+        .step(v.t("领导批准", "Head approves"), step(v, batch.approvals.get(1)), &v.role("head"))
+        .step(v.t("执行", "Executed"), step(v, done.step.as_ref()), v.t("此后不能恢复", "no way back from here"))
+        .step(
+            v.t("清除", "Erased"),
+            is_erased.then(|| html! { (v.t("全部磁盘和密钥", "every disk and key")) }),
+            v.t("由系统完成", "by the cluster"),
+        )
+        .step(
+            v.t("监销签字", "Attested"),
+            (batch.state() == DisposalState::Closed).then(|| signatures.clone()),
+            v.t("两名监销人", "two supervisors"),
+        )
+        .withdrawn(v, &batch.withdrawn_by, &batch.withdrawn_reason);
+    let facts = Facts::new()
+        .fact(v.t("依据", "Basis"), &batch.basis)
+        .fact(v.t("单位", "Units"), v.join(batch.units.iter().map(|unit| v.unit(unit))))
+        .fact(v.t("监销人", "Supervisors"), v.join(done.supervisors.clone()))
+        .fact(v.t("已签字", "Signed"), signatures);
+    let (pending, next) = (pending(v, &shown.parts), next_step(v, &batch));
+    Page::new(t!(v, "销毁批次 {}", "Disposal {}", batch.disposal_id))
+        .crumb("/disposals", v.t("销毁批次", "Batches"))
+        .beside(matter::state(v, "state", batch.state().as_str_name()))
+        .action(actions(v, &batch))
+        .action(parts::print_button(v))
+        .show(html! {
+            (steps.show(v))
+            @if !next.is_empty() { (parts::note(Tone::Blue, next)) }
+            .split {
+                (parts::section(&t!(v, "资料 {} 件", "Items: {}", batch.item_count), items))
+                .stack {
+                    .box { (facts) }
+                    @if !pending.is_empty() {
+                        (parts::section(v.t("尚未清除", "Not erased yet"), html! {
+                            @for (_, words) in &pending { p { (words) } }
+                            .buttons { (parts::button(v, &format!("{}/lost", back(v)), v.t("按灭失办结", "Close as lost"))) }
+                        }))
+                    }
+                    (parts::section(v.t("为什么要这样办", "Why it goes this way"), parts::law(v, "C4", "")))
+                }
+            }
+        })
+}
+
+/// Whose turn it is, in a sentence.
+fn next_step(v: &Visit, batch: &Disposal) -> String {
+    let done = batch.execution.clone().unwrap_or_default();
+    match batch.state() {
+        DisposalState::Proposed if v.now().0 < batch.not_before_unix_ms => t!(
+            v,
+            "异议期内。{} 起由{}审核；提出人不能审核。",
+            "Time for objections. From {} on, {} can approve; not whoever proposed it.",
+            time::date(batch.not_before_unix_ms),
+            v.role("legal")
+        ),
+        DisposalState::Proposed => {
+            t!(v, "等待{}审核；提出人不能审核。", "Waits for {}; not whoever proposed it.", v.role("legal"))
+        }
+        DisposalState::LegalApproved => t!(v, "等待{}批准。", "Waits for the {}.", v.role("head")),
+        DisposalState::Approved => t!(
+            v,
+            "等待未参与前面环节的{}或{}执行。",
+            "Waits for a {} or {} who took no earlier step.",
+            v.role("custodian"),
+            v.role("archivist")
+        ),
+        DisposalState::Executed if done.disks_pending + done.replicas_pending > 0 => {
+            v.t("各节点正在清除；完成后由监销人签字。", "The nodes are erasing; then the supervisors sign.").to_owned()
+        }
+        DisposalState::Executed => {
+            t!(v, "等待监销人 {} 签字。", "Waits for the signature of {}.", v.join(unsigned(&done)))
+        }
+        DisposalState::Closed | DisposalState::Withdrawn | DisposalState::Unspecified => String::new(),
+    }
+}
+
+fn unsigned(done: &Execution) -> Vec<String> {
+    done.supervisors.iter().filter(|name| done.signatures.iter().all(|one| one.principal != **name)).cloned().collect()
+}
+
+fn actions(v: &Visit, batch: &Disposal) -> Markup {
+    let to = |verb: &str| format!("{}/{verb}", back(v));
+    let is_new = batch.proposal.iter().chain(&batch.approvals).all(|step| step.principal != v.me.name);
+    let withdraw = parts::button(v, &to("withdraw"), v.t("撤回", "Withdraw"));
+    let approve = |role: Role| {
+        html! {
+            @if is_new && v.me.roles.contains(&role) { (parts::sign_button(v, &to("approve"), v.t("批准销毁", "Approve"))) }
+            (withdraw)
+        }
+    };
+    let signs =
+        |done: &Execution| done.disks_pending + done.replicas_pending == 0 && unsigned(done).contains(&v.me.name);
+    match batch.state() {
+        DisposalState::Proposed if v.now().0 < batch.not_before_unix_ms => withdraw,
+        DisposalState::Proposed => approve(Role::Legal),
+        DisposalState::LegalApproved => approve(Role::Head),
+        DisposalState::Approved => {
+            html! { @if is_new { (parts::sign_button(v, &to("execute"), v.t("执行销毁", "Execute"))) } (withdraw) }
+        }
+        DisposalState::Executed if batch.execution.as_ref().is_some_and(signs) => {
+            parts::sign_button(v, &to("sign"), v.t("监销签字", "Attest"))
+        }
+        DisposalState::Closed => {
+            parts::main_button(v, &to("certificate"), v.t("下载销毁证明", "Download the certificate"))
+        }
+        DisposalState::Executed | DisposalState::Withdrawn | DisposalState::Unspecified => html! {},
+    }
+}
+
+async fn propose(v: &Visit) -> Answer {
+    let title = v.t("提请销毁", "Propose a disposal");
+    let items = pick::items(v, title).await?;
+    let mut form = Form::new(title, "/due").about(parts::items(v, &items));
+    if !v.is_sent() {
+        let planned = v.ask(PlanDisposalRequest { item_ids: v.item_ids()? }).await?.items;
+        for (item, verdict) in items.iter().zip(planned).filter_map(|(item, one)| Some((item, one.verdict?))) {
+            if !verdict.reason.is_empty() {
+                let why = v.say(&verdict.message).replace(&hex::encode(&item.item_id), &parts::item_name(item));
+                form = form.about(parts::note(
+                    Tone::Amber,
+                    two_lines(why, format!("{} · {}", verdict.rule, v.say(&verdict.remedy))),
+                ));
+            }
+        }
+    }
+    form.about(v.t(
+        "提出后有 7 天异议期，再经法制部门和局主要负责人批准才能执行。提出人不能再审核、执行或监销；执行前随时可以撤回。",
+        "Seven days for objections follow, then legal and the head approve. Whoever proposes takes no further step. It can be withdrawn until it is executed.",
+    ))
+    .field(Field::area("basis", v.t("鉴定意见和依据", "Why they may go")))
+    .filled(v)?;
+    let items = items.into_iter().map(|item| ProposedItem { item_id: item.item_id, basis: String::new() }).collect();
+    let batch = v.ask(ProposeDisposalRequest { items, basis: v.text("basis"), ..Default::default() }).await?.disposal;
+    v.done(&address_of("disposals", &batch.unwrap_or_default().disposal_id))
+}
+
+async fn approve(v: &Visit) -> Answer {
+    let request = ApproveDisposalRequest { disposal_id: v.text("id"), ..Default::default() };
+    Signing::new(t!(v, "批准销毁 {}", "Approve disposal {}", v.get("id")), back(v)).decide(v, request).await?;
+    v.done(&back(v))
+}
+
+async fn withdraw(v: &Visit) -> Answer {
+    Form::new(t!(v, "撤回 {}", "Withdraw {}", v.get("id")), back(v))
+        .about(
+            v.t("资料继续保存，并重新列入到期资料。", "The items stay, and are listed again among those at their end."),
+        )
+        .field(Field::reason(v))
+        .filled(v)?;
+    v.ask(WithdrawDisposalRequest { disposal_id: v.text("id"), reason: v.text("reason"), ..Default::default() })
+        .await?;
+    v.done(&back(v))
+}
+
+async fn execute(v: &Visit) -> Answer {
+    let shown = read(v).await?;
+    let items = listed(v, &shown).await;
+    let batch = shown.disposal.unwrap_or_default();
+    let title = t!(v, "执行销毁 {}", "Execute disposal {}", v.get("id"));
+    let form = Form::new(&title, back(v)).about(&items);
+    let supervisors = supervisors(v, form, &batch.proposal.unwrap_or_default().principal, &batch.units).await?;
+    let request = ExecuteDisposalRequest { disposal_id: v.text("id"), supervisors, ..Default::default() };
+    Signing::new(title, back(v)).about(items).decide(v, request).await?;
+    v.done(&back(v))
+}
+
+/// Asks for the two who supervise an execution.
+pub(super) async fn supervisors(v: &Visit, form: Form, proposer: &str, units: &[String]) -> Result<Vec<String>, Stop> {
+    let unit = units.first().map_or("", String::as_str);
+    let people = pick::people(v, Act::DisposalSign.roles(), unit, &[proposer, &v.me.name]).await?;
+    form.about(parts::note(
+        Tone::Amber,
+        v.t("执行后，任何人都不能恢复这些资料。", "After this nobody can bring these items back."),
+    ))
+    .field(Field::choice("first", v.t("第一监销人", "First supervisor"), people.clone()))
+    .field(Field::choice("second", v.t("第二监销人", "Second supervisor"), people))
+    .button(v.t("下一步：签署", "Go on to sign"))
+    .filled(v)?;
+    Ok(vec![v.text("first"), v.text("second")])
+}
+
+async fn sign(v: &Visit) -> Answer {
+    let request = SignDisposalRequest { disposal_id: v.text("id"), ..Default::default() };
+    Signing::new(t!(v, "监销签字 {}", "Attest disposal {}", v.get("id")), back(v)).decide(v, request).await?;
+    v.done(&back(v))
+}
+
+async fn close_lost(v: &Visit) -> Answer {
+    let shown = read(v).await?;
+    let title = v.t("按灭失办结", "Close as lost");
+    Form::new(title, back(v))
+        .about(v.t(
+            "只用于再也不会恢复的磁盘或节点，请先向系统管理员核实。须两人分别签署；销毁证明中会写明。",
+            "Only for a disk or node that will never come back: ask the operators first. Two people sign, and the certificate says so.",
+        ))
+        .field(Field::choice("part", v.t("灭失的是", "What is lost"), pending(v, &shown.parts)))
+        .field(Field::reason(v))
+        .button(v.t("下一步：签署", "Go on to sign"))
+        .filled(v)?;
+    let lost = match v.get("part").parse::<DiskId>() {
+        Ok(disk) => close_lost_request::Lost::DiskId(disk.into()),
+        Err(_) => close_lost_request::Lost::ReplicaNodeId(v.parse("part")?),
+    };
+    let request = CloseLostRequest { lost: Some(lost), reason: v.text("reason"), ..Default::default() };
+    Signing::new(title, back(v)).decide(v, request).await?;
+    v.done(&back(v))
+}
+
+async fn certificate(v: &Visit) -> Answer {
+    let file = v.ask(FetchCertificateRequest { disposal_id: v.text("id") }).await?.certificate;
+    Ok(Reply::download(&format!("{}.certificate", v.get("id")), "application/octet-stream", file))
+}
+
+/// The items of a batch with what came of each. Of one that is gone, only the id is left.
+async fn listed(v: &Visit, shown: &ShowDisposalResponse) -> Markup {
+    let ids: Vec<_> = shown.items.iter().filter(|one| one.fate != "disposed").map(|one| one.item_id.clone()).collect();
+    let items = v.items(&ids).await;
+    let common = shown.disposal.as_ref().map(|batch| &batch.basis);
+    let is_withdrawn = shown.disposal.as_ref().is_some_and(|batch| batch.state() == DisposalState::Withdrawn);
+    let rows = shown.items.iter().map(|one| {
+        let item = items.iter().find(|item| item.item_id == one.item_id && item.size_bytes > 0);
+        let name =
+            item.map_or_else(|| html! { span.mono { (hex::encode(&one.item_id)) } }, |item| parts::item(v, item));
+        let why = one.dropped.as_ref().map(|verdict| v.say(&verdict.message)).unwrap_or_default();
+        cells![
+            two_lines(name, if common == Some(&one.basis) { "" } else { &one.basis }),
+            v.unit(&one.unit_id),
+            item.map(|item| time::until(v, item.kept_until_unix_ms)).unwrap_or_default(),
+            two_lines(matter::state(v, "fate", if is_withdrawn { "" } else { &one.fate }), why),
+        ]
+    });
+    table(v, "资料|单位|保存至|处理情况", "Item|Unit|Kept until|Fate").rows(rows).show("")
+}
+
+/// Disks and replicas that have not done their part.
+fn pending(v: &Visit, all: &[DisposalPart]) -> Choices {
+    let told = |part: &DisposalPart| match (hex::encode(&part.disk_id), part.node_id) {
+        (disk, node) if disk.is_empty() => (node.to_string(), t!(v, "节点 n{node} 上的密钥", "keys on node n{node}")),
+        (disk, node) => (disk.clone(), t!(v, "节点 n{node} 的磁盘 {disk:.8}", "disk {disk:.8} of node n{node}")),
+    };
+    all.iter().filter(|part| part.state == "pending").map(told).collect()
+}
+
+fn step(v: &Visit, step: Option<&Step>) -> Option<Markup> {
+    step.map(|step| taken(v, &step.principal, step.at_unix_ms, step.record_seq))
+}
+
+async fn read(v: &Visit) -> Result<ShowDisposalResponse, Stop> {
+    v.ask(ShowDisposalRequest { disposal_id: v.text("id") }).await
+}
+
+fn back(v: &Visit) -> String {
+    address_of("disposals", v.get("id"))
+}

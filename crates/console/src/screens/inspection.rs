@@ -1,0 +1,222 @@
+//! 抽查与整改: draws that nobody can steer, inspections after a complaint, and their sheets.
+
+mod enter;
+
+use maud::{Markup, html};
+use strongroom_proto::catalog::Item;
+use strongroom_proto::inspection::{
+    Draw, DrawState, FetchDrawProofRequest, InspectionRef, ListDrawsRequest, ListTargetsRequest, ResultEntry,
+    SheetLine, ShowDrawRequest, ShowSheetRequest, ShowSheetResponse,
+};
+use strongroom_types::Role;
+
+use crate::parts::matter::{self, address_of, named, table, taken, two_lines};
+use crate::parts::{self, Facts, Tone, cells, time};
+use crate::reply::{Answer, Page, Reply, Stop};
+use crate::route::routes;
+use crate::visit::Visit;
+use crate::words::t;
+
+routes! {
+    Page "/inspections" [DrawList] draws;
+    Page "/inspections/targeted" [DrawList] targets;
+    Form "/inspections/draw" [DrawRecord] enter::draw;
+    Form "/inspections/target" [InspectionTarget] enter::target;
+    Form "/inspections/consequence" [ConsequenceEnter] enter::consequence;
+    Page "/inspections/{id}" [InspectionSheet] show;
+    Form "/inspections/{id}/result" [InspectionResult] enter::result;
+    Form "/inspections/{id}/rectify" [InspectionRectify] enter::rectify;
+    Page "/inspections/{id}/proof" [DrawShow] proof;
+}
+
+async fn draws(v: &Visit) -> Answer {
+    let (draws, next) = v.page(ListDrawsRequest::default()).await?;
+    let rows = draws.iter().map(|draw| {
+        cells![
+            named(v, "inspections", &draw.draw_id),
+            two_lines(scope(v, draw), &draw.reason),
+            share(v, draw),
+            taken(v, &draw.inspector, draw.recorded_at_unix_ms, draw.record_seq),
+            drawn(v, draw)
+        ]
+    });
+    let table =
+        table(v, "编号|范围|抽取|检查人|抽样", "Number|Of what|Sample|Inspector|Draw").rows(rows).next(v, &next);
+    list(
+        v,
+        table.show(v.t(
+            "还没有抽查。选定范围和比例后由系统随机抽取，任何人都不能左右结果。",
+            "No draw yet. Name what is inspected and how much of it; nobody can steer what is drawn.",
+        )),
+    )
+}
+
+async fn targets(v: &Visit) -> Answer {
+    let (targets, next) = v.page(ListTargetsRequest::default()).await?;
+    let rows = targets.iter().map(|one| {
+        cells![
+            parts::link(v, &format!("/inspections/{}", one.record_seq), &one.complaint),
+            one.reason,
+            one.item_ids.len(),
+            taken(v, &one.inspector, one.recorded_at_unix_ms, one.record_seq)
+        ]
+    });
+    let table = table(v, "投诉编号|事由|件数|检查人", "Complaint|Reason|Items|Inspector")
+        .numbers(&[2])
+        .rows(rows)
+        .next(v, &next);
+    list(
+        v,
+        table.show(v.t(
+            "还没有定向检查。接到投诉时，可以指定资料进行检查。",
+            "None yet. After a complaint, name the items that are to be inspected.",
+        )),
+    )
+}
+
+fn list(v: &Visit, table: Markup) -> Answer {
+    let tabs = [("/inspections", "随机抽查", "Draws"), ("/inspections/targeted", "定向检查", "After a complaint")];
+    Page::new(v.t("抽查与整改", "Inspections"))
+        .action(parts::button(v, "/inspections/target", v.t("按投诉检查", "Inspect a complaint")))
+        .action(parts::main_button(v, "/inspections/draw", v.t("发起抽查", "Draw a sample")))
+        .show(html! { (matter::tabs(v, &tabs)) .box { (table) } })
+}
+
+async fn show(v: &Visit) -> Answer {
+    let mut page = Page::new(t!(v, "抽查记录 {}", "Inspection {}", v.get("id")))
+        .crumb("/inspections", v.t("抽查与整改", "Inspections"));
+    let mut facts = Facts::new();
+    let draw_id = inspection(v).draw_id;
+    if !draw_id.is_empty() {
+        let draw = v.ask(ShowDrawRequest { draw_id }).await?.draw.unwrap_or_default();
+        facts = facts
+            .fact(v.t("范围", "Of what"), scope(v, &draw))
+            .fact(v.t("抽取", "Sample"), html! { (share(v, &draw)) " " (parts::record(v, draw.record_seq)) })
+            .fact(v.t("重复抽样", "Repeats"), named(v, "inspections", &draw.repeats_draw_id))
+            .fact(v.t("事由", "Reason"), &draw.reason);
+        if draw.state() != DrawState::Completed {
+            let nodes = v.join(draw.missing_node_ids.iter().map(|node| format!("n{node}")));
+            let why = match draw.state() == DrawState::Void {
+                true => t!(
+                    v,
+                    "节点 {nodes} 没有参与，本次抽样作废。请告知系统管理员后重新发起。",
+                    "It is void, because {nodes} took no part. Tell the operators, and draw again."
+                ),
+                false => t!(
+                    v,
+                    "各节点正在共同抽签，通常只需几秒。尚待：{nodes}",
+                    "The nodes draw together, usually within seconds. Waiting for: {nodes}"
+                ),
+            };
+            let again = parts::main_button(v, &back(v), v.t("刷新", "Look again"));
+            return page
+                .beside(drawn(v, &draw))
+                .action(again)
+                .show(html! { (parts::note(Tone::Blue, why)) .box { (facts) } });
+        }
+        page = page.action(parts::button(v, &format!("{}/proof", back(v)), v.t("下载抽样证明", "Proof of the draw")));
+    }
+    let sheet = sheet(v).await?;
+    let ids: Vec<_> = sheet.lines.iter().map(|line| line.item_id.clone()).collect();
+    let items = v.items(&ids).await;
+    let rows = sheet.lines.iter().zip(&items).map(|(line, item)| row(v, &sheet, line, item));
+    let table = table(v, "资料|检查结果|整改|", "Item|Result|Rectification|").rows(rows);
+    page.beside(match sheet.missing_count {
+        0 => parts::tag(Tone::Green, v.t("已全部检查", "all inspected")),
+        count => parts::tag(Tone::Amber, t!(v, "还有 {count} 件未检查", "{count} to inspect")),
+    })
+    .action(parts::print_button(v))
+    .show(html! { .box { (facts.fact(v.t("检查人", "Inspector"), &sheet.inspector)) } .box { (table.show("")) } })
+}
+
+fn row(v: &Visit, sheet: &ShowSheetResponse, line: &SheetLine, item: &Item) -> Vec<Markup> {
+    let id = hex::encode(&line.item_id);
+    let name = two_lines(
+        parts::item(v, item),
+        html! { (v.unit(&item.unit_id)) " " (time::at(v, item.recorded_start_unix_ms)) },
+    );
+    let enter = format!("{}/result?item={id}", back(v));
+    let Some((last, earlier)) = line.entries.split_last() else {
+        let buttons = html! { .buttons {
+            (parts::button(v, &format!("/view/{id}"), v.t("查阅", "View")))
+            (parts::main_button(v, &enter, v.t("登记结果", "Enter the result")))
+        } };
+        return cells![name, parts::tag(Tone::Plain, v.t("未检查", "not inspected")), "", buttons];
+    };
+    let results = html! {
+        (found(v, sheet, last))
+        @if !earlier.is_empty() { details { summary { (v.t("更正前的结果", "Before it was corrected")) } @for entry in earlier { (found(v, sheet, entry)) } } }
+    };
+    // What an earlier entry asked for stays due when the entry is corrected.
+    let rectifications = html! { @for entry in &line.entries { @if let Some(asked) = &entry.rectification {
+        div {
+            @if entry.state == "open" { (parts::tag(Tone::Amber, v.t("待整改", "open"))) } @else { (matter::state(v, "state", &entry.state)) }
+            (asked.measure)
+        }
+        .small.dim { (t!(v, "{}，{} 前", "{}, by {}", asked.responsible, time::until(v, Some(asked.due_unix_ms)))) }
+        @if !entry.done.is_empty() { (two_lines(&entry.done, html! { (entry.done_by) " " (time::at(v, entry.done_at_unix_ms)) })) }
+        @else if asked.responsible == v.me.name || v.me.roles.contains(&Role::UnitHead) {
+            (parts::main_button(v, &format!("{}/rectify?item={id}&entry={}", back(v), entry.record_seq), v.t("报告整改", "Report it done")))
+        }
+    } } };
+    let buttons = html! { .buttons {
+        (parts::button(v, &format!("{enter}&corrects={}", last.record_seq), v.t("更正结果", "Correct")))
+        @if !last.problem.is_empty() { (parts::button(v, &format!("/inspections/consequence?item={id}"), v.t("责任追究", "Enter a sanction"))) }
+    } };
+    vec![name, results, rectifications, buttons]
+}
+
+fn found(v: &Visit, sheet: &ShowSheetResponse, entry: &ResultEntry) -> Markup {
+    html! {
+        @if entry.heads.values().all(|head| head.met) { (parts::tag(Tone::Green, v.t("各项均符合", "everything met"))) }
+        @for (code, result) in &entry.heads { @if !result.met || !result.note.is_empty() { div {
+            @if !result.met { (parts::tag(Tone::Amber, v.t("不符合", "not met"))) }
+            (sheet.heads.iter().find(|head| head.code == *code).map_or(code, |head| &head.words)) " " (result.note)
+        } } }
+        (two_lines(&entry.problem, html! { (entry.by) " " (time::at(v, entry.at_unix_ms)) " " (parts::record(v, entry.record_seq)) " " (entry.reason) }))
+    }
+}
+
+async fn proof(v: &Visit) -> Answer {
+    let file = v.ask(FetchDrawProofRequest { draw_id: v.text("id") }).await?.proof;
+    Ok(Reply::download(&format!("{}.draw", v.get("id")), "application/octet-stream", file))
+}
+
+fn scope(v: &Visit, draw: &Draw) -> String {
+    let query = draw.query.clone().unwrap_or_default();
+    let mut told = vec![super::unit::scope(v, &query.unit_id), query.device_id, query.activity_id];
+    told.extend(query.labels.into_values());
+    told.extend(query.from_unix_ms.map(|from| t!(v, "{} 起", "from {}", time::date(from))));
+    told.extend(query.to_unix_ms.map(|to| t!(v, "至 {}", "until {}", time::until(v, Some(to)))));
+    v.join(told.into_iter().filter(|one| !one.is_empty()))
+}
+
+fn share(v: &Visit, draw: &Draw) -> String {
+    t!(v, "{1} 件中抽 {0} 件（{2}%）", "{} of {} ({}%)", draw.sample_count, draw.item_count, draw.ratio_percent)
+}
+
+fn drawn(v: &Visit, draw: &Draw) -> Markup {
+    match draw.state() {
+        DrawState::Completed => parts::tag(Tone::Green, v.t("已抽出", "drawn")),
+        DrawState::Committing | DrawState::Revealing => parts::tag(Tone::Blue, v.t("抽签中", "drawing")),
+        state @ (DrawState::Overdue | DrawState::Void | DrawState::Unspecified) => {
+            matter::state(v, "state", state.as_str_name())
+        }
+    }
+}
+
+/// The address names a draw by its id, and a targeted inspection by its record.
+fn inspection(v: &Visit) -> InspectionRef {
+    match v.get("id").parse() {
+        Ok(target_record_seq) => InspectionRef { draw_id: String::new(), target_record_seq },
+        Err(_) => InspectionRef { draw_id: v.text("id"), target_record_seq: 0 },
+    }
+}
+
+async fn sheet(v: &Visit) -> Result<ShowSheetResponse, Stop> {
+    v.ask(ShowSheetRequest { inspection: Some(inspection(v)) }).await
+}
+
+fn back(v: &Visit) -> String {
+    address_of("inspections", v.get("id"))
+}

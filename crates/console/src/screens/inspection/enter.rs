@@ -1,0 +1,216 @@
+//! What inspectors enter, and what those who were inspected answer.
+
+use std::collections::BTreeMap;
+
+use maud::html;
+use strongroom_custody::base::act::Act;
+use strongroom_custody::rulebook::words::Of;
+use strongroom_proto::catalog::ShowItemRequest;
+use strongroom_proto::inbox::ListInboxRequest;
+use strongroom_proto::inspection::{
+    AnswerRectificationRequest, DrawQuery, EnterConsequenceRequest, HeadResult, PreviewDrawRequest, RecordDrawRequest,
+    RecordResultRequest, Rectification, ResultEntry, TargetItemsRequest, enter_consequence_request,
+};
+use strongroom_types::Role;
+
+use super::{back, inspection, sheet};
+use crate::form::{Field, Form};
+use crate::parts::matter::{self, address_of, named};
+use crate::parts::{self, Facts, time};
+use crate::pick;
+use crate::reply::{Answer, Stop};
+use crate::visit::Visit;
+
+pub(super) async fn draw(v: &Visit) -> Answer {
+    let title = v.t("发起抽查", "Draw a sample");
+    let stated = v.profile(v.get("unit")).await?.inspection;
+    let ratio = stated.as_ref().and_then(|stated| stated.ratio_percent).map(|ratio| ratio.to_string());
+    Form::new(title, "/inspections")
+        .about(
+            html! { @if let Some(stated) = &stated { (parts::law(v, &stated.source.rule, &stated.source.article)) } },
+        )
+        .field(if v.me.unit.is_empty() {
+            pick::unit(v).optional().hint(v.t("不选即全机关。", "None means the whole agency."))
+        } else {
+            pick::unit(v)
+        })
+        .field(Field::date("from", v.t("起始日期", "First day")).preset(time::written(v.now().0, "%Y-%m-01")))
+        .field(Field::date("to", v.t("截止日期", "Last day")).preset(time::date(v.now().0)))
+        .field(Field::number("ratio", v.t("抽查比例（%）", "Share, in percent")).preset(ratio.unwrap_or_default()))
+        .field(
+            Field::reason(v)
+                .optional()
+                .hint(v.t("对同一范围再次抽样时必须填写。", "Needed if the same items were drawn from before.")),
+        )
+        .button(v.t("下一步：核对数量", "Count the items"))
+        .filled(v)?;
+    let query = Some(DrawQuery {
+        unit_id: v.text("unit"),
+        from_unix_ms: pick::instant(v, "from")?,
+        to_unix_ms: pick::day_end(v, "to")?,
+        ..Default::default()
+    });
+    let ratio_percent = v.parse("ratio")?;
+    if !matter::is_confirmed(v) {
+        let counts = v.ask(PreviewDrawRequest { query, ratio_percent }).await?;
+        let facts = Facts::new()
+            .fact(v.t("范围内的资料", "Items in all"), counts.item_count)
+            .fact(v.t("将抽取", "To be drawn"), counts.sample_count)
+            .fact(v.t("重复抽样", "Repeats"), named(v, "inspections", &counts.repeats_draw_id));
+        let follows = v.t(
+            "抽样一经登记不能撤回，抽中的每一件都要登记结果。",
+            "A draw cannot be taken back, and every item that is drawn needs a result.",
+        );
+        return matter::preview(v, title, "/inspections", html! { (facts) p { (follows) } });
+    }
+    let draw =
+        v.ask(RecordDrawRequest { query, ratio_percent, reason: v.text("reason"), ..Default::default() }).await?.draw;
+    v.done(&address_of("inspections", &draw.unwrap_or_default().draw_id))
+}
+
+pub(super) async fn target(v: &Visit) -> Answer {
+    let title = v.t("按投诉检查", "Inspect a complaint");
+    let items = pick::items(v, title).await?;
+    Form::new(title, "/inspections/targeted")
+        .about(parts::items(v, &items))
+        .field(Field::text("complaint", v.t("投诉编号", "Number of the complaint")))
+        .field(Field::reason(v))
+        .filled(v)?;
+    let request = TargetItemsRequest {
+        item_ids: v.item_ids()?,
+        complaint: v.text("complaint"),
+        reason: v.text("reason"),
+        ..Default::default()
+    };
+    let seq = v.ask(request).await?.record_seq;
+    v.done(&format!("/inspections/{seq}"))
+}
+
+pub(super) async fn result(v: &Visit) -> Answer {
+    let (item_id, corrects_record_seq) = (v.item_id("item")?, v.optional("corrects")?.unwrap_or(0));
+    let item = v.ask(ShowItemRequest { item_id: item_id.clone() }).await?.item.unwrap_or_default();
+    let stated = v.profile(&item.unit_id).await?.inspection;
+    let people = pick::people(v, Act::InspectionRectify.roles(), &item.unit_id, &[]).await?;
+    let before = entry(v, corrects_record_seq).await?;
+    let verdict = |code: &str, words: &str| {
+        let preset = before.heads.get(code).map_or("", |head| if head.met { "met" } else { "not met" });
+        Field::choice(&format!("head.{code}"), words, v.values("found", &["met", "not met"])).preset(preset)
+    };
+    Form::new(v.t("登记检查结果", "Enter the result"), back(v))
+        .about(parts::items(v, &[item]))
+        .fields(stated.iter().flat_map(|stated| &stated.heads).map(|head| verdict(&head.code, &head.words)))
+        .fields(
+            stated.iter().flat_map(|stated| &stated.points).map(|point| verdict(&point.code, &point.words).optional()),
+        )
+        .field(
+            Field::area("problem", v.t("发现的问题", "The problem"))
+                .optional()
+                .preset(&before.problem)
+                .hint(v.t("有不符合的项目时必须填写。", "Needed if something is not met.")),
+        )
+        .field(Field::text("measure", v.t("整改措施", "What is to be put right")).optional())
+        .field(Field::choice("responsible", v.t("整改责任人", "By whom"), people).optional())
+        .field(Field::date("due", v.t("整改期限", "By when")).optional())
+        .field(Field::text("period", v.t("通报期", "Period of the report")).optional().preset(&before.report_period))
+        .fields((corrects_record_seq > 0).then(|| Field::area("reason", v.t("更正的理由", "Why it is corrected"))))
+        .filled(v)?;
+    let rectification = match ["measure", "responsible", "due"].map(|name| v.has(name)) {
+        [false, false, false] => None,
+        [true, true, true] => Some(Rectification {
+            measure: v.text("measure"),
+            responsible: v.text("responsible"),
+            due_unix_ms: v.day_end("due")?,
+        }),
+        _ => {
+            return Err(v.mistake(
+                v.t("要求整改时，措施、责任人和期限都须填写", "A rectification says what, by whom and by when"),
+            ));
+        }
+    };
+    let mut heads = BTreeMap::new();
+    for (name, value) in v.input.iter().filter(|(_, value)| !value.is_empty()) {
+        heads.extend(
+            name.strip_prefix("head.")
+                .map(|code| (code.to_owned(), HeadResult { met: value == "met", note: String::new() })),
+        );
+    }
+    v.ask(RecordResultRequest {
+        inspection: Some(inspection(v)),
+        item_id,
+        heads,
+        problem: v.text("problem"),
+        rectification,
+        report_period: v.text("period"),
+        corrects_record_seq,
+        reason: v.text("reason"),
+        ..Default::default()
+    })
+    .await?;
+    v.done(&back(v))
+}
+
+/// Whoever answers may have no right to read the sheet, so what is asked of them comes from their inbox.
+pub(super) async fn rectify(v: &Visit) -> Answer {
+    let (item_id, entry_record_seq) = (v.item_id("item")?, v.parse("entry")?);
+    let items = v.items(std::slice::from_ref(&item_id)).await;
+    let inbox = v.ask(ListInboxRequest {}).await?.entries;
+    let asked = inbox.into_iter().find(|entry| entry.record_seq == Some(entry_record_seq)).unwrap_or_default();
+    let facts = Facts::new()
+        .fact(v.t("整改措施", "To be put right"), &asked.text)
+        .fact(v.t("期限", "By"), asked.due_unix_ms.map(|due| time::until(v, Some(due))).unwrap_or_default());
+    Form::new(v.t("报告整改", "Report a rectification"), "/")
+        .about(parts::items(v, &items))
+        .about(facts)
+        .field(Field::area("done", v.t("整改情况", "What was done")))
+        .filled(v)?;
+    v.ask(AnswerRectificationRequest {
+        inspection: Some(inspection(v)),
+        item_id,
+        entry_record_seq,
+        done: v.text("done"),
+        ..Default::default()
+    })
+    .await?;
+    v.done("/")
+}
+
+pub(super) async fn consequence(v: &Visit) -> Answer {
+    let (about, back) = match v.get("activity") {
+        "" => (enter_consequence_request::About::ItemId(v.item_id("item")?), parts::item_address(&v.item_id("item")?)),
+        id => (enter_consequence_request::About::ActivityId(id.to_owned()), address_of("activity", id)),
+    };
+    let people = pick::people(v, &Role::ALL, &v.me.unit, &[]).await?;
+    let (label, sanctions) = (v.t("追究方式", "Sanction"), v.words(Of::Sanction));
+    Form::new(v.t("登记责任追究", "Enter a sanction"), &back)
+        .about(v.t(
+            "只登记机关已经作出的决定；登记后记入存证日志。",
+            "Enter only what the office has decided. It goes into the ledger.",
+        ))
+        .field(Field::suggest("person", v.t("责任人", "Whom it concerns"), people))
+        .field(if sanctions.is_empty() {
+            Field::text("sanction", label)
+        } else {
+            Field::choice("sanction", label, sanctions)
+        })
+        .field(Field::text("decided_by", v.t("作出决定的机构", "Who decided")))
+        .field(Field::text("document", v.t("决定文号", "Number of the decision")).optional())
+        .field(Field::reason(v))
+        .filled(v)?;
+    v.ask(EnterConsequenceRequest {
+        about: Some(about),
+        person: v.text("person"),
+        sanction: v.text("sanction"),
+        decided_by: v.text("decided_by"),
+        document: v.text("document"),
+        reason: v.text("reason"),
+        ..Default::default()
+    })
+    .await?;
+    v.done(&back)
+}
+
+/// The entry of this record; an empty one where there is none.
+async fn entry(v: &Visit, seq: u64) -> Result<ResultEntry, Stop> {
+    let lines = sheet(v).await?.lines;
+    Ok(lines.into_iter().flat_map(|line| line.entries).find(|entry| entry.record_seq == seq).unwrap_or_default())
+}

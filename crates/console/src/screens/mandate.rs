@@ -1,0 +1,163 @@
+//! 任命与授权: who decides while a head is away.
+
+use maud::{Markup, html};
+use strongroom_custody::base::act::Act;
+use strongroom_custody::rulebook::profile::acts::RequestAct;
+use strongroom_proto::mandate::{
+    AppointDeputyRequest, ConfirmAppointmentRequest, DelegateRightRequest, ListMandatesRequest, Mandate,
+    RevokeMandateRequest, Scope,
+};
+
+use crate::form::{Field, Form};
+use crate::parts::matter::{self, table, taken, two_lines};
+use crate::parts::{self, Table, cells, time};
+use crate::pick;
+use crate::reply::{Answer, Page, Stop};
+use crate::route::{self, routes};
+use crate::sign::Signing;
+use crate::visit::Visit;
+
+routes! {
+    Page "/mandates" [MandateList] list;
+    Form "/mandates/delegate" [MandateDelegate] delegate;
+    Form "/mandates/appoint" [MandateAppoint] appoint;
+    Form "/mandates/{number}/confirm" [MandateConfirm] confirm;
+    Form "/mandates/{number}/revoke" [MandateRevoke] revoke;
+}
+
+const BACK: &str = "/mandates";
+
+async fn list(v: &Visit) -> Answer {
+    let (mandates, next) = v.page(ListMandatesRequest::default()).await?;
+    let rows = mandates.iter().map(|one| {
+        let to = |verb: &str| route::address(&format!("{BACK}/{}/{verb}", one.record_seq), &[("holder", &one.holder)]);
+        let mut row = told(v, one);
+        row.push(html! { .buttons {
+            @if one.state == "unconfirmed" && ![&one.holder, &one.given_by].contains(&&v.me.name) {
+                (parts::sign_button(v, &to("confirm"), v.t("核对确认", "Confirm")))
+            }
+            @if !["over", "revoked"].contains(&one.state.as_str()) { (parts::button(v, &to("revoke"), v.t("撤销", "Revoke"))) }
+        } });
+        row
+    });
+    Page::new(v.t("任命与授权", "Mandates"))
+        .action(parts::button(v, "/mandates/appoint", v.t("登记主持工作的副职", "Enter an appointment")))
+        .action(parts::button(v, "/mandates/delegate", v.t("授权他人审批", "Lend my right to decide")))
+        .show(html! {
+            (matter::tabs(v, super::people::TABS))
+            .box { (heads(v).rows(rows).next(v, &next).show(v.t(
+                "没有任命或授权。领导外出前，可以在制度允许的范围内授权他人审批。",
+                "No mandates. Before being away, a head can lend the right to decide, as far as the rules allow it.",
+            ))) }
+        })
+}
+
+async fn delegate(v: &Visit) -> Answer {
+    let title = v.t("授权他人审批", "Lend my right to decide");
+    let own: Vec<_> = Act::MandateDelegate.roles().iter().copied().filter(|role| v.me.roles.contains(role)).collect();
+    form(v, title)
+        .await?
+        .field(Field::choice("role", v.t("代行的岗位", "In which office"), super::people::roles(v, &own)))
+        .field(Field::several(
+            "acts",
+            v.t("可以批准", "What they may approve"),
+            v.values("act", &RequestAct::ALL.map(RequestAct::name)),
+        ))
+        .field(Field::text("document", v.t("文号", "Number of the document")).optional())
+        .filled(v)?;
+    let request = DelegateRightRequest {
+        holder: v.text("holder"),
+        role: v.text("role"),
+        scope: Some(scope(v)),
+        from_unix_ms: pick::beginning(v)?,
+        until_unix_ms: v.day_end("until")?,
+        document: v.text("document"),
+        ..Default::default()
+    };
+    Signing::new(title, BACK).decide(v, request).await?;
+    v.done(BACK)
+}
+
+async fn appoint(v: &Visit) -> Answer {
+    let title = v.t("登记主持工作的副职", "Enter an appointment");
+    form(v, title)
+        .await?
+        .about(v.t(
+            "经法制部门或局主要负责人对照文件确认后生效。",
+            "It counts once legal or the head has compared it with its document.",
+        ))
+        .field(Field::text("document", v.t("任命文号", "Number of the document")))
+        .filled(v)?;
+    let request = AppointDeputyRequest {
+        holder: v.text("holder"),
+        scope: Some(scope(v)),
+        from_unix_ms: pick::beginning(v)?,
+        until_unix_ms: v.day_end("until")?,
+        document: v.text("document"),
+        ..Default::default()
+    };
+    Signing::new(title, BACK).decide(v, request).await?;
+    v.done(BACK)
+}
+
+async fn confirm(v: &Visit) -> Answer {
+    let about = about(v).await?;
+    let request = ConfirmAppointmentRequest {
+        holder: v.text("holder"),
+        mandate_record_seq: v.parse("number")?,
+        ..Default::default()
+    };
+    Signing::new(v.t("确认任命与文件一致", "Confirm the appointment"), BACK).about(about).decide(v, request).await?;
+    v.done(BACK)
+}
+
+async fn revoke(v: &Visit) -> Answer {
+    let about = about(v).await?;
+    Form::new(v.t("撤销任命或授权", "Revoke the mandate"), BACK).about(about).field(Field::reason(v)).filled(v)?;
+    v.ask(RevokeMandateRequest {
+        holder: v.text("holder"),
+        mandate_record_seq: v.parse("number")?,
+        reason: v.text("reason"),
+        ..Default::default()
+    })
+    .await?;
+    v.done(BACK)
+}
+
+async fn form(v: &Visit, title: &str) -> Result<Form, Stop> {
+    let people = pick::people(v, Act::RequestApprove.roles(), &v.me.unit, &[&v.me.name]).await?;
+    Ok(Form::new(title, BACK)
+        .field(Field::choice("holder", v.t("由谁代行", "To whom"), people))
+        .field(pick::first_day(v))
+        .field(Field::date("until", v.t("截止日期", "Last day")).hint(v.t("最长一年。", "A year at most.")))
+        .field(pick::unit(v).optional().hint(v.t("不选即全机关。", "None means the whole agency.")))
+        .button(v.t("下一步：签署", "Go on to sign")))
+}
+
+fn scope(v: &Visit) -> Scope {
+    Scope { acts: v.all("acts"), unit_id: v.text("unit"), profile: String::new() }
+}
+
+/// The mandate that the address names.
+async fn about(v: &Visit) -> Result<Markup, Stop> {
+    let number: u64 = v.parse("number")?;
+    let mandates = v.ask(ListMandatesRequest { holder: v.text("holder"), ..Default::default() }).await?.mandates;
+    let rows = mandates.iter().filter(|one| one.record_seq == number).map(|one| told(v, one));
+    Ok(heads(v).rows(rows).show(v.t("没有这项任命或授权。", "There is no such mandate.")))
+}
+
+fn heads(v: &Visit) -> Table {
+    table(v, "人员|权限|期间|授予或登记人|状态|", "Holder|Decides as|When|Given by|State|")
+}
+
+fn told(v: &Visit, one: &Mandate) -> Vec<Markup> {
+    let scope = one.scope.clone().unwrap_or_default();
+    let acts = v.join(scope.acts.iter().map(|act| v.value("act", act)));
+    cells![
+        two_lines(&one.holder, format!("{} {}", v.value("mandate.kind", &one.kind), one.document)),
+        two_lines(v.role(&one.role), format!("{} {} {acts}", super::unit::scope(v, &scope.unit_id), scope.profile)),
+        format!("{} – {}", time::date(one.from_unix_ms), time::until(v, Some(one.until_unix_ms))),
+        taken(v, &one.given_by, 0, one.record_seq),
+        two_lines(matter::state(v, "state", &one.state), &one.revocation),
+    ]
+}

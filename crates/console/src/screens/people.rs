@@ -1,0 +1,247 @@
+//! 人员: who has which office, and what has to be settled when somebody leaves.
+
+use maud::{Markup, html};
+use strongroom_custody::base::act::Act;
+use strongroom_proto::admin::{ListPrincipalsRequest, Principal, RegisterPrincipalRequest, RevokePrincipalRequest};
+use strongroom_proto::device::{ClearPersonRequest, ListTiesRequest};
+use strongroom_proto::identity::{ListPeopleRequest, Person};
+use strongroom_proto::organisation::{
+    LeavePrincipalRequest, ListTasksRequest, ListTasksResponse, StayPrincipalRequest, Task,
+};
+use strongroom_types::{Refusal, Role};
+
+use crate::form::{self, Choices, Field, Form};
+use crate::parts::matter::{self, address_of, named, said, table, taken};
+use crate::parts::{self, Facts, Tone, cells, time};
+use crate::pick;
+use crate::reply::{Answer, Page, Stop};
+use crate::route::{self, routes};
+use crate::sign::Signing;
+use crate::visit::Visit;
+use crate::words::t;
+
+routes! {
+    Page "/people" [PrincipalList PrincipalTasks DeviceClearance] list;
+    Form "/people/new" [PrincipalRegister] register;
+    Page "/person/{id}" [PrincipalTasks DeviceClearance] show;
+    Post "/person/{id}/clear" [DeviceClearance] clear;
+    Form "/person/{id}/leave" [PrincipalLeave] leave;
+    Form "/person/{id}/stay" [PrincipalLeave] stay;
+    Form "/person/{id}/revoke" [PrincipalRevoke] revoke;
+}
+
+pub(super) const TABS: &[(&str, &str, &str)] = &[
+    ("/units", "单位", "Units"),
+    ("/people", "人员", "People"),
+    ("/mandates", "任命与授权", "Mandates"),
+    ("/profiles", "管理制度", "Rules"),
+];
+
+async fn list(v: &Visit) -> Answer {
+    let mut people = everybody(v).await?;
+    people.retain(|one| {
+        one.principal_id.contains(v.get("q"))
+            && ["", one.unit_id.as_str()].contains(&v.get("unit"))
+            && (!v.has("role") || one.roles.contains(&v.text("role")))
+    });
+    let rows = people.iter().map(|one| {
+        let is_mine = v.me.unit.is_empty() || v.me.unit == one.unit_id;
+        let name = if is_mine { named(v, "person", &one.principal_id) } else { parts::typed(&one.principal_id) };
+        cells![name, offices(v, one), super::unit::scope(v, &one.unit_id), ended(v, one)]
+    });
+    let table = table(v, "姓名|岗位|单位|", "Name|Offices|Unit|").rows(rows);
+    let filters = vec![
+        Field::text("q", v.t("姓名", "Name")),
+        Field::choice("unit", v.t("单位", "Unit"), v.units()),
+        Field::choice("role", v.t("岗位", "Office"), roles(v, &Role::ALL)),
+    ];
+    Page::new(v.t("人员", "People"))
+        .action(parts::main_button(v, "/people/new", v.t("登记人员", "Register somebody")))
+        .show(html! {
+            (matter::tabs(v, TABS))
+            (form::filters(v, filters))
+            .box { (table.show(v.t("没有符合条件的人员。", "Nobody fits."))) }
+        })
+}
+
+async fn show(v: &Visit) -> Answer {
+    let one = read(v).await?;
+    let mut waiting = ListTasksResponse::default();
+    if v.may(Act::PrincipalTasks) {
+        waiting = v.ask(ListTasksRequest { principal_id: v.text("id"), ..Default::default() }).await?;
+    }
+    let devices = if v.may(Act::DeviceLedger) {
+        devices(v).await?
+    } else {
+        html! {}
+    };
+    let button = |verb: &str, zh: &str, en: &str| parts::button(v, &format!("{}/{verb}", back(v)), v.t(zh, en));
+    let facts = Facts::new()
+        .fact(v.t("岗位", "Offices"), offices(v, &one))
+        .fact(v.t("单位", "Unit"), super::unit::scope(v, &one.unit_id))
+        .fact(v.t("离岗日期", "Leaves on"), waiting.leaves_unix_ms.map(time::date).unwrap_or_default())
+        .fact(v.t("接任人", "Successor"), &waiting.successor_id);
+    Page::new(&one.principal_id)
+        .crumb("/people", v.t("人员", "People"))
+        .beside(ended(v, &one))
+        .action(html! { @if !one.revoked && v.may(Act::PrincipalRegister) {
+            (parts::button(v, &route::address("/keys", &[("person", &one.principal_id)]), v.t("通行密钥", "Passkeys")))
+            @if waiting.leaves_unix_ms.is_some() { (button("stay", "取消离岗", "Stays after all")) } @else { (button("leave", "办理离岗", "Leaves")) }
+            (button("revoke", "终止权限", "End access"))
+        } })
+        .show(html! { .split {
+            .stack {
+                @if v.may(Act::PrincipalTasks) { (parts::section(v.t("名下的事项", "What waits for them"), tasks(v, &waiting.tasks))) }
+                (devices)
+            }
+            .box { (facts) }
+        } })
+}
+
+fn tasks(v: &Visit, tasks: &[Task]) -> Markup {
+    let rows = tasks.iter().map(|task| {
+        let subject = match task.kind.as_str() {
+            "device" | "device-custodian" => named(v, "device", &task.subject),
+            "decide" => named(v, "requests", &task.subject),
+            "supervise" => named(v, "disposals", &task.subject),
+            "removal" => named(v, "removals", &task.subject),
+            "custodian" | "deputy" => parts::typed(&v.unit(&task.subject)),
+            _ => parts::typed(&task.subject),
+        };
+        let first = html! { @if task.settle_first { (parts::tag(Tone::Amber, v.t("离岗前须了结", "to settle before leaving"))) } };
+        cells![said(v, "task", &task.kind), subject, first]
+    });
+    table(v, "事项|涉及|", "What|About|").rows(rows).show(v.t("名下没有未了的事项。", "Nothing waits for them."))
+}
+
+async fn devices(v: &Visit) -> Result<Markup, Stop> {
+    let held = v.ask(ListTiesRequest { principal_id: v.text("id") }).await?;
+    let rows = held.ties.iter().map(|tie| cells![named(v, "device", &tie.device_id), said(v, "state", &tie.kind)]);
+    Ok(parts::section(
+        v.t("设备与离岗清退", "Devices and clearance"),
+        html! {
+            (table(v, "设备|情况", "Device|State").rows(rows).show(v.t("名下没有设备，也没有未入库的录像。", "They hold no device and owe no recording.")))
+            @if let Some(at) = held.cleared_unix_ms { (Facts::new().fact(v.t("已清退", "Cleared"), taken(v, &held.cleared_by, at, held.cleared_record_seq))) }
+            .buttons { (parts::post_button(v, &format!("{}/clear", back(v)), v.t("确认已交清设备和录像", "Confirm that nothing is owed"))) }
+        },
+    ))
+}
+
+async fn register(v: &Visit) -> Answer {
+    let title = v.t("登记人员", "Register somebody");
+    let by_certificate = [Role::Legal, Role::Head, Role::Secrecy, Role::Security, Role::Console];
+    let offered: Vec<_> = Role::ALL.into_iter().filter(|role| !by_certificate.contains(role)).collect();
+    let others = v.join(by_certificate.map(|role| v.role(role.name())));
+    Form::new(title, "/people")
+        .field(
+            Field::text("name", v.t("姓名", "Name")).hint(
+                v.t("登记后不能更改；重名的请加以区分。", "It cannot be changed, and no two people have the same."),
+            ),
+        )
+        .field(Field::several("roles", v.t("岗位", "Offices"), roles(v, &offered)).hint(t!(
+            v,
+            "{others}只能用命令行登记。",
+            "Only the command line registers: {others}."
+        )))
+        .field(
+            pick::unit(v)
+                .optional()
+                .hint(v.t("不选则权限及于全机关。", "Without one, their rights reach the whole agency.")),
+        )
+        .field(Field::area("certificate", v.t("本人的证书", "Their certificate")).hint(
+            v.t("粘贴 .pem 文件的全文；不要粘贴私钥。", "Paste the text of the .pem file, and never a private key."),
+        ))
+        .button(v.t("下一步：签署", "Go on to sign"))
+        .filled(v)?;
+    let certificate = v.get("certificate").to_owned().into();
+    let request = RegisterPrincipalRequest {
+        principal_id: v.text("name"),
+        certificate,
+        roles: v.all("roles"),
+        unit_id: v.text("unit"),
+        ..Default::default()
+    };
+    Signing::new(title, "/people").decide(v, request).await?;
+    v.done(&address_of("person", &v.text("name")))
+}
+
+async fn clear(v: &Visit) -> Answer {
+    v.ask(ClearPersonRequest { principal_id: v.text("id"), ..Default::default() }).await?;
+    v.done(&back(v))
+}
+
+async fn leave(v: &Visit) -> Answer {
+    let one = read(v).await?;
+    let waiting = v.ask(ListTasksRequest { principal_id: v.text("id"), ..Default::default() }).await?;
+    let people = pick::people(v, &Role::ALL, &one.unit_id, &[v.get("id")]).await?;
+    Form::new(t!(v, "办理离岗：{}", "{} leaves", v.get("id")), back(v))
+        .about(tasks(v, &waiting.tasks))
+        .field(Field::date("from", v.t("离岗日期", "On")).hint(v.t(
+            "当日零时权限终止，不能恢复；填今天即立即离岗。",
+            "Access ends for good when that day begins; today means at once.",
+        )))
+        .field(Field::choice("to", v.t("接任人", "Successor"), people))
+        .field(Field::reason(v))
+        .filled(v)?;
+    let (on_unix_ms, to_principal_id, reason) = (pick::beginning(v)?, v.text("to"), v.text("reason"));
+    v.ask(LeavePrincipalRequest {
+        principal_id: v.text("id"),
+        on_unix_ms,
+        to_principal_id,
+        reason,
+        ..Default::default()
+    })
+    .await?;
+    v.done(&back(v))
+}
+
+async fn stay(v: &Visit) -> Answer {
+    Form::new(t!(v, "取消离岗：{}", "{} stays", v.get("id")), back(v)).field(Field::reason(v)).filled(v)?;
+    v.ask(StayPrincipalRequest { principal_id: v.text("id"), reason: v.text("reason"), ..Default::default() }).await?;
+    v.done(&back(v))
+}
+
+async fn revoke(v: &Visit) -> Answer {
+    Form::new(t!(v, "终止 {} 的权限", "End the access of {}", v.get("id")), back(v))
+        .about(parts::note(Tone::Amber, v.t(
+            "立即生效，不能恢复。正常调离请办理离岗；只是丢了密钥的，吊销那把密钥即可。",
+            "It ends at once and for good. For an orderly change use “Leaves”; for a lost key, revoke only that key.",
+        )))
+        .field(Field::reason(v))
+        .filled(v)?;
+    v.ask(RevokePrincipalRequest { principal_id: v.text("id"), reason: v.text("reason"), ..Default::default() })
+        .await?;
+    v.done(&back(v))
+}
+
+/// People with access. Whoever keeps the register also sees machines, and those whose access has ended.
+async fn everybody(v: &Visit) -> Result<Vec<Principal>, Stop> {
+    if v.may(Act::PrincipalList) {
+        return Ok(v.ask(ListPrincipalsRequest {}).await?.principals);
+    }
+    let people = v.ask(ListPeopleRequest {}).await?.people.into_iter();
+    Ok(people
+        .map(|Person { principal_id, roles, unit_id }| Principal { principal_id, roles, unit_id, ..Default::default() })
+        .collect())
+}
+
+async fn read(v: &Visit) -> Result<Principal, Stop> {
+    let found = everybody(v).await?.into_iter().find(|one| one.principal_id == v.get("id"));
+    found.ok_or_else(|| Refusal::not_found(format!("principal {}", v.get("id"))).into())
+}
+
+pub(super) fn roles(v: &Visit, roles: &[Role]) -> Choices {
+    roles.iter().map(|role| (role.name().to_owned(), v.role(role.name()))).collect()
+}
+
+fn offices(v: &Visit, one: &Principal) -> String {
+    v.join(one.roles.iter().map(|role| v.role(role)))
+}
+
+fn ended(v: &Visit, one: &Principal) -> Markup {
+    html! { @if one.revoked { (parts::tag(Tone::Plain, v.t("权限已终止", "access ended"))) } }
+}
+
+fn back(v: &Visit) -> String {
+    address_of("person", v.get("id"))
+}

@@ -1,0 +1,196 @@
+//! 管理制度: what the cluster does by which article, and new versions with what they change.
+
+use maud::{Markup, html};
+use strongroom_custody::rulebook::profile::Profile;
+use strongroom_custody::rulebook::profile::explain::{self, Explained};
+use strongroom_proto::admin::{ListProfilesRequest, ShowProfileRequest};
+use strongroom_proto::profile::{
+    ApproveProfileRequest, ListProposalsRequest, PreviewProfileRequest, Proposal, ProposeProfileRequest,
+    WithdrawProfileRequest,
+};
+
+use crate::form::{Field, Form};
+use crate::parts::matter::{self, Steps, address_of, table, taken, two_lines};
+use crate::parts::{self, Tone, cells, time};
+use crate::reply::{Answer, Page, Stop};
+use crate::route::{self, routes};
+use crate::sign::Signing;
+use crate::visit::Visit;
+use crate::words::t;
+
+routes! {
+    Page "/profiles" [ProfileShow] list;
+    Form "/profiles/new" [ProfilePropose] propose;
+    Page "/profile/{id}" [ProfileShow] show;
+    Page "/profile/{id}/proposal" [ProfilePreview] proposal;
+    Form "/profile/{id}/approve" [ProfileApprove] approve;
+    Form "/profile/{id}/withdraw" [ProfileWithdraw] withdraw;
+}
+
+async fn list(v: &Visit) -> Answer {
+    let profiles = v.ask(ListProfilesRequest {}).await?.profiles;
+    let proposals = v.ask(ListProposalsRequest {}).await?.proposals;
+    let waiting = proposals.iter().map(|one| {
+        let name = parts::link(v, &format!("{}/proposal", address_of("profile", &one.name)), &version(v, one));
+        let state = match one.effective_at_unix_ms {
+            Some(at) => parts::tag(Tone::Blue, t!(v, "{} 生效", "in force at {}", time::full(at))),
+            None => parts::tag(Tone::Amber, v.t("待批准", "waits for approval")),
+        };
+        cells![name, taken(v, &one.proposed_by, one.proposed_at_unix_ms, one.record_seq), state]
+    });
+    let waiting = table(v, "版本|提出|状态", "Version|Proposed|State").rows(waiting);
+    let rows = profiles.iter().map(|one| {
+        let title = if one.regulation.is_empty() { &one.name } else { &one.regulation };
+        let floor = match one.floor.strip_prefix('P').and_then(|floor| floor.strip_suffix('M')) {
+            Some(months) => t!(v, "{months} 个月", "{months} months"),
+            None => v.value("floor", &one.floor),
+        };
+        cells![
+            two_lines(parts::link(v, &address_of("profile", &one.name), title), &one.regulation_number),
+            one.agency,
+            floor,
+            one.effective_on,
+            one.version
+        ]
+    });
+    let table = table(v, "制度|机关|最低保存期限|施行日期|配置版本", "Regulation|Agency|Kept at least|Since|Version")
+        .rows(rows);
+    Page::new(v.t("管理制度", "Rules"))
+        .action(parts::button(v, "/profiles/new", v.t("提出新制度", "Propose a profile")))
+        .show(html! {
+            (matter::tabs(v, super::people::TABS))
+            @if !proposals.is_empty() { (parts::section(v.t("待生效版本", "Versions that wait"), waiting.show(""))) }
+            .box { (table.show(v.t("还没有制度。", "No profile yet."))) }
+        })
+}
+
+async fn show(v: &Visit) -> Answer {
+    let shown = v.ask(ShowProfileRequest { name: v.text("id") }).await?;
+    let profile = parsed(v, &shown.toml)?;
+    let open = explain::left_open(&profile);
+    Page::new(profile.regulation.as_ref().map_or(&profile.agency, |text| &text.title))
+        .crumb("/profiles", v.t("管理制度", "Rules"))
+        .beside(parts::tag(Tone::Green, t!(v, "配置第 {} 版", "version {}", shown.version)))
+        .action(parts::button(v, &route::address("/profiles/new", &[("like", &shown.name)]), v.t("提出新版本", "Propose a new version")))
+        .action(parts::print_button(v))
+        .show(html! {
+            .box { (stated(v, &explain::explained(&profile))) }
+            @if !open.is_empty() {
+                (parts::section(v.t("制度没有规定的事项", "What the text leaves open"), html! { ul { @for left in &open { li { (v.t(&left.zh, &left.en)) } } } }))
+            }
+        })
+}
+
+async fn proposal(v: &Visit) -> Answer {
+    let one = waiting(v).await?;
+    let effects = effects(v, &one.toml).await?;
+    let from = one
+        .effective_at_unix_ms
+        .map_or_else(|| v.t("批准 24 小时后", "a day after the approval").to_owned(), time::full);
+    let steps = Steps::default()
+        .step(v.t("提出", "Proposed"), Some(taken(v, &one.proposed_by, one.proposed_at_unix_ms, one.record_seq)), "")
+        .step(
+            v.t("批准", "Approved"),
+            one.effective_at_unix_ms.map(|_| parts::typed(&one.approved_by)),
+            &t!(v, "{}或{}", "{} or {}", v.role("legal"), v.role("head")),
+        )
+        .step(v.t("生效", "In force"), None, &from);
+    Page::new(version(v, &one))
+        .crumb("/profiles", v.t("管理制度", "Rules"))
+        .action(html! { @if one.approved_by.is_empty() {
+            (parts::sign_button(v, &to(v, &format!("approve?record={}", one.record_seq)), v.t("批准", "Approve")))
+        } })
+        .action(parts::button(v, &to(v, "withdraw"), v.t("撤回", "Withdraw")))
+        .show(html! { (steps.show(v)) (effects) details.box { summary { (v.t("配置全文", "The whole profile")) } pre { (one.toml) } } })
+}
+
+async fn propose(v: &Visit) -> Answer {
+    let title = v.t("提出制度配置", "Propose a profile");
+    let before =
+        if v.has("like") { v.ask(ShowProfileRequest { name: v.text("like") }).await?.toml } else { String::new() };
+    Form::new(title, "/profiles")
+        .about(v.t(
+            "经法制部门或局主要负责人批准，24 小时后生效。已入库资料的保存期限不会缩短。",
+            "Legal or the head approves, and a day later it is in force. No stored item is kept shorter.",
+        ))
+        .field(Field::area("toml", v.t("配置全文（TOML）", "The profile, in TOML")).preset(before))
+        .button(v.t("下一步：核对影响", "See what it changes"))
+        .filled(v)?;
+    let toml = format!("{}\n", v.get("toml").replace("\r\n", "\n"));
+    if !matter::is_confirmed(v) {
+        let effects = effects(v, &toml).await?;
+        return matter::preview(v, title, "/profiles", effects);
+    }
+    v.ask(ProposeProfileRequest { toml, ..Default::default() }).await?;
+    v.done("/profiles")
+}
+
+/// The address names the record of the version that was read, so that no later one is approved in its place.
+async fn approve(v: &Visit) -> Answer {
+    let request =
+        ApproveProfileRequest { name: v.text("id"), proposal_record_seq: v.parse("record")?, ..Default::default() };
+    Signing::new(v.t("批准制度配置", "Approve the profile"), to(v, "proposal")).decide(v, request).await?;
+    v.done("/profiles")
+}
+
+async fn withdraw(v: &Visit) -> Answer {
+    Form::new(v.t("撤回待生效版本", "Withdraw the version"), "/profiles")
+        .about(v.get("id"))
+        .field(Field::reason(v))
+        .filled(v)?;
+    v.ask(WithdrawProfileRequest { name: v.text("id"), reason: v.text("reason"), ..Default::default() }).await?;
+    v.done("/profiles")
+}
+
+/// How a version differs from the one in force, and what it does to stored items.
+async fn effects(v: &Visit, toml: &str) -> Result<Markup, Stop> {
+    let profile = parsed(v, toml)?;
+    let (name, new) = (profile.name.to_string(), explain::explained(&profile));
+    let counted = v.ask(PreviewProfileRequest { toml: toml.to_owned() }).await?;
+    let known = v.ask(ListProfilesRequest {}).await?.profiles;
+    let mut old = Vec::new();
+    if known.iter().any(|one| one.name == name) {
+        let shown = v.ask(ShowProfileRequest { name }).await?;
+        old = explain::explained(&parsed(v, &shown.toml)?);
+    }
+    let only = |these: &[Explained], others: &[Explained]| {
+        stated(v, &these.iter().filter(|one| !others.contains(one)).cloned().collect::<Vec<_>>())
+    };
+    let rows = counted.units.iter().map(|one| {
+        cells![v.unit(&one.unit_id), one.lengthened_count, one.left_count, one.unending_count, one.ending_count]
+    });
+    let table =
+        table(v, "单位|期限延长|不变|改为无期限|获得期限", "Unit|Kept longer|As before|Lose their end|Get an end")
+            .numbers(&[1, 2, 3, 4])
+            .rows(rows);
+    Ok(html! {
+        (parts::section(v.t("新增或改为", "New or changed"), only(&new, &old)))
+        (parts::section(v.t("不再适用", "No longer in force"), only(&old, &new)))
+        (parts::section(v.t("对已入库资料的影响（件）", "Stored items"), table.show(v.t("不涉及已入库的资料。", "No stored item is concerned."))))
+    })
+}
+
+fn stated(v: &Visit, values: &[Explained]) -> Markup {
+    let rows = values.iter().map(|one| {
+        let what = html! { (v.t(&one.zh, &one.en)) " " @if one.source.interpreted { (parts::tag(Tone::Blue, v.t("从严解释", "interpreted"))) } };
+        cells![what, parts::law(v, &one.source.rule, &one.source.article)]
+    });
+    table(v, "系统如何执行|条文", "What the cluster does|Article").rows(rows).show(v.t("无。", "Nothing."))
+}
+
+async fn waiting(v: &Visit) -> Result<Proposal, Stop> {
+    let found = v.ask(ListProposalsRequest {}).await?.proposals.into_iter().find(|one| one.name == v.get("id"));
+    found.ok_or_else(|| v.mistake(v.t("这个版本已经生效或撤回", "This version has taken effect or was withdrawn")))
+}
+
+fn parsed(v: &Visit, toml: &str) -> Result<Profile, Stop> {
+    Profile::from_toml(toml).map_err(|mistakes| v.mistake(mistakes.to_string()))
+}
+
+fn version(v: &Visit, one: &Proposal) -> String {
+    t!(v, "{} 第 {} 版", "{}, version {}", one.name, one.version)
+}
+
+fn to(v: &Visit, verb: &str) -> String {
+    format!("{}/{verb}", address_of("profile", v.get("id")))
+}

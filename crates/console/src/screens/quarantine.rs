@@ -1,0 +1,77 @@
+//! 隔离待核: what came from a device that is not registered, until the custodian and the head of the unit release it.
+
+use maud::html;
+use strongroom_custody::base::act::Act;
+use strongroom_proto::catalog::{Item, ListItemRecordsRequest, Record, ReleaseQuarantineRequest};
+use strongroom_proto::search::SearchItemsRequest;
+
+use crate::form::{Field, Form};
+use crate::parts::matter::{self, address_of, table, taken, two_lines};
+use crate::parts::{self, Tone, cells};
+use crate::reply::{Answer, Page, Stop};
+use crate::route::routes;
+use crate::sign::Signing;
+use crate::visit::Visit;
+use crate::words::t;
+
+routes! {
+    Page "/quarantine" [DisposalList] list;
+    Form "/quarantine/{item}" [QuarantineRelease] release;
+}
+
+async fn list(v: &Visit) -> Answer {
+    let (hits, next) = v.page(SearchItemsRequest { quarantined: true, ..Default::default() }).await?;
+    let mut rows = Vec::new();
+    for hit in hits {
+        let item = hit.item.unwrap_or_default();
+        let first = first_step(v, &item).await?.unwrap_or_default();
+        let address = address_of("quarantine", &hex::encode(&item.item_id));
+        rows.push(cells![
+            two_lines(parts::item(v, &item), matter::findings(v, &item.findings)),
+            two_lines(&item.device_id, v.unit(&item.unit_id)),
+            taken(v, &item.sent_by, item.sealed_at_unix_ms, item.record_seq),
+            taken(v, &first.actor, first.wall_unix_ms, first.seq),
+            match first.actor == v.me.name {
+                true => parts::tag(Tone::Amber, v.t("等待另一岗位", "waits for the other office")),
+                false => parts::sign_button(v, &address, v.t("解除隔离", "Release")),
+            },
+        ]);
+    }
+    let table = table(v, "资料|设备|入库|已同意解除|", "Item|Device|Sealed|First signature|").rows(rows).next(v, &next);
+    Page::new(v.t("隔离待核", "Quarantine")).show(html! {
+        (matter::tabs(v, super::disposal::TABS))
+        .box { p.dim { (explanation(v)) } (table.show(v.t("没有隔离中的资料。", "Nothing is in quarantine."))) }
+    })
+}
+
+async fn release(v: &Visit) -> Answer {
+    let (title, item_id) = (v.t("解除隔离", "Release from quarantine"), v.item_id("item")?);
+    let items = v.items(std::slice::from_ref(&item_id)).await;
+    Form::new(title, "/quarantine")
+        .about(parts::items(v, &items))
+        .about(explanation(v))
+        .field(Field::area("reason", v.t("核实情况", "What you found out")))
+        .button(v.t("下一步：签署", "Go on to sign"))
+        .filled(v)?;
+    let request = ReleaseQuarantineRequest { item_id, reason: v.text("reason"), ..Default::default() };
+    Signing::new(title, "/quarantine").decide(v, request).await?;
+    v.done("/quarantine")
+}
+
+async fn first_step(v: &Visit, item: &Item) -> Result<Option<Record>, Stop> {
+    if !v.may(Act::ItemRecords) {
+        return Ok(None);
+    }
+    let records = v.ask(ListItemRecordsRequest { item_id: item.item_id.clone() }).await?.records;
+    Ok(records.into_iter().find(|record| record.act == Act::QuarantineRelease.name() && record.result == "done"))
+}
+
+fn explanation(v: &Visit) -> String {
+    t!(
+        v,
+        "未登记设备的资料照常入库，但须{}和{}核实来源、分别签署后才能使用。",
+        "Footage of an unregistered device is stored, and can be used once a {} and a {} have checked it and signed.",
+        v.role("custodian"),
+        v.role("unit-head")
+    )
+}

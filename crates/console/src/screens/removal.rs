@@ -1,0 +1,276 @@
+//! 移交涉密载体: what may be a state secret leaves for a classified carrier. Its bytes never pass a console: they are handed
+//! over, and signed for, with the command line at the machine that has the carrier.
+
+use maud::{Markup, html};
+use strongroom_custody::base::act::Act;
+use strongroom_net::pki;
+use strongroom_proto::secret::{
+    ApproveRemovalRequest, CloseRemovalRequest, DestroyCopyRequest, ExecuteRemovalRequest,
+    FetchRemovalCertificateRequest, ListRemovalsRequest, ProposeRemovalRequest, Removal, RemovalForm, RemovalStep,
+    ShowRemovalRequest, ShowRemovalResponse, ToldCopy, WithdrawRemovalRequest,
+};
+use strongroom_types::Role;
+
+use crate::form::{Field, Form};
+use crate::parts::matter::{self, Steps, address_of, named, table, taken, two_lines};
+use crate::parts::{self, Facts, Tone, cells, time};
+use crate::pick;
+use crate::reply::{Answer, Page, Reply, Stop};
+use crate::route::routes;
+use crate::sign::Signing;
+use crate::visit::Visit;
+use crate::words::t;
+
+routes! {
+    Page "/removals" [DisposalList] list;
+    Form "/removals/new" [SecretPropose] propose;
+    Page "/removals/{id}" [DisposalShow] show;
+    Form "/removals/{id}/approve" [SecretApprove] approve;
+    Form "/removals/{id}/withdraw" [SecretWithdraw] withdraw;
+    Form "/removals/{id}/execute" [SecretExecute] execute;
+    Form "/removals/{id}/copy" [SecretCopy] destroy_copy;
+    Form "/removals/{id}/sign" [DisposalSign] sign;
+    Page "/removals/{id}/certificate" [DisposalShow] certificate;
+}
+
+async fn list(v: &Visit) -> Answer {
+    let (removals, next) = v.page(ListRemovalsRequest::default()).await?;
+    let rows = removals.into_iter().map(|one| {
+        let form = one.form.unwrap_or_default();
+        cells![
+            named(v, "removals", &one.removal_id),
+            two_lines(&form.organ, &form.carrier),
+            one.item_count,
+            step(v, one.proposal.as_ref()).unwrap_or_default(),
+            matter::state(v, "state", &one.state),
+            one.missing.first().map(|next| v.say(next)).unwrap_or_default(),
+        ]
+    });
+    let table = table(v, "编号|接收单位|件数|提出|状态|尚缺", "Number|To|Items|Proposed|State|Missing")
+        .numbers(&[2])
+        .rows(rows)
+        .next(v, &next);
+    Page::new(v.t("移交涉密载体", "Removals to a classified carrier"))
+        .action(parts::main_button(v, "/removals/new", v.t("提出移交", "Propose a removal")))
+        .show(html! {
+            (matter::tabs(v, super::disposal::TABS))
+            .box { (table.show(v.t(
+                "没有涉密移交。发现资料涉嫌国家秘密时，先在资料页上“限制处理”，再提出移交。",
+                "No removals. If an item may be a state secret, restrict it on its page first, and then propose its removal.",
+            ))) }
+        })
+}
+
+async fn show(v: &Visit) -> Answer {
+    let shown = read(v).await?;
+    let one = shown.removal.clone().unwrap_or_default();
+    let signatures = html! { @for signed in &one.signatures { (step(v, Some(signed)).unwrap_or_default()) } };
+    let steps = Steps::default()
+        .step(v.t("提出", "Proposed"), step(v, one.proposal.as_ref()), "")
+        .step(v.t("保密审查", "Secrecy office"), step(v, one.approvals.first()), &v.role("secrecy"))
+        .step(v.t("领导批准", "Head approves"), step(v, one.approvals.get(1)), &v.role("head"))
+        .step(v.t("交付签收", "Signed for"), step(v, one.signed.as_ref()), &one.executor)
+        .step(v.t("执行", "Executed"), step(v, one.execution.as_ref()), &one.executor)
+        .step(
+            v.t("监销签字", "Attested"),
+            (one.state == "closed").then_some(signatures),
+            v.t("两名监销人", "two supervisors"),
+        )
+        .withdrawn(v, &one.withdrawn_by, &one.withdrawn_reason);
+    let copies = shown.copies.iter().map(|copy| {
+        let state = match (step(v, copy.ticked.as_ref()), copy.copy) {
+            (Some(ticked), _) => html! { (copy.note) (ticked) },
+            (None, Some(number)) if one.state == "executed" => {
+                parts::button(v, &format!("{}/copy?copy={number}", back(v)), v.t("登记销毁", "Tick off"))
+            }
+            (None, _) => html! {},
+        };
+        cells![v.say(&copy.place), v.say(&copy.keeper), state]
+    });
+    let copies = table(v, "所在|销毁责任人|销毁情况", "Where|Who must destroy it|Destroyed")
+        .rows(copies)
+        .show(v.t("没有已知的副本。", "No copy is known."));
+    Page::new(t!(v, "涉密移交 {}", "Removal {}", one.removal_id))
+        .crumb("/removals", v.t("移交涉密载体", "Removals"))
+        .beside(matter::state(v, "state", &one.state))
+        .action(actions(v, &one))
+        .show(html! {
+            (steps.show(v))
+            @if one.state == "approved" { (parts::note(Tone::Blue, html! {
+                (v.t("涉密内容不经过浏览器。请执行人在连接涉密载体的计算机上交付并签收：", "Secrets do not pass a browser. The executor hands them over at the machine with the carrier: "))
+                code { "strongroom secret hand-over " (one.removal_id) }
+            })) } @else if let Some(next) = one.missing.first() {
+                (parts::note(Tone::Blue, t!(v, "尚缺：{}", "Missing: {}", v.say(next))))
+            }
+            .split {
+                .stack { (parts::section(v.t("资料", "Items"), listed(v, &shown))) (parts::section(v.t("副本", "Copies"), copies)) }
+                .box { (facts(v, &shown)) }
+            }
+        })
+}
+
+fn actions(v: &Visit, one: &Removal) -> Markup {
+    let to = |verb: &str| format!("{}/{verb}", back(v));
+    let is_new = one.proposal.iter().chain(&one.approvals).all(|step| step.principal != v.me.name);
+    let approves = |state: &str, role: Role| is_new && one.state == state && v.me.roles.contains(&role);
+    let signs = one.supervisors.contains(&v.me.name) && one.signatures.iter().all(|step| step.principal != v.me.name);
+    html! {
+        @if approves("proposed", Role::Secrecy) || approves("secrecy-approved", Role::Head) {
+            (parts::sign_button(v, &to("approve"), v.t("批准移交", "Approve")))
+        }
+        @if one.state == "signed" && one.executor == v.me.name { (parts::sign_button(v, &to("execute"), v.t("执行移交", "Execute"))) }
+        @if signs && one.disks_pending + one.replicas_pending + one.copies_open == 0 {
+            (parts::sign_button(v, &to("sign"), v.t("监销签字", "Attest")))
+        }
+        @if one.execution.is_none() && one.state != "withdrawn" { (parts::button(v, &to("withdraw"), v.t("撤回", "Withdraw"))) }
+        @if one.state == "closed" { (parts::main_button(v, &to("certificate"), v.t("下载移交证明", "Download the certificate"))) }
+    }
+}
+
+async fn propose(v: &Visit) -> Answer {
+    let title = v.t("提出涉密移交", "Propose a removal");
+    let items = pick::items(v, title).await?;
+    let executors = pick::people(v, Act::SecretExecute.roles(), "", &[&v.me.name]).await?;
+    Form::new(title, "/removals")
+        .about(parts::items(v, &items))
+        .about(parts::note(Tone::Amber, v.t("请勿在表中填写涉密内容。", "Write nothing secret into this form.")))
+        .field(Field::text("organ", v.t("接收单位", "Receiving organ")))
+        .field(Field::text("receiver", v.t("接收人", "Receiver")))
+        .field(
+            Field::area("key", v.t("接收人公钥", "The receiver's public key"))
+                .hint(v.t("粘贴接收人提供的 .pub 文件的全文。", "Paste the whole text of their .pub file.")),
+        )
+        .field(Field::text("carrier", v.t("涉密载体编号", "Number of the carrier")))
+        .field(Field::choice("executor", v.t("执行人", "Executor"), executors))
+        .field(Field::area("basis", v.t("依据", "Basis")))
+        .field(
+            Field::area("copies", v.t("系统之外的副本", "Copies outside the cluster"))
+                .optional()
+                .hint(v.t("每行一份，写作“所在=销毁责任人”。", "One a line, as “where=who must destroy it”.")),
+        )
+        .filled(v)?;
+    let key = pki::statement_key_of(v.get("key").as_bytes()).map_err(|_| {
+        v.mistake(v.t("接收人公钥不是 PEM 格式的 Ed25519 公钥", "The receiver's key is no Ed25519 public key in PEM"))
+    })?;
+    let mut copies = Vec::new();
+    for line in v.get("copies").lines().filter(|line| !line.trim().is_empty()) {
+        let unnamed = || v.mistake(t!(v, "“{line}”没有写明销毁责任人", "“{line}” does not say who must destroy it"));
+        let (place, keeper) = line.rsplit_once(['=', '＝']).ok_or_else(unnamed)?;
+        copies.push(ToldCopy { place: place.trim().to_owned(), keeper: keeper.trim().to_owned() });
+    }
+    let form = Some(RemovalForm {
+        organ: v.text("organ"),
+        receiver: v.text("receiver"),
+        receiver_key: key.to_vec().into(),
+        carrier: v.text("carrier"),
+        basis: v.text("basis"),
+    });
+    let request = ProposeRemovalRequest {
+        item_ids: v.item_ids()?,
+        form,
+        executor: v.text("executor"),
+        copies,
+        ..Default::default()
+    };
+    let removal = v.ask(request).await?.removal.unwrap_or_default();
+    v.done(&address_of("removals", &removal.removal_id))
+}
+
+async fn approve(v: &Visit) -> Answer {
+    let shown = read(v).await?;
+    let about = html! { (facts(v, &shown)) (listed(v, &shown)) };
+    let request = ApproveRemovalRequest { removal_id: v.text("id"), ..Default::default() };
+    Signing::new(t!(v, "批准涉密移交 {}", "Approve removal {}", v.get("id")), back(v))
+        .about(about)
+        .decide(v, request)
+        .await?;
+    v.done(&back(v))
+}
+
+async fn withdraw(v: &Visit) -> Answer {
+    Form::new(t!(v, "撤回 {}", "Withdraw {}", v.get("id")), back(v)).field(Field::reason(v)).filled(v)?;
+    v.ask(WithdrawRemovalRequest { removal_id: v.text("id"), reason: v.text("reason"), ..Default::default() }).await?;
+    v.done(&back(v))
+}
+
+async fn execute(v: &Visit) -> Answer {
+    let shown = read(v).await?;
+    let about = html! { (facts(v, &shown)) (listed(v, &shown)) };
+    let (one, title) = (shown.removal.unwrap_or_default(), t!(v, "执行涉密移交 {}", "Execute removal {}", v.get("id")));
+    let form = Form::new(&title, back(v)).about(&about);
+    let supervisors =
+        super::disposal::supervisors(v, form, &one.proposal.unwrap_or_default().principal, &one.units).await?;
+    let request = ExecuteRemovalRequest { removal_id: v.text("id"), supervisors, ..Default::default() };
+    Signing::new(title, back(v)).about(about).decide(v, request).await?;
+    v.done(&back(v))
+}
+
+async fn destroy_copy(v: &Visit) -> Answer {
+    let copies = read(v).await?.copies;
+    let open = copies
+        .iter()
+        .filter(|copy| copy.ticked.is_none())
+        .filter_map(|copy| Some((copy.copy?.to_string(), v.say(&copy.place))))
+        .collect();
+    Form::new(v.t("登记副本已销毁", "Tick a copy off"), back(v))
+        .field(Field::choice("copy", v.t("副本", "Copy"), open))
+        .field(pick::now(v, "at", v.t("销毁时间", "Destroyed at")))
+        .field(Field::area("note", v.t("销毁方式", "How")))
+        .filled(v)?;
+    let (copy, destroyed_unix_ms) = (v.parse("copy")?, v.instant("at")?);
+    v.ask(DestroyCopyRequest {
+        removal_id: v.text("id"),
+        copy,
+        destroyed_unix_ms,
+        note: v.text("note"),
+        ..Default::default()
+    })
+    .await?;
+    v.done(&back(v))
+}
+
+async fn sign(v: &Visit) -> Answer {
+    let request = CloseRemovalRequest { removal_id: v.text("id"), ..Default::default() };
+    Signing::new(t!(v, "监销签字 {}", "Attest removal {}", v.get("id")), back(v)).decide(v, request).await?;
+    v.done(&back(v))
+}
+
+async fn certificate(v: &Visit) -> Answer {
+    let file = v.ask(FetchRemovalCertificateRequest { removal_id: v.text("id") }).await?.certificate;
+    Ok(Reply::download(&format!("{}.certificate", v.get("id")), "application/octet-stream", file))
+}
+
+fn facts(v: &Visit, shown: &ShowRemovalResponse) -> Facts {
+    let one = shown.removal.clone().unwrap_or_default();
+    let form = one.form.unwrap_or_default();
+    Facts::new()
+        .fact(v.t("接收单位", "Receiving organ"), &form.organ)
+        .fact(v.t("接收人", "Receiver"), &form.receiver)
+        .fact(v.t("接收人公钥", "Their key"), hex::encode(&form.receiver_key))
+        .fact(v.t("涉密载体", "Carrier"), &form.carrier)
+        .fact(v.t("依据", "Basis"), &form.basis)
+        .fact(v.t("执行人", "Executor"), &one.executor)
+        .fact(v.t("监销人", "Supervisors"), v.join(one.supervisors))
+}
+
+/// Items by their ids alone: a name may be a secret too.
+fn listed(v: &Visit, shown: &ShowRemovalResponse) -> Markup {
+    let rows = shown.items.iter().map(|item| {
+        let id = parts::link(v, &parts::item_address(&item.item_id), &hex::encode(&item.item_id));
+        let follows = html! { @for one in &item.obligations { (two_lines(v.value("follows it", &one.by), time::until(v, one.until_unix_ms))) } };
+        cells![two_lines(id, v.unit(&item.unit_id)), parts::size(item.size_bytes), follows]
+    });
+    table(v, "资料编号|大小|随附义务", "Item|Size|What follows it").rows(rows).show("")
+}
+
+fn step(v: &Visit, step: Option<&RemovalStep>) -> Option<Markup> {
+    step.map(|step| taken(v, &step.principal, step.at_unix_ms, step.record_seq))
+}
+
+async fn read(v: &Visit) -> Result<ShowRemovalResponse, Stop> {
+    v.ask(ShowRemovalRequest { removal_id: v.text("id") }).await
+}
+
+fn back(v: &Visit) -> String {
+    address_of("removals", v.get("id"))
+}

@@ -1,0 +1,293 @@
+//! 单位: the parts of the agency, who keeps their devices, and what becomes of them.
+
+use maud::{Markup, html};
+use strongroom_custody::base::act::Act;
+use strongroom_proto::admin::{AddUnitRequest, ListProfilesRequest, ListUnitsRequest, ShowUnitRequest, Unit};
+use strongroom_proto::device::{ListKeepersRequest, NameKeeperRequest};
+use strongroom_proto::organisation::{
+    Abolish, ApproveUnitChangeRequest, ListUnitChangesRequest, Merge, PlanUnitChangeRequest, ProposeUnitChangeRequest,
+    Rename, UnitChange, WaitingUnitChange, WithdrawUnitChangeRequest, unit_change,
+};
+use strongroom_types::Role;
+
+use crate::form::{Field, Form};
+use crate::parts::matter::{self, address_of, table, taken, two_lines};
+use crate::parts::{self, Facts, Tone, cells, time};
+use crate::pick;
+use crate::reply::{Answer, Page, Stop};
+use crate::route::{self, routes};
+use crate::sign::Signing;
+use crate::visit::Visit;
+use crate::words::t;
+
+routes! {
+    Page "/units" [UnitList] list;
+    Form "/units/new" [UnitAdd] add;
+    Form "/units/{number}/approve" [UnitApprove] approve;
+    Form "/units/{number}/withdraw" [UnitWithdraw] withdraw;
+    Page "/unit/{id}" [UnitList] show;
+    Form "/unit/{id}/keeper" [KeeperName] name_keeper;
+    Form "/unit/{id}/rename" [UnitPropose] rename;
+    Form "/unit/{id}/end" [UnitPropose] end;
+}
+
+async fn list(v: &Visit) -> Answer {
+    let units = v.ask(ListUnitsRequest {}).await?.units;
+    let changes = v.ask(ListUnitChangesRequest {}).await?.changes;
+    let waiting = changes.iter().map(|one| {
+        let to = |verb: &str| format!("/units/{}/{verb}", one.record_seq);
+        let state = match one.effective_at_unix_ms {
+            Some(at) => parts::tag(Tone::Blue, t!(v, "{} 生效", "in effect on {}", time::date(at))),
+            None => {
+                parts::tag(Tone::Amber, t!(v, "待{}或{}批准", "waits for {} or {}", v.role("legal"), v.role("head")))
+            }
+        };
+        let buttons = html! { .buttons {
+            @if one.effective_at_unix_ms.is_none() { (parts::sign_button(v, &to("approve"), v.t("批准", "Approve"))) }
+            (parts::button(v, &to("withdraw"), v.t("撤回", "Withdraw")))
+        } };
+        cells![
+            two_lines(told(v, one.change.as_ref()), &one.basis),
+            taken(v, &one.proposed_by, one.proposed_at_unix_ms, one.record_seq),
+            state,
+            buttons
+        ]
+    });
+    let waiting = table(v, "变更|提出|状态|", "Change|Proposed|State|").rows(waiting);
+    let rows = units.iter().map(|one| {
+        cells![
+            parts::link(v, &address_of("unit", &one.unit_id), &one.full_name),
+            one.unit_id,
+            parts::link(v, &address_of("profile", &one.profile), &one.agency),
+            ended(v, one)
+        ]
+    });
+    Page::new(v.t("单位", "Units")).action(parts::main_button(v, "/units/new", v.t("登记单位", "Register a unit"))).show(html! {
+        (matter::tabs(v, super::people::TABS))
+        @if !changes.is_empty() { (parts::section(v.t("尚未生效的变更", "Changes that wait"), waiting.show(""))) }
+        .box { (table(v, "名称|简称|适用制度|", "Name|Short name|Under the rules of|").rows(rows).show(v.t("还没有单位。", "No unit yet."))) }
+    })
+}
+
+async fn show(v: &Visit) -> Answer {
+    let shown = v.ask(ShowUnitRequest { unit_id: v.text("id") }).await?;
+    let one = shown.unit.unwrap_or_default();
+    let is_mine = v.me.unit.is_empty() || v.me.unit == one.unit_id;
+    let keepers = if is_mine && v.may(Act::DeviceLedger) {
+        keepers(v).await?
+    } else {
+        html! {}
+    };
+    let button = |verb: &str, zh: &str, en: &str| parts::button(v, &format!("{}/{verb}", back(v)), v.t(zh, en));
+    let facts = Facts::new()
+        .fact(v.t("简称", "Short name"), &one.unit_id)
+        .fact(v.t("适用制度", "Rules"), parts::link(v, &address_of("profile", &one.profile), &one.agency))
+        .fact(v.t("曾用名", "Former names"), html! { @for name in &shown.former_names { div { (name.full_name) " " (parts::record(v, name.record_seq)) } } })
+        .fact(v.t("承继的单位", "Successor of"), units(v, &shown.former_unit_ids));
+    Page::new(&one.full_name)
+        .crumb("/units", v.t("单位", "Units"))
+        .beside(ended(v, &one))
+        .action(parts::button(v, &route::address("/people", &[("unit", &one.unit_id)]), v.t("人员", "Its people")))
+        .action(html! { @if is_mine && one.ended_unix_ms.is_none() {
+            (button("keeper", "指定设备管理员", "Name a custodian")) (button("rename", "更名", "Rename")) (button("end", "合并或撤销", "Merge or abolish"))
+        } })
+        .show(html! { .box { (facts) } (keepers) })
+}
+
+async fn keepers(v: &Visit) -> Result<Markup, Stop> {
+    let terms = v.ask(ListKeepersRequest { unit_id: v.text("id") }).await?.terms;
+    let rows = terms.iter().map(|term| {
+        let office = html! { (v.role(if term.deputy { "deputy" } else { "custodian" })) " " @if term.current { (parts::tag(Tone::Green, v.t("现任", "now"))) } };
+        cells![term.principal_id, office, time::date(term.from_unix_ms), time::until(v, term.until_unix_ms), parts::record(v, term.record_seq)]
+    });
+    let table = table(v, "姓名|职务|起|止|", "Name|Office|From|Until|").rows(rows);
+    Ok(parts::section(
+        v.t("设备管理员", "Who keeps its devices"),
+        table.show(v.t(
+            "尚未指定专人：本单位的每一位管理员都可以收发设备。",
+            "Nobody is named, so every custodian of the unit issues and collects.",
+        )),
+    ))
+}
+
+async fn add(v: &Visit) -> Answer {
+    let profiles = v.ask(ListProfilesRequest {}).await?.profiles;
+    let profiles = profiles.into_iter().map(|one| (one.name, format!("{} {}", one.agency, one.regulation))).collect();
+    Form::new(v.t("登记单位", "Register a unit"), "/units")
+        .field(Field::text("name", v.t("全称", "Full name")))
+        .field(
+            Field::text("unit", v.t("简称", "Short name")).hint(v.t("登记后不能更改。", "It cannot be changed later.")),
+        )
+        .field(Field::choice("profile", v.t("适用制度", "Rules"), profiles))
+        .filled(v)?;
+    let unit =
+        Unit { unit_id: v.text("unit"), full_name: v.text("name"), profile: v.text("profile"), ..Default::default() };
+    v.ask(AddUnitRequest { unit: Some(unit), ..Default::default() }).await?;
+    v.done("/units")
+}
+
+async fn name_keeper(v: &Visit) -> Answer {
+    let people = pick::people(v, &[Role::Custodian], v.get("id"), &[]).await?;
+    form(v, v.t("指定设备管理员", "Name a custodian"))
+        .field(Field::choice("person", v.t("人员", "Who"), people))
+        .field(pick::first_day(v))
+        .field(
+            Field::date("until", v.t("代理至", "As a deputy until"))
+                .optional()
+                .hint(v.t("只在临时代理时填写。", "Only for somebody who stands in.")),
+        )
+        .filled(v)?;
+    let (from_unix_ms, until_unix_ms) = (pick::beginning(v)?, pick::day_end(v, "until")?);
+    v.ask(NameKeeperRequest {
+        unit_id: v.text("id"),
+        principal_id: v.text("person"),
+        from_unix_ms,
+        until_unix_ms,
+        ..Default::default()
+    })
+    .await?;
+    v.done(&back(v))
+}
+
+async fn rename(v: &Visit) -> Answer {
+    form(v, v.t("单位更名", "Rename the unit"))
+        .field(Field::text("name", v.t("新的全称", "New full name")))
+        .fields(decision(v))
+        .filled(v)?;
+    let change = unit_change::Change::Rename(Rename { unit_id: v.text("id"), full_name: v.text("name") });
+    propose(v, UnitChange { change: Some(change) }).await
+}
+
+async fn end(v: &Visit) -> Answer {
+    let title = v.t("合并或撤销单位", "Merge or abolish the unit");
+    let others = v.units().into_iter().filter(|(id, _)| id != v.get("id")).collect();
+    form(v, title)
+        .about(v.t(
+            "经法制部门或局主要负责人批准，至少 24 小时后生效。资料的保存期限不会缩短。",
+            "Legal or the head approves, and at least a day passes. No item is kept shorter.",
+        ))
+        .field(Field::choice("way", v.t("方式", "How"), v.values("way", &["merge", "abolish"])))
+        .field(Field::choice("successor", v.t("承继单位", "Successor"), others))
+        .fields(decision(v))
+        .button(v.t("下一步：核对影响", "Count what moves"))
+        .filled(v)?;
+    let successor_id = v.text("successor");
+    let change = Some(match v.get("way") {
+        "merge" => unit_change::Change::Merge(Merge { unit_ids: vec![v.text("id")], successor_id }),
+        _ => unit_change::Change::Abolish(Abolish { unit_id: v.text("id"), successor_id }),
+    });
+    if !matter::is_confirmed(v) {
+        let effects = effects(v, Some(UnitChange { change })).await?;
+        return matter::preview(v, title, &back(v), effects);
+    }
+    propose(v, UnitChange { change }).await
+}
+
+async fn propose(v: &Visit, change: UnitChange) -> Answer {
+    v.ask(ProposeUnitChangeRequest {
+        change: Some(change),
+        from_unix_ms: pick::beginning(v)?,
+        basis: v.text("basis"),
+        ..Default::default()
+    })
+    .await?;
+    v.done("/units")
+}
+
+async fn approve(v: &Visit) -> Answer {
+    let one = waiting(v).await?;
+    let effects = effects(v, one.change).await?;
+    let facts = Facts::new()
+        .fact(v.t("依据", "Basis"), &one.basis)
+        .fact(v.t("不早于", "Not before"), time::date(one.from_unix_ms));
+    let request = ApproveUnitChangeRequest { proposal_record_seq: one.record_seq, ..Default::default() };
+    Signing::new(v.t("批准单位变更", "Approve the change of units"), "/units")
+        .about(html! { (effects) (facts) })
+        .decide(v, request)
+        .await?;
+    v.done("/units")
+}
+
+async fn withdraw(v: &Visit) -> Answer {
+    let one = waiting(v).await.unwrap_or_default();
+    Form::new(v.t("撤回单位变更", "Withdraw the change"), "/units")
+        .about(told(v, one.change.as_ref()))
+        .field(Field::reason(v))
+        .filled(v)?;
+    v.ask(WithdrawUnitChangeRequest {
+        proposal_record_seq: v.parse("number")?,
+        reason: v.text("reason"),
+        ..Default::default()
+    })
+    .await?;
+    v.done("/units")
+}
+
+async fn waiting(v: &Visit) -> Result<WaitingUnitChange, Stop> {
+    let number: u64 = v.parse("number")?;
+    let found = v.ask(ListUnitChangesRequest {}).await?.changes.into_iter().find(|one| one.record_seq == number);
+    found.ok_or_else(|| v.mistake(v.t("这项变更已经生效或撤回", "This change has taken effect or was withdrawn")))
+}
+
+/// What a change would move.
+async fn effects(v: &Visit, change: Option<UnitChange>) -> Result<Markup, Stop> {
+    let what = told(v, change.as_ref());
+    let shares = v.ask(PlanUnitChangeRequest { change }).await?.shares;
+    let rows = shares.iter().map(|one| {
+        cells![v.unit(&one.to_unit_id), one.people_count, one.device_count, one.case_count, one.request_count]
+    });
+    let table = table(v, "转入|人员|设备|未归档案件|待批申请", "To|People|Devices|Open cases|Open requests")
+        .numbers(&[1, 2, 3, 4])
+        .rows(rows);
+    Ok(html! { p { b { (what) } } (table.show(v.t("没有需要转移的事项。", "Nothing moves."))) })
+}
+
+fn told(v: &Visit, change: Option<&UnitChange>) -> String {
+    match change.and_then(|change| change.change.as_ref()) {
+        Some(unit_change::Change::Rename(one)) => {
+            t!(v, "{} 更名为 {}", "{} is renamed {}", v.unit(&one.unit_id), one.full_name)
+        }
+        Some(unit_change::Change::Merge(one)) => {
+            t!(v, "{} 并入 {}", "{} becomes part of {}", units(v, &one.unit_ids), v.unit(&one.successor_id))
+        }
+        Some(unit_change::Change::Split(one)) => {
+            t!(v, "{} 拆分给 {}", "{} is divided among {}", v.unit(&one.unit_id), units(v, &one.successor_ids))
+        }
+        Some(unit_change::Change::Abolish(one)) => {
+            t!(v, "撤销 {}，由 {} 承继", "{} ends, and {} succeeds it", v.unit(&one.unit_id), v.unit(&one.successor_id))
+        }
+        None => String::new(),
+    }
+}
+
+fn ended(v: &Visit, one: &Unit) -> Markup {
+    html! { @if let Some(at) = one.ended_unix_ms {
+        (parts::tag(Tone::Plain, t!(v, "{} 起由 {} 承继", "ended on {}; now {}", time::date(at), units(v, &one.successor_ids))))
+    } }
+}
+
+/// The name of a unit; none stands for the whole agency.
+pub(super) fn scope(v: &Visit, unit: &str) -> String {
+    if unit.is_empty() { v.t("全机关", "whole agency").to_owned() } else { v.unit(unit) }
+}
+
+fn units(v: &Visit, ids: &[String]) -> String {
+    v.join(ids.iter().map(|id| v.unit(id)))
+}
+
+fn decision(v: &Visit) -> [Field; 2] {
+    [
+        Field::text("basis", v.t("依据的文件", "The decision that it rests on")),
+        Field::date("from", v.t("生效日期", "From"))
+            .optional()
+            .hint(v.t("不填即尽早生效。", "Leave it empty for as soon as it may.")),
+    ]
+}
+
+fn form(v: &Visit, title: &str) -> Form {
+    Form::new(title, back(v)).about(html! { b { (v.unit(v.get("id"))) } })
+}
+
+fn back(v: &Visit) -> String {
+    address_of("unit", v.get("id"))
+}
