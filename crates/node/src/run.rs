@@ -7,7 +7,10 @@
 use std::{future::Future, net::SocketAddr, path::Path, sync::Arc, time::Duration};
 
 use anyhow::{Context, bail, ensure};
-use futures::StreamExt;
+use futures::{
+    StreamExt,
+    future::{BoxFuture, LocalBoxFuture},
+};
 use strongroom_custody::organisation::restore::RestoreOrder;
 use strongroom_engine::{Catalog, Engine, Genesis, Shards, policies, rules};
 use strongroom_ledger::{CosignerKey, KeyName, LogKey, Policy, VerifierKey};
@@ -102,6 +105,21 @@ pub async fn run_on(
     listeners: Listeners,
     shutdown: impl Future<Output = ()> + Send,
 ) -> anyhow::Result<()> {
+    compiled_here(config, listeners, Box::pin(shutdown)).await
+}
+
+/// An `async fn` is compiled into whichever crate awaits it. Behind this box the node is compiled once, and not again into the
+/// binary and into each test.
+#[inline(never)]
+fn compiled_here(
+    config: Config,
+    listeners: Listeners,
+    shutdown: BoxFuture<'_, ()>,
+) -> LocalBoxFuture<'_, anyhow::Result<()>> {
+    Box::pin(run_until(config, listeners, shutdown))
+}
+
+async fn run_until(config: Config, listeners: Listeners, shutdown: BoxFuture<'_, ()>) -> anyhow::Result<()> {
     let (stop, stopped) = watch::channel(false);
     let on_fatal: strongroom_metastore::FatalHook = Arc::new(strongroom_metastore::abort_process);
     let metrics_handle = metrics::install();
