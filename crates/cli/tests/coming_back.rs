@@ -336,6 +336,7 @@ fn c3_a_backup_from_before_the_present_voters_is_restored_only_where_somebody_sa
     }
     check_whole(&cluster, &before, &content);
     assert!(cluster.status()["concerns"].to_string().contains("backup"));
+    assert!(cluster.status()["concerns"].to_string().contains("only one node votes"));
 }
 
 /// The node of each shard of an item that is not erased.

@@ -403,6 +403,10 @@ pub(super) fn concerns(
         let message = format!("{left} of {voters} voters answer, and with one less nothing can be written");
         concerns.push(message);
     }
+    if voters == 1 && nodes.iter().filter(|row| row.state != NodeState::Removed).count() >= 3 {
+        let message = "only one node votes, and without it nothing can be written: let three vote";
+        concerns.push(message.to_owned());
+    }
     for id in silent {
         let message = if is_lost(&id) { format!("node {id} is lost") } else { format!("node {id} does not answer") };
         concerns.push(message);
