@@ -311,7 +311,11 @@ impl Client {
         Ok(status)
     }
 
-    pub(crate) async fn call<Q: Call>(&self, request: Q, signature: Option<Signature>) -> Result<Q::Answer, ClientError> {
+    pub(crate) async fn call<Q: Call>(
+        &self,
+        request: Q,
+        signature: Option<Signature>,
+    ) -> Result<Q::Answer, ClientError> {
         let request = Bytes::from(request.encode_to_vec());
         let sending = Duration::from_secs(request.len() as u64 / limits::CALL_BYTES_PER_SECOND_MIN);
         let deadline = self.inner.settings.call_deadline + sending;

@@ -10,7 +10,8 @@ use strongroom_net::pki::key_hash_of_certificate;
 use strongroom_proto::convert::{fixed, optional_parsed, parsed, stray_slots};
 use strongroom_proto::rpc::Call;
 use strongroom_proto::{
-    admin, backup, case, catalog, cluster, correction, disposal, hold, identity, mandate, organisation, profile, request, secret,
+    admin, backup, case, catalog, cluster, correction, disposal, hold, identity, mandate, organisation, profile,
+    request, secret,
 };
 use strongroom_types::{
     Assent, BatchId, ItemId, KeyHash, MandateTerms, NodeId, PrincipalId, RecordSeq, Refusal, RemovalId, RequestId,

@@ -54,9 +54,10 @@ pub fn asked(rows: &(impl Rows + ?Sized), command: &Command) -> Result<Option<As
             Assent::register_principal(&new.principal, &new.key, &new.roles, new.unit.as_ref())
         }
         Command::RotatePrincipal(rotate) => Assent::rotate_principal(&rotate.principal, &rotate.key),
-        Command::SetConsoles(set) => {
-            Assent::set_consoles(&set.rp_id, set.consoles.iter().map(|one| (one.origin.as_str(), one.principal.as_str())))
-        }
+        Command::SetConsoles(set) => Assent::set_consoles(
+            &set.rp_id,
+            set.consoles.iter().map(|one| (one.origin.as_str(), one.principal.as_str())),
+        ),
         Command::OpenLogin(open) => Assent::open_login(&open.token),
         Command::InvitePasskey(invite) => Assent::invite_passkey(&invite.person, &invite.code),
         Command::OfferPasskey(offer) => Assent::offer_passkey(&offer.person, &offer.public_key, &offer.credential),

@@ -18,7 +18,11 @@ use strongroom_custody::{
         step::Stop,
     },
     item,
-    registers::{access::{self, PRINCIPALS}, login::LOGINS, signature},
+    registers::{
+        access::{self, PRINCIPALS},
+        login::LOGINS,
+        signature,
+    },
 };
 use strongroom_ledger::{
     Policy, TreeHead,

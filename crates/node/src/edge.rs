@@ -8,8 +8,16 @@ use prost::Message as _;
 use sha2::{Digest, Sha256};
 use strongroom_custody::{
     self as custody, Act, Actor,
-    base::{clock, context::{Asserted, Signature, Signed}, step::Stop},
-    registers::{access::{self, PRINCIPALS_BY_KEY, PrincipalRow}, assertion::PART_BYTES_MAX, login, passkey},
+    base::{
+        clock,
+        context::{Asserted, Signature, Signed},
+        step::Stop,
+    },
+    registers::{
+        access::{self, PRINCIPALS_BY_KEY, PrincipalRow},
+        assertion::PART_BYTES_MAX,
+        login, passkey,
+    },
 };
 use strongroom_engine::{
     Answer, Catalog, Engine, Idempotency, Snapshot,
@@ -18,7 +26,7 @@ use strongroom_engine::{
 use strongroom_net::listen::{PeerIdentity, identity_of};
 use strongroom_proto::{ASSENT_HEADER, LOGIN_HEADER, PASSKEY_HEADER, convert, identity::Assertion, rpc::Call, status};
 use strongroom_types::{
-    CommandDigest, ItemId, KeyHash, Reason, Refusal, RecordSeq, Sha256Digest, UnixMillis,
+    CommandDigest, ItemId, KeyHash, Reason, RecordSeq, Refusal, Sha256Digest, UnixMillis,
     rows::{Overlay, RowError, Rows},
 };
 use tonic::{Request, Response, Status, metadata::MetadataMap};
@@ -158,7 +166,8 @@ impl Edge {
             return Ok(None);
         }
         let known = passkey::of_credential(&*self.catalog().read().await?, &credential_id)?;
-        let asserted = Asserted { authenticator: authenticator_data.to_vec().into(), client: client_data.to_vec().into() };
+        let asserted =
+            Asserted { authenticator: authenticator_data.to_vec().into(), client: client_data.to_vec().into() };
         Ok(Some(Signature {
             public_key: known.map_or_else(|| Vec::new().into(), |row| row.public_key),
             value: signature.to_vec().into(),

@@ -12,8 +12,8 @@ mod correction;
 mod device;
 mod disposal;
 mod hold;
-mod inbox;
 mod identity;
+mod inbox;
 mod ingest;
 mod inspection;
 mod keys;
@@ -35,6 +35,7 @@ mod wire;
 use std::sync::Arc;
 
 use axum::{Router, http::HeaderValue, middleware, response::Response};
+use strongroom_proto::identity::identity_service_server::IdentityServiceServer;
 use strongroom_proto::{
     DESCRIPTORS, NODES_HEADER, TRIAL_HEADER, access::access_service_server::AccessServiceServer,
     activity::activity_service_server::ActivityServiceServer, admin::admin_service_server::AdminServiceServer,
@@ -48,8 +49,9 @@ use strongroom_proto::{
     profile::profile_service_server::ProfileServiceServer, report::report_service_server::ReportServiceServer,
     request::request_service_server::RequestServiceServer, secret::secret_service_server::SecretServiceServer,
 };
-use strongroom_proto::{inbox::inbox_service_server::InboxServiceServer, search::search_service_server::SearchServiceServer};
-use strongroom_proto::identity::identity_service_server::IdentityServiceServer;
+use strongroom_proto::{
+    inbox::inbox_service_server::InboxServiceServer, search::search_service_server::SearchServiceServer,
+};
 use strongroom_topology::NodeState;
 use strongroom_types::limits;
 use tonic::service::Routes;

@@ -38,7 +38,12 @@ pub async fn log_in(console: &Client, origin: &str, passkey: &Passkey) -> LoginT
 ///
 /// # Errors
 /// What the cluster answers.
-pub async fn decide<Q: Signable>(client: &Client, origin: &str, passkey: &Passkey, request: Q) -> Result<Q::Answer, ClientError> {
+pub async fn decide<Q: Signable>(
+    client: &Client,
+    origin: &str,
+    passkey: &Passkey,
+    request: Q,
+) -> Result<Q::Answer, ClientError> {
     let (key, now) = (invitation_code().parse().expect("digits are a name"), client.now());
     let touched = passkey.sign(origin, &request.assent_by(client).await?.text(client.cluster(), &key, now));
     let assertion = Assertion {

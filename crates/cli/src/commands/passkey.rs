@@ -88,7 +88,8 @@ impl Passkey {
                     told["check_code"] = hex::encode(passkey.key_hash.get(..4).unwrap_or_default()).into();
                     told
                 };
-                let columns = ["person=principal", "check code", "name", "passkey.state", "when=at", "finding", "record"];
+                let columns =
+                    ["person=principal", "check code", "name", "passkey.state", "when=at", "finding", "record"];
                 globals.output().things(&listed.iter().map(told).collect::<Vec<_>>(), &columns)
             }
             Self::Consoles => show_consoles(globals, &client).await,

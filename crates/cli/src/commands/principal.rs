@@ -166,7 +166,15 @@ impl Principal {
                 return globals.output().thing(&json::of(&client.ask(WhoAmIRequest {}).await?), &facts);
             }
             Self::Signed { disowned, limit } => {
-                let columns = ["record", "when=at", "person=principal", "act", "about=subject", "console", "disowned=disowned_record"];
+                let columns = [
+                    "record",
+                    "when=at",
+                    "person=principal",
+                    "act",
+                    "about=subject",
+                    "console",
+                    "disowned=disowned_record",
+                ];
                 let request = ListAssentsRequest { disowned, ..Default::default() };
                 return list(globals, &client, request, limit, &columns).await;
             }

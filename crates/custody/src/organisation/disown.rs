@@ -52,7 +52,9 @@ pub(crate) fn disown(decision: &mut Decision<'_>, command: &DisownAssent) -> Res
     DISOWNED.write(decision.rows, &newest_first(seq.0), &row);
     withdraw(decision, &row, command.reason.clone()).map_or(Ok(()), where_possible)?;
     // Last, because it may end the login under which this is called.
-    where_possible(enrolment::revoke(decision, &RevokePasskey { key: row.key, reason: command.reason.clone() }).map(drop))?;
+    where_possible(
+        enrolment::revoke(decision, &RevokePasskey { key: row.key, reason: command.reason.clone() }).map(drop),
+    )?;
     Ok(seq)
 }
 
@@ -60,10 +62,15 @@ pub(crate) fn disown(decision: &mut Decision<'_>, command: &DisownAssent) -> Res
 fn withdraw(decision: &mut Decision<'_>, row: &SignedRow, reason: String) -> Option<Result<(), Stop>> {
     let id = &row.subject;
     Some(match row.act {
-        Act::RequestApprove => request::revoke(decision, &RevokeRequest { request: id.parse().ok()?, reason }).map(drop),
-        Act::DisposalApprove => disposal::withdraw(decision, &WithdrawDisposal { batch: id.parse().ok()?, reason }).map(drop),
+        Act::RequestApprove => {
+            request::revoke(decision, &RevokeRequest { request: id.parse().ok()?, reason }).map(drop)
+        }
+        Act::DisposalApprove => {
+            disposal::withdraw(decision, &WithdrawDisposal { batch: id.parse().ok()?, reason }).map(drop)
+        }
         Act::SecretApprove => {
-            removal::step(decision, &StepRemoval { removal: id.parse().ok()?, step: RemovalStep::Withdraw(reason) }).map(drop)
+            removal::step(decision, &StepRemoval { removal: id.parse().ok()?, step: RemovalStep::Withdraw(reason) })
+                .map(drop)
         }
         Act::CorrectionApprove => {
             correction::withdraw(decision, &WithdrawCorrection { correction: id.parse().ok()?, reason }).map(drop)

@@ -117,7 +117,8 @@ pub(crate) fn invite(decision: &mut Decision<'_>, command: &InvitePasskey) -> Re
         let message = format!("{} has as many passkeys as one person may have", person.id);
         return Err(Refusal::new(Reason::WrongState, "C5", message, "revoke one that is not used").into());
     }
-    let row = InvitationRow { person: person.id, until: decision.wall.plus_ms(INVITATION_MS), seq: decision.next_seq() };
+    let row =
+        InvitationRow { person: person.id, until: decision.wall.plus_ms(INVITATION_MS), seq: decision.next_seq() };
     INVITATIONS.write(decision.rows, &command.code, &row);
     let facts = BTreeMap::from([(Fact::Principal, row.person.into()), (Fact::ValidUntil, row.until.into())]);
     Ok(decision.record(Act::PasskeyInvite, "C5", Vec::new(), facts))
@@ -135,8 +136,12 @@ pub(crate) fn offer(decision: &mut Decision<'_>, command: &OfferPasskey) -> Resu
         return Err(Refusal::invalid(format!("the id of a passkey takes 1 to {PART_BYTES_MAX} bytes")).into());
     }
     let credential = Sha256Digest::new(sha256(&command.credential));
-    if PASSKEYS.read(decision.rows, &touch.key)?.is_some() || PASSKEYS_BY_CREDENTIAL.read(decision.rows, &credential)?.is_some() {
-        return Err(Refusal::new(Reason::AlreadyExists, "C5", "this passkey was offered before", "make a new passkey").into());
+    if PASSKEYS.read(decision.rows, &touch.key)?.is_some()
+        || PASSKEYS_BY_CREDENTIAL.read(decision.rows, &credential)?.is_some()
+    {
+        return Err(
+            Refusal::new(Reason::AlreadyExists, "C5", "this passkey was offered before", "make a new passkey").into()
+        );
     }
     let mut own = PASSKEYS_BY_PERSON.read(decision.rows, &command.person)?.unwrap_or_default();
     own.push(touch.key);
@@ -189,7 +194,9 @@ pub(crate) fn revoke(decision: &mut Decision<'_>, command: &RevokePasskey) -> Re
     }
     if row.state == PasskeyState::Revoked {
         let message = format!("passkey {} is revoked already", row.key.short());
-        return Err(Refusal::new(Reason::WrongState, "C5", message, "ask the security officer for an invitation").into());
+        return Err(
+            Refusal::new(Reason::WrongState, "C5", message, "ask the security officer for an invitation").into()
+        );
     }
     let mut own = PASSKEYS_BY_PERSON.read(decision.rows, &row.person)?.unwrap_or_default();
     own.retain(|key| *key != row.key);

@@ -94,7 +94,9 @@ pub fn of(rows: &dyn Rows, act: &str, subject: &str, roles: &[String]) -> Result
     let Some(&act) = Act::ALL.iter().find(|known| known.name() == act) else { return Ok(Place::Anywhere) };
     let given: Vec<Role> = match act {
         Act::PrincipalRegister => roles.iter().filter_map(|role| role.parse().ok()).collect(),
-        Act::PrincipalRotate => named(subject, |id| PRINCIPALS.read(rows, &id))?.map(|row| row.roles).unwrap_or_default(),
+        Act::PrincipalRotate => {
+            named(subject, |id| PRINCIPALS.read(rows, &id))?.map(|row| row.roles).unwrap_or_default()
+        }
         _ => Vec::new(),
     };
     if BY_CERTIFICATE.contains(&act) || given.iter().any(|role| GUARDED_ROLES.contains(role)) {

@@ -55,10 +55,13 @@ pub struct Console {
 }
 
 impl Console {
-    /// Whether the two share neither certificate nor address.
+    /// Whether the two share neither certificate nor host name: browsers send cookies to every port of a host, and its TLS
+    /// certificate serves them all. On `localhost`, where trials run, another port is enough.
     #[must_use]
     pub fn is_apart_from(&self, other: &Self) -> bool {
-        self.principal != other.principal && self.origin != other.origin
+        let host = host_of(&self.origin);
+        let is_other_host = host == Some(TRIAL_RP_ID) || host != host_of(&other.origin);
+        self.principal != other.principal && self.origin != other.origin && is_other_host
     }
 }
 
@@ -87,9 +90,14 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetConsoles) -> Result<
     access::whole_agency(&by)?;
     check(decision, command)?;
     let role = by.role_for(Act::ConsoleSet);
-    let is_second = PROPOSED_CONSOLES.read(decision.rows, &())?.is_some_and(|(first, proposed)| {
-        proposed == *command && first.role != role && decision.wall.since_ms(first.at) < limits::SECOND_STEP_MS
-    });
+    let is_second = match PROPOSED_CONSOLES.read(decision.rows, &())? {
+        // One person always signs in the same role, so another role is another person.
+        Some((first, proposed)) if proposed == *command && first.role != role => {
+            decision.wall.since_ms(first.at) < limits::SECOND_STEP_MS
+                && access::principal(decision.rows, &first.by)?.is_some_and(|signer| signer.revoked_at.is_none())
+        }
+        Some(_) | None => false,
+    };
     if is_second {
         PROPOSED_CONSOLES.remove(decision.rows, &());
         CONSOLES.write(decision.rows, &(), command);
@@ -117,7 +125,9 @@ fn check(decision: &Decision<'_>, SetConsoles { rp_id, consoles }: &SetConsoles)
     for Console { principal, origin } in consoles {
         let before = host_of(origin).and_then(|host| host.strip_suffix(rp_id.as_str()));
         if !before.is_some_and(|before| before.is_empty() || before.ends_with('.')) {
-            let message = format!("the address of {principal} must be `https://HOST[:PORT]` within {rp_id}, without `:443` or a path");
+            let message = format!(
+                "the address of {principal} must be `https://HOST[:PORT]` within {rp_id}, without `:443` or a path"
+            );
             return Err(Refusal::invalid(message).into());
         }
         if !access::active(decision, principal)?.roles.contains(&Role::Console) {
@@ -136,7 +146,8 @@ fn host_of(origin: &str) -> Option<&str> {
         "http" if host == TRIAL_RP_ID => 80,
         _ => return None,
     };
-    let is_port = |port: &str| port.parse::<u16>().is_ok_and(|number| number != usual_port && number.to_string() == port);
+    let is_port =
+        |port: &str| port.parse::<u16>().is_ok_and(|number| number != usual_port && number.to_string() == port);
     (is_host(host) && port.is_none_or(is_port)).then_some(host)
 }
 

@@ -73,7 +73,19 @@ impl<'a> Decision<'a> {
             Some(key) => LOGINS.read(&*rows, &key)?.map(|login| (key, login)),
             None => None,
         };
-        Ok(Self { rows, wall, context, stamp, asked, items, subject, records, assent: BTreeMap::new(), login, touch: None })
+        Ok(Self {
+            rows,
+            wall,
+            context,
+            stamp,
+            asked,
+            items,
+            subject,
+            records,
+            assent: BTreeMap::new(),
+            login,
+            touch: None,
+        })
     }
 }
 

@@ -101,7 +101,8 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenLogin) -> Result<R
 
 pub(crate) fn close(decision: &mut Decision<'_>, _: &CloseLogin) -> Result<RecordSeq, Stop> {
     decision.authorize(Act::LoginClose)?;
-    let (key, row) = decision.login.clone().ok_or_else(|| Refusal::invalid("a caller with a certificate has no login"))?;
+    let (key, row) =
+        decision.login.clone().ok_or_else(|| Refusal::invalid("a caller with a certificate has no login"))?;
     LOGINS.write(decision.rows, &key, &LoginRow { is_closed: true, ..row });
     Ok(decision.record(Act::LoginClose, "C5", Vec::new(), BTreeMap::new()))
 }

@@ -170,6 +170,8 @@ pub(crate) fn unknown() -> Refusal {
 
 /// The person for whom a passkey counts now.
 fn owner(rows: &dyn Rows, key: &KeyHash) -> Result<Option<PrincipalId>, RowError> {
-    let Some(row) = PASSKEYS.read(rows, key)?.filter(|row| row.state == PasskeyState::Registered) else { return Ok(None) };
+    let Some(row) = PASSKEYS.read(rows, key)?.filter(|row| row.state == PasskeyState::Registered) else {
+        return Ok(None);
+    };
     Ok(PRINCIPALS.read(rows, &row.person)?.filter(|person| person.revoked_at.is_none()).map(|person| person.id))
 }

@@ -1,7 +1,8 @@
 //! Checks the signature of a person who decides: it must be theirs, and it must be new.
 
 use aws_lc_rs::signature::{
-    ECDSA_P256_SHA256_ASN1, ECDSA_P384_SHA384_ASN1, ED25519, RSA_PKCS1_2048_8192_SHA256, UnparsedPublicKey, VerificationAlgorithm,
+    ECDSA_P256_SHA256_ASN1, ECDSA_P384_SHA384_ASN1, ED25519, RSA_PKCS1_2048_8192_SHA256, UnparsedPublicKey,
+    VerificationAlgorithm,
 };
 use strongroom_types::{
     Assent, IdempotencyKey, KeyHash, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, rows::Table,
@@ -111,7 +112,9 @@ pub fn key_of(signature: &Signature) -> KeyHash {
 fn verifies(kinds: &[(&[u8], &'static dyn VerificationAlgorithm)], message: &[u8], signature: &Signature) -> bool {
     let spki: &[u8] = &signature.public_key;
     let known = kinds.iter().find_map(|(prefix, algorithm)| Some((spki.strip_prefix(*prefix)?, *algorithm)));
-    known.is_some_and(|(key, algorithm)| UnparsedPublicKey::new(algorithm, key).verify(message, &signature.value).is_ok())
+    known.is_some_and(|(key, algorithm)| {
+        UnparsedPublicKey::new(algorithm, key).verify(message, &signature.value).is_ok()
+    })
 }
 
 /// Whether an assent was made about now, by the voters' wall clocks or by compliance time. One of them is enough, so
@@ -209,7 +212,8 @@ mod tests {
                 }
             }
         }
-        let none = Signature { public_key: Vec::new().into(), value: Vec::new().into(), at: UnixMillis(0), passkey: None };
+        let none =
+            Signature { public_key: Vec::new().into(), value: Vec::new().into(), at: UnixMillis(0), passkey: None };
         assert!(!is_signed(&hash(&none), text, &none), "no key at all");
     }
 }

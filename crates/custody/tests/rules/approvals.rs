@@ -263,12 +263,12 @@ fn whoever_asks_signs_and_carries_out_are_three_people_and_one_of_them_checks_th
 fn a_form_comes_in_at_a_desk_and_footage_does_not() {
     let (mut cluster, request) = with_form();
     let mut scan = small(12, "Q1");
-    cluster.refused("keeper Q1", Command::SealOriginal(scan.clone()), Reason::RoleNotAllowed);
+    cluster.refused("legal", Command::SealOriginal(scan.clone()), Reason::RoleNotAllowed);
     scan.open.description.device = id("desk");
     // A film without a device is no paper.
     cluster.refused("keeper Q1", Command::SealOriginal(scan.clone()), Reason::InvalidArgument);
     scan.open.description.media_type = Some(MediaType::Document);
-    cluster.refused("recorder", Command::SealOriginal(scan.clone()), Reason::RoleNotAllowed);
+    cluster.refused("approver", Command::SealOriginal(scan.clone()), Reason::RoleNotAllowed);
     cluster.refused("keeper X1", Command::SealOriginal(scan.clone()), Reason::OutsideUnit);
     cluster.done("keeper Q1", Command::SealOriginal(scan));
     assert!(!cluster.item(12).quarantined && cluster.item(12).findings.is_empty(), "no device is missing");

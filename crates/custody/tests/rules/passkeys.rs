@@ -33,7 +33,7 @@ use crate::{
     golden, holds, removals,
 };
 
-#[allow(unreachable_pub)] // the file is testkit's, where these are public
+#[allow(unreachable_pub, dead_code)] // the file is testkit's, where all of it is public
 #[path = "../../../testkit/src/passkey/key.rs"]
 mod software;
 
@@ -65,7 +65,8 @@ impl Seat {
         let (key, at) = (id(&format!("p{}", cluster.records.len())), cluster.machine_wall());
         let text = asked(&cluster.rows, command).expect("reads")?.text(created().cluster.cluster, &key, at);
         let touched = self.passkey.sign_changed(self.origin, &text, change);
-        let asserted = Asserted { authenticator: touched.authenticator_data.into(), client: touched.client_data.into() };
+        let asserted =
+            Asserted { authenticator: touched.authenticator_data.into(), client: touched.client_data.into() };
         let (public_key, value) = (self.passkey.public_key.clone().into(), touched.signature.into());
         Some(Signed { key, signature: Signature { public_key, value, at, passkey: Some(Box::new(asserted)) } })
     }
@@ -133,7 +134,8 @@ fn invite(name: &str) -> Command {
 
 fn offer(name: &str, passkey: &Passkey) -> Command {
     let (public_key, credential) = (passkey.public_key.clone().into(), passkey.credential.clone().into());
-    OfferPasskey { person: id(name), code: Sha256Digest::new([1; 32]), public_key, credential, name: "USB".to_owned() }.into()
+    OfferPasskey { person: id(name), code: Sha256Digest::new([1; 32]), public_key, credential, name: "USB".to_owned() }
+        .into()
 }
 
 fn register(name: &str, passkey: &Passkey) -> Command {
@@ -199,7 +201,8 @@ fn each_check_of_an_assertion_refuses_alone() {
         (A.1, "https://jlzx.example:444", refused),
         (A.1, B.1, refused),
     ] {
-        let outcome = legal.does_changed(&mut cluster.clone(), release(), &|_, client| *client = client.replace(old, new));
+        let outcome =
+            legal.does_changed(&mut cluster.clone(), release(), &|_, client| *client = client.replace(old, new));
         assert_eq!(outcome, expected, "{old} → {new}");
     }
     for (what, at, flipped, length, expected) in [
@@ -306,7 +309,10 @@ fn an_invitation_is_for_one_person_one_unsynced_key_and_ten_minutes() {
     cluster.done("security", invite("legal"));
     assert_eq!(guest.does(&mut cluster, offer("head", &passkey)), Err(Reason::NotFound));
     assert_eq!(guest.does(&mut cluster, offer("legal", &other)), Err(Reason::PasskeyRefused));
-    assert_eq!(guest.does_changed(&mut cluster, offered.clone(), &|data, _| data[32] |= 0x18), Err(Reason::PasskeyRefused));
+    assert_eq!(
+        guest.does_changed(&mut cluster, offered.clone(), &|data, _| data[32] |= 0x18),
+        Err(Reason::PasskeyRefused)
+    );
     let mut late = cluster.clone();
     late.pass(10 * MINUTE);
     assert_eq!(guest.does(&mut late, offered.clone()), Err(Reason::NotFound));
@@ -381,18 +387,47 @@ fn consoles_are_listed_by_two_offices_and_only_a_trial_has_localhost_unlisted() 
     let (mut cluster, mut trial, local) = (Cluster::from(create), Cluster::new(), Passkey::new(Algorithm::Es256));
     for (cluster, expected) in [(&mut cluster, Err(Reason::PasskeyRefused)), (&mut trial, Ok(()))] {
         cluster.done("security", invite("legal"));
-        assert_eq!(Seat::before((A.0, "http://localhost:7000"), &local).does(cluster, offer("legal", &local)), expected);
+        assert_eq!(
+            Seat::before((A.0, "http://localhost:7000"), &local).does(cluster, offer("legal", &local)),
+            expected
+        );
     }
     cluster.refused("security", principal("both", &[Role::Console, Role::Legal]), Reason::RoleNotAllowed);
-    for origin in ["http://jlzx.example", "https://evil-jlzx.example", "https://jlzx.example:443", "https://jlzx.example/"] {
+    for origin in
+        ["http://jlzx.example", "https://evil-jlzx.example", "https://jlzx.example:443", "https://jlzx.example/"]
+    {
         cluster.refused("security", listing(RP_ID, &[(A.0, origin)]), Reason::InvalidArgument);
     }
     for wrong in [listing("10.1.2.3", &[]), listing(RP_ID, &[A, A]), listing(RP_ID, &[("legal", A.1)])] {
         cluster.refused("security", wrong, Reason::InvalidArgument);
     }
-    for (name, consoles, in_force) in [("head", &[][..], ""), ("security", &[A], ""), ("security-2", &[A], ""), ("head", &[A], RP_ID)] {
+    for (name, consoles, in_force) in
+        [("head", &[][..], ""), ("security", &[A], ""), ("security-2", &[A], ""), ("head", &[A], RP_ID)]
+    {
         cluster.done(name, listing(RP_ID, consoles));
         assert_eq!(console::in_force(&cluster.rows).expect("reads").rp_id, in_force, "{name}");
+    }
+}
+
+#[test]
+fn a_list_of_consoles_loses_the_signature_of_somebody_whose_access_has_ended() {
+    let mut cluster = Cluster::new();
+    cluster.done("head", listing(RP_ID, &[A]));
+    cluster.done("security", RevokePrincipal { principal: id("head"), reason: "调离".to_owned() }.into());
+    cluster.done("security", listing(RP_ID, &[A]));
+    assert_eq!(console::in_force(&cluster.rows).expect("reads").consoles, []);
+}
+
+#[test]
+fn two_consoles_have_two_certificates_and_two_host_names() {
+    let console = |(name, origin): At| Console { principal: id(name), origin: origin.to_owned() };
+    for (one, other, are_two) in [
+        (A, B, true),
+        (A, (A.0, B.1), false),
+        (A, (B.0, "https://jlzx.example:8443"), false),
+        ((A.0, "http://localhost:1"), (B.0, "http://localhost:2"), true),
+    ] {
+        assert_eq!(console(one).is_apart_from(&console(other)), are_two, "{other:?}");
     }
 }
 
@@ -400,7 +435,8 @@ fn consoles_are_listed_by_two_offices_and_only_a_trial_has_localhost_unlisted() 
 fn not_signed_by_me_withdraws_the_disposal_and_revokes_the_passkey() {
     let (mut cluster, approve) = with_batch();
     let legal = seat(&mut cluster, "legal", A);
-    let disown = Command::from(DisownAssent { assent: RecordSeq(cluster.records.len() as u64), reason: "非本人".to_owned() });
+    let disown =
+        Command::from(DisownAssent { assent: RecordSeq(cluster.records.len() as u64), reason: "非本人".to_owned() });
     assert_eq!(legal.does(&mut cluster, approve.clone()), Ok(()));
     cluster.refused("head", disown.clone(), Reason::NotFound);
     assert_eq!(legal.does(&mut cluster, disown.clone()), Ok(()));
@@ -421,7 +457,9 @@ fn an_auditor_finds_a_record_that_its_passkey_did_not_sign() {
     let before = cluster.replay.clone();
     assert_eq!(legal.does(&mut cluster, release()), Ok(()));
     let record = cluster.last_record();
-    let passes = |replay: &Option<Replay>, record: &Record| replay.clone().expect("follows").follow(RecordSeq(99), START, record).is_ok();
+    let passes = |replay: &Option<Replay>, record: &Record| {
+        replay.clone().expect("follows").follow(RecordSeq(99), START, record).is_ok()
+    };
     assert!(passes(&before, record));
     assert!(!passes(&revoked.replay, record), "revoked earlier in the ledger");
     assert!(!passes(&cluster.replay, record), "a second time");
@@ -458,9 +496,32 @@ fn rows_are_stored_as_they_always_were() {
     let (key, at, seq) = (key("k"), START, RecordSeq(9));
     let console = Console { principal: id(A.0), origin: A.1.to_owned() };
     let asserted = Asserted { authenticator: vec![3].into(), client: vec![4].into() };
-    let signature = Signature { public_key: vec![1].into(), value: vec![2].into(), at, passkey: Some(Box::new(asserted)) };
-    let passkey = PasskeyRow { key, person: id("legal"), public_key: vec![1].into(), credential: vec![2].into(), name: "USB".to_owned(), invited: RecordSeq(7), state: PasskeyState::Registered, at, seq, counter: 3, used: Some(at), copied: Some(seq) };
-    let signed = SignedRow { by: id("legal"), seq, at, act: Act::HoldRelease, subject: "H-1".to_owned(), key, console: Some(id(A.0)), disowned: Some(seq) };
+    let signature =
+        Signature { public_key: vec![1].into(), value: vec![2].into(), at, passkey: Some(Box::new(asserted)) };
+    let passkey = PasskeyRow {
+        key,
+        person: id("legal"),
+        public_key: vec![1].into(),
+        credential: vec![2].into(),
+        name: "USB".to_owned(),
+        invited: RecordSeq(7),
+        state: PasskeyState::Registered,
+        at,
+        seq,
+        counter: 3,
+        used: Some(at),
+        copied: Some(seq),
+    };
+    let signed = SignedRow {
+        by: id("legal"),
+        seq,
+        at,
+        act: Act::HoldRelease,
+        subject: "H-1".to_owned(),
+        key,
+        console: Some(id(A.0)),
+        disowned: Some(seq),
+    };
     let lines = vec![
         golden::line("signature", &signature),
         golden::line("passkeys", &passkey),

@@ -49,11 +49,11 @@ use strongroom_custody::{
     organisation::{
         admission::{ApproveNode, Candidate, ProposeNode, WithdrawNode},
         certificates::{NoteAuthorities, NoteCertificate},
+        disown::DisownAssent,
+        enrolment::{InvitePasskey, OfferPasskey, RegisterPasskey, RevokePasskey},
         leave::{LeavePrincipal, StayPrincipal},
         machines::{ChangeMachine, MachineChange},
         plans::{ApplyPlan, PlannedChange, PlannedClass},
-        disown::DisownAssent,
-        enrolment::{InvitePasskey, OfferPasskey, RegisterPasskey, RevokePasskey},
         proposal::{ApproveProfile, ProposeProfile, WithdrawProfile},
         register::{AddDevice, AddUnit, NoteRefusal, RegisterPrincipal, RevokePrincipal, RotatePrincipal},
         restore::{RestoreCluster, RestoreNow, RestoreOrder, RestorePlan, ReturnNode, ShownRecord},
@@ -65,8 +65,8 @@ use strongroom_custody::{
     },
     registers::backups::{BeginBackup, FinishBackup, ForgetFolder},
     registers::console::{Console, SetConsoles},
-    registers::login::{CloseLogin, OpenLogin},
     registers::equipment::{DeviceAsset, DeviceType},
+    registers::login::{CloseLogin, OpenLogin},
     request::{
         ApproveRequest, RejectRequest, RevokeRequest, WithdrawRequest,
         approval::{AttestPaper, ConfirmOral, EnterOral, FilePaper},
@@ -79,8 +79,8 @@ use strongroom_custody::{
 };
 use strongroom_types::{
     BatchId, ChunkIndex, CorrectionId, DiskId, DrawCommitment, DrawId, DrawShare, EraseList, EraseTarget, KeyHash,
-    NodeId, PlacementEpoch, Reason, RecordSeq, Refusal, RemovalId, RequestId, Role, Sha256Digest, ShardIndex, StraySlot, TreeHash,
-    UnixMillis, VolumeId,
+    NodeId, PlacementEpoch, Reason, RecordSeq, Refusal, RemovalId, RequestId, Role, Sha256Digest, ShardIndex,
+    StraySlot, TreeHash, UnixMillis, VolumeId,
 };
 
 use crate::fixture::{DAY, GATEWAY, HOUR, START, created, end, id, item, key, open, progress, session, small, submit};
@@ -898,7 +898,8 @@ fn there_is_a_sample_of_every_command() {
             .chain(215..=216)
             .chain([223])
             .chain(230..=234)
-            .chain(240..=245).chain(300..=307)
+            .chain(240..=245)
+            .chain(300..=307)
             .collect::<Vec<_>>()
     );
 }

@@ -127,7 +127,10 @@ fn people(look: &Look<'_>, _: ListPeopleRequest) -> Result<ListPeopleResponse, S
 
 fn new_consoles(asked: SetConsolesRequest) -> Result<SetConsoles, Refusal> {
     let one = |told: wire::Console| Ok(Console { principal: person(&told.principal_id)?, origin: told.origin });
-    Ok(SetConsoles { rp_id: asked.rp_id, consoles: asked.consoles.into_iter().map(one).collect::<Result<_, Refusal>>()? })
+    Ok(SetConsoles {
+        rp_id: asked.rp_id,
+        consoles: asked.consoles.into_iter().map(one).collect::<Result<_, Refusal>>()?,
+    })
 }
 
 fn shown_consoles(look: &Look<'_>, _: ShowConsolesRequest) -> Result<ShowConsolesResponse, Stop> {

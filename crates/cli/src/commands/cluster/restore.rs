@@ -187,7 +187,8 @@ fn sign(globals: &Globals, path: &Path) -> Result<(), Failure> {
     let files = CertificateFiles::open(&identity.certificate, &identity.key)
         .map_err(|error| Failure::caused_by("could not use your certificate", &error))?;
     let value = files.sign(text.as_bytes()).map_err(|error| Failure::caused_by("could not sign", &error))?;
-    let signature = Signature { public_key: OwnKey::load(&pem)?.public().into(), value: value.into(), at, passkey: None };
+    let signature =
+        Signature { public_key: OwnKey::load(&pem)?.public().into(), value: value.into(), at, passkey: None };
     file.sign(signature).map_err(|why| {
         Failure::failed(format!("this signature does not count: {why}"))
             .hint("the order stays as it was: have it signed by a security officer or an operator of the cluster")
