@@ -18,7 +18,14 @@ assets! {
     "console.css"
     "console.js"
     "icon.svg"
+    "keys.js"
+    "lists.css"
     "sign.js"
+    "health.js"
+    "media.css"
+    "play.js"
+    "sha256.js"
+    "upload.js"
 }
 
 /// One folder for all, so that a script can name another.

@@ -1,8 +1,17 @@
 //! The screens, each with its routes at its top.
 
+mod inbox;
+mod report;
+mod search;
+
 mod item;
 mod request;
 mod view_list;
+
+mod copy;
+mod health;
+mod player;
+mod upload;
 
 mod activity;
 mod case;
@@ -21,6 +30,11 @@ mod people;
 mod profile;
 mod unit;
 
+mod enrol;
+mod keys;
+mod login;
+mod signed;
+
 mod check;
 mod trial;
 
@@ -28,9 +42,16 @@ use crate::route::Route;
 
 #[rustfmt::skip]
 pub(crate) const ALL: &[&[Route]] = &[
+    inbox::ROUTES,
+    search::ROUTES,
+    report::ROUTES,
     item::ROUTES,
     request::ROUTES,
     view_list::ROUTES,
+    copy::ROUTES,
+    health::ROUTES,
+    player::ROUTES,
+    upload::ROUTES,
     activity::ROUTES,
     case::ROUTES,
     device::ROUTES,
@@ -45,6 +66,10 @@ pub(crate) const ALL: &[&[Route]] = &[
     people::ROUTES,
     profile::ROUTES,
     unit::ROUTES,
+    enrol::ROUTES,
+    keys::ROUTES,
+    login::ROUTES,
+    signed::ROUTES,
     check::ROUTES,
     trial::ROUTES,
 ];

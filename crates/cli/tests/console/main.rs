@@ -6,6 +6,10 @@ mod chromium;
 mod visitor;
 mod world;
 
+mod finding;
 mod footage;
+mod frame;
+mod identity;
+mod office;
 mod screens;
 mod stories;

@@ -21,8 +21,13 @@ routes! {
 async fn enrol(v: &Visit) -> Answer {
     let name = Field::text("name", v.t("密钥名称", "Name of the key"));
     Form::new(v.t("申领密钥", "Get a key"), "/login")
-        .about(v.t("请携带证件，当着安全管理员的面办理。", "Do this in front of the security officer, with your ID card."))
-        .field(Field::text("code", v.t("邀请码", "Invitation")).hint(v.t("十二位数字，十分钟内有效", "Twelve digits, good for ten minutes")))
+        .about(
+            v.t("请携带证件，当着安全管理员的面办理。", "Do this in front of the security officer, with your ID card."),
+        )
+        .field(
+            Field::text("code", v.t("邀请码", "Invitation"))
+                .hint(v.t("十二位数字，十分钟内有效", "Twelve digits, good for ten minutes")),
+        )
         .field(name.hint(v.t("例如：随身 USB 密钥", "For example: USB key on my lanyard")))
         .button(v.t("下一步", "Next"))
         .filled(v)?;
@@ -42,7 +47,8 @@ async fn enrol(v: &Visit) -> Answer {
 }
 
 fn make(v: &Visit, invitation: &ShowInvitationResponse) -> Answer {
-    let (person, known) = (&invitation.principal_id, invitation.credential_ids.iter().map(hex::encode).collect::<Vec<_>>());
+    let (person, known) =
+        (&invitation.principal_id, invitation.credential_ids.iter().map(hex::encode).collect::<Vec<_>>());
     Page::new(t!(v, "为 {person} 创建密钥", "Make a key for {person}")).asset("keys.js").show(html! {
         form.box.stack method="post" action="/enrol" data-make data-rp=(invitation.rp_id) data-person=(person)
             data-credentials=(known.join(" ")) {
@@ -91,7 +97,14 @@ fn offer(v: &Visit, code: String, principal_id: String) -> Result<OfferPasskeyRe
     let (Some(public_key), Some(credential_id)) = (read("_public_key"), read("_new_credential")) else {
         return Err(v.mistake(v.t("没有收到新密钥", "No new key came with it")));
     };
-    Ok(OfferPasskeyRequest { code, principal_id, public_key, credential_id, name: v.text("name"), ..Default::default() })
+    Ok(OfferPasskeyRequest {
+        code,
+        principal_id,
+        public_key,
+        credential_id,
+        name: v.text("name"),
+        ..Default::default()
+    })
 }
 
 /// What goes from one step to the next. A link cannot give the key, because its fields begin with `_`.

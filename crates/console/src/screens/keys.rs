@@ -35,8 +35,13 @@ async fn list(v: &Visit) -> Answer {
     keys.sort_by_key(|key| (key.state == "revoked", key.state != "offered", key.finding.is_empty()));
     let whose = if person.is_empty() { v.me.name.as_str() } else { person };
     let (own, others): (Vec<_>, Vec<_>) = keys.iter().partition(|key| key.principal_id == whose);
-    let title = if person.is_empty() { v.t("我的密钥", "My keys").to_owned() } else { t!(v, "{person} 的密钥", "Keys of {person}") };
-    let invite = parts::main_button(v, &address("/keys/invite", &[("person", person)]), v.t("邀请申领密钥", "Invite somebody"));
+    let title = if person.is_empty() {
+        v.t("我的密钥", "My keys").to_owned()
+    } else {
+        t!(v, "{person} 的密钥", "Keys of {person}")
+    };
+    let invite =
+        parts::main_button(v, &address("/keys/invite", &[("person", person)]), v.t("邀请申领密钥", "Invite somebody"));
     Page::new(title).action(invite).show(html! {
         @if own.iter().filter(|key| key.state == "registered").count() == 1 {
             (parts::note(Tone::Blue, v.t(
@@ -50,14 +55,28 @@ async fn list(v: &Visit) -> Answer {
 }
 
 fn table(v: &Visit, keys: &[&Passkey]) -> Markup {
-    let heads = [v.t("人员", "Person"), v.t("名称", "Name"), v.t("核对码", "Check code"), v.t("状态", "State"), v.t("时间", "Since"), v.t("最近使用", "Last used"), ""];
+    let heads = [
+        v.t("人员", "Person"),
+        v.t("名称", "Name"),
+        v.t("核对码", "Check code"),
+        v.t("状态", "State"),
+        v.t("时间", "Since"),
+        v.t("最近使用", "Last used"),
+        "",
+    ];
     let empty = v.t("还没有密钥。邀请码由安全管理员发给。", "No key yet. The security officer gives invitations.");
     Table::new(&heads).rows(keys.iter().map(|key| row(v, key))).show(empty)
 }
 
 fn row(v: &Visit, key: &Passkey) -> Vec<Markup> {
     let (is_offered, is_revoked) = (key.state == "offered", key.state == "revoked");
-    let tone = if is_offered { Tone::Amber } else if is_revoked { Tone::Plain } else { Tone::Green };
+    let tone = if is_offered {
+        Tone::Amber
+    } else if is_revoked {
+        Tone::Plain
+    } else {
+        Tone::Green
+    };
     let state = html! {
         (parts::tag(tone, v.value("passkey.state", &key.state)))
         @if !key.finding.is_empty() { (parts::tag(Tone::Amber, v.t("疑似被复制", "may have been copied"))) }
@@ -97,7 +116,10 @@ async fn invite(v: &Visit) -> Answer {
 /// The same before and after signing. It is made with the login's secret, so that no link can choose it.
 fn invitation_code(v: &Visit) -> String {
     let digest = guard::digest(["strongroom invitation", v.cookie(guard::SESSION), v.get("person"), v.get("draw")]);
-    format!("{:012}", u128::from_str_radix(&digest, 16).expect("a digest has 32 hexadecimal digits") % 1_000_000_000_000)
+    format!(
+        "{:012}",
+        u128::from_str_radix(&digest, 16).expect("a digest has 32 hexadecimal digits") % 1_000_000_000_000
+    )
 }
 
 async fn register(v: &Visit) -> Answer {
@@ -118,7 +140,12 @@ async fn register(v: &Visit) -> Answer {
         )));
     };
     let request = RegisterPasskeyRequest { principal_id, key_hash: key.key_hash.clone(), ..Default::default() };
-    Signing::new(title, "/keys").about(facts(v, key)).decide(v, request).await?;
+    // A link may have filled in the form, so the officer compares once more on this page.
+    let compare = html! {
+        (v.t("本人屏幕上须显示：", "The person's own screen must show: ")) span.code { (check_code(&key.key_hash)) }
+        p.small.dim { (v.t("签署按钮上方的是本事项的核对码，与此不同。", "The code above the button is another one: that of this decision.")) }
+    };
+    Signing::new(title, "/keys").about(compare).about(facts(v, key)).decide(v, request).await?;
     v.done("/keys")
 }
 

@@ -25,7 +25,8 @@ async fn list(v: &Visit) -> Answer {
     let (own, next) = v.page(ListAssentsRequest::default()).await?;
     let mut alarms = Vec::new();
     if [Role::Head, Role::Security, Role::Auditor].iter().any(|role| v.me.roles.contains(role)) {
-        alarms = v.ask(ListAssentsRequest { disowned: true, page_size: ALARMS_MAX, ..Default::default() }).await?.assents;
+        alarms =
+            v.ask(ListAssentsRequest { disowned: true, page_size: ALARMS_MAX, ..Default::default() }).await?.assents;
     }
     let consoles = v.ask(ShowConsolesRequest {}).await?.consoles;
     let sites = consoles.iter().filter_map(|console| Site::of(&console.origin));
@@ -45,15 +46,27 @@ async fn list(v: &Visit) -> Answer {
 }
 
 fn table(v: &Visit, assents: &[SignedAssent]) -> Table {
-    let heads = [v.t("时间", "When"), v.t("签署人", "Signer"), v.t("决定", "Decision"), v.t("对象", "About"), v.t("经由", "Through"), v.t("存证", "Record"), ""];
+    let heads = [
+        v.t("时间", "When"),
+        v.t("签署人", "Signer"),
+        v.t("决定", "Decision"),
+        v.t("对象", "About"),
+        v.t("经由", "Through"),
+        v.t("存证", "Record"),
+        "",
+    ];
     let row = |one: &SignedAssent| {
         let through = html! {
             @if one.console.is_empty() { (v.t("证书", "certificate")) } @else { (parts::typed(&one.console)) }
             " " span.mono.dim.nowrap { (check_code(&one.key_hash)) }
         };
         let last = match one.disowned_record_seq {
-            Some(seq) => html! { (parts::tag(Tone::Amber, v.t("已声明非本人签署", "disowned"))) (parts::record(v, seq)) },
-            None => parts::button(v, &format!("/signed/{}/disown", one.record_seq), v.t("不是我签的", "Not signed by me")),
+            Some(seq) => {
+                html! { (parts::tag(Tone::Amber, v.t("已声明非本人签署", "disowned"))) (parts::record(v, seq)) }
+            }
+            None => {
+                parts::button(v, &format!("/signed/{}/disown", one.record_seq), v.t("不是我签的", "Not signed by me"))
+            }
         };
         let (when, record) = (time::at(v, one.at_unix_ms), parts::record(v, one.record_seq));
         cells![when, parts::typed(&one.principal_id), v.value("act", &one.act), subject(v, one), through, record, last]
@@ -63,7 +76,9 @@ fn table(v: &Visit, assents: &[SignedAssent]) -> Table {
 
 fn subject(v: &Visit, one: &SignedAssent) -> Markup {
     let pages = match one.act.split_once('.').unwrap_or_default() {
-        ("passkey", "register") => return html! { span.mono { (check_code(&hex::decode(&one.subject).unwrap_or_default())) } },
+        ("passkey", "register") => {
+            return html! { span.mono { (check_code(&hex::decode(&one.subject).unwrap_or_default())) } };
+        }
         ("request", _) => "requests",
         ("disposal", _) if one.subject.starts_with("DSP-") => "disposals",
         ("secret", _) | ("disposal", "sign") => "removals",
