@@ -5,10 +5,10 @@ for (const button of document.querySelectorAll("[data-print]")) {
   button.addEventListener("click", () => print());
 }
 
-const row = () => document.activeElement.closest("tbody tr");
+const row = () => document.activeElement.closest("tbody tr, [data-row]");
 
 function move(by) {
-  const rows = [...document.querySelectorAll("main tbody tr")].filter((row) => row.querySelector("a"));
+  const rows = [...document.querySelectorAll("main tbody tr, [data-row]")].filter((row) => row.querySelector("a"));
   rows[Math.max(0, rows.indexOf(row()) + by)]?.querySelector("a").focus();
 }
 

@@ -14,10 +14,10 @@ use crate::{assets, guard, route};
 const MENU: [&[(&[&str], &str, &str)]; 5] = [
     &[
         (&["/", "/notices"], "待办", "Inbox"),
-        (&["/items", "/view", "/labels"], "资料", "Items"),
+        (&["/items", "/view", "/viewing", "/labels"], "资料", "Items"),
         (&["/activities", "/activity"], "执法活动", "Activities"),
         (&["/cases", "/case"], "案件", "Cases"),
-        (&["/requests", "/copy", "/lists"], "申请", "Requests"),
+        (&["/requests", "/copy", "/copying", "/lists"], "申请", "Requests"),
     ],
     &[(&["/devices", "/device"], "设备", "Devices"), (&["/upload"], "上传", "Upload")],
     &[

@@ -13,6 +13,7 @@ mod server;
 mod guard;
 pub mod route;
 mod session;
+mod viewings;
 mod visit;
 
 mod form;
@@ -84,6 +85,7 @@ pub(crate) struct Console {
     /// The identities that visitors of a trial may take.
     pub(crate) trial_clients: BTreeMap<String, Client>,
     pub(crate) sessions: session::Sessions,
+    pub(crate) viewings: viewings::Viewings,
 }
 
 /// Serves browsers until `stop` is ready.
@@ -118,6 +120,7 @@ fn run_boxed(
         tokio::select! {
             () = server::serve(&console, listener, tls) => {}
             () = session::close_silent(&console) => {}
+            () = console.viewings.watch() => {}
             _ = futures::future::join_all(watches) => {}
             () = stop => {}
         }
@@ -138,6 +141,13 @@ impl Console {
             trial_clients.insert(name.to_owned(), connect(Some(name))?);
         }
         let client = connect(settings.identity.as_deref())?;
-        Ok(Self { settings, site, client, trial_clients, sessions: session::Sessions::default() })
+        Ok(Self {
+            settings,
+            site,
+            client,
+            trial_clients,
+            sessions: session::Sessions::default(),
+            viewings: viewings::Viewings::default(),
+        })
     }
 }

@@ -1,7 +1,9 @@
 //! The pieces that pages are made of. `assets/console.css` begins with the classes that lay them out.
 
 mod chain;
+pub(crate) mod filter;
 pub(crate) mod matter;
+pub(crate) mod sheet;
 mod table;
 pub(crate) mod time;
 
@@ -138,14 +140,6 @@ pub(crate) fn items(v: &Visit, items: &[Item]) -> Markup {
         cells![item(v, one), time::at(v, one.recorded_start_unix_ms), length, size(one.size_bytes), tail]
     };
     Table::new(&heads).numbers(&[2, 3]).rows(items.iter().map(row)).show(v.t("没有资料。", "No items."))
-}
-
-/// What a page says that needs items and was given none.
-pub(crate) fn choose_items_first(v: &Visit) -> Markup {
-    html! { .box.form {
-        p { (v.t("请先查找并勾选资料。", "First find the items and tick them.")) }
-        .buttons { (main_button(v, "/items", v.t("查找资料", "Find items"))) }
-    } }
 }
 
 /// Words with a capital first letter, to begin a line.

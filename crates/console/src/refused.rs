@@ -38,11 +38,16 @@ pub(crate) async fn reply(v: &Visit, error: &ClientError) -> Reply {
         return page.reply(outage(v, &refusal));
     }
     let is_by_rule = status == StatusCode::FORBIDDEN;
-    let helpers = helpers(v, &if is_by_rule { roles_in(&refusal.remedy) } else { Vec::new() }).await;
     let (form, offers, change_count) = {
         let mut notes = v.notes();
         (notes.form.take(), std::mem::take(&mut notes.offers), notes.change_count)
     };
+    let mut roles = roles_in(&refusal.remedy);
+    // Whoever cannot take the way that is offered is told who can.
+    if let Some((address, _)) = offers.iter().find(|(address, _)| roles.is_empty() && !v.may_open(address)) {
+        roles = route::of_address(address).map(Route::roles).unwrap_or_default();
+    }
+    let helpers = helpers(v, if is_by_rule { &roles } else { &[] }).await;
     let told = html! {
         section.box.refusal role="alert" {
             h2 { (heading(v, refusal.reason)) }
@@ -98,13 +103,11 @@ fn outage(v: &Visit, refusal: &Refusal) -> Markup {
 
 /// None of the person's roles has an act of this route.
 pub(crate) async fn other_roles(v: &Visit, route: &Route) -> Answer {
-    let roles: Vec<_> =
-        Role::ALL.into_iter().filter(|role| route.acts.iter().any(|act| act.roles().contains(role))).collect();
     let acts = v.join(route.acts.iter().map(|act| v.value("act", act.name())));
     let own = v.join(v.me.roles.iter().map(|role| v.role(role.name())));
-    let helpers = helpers(v, &roles).await;
+    let helpers = helpers(v, &route.roles()).await;
     let body = html! {
-        p #other-roles { (t!(v, "您是{own}，不能办理：{acts}。可以请下列人员办理。", "As {own} you may not do this: {acts}. These people can.")) }
+        p { (t!(v, "您是{own}，不能办理：{acts}。", "As {own} you may not do this: {acts}.")) }
         (helpers)
         (to_read_out(v, Reason::RoleNotAllowed))
     };
@@ -136,7 +139,7 @@ pub(crate) fn foreign(v: &Visit) -> Answer {
         "这份表单不是本次登录时打开的，没有办理。请重新打开页面再填写。",
         "This form was not opened in this login, and nothing was done. Please open its page again.",
     );
-    page(v, StatusCode::FORBIDDEN, v.t("表单已失效", "The form does not count"), html! { p #foreign { (words) } })
+    page(v, StatusCode::FORBIDDEN, v.t("表单已失效", "The form does not count"), html! { p { (words) } })
 }
 
 pub(crate) fn too_large(v: &Visit) -> Answer {
@@ -169,7 +172,7 @@ async fn helpers(v: &Visit, roles: &[Role]) -> Markup {
     let mut people = v.everybody().await;
     people.retain(|person| person.principal_id != v.me.name);
     let add = |facts: Facts, role: &Role| facts.fact(&v.role(role.name()), holders(v, &people, &[*role], &v.me.unit));
-    html! { (roles.iter().fold(Facts::new(), add)) }
+    html! { h3 { (v.t("可以找谁", "Who can help")) } (roles.iter().fold(Facts::new(), add)) }
 }
 
 fn page(v: &Visit, status: StatusCode, title: &str, body: Markup) -> Answer {

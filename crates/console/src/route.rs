@@ -7,6 +7,7 @@ use std::fmt::{Display, Write as _};
 use futures::future::BoxFuture;
 use http::Method;
 use strongroom_custody::base::act::Act;
+use strongroom_types::Role;
 
 use crate::reply::Answer;
 use crate::screens;
@@ -56,12 +57,23 @@ pub fn all() -> impl Iterator<Item = &'static Route> {
 }
 
 /// The route of a path. A word in a route's path goes before a `{name}`.
-pub(crate) fn find(method: &Method, path: &str) -> Option<&'static Route> {
+pub fn find(method: &Method, path: &str) -> Option<&'static Route> {
     let fitting = all().filter(|route| route.takes(method) && route.fits(path));
     fitting.min_by_key(|route| route.path.matches('{').count())
 }
 
+/// The route that a link or a button with this address leads to.
+pub(crate) fn of_address(address: &str) -> Option<&'static Route> {
+    let path = address.split(['?', '#']).next()?;
+    find(&Method::GET, path).or_else(|| find(&Method::POST, path))
+}
+
 impl Route {
+    /// The roles that have one of its acts.
+    pub(crate) fn roles(&self) -> Vec<Role> {
+        Role::ALL.into_iter().filter(|role| self.acts.iter().any(|act| act.roles().contains(role))).collect()
+    }
+
     fn takes(&self, method: &Method) -> bool {
         match self.kind {
             Kind::Page => method == Method::GET,

@@ -142,6 +142,7 @@ impl Visit {
 
     /// Ends the login here at once, and in the cluster as soon as that answers.
     pub(crate) async fn end_login(&self) {
+        self.console.viewings.end_of(self.cookie(guard::SESSION)).await;
         self.set_cookie(guard::SESSION, "");
         if let Some(token) = self.token() {
             self.console.sessions.lock().logins.entry(token.clone()).and_modify(|end| *end = Instant::now());

@@ -190,9 +190,7 @@ impl Visit {
 
     /// Whether there is such an address, and the person's roles open it.
     pub(crate) fn may_open(&self, address: &str) -> bool {
-        let path = address.split(['?', '#']).next().unwrap_or_default();
-        let route = route::find(&Method::GET, path).or_else(|| route::find(&Method::POST, path));
-        route.is_some_and(|route| self.may_take(route))
+        route::of_address(address).is_some_and(|route| self.may_take(route))
     }
 
     pub(crate) fn may_take(&self, route: &Route) -> bool {

@@ -36,6 +36,7 @@ impl Visit {
             Lang::En if code.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_') => {
                 code.to_lowercase().replace('_', " ")
             }
+            Lang::En if head == "act" => crate::parts::capital(&code.replace('.', ": ").replace('-', " ")),
             Lang::En | Lang::Zh => self.lang.value(head, code),
         }
     }

@@ -17,6 +17,8 @@ pub(crate) struct Table {
     numbers: Vec<usize>,
     rows: Vec<Vec<Markup>>,
     pages: Markup,
+    /// What an empty page says while the list goes on.
+    unfinished: Option<&'static str>,
 }
 
 impl Table {
@@ -47,14 +49,15 @@ impl Table {
                 }
             }
         };
-        Self { pages, ..self }
+        let unfinished = v.t("还没有查完，请看下一页。", "Nothing so far; go on to the next page.");
+        Self { pages, unfinished: (!token.is_empty()).then_some(unfinished), ..self }
     }
 
     /// The table; without rows the sentence `empty`, which says why and what comes next.
     pub(crate) fn show(self, empty: &str) -> Markup {
         let class = |column| self.numbers.contains(&column).then_some("number");
         html! {
-            @if self.rows.is_empty() { p.empty { (empty) } } @else {
+            @if self.rows.is_empty() { p.empty { (self.unfinished.unwrap_or(empty)) } } @else {
                 // On a narrow screen it scrolls sideways, also by keyboard.
                 .scroll tabindex="0" { table {
                     thead { tr { @for (column, head) in self.heads.iter().enumerate() {

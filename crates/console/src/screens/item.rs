@@ -38,8 +38,14 @@ async fn show(v: &Visit) -> Answer {
     if v.may(Act::ItemRecords) {
         records = v.ask(ListItemRecordsRequest { item_id: item.item_id.clone() }).await?.records;
     }
-    let labels =
-        item.labels.iter().fold(Facts::new(), |facts, (name, value)| facts.fact(&v.word(Of::Label, name), value));
+    // The times among them stand with the facts.
+    let known =
+        item.known_labels.iter().filter(|(name, value)| !item.labels.contains_key(*name) && !value.contains("+08:00"));
+    let labels = item
+        .labels
+        .iter()
+        .chain(known)
+        .fold(Facts::new(), |facts, (name, value)| facts.fact(&v.word(Of::Label, name), value));
     Page::new(parts::item_name(&item))
         .crumb("/items", v.t("资料", "Items"))
         .crumb(address("/items", &[("unit", &item.unit_id)]), v.unit(&item.unit_id))
@@ -50,7 +56,7 @@ async fn show(v: &Visit) -> Answer {
             .split {
                 .stack {
                     (kept::show(v, &item, &why))
-                    @if !item.labels.is_empty() { (parts::section(v.t("标注", "Labels"), labels)) }
+                    @if item.labels.len() + item.known_labels.len() > 0 { (parts::section(v.t("标注", "Labels"), labels)) }
                     @if !records.is_empty() { (history(v, &records)) }
                 }
                 .stack {

@@ -6,6 +6,7 @@ use strongroom_types::Role;
 
 use crate::form::{Field, Form};
 use crate::parts::{self, Table, Tone, cells, time};
+use crate::pick;
 use crate::reply::{Answer, Page};
 use crate::route::{routes, segment};
 use crate::visit::Visit;
@@ -50,15 +51,12 @@ async fn list(v: &Visit) -> Answer {
 
 async fn give(v: &Visit) -> Answer {
     let (item_ids, title) = (v.item_ids()?, v.t("交付查阅", "Give for review"));
-    if item_ids.is_empty() {
-        return Page::new(title).show(parts::choose_items_first(v));
-    }
-    let (items, viewers) = (v.items(&item_ids).await, v.people(&[Role::Legal, Role::Head, Role::Inspector]).await);
+    let (items, viewers) = (pick::items(v, title).await?, v.people(&[Role::Legal, Role::Head, Role::Inspector]).await);
     Form::new(title, "/lists")
         .about(parts::items(v, &items))
         .field(Field::choice("viewer", v.t("查阅人", "Viewer"), viewers))
         .field(Field::text("document", v.t("案卷号", "Number of the dossier")))
-        .field(Field::date("until", v.t("有效期至", "Until")))
+        .field(Field::date("until", v.t("有效期至", "Until")).preset(time::date(v.now().plus_ms(7 * time::DAY_MS).0)))
         .filled(v)?;
     let (viewer, document, until_unix_ms) = (v.text("viewer"), v.text("document"), v.day_end("until")?);
     v.ask(GiveViewListRequest { viewer, item_ids, document, until_unix_ms, ..Default::default() }).await?;

@@ -9,7 +9,7 @@ use crate::visit::Visit;
 use crate::words::t;
 
 /// The latest date stands at this percentage of the width. Only a bar without an end goes further.
-const DATED_PERCENT: f64 = 80.0;
+const DATED_PERCENT: f64 = 72.0;
 
 pub(super) fn show(v: &Visit, item: &Item, why: &ExplainItemResponse) -> Markup {
     let (start, now) = (item.retention_start_unix_ms, v.now().0);

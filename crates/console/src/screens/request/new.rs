@@ -14,17 +14,14 @@ use super::{ACTS, address_of};
 use crate::form::{Field, Form};
 use crate::parts::{self, Facts, Table, cells};
 use crate::reply::{Answer, Page};
-use crate::route;
 use crate::visit::Visit;
 use crate::words::t;
+use crate::{pick, route};
 
 pub(super) async fn ask(v: &Visit) -> Answer {
     let item_ids = v.item_ids()?;
     let page = Page::new(v.t("申请调取使用", "Ask for footage")).crumb("/requests", v.t("申请", "Requests"));
-    if item_ids.is_empty() {
-        return page.show(parts::choose_items_first(v));
-    }
-    let items = v.items(&item_ids).await;
+    let items = pick::items(v, &page.title).await?;
     let profile = v.profile_of(&items).await?;
     let chosen = ACTS.into_iter().find(|(_, act)| act.name() == v.get("act"));
     let ruled = chosen.and_then(|(wire, act)| Some((wire, act, profile.rule(act, Some(v.get(PURPOSE))).ok()?)));
