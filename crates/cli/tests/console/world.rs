@@ -1,5 +1,6 @@
 //! A trial cluster of three nodes with its two consoles, and the people who come to it.
 
+use std::path::PathBuf;
 use std::sync::LazyLock;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -19,16 +20,19 @@ pub(crate) struct World {
 
 impl World {
     pub(crate) fn up() -> Self {
-        Self::up_with(&[])
+        Self::up_with(None, &[])
     }
 
     /// With the footage, cases and requests of the demo.
     pub(crate) fn with_samples() -> Self {
-        Self::up_with(&["--samples"])
+        Self::up_with(None, &["--samples"])
     }
 
-    fn up_with(options: &[&str]) -> Self {
-        let cluster = Cluster::up(env!("CARGO_BIN_EXE_strongroom"), Shape { nodes: 3, scheme: "1+2", ..Shape::default() });
+    pub(crate) fn up_with(profile: Option<PathBuf>, options: &[&str]) -> Self {
+        let cluster = Cluster::up(
+            env!("CARGO_BIN_EXE_strongroom"),
+            Shape { nodes: 3, scheme: "1+2", profile, ..Shape::default() },
+        );
         let places = cluster.json(&[&["dev", "up", "--dir", &cluster.dir()], options].concat());
         let origins = [0, 1].map(|index| places["consoles"][index].as_str().expect("an address").to_owned());
         Self { cluster, origins }
@@ -65,7 +69,8 @@ impl World {
     pub(crate) fn with_passkey(&self, who: &str) -> Visitor {
         let context = Context::load(&self.cluster.file("context.toml")).expect("a context");
         let passkey = block_on(async {
-            let [security, console] = ["security", "console"].map(|name| Client::connect(&context, Some(name)).expect("a client"));
+            let [security, console] =
+                ["security", "console"].map(|name| Client::connect(&context, Some(name)).expect("a client"));
             Box::pin(passkey::enrol(&security, &console, &self.origins[0], who)).await
         });
         let visitor = Visitor::new(&self.origins[0], Some(passkey));
