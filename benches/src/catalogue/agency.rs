@@ -74,7 +74,12 @@ pub(super) fn start_of(item: u64) -> UnixMillis {
 /// The seal of an empty original. Id, digests and key are drawn, so that they spread and do not compress, like real ones.
 pub(super) fn seal(number: u64, random: &mut Random) -> Result<(ItemId, Command)> {
     let (item, camera, start) = (ItemId::new(drawn(random)), device_of(number), start_of(number));
-    let labels = [("officer", officer(camera).0), ("content", "日常巡查".to_owned()), ("party", party(number).0), ("place", place(number).0)];
+    let labels = [
+        ("officer", officer(camera).0),
+        ("content", "日常巡查".to_owned()),
+        ("party", party(number).0),
+        ("place", place(number).0),
+    ];
     let description = Description {
         device: device(camera).parse()?,
         unit: unit(camera).parse()?,

@@ -49,7 +49,9 @@ impl Search {
             Self::Party => words(party),
             Self::Pinyin => words(pinyin.concat()),
             Self::Initials => words(initials(&pinyin)),
-            Self::TwoWords => SearchItemsRequest { officer: initials(&agency::officer(camera).1), ..words(pinyin[..2].concat()) },
+            Self::TwoWords => {
+                SearchItemsRequest { officer: initials(&agency::officer(camera).1), ..words(pinyin[..2].concat()) }
+            }
             Self::CommonWord => words("canyin".to_owned()),
             Self::UnitAndWeek => SearchItemsRequest {
                 unit_id: agency::unit(camera),
@@ -59,7 +61,8 @@ impl Search {
             },
             Self::Case => SearchItemsRequest { case_id: agency::case(item), ..Default::default() },
             Self::Days => {
-                let days = legal.ask(CountItemsRequest { last_day_unix_ms: Some(start), ..Default::default() }).await?.days;
+                let days =
+                    legal.ask(CountItemsRequest { last_day_unix_ms: Some(start), ..Default::default() }).await?.days;
                 ensure!(days.last().is_some_and(|day| day.items > 0), "its day has no items");
                 return Ok(());
             }

@@ -18,7 +18,15 @@ use strongroom_types::{
 
 use crate::{
     assent,
-    base::{act::Act, clock, context::Context, meter::Meter, named, record::{Actor, Fact}, step::Stop},
+    base::{
+        act::Act,
+        clock,
+        context::Context,
+        meter::Meter,
+        named,
+        record::{Actor, Fact},
+        step::Stop,
+    },
     command::Command,
     registers::{access::PrincipalRow, decision::Decision},
     request::RequestRow,

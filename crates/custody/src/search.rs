@@ -116,7 +116,11 @@ pub fn find(rows: &dyn Rows, who: &PrincipalRow, query: &Query, page: Page) -> R
     search.units.iter().for_each(|unit| cards.add(unit, at));
     let (rows, mut found) = (&Meter::new(rows), Found::default());
     loop {
-        let next = if lists.is_empty() { search.next_card(rows, &mut cards, at) } else { search.next_of(rows, &mut lists, at) };
+        let next = if lists.is_empty() {
+            search.next_card(rows, &mut cards, at)
+        } else {
+            search.next_of(rows, &mut lists, at)
+        };
         let within = |(position, _): &(Position, _)| query.period.from.is_none_or(|from| position.instant() >= from);
         let Some((position, seen)) = next?.filter(within) else { return Ok(Found { count_is_exact: true, ..found }) };
         at = if matches!(seen, Seen::NotYet) { position } else { position.next() };
@@ -151,7 +155,12 @@ pub fn find(rows: &dyn Rows, who: &PrincipalRow, query: &Query, page: Page) -> R
 ///
 /// # Errors
 /// [`RowError`] where a row cannot be read.
-pub fn days(rows: &dyn Rows, units: &[UnitId], last: UnixMillis, count: u16) -> Result<Vec<(UnixMillis, u64)>, RowError> {
+pub fn days(
+    rows: &dyn Rows,
+    units: &[UnitId],
+    last: UnixMillis,
+    count: u16,
+) -> Result<Vec<(UnixMillis, u64)>, RowError> {
     let last = day_of(last);
     let mut days: Vec<_> = (0..count).rev().map(|back| (last.plus_ms(-i64::from(back) * DAY_MS), 0)).collect();
     let first = days.first().map_or(last, |(day, _)| *day);
@@ -278,13 +287,23 @@ impl Search<'_> {
         Ok(true)
     }
 
-    fn next_card(&self, rows: &dyn Rows, cards: &mut Merge, at: Position) -> Result<Option<(Position, Seen)>, RowError> {
+    fn next_card(
+        &self,
+        rows: &dyn Rows,
+        cards: &mut Merge,
+        at: Position,
+    ) -> Result<Option<(Position, Seen)>, RowError> {
         let Some(head) = cards.first_from(rows, at)? else { return Ok(None) };
         Ok(Some((head.position, Seen::Card(self.units[head.range_index].clone(), CARDS.decode(head.value)?))))
     }
 
     /// One step towards the next position that all lists have: each skips to where the one before it stands.
-    fn next_of(&self, rows: &dyn Rows, lists: &mut [Merge], at: Position) -> Result<Option<(Position, Seen)>, RowError> {
+    fn next_of(
+        &self,
+        rows: &dyn Rows,
+        lists: &mut [Merge],
+        at: Position,
+    ) -> Result<Option<(Position, Seen)>, RowError> {
         let Some((first, others)) = lists.split_first_mut() else { return Ok(None) };
         let Some(head) = first.first_from(rows, at)? else { return Ok(None) };
         let (position, unit) = (head.position, POSTINGS.decode(head.value)?);
@@ -317,7 +336,10 @@ impl Search<'_> {
             && query.case.as_ref().is_none_or(|case| has(Field::Case, case.as_str()))
             && (!query.quarantined || card.quarantined)
             && (!query.unlabelled || card.unlabelled)
-            && (!query.mine || card.sent_by == *me || has(Field::User, me.as_str()) || has(Field::Officer, me.as_str()))
+            && (!query.mine
+                || card.sent_by == *me
+                || has(Field::User, me.as_str())
+                || has(Field::Officer, me.as_str()))
             && self.words.iter().all(|one| one.is_on(&card));
         let Some(case) = query.case.as_ref().filter(|_| fits) else { return Ok(fits.then_some(card)) };
         match reaches_item(rows, self.who, card.item, unit) {
@@ -340,12 +362,15 @@ impl Wanted {
     }
 
     fn is_in(&self, Line { field, text }: &Line) -> bool {
-        self.fields.contains(field) && if field.is_found_whole() { self.word.is_all_of(text) } else { self.word.is_in(text) }
+        self.fields.contains(field)
+            && if field.is_found_whole() { self.word.is_all_of(text) } else { self.word.is_in(text) }
     }
 
     fn add_ids(&self, rows: &dyn Rows, list: &mut Merge) -> Result<(), RowError> {
         let Some([first, last]) = self.ids else { return Ok(()) };
-        for (key, value) in rows.scan(ITEMS.id, first.as_bytes(), Bound::Included(last.as_bytes()), limits::PAGE_ROWS_MAX)? {
+        for (key, value) in
+            rows.scan(ITEMS.id, first.as_bytes(), Bound::Included(last.as_bytes()), limits::PAGE_ROWS_MAX)?
+        {
             let (Ok(id), item) = (ItemId::try_from(key.as_slice()), ITEMS.decode(&value)?) else { continue };
             list.add_row(Position::of_card(rows, id, &item)?.0, encode(&item.description.unit));
         }
@@ -382,5 +407,8 @@ fn days_of(rows: &dyn Rows, unit: &UnitId, [first, last]: [UnixMillis; 2]) -> Re
     }
     let [from, to] = [last, first].map(|day| (unit, Position::first_of(day)).to_bytes());
     let found = rows.scan(DAYS.id, &from, Bound::Included(&to), 10 * limits::PAGE_ROWS_MAX)?;
-    found.iter().map(|(key, value)| Ok((Position::ending(key).unwrap_or_default().instant(), DAYS.decode(value)?))).collect()
+    found
+        .iter()
+        .map(|(key, value)| Ok((Position::ending(key).unwrap_or_default().instant(), DAYS.decode(value)?)))
+        .collect()
 }

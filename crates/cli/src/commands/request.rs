@@ -248,7 +248,15 @@ impl Request {
             }
             Self::Show { request } => client.ask(ShowRequestRequest { request_id: request.to_string() }).await?.request,
             Self::List { pending, mine, my_turn, state, unit, item, limit } => {
-                let request = ListRequestsRequest { pending_only: pending, mine, my_turn, state: shown::or_empty(state), unit_id: shown::or_empty(unit), item_id: item.map(Into::into).unwrap_or_default(), ..Default::default() };
+                let request = ListRequestsRequest {
+                    pending_only: pending,
+                    mine,
+                    my_turn,
+                    state: shown::or_empty(state),
+                    unit_id: shown::or_empty(unit),
+                    item_id: item.map(Into::into).unwrap_or_default(),
+                    ..Default::default()
+                };
                 let columns = [
                     "request",
                     "act",

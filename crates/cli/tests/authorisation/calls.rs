@@ -24,10 +24,10 @@ use strongroom_proto::catalog::{
 };
 use strongroom_proto::cluster::{
     AdvanceClockRequest, ApplyPlanRequest, ApproveKeysRequest, ApproveNodeRequest, ApproveVoterRequest,
-    ChangeMachineRequest, ListAdmissionsRequest, ListSamplesRequest, ListScrubsRequest, ListVoterChangesRequest, PlanMachineRequest,
-    PlanStopRequest, PlanVoterRequest, ProposeKeysRequest, ProposeNodeRequest, ProposeVoterRequest, ShowClockRequest,
-    ShowKeysRequest, ShowRepairRequest, ShowStatusRequest, SteerScrubRequest, WithdrawKeysRequest, WithdrawNodeRequest,
-    WithdrawVoterRequest,
+    ChangeMachineRequest, ListAdmissionsRequest, ListSamplesRequest, ListScrubsRequest, ListVoterChangesRequest,
+    PlanMachineRequest, PlanStopRequest, PlanVoterRequest, ProposeKeysRequest, ProposeNodeRequest, ProposeVoterRequest,
+    ShowClockRequest, ShowKeysRequest, ShowRepairRequest, ShowStatusRequest, SteerScrubRequest, WithdrawKeysRequest,
+    WithdrawNodeRequest, WithdrawVoterRequest,
 };
 use strongroom_proto::disposal::close_lost_request::Lost;
 use strongroom_proto::disposal::{
@@ -35,6 +35,7 @@ use strongroom_proto::disposal::{
     PlanDisposalRequest, ProposeDisposalRequest, ProposedItem, ShowDisposalRequest, SignDisposalRequest,
     WithdrawDisposalRequest,
 };
+use strongroom_proto::inbox::ListInboxRequest;
 use strongroom_proto::ingest::{
     FetchReceiptRequest, IngestOriginalRequest, OpenUploadRequest, OriginalDescription, SealRequest, UploadHeader,
     UploadRequest, upload_request,
@@ -57,7 +58,6 @@ use strongroom_proto::request::{
     EnterOralApprovalRequest, FilePaperRequest, GiveViewListRequest, ListRequestsRequest, ListViewListsRequest,
     RejectRequestRequest, RevokeRequestRequest, ShowRequestRequest, SubmitRequestRequest, WithdrawRequestRequest,
 };
-use strongroom_proto::inbox::ListInboxRequest;
 use strongroom_proto::search::{CountItemsRequest, ListDueRequest, SearchItemsRequest};
 use strongroom_proto::{activity, device, mandate, secret};
 use tonic::Status;

@@ -59,7 +59,10 @@ pub(super) fn request(desk: &mut Desk<'_>, row: &RequestRow) -> Result<(), Stop>
         RequestState::Pending => true,
         // Once everything was handed out or shown, further uses are a right and no task.
         RequestState::Approved(until) => desk.now < until && (confirm_by.is_some() || unused(row).is_some()),
-        RequestState::Rejected(..) | RequestState::Withdrawn(..) | RequestState::Revoked(..) | RequestState::Lapsed(_) => false,
+        RequestState::Rejected(..)
+        | RequestState::Withdrawn(..)
+        | RequestState::Revoked(..)
+        | RequestState::Lapsed(_) => false,
     };
     if !is_open {
         return Ok(());
@@ -128,9 +131,11 @@ pub(super) fn disposals(desk: &mut Desk<'_>) -> Result<(), Stop> {
         let (kind, roles, step) = match row.state {
             BatchState::Proposed => (Kind::ApproveDisposal, vec![Role::Legal], ApproveDisposal { batch }.into()),
             BatchState::LegalApproved => (Kind::ApproveDisposal, vec![Role::Head], ApproveDisposal { batch }.into()),
-            BatchState::Approved => {
-                (Kind::ExecuteDisposal, Vec::new(), Box::new(ExecuteDisposal { batch, supervisors, disks, replicas }).into())
-            }
+            BatchState::Approved => (
+                Kind::ExecuteDisposal,
+                Vec::new(),
+                Box::new(ExecuteDisposal { batch, supervisors, disks, replicas }).into(),
+            ),
             BatchState::Executed => (Kind::SignDisposal, Vec::new(), SignDisposal { batch }.into()),
             BatchState::Closed | BatchState::Withdrawn(..) => return Ok(()),
         };
@@ -165,7 +170,8 @@ pub(super) fn proposals(desk: &mut Desk<'_>) -> Result<(), Stop> {
         if row.approval.is_some() {
             return Ok(());
         }
-        let entry = Entry::new(Kind::ApproveProfile, &row.profile.name).begun(&row.proposed_by, row.proposed_at, row.seq);
+        let entry =
+            Entry::new(Kind::ApproveProfile, &row.profile.name).begun(&row.proposed_by, row.proposed_at, row.seq);
         desk.try_step(entry, ApproveProfile { profile: row.profile.name, proposal: row.seq }.into())
     })?;
     desk.each(&UNIT_CHANGES, &(), |desk, _, row| {
@@ -224,9 +230,13 @@ pub(super) fn quarantine(desk: &mut Desk<'_>) -> Result<(), Stop> {
         if !desk.goes_on() {
             break;
         }
-        let mut entry = Entry { text: card.texts(Field::Device).collect(), ..Entry::new(Kind::ReleaseQuarantine, &card.item) };
+        let mut entry =
+            Entry { text: card.texts(Field::Device).collect(), ..Entry::new(Kind::ReleaseQuarantine, &card.item) };
         if let Some(first) = QUARANTINE_RELEASES.read(desk.rows, &card.item)? {
-            entry = Entry { roles: others(Act::QuarantineRelease, first.role), ..entry.begun(&first.by, first.at, first.seq) };
+            entry = Entry {
+                roles: others(Act::QuarantineRelease, first.role),
+                ..entry.begun(&first.by, first.at, first.seq)
+            };
         }
         desk.try_step(entry, ReleaseQuarantine { item: card.item, reason: TYPED.to_owned() }.into())?;
     }

@@ -1,9 +1,6 @@
 //! Daily work: devices, notices, footage that is missing or lacks labels, inspections, items at their end.
 
-use strongroom_types::{
-    DeviceId, DrawId, ItemId, PrincipalId, RecordSeq, Role, limits,
-    rows::Key,
-};
+use strongroom_types::{DeviceId, DrawId, ItemId, PrincipalId, RecordSeq, Role, limits, rows::Key};
 
 use crate::{
     base::{act::Act, step::Stop},
@@ -25,7 +22,12 @@ use crate::{
         draw::{DRAWS, TARGETS, row::DrawState},
     },
     organisation::{enrolment::RegisterPasskey, leave::LEAVES_DUE},
-    registers::{access, equipment::DEVICES, passkey::{PASSKEYS, PasskeyState}, signature::DISOWNED},
+    registers::{
+        access,
+        equipment::DEVICES,
+        passkey::{PASSKEYS, PasskeyState},
+        signature::DISOWNED,
+    },
     request::viewlist::VIEW_LISTS,
     search::{self, Page, Query, card::Position, due},
 };
@@ -39,7 +41,10 @@ pub(super) fn reviews(desk: &mut Desk<'_>) -> Result<(), Stop> {
     desk.each(&VIEW_LISTS, &desk.who.id, |desk, _, row| {
         if row.is_open(desk.now) {
             let entry = Entry::new(Kind::ReviewList, &row.seq.0).begun(&row.given_by, row.at, row.seq);
-            desk.add(Entry { text: row.document, items: row.items.len() as u64, due: Some(row.until), ..entry }, Act::ListClose);
+            desk.add(
+                Entry { text: row.document, items: row.items.len() as u64, due: Some(row.until), ..entry },
+                Act::ListClose,
+            );
         }
         Ok(())
     })
@@ -59,7 +64,10 @@ pub(super) fn devices(desk: &mut Desk<'_>) -> Result<(), Stop> {
             uncollected.push((row.since, device.clone(), holder));
         }
         let Some(fault) = row.fault.filter(|fault| !fault.confirmed) else { return Ok(()) };
-        desk.try_step(Entry { from: Some(fault.by), ..Entry::new(Kind::ConfirmFault, &device) }, ConfirmFault { device }.into())
+        desk.try_step(
+            Entry { from: Some(fault.by), ..Entry::new(Kind::ConfirmFault, &device) },
+            ConfirmFault { device }.into(),
+        )
     })?;
     // Where officers keep their devices overnight there are many. They must not push out what somebody waits for.
     uncollected.sort();
@@ -68,7 +76,10 @@ pub(super) fn devices(desk: &mut Desk<'_>) -> Result<(), Stop> {
             && let Some(row) = DEVICES.read(desk.rows, &device)?.filter(|row| desk.who.covers(&row.unit))
         {
             let entry = Entry { roles: vec![Role::Custodian], ..Entry::new(Kind::CollectDevice, &device) };
-            desk.add(Entry { from: Some(holder), unit: Some(row.unit), since: Some(since), ..entry }, Act::DeviceAccept);
+            desk.add(
+                Entry { from: Some(holder), unit: Some(row.unit), since: Some(since), ..entry },
+                Act::DeviceAccept,
+            );
         }
     }
     Ok(())
@@ -91,11 +102,16 @@ pub(super) fn notices(desk: &mut Desk<'_>) -> Result<(), Stop> {
                 return Ok(());
             }
             let (entry, step) = match row.activity {
-                Some(activity) if row.finding == delay::TO_CONFIRM => {
-                    (Entry::new(Kind::ConfirmDelay, &activity), AnswerDelay { activity, delay: row.seq, refused: None }.into())
-                }
+                Some(activity) if row.finding == delay::TO_CONFIRM => (
+                    Entry::new(Kind::ConfirmDelay, &activity),
+                    AnswerDelay { activity, delay: row.seq, refused: None }.into(),
+                ),
                 activity => {
-                    let about = [activity.map(|id| id.to_string()), row.device.map(|id| id.to_string()), row.request.map(|id| id.to_string())];
+                    let about = [
+                        activity.map(|id| id.to_string()),
+                        row.device.map(|id| id.to_string()),
+                        row.request.map(|id| id.to_string()),
+                    ];
                     let text = about.into_iter().flatten().collect::<Vec<_>>().join(" ");
                     let step = AcknowledgeNotice { unit: row.unit.clone(), notice: row.seq, opinion: TYPED.to_owned() };
                     (Entry { text, detail: row.finding, ..Entry::new(Kind::ReadNotice, &row.seq.0) }, step.into())
@@ -213,14 +229,19 @@ pub(super) fn inspections(desk: &mut Desk<'_>) -> Result<(), Stop> {
 
 pub(super) fn rectifications(desk: &mut Desk<'_>) -> Result<(), Stop> {
     desk.each(&INSPECTION_RESULTS, &(), |desk, key, row| {
-        let (Some(asked), None, Some((of, item))) = (row.rectification, row.answered, result_of(key)) else { return Ok(()) };
+        let (Some(asked), None, Some((of, item))) = (row.rectification, row.answered, result_of(key)) else {
+            return Ok(());
+        };
         let (me, is_late) = (&desk.who.id, desk.now > asked.due);
         let entry = Entry::new(Kind::Rectify, &number(of)).begun(&row.by, row.at, row.seq);
         let entry = Entry { text: asked.measure, item: Some(item), due: Some(asked.due), rule: row.rule, ..entry };
         if asked.responsible == *me || (is_late && desk.has(Role::UnitHead)) {
             desk.try_step(entry, AnswerRectification { of, item, entry: row.seq, done: TYPED.to_owned() }.into())?;
         } else if is_late && row.by == *me {
-            desk.add(Entry { kind: Kind::UrgeRectification, from: Some(asked.responsible), ..entry }, Act::InspectionResult);
+            desk.add(
+                Entry { kind: Kind::UrgeRectification, from: Some(asked.responsible), ..entry },
+                Act::InspectionResult,
+            );
         } else {
             desk.wait(entry, Act::InspectionRectify);
         }
@@ -230,7 +251,8 @@ pub(super) fn rectifications(desk: &mut Desk<'_>) -> Result<(), Stop> {
 
 pub(super) fn leaves(desk: &mut Desk<'_>) -> Result<(), Stop> {
     desk.each(&LEAVES_DUE, &(), |desk, _, person| {
-        if let Some(row) = access::waiting(desk.rows, &person)? && reaches(desk, &person)?
+        if let Some(row) = access::waiting(desk.rows, &person)?
+            && reaches(desk, &person)?
         {
             let entry = Entry::new(Kind::PrepareLeave, &person).begun(&row.noted.by, row.noted.at, row.noted.seq);
             desk.add(Entry { text: row.reason, due: Some(row.on), ..entry }, Act::PrincipalLeave);
@@ -253,7 +275,9 @@ pub(super) fn passkeys(desk: &mut Desk<'_>) -> Result<(), Stop> {
 }
 
 pub(super) fn disowned(desk: &mut Desk<'_>) -> Result<(), Stop> {
-    let Some(role) = [Role::Head, Role::Security, Role::Auditor].into_iter().find(|role| desk.has(*role)) else { return Ok(()) };
+    let Some(role) = [Role::Head, Role::Security, Role::Auditor].into_iter().find(|role| desk.has(*role)) else {
+        return Ok(());
+    };
     desk.each(&DISOWNED, &(), |desk, _, row| {
         if desk.now.since_ms(row.at) < DISOWNED_MS && reaches(desk, &row.by)? {
             let entry = Entry::new(Kind::CheckDisowned, &row.by).begun(&row.by, row.at, row.seq);

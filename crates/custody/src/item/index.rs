@@ -120,7 +120,10 @@ pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
 }
 
 /// The next items that an index lacks. From now on, `progress` says that it has them.
-pub(crate) fn next_page(rows: &mut dyn Rows, progress: &Table<(), Indexed>) -> Result<Vec<(ItemId, ItemRow)>, RowError> {
+pub(crate) fn next_page(
+    rows: &mut dyn Rows,
+    progress: &Table<(), Indexed>,
+) -> Result<Vec<(ItemId, ItemRow)>, RowError> {
     let after = match progress.read(rows, &())? {
         Some(Indexed::All) => return Ok(Vec::new()),
         Some(Indexed::Through(key)) => Some(Vec::from(key)),

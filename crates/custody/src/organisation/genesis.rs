@@ -13,13 +13,13 @@ use crate::{
         step::Stop,
     },
     item::index::{INDEXED, Indexed},
-    search::filing::FILED,
     organisation::{
         proposal,
         register::{self, AddDevice, AddUnit, RegisterPrincipal},
     },
     registers::decision::Decision,
     rulebook::{in_force::PROFILES, profile::Profile},
+    search::filing::FILED,
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]

@@ -43,7 +43,12 @@ impl Due {
 ///
 /// # Errors
 /// [`Stop`] where a row cannot be read.
-pub fn list(rows: &dyn Rows, units: &[UnitId], by: UnixMillis, page: Page) -> Result<(Vec<Due>, Option<Position>), Stop> {
+pub fn list(
+    rows: &dyn Rows,
+    units: &[UnitId],
+    by: UnixMillis,
+    page: Page,
+) -> Result<(Vec<Due>, Option<Position>), Stop> {
     let mut old = Merge::of(ITEMS_BY_AGE.id);
     for profile in every(&UNITS, rows)?.into_iter().map(|unit| unit.profile).collect::<BTreeSet<_>>() {
         if let Some(months) = floors::versions(rows, &profile)?.newest().and_then(|newest| newest.floor_months) {

@@ -2,7 +2,6 @@
 //! recorded.
 
 use strongroom_custody::{
-    inbox::Kind,
     Command, Fact,
     field::{
         activity::{
@@ -21,15 +20,17 @@ use strongroom_custody::{
         notice::{self, AcknowledgeNotice, NOTICES},
         report::{self, ActivityReport, Preservation},
     },
+    inbox::Kind,
     ingest::label::{LabelActivity, LabelItem},
     keeping::shared::{ACTIVITY_ITEMS, AttachedRow, Detached},
 };
 use strongroom_types::{ActivityId, Reason, RecordSeq, UnitId, UnixMillis, limits};
 
-use crate::{inboxes::told, 
+use crate::{
     devices::{dock, staffed},
     fixture::{Cluster, DAY, HOUR, MINUTE, START, id, item, small},
     golden,
+    inboxes::told,
     samples::opening,
 };
 

@@ -2,7 +2,6 @@
 
 use proptest::prelude::*;
 use strongroom_custody::{
-    inbox::Kind,
     Act, Command, Fact,
     field::{
         clearance::{self, CLEARANCES, ClearPerson, ClearanceRow},
@@ -17,14 +16,16 @@ use strongroom_custody::{
         keeper::{KEEPERS, KeeperTerm, KeepersRow, NameKeeper},
         notice::{AcknowledgeNotice, NOTICES, NoticeRow, Seen},
     },
+    inbox::Kind,
     organisation::register::{AddDevice, RegisterPrincipal},
     registers::equipment::{DeviceAsset, DeviceRow, DeviceType},
 };
 use strongroom_types::{DeviceId, Reason, RecordSeq, Role, UnixMillis, limits};
 
-use crate::{inboxes::told, 
+use crate::{
     fixture::{Cluster, DAY, HOUR, START, id, key, unit},
     golden,
+    inboxes::told,
     samples::docking,
 };
 

@@ -27,7 +27,9 @@ pub(crate) fn check_turn(before: &MemoryRows, context: &Context, command: &Comma
         Command::ApproveCorrection(step) => (Kind::ApproveCorrection, step.correction.to_string()),
         Command::ApproveDisposal(step) => (Kind::ApproveDisposal, step.batch.to_string()),
         Command::SignDisposal(step) => (Kind::SignDisposal, step.batch.to_string()),
-        Command::StepRemoval(step) if step.step == RemovalStep::Approve => (Kind::ApproveRemoval, step.removal.to_string()),
+        Command::StepRemoval(step) if step.step == RemovalStep::Approve => {
+            (Kind::ApproveRemoval, step.removal.to_string())
+        }
         Command::StepRemoval(step) if step.step == RemovalStep::Close => (Kind::CloseRemoval, step.removal.to_string()),
         Command::ApproveProfile(step) => (Kind::ApproveProfile, step.profile.to_string()),
         Command::ApproveUnitChange(step) => (Kind::ApproveUnits, step.proposal.0.to_string()),
@@ -48,7 +50,8 @@ pub(crate) fn check_turn(before: &MemoryRows, context: &Context, command: &Comma
     let Ok(who) = access::identify(before, key) else { return };
     let inbox = inbox::of(before, &who, context.wall).expect("an inbox is never refused");
     let is_listed = inbox.entries.iter().any(|entry| entry.kind == kind && entry.subject == subject);
-    let not_theirs = [Reason::RoleNotAllowed, Reason::SamePerson, Reason::OutsideUnit, Reason::NotYourStep, Reason::CoolingOff];
+    let not_theirs =
+        [Reason::RoleNotAllowed, Reason::SamePerson, Reason::OutsideUnit, Reason::NotYourStep, Reason::CoolingOff];
     match outcome {
         Ok(_) => assert!(is_listed || !inbox.cut.is_empty(), "{} was not told of {command:?}: {inbox:?}", who.id),
         Err(refusal) => assert!(!(is_listed && not_theirs.contains(&refusal.reason)), "{refusal:?}: {inbox:?}"),
@@ -102,7 +105,9 @@ fn a_release_waits_for_the_other_office_as_long_as_its_first_step_counts() {
 #[test]
 fn items_at_their_end_go_through_every_office() {
     let mut cluster = Cluster::with_items();
-    let turn = |cluster: &Cluster| [Kind::Appraise, Kind::ApproveDisposal, Kind::ExecuteDisposal].map(|kind| told(cluster, kind));
+    let turn = |cluster: &Cluster| {
+        [Kind::Appraise, Kind::ApproveDisposal, Kind::ExecuteDisposal].map(|kind| told(cluster, kind))
+    };
     assert_eq!(turn(&cluster), ["", "", ""]);
     cluster.pass(200 * DAY);
     assert_eq!(turn(&cluster), ["legal archivist", "", ""]);
@@ -127,7 +132,10 @@ fn officers_are_told_at_once_what_their_activity_lacks_and_others_when_it_is_lat
     activities::record(&mut cluster, 1, 0, 20);
     assert_eq!(turn(&cluster), ["", "recorder unit-head", "custodian", "recorder unit-head"]);
     activities::record(&mut cluster, 2, 20, 60);
-    cluster.done("recorder", LabelActivity { activity: id("A-7"), name: "content".to_owned(), value: "巡查".to_owned() }.into());
+    cluster.done(
+        "recorder",
+        LabelActivity { activity: id("A-7"), name: "content".to_owned(), value: "巡查".to_owned() }.into(),
+    );
     assert_eq!(turn(&cluster), ["", "", "", ""]);
 }
 

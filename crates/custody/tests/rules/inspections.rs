@@ -4,10 +4,10 @@
 use std::collections::BTreeMap;
 
 use strongroom_custody::{
-    inbox::Kind,
     Act, Answer, Command, Fact,
     audit::figures::{self, Figure},
     field::notice::NOTICES,
+    inbox::Kind,
     inspection::{
         self, AnswerRectification, DueRow, HeadResult, InspectionOf, RecordResult, Rectification, ResultRow,
         draw::{self, TargetInspection, row::DrawRow},
@@ -15,10 +15,11 @@ use strongroom_custody::{
 };
 use strongroom_types::{Reason, RecordSeq, Role, UnixMillis, limits};
 
-use crate::{inboxes::told, 
+use crate::{
     draws::{a_draw, agencies, drawn},
     fixture::{Cluster, DAY, START, id, item, small},
     golden,
+    inboxes::told,
 };
 
 /// The five heads of R-000-27.

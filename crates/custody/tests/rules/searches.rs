@@ -135,7 +135,9 @@ fn a_word_is_found_as_written_by_its_pinyin_and_by_its_initials() {
     ] {
         assert_eq!(found(&cluster, "legal", &words(text)), expected, "{text}");
     }
-    let find = |text: &str| search::find(&cluster.rows, &person(&cluster, "legal"), &words(text), Page::new(Position::default(), 1));
+    let find = |text: &str| {
+        search::find(&cluster.rows, &person(&cluster, "legal"), &words(text), Page::new(Position::default(), 1))
+    };
     assert_eq!(find("yaofang cjl").expect("searches").hits[0].matches, ["药房", "长江路"]);
     assert!(find(&"a".repeat(127)).is_ok() && find(&"a".repeat(128)).is_err() && find(&"a ".repeat(9)).is_err());
 }
@@ -146,7 +148,8 @@ fn every_condition_narrows() {
     let mut stranger = small(40, "U1");
     (stranger.open.description.device, stranger.open.description.recorded_start) = (id("D9"), UnixMillis(0));
     cluster.done("station", stranger.into());
-    let hours = |from: i64, to: i64| Period { from: Some(START.plus_ms(-from * HOUR)), to: Some(START.plus_ms(-to * HOUR)) };
+    let hours =
+        |from: i64, to: i64| Period { from: Some(START.plus_ms(-from * HOUR)), to: Some(START.plus_ms(-to * HOUR)) };
     for (query, expected) in [
         (Query { unit: Some(id("U2")), ..words("xh") }, &[2, 30][..]),
         (Query { period: hours(3, 1), ..words("xh") }, &[2, 3]),
@@ -203,7 +206,10 @@ fn nobody_finds_another_units_items_but_by_a_case_that_they_took_over() {
     cluster.done("legal", cases::open("C-1", "U1"));
     cluster.done("legal", cases::bind("C-1", &[3]));
     let (of_case, offer) = (Query { case: Some(id("C-1")), ..words("") }, RecordSeq(cluster.records.len() as u64));
-    cluster.done("legal", OfferCase { case: id("C-1"), to: id("U2"), reason: "管辖".to_owned(), document: String::new() }.into());
+    cluster.done(
+        "legal",
+        OfferCase { case: id("C-1"), to: id("U2"), reason: "管辖".to_owned(), document: String::new() }.into(),
+    );
     assert_eq!(found(&cluster, "legal-u2", &of_case), NONE);
     cluster.done("legal-u2", AnswerCase { case: id("C-1"), offer, declined: None }.into());
     assert_eq!(found(&cluster, "legal-u2", &of_case), [3]);
@@ -219,7 +225,8 @@ fn the_words_of_restricted_and_secret_items_find_them_only_for_the_lawful_chains
     for text in ["鑫禾", "xhcy", "mov3.mp4"] {
         assert_eq!(found(&cluster, "inspector", &words(text)), NONE, "{text}");
     }
-    let all = search::find(&cluster.rows, &person(&cluster, "inspector"), &words("d1"), Page::new(Position::default(), 9));
+    let all =
+        search::find(&cluster.rows, &person(&cluster, "inspector"), &words("d1"), Page::new(Position::default(), 9));
     let all = all.expect("searches");
     assert!(all.count == 4 && !format!("{all:?}").contains('鑫'), "{all:?}");
     cluster.done("legal", restrict(None));
@@ -294,5 +301,8 @@ fn the_rows_of_a_filed_item_keep_their_bytes() {
     (cluster.replay, cluster.records) = (None, cluster.records[..1].to_vec());
     seal(&mut cluster, 1, "U1", &[("party", "Ａ〔单〕")]);
     let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
-    golden::check("searches", filed(&cluster).iter().map(|(table, key, value)| (format!("{} {}", table.0, hex(key)), hex(value))).collect());
+    golden::check(
+        "searches",
+        filed(&cluster).iter().map(|(table, key, value)| (format!("{} {}", table.0, hex(key)), hex(value))).collect(),
+    );
 }

@@ -28,7 +28,7 @@ use strongroom_proto::{
         request_service_server::RequestService,
     },
 };
-use strongroom_types::{ItemId, UnitId, PrincipalId, RecordSeq, Refusal, RequestId, Role, UnixMillis, rows::Rows};
+use strongroom_types::{ItemId, PrincipalId, RecordSeq, Refusal, RequestId, Role, UnitId, UnixMillis, rows::Rows};
 
 use super::{
     page::Page,

@@ -92,7 +92,9 @@ fn count(look: &Look<'_>, asked: CountItemsRequest) -> Result<CountItemsResponse
     };
     let last = convert::optional_instant("last_day_unix_ms", asked.last_day_unix_ms)?.map_or_else(|| look.now(), Ok)?;
     let days = search::days(look.rows, &units(look, &asked.unit_id)?, last, count)?;
-    Ok(CountItemsResponse { days: days.into_iter().map(|(day, items)| DayCount { day_unix_ms: day.0, items }).collect() })
+    Ok(CountItemsResponse {
+        days: days.into_iter().map(|(day, items)| DayCount { day_unix_ms: day.0, items }).collect(),
+    })
 }
 
 fn at_their_end(look: &Look<'_>, asked: ListDueRequest) -> Result<ListDueResponse, Stop> {
@@ -107,7 +109,8 @@ fn at_their_end(look: &Look<'_>, asked: ListDueRequest) -> Result<ListDueRespons
             break;
         }
         let (ended, decide_by_unix_ms) = (due.until <= now, due.decide_by().0);
-        let rule = retention::explain(look.rows, &due.item, vec![due.kept])?.pop().map(|why| why.rule).unwrap_or_default();
+        let rule =
+            retention::explain(look.rows, &due.item, vec![due.kept])?.pop().map(|why| why.rule).unwrap_or_default();
         if asked.rule.is_empty() || asked.rule == rule {
             let item = item_message(look, &keepers, &mut names, due.id, &due.item)?;
             bytes += item.encoded_len();

@@ -117,7 +117,8 @@ impl Due {
     pub(super) async fn show(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
         let (unit_id, rule) = (or_empty(self.unit), or_empty(self.rule));
         let request = ListDueRequest { unit_id, within_days: self.within, rule, ..Default::default() };
-        let columns = ["item", "unit", "file=file_name", "kept until=retention.kept_until", "rule", "deadline=decide_by"];
+        let columns =
+            ["item", "unit", "file=file_name", "kept until=retention.kept_until", "rule", "deadline=decide_by"];
         shown::list(globals, client, request, self.limit, &columns).await
     }
 }
