@@ -38,7 +38,9 @@ impl Cell {
         match self {
             Self::Text(text) => plain(text),
             Self::Number(number, _) => number.to_string(),
-            Self::Share(..) => self.permille().map(|share| format!("{}.{}%", share / 10, share % 10)).unwrap_or_default(),
+            Self::Share(..) => {
+                self.permille().map(|share| format!("{}.{}%", share / 10, share % 10)).unwrap_or_default()
+            }
         }
     }
 
@@ -65,7 +67,11 @@ impl Sheet {
         if row_count <= ROWS_MAX {
             return Ok(());
         }
-        Err(v.mistake(t!(v, "超过 {ROWS_MAX} 行。请限定单位或其他条件。", "There are more than {ROWS_MAX} rows. Choose a unit or another condition.")))
+        Err(v.mistake(t!(
+            v,
+            "超过 {ROWS_MAX} 行。请限定单位或其他条件。",
+            "There are more than {ROWS_MAX} rows. Choose a unit or another condition."
+        )))
     }
 
     /// Adds a row, which further cells can be added to.
@@ -88,7 +94,8 @@ impl Sheet {
             Cell::Text(_) | Cell::Number(..) | Cell::Share(..) => parts::typed(&cell.text()),
         };
         let first = self.rows.first().into_iter().flatten().enumerate();
-        let numbers: Vec<_> = first.filter(|(_, cell)| !matches!(cell, Cell::Text(_))).map(|(column, _)| column).collect();
+        let numbers: Vec<_> =
+            first.filter(|(_, cell)| !matches!(cell, Cell::Text(_))).map(|(column, _)| column).collect();
         let table = Table::new(&self.heads.iter().map(String::as_str).collect::<Vec<_>>()).numbers(&numbers);
         table.rows(self.rows.iter().map(|row| row.iter().map(shown).collect()))
     }
@@ -109,15 +116,24 @@ impl Sheet {
             let is_formula = text.trim_start().starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
             format!("\"{}{}\"", if is_formula { "'" } else { "" }, text.replace('"', "\"\""))
         };
-        let rows = [self.heads.clone()].into_iter().chain(self.rows.iter().map(|row| row.iter().map(Cell::text).collect()));
-        rows.fold("\u{feff}".to_owned(), |csv, row| csv + &row.into_iter().map(cell).collect::<Vec<_>>().join(",") + "\r\n")
+        let rows =
+            [self.heads.clone()].into_iter().chain(self.rows.iter().map(|row| row.iter().map(Cell::text).collect()));
+        rows.fold("\u{feff}".to_owned(), |csv, row| {
+            csv + &row.into_iter().map(cell).collect::<Vec<_>>().join(",") + "\r\n"
+        })
     }
 
     fn xlsx(&self) -> Result<Vec<u8>, XlsxError> {
         const A4: u8 = 9;
-        let (mut book, bold, percent) = (Workbook::new(), Format::new().set_bold(), Format::new().set_num_format("0.0%"));
+        let (mut book, bold, percent) =
+            (Workbook::new(), Format::new().set_bold(), Format::new().set_num_format("0.0%"));
         let sheet = book.add_worksheet().set_paper_size(A4).set_landscape().set_print_fit_to_pages(1, 0);
-        sheet.set_freeze_panes(2, 0)?.set_repeat_rows(0, 1)?.write_string_with_format(0, 0, plain(&self.title), &bold)?;
+        sheet.set_freeze_panes(2, 0)?.set_repeat_rows(0, 1)?.write_string_with_format(
+            0,
+            0,
+            plain(&self.title),
+            &bold,
+        )?;
         for (column, head) in (0..u16::MAX).zip(&self.heads) {
             let cells = self.rows.iter().filter_map(|row| row.get(usize::from(column)));
             // A Chinese character takes three bytes, and a little more than two places.
@@ -127,7 +143,9 @@ impl Sheet {
         for (line, row) in (2..).zip(&self.rows) {
             for (column, cell) in (0..u16::MAX).zip(row) {
                 match (cell, cell.permille()) {
-                    (_, Some(share)) => sheet.write_number_with_format(line, column, share as f64 / 1000.0, &percent)?,
+                    (_, Some(share)) => {
+                        sheet.write_number_with_format(line, column, share as f64 / 1000.0, &percent)?
+                    }
                     (Cell::Number(number, _), _) => sheet.write_number(line, column, *number as f64)?,
                     (Cell::Text(_) | Cell::Share(..), None) => sheet.write_string(line, column, cell.text())?,
                 };
@@ -179,6 +197,9 @@ mod tests {
 
     #[test]
     fn only_all_is_a_hundred_percent() {
-        assert_eq!([(9999, 10_000), (2, 2), (0, 0)].map(|(part, whole)| Cell::Share(part, whole).text()), ["99.9%", "100.0%", ""]);
+        assert_eq!(
+            [(9999, 10_000), (2, 2), (0, 0)].map(|(part, whole)| Cell::Share(part, whole).text()),
+            ["99.9%", "100.0%", ""]
+        );
     }
 }

@@ -40,7 +40,7 @@ async fn inbox(v: &Visit) -> Answer {
                     }
                 }
                 @if !cut.is_empty() {
-                    (parts::note(Tone::Amber, t!(v, "以下事项较多，可能还有未列出的：{cut}。", "More may wait in: {cut}.")))
+                    (parts::note(Tone::Plain, t!(v, "以下事项较多，可能还有未列出的：{cut}。", "More may wait in: {cut}.")))
                 }
             }
             .stack { (beside_the_list(v, &inbox.waiting, &signed.assents)) }
@@ -53,9 +53,9 @@ fn group(v: &Visit, entry: &InboxEntry) -> &'static str {
     match entry.due_unix_ms {
         Some(due) if due < now => v.t("已逾期", "Overdue"),
         // Midnight is the end of the day before.
-        Some(due) if time::date(due - 1) == time::date(now) => v.t("今天", "Today"),
-        Some(due) if due - now < WEEK_MS => v.t("七天内", "Within seven days"),
-        Some(_) => v.t("以后", "Later"),
+        Some(due) if time::date(due - 1) == time::date(now) => v.t("今天到期", "Due today"),
+        Some(due) if due - now < WEEK_MS => v.t("七天内到期", "Due within seven days"),
+        Some(_) => v.t("以后到期", "Due later"),
         None => v.t("没有期限", "No deadline"),
     }
 }
@@ -133,7 +133,7 @@ fn beside_the_list(v: &Visit, waiting: &[InboxEntry], signed: &[SignedAssent]) -
 fn title(v: &Visit, entry: &InboxEntry) -> String {
     let InboxEntry { kind, subject, detail, .. } = entry;
     let (known, chinese) = (Kind::from_name(kind), v.value("inbox.task", kind));
-    let step = v.t(&chinese, known.map_or(kind.as_str(), english));
+    let step = v.t(&chinese, known.map_or("", english));
     if known == Some(Kind::ReadNotice) {
         t!(v, "{step}：{}", "{step}: {}", v.value("finding", detail))
     } else if detail.is_empty() {
@@ -167,7 +167,9 @@ fn address(entry: &InboxEntry) -> Option<String> {
         Kind::ReleaseHold => format!("/hold/{id}"),
         Kind::ApproveCorrection => format!("/corrections/{id}"),
         Kind::ApproveDisposal | Kind::ExecuteDisposal | Kind::SignDisposal => format!("/disposals/{id}"),
-        Kind::ApproveRemoval | Kind::HandOverRemoval | Kind::ExecuteRemoval | Kind::CloseRemoval => format!("/removals/{id}"),
+        Kind::ApproveRemoval | Kind::HandOverRemoval | Kind::ExecuteRemoval | Kind::CloseRemoval => {
+            format!("/removals/{id}")
+        }
         Kind::ApproveProfile => format!("/profile/{id}/proposal"),
         Kind::ApproveUnits => "/units".to_owned(),
         Kind::ConfirmMandate => "/mandates".to_owned(),

@@ -41,7 +41,9 @@ impl Month {
     }
 
     fn title(&self, v: &Visit, what: &str) -> String {
-        format!("{what} {} {}", self.name, v.unit(if v.has("unit") { v.get("unit") } else { &v.me.unit })).trim().to_owned()
+        format!("{what} {} {}", self.name, v.unit(if v.has("unit") { v.get("unit") } else { &v.me.unit }))
+            .trim()
+            .to_owned()
     }
 
     fn field(&self, v: &Visit) -> Markup {
@@ -92,5 +94,9 @@ async fn walk<Q: Paged>(v: &Visit, mut request: Q, take: &mut (dyn FnMut(Q::Row)
 
 /// The unit that is asked for, or else all that the person's rights reach.
 fn units(v: &Visit) -> Vec<String> {
-    if v.has("unit") { vec![v.text("unit")] } else { filter::units(v).iter().map(|unit| unit.unit_id.clone()).collect() }
+    if v.has("unit") {
+        vec![v.text("unit")]
+    } else {
+        filter::units(v).iter().map(|unit| unit.unit_id.clone()).collect()
+    }
 }

@@ -34,9 +34,14 @@ async fn search(v: &Visit) -> Answer {
     let days = v.ask(CountItemsRequest { unit_id: request.unit_id.clone(), last_day_unix_ms, days: BAR_DAYS });
     let (found, days) = futures::future::try_join(find(v, request), days).await?;
     let count = parts::count(found.count);
-    let count = if found.count_is_exact { t!(v, "共 {count} 件", "{count} found") } else { t!(v, "至少 {count} 件", "at least {count} found") };
-    let page = Page::new(v.t("资料", "Footage")).asset("lists.css");
-    let page = page.beside(html! { span.dim { @if v.has("page") { (v.t("从本页起", "from this page on, ")) } (count) } });
+    let count = if found.count_is_exact {
+        t!(v, "共 {count} 件", "{count} found")
+    } else {
+        t!(v, "至少 {count} 件", "at least {count} found")
+    };
+    let page = Page::new(v.t("资料", "Items")).asset("lists.css");
+    let page =
+        page.beside(html! { span.dim { @if v.has("page") { (v.t("从本页起", "from this page on, ")) } (count) } });
     page.action(html! { @if !found.hits.is_empty() { (Sheet::buttons(v)) } }).show(html! {
         (conditions(v))
         (bars(v, &days.days, &|day| from.is_none_or(|from| from <= day) && to.is_none_or(|to| day < to)))
@@ -113,7 +118,8 @@ fn conditions(v: &Visit) -> Markup {
 fn bars(v: &Visit, days: &[DayCount], is_chosen: &dyn Fn(i64) -> bool) -> Markup {
     let (Some(first), Some(last)) = (days.first(), days.last()) else { return html! {} };
     let most = days.iter().map(|day| day.items).max().unwrap_or(0).max(1);
-    let kept: Vec<_> = ["q", "unit", "mark", "bars"].into_iter().chain(FURTHER).map(|name| (name, v.get(name))).collect();
+    let kept: Vec<_> =
+        ["q", "unit", "mark", "bars"].into_iter().chain(FURTHER).map(|name| (name, v.get(name))).collect();
     let later = last.day_unix_ms.saturating_add(i64::from(BAR_DAYS) * DAY_MS).min(v.now().0);
     html! {
         nav.box.days.no-print aria-label=(v.t("每天件数", "Items by day")) {
@@ -146,7 +152,7 @@ fn results(v: &Visit, found: &SearchItemsResponse) -> Markup {
         ("/activities/attach", v.t("归入执法活动", "Attach to an activity")),
         ("/holds/new", v.t("设暂缓销毁", "Place a hold")),
         ("/lists/new", v.t("交人查阅", "Hand over for viewing")),
-        ("/inspections/target", v.t("专项检查", "Inspect")),
+        ("/inspections/target", v.t("定向检查", "Inspect")),
     ];
     let actions: Vec<_> = actions.into_iter().filter(|(address, _)| v.may_open(address)).collect();
     let heads = [
@@ -168,15 +174,24 @@ fn results(v: &Visit, found: &SearchItemsResponse) -> Markup {
             a href=(parts::item_address(&item.item_id)) { (marked(&name, &hit.matches)) }
             @for text in about { " " span.small.dim { (marked(text, &hit.matches)) } }
         };
-        let cases = html! { @for case in &hit.case_ids { (parts::link(v, &format!("/case/{}", segment(case)), case)) " " } };
-        let (officers, device) = (marked(&v.join(hit.officers.clone()), &hit.matches), marked(&item.device_id, &hit.matches));
+        let cases =
+            html! { @for case in &hit.case_ids { (parts::link(v, &format!("/case/{}", segment(case)), case)) " " } };
+        let (officers, device) =
+            (marked(&v.join(hit.officers.clone()), &hit.matches), marked(&item.device_id, &hit.matches));
         let until = time::until(v, item.kept_until_unix_ms);
-        cells![choice, time::at(v, hit.started_unix_ms), length(item), named, officers, device, cases, until, marks(v, item)]
+        cells![
+            choice,
+            time::at(v, hit.started_unix_ms),
+            length(item),
+            named,
+            officers,
+            device,
+            cases,
+            until,
+            marks(v, item)
+        ]
     };
-    let empty = match found.next_page_token.is_empty() {
-        true => v.t("没有符合条件的资料。可减少关键词，或放宽日期。", "Nothing fits. Try fewer words or more days."),
-        false => v.t("较新的资料中没有符合的。下一页继续查找更早的。", "None of the newer items fits. The next page looks at older ones."),
-    };
+    let empty = v.t("没有符合条件的资料。可减少关键词，或放宽日期。", "Nothing fits. Try fewer words or more days.");
     let table = Table::new(&heads).numbers(&[2]).rows(with_items(&found.hits).map(row)).next(v, &found.next_page_token);
     html! {
         form.hits action=[actions.first().map(|(address, _)| address)] {
@@ -207,7 +222,9 @@ fn marks(v: &Visit, item: &Item) -> Markup {
 
 /// A text with what the search found in it.
 fn marked(text: &str, matches: &[String]) -> Markup {
-    let first_in = |text: &str| matches.iter().filter(|one| !one.is_empty()).filter_map(|one| Some((text.find(one)?, one.len()))).min();
+    let first_in = |text: &str| {
+        matches.iter().filter(|one| !one.is_empty()).filter_map(|one| Some((text.find(one)?, one.len()))).min()
+    };
     let (mut pieces, mut rest) = (Vec::new(), text);
     while let Some((at, length)) = first_in(rest) {
         pieces.push(rest[..at + length].split_at(at));
@@ -232,7 +249,7 @@ async fn export(v: &Visit, request: SearchItemsRequest) -> Answer {
         v.t("保存至", "Kept until"),
         "SHA-256",
     ];
-    let mut sheet = Sheet::new(v.t("资料清单", "List of footage"), &heads);
+    let mut sheet = Sheet::new(v.t("资料清单", "List of items"), &heads);
     for (hit, item) in with_items(&hits) {
         sheet.texts([
             hex::encode(&item.item_id),

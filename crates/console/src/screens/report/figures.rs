@@ -52,7 +52,9 @@ pub(super) async fn month(v: &Visit) -> Answer {
     heads.extend(COLUMNS.map(|(_, zh, en)| v.t(zh, en)));
     let (mut sheet, mut total) = (Sheet::new(&month.title(v, v.t("月度通报", "Monthly report")), &heads), Sums::new());
     for (whose, sums) in sums(v, &month).await? {
-        sheet.texts([format!("{} {}", v.unit(&whose.0), whose.1).trim().to_owned()]).extend(cells(&month, &whose, &sums));
+        sheet
+            .texts([format!("{} {}", v.unit(&whose.0), whose.1).trim().to_owned()])
+            .extend(cells(&month, &whose, &sums));
         sums.into_iter().for_each(|(column, count)| *total.entry(column).or_default() += count);
     }
     if sheet.rows.len() > 1 {
@@ -69,10 +71,13 @@ pub(super) async fn month(v: &Visit) -> Answer {
 
 pub(super) async fn counted(v: &Visit) -> Answer {
     let month = Month::asked(v)?;
-    let of_column = |(column, zh, en)| if let Column::Count(figure) = column { Some((figure.name(), v.t(zh, en))) } else { None };
+    let of_column =
+        |(column, zh, en)| if let Column::Count(figure) = column { Some((figure.name(), v.t(zh, en))) } else { None };
     let figures: Vec<_> = COLUMNS.into_iter().filter_map(of_column).collect();
     let (figure, words) = *figures.iter().find(|(name, _)| *name == v.get("figure")).unwrap_or(&figures[0]);
-    let mut all = Sheet::all(v, ListFiguresRequest { figure: figure.to_owned(), person: v.text("person"), ..request(v, &month) }).await?;
+    let mut all =
+        Sheet::all(v, ListFiguresRequest { figure: figure.to_owned(), person: v.text("person"), ..request(v, &month) })
+            .await?;
     all.sort_by_key(|one| (one.at_unix_ms, one.record_seq));
     let heads = [
         v.t("时间", "Time"),
@@ -85,7 +90,14 @@ pub(super) async fn counted(v: &Visit) -> Answer {
     ];
     let mut sheet = Sheet::new(&month.title(v, words), &heads);
     for one in all {
-        let texts = [time::full(one.at_unix_ms), v.unit(&one.unit_id), one.person, one.activity_id, one.device_id, hex::encode(one.item_id)];
+        let texts = [
+            time::full(one.at_unix_ms),
+            v.unit(&one.unit_id),
+            one.person,
+            one.activity_id,
+            one.device_id,
+            hex::encode(one.item_id),
+        ];
         sheet.texts(texts).push(Cell::record(one.record_seq));
     }
     let conditions = html! {
@@ -102,7 +114,9 @@ fn request(v: &Visit, month: &Month) -> ListFiguresRequest {
 
 async fn sums(v: &Visit, month: &Month) -> Result<BTreeMap<Whose, Sums>, Stop> {
     // That a unit did nothing is worth a line, unless it had ended before.
-    let had_ended = |id: &str| v.known.units.iter().any(|unit| unit.unit_id == id && unit.ended_unix_ms.is_some_and(|end| end < month.from));
+    let had_ended = |id: &str| {
+        v.known.units.iter().any(|unit| unit.unit_id == id && unit.ended_unix_ms.is_some_and(|end| end < month.from))
+    };
     let standing = units(v).into_iter().filter(|unit| !v.has("by") && !had_ended(unit));
     let mut sums: BTreeMap<_, _> = standing.map(|unit| ((unit, String::new()), Sums::new())).collect();
     let mut add = |whose: Whose, column| *sums.entry(whose).or_default().entry(column).or_default() += 1;
@@ -139,9 +153,10 @@ fn cells(month: &Month, (unit, person): &Whose, sums: &Sums) -> [Cell; COLUMNS.l
             Cell::Number(count(figure), Some(address("/reports/counted", &query)))
         }
         Column::Interruptions => Cell::Number(sums.get(&column).copied().unwrap_or(0), None),
-        Column::Coverage => {
-            Cell::Share(count(Figure::Recorded), [Figure::Recorded, Figure::NotRecorded, Figure::NotEnded].map(count).iter().sum())
-        }
+        Column::Coverage => Cell::Share(
+            count(Figure::Recorded),
+            [Figure::Recorded, Figure::NotRecorded, Figure::NotEnded].map(count).iter().sum(),
+        ),
         Column::Punctuality => Cell::Share(count(Figure::OnTime), count(Figure::OnTime) + count(Figure::Late)),
     })
 }

@@ -18,14 +18,17 @@ use crate::visit::Visit;
 pub(super) async fn uses(v: &Visit) -> Answer {
     let month = Month::asked(v)?;
     let (from_unix_ms, to_unix_ms) = (Some(month.from), Some(month.to));
-    let request = ListUsesRequest { unit_id: v.text("unit"), act: v.text("act"), from_unix_ms, to_unix_ms, ..Default::default() };
+    let request =
+        ListUsesRequest { unit_id: v.text("unit"), act: v.text("act"), from_unix_ms, to_unix_ms, ..Default::default() };
     let all = Sheet::all(v, request).await?;
     let register = v.get("register");
     let uses: Vec<_> = all.iter().rev().filter(|one| register.is_empty() || one.title == register).collect();
-    let sheet = if register.is_empty() { of_all(v, &month, &uses) } else { of_register(v, &month.title(v, register), &uses) };
+    let sheet =
+        if register.is_empty() { of_all(v, &month, &uses) } else { of_register(v, &month.title(v, register), &uses) };
     let any = ("", v.t("全部", "All"));
     let acts = v.values("request act", &["view", "copy", "transfer", "provide"]);
-    let acts: Vec<_> = [any].into_iter().chain(acts.iter().map(|(code, words)| (code.as_str(), words.as_str()))).collect();
+    let acts: Vec<_> =
+        [any].into_iter().chain(acts.iter().map(|(code, words)| (code.as_str(), words.as_str()))).collect();
     let titles: BTreeSet<_> = all.iter().map(|one| one.title.as_str()).chain([register, ""]).collect();
     let titles: Vec<_> = titles.into_iter().map(|title| if title.is_empty() { any } else { (title, title) }).collect();
     let conditions = html! {
@@ -44,10 +47,17 @@ fn of_all(v: &Visit, month: &Month, uses: &[&Use]) -> Sheet {
         v.t("事由", "Reason"),
         v.t("申请人", "Requester"),
     ];
-    let mut sheet = Sheet::new(&month.title(v, v.t("调取使用登记", "Viewings and copies")), &[&heads[..], &last_heads(v)].concat());
+    let mut sheet =
+        Sheet::new(&month.title(v, v.t("调取使用登记", "Viewings and copies")), &[&heads[..], &last_heads(v)].concat());
     for one in uses {
         let items = v.join(one.item_ids.iter().map(|id| hex::encode(&id[..id.len().min(6)])));
-        let texts = [time::full(one.at_unix_ms), v.value("request act", &one.act), items, one.reason.clone(), one.requester.clone()];
+        let texts = [
+            time::full(one.at_unix_ms),
+            v.value("request act", &one.act),
+            items,
+            one.reason.clone(),
+            one.requester.clone(),
+        ];
         sheet.texts(texts).extend(last_cells(v, one));
     }
     sheet
@@ -57,9 +67,12 @@ fn of_register(v: &Visit, title: &str, uses: &[&Use]) -> Sheet {
     // A new version of the profile may have added fields during the month.
     let mut seen = BTreeSet::new();
     let fields: Vec<_> = uses.iter().flat_map(|one| &one.fields).filter(|field| seen.insert(&field.name)).collect();
-    let mut sheet = Sheet::new(title, &fields.iter().map(|field| field.words.as_str()).chain(last_heads(v)).collect::<Vec<_>>());
+    let mut sheet =
+        Sheet::new(title, &fields.iter().map(|field| field.words.as_str()).chain(last_heads(v)).collect::<Vec<_>>());
     for one in uses {
-        let text = |field: &&Field| one.fields.iter().find(|own| own.name == field.name).map(|own| own.text.clone()).unwrap_or_default();
+        let text = |field: &&Field| {
+            one.fields.iter().find(|own| own.name == field.name).map(|own| own.text.clone()).unwrap_or_default()
+        };
         sheet.texts(fields.iter().map(text)).extend(last_cells(v, one));
     }
     sheet
@@ -71,7 +84,12 @@ fn last_heads(v: &Visit) -> [&'static str; 4] {
 
 fn last_cells(v: &Visit, one: &Use) -> [Cell; 4] {
     let approvers = v.join(one.approvers.iter().map(|approver| v.value("approved by", approver)));
-    [Cell::Text(approvers), Cell::Text(one.by.clone()), Cell::Text(one.request_id.clone()), Cell::record(one.record_seq)]
+    [
+        Cell::Text(approvers),
+        Cell::Text(one.by.clone()),
+        Cell::Text(one.request_id.clone()),
+        Cell::record(one.record_seq),
+    ]
 }
 
 pub(super) async fn interruptions(v: &Visit) -> Answer {
@@ -88,9 +106,15 @@ pub(super) async fn interruptions(v: &Visit) -> Answer {
         v.t("存证", "Record"),
     ];
     let mut sheet = Sheet::new(&month.title(v, v.t("中断登记", "Interruptions")), &heads);
-    for one in entered(v, &month, |unit_id| ListInterruptionsRequest { unit_id, ..Default::default() }, |one| one.at_unix_ms).await? {
-        let (from, to, cause) = (time::full(one.from_unix_ms), time::full(one.to_unix_ms), cause(v, &one.cause, &one.cause_zh));
-        sheet.texts([v.unit(&one.unit_id), one.activity_id, from, to, cause, one.text, one.reported_to, one.by]).push(Cell::record(one.record_seq));
+    for one in
+        entered(v, &month, |unit_id| ListInterruptionsRequest { unit_id, ..Default::default() }, |one| one.at_unix_ms)
+            .await?
+    {
+        let (from, to, cause) =
+            (time::full(one.from_unix_ms), time::full(one.to_unix_ms), cause(v, &one.cause, &one.cause_zh));
+        sheet
+            .texts([v.unit(&one.unit_id), one.activity_id, from, to, cause, one.text, one.reported_to, one.by])
+            .push(Cell::record(one.record_seq));
     }
     answer(v, &sheet, &month.field(v), "")
 }
@@ -110,10 +134,16 @@ pub(super) async fn exemptions(v: &Visit) -> Answer {
         v.t("存证", "Record"),
     ];
     let mut sheet = Sheet::new(&month.title(v, v.t("免录登记", "Exemptions")), &heads);
-    for one in entered(v, &month, |unit_id| ListExemptionsRequest { unit_id, ..Default::default() }, |one| one.at_unix_ms).await? {
-        let (unit, at, cause) = (v.unit(&one.unit_id), time::full(one.consented_unix_ms), cause(v, &one.cause, &one.cause_zh));
+    for one in
+        entered(v, &month, |unit_id| ListExemptionsRequest { unit_id, ..Default::default() }, |one| one.at_unix_ms)
+            .await?
+    {
+        let (unit, at, cause) =
+            (v.unit(&one.unit_id), time::full(one.consented_unix_ms), cause(v, &one.cause, &one.cause_zh));
         let findings = v.join(one.findings.iter().map(|finding| v.value("finding", finding)));
-        sheet.texts([unit, one.activity_id, cause, one.text, one.legal_basis, one.consented_by, at, findings, one.by]).push(Cell::record(one.record_seq));
+        sheet
+            .texts([unit, one.activity_id, cause, one.text, one.legal_basis, one.consented_by, at, findings, one.by])
+            .push(Cell::record(one.record_seq));
     }
     answer(v, &sheet, &month.field(v), "")
 }
@@ -139,7 +169,12 @@ pub(super) async fn devices(v: &Visit) -> Answer {
 }
 
 /// What was entered in the month. The list of each unit has the newest first, but for clocks that were set back.
-async fn entered<Q: Paged<Row: Send>>(v: &Visit, month: &Month, of_unit: fn(String) -> Q, at: fn(&Q::Row) -> i64) -> Result<Vec<Q::Row>, Stop> {
+async fn entered<Q: Paged<Row: Send>>(
+    v: &Visit,
+    month: &Month,
+    of_unit: fn(String) -> Q,
+    at: fn(&Q::Row) -> i64,
+) -> Result<Vec<Q::Row>, Stop> {
     let mut rows = Vec::new();
     for unit in units(v) {
         let mut take = |row| {
