@@ -26,7 +26,9 @@ pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
 /// Tables are known by their numbers in what is stored; each stands beside its rows.
 fn same_numbers(files: &[SourceFile]) -> Vec<Finding> {
     let (mut seen, mut findings) = (BTreeMap::new(), Vec::new());
-    for file in files.iter().filter(|file| file.path.starts_with("crates/") && file.path.contains("/src/")) {
+    // The console stores nothing: its tables are those of pages.
+    let storing = files.iter().filter(|file| !file.path.starts_with("crates/console/"));
+    for file in storing.filter(|file| file.path.starts_with("crates/") && file.path.contains("/src/")) {
         let shipped = file.text.split("#[cfg(test)]\nmod tests {").next().unwrap_or(&file.text);
         for declared in shipped.split("= Table::new(").skip(1).chain(shipped.split("=\n    Table::new(").skip(1)) {
             let number: String = declared.chars().take_while(char::is_ascii_digit).collect();
