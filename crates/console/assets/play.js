@@ -31,7 +31,11 @@ setInterval(() => {
 }, 500);
 
 if (footage) {
-  footage.onerror = () => { byId(footage.error?.code === MediaError.MEDIA_ERR_NETWORK ? "broken" : "undecodable").hidden = false; };
+  // A browser reports a first answer that failed as a format that it does not know.
+  footage.onerror = () => setTimeout(() => {
+    const hasFailed = performance.getEntriesByName(footage.src).some(entry => entry.responseStatus >= 400);
+    byId(hasFailed || footage.error?.code === MediaError.MEDIA_ERR_NETWORK ? "broken" : "undecodable").hidden = false;
+  }, 200);
   footage.src = `${address}/footage`;
   player.oncontextmenu = event => event.preventDefault();
   byId("full").onclick = () => document.fullscreenElement ? document.exitFullscreen() : player.requestFullscreen();

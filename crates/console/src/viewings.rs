@@ -61,7 +61,9 @@ impl Viewings {
         if self.of(&v.me.name).len() < OPEN_MAX {
             return Ok(());
         }
-        Err(v.mistake(v.t("未结束的查阅和下载过多，请先结束一些", "Too many views and downloads are open: end some first")))
+        Err(v.mistake(
+            v.t("未结束的查阅和下载过多，请先结束一些", "Too many views and downloads are open: end some first"),
+        ))
     }
 
     pub(crate) fn add(&self, viewing: Viewing, lasts: Duration) {
@@ -182,7 +184,10 @@ pub(crate) fn ranged(v: &Visit, mut reply: Reply, granted: &GrantedItem, range: 
         ];
         if !v.header("range").is_empty() {
             *response.status_mut() = StatusCode::PARTIAL_CONTENT;
-            headers.push((header::CONTENT_RANGE, format!("bytes {}-{}/{}", range.start, range.end - 1, granted.size_bytes)));
+            headers.push((
+                header::CONTENT_RANGE,
+                format!("bytes {}-{}/{}", range.start, range.end - 1, granted.size_bytes),
+            ));
         }
         for (name, value) in headers {
             response.headers_mut().insert(name, value.parse().expect("digits and letters are a header's value"));

@@ -55,7 +55,8 @@ async fn begin(v: &Visit) -> Answer {
         .button(v.t("登记并开始下载", "Record it and download"))
         .filled(v)?;
     v.console.viewings.check_room(v)?;
-    let asked = BeginCopyOutRequest { request_id: id.clone(), registered: registered(v, &request), ..Default::default() };
+    let asked =
+        BeginCopyOutRequest { request_id: id.clone(), registered: registered(v, &request), ..Default::default() };
     let begun = v.ask(asked).await?;
     let session = convert::fixed("session_id", &begun.session_id)?;
     let copy = Viewing {
@@ -82,7 +83,7 @@ async fn files(v: &Visit) -> Answer {
         let named = html! {
             (parts::typed(&name)) " "
             @if copy.sent().contains(&index) { (parts::tag(Tone::Green, v.t("已发送", "sent"))) }
-            .mono.dim.digest { (hex::encode(&item.sha256)) }
+            .mono.dim { (hex::encode(&item.sha256)) }
         };
         let buttons = html! { .nowrap {
             a.btn.go href={ (here) "/original/" (index) } { (v.t("下载", "Download")) } " "
@@ -90,11 +91,13 @@ async fn files(v: &Visit) -> Answer {
         } };
         cells![named, parts::size(item.size_bytes), buttons]
     });
-    let table = Table::new(&[v.t("文件及其 SHA-256", "File and its SHA-256"), v.t("大小", "Size"), ""]).numbers(&[1, 2]).rows(rows);
+    let table = Table::new(&[v.t("文件及其 SHA-256", "File and its SHA-256"), v.t("大小", "Size"), ""])
+        .numbers(&[1, 2])
+        .rows(rows);
     let facts = Facts::new()
         .fact(v.t("事由", "Reason"), parts::typed(&copy.reason))
         .fact(v.t("开始", "Began"), html! { (time::at(v, copy.began.0)) " " (parts::record(v, copy.record_seq)) });
-    let page = Page::new(t!(v, "提供副本 {id}", "Hand out {id}")).crumb(request_address(id), id).asset("media.css");
+    let page = Page::new(t!(v, "提供副本 {id}", "Hand out {id}")).crumb(request_address(id), id);
     page.action(parts::print_button(v)).show(html! { .split {
         .box { (table.show(v.t("没有资料。", "No items."))) }
         .stack {
@@ -119,7 +122,11 @@ async fn files(v: &Visit) -> Answer {
 async fn sums(v: &Visit) -> Answer {
     let copy = v.console.viewings.named(v, Purpose::Copy)?;
     let line = |(item, name): (&GrantedItem, String)| format!("{}  {name}\n", hex::encode(&item.sha256));
-    Ok(Reply::download("SHA256SUMS", BYTES, copy.items.iter().zip(name::plan(&copy.items)).map(line).collect::<String>()))
+    Ok(Reply::download(
+        "SHA256SUMS",
+        BYTES,
+        copy.items.iter().zip(name::plan(&copy.items)).map(line).collect::<String>(),
+    ))
 }
 
 async fn original(v: &Visit) -> Answer {

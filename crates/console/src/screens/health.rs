@@ -69,19 +69,23 @@ async fn verdict(v: &Visit, status: &ShowStatusResponse) -> Result<Markup, Stop>
     let asked = districts.iter().map(|district| PlanStopRequest { district: district.clone(), ..Default::default() });
     let calls: Vec<_> = asked.map(|asked| v.ask(asked)).collect();
     let plans = try_join_all(calls).await?;
-    let needed = v.join(districts.into_iter().zip(plans).filter(|(_, plan)| !plan.possible).map(|(district, _)| district));
+    let needed =
+        v.join(districts.into_iter().zip(plans).filter(|(_, plan)| !plan.possible).map(|(district, _)| district));
     let writes = status.risks.iter().all(|risk| !risk.new_scheme.is_empty());
     let unreadable = status.risks.iter().map(|risk| risk.unreadable_bytes).fold(0, u64::saturating_add);
     let tone = if status.concerns.is_empty() { Tone::Green } else { Tone::Amber };
-    Ok(parts::note(tone, html! {
-        b {
-            @if writes { (v.t("可以入库，", "Footage can be taken in. ")) } @else { (v.t("现在不能入库，", "No footage can be taken in now. ")) }
-            @if unreadable == 0 { (v.t("可以读取。", "All of it can be read. ")) }
-            @else { (t!(v, "{} 资料读不出。", "{} cannot be read. ", parts::size(unreadable))) }
-        }
-        @if needed.is_empty() { (v.t("停任何一个机房区域都没有问题。", "Any one district may be switched off.")) }
-        @else { (t!(v, "现在不要停这些机房区域：{needed}。", "Do not switch off these districts now: {needed}.")) }
-    }))
+    Ok(parts::note(
+        tone,
+        html! {
+            b {
+                @if writes { (v.t("可以入库，", "Footage can be taken in. ")) } @else { (v.t("现在不能入库，", "No footage can be taken in now. ")) }
+                @if unreadable == 0 { (v.t("可以读取。", "All of it can be read. ")) }
+                @else { (t!(v, "{} 资料读不出。", "{} cannot be read. ", parts::size(unreadable))) }
+            }
+            @if needed.is_empty() { (v.t("停任何一个机房区域都没有问题。", "Any one district may be switched off.")) }
+            @else { (t!(v, "现在不要停这些机房区域：{needed}。", "Do not switch off these districts now: {needed}.")) }
+        },
+    ))
 }
 
 fn concerns(v: &Visit, status: &ShowStatusResponse) -> Markup {
@@ -95,10 +99,13 @@ fn concerns(v: &Visit, status: &ShowStatusResponse) -> Markup {
             concerns.push(t!(v, "{name} 的证书 {} 到期", "a certificate of {name} ends on {}", time::date(*end)));
         }
     }
-    parts::section(v.t("要您处理", "Needs your attention"), html! {
-        @if concerns.is_empty() { p.dim { (v.t("没有需要处理的事。", "Nothing.")) } }
-        @else { ol.concerns { @for concern in concerns { li { (concern) } } } }
-    })
+    parts::section(
+        v.t("要您处理", "Needs your attention"),
+        html! {
+            @if concerns.is_empty() { p.dim { (v.t("没有需要处理的事。", "Nothing.")) } }
+            @else { ul { @for concern in concerns { li { (concern) } } } }
+        },
+    )
 }
 
 fn nodes(v: &Visit, status: &ShowStatusResponse, repair: &ShowRepairResponse) -> Markup {
@@ -122,7 +129,14 @@ fn nodes(v: &Visit, status: &ShowStatusResponse, repair: &ShowRepairResponse) ->
         };
         cells![node.district, node.name, v.value("raft role", &node.raft_role), full, good, state]
     };
-    let heads = [v.t("机房区域", "District"), v.t("节点", "Node"), v.t("角色", "Role"), v.t("磁盘使用", "Disk use"), v.t("在用磁盘", "Good disks"), v.t("状态", "State")];
+    let heads = [
+        v.t("机房区域", "District"),
+        v.t("节点", "Node"),
+        v.t("角色", "Role"),
+        v.t("磁盘使用", "Disk use"),
+        v.t("在用磁盘", "Good disks"),
+        v.t("状态", "State"),
+    ];
     Table::new(&heads).numbers(&[3, 4]).rows(nodes.into_iter().map(row)).show("")
 }
 
@@ -139,7 +153,12 @@ fn capacity(v: &Visit, status: &ShowStatusResponse, now: &Sample) -> Markup {
     let scheme = status.risks.iter().find_map(|risk| risk.new_scheme.parse::<ErasureScheme>().ok());
     let room = scheme.map(|scheme| {
         let (data, parity) = (scheme.data() as u64, scheme.parity() as u64);
-        t!(v, "约 {}（纠删码 {scheme}）", "about {} (scheme {scheme})", parts::size(now.free_bytes / (data + parity) * data))
+        t!(
+            v,
+            "约 {}（纠删码 {scheme}）",
+            "about {} (scheme {scheme})",
+            parts::size(now.free_bytes / (data + parity) * data)
+        )
     });
     let facts = Facts::new()
         .fact(v.t("资料件数", "Items"), parts::count(status.items))
@@ -147,17 +166,21 @@ fn capacity(v: &Visit, status: &ShowStatusResponse, now: &Sample) -> Markup {
         .fact(v.t("含冗余占用", "With redundancy"), parts::size(now.used_bytes))
         .fact(v.t("磁盘总量", "Disks in all"), parts::size(now.total_bytes))
         .fact(v.t("还能存原件", "Room for originals"), room.unwrap_or_default());
-    parts::section(v.t("容量", "Capacity"), html! {
-        (facts)
-        @if now.silent_nodes > 0 { p.small.dim { (v.t("未应答节点的磁盘没有计入。", "Disks of nodes that do not answer are not counted.")) } }
-    })
+    parts::section(
+        v.t("容量", "Capacity"),
+        html! {
+            (facts)
+            @if now.silent_nodes > 0 { p.small.dim { (v.t("未应答节点的磁盘没有计入。", "Disks of nodes that do not answer are not counted.")) } }
+        },
+    )
 }
 
 async fn stop(v: &Visit) -> Answer {
     let nodes = v.ask(ShowStatusRequest {}).await?.nodes;
     let choices = nodes.iter().map(|node| (node.name.clone(), format!("{} · {}", node.name, node.district))).collect();
     let node_ids: Vec<_> = v.all("node").iter().filter_map(|name| Some(name.parse::<NodeId>().ok()?.0)).collect();
-    let plan = if node_ids.is_empty() { None } else { Some(v.ask(PlanStopRequest { node_ids, ..Default::default() }).await?) };
+    let plan =
+        if node_ids.is_empty() { None } else { Some(v.ask(PlanStopRequest { node_ids, ..Default::default() }).await?) };
     Page::new(v.t("停机前检查", "Check before stopping")).crumb("/health", v.t("运行状况", "Health")).show(html! {
         @if let Some(plan) = plan {
             @let nodes = v.join(plan.nodes);

@@ -90,10 +90,11 @@ async fn player(v: &Visit) -> Answer {
         "" => html! { (v.t("常设查阅", "A standing view")) },
         request => parts::link(v, &format!("/requests/{}", segment(request)), request),
     };
-    let facts = Facts::new()
-        .fact(v.t("依据", "Basis"), basis)
-        .fact(v.t("事由", "Reason"), parts::typed(&viewing.reason))
-        .fact(v.t("开始", "Began"), html! { (time::at(v, viewing.began.0)) " " (parts::record(v, viewing.record_seq)) });
+    let facts =
+        Facts::new().fact(v.t("依据", "Basis"), basis).fact(v.t("事由", "Reason"), parts::typed(&viewing.reason)).fact(
+            v.t("开始", "Began"),
+            html! { (time::at(v, viewing.began.0)) " " (parts::record(v, viewing.record_seq)) },
+        );
     let page = Page::new(parts::item_name(&item)).crumb(item_address(&granted.item_id), v.t("资料页", "The item"));
     page.asset("media.css").asset("play.js").show(html! {
         .split #viewing data-address=(here) data-key=(v.form_key()) data-now=(v.now().0) data-at=(v.get("at")) {
@@ -131,7 +132,7 @@ fn screen(v: &Visit, viewing: &Viewing, element: Element) -> Markup {
                     Element::Video => { video #footage data-type=(media::content_type(&viewing.items[0].file_name)) playsinline disablepictureinpicture disableremoteplayback {} }
                     Element::Image => { img #footage alt=(v.t("正在查阅的照片", "The photo that is viewed")); }
                 }
-                .watermark aria-hidden="true" { @for _ in 0..6 {
+                .watermark aria-hidden="true" { @for _ in 0..5 {
                     span { (v.me.name) " " (office) " " span.now { (time::full(v.now().0)) } " #" (viewing.record_seq) }
                 } }
             }
@@ -159,20 +160,23 @@ fn screen(v: &Visit, viewing: &Viewing, element: Element) -> Markup {
 fn marks(v: &Visit, here: &str, labels: &BTreeMap<String, String>) -> Markup {
     let mut marks: Vec<_> = labels.iter().filter_map(|(name, words)| Some((seconds_of(name)?, words))).collect();
     marks.sort_unstable();
-    parts::section(v.t("时点", "Marks"), html! {
-        @if marks.is_empty() { p.dim { (v.t("还没有时点。", "No marks yet.")) } }
-        @for (seconds, words) in marks {
-            button.mark type="button" data-seek=(seconds) { span { (time::length(i64::from(seconds) * 1000)) } (parts::typed(words)) }
-        }
-        @if v.may(Act::ItemLabel) {
-            form #mark .stack method="post" action={ (here) "/mark" } {
-                (v.key_field())
-                input type="hidden" name="at" value="0";
-                (Field::text("words", v.t("此刻发生了什么", "What happens at this moment")).show(v))
-                div { button.btn { (v.t("添加时点", "Add a mark")) } }
+    parts::section(
+        v.t("时点", "Marks"),
+        html! {
+            @if marks.is_empty() { p.dim { (v.t("还没有时点。", "No marks yet.")) } }
+            @for (seconds, words) in marks {
+                button.mark type="button" data-seek=(seconds) { span { (time::length(i64::from(seconds) * 1000)) } (parts::typed(words)) }
             }
-        }
-    })
+            @if v.may(Act::ItemLabel) {
+                form #mark .stack method="post" action={ (here) "/mark" } {
+                    (v.key_field())
+                    input type="hidden" name="at" value="0";
+                    (Field::text("words", v.t("此刻发生了什么", "What happens at this moment")).show(v))
+                    div { button.btn { (v.t("添加时点", "Add a mark")) } }
+                }
+            }
+        },
+    )
 }
 
 /// One range, to the end of its chunk at most: no stream stays open while a player is paused, and every range is checked anew.
@@ -201,7 +205,8 @@ async fn alive(v: &Visit) -> Answer {
 async fn mark(v: &Visit) -> Answer {
     let viewing = v.console.viewings.named(v, Purpose::View)?;
     let seconds: u32 = v.parse("at")?;
-    let (item_id, name) = (viewing.items[0].item_id.clone(), format!("{MARK}{}", time::length(i64::from(seconds) * 1000)));
+    let (item_id, name) =
+        (viewing.items[0].item_id.clone(), format!("{MARK}{}", time::length(i64::from(seconds) * 1000)));
     v.ask(LabelItemRequest { item_id, name, value: v.text("words"), ..Default::default() }).await?;
     Ok(Reply::redirect(&format!("/viewing/{}?at={seconds}", viewing.session)))
 }
@@ -232,15 +237,21 @@ impl Element {
 }
 
 fn cannot_show(v: &Visit) -> Markup {
-    parts::note(Tone::Amber, html! {
-        (v.t(
-            "本机浏览器不能显示这种格式（如 H.265、AVI、AMR、PDF）。原件不作转换：请在装有播放器的电脑上用 strongroom view 查阅。",
-            "This browser cannot show this format (such as H.265, AVI, AMR or PDF). Originals are never converted: use strongroom view on a PC with a player. ",
-        ))
-        (parts::link(v, "/check", v.t("检查本机", "Check this PC")))
-    })
+    parts::note(
+        Tone::Amber,
+        html! {
+            (v.t(
+                "本机浏览器不能显示这种格式（如 H.265、AVI、AMR、PDF）。原件不作转换：请在装有播放器的电脑上用 strongroom view 查阅。",
+                "This browser cannot show this format (such as H.265, AVI, AMR or PDF). Originals are never converted: use strongroom view on a PC with a player. ",
+            ))
+            (parts::link(v, "/check", v.t("检查本机", "Check this PC")))
+        },
+    )
 }
 
 fn seconds_of(label: &str) -> Option<u32> {
-    label.strip_prefix(MARK)?.split(':').try_fold(0_u32, |sum, part| sum.checked_mul(60)?.checked_add(part.parse().ok()?))
+    label
+        .strip_prefix(MARK)?
+        .split(':')
+        .try_fold(0_u32, |sum, part| sum.checked_mul(60)?.checked_add(part.parse().ok()?))
 }

@@ -44,7 +44,10 @@ const KNOWN_LABELS: [&str; 4] = ["department", "device_no", "rec_start", "rec_en
 
 async fn page(v: &Visit) -> Answer {
     let fields = fields(v).await?;
-    let about = v.t("没有采集站的单位用本页。资料入库后任何人都不能改、不能删。", "For units without a station. Once it is in, nobody can change or delete it.");
+    let about = v.t(
+        "没有采集站的单位用本页。资料入库后任何人都不能改、不能删。",
+        "For units without a station. Once it is in, nobody can change or delete it.",
+    );
     let page = Page::new(v.t("上传", "Upload")).beside(html! { span.dim { (about) } });
     page.asset("media.css").asset("upload.js").show(html! {
         noscript { (parts::note(Tone::Amber, v.t("上传需要启用 JavaScript。", "Uploading needs JavaScript."))) }
@@ -77,12 +80,15 @@ async fn fields(v: &Visit) -> Result<Vec<Field>, Stop> {
     let mut devices = Choices::new();
     if v.me.roles.iter().any(|role| matches!(role, Role::Recorder | Role::Custodian)) {
         let listed = v.ask(ListDevicesRequest {}).await?.devices.into_iter().filter(|device| is_own(&device.unit_id));
-        devices.extend(listed.map(|device| (device.device_id.clone(), format!("{} {}", device.device_id, device.brand_model))));
+        devices.extend(
+            listed.map(|device| (device.device_id.clone(), format!("{} {}", device.device_id, device.brand_model))),
+        );
     }
     devices.push((DeviceId::DESK.to_owned(), v.t("纸质文书的扫描件", "Scan of a paper").to_owned()));
     let listed = v.ask(ListActivitiesRequest { page_size: 30, ..Default::default() }).await?.reports;
     let activities = listed.into_iter().filter_map(|report| report.activity);
-    let activities = activities.map(|one| (one.activity_id, format!("{} {}", time::full(one.started_unix_ms), one.place)));
+    let activities =
+        activities.map(|one| (one.activity_id, format!("{} {}", time::full(one.started_unix_ms), one.place)));
     let mut fields = vec![
         Field::choice("device", v.t("设备", "Device"), devices),
         Field::choice("unit", v.t("单位", "Unit"), v.units().into_iter().filter(|(unit, _)| is_own(unit)).collect()),
@@ -91,7 +97,10 @@ async fn fields(v: &Visit) -> Result<Vec<Field>, Stop> {
     if v.may(Act::ItemLabel) {
         let required = v.profile(&v.me.unit).await?.labels.map(|labels| labels.required).unwrap_or_default();
         let typed = required.iter().filter(|label| !KNOWN_LABELS.contains(&label.name.as_str()));
-        fields.extend(typed.map(|label| Field::text(&format!("label.{}", label.name), &v.word(Of::Label, &label.name)).optional()));
+        fields
+            .extend(typed.map(|label| {
+                Field::text(&format!("label.{}", label.name), &v.word(Of::Label, &label.name)).optional()
+            }));
     }
     Ok(fields)
 }
@@ -154,9 +163,11 @@ async fn open(v: &Visit) -> Answer {
         media_type: media_type.map(|known| known.name().to_owned()).unwrap_or_default(),
         ..Default::default()
     };
-    let mut asked = OpenUploadRequest { original: Some(original), size_bytes: Some(v.parse("size")?), ..Default::default() };
+    let mut asked =
+        OpenUploadRequest { original: Some(original), size_bytes: Some(v.parse("size")?), ..Default::default() };
     let (sha256, round) = (v.parse::<Sha256Digest>("sha256")?, v.parse::<u8>("round")?);
-    asked.idempotency_key = hex::encode(Sha256::digest([&sha256.as_bytes()[..], &[round], &asked.encode_to_vec()].concat()));
+    asked.idempotency_key =
+        hex::encode(Sha256::digest([&sha256.as_bytes()[..], &[round], &asked.encode_to_vec()].concat()));
     match v.ask(asked).await {
         Ok(opened) if opened.sealed => told(&[("item", &hex::encode(&opened.item_id))]),
         Ok(opened) => told(&[("item", &hex::encode(&opened.item_id)), ("offset", &opened.committed_bytes.to_string())]),
@@ -190,9 +201,12 @@ async fn seal(v: &Visit) -> Answer {
     if sealed.receipt.is_empty() {
         sealed.receipt = v.ask(FetchReceiptRequest { item_id: sealed.item_id }).await?.receipt;
     }
-    let facts = (v.console.settings.verify_receipt)(&sealed.receipt).map_err(|detail| ClientError::Protocol { detail })?;
+    let facts =
+        (v.console.settings.verify_receipt)(&sealed.receipt).map_err(|detail| ClientError::Protocol { detail })?;
     if (facts.cluster, facts.size_bytes, facts.sha256) != (v.client.cluster(), size_bytes, sha256) {
-        return Err(v.mistake(v.t("回执与文件不符，请告知系统管理员", "The receipt is not of this file: tell the operators")));
+        return Err(
+            v.mistake(v.t("回执与文件不符，请告知系统管理员", "The receipt is not of this file: tell the operators"))
+        );
     }
     let note = match label(v, facts.item).await {
         _ if facts.sealed_as.quarantined => v.t("已隔离，请找保管人", "in quarantine: ask the custodian"),
@@ -208,7 +222,9 @@ async fn label(v: &Visit, item: ItemId) -> Result<(), Stop> {
     for (field, _) in &v.input {
         let (Some(name), value) = (field.strip_prefix("label."), v.text(field)) else { continue };
         if !value.is_empty() && known.get(name) != Some(&value) {
-            v.client.ask(LabelItemRequest { item_id: item.into(), name: name.to_owned(), value, ..Default::default() }).await?;
+            v.client
+                .ask(LabelItemRequest { item_id: item.into(), name: name.to_owned(), value, ..Default::default() })
+                .await?;
         }
     }
     Ok(())
@@ -218,23 +234,32 @@ async fn receipts(v: &Visit) -> Answer {
     let items = v.items(&v.item_ids()?).await;
     let rows = items.iter().map(|item| {
         cells![
-            html! { (parts::item(v, item)) .mono.dim.digest { (hex::encode(&item.sha256)) } },
+            html! { (parts::item(v, item)) .mono.dim { (hex::encode(&item.sha256)) } },
             item.device_id,
             parts::size(item.size_bytes),
             html! { (time::at(v, item.sealed_at_unix_ms)) " " (parts::record(v, item.record_seq)) },
             item.sent_by,
         ]
     });
-    let heads = [v.t("文件及其 SHA-256", "File and its SHA-256"), v.t("设备", "Device"), v.t("大小", "Size"), v.t("入库", "Sealed"), v.t("上传人", "Sent by")];
-    let table = Table::new(&heads).numbers(&[2]).rows(rows).show(v.t("还没有上传文件。", "No files were uploaded yet."));
-    let page = Page::new(v.t("入库回执清单", "List of receipts")).crumb("/upload", v.t("上传", "Upload")).asset("media.css");
+    let heads = [
+        v.t("文件及其 SHA-256", "File and its SHA-256"),
+        v.t("设备", "Device"),
+        v.t("大小", "Size"),
+        v.t("入库", "Sealed"),
+        v.t("上传人", "Sent by"),
+    ];
+    let table =
+        Table::new(&heads).numbers(&[2]).rows(rows).show(v.t("还没有上传文件。", "No files were uploaded yet."));
+    let page = Page::new(v.t("入库回执清单", "List of receipts")).crumb("/upload", v.t("上传", "Upload"));
     page.action(parts::print_button(v)).show(html! { .box { (table) } })
 }
 
 /// Has the script begin another upload where this one can never be sealed.
 fn anew(stop: Stop) -> Answer {
     match stop {
-        Stop::Failed(error) if error.is(Reason::UploadExpired) || error.is(Reason::DigestMismatch) => told(&[("anew", "yes")]),
+        Stop::Failed(error) if error.is(Reason::UploadExpired) || error.is(Reason::DigestMismatch) => {
+            told(&[("anew", "yes")])
+        }
         Stop::Failed(_) | Stop::Shown(_) => Err(stop),
     }
 }

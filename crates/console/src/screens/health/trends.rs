@@ -23,11 +23,17 @@ pub(super) fn disks(v: &Visit, year: &[Sample], day: &[Sample]) -> Markup {
     let after = |days: f64| now.saturating_add((days * DAY_MS as f64) as i64);
     let sentence = match growth.map(|growth| (FULL_PERCENT - full) / growth) {
         _ if full >= FULL_PERCENT => t!(v, "已超过 {FULL_PERCENT} %，请增加磁盘", "Above {FULL_PERCENT} %: add disks"),
-        None => t!(v, "记录满一周后，推算何时到 {FULL_PERCENT} %", "After a week it says when {FULL_PERCENT} % will be reached"),
+        None => t!(
+            v,
+            "记录满一周后，推算何时到 {FULL_PERCENT} %",
+            "After a week it says when {FULL_PERCENT} % will be reached"
+        ),
         Some(days @ 0.0..3650.0) => {
             t!(v, "照此速度，{} 到 {FULL_PERCENT} %", "At this rate {FULL_PERCENT} % on {}", time::date(after(days)))
         }
-        Some(_) => t!(v, "照此速度，十年内到不了 {FULL_PERCENT} %", "At this rate below {FULL_PERCENT} % for ten years"),
+        Some(_) => {
+            t!(v, "照此速度，十年内到不了 {FULL_PERCENT} %", "At this rate below {FULL_PERCENT} % for ten years")
+        }
     };
     let ahead = growth.filter(|growth| *growth > 0.0).map(|growth| {
         let days = ((100.0 - full) / growth).min(365.0);
@@ -71,7 +77,12 @@ pub(super) fn repair(v: &Visit, day: &[Sample], repair: &ShowRepairResponse) -> 
 
 pub(super) fn clock(v: &Visit, day: &[Sample]) -> Markup {
     let sentence = t!(v, "相差 24 小时以上才会冻结销毁", "Disposal freezes only beyond 24 hours");
-    lag(v, v.t("合规时钟偏差", "Compliance clock is off by"), sentence, points(day, |sample| sample.clock_lag_ms.unsigned_abs() as f64))
+    lag(
+        v,
+        v.t("合规时钟偏差", "Compliance clock is off by"),
+        sentence,
+        points(day, |sample| sample.clock_lag_ms.unsigned_abs() as f64),
+    )
 }
 
 pub(super) fn checkpoint(v: &Visit, day: &[Sample], waiting: u64) -> Markup {
