@@ -13,9 +13,9 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use strongroom_client::Client;
 use strongroom_proto::cluster::{
-    AdvanceClockRequest, DiskStatus, ListSamplesRequest, ListScrubsRequest, ListScrubsResponse, ListVoterChangesRequest, NodeStatus,
-    Outage, PlanVoterRequest, PlanVoterResponse, ProposeVoterRequest, ShowClockRequest, ShowClockResponse,
-    ShowStatusResponse, SteerScrubRequest, WithdrawVoterRequest,
+    AdvanceClockRequest, DiskStatus, ListSamplesRequest, ListScrubsRequest, ListScrubsResponse,
+    ListVoterChangesRequest, NodeStatus, Outage, PlanVoterRequest, PlanVoterResponse, ProposeVoterRequest,
+    ShowClockRequest, ShowClockResponse, ShowStatusResponse, SteerScrubRequest, WithdrawVoterRequest,
 };
 use strongroom_types::{NodeId, RecordSeq, limits};
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use clap::Subcommand;
 use strongroom_client::ClientError;
-use strongroom_console::Settings;
+use strongroom_console::{ConsoleError, Settings};
 use strongroom_net::tls::CertificateFiles;
 use strongroom_node::logging::{self, LogFormat};
 use tokio::net::TcpListener;
@@ -56,8 +56,15 @@ impl Console {
             verify_receipt: Arc::new(receipts::verifier(receipts::policy_of(&context)?)),
         };
         let listener = TcpListener::bind(listen).await;
-        let listener = listener.map_err(|error| Failure::caused_by(format!("could not listen on {listen}"), &error))?;
+        let listener = listener.map_err(|error| Failure::failed(format!("could not listen on {listen}: {error}")))?;
         let served = Box::pin(strongroom_console::run(settings, context, listener, signals::told_to_end())).await;
-        served.map_err(|error| Failure::caused_by("could not serve the console", &error))
+        served.map_err(|error| match error {
+            ConsoleError::Origin(origin) => Failure::usage(format!("browsers offer no passkeys at {origin}"))
+                .hint("use `https://NAME` with a certificate, or `http://localhost:PORT` without"),
+            ConsoleError::NotLoopback => Failure::usage("this console may listen on a loopback address only")
+                .hint("for other machines give it a certificate, and leave out `--trial-identities`"),
+            ConsoleError::Client(error) => error.into(),
+            ConsoleError::Tls(error) => Failure::caused_by("could not start", &error),
+        })
     }
 }

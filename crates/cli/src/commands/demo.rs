@@ -401,14 +401,17 @@ impl<'a> Story<'a> {
     }
 
     async fn open_the_console(&mut self) -> Result<(), Failure> {
-        self.next("The same in a browser, with sample footage, cases and requests", "在浏览器中办理：附示例资料、案件和申请")?;
+        self.next(
+            "The same in a browser, with sample footage, cases and requests",
+            "在浏览器中办理：附示例资料、案件和申请",
+        )?;
         samples::add(&self.cluster).await?;
         console::bring_up(&self.cluster, self.output).await?;
         let origin = console::origins(&self.cluster).into_iter().next().unwrap_or_default();
         self.print(&format!("   {origin}\n   {}\n", console::way_in(self.output)))?;
         self.say(
             "`head` has requests to sign, `legal` may view footage, `archivist` has a copy to hand out, `ops` sees the machines",
-            "`head` 有申请待签，`legal` 可以查阅资料，`archivist` 有复制件待提供，`ops` 可以看运行状况",
+            "局主要负责人有申请待签，法制部门可以查阅资料，档案管理员有副本待提供，系统管理员可以看运行状况",
         )
     }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
+use strongroom_client::Client;
 use strongroom_custody::rulebook::profile::Profile;
 use strongroom_proto::cluster::ShowStatusResponse;
 use strongroom_types::ErasureScheme;
@@ -125,7 +126,7 @@ impl Dev {
         match self {
             Self::Up { at, shape, no_console, samples } => {
                 let cluster = up(&at.dir, &shape, output).await?;
-                if samples && health::status(&cluster).await?.is_some_and(|status| status.items == 0) {
+                if samples && Client::connect(&cluster.context()?, Some("ops"))?.show_status().await?.items == 0 {
                     Box::pin(samples::add(&cluster)).await?;
                 }
                 if !no_console {

@@ -156,7 +156,8 @@ impl Process for ConsoleFolder {
 
     fn arguments(&self) -> Vec<OsString> {
         let (origin, Self { name, port, .. }) = (self.origin(), self);
-        let words = format!("console run --as {name} --origin {origin} --listen 127.0.0.1:{port} --trial-identities --context");
+        let words =
+            format!("console run --as {name} --origin {origin} --listen 127.0.0.1:{port} --trial-identities --context");
         words.split(' ').map(OsString::from).chain([self.context.clone().into()]).collect()
     }
 }

@@ -53,7 +53,7 @@ pub(crate) fn small(system: &System) -> Vec<u8> {
         let file = tempfile::NamedTempFile::new().ok()?;
         let words = format!(
             "-nostdin -y -f lavfi -i testsrc=size=640x360:rate=10:duration={SMALL_SECONDS} -c:v libx264 -preset veryfast \
-             -pix_fmt yuv420p -maxrate 200k -bufsize 400k -f mp4"
+             -vf hue=s=0.2 -pix_fmt yuv420p -maxrate 200k -bufsize 400k -f mp4"
         );
         let done = Command::new("ffmpeg").args(words.split(' ')).arg(file.path()).output().ok()?;
         fs::read(file.path()).ok().filter(|_| done.status.success())

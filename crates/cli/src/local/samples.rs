@@ -50,11 +50,13 @@ pub(crate) async fn add(cluster: &DevFolder) -> Result<(), Failure> {
     let legal = Client::connect(&context, Some("legal"))?;
     case(&legal, ("城执罚〔示例〕147号", "鑫禾餐饮店占道经营案"), [&items[0][..], &items[3]].concat()).await?;
     case(&legal, ("城执罚〔示例〕152号", "宏达公司渣土遗撒案"), items[1].clone()).await?;
-    let [hold_id, authority, document, reason] = ["周建国行政复议", "市司法局", "复字〔示例〕31号", "复议期间保全证据"].map(str::to_owned);
+    let [hold_id, authority, document, reason] =
+        ["周建国行政复议", "市司法局", "复字〔示例〕31号", "复议期间保全证据"].map(str::to_owned);
     let scope = Some(Scope { item_ids: items[2].clone(), ..Default::default() });
     legal.ask(PlaceHoldRequest { hold_id, authority, document, reason, scope, ..Default::default() }).await?;
     let approved = request(&legal, Act::Copy, "随案卷移送法制审核", &items[1]).await?;
-    let approved = approved.parse().map_err(|error| Failure::caused_by("could not read the request's number", &error))?;
+    let approved =
+        approved.parse().map_err(|error| Failure::caused_by("could not read the request's number", &error))?;
     Client::connect(&context, Some("approver"))?.approve_request(approved).await?;
     request(&legal, Act::Copy, "行政复议答复，需提交现场勘验录像", &items[2]).await?;
     request(&Client::connect(&context, Some("inspector"))?, Act::View, "核查当事人对执法态度的投诉", &items[0]).await?;
@@ -73,7 +75,9 @@ async fn activity(context: &Context, index: usize, now: UnixMillis, film: &Bytes
         activity_id: activity_id.clone(),
         unit_id: UNIT.to_owned(),
         kind: "现场检查".to_owned(),
-        officers: officers.map(|index| Officer { name: OFFICERS[index].0.to_owned(), certificate: format!("1206000{index}") }).into(),
+        officers: officers
+            .map(|index| Officer { name: OFFICERS[index].0.to_owned(), certificate: format!("1206000{index}") })
+            .into(),
         place: place.to_owned(),
         started_unix_ms,
         matter: matter.to_owned(),
