@@ -17,8 +17,11 @@ use crate::world::{PATIENCE, block_on, comes_about, wait_for};
 
 const AXE: &str = ".cache/strongroom/axe-core-4.14.1.js";
 const CHECK: &str = "
+    // At the end of a list its bar of actions covers no row.
+    scrollTo(0, document.body.scrollHeight);
     const runOnly = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'];
     const { violations } = await axe.run({ runOnly, preload: false, resultTypes: ['violations'] });
+    scrollTo(0, 0);
     const faults = violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}: ${nodes[0].failureSummary}`);
     return document.documentElement.scrollWidth > innerWidth ? [...faults, 'the page scrolls sideways'] : faults;";
 
@@ -126,13 +129,18 @@ impl Chromium {
     /// Leaves a screenshot, and notes what breaks WCAG 2.2 AA or the content policy, and errors of scripts.
     pub(crate) fn look(&self, name: &str) {
         let axe = fs::read_to_string(std::env::home_dir().expect("a home").join(AXE));
-        self.devtools("Runtime.evaluate", &json!({ "expression": axe.expect("axe-core: scripts/bootstrap.sh --test") }));
+        self.devtools(
+            "Runtime.evaluate",
+            &json!({ "expression": axe.expect("axe-core: scripts/bootstrap.sh --test") }),
+        );
         for zoom in [2, 1].into_iter().filter(|zoom| *zoom == 1 || thorough().is_some()) {
             self.zoom(zoom);
             let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("console/{}-{zoom}00", language()));
             fs::create_dir_all(&folder).expect("a folder");
-            fs::write(folder.join(format!("{name}.png")), block_on(self.client.screenshot()).expect("a picture")).expect("writes");
-            let faults: Vec<String> = serde_json::from_value(self.value(&format!("(async () => {{ {CHECK} }})()"))).expect("texts");
+            fs::write(folder.join(format!("{name}.png")), block_on(self.client.screenshot()).expect("a picture"))
+                .expect("writes");
+            let faults: Vec<String> =
+                serde_json::from_value(self.value(&format!("(async () => {{ {CHECK} }})()"))).expect("texts");
             let faults = faults.into_iter().chain(self.errors());
             self.faults.borrow_mut().extend(faults.map(|fault| format!("{name} at {zoom}00 %: {fault}")));
         }
@@ -147,7 +155,8 @@ impl Chromium {
             self.command("POST", &format!("{key}/credential"), credential);
         }
         work();
-        *credentials = serde_json::from_value(self.command("GET", &format!("{key}/credentials"), &Value::Null)).expect("a list");
+        *credentials =
+            serde_json::from_value(self.command("GET", &format!("{key}/credentials"), &Value::Null)).expect("a list");
         self.command("DELETE", &key, &Value::Null);
     }
 
@@ -177,7 +186,8 @@ impl Chromium {
 
     /// A screen of 1366×768.
     fn zoom(&self, times: u32) {
-        let screen = json!({ "width": 1366 / times, "height": 768 / times, "deviceScaleFactor": times, "mobile": false });
+        let screen =
+            json!({ "width": 1366 / times, "height": 768 / times, "deviceScaleFactor": times, "mobile": false });
         self.devtools("Emulation.setDeviceMetricsOverride", &screen);
     }
 
@@ -193,7 +203,8 @@ impl Chromium {
     }
 
     fn command(&self, method: &str, path: &str, body: &Value) -> Value {
-        let answer = self.session.send(method, path, &[], if body.is_null() { String::new() } else { body.to_string() });
+        let answer =
+            self.session.send(method, path, &[], if body.is_null() { String::new() } else { body.to_string() });
         serde_json::from_slice::<Value>(&answer.ok().body).expect("JSON")["value"].take()
     }
 }
@@ -211,7 +222,9 @@ impl Driver {
         let mut command = Command::new("chromedriver");
         command.arg("--port=0").stdout(fs::File::create(&log).expect("a file")).stderr(Stdio::null());
         let driver = Self { process: command.spawn().expect("chromedriver: scripts/bootstrap.sh --test"), folder };
-        let port = || Some(fs::read_to_string(&log).ok()?.split_once("successfully on port ")?.1.split_once('.')?.0.to_owned());
+        let port = || {
+            Some(fs::read_to_string(&log).ok()?.split_once("successfully on port ")?.1.split_once('.')?.0.to_owned())
+        };
         wait_for("chromedriver", || port().is_some());
         (driver, format!("http://127.0.0.1:{}", port().expect("it was there")))
     }

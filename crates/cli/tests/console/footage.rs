@@ -20,12 +20,22 @@ fn footage_goes_in_whole_and_comes_out_only_as_it_was_granted() {
 
 fn an_upload_goes_on_at_another_console(world: &World, film: &[u8]) -> String {
     let (size, sha256) = (film.len().to_string(), hex::encode(Sha256::digest(film)));
-    let said = encoded(&[("name", "<script>\u{202e}\".mp4"), ("start", "2026-03-01T09:30"), ("size", &size), ("sha256", &sha256)]);
-    let open = |at: &Visitor| told(&put(at, &format!("/upload/open?device=D1&unit=U1&length_ms=9&round=0&{said}"), b""));
+    let said = encoded(&[
+        ("name", "<script>\u{202e}\".mp4"),
+        ("start", "2026-03-01T09:30"),
+        ("size", &size),
+        ("sha256", &sha256),
+    ]);
+    let open =
+        |at: &Visitor| told(&put(at, &format!("/upload/open?device=D1&unit=U1&length_ms=9&round=0&{said}"), b""));
     let first = world.with_passkey("recorder");
     let item = open(&first)["item"].clone();
-    let send = |at: &Visitor, from: usize, bytes: &[u8]| put(at, &format!("/upload/{item}/bytes?offset={from}&size={size}"), bytes);
-    let seal = |at: &Visitor, size: usize, sha256: &str| put(at, &format!("/upload/{item}/seal?size={size}&sha256={sha256}"), b"");
+    let send = |at: &Visitor, from: usize, bytes: &[u8]| {
+        put(at, &format!("/upload/{item}/bytes?offset={from}&size={size}"), bytes)
+    };
+    let seal = |at: &Visitor, size: usize, sha256: &str| {
+        put(at, &format!("/upload/{item}/seal?size={size}&sha256={sha256}"), b"")
+    };
 
     // What was on its way when a stream broke off may be lost, so this is done until a chunk is committed.
     let short = &film[..film.len() - 1];
@@ -55,7 +65,9 @@ fn a_view_is_no_download(world: &World, item: &str, film: &[u8]) {
     let read = |who: &Visitor, by: &str, range: &str| {
         who.send("GET", &format!("{}/footage", player.ok().path), &[("sec-fetch-dest", by), ("range", range)], "")
     };
-    for (asked, range) in [("bytes=0-", 0..CHUNK), ("bytes=4194303-", CHUNK - 1..CHUNK), ("bytes=-9", film.len() - 9..film.len())] {
+    for (asked, range) in
+        [("bytes=0-", 0..CHUNK), ("bytes=4194303-", CHUNK - 1..CHUNK), ("bytes=-9", film.len() - 9..film.len())]
+    {
         let answer = read(&legal, "video", asked);
         assert_eq!((answer.status, answer.header("cache-control")), (206, "no-store"));
         assert_eq!(answer.header("content-range"), format!("bytes {}-{}/{}", range.start, range.end - 1, film.len()));

@@ -100,7 +100,8 @@ impl Visitor {
     pub(crate) fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], body: impl AsRef<[u8]>) -> Page {
         let mut request = http::Request::builder().method(method).uri(format!("{}{path}", self.origin));
         let cookies = self.cookies.borrow().iter().map(|(name, value)| format!("{name}={value}; ")).collect::<String>();
-        let headers: BTreeMap<_, _> = [("cookie", cookies.trim_end())].into_iter().chain(headers.iter().copied()).collect();
+        let headers: BTreeMap<_, _> =
+            [("cookie", cookies.trim_end())].into_iter().chain(headers.iter().copied()).collect();
         for (name, value) in headers {
             request = request.header(name, value);
         }
@@ -154,18 +155,21 @@ impl Page {
     pub(crate) fn form(&self, which: &str) -> Form {
         let page = self.html();
         let (header, main) = page.split_at(page.find("<main").unwrap_or(0));
-        let Some(html) = elements(main, "form").chain(elements(header, "form")).find(|form| form.contains(which)) else {
+        let Some(html) = elements(main, "form").chain(elements(header, "form")).find(|form| form.contains(which))
+        else {
             panic!("{} has no form with {which:?}: {}", self.path, text(main, " "));
         };
         let value = |element| attribute(element, "value").unwrap_or_default();
         let is_sent = |input: &&str| {
-            !matches!(attribute(input, "type").as_deref(), Some("checkbox" | "radio")) || tag(input).contains(" checked")
+            !matches!(attribute(input, "type").as_deref(), Some("checkbox" | "radio"))
+                || tag(input).contains(" checked")
         };
         let chosen = |select| elements(select, "option").min_by_key(|option| !tag(option).contains(" selected"));
         let inputs = elements(html, "input").filter(is_sent).map(|input| (input, value(input)));
         let areas = elements(html, "textarea").map(|area| (area, text(area, "")));
         let choices = elements(html, "select").filter_map(|select| Some((select, value(chosen(select)?))));
-        let fields = inputs.chain(areas).chain(choices).filter_map(|(one, value)| Some((attribute(one, "name")?, value)));
+        let fields =
+            inputs.chain(areas).chain(choices).filter_map(|(one, value)| Some((attribute(one, "name")?, value)));
         let action = attribute(html, "action").unwrap_or_else(|| self.path.clone());
         Form { action, fields: fields.collect(), html: html.to_owned() }
     }
@@ -178,7 +182,8 @@ pub(crate) fn encoded(fields: &[(impl AsRef<str>, impl AsRef<str>)]) -> String {
 fn exchange(request: http::Request<Body>) -> Page {
     let path = request.uri().path_and_query().expect("a path").to_string();
     block_on(async {
-        let answer = tokio::time::timeout(PATIENCE, Client::builder(TokioExecutor::new()).build_http().request(request));
+        let answer =
+            tokio::time::timeout(PATIENCE, Client::builder(TokioExecutor::new()).build_http().request(request));
         let (head, body) = answer.await.expect("in time").expect("an answer").into_parts();
         let body = axum::body::to_bytes(Body::new(body), usize::MAX).await.expect("a whole body").to_vec();
         Page { status: head.status.as_u16(), path, body, headers: head.headers }
@@ -201,13 +206,15 @@ fn attribute(element: &str, name: &str) -> Option<String> {
 }
 
 fn text(html: &str, for_tags: &str) -> String {
-    let between: Vec<_> = html.split('<').filter_map(|part| part.rsplit('>').next()).filter(|part| !part.is_empty()).collect();
+    let between: Vec<_> =
+        html.split('<').filter_map(|part| part.rsplit('>').next()).filter(|part| !part.is_empty()).collect();
     let escaped = between.join(for_tags);
     let mut parts = escaped.split('&');
     let mut text = parts.next().unwrap_or_default().to_owned();
     for part in parts {
         let (name, rest) = part.split_once(';').unwrap_or(("amp", part));
-        let named = [("lt", '<'), ("gt", '>'), ("quot", '"'), ("amp", '&')].into_iter().find(|(known, _)| *known == name);
+        let named =
+            [("lt", '<'), ("gt", '>'), ("quot", '"'), ("amp", '&')].into_iter().find(|(known, _)| *known == name);
         text.extend(named.map(|(_, letter)| letter).or_else(|| char::from_u32(name.strip_prefix('#')?.parse().ok()?)));
         text.push_str(rest);
     }

@@ -40,7 +40,10 @@ impl World {
 
     /// Ingests a small file; answers its item.
     pub(crate) fn item(&self, name: &str) -> String {
-        self.cluster.ingest_bytes(name, &bytes(20_000, 1)).1["item"].as_str().expect("an item").to_owned()
+        self.cluster.ingest_bytes(name, &[name.as_bytes(), &bytes(20_000, 1)].concat()).1["item"]
+            .as_str()
+            .expect("an item")
+            .to_owned()
     }
 
     pub(crate) fn let_pass(&self, days: u32) {
