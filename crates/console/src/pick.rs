@@ -32,7 +32,7 @@ pub(crate) async fn items(v: &Visit, title: &str) -> Result<Vec<Item>, Stop> {
     });
     let table =
         table(v, "资料|录制时间|单位|执法人员|当事人", "Item|Recorded|Unit|Officers|Party").rows(rows).next(v, &next);
-    let mut kept: Vec<_> = ["case", "activity", "hold"].map(|name| Field::hidden(name, v.get(name))).into();
+    let mut kept: Vec<_> = ["case", "activity"].map(|name| Field::hidden(name, v.get(name))).into();
     let hidden = html! { @for field in &kept { (field.show(v)) } };
     kept.push(Field::text("q", v.t("当事人、案号、设备或执法人员", "Party, case, device or officer")));
     Err(Stop::Shown(
@@ -41,7 +41,7 @@ pub(crate) async fn items(v: &Visit, title: &str) -> Result<Vec<Item>, Stop> {
             form.box method="get" action=(v.path()) {
                 (hidden)
                 (table.show(v.t("没有找到资料。请换一个词再查。", "Nothing was found. Try another word.")))
-                .actionbar { button.btn.go { (v.t("下一步", "Go on")) } }
+                .buttons { button.btn.go { (v.t("下一步", "Go on")) } }
             }
         }),
     ))

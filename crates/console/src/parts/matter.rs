@@ -1,11 +1,13 @@
 //! What the pages of batches, cases, devices and other matters have in common.
 
 use maud::{Markup, Render, html};
+use strongroom_client::ClientError;
+use strongroom_types::Reason;
 
 use crate::form::Choices;
 use crate::guard;
 use crate::parts::{self, Progress, Step, Table, Tone, time};
-use crate::reply::{Answer, Page};
+use crate::reply::{Answer, Page, Stop};
 use crate::route::segment;
 use crate::visit::Visit;
 
@@ -104,6 +106,17 @@ impl Steps {
     pub(crate) fn show(self, v: &Visit) -> Markup {
         parts::chain(v, &self.0)
     }
+}
+
+/// Puts advice for the browser in place of a remedy that speaks of the command line.
+pub(crate) fn advised(mut stop: Stop, reason: Reason, remedy: &str) -> Stop {
+    if let Stop::Failed(error) = &mut stop
+        && let ClientError::Refused(refusal) = &mut **error
+        && refusal.reason == reason
+    {
+        remedy.clone_into(&mut refusal.remedy);
+    }
+    stop
 }
 
 /// Whether the form comes from its [`preview`].

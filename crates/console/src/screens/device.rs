@@ -160,6 +160,9 @@ async fn show(v: &Visit) -> Answer {
 /// The register, the newest entry first.
 async fn register(v: &Visit) -> Result<Markup, Stop> {
     let mut entries = entries(v).await?;
+    let cut = html! { @if entries.len() >= ENTRIES_MAX {
+        (parts::note(Tone::Amber, v.t("台账过长，最新的条目没有列出。", "The register is too long: its newest entries are missing here.")))
+    } };
     let before = <[u8; 8]>::try_from(&v.page_token()?[..]).map_or(u64::MAX, u64::from_be_bytes);
     entries.retain(|entry| entry.number < before);
     entries.reverse();
@@ -174,10 +177,8 @@ async fn register(v: &Visit) -> Result<Markup, Stop> {
             html! { (said(v, "what", &entry.kind)) " " (entry.holder) " " (matter::findings(v, &entry.findings)) };
         cells![entry.number, two_lines(what, details), taken(v, &entry.by, entry.at_unix_ms, entry.record_seq), correct]
     });
-    Ok(table(v, "条目|事项|经办|", "Entry|What|By|")
-        .rows(rows)
-        .next(v, &next.unwrap_or_default())
-        .show(v.t("没有条目。", "No entries.")))
+    let table = table(v, "条目|事项|经办|", "Entry|What|By|").rows(rows).next(v, &next.unwrap_or_default());
+    Ok(html! { (cut) (table.show(v.t("没有条目。", "No entries."))) })
 }
 
 fn detail(v: &Visit, name: &str, value: &str) -> String {

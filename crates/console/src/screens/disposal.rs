@@ -84,7 +84,7 @@ async fn due(v: &Visit) -> Answer {
         (form::filters(v, vec![pick::unit(v), Field::choice("days", v.t("保存期限", "Retention"), spans).preset("30")]))
         form.box method="get" action="/disposals/new" {
             (table.show(v.t("这里没有到期的资料。资料到期后不会自动销毁，而是列在这里等待鉴定。", "Nothing here is at its end. No item goes by itself: it waits here for review.")))
-            @if proposes { .actionbar {
+            @if proposes { .buttons {
                 a.btn href=(all) { (v.t("全选本页", "Tick this page")) }
                 button.btn.go { (v.t("提请销毁所选资料", "Propose to dispose of these")) }
             } }
@@ -120,7 +120,7 @@ async fn show(v: &Visit) -> Answer {
     let batch = shown.disposal.unwrap_or_default();
     let done = batch.execution.clone().unwrap_or_default();
     let is_erased = done.step.is_some() && done.disks_pending + done.replicas_pending == 0;
-    let objections = time::written(batch.not_before_unix_ms, "%Y-%m-%d %H:%M");
+    let objections = time::written(batch.not_before_unix_ms, "%m-%d %H:%M");
     let signatures =
         html! { @for one in &done.signatures { (taken(v, &one.principal, one.at_unix_ms, one.record_seq)) } };
     let steps = Steps::default()
@@ -128,13 +128,13 @@ async fn show(v: &Visit) -> Answer {
         .step(
             v.t("法制审核", "Legal approves"),
             step(v, batch.approvals.first()),
-            &t!(v, "异议期至 {objections}", "objections until {objections}"),
+            &t!(v, "异议期至 {objections}", "from {objections}"),
         )
         .step(v.t("领导批准", "Head approves"), step(v, batch.approvals.get(1)), &v.role("head"))
         .step(v.t("执行", "Executed"), step(v, done.step.as_ref()), v.t("此后不能恢复", "no way back from here"))
         .step(
             v.t("清除", "Erased"),
-            is_erased.then(|| html! { (v.t("全部磁盘和密钥", "every disk and key")) }),
+            is_erased.then(|| erased(v, shown.parts.iter().filter(|part| part.state == "lost").count())),
             v.t("由系统完成", "by the cluster"),
         )
         .step(
@@ -354,13 +354,23 @@ async fn listed(v: &Visit, shown: &ShowDisposalResponse) -> Markup {
             item.map_or_else(|| html! { span.mono { (hex::encode(&one.item_id)) } }, |item| parts::item(v, item));
         let why = one.dropped.as_ref().map(|verdict| v.say(&verdict.message)).unwrap_or_default();
         cells![
-            two_lines(name, if common == Some(&one.basis) { "" } else { &one.basis }),
-            v.unit(&one.unit_id),
-            item.map(|item| time::until(v, item.kept_until_unix_ms)).unwrap_or_default(),
-            two_lines(matter::state(v, "fate", if is_withdrawn { "" } else { &one.fate }), why),
+            two_lines(
+                name,
+                html! { (v.unit(&one.unit_id)) " " @if common != Some(&one.basis) { (one.basis) " " } (why) }
+            ),
+            html! { @if let Some(item) = item { span.nowrap { (time::until(v, item.kept_until_unix_ms)) } } },
+            matter::state(v, "fate", if is_withdrawn { "" } else { &one.fate }),
         ]
     });
-    table(v, "资料|单位|保存至|处理情况", "Item|Unit|Kept until|Fate").rows(rows).show("")
+    table(v, "资料|保存至|处理情况", "Item|Kept until|Fate").rows(rows).show("")
+}
+
+/// What was closed as lost was never erased, and the supervisors have to know it.
+pub(super) fn erased(v: &Visit, lost_count: usize) -> Markup {
+    match lost_count {
+        0 => html! { (v.t("全部磁盘和密钥", "every disk and key")) },
+        count => parts::tag(Tone::Amber, t!(v, "{count} 处未清除，按灭失办结", "but for {count} closed as lost")),
+    }
 }
 
 /// Disks and replicas that have not done their part.

@@ -6,7 +6,7 @@ use strongroom_proto::hold::{
     Hold, HoldState, ListHoldsRequest, PlaceHoldRequest, PreviewHoldRequest, Query, ReleaseHoldRequest, Scope,
     ShowHoldRequest,
 };
-use strongroom_types::Role;
+use strongroom_types::{Role, limits};
 
 use crate::form::{Field, Form};
 use crate::parts::matter::{self, Steps, address_of, named, table, taken, two_lines};
@@ -27,7 +27,8 @@ routes! {
 
 async fn list(v: &Visit) -> Answer {
     let (holds, next) = v.page(ListHoldsRequest { released_too: v.has("released"), ..Default::default() }).await?;
-    let rows = holds.iter().map(|hold| {
+    let rows = holds.into_iter().map(|hold| {
+        let hold = &as_it_stands(v, hold);
         cells![
             two_lines(named(v, "hold", &hold.hold_id), &hold.reason),
             two_lines(&hold.authority, &hold.document),
@@ -65,7 +66,8 @@ async fn show(v: &Visit) -> Answer {
             v.t("事项了结之后", "when the matter is over"),
         );
     }
-    let is_my_turn = offices.iter().any(|role| v.me.roles.contains(role) && by(role.name()).is_none());
+    let is_my_turn = offices.iter().any(|role| v.me.roles.contains(role) && by(role.name()).is_none())
+        && hold.release_steps.iter().all(|step| step.principal_id != v.me.name);
     let widen = route::address(
         "/holds/new",
         &[("hold", &hold.hold_id), ("authority", &hold.authority), ("document", &hold.document)],
@@ -193,7 +195,17 @@ fn covered(v: &Visit, hold: &Hold) -> Markup {
 }
 
 async fn read(v: &Visit) -> Result<Hold, Stop> {
-    Ok(v.ask(ShowHoldRequest { hold_id: v.text("id") }).await?.hold.unwrap_or_default())
+    Ok(as_it_stands(v, v.ask(ShowHoldRequest { hold_id: v.text("id") }).await?.hold.unwrap_or_default()))
+}
+
+/// An office that asked for the release too long ago has to ask again.
+fn as_it_stands(v: &Visit, hold: Hold) -> Hold {
+    match &hold.release_steps[..] {
+        [first] if v.now().0.saturating_sub(first.taken_at_unix_ms) >= limits::SECOND_STEP_MS => {
+            Hold { state: HoldState::Standing.into(), release_steps: Vec::new(), release_reason: String::new(), ..hold }
+        }
+        _ => hold,
+    }
 }
 
 fn back(v: &Visit) -> String {

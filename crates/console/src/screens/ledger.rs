@@ -80,12 +80,7 @@ async fn listed(v: &Visit) -> Result<Markup, Stop> {
     let next = if before > 0 { before.to_be_bytes().to_vec() } else { Vec::new() };
     let table =
         table(v, "存证号|时间|行为人|行为|涉及|结果", "Record|When|Who|Act|About|Result").rows(rows).next(v, &next);
-    Ok(table.show(&t!(
-        v,
-        "第 {before} 至 {} 条中没有符合条件的。",
-        "None of records {before} to {} fits.",
-        end.saturating_sub(1)
-    )))
+    Ok(table.show(v.t("没有符合条件的条目。", "No record fits.")))
 }
 
 /// The [`STRIDE`] records before this one, without a hole. A node gives fewer at once where they are large.
@@ -151,7 +146,7 @@ fn told(v: &Visit, record: &LedgerRecord) -> Markup {
         facts = facts.fact(
             &words,
             match name.as_str() {
-                "items" => html! { @for id in value.split(' ') { .mono { (named(v, "items", id)) } } },
+                "items" => html! { .stack { @for id in value.split(' ') { .mono { (named(v, "items", id)) } } } },
                 _ => parts::typed(&text),
             },
         );

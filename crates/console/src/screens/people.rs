@@ -8,7 +8,7 @@ use strongroom_proto::identity::{ListPeopleRequest, Person};
 use strongroom_proto::organisation::{
     LeavePrincipalRequest, ListTasksRequest, ListTasksResponse, StayPrincipalRequest, Task,
 };
-use strongroom_types::{Refusal, Role};
+use strongroom_types::{Reason, Refusal, Role};
 
 use crate::form::{self, Choices, Field, Form};
 use crate::parts::matter::{self, address_of, named, said, table, taken};
@@ -166,7 +166,8 @@ async fn register(v: &Visit) -> Answer {
 }
 
 async fn clear(v: &Visit) -> Answer {
-    v.ask(ClearPersonRequest { principal_id: v.text("id"), ..Default::default() }).await?;
+    let request = ClearPersonRequest { principal_id: v.text("id"), ..Default::default() };
+    v.ask(request).await.map_err(|stop| owing(v, stop))?;
     v.done(&back(v))
 }
 
@@ -191,7 +192,8 @@ async fn leave(v: &Visit) -> Answer {
         reason,
         ..Default::default()
     })
-    .await?;
+    .await
+    .map_err(|stop| owing(v, stop))?;
     v.done(&back(v))
 }
 
@@ -212,6 +214,11 @@ async fn revoke(v: &Visit) -> Answer {
     v.ask(RevokePrincipalRequest { principal_id: v.text("id"), reason: v.text("reason"), ..Default::default() })
         .await?;
     v.done(&back(v))
+}
+
+fn owing(v: &Visit, stop: Stop) -> Stop {
+    let remedy = v.t("请本人交回设备并完成入库，或者在设备页上报告遗失；配件后来交回的，由管理员更正台账", "They return the device and bring its recordings in, or report it lost. For accessories that came back later, a custodian corrects the register");
+    matter::advised(stop, Reason::DevicesOutstanding, remedy)
 }
 
 /// People with access. Whoever keeps the register also sees machines, and those whose access has ended.

@@ -148,10 +148,10 @@ async fn effects(v: &Visit, toml: &str) -> Result<Markup, Stop> {
     let (name, new) = (profile.name.to_string(), explain::explained(&profile));
     let counted = v.ask(PreviewProfileRequest { toml: toml.to_owned() }).await?;
     let known = v.ask(ListProfilesRequest {}).await?.profiles;
-    let mut old = Vec::new();
+    let (mut old, mut before) = (Vec::new(), String::new());
     if known.iter().any(|one| one.name == name) {
-        let shown = v.ask(ShowProfileRequest { name }).await?;
-        old = explain::explained(&parsed(v, &shown.toml)?);
+        before = v.ask(ShowProfileRequest { name }).await?.toml;
+        old = explain::explained(&parsed(v, &before)?);
     }
     let only = |these: &[Explained], others: &[Explained]| {
         stated(v, &these.iter().filter(|one| !others.contains(one)).cloned().collect::<Vec<_>>())
@@ -166,8 +166,25 @@ async fn effects(v: &Visit, toml: &str) -> Result<Markup, Stop> {
     Ok(html! {
         (parts::section(v.t("新增或改为", "New or changed"), only(&new, &old)))
         (parts::section(v.t("不再适用", "No longer in force"), only(&old, &new)))
+        (parts::section(v.t("配置原文中有改动的段落", "Sections of the file that differ"), html! {
+            p.dim { (v.t("上面的说明不包括每一项设置，请以原文为准。", "The words above do not tell every setting. The file counts.")) }
+            .halves {
+                div { h3 { (v.t("现行", "In force")) } pre { (sections_only_in(&before, toml)) } }
+                div { h3 { (v.t("新版", "Proposed")) } pre { (sections_only_in(toml, &before)) } }
+            }
+        }))
         (parts::section(v.t("对已入库资料的影响（件）", "Stored items"), table.show(v.t("不涉及已入库的资料。", "No stored item is concerned."))))
     })
+}
+
+/// The sections of one file that the other does not have word for word.
+fn sections_only_in(one: &str, other: &str) -> String {
+    let sections = |text: &str| -> Vec<String> {
+        let lines: Vec<_> = text.lines().map(str::trim).filter(|line| !line.is_empty()).collect();
+        lines.chunk_by(|_, next| !next.starts_with('[')).map(|section| section.join("\n")).collect()
+    };
+    let others = sections(other);
+    sections(one).into_iter().filter(|section| !others.contains(section)).collect::<Vec<_>>().join("\n\n")
 }
 
 fn stated(v: &Visit, values: &[Explained]) -> Markup {

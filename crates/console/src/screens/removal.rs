@@ -36,14 +36,14 @@ routes! {
 async fn list(v: &Visit) -> Answer {
     let (removals, next) = v.page(ListRemovalsRequest::default()).await?;
     let rows = removals.into_iter().map(|one| {
-        let form = one.form.unwrap_or_default();
+        let form = one.form.clone().unwrap_or_default();
         cells![
             named(v, "removals", &one.removal_id),
             two_lines(&form.organ, &form.carrier),
             one.item_count,
             step(v, one.proposal.as_ref()).unwrap_or_default(),
             matter::state(v, "state", &one.state),
-            one.missing.first().map(|next| v.say(next)).unwrap_or_default(),
+            missing(v, &one).unwrap_or_default(),
         ]
     });
     let table = table(v, "编号|接收单位|件数|提出|状态|尚缺", "Number|To|Items|Proposed|State|Missing")
@@ -85,7 +85,7 @@ async fn show(v: &Visit) -> Answer {
             }
             (None, _) => html! {},
         };
-        cells![v.say(&copy.place), v.say(&copy.keeper), state]
+        cells![v.value("copy.place", &copy.place), copy.keeper, state]
     });
     let copies = table(v, "所在|销毁责任人|销毁情况", "Where|Who must destroy it|Destroyed")
         .rows(copies)
@@ -99,14 +99,23 @@ async fn show(v: &Visit) -> Answer {
             @if one.state == "approved" { (parts::note(Tone::Blue, html! {
                 (v.t("涉密内容不经过浏览器。请执行人在连接涉密载体的计算机上交付并签收：", "Secrets do not pass a browser. The executor hands them over at the machine with the carrier: "))
                 code { "strongroom secret hand-over " (one.removal_id) }
-            })) } @else if let Some(next) = one.missing.first() {
-                (parts::note(Tone::Blue, t!(v, "尚缺：{}", "Missing: {}", v.say(next))))
+            })) } @else if let Some(next) = missing(v, &one) {
+                (parts::note(Tone::Blue, t!(v, "尚缺：{}", "Missing: {}", next)))
             }
             .split {
                 .stack { (parts::section(v.t("资料", "Items"), listed(v, &shown))) (parts::section(v.t("副本", "Copies"), copies)) }
                 .box { (facts(v, &shown)) }
             }
         })
+}
+
+/// The first thing that it waits for.
+fn missing(v: &Visit, one: &Removal) -> Option<String> {
+    match (one.state.as_str(), one.copies_open, one.disks_pending + one.replicas_pending) {
+        ("executed", count @ 1.., _) => Some(t!(v, "销毁 {count} 份副本", "copies to destroy: {count}")),
+        ("executed", 0, 1..) => Some(v.t("各节点清除完毕", "the erasure on every node").to_owned()),
+        _ => one.missing.first().map(|next| v.say(next)),
+    }
 }
 
 fn actions(v: &Visit, one: &Removal) -> Markup {
@@ -123,7 +132,8 @@ fn actions(v: &Visit, one: &Removal) -> Markup {
             (parts::sign_button(v, &to("sign"), v.t("监销签字", "Attest")))
         }
         @if one.execution.is_none() && one.state != "withdrawn" { (parts::button(v, &to("withdraw"), v.t("撤回", "Withdraw"))) }
-        @if one.state == "closed" { (parts::main_button(v, &to("certificate"), v.t("下载移交证明", "Download the certificate"))) }
+        // The certificate is for those who are shown the form.
+        @if one.state == "closed" && one.form.is_some() { (parts::main_button(v, &to("certificate"), v.t("下载移交证明", "Download the certificate"))) }
     }
 }
 
@@ -210,7 +220,7 @@ async fn destroy_copy(v: &Visit) -> Answer {
     let open = copies
         .iter()
         .filter(|copy| copy.ticked.is_none())
-        .filter_map(|copy| Some((copy.copy?.to_string(), v.say(&copy.place))))
+        .filter_map(|copy| Some((copy.copy?.to_string(), v.value("copy.place", &copy.place))))
         .collect();
     Form::new(v.t("登记副本已销毁", "Tick a copy off"), back(v))
         .field(Field::choice("copy", v.t("副本", "Copy"), open))
@@ -243,6 +253,8 @@ async fn certificate(v: &Visit) -> Answer {
 fn facts(v: &Visit, shown: &ShowRemovalResponse) -> Facts {
     let one = shown.removal.clone().unwrap_or_default();
     let form = one.form.unwrap_or_default();
+    let is_erased = one.execution.is_some() && one.disks_pending + one.replicas_pending == 0;
+    let lost = shown.parts.iter().filter(|part| part.state == "lost").count();
     Facts::new()
         .fact(v.t("接收单位", "Receiving organ"), &form.organ)
         .fact(v.t("接收人", "Receiver"), &form.receiver)
@@ -251,6 +263,14 @@ fn facts(v: &Visit, shown: &ShowRemovalResponse) -> Facts {
         .fact(v.t("依据", "Basis"), &form.basis)
         .fact(v.t("执行人", "Executor"), &one.executor)
         .fact(v.t("监销人", "Supervisors"), v.join(one.supervisors))
+        .fact(
+            v.t("清除", "Erased"),
+            if is_erased {
+                super::disposal::erased(v, lost)
+            } else {
+                html! {}
+            },
+        )
 }
 
 /// Items by their ids alone: a name may be a secret too.

@@ -6,7 +6,7 @@ use strongroom_proto::admin::{AddUnitRequest, ListProfilesRequest, ListUnitsRequ
 use strongroom_proto::device::{ListKeepersRequest, NameKeeperRequest};
 use strongroom_proto::organisation::{
     Abolish, ApproveUnitChangeRequest, ListUnitChangesRequest, Merge, PlanUnitChangeRequest, ProposeUnitChangeRequest,
-    Rename, UnitChange, WaitingUnitChange, WithdrawUnitChangeRequest, unit_change,
+    Rename, UnitChange, WaitingUnitChange, WithdrawUnitChangeRequest, moved::What, unit_change,
 };
 use strongroom_types::Role;
 
@@ -196,15 +196,13 @@ async fn propose(v: &Visit, change: UnitChange) -> Answer {
 
 async fn approve(v: &Visit) -> Answer {
     let one = waiting(v).await?;
-    let effects = effects(v, one.change).await?;
     let facts = Facts::new()
+        .fact(v.t("变更", "Change"), told(v, one.change.as_ref()))
+        .fact(v.t("分别转入", "Goes elsewhere"), moved(v, one.change.as_ref()))
         .fact(v.t("依据", "Basis"), &one.basis)
         .fact(v.t("不早于", "Not before"), time::date(one.from_unix_ms));
     let request = ApproveUnitChangeRequest { proposal_record_seq: one.record_seq, ..Default::default() };
-    Signing::new(v.t("批准单位变更", "Approve the change of units"), "/units")
-        .about(html! { (effects) (facts) })
-        .decide(v, request)
-        .await?;
+    Signing::new(v.t("批准单位变更", "Approve the change of units"), "/units").about(facts).decide(v, request).await?;
     v.done("/units")
 }
 
@@ -229,7 +227,7 @@ async fn waiting(v: &Visit) -> Result<WaitingUnitChange, Stop> {
     found.ok_or_else(|| v.mistake(v.t("这项变更已经生效或撤回", "This change has taken effect or was withdrawn")))
 }
 
-/// What a change would move.
+/// What a change would move. The cluster counts this only before the change is proposed.
 async fn effects(v: &Visit, change: Option<UnitChange>) -> Result<Markup, Stop> {
     let what = told(v, change.as_ref());
     let shares = v.ask(PlanUnitChangeRequest { change }).await?.shares;
@@ -258,6 +256,15 @@ fn told(v: &Visit, change: Option<&UnitChange>) -> String {
         }
         None => String::new(),
     }
+}
+
+/// What a split gives to another than the main successor.
+fn moved(v: &Visit, change: Option<&UnitChange>) -> String {
+    let Some(UnitChange { change: Some(unit_change::Change::Split(split)) }) = change else { return String::new() };
+    v.join(split.moved.iter().filter_map(|one| {
+        let (What::CaseId(id) | What::DeviceId(id) | What::PrincipalId(id)) = one.what.as_ref()?;
+        Some(format!("{id} → {}", v.unit(&one.unit_id)))
+    }))
 }
 
 fn ended(v: &Visit, one: &Unit) -> Markup {

@@ -8,7 +8,7 @@ use strongroom_proto::activity::{
     RecordExemptionRequest, RecordInterruptionRequest, Statement,
 };
 use strongroom_proto::search::SearchItemsRequest;
-use strongroom_types::{DeviceId, Role};
+use strongroom_types::{DeviceId, Reason, Role};
 
 use super::{back, form_about, read, to};
 use crate::form::Field;
@@ -101,7 +101,12 @@ pub(super) async fn interruption(v: &Visit) -> Answer {
         kept_by: v.text("keeper"),
         ..Default::default()
     };
-    v.ask(RecordInterruptionRequest { interruption: Some(interruption), ..Default::default() }).await?;
+    let remedy = v.t(
+        "请按条文的要求，在下表中补选说明材料和有关人员",
+        "Complete the form below with the explanation and the people that the article asks for",
+    );
+    let request = RecordInterruptionRequest { interruption: Some(interruption), ..Default::default() };
+    v.ask(request).await.map_err(|stop| matter::advised(stop, Reason::StatementMissing, remedy))?;
     v.done(&back(v))
 }
 
