@@ -54,7 +54,7 @@ pub(crate) fn state(v: &Visit, head: &str, code: &str) -> Markup {
     let tone = match code.as_str() {
         "" => return html! {},
         "closed" | "archived" | "in-force" | "in force" | "complete" | "completed" | "on_time" | "answered"
-        | "taken" | "confirmed" | "store" => Tone::Green,
+        | "taken" | "confirmed" | "store" | "no open gap" => Tone::Green,
         "open" | "standing" | "in_progress" | "person" | "due" | "to come" => Tone::Blue,
         "withdrawn" | "released" | "revoked" | "over" | "void" | "declined" | "divided" | "exempt" | "listed"
         | "disposed" | "fixity_unknown" => Tone::Plain,

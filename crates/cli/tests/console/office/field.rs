@@ -32,6 +32,7 @@ fn activity(world: &World) {
     let unexplained = tab.click("说明原因").refused("cause=battery_low|text=更换电池", "R-000-13");
     let tab = unexplained.lacks("--voice-note").fill(&format!("voice={second}|second=3"));
     tab.says("更换电池").click("补齐标注").fill("label.content=店外经营").lacks("还要办的事");
+    leader.open("/activities").says("没有未说明的间断");
     tab.click("补交说明").fill(&format!("paper={paper}|reported_to=unit-head")).says("补交的说明");
     tab.click("登记环节").fill("name=责令改正").says("责令改正");
 

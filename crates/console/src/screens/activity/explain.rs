@@ -36,7 +36,7 @@ pub(super) fn listed(v: &Visit, report: &ActivityReport) -> Markup {
             two_lines(t!(v, "中断 {length}", "interrupted for {length}"), time::at(v, one.from_unix_ms)),
             two_lines(v.word(Of::Cause, &one.cause), &one.text),
             taken(v, &one.by, one.at_unix_ms, one.record_seq),
-            html! { (voice) (papers(&one.statement_item_id, &one.filed, one.record_seq)) },
+            html! { .stack { (voice) (papers(&one.statement_item_id, &one.filed, one.record_seq)) } },
         ]
     });
     let exemptions = report.exemptions.iter().map(|one| {
@@ -47,7 +47,7 @@ pub(super) fn listed(v: &Visit, report: &ActivityReport) -> Markup {
                 html! { (one.text) " " (one.legal_basis) " " (matter::findings(v, &one.findings)) }
             ),
             taken(v, &one.by, one.at_unix_ms, one.record_seq),
-            papers(&one.work_record_item_id, &one.filed, one.record_seq),
+            html! { .stack { (papers(&one.work_record_item_id, &one.filed, one.record_seq)) } },
         ]
     });
     let table = table(v, "情形|原因|登记|材料", "What|Why|Entered|Papers").rows(interruptions).rows(exemptions);
