@@ -479,6 +479,10 @@ impl RaftCatalog {
             match ask(self.client(voter, &address)?).await {
                 Ok(answer) => return Ok(answer.into_inner()),
                 Err(status) if status::may_retry(&status) => last = status::to_refusal(&status),
+                // A voter that dies in the middle of the call has refused nothing.
+                Err(status) if std::error::Error::source(&status).is_some() => {
+                    last = no_leader(status.message().to_owned());
+                }
                 Err(status) => return Err(status::to_refusal(&status)),
             }
         }
