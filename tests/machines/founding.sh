@@ -136,13 +136,14 @@ restore() {
     cp -r "$town/chen/backup" "$town/stick/"
     at founder strongroom recovery restore cluster/recovery-shares/share-{1,3}.txt --genesis cluster/genesis.cbor --to "$town/stick/kek"
     at n1 chown -R strongroom: "$town/stick"
-    typed n1 "sudo -u strongroom strongroom node load-backup $town/stick/backup --key-encryption-key $town/stick/kek"
     for who in "${nodes[@]}"; do runbook 1 "$who"; done
     runbook 2 n1
     for who in wang chen; do runbook 3 "$who"; done
     for who in "${nodes[@]}"; do runbook 4 "$who"; done
-    await "a healthy cluster" is_healthy
+    await "a cluster that asks for a backup" status_has '^needs attention: no backup[^;]*$'
     runbook 5 chen
+    at chen strongroom backup write backup
+    await "a healthy cluster" is_healthy
     say "restored, by the words of the runbook"
 }
 
@@ -164,7 +165,7 @@ readme() {
 }
 
 runbook() {
-    typed "$2" "$(block docs/operations.md "### All voters are gone" "$1")"
+    typed "$2" "$(block docs/operations.md "### All metadata is gone" "$1")"
     # The file system of a stick knows no owners.
     chmod -R a+rwX "$town/stick"
 }
