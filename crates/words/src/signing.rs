@@ -124,7 +124,7 @@ pub fn told(text: &str) -> Vec<String> {
         }
         "passkey.invite" => tell(format!("you let {} offer a passkey within ten minutes", one("principal"))),
         "passkey.register" => {
-            let check = one("public-key").get(..8).unwrap_or_default();
+            let check = one("public-key").get(..20).unwrap_or_default();
             tell(format!("you give {} the passkey with check code {check}", one("principal")));
             tell("whoever has this passkey logs in and signs in their name".to_owned());
         }

@@ -27,7 +27,7 @@ pub(crate) enum Passkey {
     Register {
         /// Who
         principal: PrincipalId,
-        /// The check code of the passkey: eight characters
+        /// The check code of the passkey: twenty characters
         #[arg(value_name = "CHECK")]
         check: String,
     },
@@ -35,7 +35,7 @@ pub(crate) enum Passkey {
     Revoke {
         /// Who
         principal: PrincipalId,
-        /// The check code of the passkey: eight characters
+        /// The check code of the passkey: twenty characters
         #[arg(value_name = "CHECK")]
         check: String,
         /// Why
@@ -85,7 +85,7 @@ impl Passkey {
                 let listed = client.ask(ListPasskeysRequest { principal_id: or_empty(principal) }).await?.passkeys;
                 let told = |passkey: &wire::Passkey| {
                     let mut told = json::of(passkey);
-                    told["check_code"] = hex::encode(passkey.key_hash.get(..4).unwrap_or_default()).into();
+                    told["check_code"] = hex::encode(passkey.key_hash.get(..10).unwrap_or_default()).into();
                     told
                 };
                 let columns =
@@ -106,7 +106,7 @@ impl Passkey {
 async fn find(client: &Client, person: &PrincipalId, check: &str) -> Result<Bytes, Failure> {
     let check = check.replace([' ', '-'], "").to_lowercase();
     let mut listed = client.ask(ListPasskeysRequest { principal_id: person.to_string() }).await?.passkeys;
-    listed.retain(|passkey| check.len() >= 8 && hex::encode(&passkey.key_hash).starts_with(&check));
+    listed.retain(|passkey| check.len() >= 20 && hex::encode(&passkey.key_hash).starts_with(&check));
     match listed.as_slice() {
         [only] => Ok(only.key_hash.clone()),
         _ => Err(Failure::failed(format!("this check code does not name exactly one passkey of {person}"))

@@ -81,7 +81,7 @@ fn enrolled_in_the_browser(world: &World) -> Visitor {
     );
 
     let form = officer.get("/keys/register?person=legal");
-    officer.submit(&form, "/keys/register", &[("check", "0000 0000")]).says("核对码与本人提交的密钥不符");
+    officer.submit(&form, "/keys/register", &[("check", &check[..9])]).says("核对码与本人提交的密钥不符");
     let (officer, form) = go_elsewhere(world, &officer, &officer.submit(&form, "/keys/register", &[("check", &check)]));
     let keys = officer.sign(&officer.submit(&form, "/keys/register", &[]));
     assert!(!keys.ok().says(&check).says("<script>").html().contains("<script>"));

@@ -23,9 +23,9 @@ routes! {
     Form "/keys/{key}/revoke" [PasskeyRevoke] revoke;
 }
 
-/// The first eight hexadecimal digits of a key's hash, as people read them out.
+/// The first twenty hexadecimal digits of a key's hash, as people read them out. With few, a node could make a key that fits.
 pub(super) fn check_code(key_hash: &[u8]) -> String {
-    key_hash.chunks(2).take(2).map(hex::encode_upper).collect::<Vec<_>>().join(" ")
+    key_hash.chunks(2).take(5).map(hex::encode_upper).collect::<Vec<_>>().join(" ")
 }
 
 async fn list(v: &Visit) -> Answer {
@@ -132,7 +132,7 @@ async fn register(v: &Visit) -> Answer {
         .filled(v)?;
     let (principal_id, check) = (v.text("person"), v.get("check").replace([' ', '-'], "").to_lowercase());
     let mut keys = v.ask(ListPasskeysRequest { principal_id: principal_id.clone() }).await?.passkeys;
-    keys.retain(|key| check.len() >= 8 && hex::encode(&key.key_hash).starts_with(&check));
+    keys.retain(|key| check.len() >= 20 && hex::encode(&key.key_hash).starts_with(&check));
     let [key] = keys.as_slice() else {
         return Err(v.mistake(v.t(
             "核对码与本人提交的密钥不符。请重新核对；仍不一致的，不得登记。",
