@@ -1,7 +1,7 @@
 //! Where a decision may be signed (ADR 0045).
 //!
 //! A passkey shows no text, so a console that lies can show one thing and have another signed. It cannot choose the origin
-//! that the browser writes into the signature. So the two steps that end retention, or give somebody a passkey, are taken
+//! that the browser writes into the signature. So the two steps that end retention, change a profile or give somebody a passkey, are taken
 //! at two consoles; and what would give the same power by one signature is signed with a certificate.
 
 use strongroom_types::{
@@ -16,6 +16,7 @@ use crate::{
         correction::CORRECTIONS,
         hold::{HOLDS, HoldState},
     },
+    organisation::proposal::PROPOSALS,
     registers::{
         access::PRINCIPALS,
         console::{Console, STEPS_THROUGH},
@@ -25,8 +26,14 @@ use crate::{
 };
 
 /// Acts whose console is remembered, because a second step follows.
-const FIRST_STEPS: [Act; 5] =
-    [Act::DisposalApprove, Act::SecretApprove, Act::HoldRelease, Act::CorrectionPropose, Act::PasskeyInvite];
+const FIRST_STEPS: [Act; 6] = [
+    Act::ProfilePropose,
+    Act::DisposalApprove,
+    Act::SecretApprove,
+    Act::HoldRelease,
+    Act::CorrectionPropose,
+    Act::PasskeyInvite,
+];
 
 /// Acts that change the machines, or erase without a disposal.
 const BY_CERTIFICATE: [Act; 6] =
@@ -116,6 +123,7 @@ fn first_step(rows: &dyn Rows, act: Act, subject: &str) -> Result<Option<RecordS
         Act::CorrectionApprove => {
             named(subject, |CorrectionId(id)| CORRECTIONS.read(rows, &newest_first(id)))?.map(|row| row.proposed.seq)
         }
+        Act::ProfileApprove => named(subject, |name| PROPOSALS.read(rows, &name))?.map(|row| row.seq),
         Act::PasskeyRegister => named(subject, |key| PASSKEYS.read(rows, &key))?.map(|row| row.invited),
         Act::HoldRelease => match named(subject, |id| HOLDS.read(rows, &id))?.map(|row| row.state) {
             // No command's time is before the clock's, so a step that has lapsed here has lapsed for the hold too.

@@ -59,8 +59,9 @@ fn profile(world: &World, security: &Visitor, legal: &Visitor) {
     read.says("异议、投诉、上访").click("撤回").fill("reason=再议");
     propose();
     // What was read has been replaced meanwhile.
-    assert_ne!(legal.sign(&read.click("批准").page).status, 200);
-    legal.open(&read.page.path).click("批准").sign();
+    let there = read.click("批准").elsewhere(world);
+    assert_ne!(there.visitor.sign(&there.page).status, 200);
+    there.visitor.open(&read.page.path).click("批准").sign();
     world.let_pass(2);
     wait_for("the new version", || legal.get("/profiles").text().contains("12 个月"));
 }
