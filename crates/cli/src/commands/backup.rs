@@ -138,7 +138,10 @@ fn check(globals: &Globals, path: &Path, keys: Option<(PathBuf, PathBuf)>) -> Re
         output.talk_page(|page| page.tell("every backup is complete"));
         return Ok(());
     };
-    let folder = tempfile::tempdir().map_err(Failure::file("write", &std::env::temp_dir()))?;
+    // The catalogue lies there unencrypted.
+    let private = std::os::unix::fs::PermissionsExt::from_mode(0o700);
+    let folder = tempfile::Builder::new().permissions(private).tempdir();
+    let folder = folder.map_err(Failure::file("write", &std::env::temp_dir()))?;
     let bar = output.bar("", size_bytes(&newest.head));
     let records = source(&backups, newest, &key, &bar)?.unpack(&genesis, NodeId(1), folder.path()).map_err(of_node)?;
     output.talk_page(|page| {
