@@ -77,9 +77,9 @@ impl Health {
         self.doubt(Doubt::Unread(disk), boottime_ms, AVOID_MS);
     }
 
-    /// Whether a place lately failed to say what it has.
-    pub(crate) fn may_have_more(&self, place: &Slot, boottime_ms: i64) -> bool {
-        !self.is_up(place.node, boottime_ms) || self.is_doubted(Doubt::Unread(place.disk), boottime_ms)
+    /// Whether a disk lately failed to say what it has.
+    pub(crate) fn is_unread(&self, disk: DiskId, boottime_ms: i64) -> bool {
+        self.is_doubted(Doubt::Unread(disk), boottime_ms)
     }
 
     /// Notes that `node` answered.

@@ -11,9 +11,9 @@
 //! A shard that nobody can make now waits for repair like every missing one, and the old place is kept until it has answered for it.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     sync::{
-        Arc,
+        Arc, Mutex, PoisonError,
         atomic::{AtomicU64, Ordering},
     },
     time::Duration,
@@ -48,6 +48,11 @@ const UNDER_WAY_MAX: usize = 3 * LANES;
 /// A disk that needs longer than this to store a shard, or to list those of an item, counts as hanging.
 /// The move stops waiting, so that other moves can go on.
 const DISK_DEADLINE: Duration = Duration::from_secs(60);
+/// No move tries such a disk again for this long: each try blocks a worker, and lanes, until the deadline.
+const HUNG_DISK_REST: Duration = Duration::from_secs(300);
+/// A slot moves without the shards that other disks fail to read, if the new place has this many for each of them.
+/// Otherwise one unreadable file would stop the repair of its whole volume.
+const HERE_FOR_EACH_UNREAD: u64 = 9;
 /// Shards that a disk is asked to list at first for an item: what it lists behind the item is read for nothing.
 const LISTED_AT_FIRST: usize = 8;
 
@@ -57,6 +62,8 @@ pub struct Workplace {
     is_busy: Box<Busy>,
     lanes: Semaphore,
     under_way: Semaphore,
+    /// When each disk last missed its deadline.
+    hung: Mutex<BTreeMap<DiskId, Instant>>,
 }
 
 impl Workplace {
@@ -68,7 +75,20 @@ impl Workplace {
             is_busy: Box::new(is_busy),
             lanes: Semaphore::new(LANES),
             under_way: Semaphore::new(UNDER_WAY_MAX),
+            hung: Mutex::default(),
         }
+    }
+
+    /// Waits for a disk until the deadline. Fails at once if the disk missed one lately.
+    async fn wait_for<T>(&self, disk: DiskId, call: impl Future<Output = T>) -> Result<T, MoveError> {
+        let hung = || self.hung.lock().unwrap_or_else(PoisonError::into_inner);
+        if hung().get(&disk).is_some_and(|since| since.elapsed() < HUNG_DISK_REST) {
+            return Err(MoveError::Hangs(disk));
+        }
+        tokio::time::timeout(DISK_DEADLINE, call).await.map_err(|_| {
+            hung().insert(disk, Instant::now());
+            MoveError::Hangs(disk)
+        })
     }
 }
 
@@ -93,7 +113,7 @@ impl Progress {
         self.brought.load(Ordering::Relaxed)
     }
 
-    /// Shards that the newest look could not make.
+    /// Shards that the newest look could not make; at least one if the disk here hangs. Zero again as soon as a shard arrives.
     #[must_use]
     pub fn unmade(&self) -> u64 {
         self.unmade.load(Ordering::Relaxed)
@@ -143,6 +163,8 @@ enum Shard {
     Gone,
     /// Every node that could help answers, and they do not have enough of it.
     Unmade(Asked),
+    /// Every node that could help answers, but a disk of theirs could not be read.
+    Unread(Asked, Refusal),
 }
 
 /// Whether the old place of a slot has answered for a shard.
@@ -164,6 +186,13 @@ struct Lacks {
     here: u64,
 }
 
+impl Lacks {
+    fn add(&mut self, asked: Asked) {
+        self.shards += 1;
+        self.silent += u64::from(asked == Asked::Silent);
+    }
+}
+
 impl Engine {
     /// Works off what has to come to a slot of this volume here, from wherever it stands to its end. Answers whether it is over: it is
     /// not while a shard is missing that an old place may still have. A later look may find it there.
@@ -171,6 +200,14 @@ impl Engine {
     /// # Errors
     /// [`MoveError`]; it may be asked again and goes on.
     pub async fn work_off(&self, at: &Workplace, volume: VolumeId, progress: &Progress) -> Result<bool, MoveError> {
+        let outcome = self.work_off_all(at, volume, progress).await;
+        if matches!(outcome, Err(MoveError::Hangs(_))) {
+            progress.unmade.fetch_max(1, Ordering::Relaxed);
+        }
+        outcome
+    }
+
+    async fn work_off_all(&self, at: &Workplace, volume: VolumeId, progress: &Progress) -> Result<bool, MoveError> {
         let (planned, old) = {
             let rows = self.catalog.read().await?;
             (moves::of_volume(&*rows, volume)?, moves::old_places(&*rows, volume)?)
@@ -245,7 +282,8 @@ impl Engine {
     /// make it.
     async fn bring(&self, at: &Workplace, row: &MoveRow, progress: &Progress) -> Result<Lacks, MoveError> {
         progress.here.store(0, Ordering::Relaxed);
-        let (mut after, mut lacks, mut later, mut unread) = (None, Lacks::default(), None, 0);
+        let (mut after, mut lacks, mut later, mut unanswered) = (None, Lacks::default(), None, 0);
+        let (mut unread, mut why_unread) = (0, None);
         loop {
             let page = self.page(row, after).await?;
             let Page { items, chunks, others } = page;
@@ -253,8 +291,7 @@ impl Engine {
             after = Some(*last);
             let mut here = BTreeSet::new();
             for item in &items {
-                let held = tokio::time::timeout(DISK_DEADLINE, held(at, row, *item)).await;
-                here.extend(held.map_err(|_| MoveError::Hangs(row.to.disk))??);
+                here.extend(at.wait_for(row.to.disk, held(at, row, *item)).await??);
             }
             let is_here = |chunk: &StoredChunk| here.contains(&(chunk.item, chunk.index, chunk.upload_epoch));
             let (there, missing): (Vec<_>, Vec<_>) = chunks.into_iter().partition(is_here);
@@ -271,7 +308,7 @@ impl Engine {
                 let ended = match running.next().await.transpose() {
                     // One that has to wait does not keep the others waiting.
                     Err(MoveError::Later(refusal)) => {
-                        unread += u64::from(refusal.reason == Reason::ShardsMissing);
+                        unanswered += u64::from(refusal.reason == Reason::ShardsMissing);
                         later.get_or_insert(refusal);
                         continue;
                     }
@@ -283,16 +320,20 @@ impl Engine {
                         lacks.here += 1;
                         progress.count(bytes);
                         progress.brought.fetch_add(bytes as u64, Ordering::Relaxed);
+                        progress.unmade.store(0, Ordering::Relaxed);
                     }
                     Some(Shard::Gone) => {}
-                    Some(Shard::Unmade(asked)) => {
-                        lacks.shards += 1;
-                        lacks.silent += u64::from(asked == Asked::Silent);
+                    Some(Shard::Unmade(asked)) => lacks.add(asked),
+                    Some(Shard::Unread(asked, refusal)) => {
+                        lacks.add(asked);
+                        unread += 1;
+                        why_unread = Some(refusal);
                     }
                 }
             }
         }
-        progress.unmade.store(lacks.shards + unread, Ordering::Relaxed);
+        progress.unmade.store(lacks.shards + unanswered, Ordering::Relaxed);
+        let later = later.or_else(|| why_unread.filter(|_| unread * HERE_FOR_EACH_UNREAD > lacks.here));
         later.map_or(Ok(lacks), |refusal| Err(refusal.into()))
     }
 
@@ -332,15 +373,17 @@ impl Engine {
             Err(asked) => match self.rebuild(&chunk, row.slot).await {
                 Ok(shard) => shard,
                 Err(refusal) if refusal.reason == Reason::ShardsMissing && self.all_answer(&others.alive) => {
+                    let is_unread = self.has_unread_disk(&others.alive);
                     // One that was found bad is better than none.
-                    let copied = if is_doubted { self.copied(row, &chunk, others).await } else { Err(asked) };
+                    let copied =
+                        if is_doubted && !is_unread { self.copied(row, &chunk, others).await } else { Err(asked) };
                     match copied {
                         Ok(shard) => shard,
                         Err(asked) => {
                             if row.moved {
                                 self.report(&chunk, row.slot, FaultKind::Missing);
                             }
-                            return Ok(Shard::Unmade(asked));
+                            return Ok(if is_unread { Shard::Unread(asked, refusal) } else { Shard::Unmade(asked) });
                         }
                     }
                 }
@@ -352,7 +395,7 @@ impl Engine {
         let address = ShardAddress { placement_epoch: row.new_epoch(), ..shard.address };
         let bytes = shard.payload.len();
         let put = at.disks.put(PutShard { disk: row.to.disk, address, ..shard });
-        let put = tokio::time::timeout(DISK_DEADLINE, put).await.map_err(|_| MoveError::Hangs(row.to.disk))?;
+        let put = at.wait_for(row.to.disk, put).await?;
         if matches!(put, Err(PutError::Erased { .. })) && self.is_gone(&chunk).await? {
             return Ok(Shard::Gone);
         }
@@ -402,10 +445,16 @@ impl Engine {
         })
     }
 
-    /// Whether the node and the disk of every slot that is not lost answer: more shards will not come.
+    /// Whether the node of every slot that is not lost answers.
     fn all_answer(&self, alive: &[Slot]) -> bool {
         let now = self.system.clock.boottime_ms();
-        !alive.iter().any(|slot| self.health.may_have_more(slot, now))
+        alive.iter().all(|slot| self.health.is_up(slot.node, now))
+    }
+
+    /// Whether a disk of those slots lately failed to say what it has.
+    fn has_unread_disk(&self, alive: &[Slot]) -> bool {
+        let now = self.system.clock.boottime_ms();
+        alive.iter().any(|slot| self.health.is_unread(slot.disk, now))
     }
 
     async fn is_gone(&self, chunk: &StoredChunk) -> Result<bool, MoveError> {

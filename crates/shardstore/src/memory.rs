@@ -10,7 +10,7 @@ use std::{
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use strongroom_types::DiskId;
+use strongroom_types::{ChunkIndex, DiskId};
 use tokio::{sync::watch, time};
 
 use crate::{
@@ -31,6 +31,8 @@ pub enum MemoryFault {
     Failed,
     /// It has failed, and gives no shard either; its node answers.
     Unreadable,
+    /// It cannot read the shards of chunks with this index, as if one file were unreadable; all else works.
+    UnreadableAt(ChunkIndex),
     /// Nothing can be asked of it.
     Unreachable,
     /// Calls are answered this much later.
@@ -121,7 +123,9 @@ impl MemoryShards {
             }
             MemoryFault::Failed | MemoryFault::Unreadable => Err(PutError::DiskFailed { disk: id, why: set_to_fail() }),
             MemoryFault::Unreachable => Err(PutError::Unavailable { why: unreachable() }),
-            MemoryFault::None | MemoryFault::Slow(_) | MemoryFault::Stalled => disk.put(shard, other_content),
+            MemoryFault::None | MemoryFault::UnreadableAt(_) | MemoryFault::Slow(_) | MemoryFault::Stalled => {
+                disk.put(shard, other_content)
+            }
         }
     }
 
@@ -233,9 +237,13 @@ impl ShardStore for MemoryShards {
         match disk.pass().await {
             MemoryFault::Unreachable => Err(GetError::Unavailable { why: unreachable() }),
             MemoryFault::Unreadable => Err(GetError::DiskUnavailable { disk: id, why: set_to_fail() }),
+            MemoryFault::UnreadableAt(index) if index == address.index => {
+                Err(GetError::DiskUnavailable { disk: id, why: set_to_fail() })
+            }
             MemoryFault::None
             | MemoryFault::Full
             | MemoryFault::Failed
+            | MemoryFault::UnreadableAt(_)
             | MemoryFault::Slow(_)
             | MemoryFault::Stalled => disk.get(id, *address),
         }
@@ -278,7 +286,9 @@ impl DiskKeeper for MemoryShards {
                 disk: *id,
                 path: PathBuf::from("memory"),
                 state: match fault {
-                    MemoryFault::None | MemoryFault::Slow(_) | MemoryFault::Stalled => DiskState::InService,
+                    MemoryFault::None | MemoryFault::UnreadableAt(_) | MemoryFault::Slow(_) | MemoryFault::Stalled => {
+                        DiskState::InService
+                    }
                     MemoryFault::Full => DiskState::Full,
                     MemoryFault::Failed | MemoryFault::Unreadable => DiskState::Failed { why: set_to_fail() },
                     MemoryFault::Unreachable => DiskState::Failed { why: unreachable() },
@@ -303,9 +313,11 @@ impl DiskKeeper for MemoryShards {
                 Err(EraseError::DiskFailed { disk: id, why: set_to_fail() })
             }
             MemoryFault::Unreachable => Err(EraseError::Unavailable { why: unreachable() }),
-            MemoryFault::None | MemoryFault::Full | MemoryFault::Slow(_) | MemoryFault::Stalled => {
-                Ok(disk.erase(permit.scopes()))
-            }
+            MemoryFault::None
+            | MemoryFault::Full
+            | MemoryFault::UnreadableAt(_)
+            | MemoryFault::Slow(_)
+            | MemoryFault::Stalled => Ok(disk.erase(permit.scopes())),
         }
     }
 }

@@ -66,7 +66,7 @@ pub(crate) fn header(segments: &Segments, place: Place) -> Result<Record, ReadFa
 fn fault(error: io::Error, segment: u64) -> ReadFault {
     match error.raw_os_error() {
         Some(libc::ENOENT) => ReadFault::Corrupt(Corruption::SegmentMissing { segment }),
-        Some(libc::EIO | libc::ENODATA | libc::EUCLEAN | libc::EILSEQ) => {
+        Some(libc::EIO | libc::ENODATA | libc::EUCLEAN | libc::EBADMSG | libc::EILSEQ) => {
             ReadFault::Corrupt(Corruption::Unreadable { why: error.to_string() })
         }
         Some(_) | None if error.kind() == io::ErrorKind::UnexpectedEof => ReadFault::Corrupt(Corruption::Short),

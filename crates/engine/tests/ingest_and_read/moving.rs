@@ -271,6 +271,61 @@ async fn a_slot_does_not_move_half_empty_while_disks_of_nodes_that_answer_cannot
     assert_whole(&cluster, items[0].0);
 }
 
+/// Each look ended with "later", so the slot never moved and no other slot of its volume was planned.
+#[tokio::test(start_paused = true)]
+async fn one_chunk_that_other_disks_cannot_read_does_not_stop_the_repair_of_its_volume() {
+    let (cluster, items) = stored_with(24).await;
+    set_fault(&cluster, 3, MemoryFault::Unreachable);
+    change(&cluster, 3, MachineChange::LostIn(0)).await;
+    let (planned, engine) = (plan(&cluster).await, cluster.engine_of(FREE));
+    let row = planned.iter().max_by_key(|row| volume(&cluster, row).user_bytes).expect("slots move");
+    let chunks = StoredChunk::all_of(&cluster.catalog.state(), &volume(&cluster, row), items[0].0).expect("reads");
+    let set_both = |fault| [1, 2].map(|node| set_fault(&cluster, node, fault));
+    set_both(MemoryFault::UnreadableAt(chunks[1].index));
+    assert!(!work_off(&cluster, &engine, row).await.expect("gets on"), "the old place may have the one shard");
+    assert!(volume(&cluster, row).slot_on(NodeId(FREE)).is_some());
+    set_both(MemoryFault::None);
+    settle(&cluster).await;
+    assert_whole(&cluster, items[0].0);
+}
+
+/// The mark of a short outage stayed until the end of the next look, and kept the most endangered volumes at one worker.
+#[tokio::test(start_paused = true)]
+async fn a_move_no_longer_counts_as_stalled_once_a_shard_arrives() {
+    let (cluster, _) = stored_with(24).await;
+    set_fault(&cluster, 3, MemoryFault::Unreachable);
+    change(&cluster, 3, MachineChange::LostIn(0)).await;
+    let (planned, engine) = (plan(&cluster).await, cluster.engine_of(FREE));
+    let row = planned.iter().max_by_key(|row| volume(&cluster, row).user_bytes).expect("slots move");
+    let (place, progress) = (workplace(&cluster, FREE), Progress::default());
+    let set_both = |fault| [1, 2].map(|node| set_fault(&cluster, node, fault));
+    set_both(MemoryFault::Unreachable);
+    engine.work_off(&place, row.volume, &progress).await.expect_err("too few answer");
+    assert!(progress.unmade() > 0);
+    cluster.clock.advance(LATER_MS);
+    set_both(MemoryFault::Slow(Duration::from_millis(100)));
+    let working = engine.work_off(&place, row.volume, &progress);
+    tokio::time::timeout(Duration::from_millis(150), working).await.expect_err("broken off");
+    assert_eq!((progress.unmade(), progress.bytes_brought() > 0), (0, true));
+}
+
+/// Every volume for that disk blocked a worker for a minute, again and again.
+#[tokio::test(start_paused = true)]
+async fn a_disk_that_hung_is_left_alone_for_some_minutes_and_its_moves_count_as_stalled() {
+    let (cluster, _) = stored().await;
+    change(&cluster, 3, MachineChange::Drain).await;
+    let (row, engine) = (plan(&cluster).await[0], cluster.engine_of(FREE));
+    let (place, progress) = (workplace(&cluster, FREE), Progress::default());
+    let look = || engine.work_off(&place, row.volume, &progress);
+    set_fault(&cluster, FREE, MemoryFault::Stalled);
+    assert!(matches!(look().await, Err(MoveError::Hangs(_))));
+    let again = tokio::time::timeout(Duration::from_secs(1), look()).await;
+    assert!(matches!(again, Ok(Err(MoveError::Hangs(_)))) && progress.unmade() > 0, "{again:?}");
+    set_fault(&cluster, FREE, MemoryFault::None);
+    tokio::time::sleep(Duration::from_secs(300)).await;
+    assert!(look().await.expect("gets on"));
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_disk_whose_reads_hang_is_drained_out_of_the_others() {
     let (cluster, items) = stored().await;

@@ -131,7 +131,7 @@ pub(super) async fn run(node: Arc<Node>) {
         }
         resting.retain(|_, until| *until > Instant::now());
         let coming = coming(&node);
-        stalled.retain(|volume| coming.contains(volume));
+        stalled.retain(|volume| coming.contains(volume) && node.arrivals.is_stalled(*volume));
         node.arrivals.keep(|volume| worked_at.contains(volume) || coming.contains(volume));
         for volume in in_turn(coming, &stalled) {
             if worked_at.len() < VOLUMES_AT_ONCE && !resting.contains_key(&volume) && worked_at.insert(volume) {
