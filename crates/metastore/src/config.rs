@@ -45,7 +45,7 @@ pub struct MetastoreConfig {
     pub guard_file: PathBuf,
     /// Raft's clocks.
     pub timing: RaftTiming,
-    /// Entries after which a snapshot is written.
+    /// Entries after which a snapshot is written; on some nodes up to 14 % more, so that voters do not all write theirs at once.
     pub snapshot_after: u64,
     /// Entries younger than this are kept in the log although the snapshot holds them, for members that were away.
     pub log_time_kept: Duration,
@@ -84,13 +84,14 @@ impl MetastoreConfig {
     }
 
     pub(crate) fn raft(&self) -> Result<openraft::Config, String> {
+        let later = self.snapshot_after / 50 * (self.node.0 % 8);
         let config = openraft::Config {
             cluster_name: "strongroom".to_owned(),
             heartbeat_interval: millis(self.timing.heartbeat)?,
             election_timeout_min: millis(self.timing.election_min)?,
             election_timeout_max: millis(self.timing.election_max)?,
             max_payload_entries: 64,
-            snapshot_policy: SnapshotPolicy::LogsSinceLast(self.snapshot_after),
+            snapshot_policy: SnapshotPolicy::LogsSinceLast(self.snapshot_after.saturating_add(later)),
             replication_lag_threshold: self.snapshot_after.saturating_mul(2),
             // Purged by `purges`, and by it alone.
             max_in_snapshot_log_to_keep: u64::MAX,

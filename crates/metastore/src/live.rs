@@ -119,6 +119,8 @@ impl Live {
         for (_, column) in &mut columns {
             column.set_disable_auto_compactions(true);
             column.set_write_buffer_size(128 << 20);
+            // All rows end up in the lowest level.
+            column.set_target_file_size_base(64 << 20);
         }
         Self::open_with(path, &options, columns)
     }
@@ -470,6 +472,9 @@ fn column_families() -> [(&'static str, Options); 4] {
         options.set_compression_type(DBCompressionType::Lz4);
         options.set_bottommost_compression_type(DBCompressionType::Zstd);
         options.set_block_based_table_factory(&blocks);
+        // The upper levels are rewritten often. Small tables there keep each sync and each unlink short, and the log waits for both.
+        options.set_target_file_size_base(16 << 20);
+        options.set_target_file_size_multiplier(2);
         options
     };
     [("default", Options::default()), (ROWS, table()), (KEYS, table()), (META, buffered())]

@@ -264,6 +264,8 @@ pub enum ForgetError {
 
 /// A member about which there are doubts is logged this often.
 const DOUBT_LOGGED_EVERY: Duration = Duration::from_secs(60);
+/// An old snapshot that is still on disk after this long is taken to be in use.
+const REMOVAL_PATIENCE: Duration = Duration::from_secs(5);
 
 /// One node's replica. Cheap to clone; the last clone dropped stops it.
 #[derive(Clone)]
@@ -662,8 +664,15 @@ impl Metastore {
         if !Arc::ptr_eq(&compacted.live, &self.view().live) {
             return Err(ForgetError::Replaced);
         }
-        let in_use = core.state.snapshots().has_before(first).map_err(StoreError::from)?;
-        if in_use { Err(ForgetError::SnapshotInUse) } else { Ok(Forgotten { through }) }
+        // An older snapshot that nobody reads may still be in the middle of its removal.
+        let deadline = deadline.min(Instant::now() + REMOVAL_PATIENCE);
+        while core.state.snapshots().has_before(first).map_err(StoreError::from)? {
+            if Instant::now() >= deadline {
+                return Err(ForgetError::SnapshotInUse);
+            }
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+        Ok(Forgotten { through })
     }
 
     /// Waits for a signed snapshot that begins after this call, and gives the number from which on they do.

@@ -20,6 +20,7 @@ use std::{
         Arc, Mutex, OnceLock, PoisonError,
         atomic::{AtomicBool, AtomicU64, Ordering},
     },
+    time::Instant,
 };
 
 use tokio::sync::watch;
@@ -111,12 +112,26 @@ impl SnapshotFolder {
         link_files(&self.path.join(DB_FOLDER), to, &self.manifest)?;
         Ok(durable::sync(to)?)
     }
+
+    /// Removes the folder, with a rest after each file as long as removing it took. Freeing the blocks of a table can hold up
+    /// every sync on the disk for a tenth of a second, and the syncs of the log must get through in between.
+    fn remove(&self) -> Result<(), FileError> {
+        // First, so that what a crash leaves does not pass for a snapshot.
+        let files = self.manifest.files.iter().map(|file| self.file(&file.name));
+        for file in [self.path.join(MANIFEST_FILE)].into_iter().chain(files) {
+            let began = Instant::now();
+            // What fails here fails again below, and is reported then.
+            let _ = fs::remove_file(file);
+            std::thread::sleep(began.elapsed());
+        }
+        durable::remove_folder(&self.path)
+    }
 }
 
 impl Drop for SnapshotFolder {
     fn drop(&mut self) {
         if self.obsolete.load(Ordering::Acquire)
-            && let Err(error) = durable::remove_folder(&self.path)
+            && let Err(error) = self.remove()
         {
             tracing::warn!(%error, "an old snapshot stays until the next start");
         }
@@ -145,9 +160,9 @@ impl Kept {
             self.signed = Some(Arc::clone(snapshot));
         }
         for each in before.iter().flatten().chain([snapshot]) {
-            if ![&self.newest, &self.signed].into_iter().flatten().any(|kept| Arc::ptr_eq(kept, each)) {
-                each.obsolete.store(true, Ordering::Release);
-            }
+            // One that was replaced while it waited for its signatures may be kept after all.
+            let is_kept = [&self.newest, &self.signed].into_iter().flatten().any(|kept| Arc::ptr_eq(kept, each));
+            each.obsolete.store(!is_kept, Ordering::Release);
         }
         before
     }
@@ -516,5 +531,17 @@ mod tests {
         assert!(path.exists());
         drop(before);
         assert!(!path.exists());
+    }
+
+    /// It stayed marked for removal, and went when the node stopped.
+    #[test]
+    fn a_snapshot_that_is_signed_after_another_of_the_same_entry_came_is_kept() {
+        let folder = tempfile::tempdir().unwrap();
+        let open = || Snapshots::open(&folder.path().join("snapshots")).unwrap();
+        let (snapshots, live) = (open(), Live::open(&folder.path().join("state")).unwrap());
+        let [first, second] = [(); 2].map(|()| snapshots.build(&live).unwrap());
+        snapshots.sign(&first, vec![1]).unwrap();
+        drop((first, second, snapshots));
+        assert!(open().signed().is_some());
     }
 }
