@@ -224,11 +224,13 @@ impl Which {
 fn without_place(output: Output, volumes: u64) -> String {
     match output.lang {
         Lang::En => format!(
-            "Careful: there is no place for slots of {volumes} volumes. They stay where they are until there is another node in the same \
-             district, and the node cannot be removed before."
+            "Careful: there is no place for slots of {volumes} volumes. A place is a node that answers, has no slot of that volume, \
+             is in a district where the promise is kept, and has a disk with room for the slot and an eighth more. \
+             Until there is one the slots stay where they are, and their node cannot be removed."
         ),
         Lang::Zh => format!(
-            "请注意：{volumes} 个卷的槽位没有可去之处，须在同一机房区域增加节点后方可迁出；在此之前该节点不能移除。"
+            "请注意：{volumes} 个卷的槽位没有可去之处，接收节点须能应答、未存放同一卷的槽位、所在机房区域符合存储等级的承诺，\
+             且有一块磁盘的可用空间比槽位大八分之一。在此之前槽位留在原处，其节点不能移除。"
         ),
     }
 }
@@ -320,6 +322,9 @@ async fn repair(globals: &Globals, client: &Client) -> Result<(), Failure> {
         ];
         page.things(&json["moves"], &columns);
         page.things(&json["away"], &["node", "disk", "away.state=state", "since", "lost at=lost"]);
+        if repair.stuck_volumes > 0 {
+            page.line(without_place(globals.output(), repair.stuck_volumes));
+        }
     })
 }
 
