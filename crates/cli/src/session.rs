@@ -231,7 +231,7 @@ impl Globals {
                 // If the answer cannot be read, the person has not agreed.
                 let heard = io::stdin().read_line(&mut word).is_ok();
                 match word.trim() {
-                    "y" | "Y" | "是" if heard => return Ok(()),
+                    "y" | "Y" | "yes" | "是" if heard => return Ok(()),
                     "t" | "T" if heard => text.lines().for_each(tell),
                     _ => break,
                 }
@@ -249,7 +249,7 @@ impl Globals {
         let mut word = String::new();
         let heard = io::stdin().read_line(&mut word).is_ok();
         match word.trim() {
-            "y" | "Y" | "是" if heard => Ok(()),
+            "y" | "Y" | "yes" | "是" if heard => Ok(()),
             _ => Err(Failure::failed("nothing was done").hint("say y where you are asked, or --yes")),
         }
     }
