@@ -350,8 +350,9 @@ fn the_leader_is_replaced_while_another_voter_is_away_and_may_go_when_that_is_se
     let_pass(&cluster, "1");
 }
 
-#[test]
-fn a_change_of_voters_that_was_broken_off_is_finished_by_whoever_leads() {
+/// A cluster in the middle of a change of voters, with its leader, the voter that is away and the one that is replaced.
+/// None if the change ended before it could be broken off.
+fn change_broken_off() -> Option<(Cluster, [String; 3])> {
     let (cluster, leader, others) = one_voter_away();
     let [away, old] = &others[..] else { panic!("three voters") };
     let status = cluster.json(&["dev", "status", "--dir", &cluster.dir()]);
@@ -363,14 +364,17 @@ fn a_change_of_voters_that_was_broken_off_is_finished_by_whoever_leads() {
     let context = cluster.file("context.toml");
     wait_for("a change without an end", || cluster.succeed(&context, &[&["cluster", "status"]]) == [false]);
     // Without a majority it is also where the change was through before the new node was killed.
-    for name in [&leader, old] {
-        let is_through = log_of(&cluster, name).contains("the voters of the group have changed");
-        assert!(!is_through, "the change had ended before it could be broken off: nothing was tested");
-    }
+    let is_through = |name: &&String| log_of(&cluster, name).contains("the voters of the group have changed");
+    (![&leader, old].iter().any(is_through)).then(|| (cluster, [leader.clone(), away.clone(), old.clone()]))
+}
 
+#[test]
+fn a_change_of_voters_that_was_broken_off_is_finished_by_whoever_leads() {
+    let broken_off = (0..4).find_map(|_| change_broken_off());
+    let (cluster, [leader, away, old]) = broken_off.expect("in four tries the change is broken off once");
     cluster.on("kill", &[&leader]);
-    cluster.on("start", &[&leader, away, NEW]);
-    wait_for("the end of the change", || is_settled(&cluster) && role(&cluster, old) == "learner");
+    cluster.on("start", &[&leader, &away, NEW]);
+    wait_for("the end of the change", || is_settled(&cluster) && role(&cluster, &old) == "learner");
 }
 
 #[test]
