@@ -70,7 +70,15 @@ set -e
 # Keys and footage stay, whatever becomes of the package.
 if [ "$1" = remove ] && [ -d /run/systemd/system ]; then systemctl stop strongroom.service strongroom-console.service || true; fi
 PRERM
-chmod 755 "$tree/DEBIAN/postinst" "$tree/DEBIAN/prerm"
+cat > "$tree/DEBIAN/postrm" <<'POSTRM'
+#!/bin/sh
+set -e
+if [ "$1" = purge ]; then
+    rm -f /etc/systemd/system/multi-user.target.wants/strongroom.service /etc/systemd/system/multi-user.target.wants/strongroom-console.service
+fi
+if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
+POSTRM
+chmod 755 "$tree/DEBIAN/postinst" "$tree/DEBIAN/prerm" "$tree/DEBIAN/postrm"
 
 mkdir -p "$out"
 dpkg-deb --build --root-owner-group "$tree" "$out/strongroom_${version}_${architecture}.deb"
