@@ -16,13 +16,17 @@ use strongroom_testkit::{Cluster, Shape, bytes};
 use tempfile::TempDir;
 use tokio::{task::JoinSet, time::sleep};
 
-use crate::{Scale, client, cluster, one_worker, say, stages::Stages, sums, sys};
+use crate::{
+    Scale, client, cluster, one_worker, say,
+    stages::{Stages, together},
+    sums, sys,
+};
 
 const MIB: f64 = (1 << 20) as f64;
 /// Stations that send at once, each through a node of its own that is never lost.
 const STATIONS: usize = 4;
-/// Room for metadata and for the paced ingest.
-const SPARE_BYTES: u64 = 3 << 30;
+/// Room for metadata and for the paced ingests.
+const SPARE_BYTES: u64 = 5 << 30;
 const LOOK_PERIOD: Duration = Duration::from_millis(250);
 /// Without progress for this long, the run ends.
 const PATIENCE: Duration = Duration::from_secs(90);
@@ -33,6 +37,8 @@ const LEFT_S_MIN: f64 = 5.0;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Repair {
     alone: Alone,
+    /// Of [`together::rebuild_mib_s`]: the better of one run before the repairs and one after them.
+    together_mib_s: f64,
     ingest_max: Ingested,
     paced: Ingested,
     paced_beside: Ingested,
@@ -77,6 +83,8 @@ impl Repair {
             ("repair_ceiling_of_cpu_mib_s", by_cpu),
             ("repair_ceiling_of_disk_mib_s", by_disk),
             ("repair_percent_of_ceiling", 100.0 * mib / seconds / by_cpu.min(by_disk)),
+            ("repair_stages_together_mib_s", self.together_mib_s),
+            ("repair_percent_of_stages_together", 100.0 * mib / seconds / self.together_mib_s),
             ("repair_idle_percent", idle),
             ("repair_waiting_for_disk_percent", waiting),
             ("repair_stolen_percent", stolen),
@@ -95,8 +103,11 @@ impl Repair {
 pub(crate) fn measure(binary: &Path, scale: Scale, node_mib: u32) -> Result<Repair> {
     ensure!(binary.is_file(), "{} is not there: build strongroom-cli first", binary.display());
     let node_bytes = u64::from(node_mib) << 20;
-    let (needed, free) =
-        (6 * node_bytes + SPARE_BYTES, strongroom_shardstore::space(&std::env::temp_dir())?.available_bytes);
+    // A disk takes a slot only with an eighth more room than that needs, above its reserve.
+    let (needed, free) = (
+        6 * node_bytes + node_bytes / 4 + SPARE_BYTES,
+        strongroom_shardstore::space(&std::env::temp_dir())?.available_bytes,
+    );
     ensure!(
         needed <= free,
         "{} MiB are needed and {} are free: lower --node-mib, or set TMPDIR",
@@ -107,7 +118,8 @@ pub(crate) fn measure(binary: &Path, scale: Scale, node_mib: u32) -> Result<Repa
     let cluster = Cluster::up(binary, Shape::default());
     let capacity_bytes = node_bytes * 3 / 2 + SPARE_BYTES;
     set_capacity(&cluster, &["n1", "n2", "n3", "n4", "n5", "n6"], capacity_bytes)?;
-    one_worker()?.block_on(async {
+    let together_mib_s = together::rebuild_mib_s(scale)?;
+    let repair = one_worker()?.block_on(async {
         let context = Context::load(&cluster.file("context.toml"))?;
         let ops = Client::connect(&context, Some("ops"))?;
         let stations = Stations::new(context, scale.pick(64, 16))?;
@@ -131,8 +143,12 @@ pub(crate) fn measure(binary: &Path, scale: Scale, node_mib: u32) -> Result<Repa
 
         replace(&cluster, "n7", capacity_bytes).await?;
         let (paced_beside, rebuilt_beside_mib_s) = rebuild_beside(&ops, &stations, gap).await?;
-        Ok(Repair { alone, ingest_max, paced, paced_beside, rebuilt_beside_mib_s })
-    })
+        anyhow::Ok(Repair { alone, together_mib_s, ingest_max, paced, paced_beside, rebuilt_beside_mib_s })
+    })?;
+    drop(cluster);
+    let after = together::rebuild_mib_s(scale)?;
+    say(&format!("repair: its stages together made {together_mib_s:.0} MiB/s before, and {after:.0} after"));
+    Ok(Repair { together_mib_s: together_mib_s.max(after), ..repair })
 }
 
 /// Without a capacity, a disk keeps a twentieth of the whole file system free, which may be more than the run leaves.

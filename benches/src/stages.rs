@@ -6,6 +6,7 @@
 
 mod codec;
 mod disk;
+pub(crate) mod together;
 mod transport;
 
 use std::time::Duration;

@@ -74,7 +74,7 @@ fn shards_without(sealed: &[SealedChunk], lost: &[usize]) -> Vec<Vec<Option<Byte
     sealed.iter().map(|chunk| with_gaps(chunk, scheme())).collect()
 }
 
-const fn position(index: u64) -> ChunkPosition {
+pub(super) const fn position(index: u64) -> ChunkPosition {
     ChunkPosition { item: ItemId::new([3; 16]), upload_epoch: UploadEpoch(1), index: ChunkIndex(index) }
 }
 

@@ -17,8 +17,8 @@ use tokio::task::JoinSet;
 use super::{Stages, median, per_gib};
 use crate::{Scale, one_worker, sys};
 
-const DISK: DiskId = DiskId::new([1; 16]);
-const SHARD_BYTES: usize = 1 << 20;
+pub(super) const DISK: DiskId = DiskId::new([1; 16]);
+pub(super) const SHARD_BYTES: usize = 1 << 20;
 const AT_ONCE: usize = 16;
 
 pub(super) fn measure(scale: Scale, stages: &mut Stages) -> Result<()> {
@@ -44,7 +44,7 @@ pub(super) fn measure(scale: Scale, stages: &mut Stages) -> Result<()> {
     Ok(())
 }
 
-fn open(path: std::path::PathBuf) -> Result<LocalShards> {
+pub(super) fn open(path: std::path::PathBuf) -> Result<LocalShards> {
     let marker = DiskMarker {
         format_version: DiskMarker::FORMAT_VERSION,
         cluster: ClusterId::new([2; 16]),
@@ -78,23 +78,26 @@ async fn put(store: Arc<LocalShards>, index: usize) {
     // As from a network buffer: not aligned to anything.
     static SOURCE: [u8; SHARD_BYTES + 4096] = [0x5a; SHARD_BYTES + 4096];
     let start = index % 4000 + 1;
-    let shard = PutShard {
+    store.put(shard(index, Bytes::from_static(&SOURCE[start..start + SHARD_BYTES]))).await.expect("stored");
+}
+
+pub(super) fn shard(index: usize, payload: Bytes) -> PutShard {
+    PutShard {
         disk: DISK,
         address: address(index),
         chunk: ChunkDigest::new([4; 32]),
         tag: [5; 16],
         sealed_bytes: 4 << 20,
-        payload: Bytes::from_static(&SOURCE[start..start + SHARD_BYTES]),
+        payload,
         payload_crc32c: None,
-    };
-    store.put(shard).await.expect("stored");
+    }
 }
 
 async fn read_back(store: Arc<LocalShards>, index: usize) {
     assert_eq!(store.get(DISK, &address(index)).await.expect("found").payload().len(), SHARD_BYTES);
 }
 
-fn address(index: usize) -> ShardAddress {
+pub(super) fn address(index: usize) -> ShardAddress {
     ShardAddress {
         item: ItemId::new([6; 16]),
         index: ChunkIndex(index as u64),

@@ -1,0 +1,94 @@
+//! The stages of a repair at 4+2, all at once in one process, with no TLS records, protocol or metadata around them.
+//!
+//! The sum of the stages assumes that each is as fast beside the others as it is alone. That fails where processors share a core or
+//! a host, or the disk is emulated. This measures what the machine really gives.
+
+use std::io::{Read, Write};
+use std::net::{TcpListener, TcpStream};
+use std::thread;
+use std::time::Instant;
+
+use anyhow::Result;
+use bytes::{Bytes, BytesMut};
+use strongroom_codec::{
+    erasure,
+    seal::{self, GcmTag, ItemKey},
+};
+use strongroom_shardstore::{LocalShards, ShardStore, crc32c};
+use strongroom_types::ShardIndex;
+use tokio::runtime::Runtime;
+
+use super::{
+    codec::position,
+    disk::{self, DISK, SHARD_BYTES},
+};
+use crate::{Scale, one_worker, scheme};
+
+/// Pairs of a sender and a receiver: enough to keep the processors busy while some wait for the disk.
+const LANES: usize = 16;
+/// Shards that are stored first, and read in turn.
+const STORED: usize = 128;
+
+/// MiB of shards that are made in a second. It needs about a GiB in the temporary folder.
+pub(crate) fn rebuild_mib_s(scale: Scale) -> Result<f64> {
+    let (folder, runtime) = (tempfile::tempdir()?, one_worker()?);
+    let store = disk::open(folder.path().join("disk"))?;
+    for index in 0..STORED {
+        runtime.block_on(store.put(disk::shard(index, vec![1; SHARD_BYTES].into())))?;
+    }
+    let bench = Bench { store, runtime, key: ItemKey::from_bytes([7; 32]), each: scale.pick(64, 2) };
+    let (listener, start) = (TcpListener::bind("127.0.0.1:0")?, Instant::now());
+    thread::scope(|scope| {
+        let (bench, mut running) = (&bench, Vec::new());
+        for lane in 0..LANES {
+            let (sending, (receiving, _)) = (TcpStream::connect(listener.local_addr()?)?, listener.accept()?);
+            running.push(scope.spawn(move || bench.send(lane, sending)));
+            running.push(scope.spawn(move || bench.rebuild(lane, receiving)));
+        }
+        running.into_iter().try_for_each(|half| half.join().expect("no stage panics"))
+    })?;
+    let mib_s = (LANES * bench.each) as f64 / start.elapsed().as_secs_f64();
+    bench.runtime.block_on(bench.store.shutdown());
+    Ok(mib_s)
+}
+
+struct Bench {
+    store: LocalShards,
+    runtime: Runtime,
+    key: ItemKey,
+    /// Shards that each lane makes.
+    each: usize,
+}
+
+impl Bench {
+    /// Reads shards, encrypts and sends them. Sealing also hashes each with BLAKE3, as the receiver would.
+    fn send(&self, lane: usize, mut socket: TcpStream) -> Result<()> {
+        for number in 0..self.each * scheme().data() {
+            let address = disk::address((lane * STORED / LANES + number) % STORED);
+            let (_, payload) = self.runtime.block_on(self.store.get(DISK, &address))?.into_parts();
+            let sealed = seal::seal(&self.key, position(0), payload.into());
+            socket.write_all(sealed.tag.as_bytes())?;
+            socket.write_all(&sealed.bytes)?;
+        }
+        Ok(())
+    }
+
+    /// Receives, decrypts and checks four shards, calculates a fifth, and stores it.
+    fn rebuild(&self, lane: usize, mut socket: TcpStream) -> Result<()> {
+        let mut shards: Vec<Option<Bytes>> = vec![None; scheme().total()];
+        for number in 0..self.each {
+            for shard in &mut shards[..scheme().data()] {
+                let mut sealed = shard.take().map_or_else(|| BytesMut::zeroed(SHARD_BYTES), BytesMut::from);
+                let mut tag = [0; 16];
+                socket.read_exact(&mut tag)?;
+                socket.read_exact(&mut sealed)?;
+                let opened = seal::open(&self.key, position(0), SHARD_BYTES, sealed, &GcmTag::new(tag))?;
+                std::hint::black_box(crc32c(&opened));
+                *shard = Some(opened);
+            }
+            let made = erasure::reconstruct_shard(scheme(), &shards, ShardIndex(5))?;
+            self.runtime.block_on(self.store.put(disk::shard(STORED + lane * self.each + number, made)))?;
+        }
+        Ok(())
+    }
+}
