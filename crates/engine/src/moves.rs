@@ -164,7 +164,7 @@ enum Shard {
     /// Every node that could help answers, and they do not have enough of it.
     Unmade(Asked),
     /// Every node that could help answers, but a disk of theirs could not be read.
-    Unread(Asked, Refusal),
+    Unread(Refusal),
 }
 
 /// Whether the old place of a slot has answered for a shard.
@@ -180,7 +180,7 @@ enum Asked {
 #[derive(Clone, Copy, Default)]
 struct Lacks {
     shards: u64,
-    /// Those of them that the old place may still have.
+    /// Those of them that the old place may still have, or that can be made once a disk is readable again.
     silent: u64,
     /// Shards that the new place has.
     here: u64,
@@ -324,8 +324,9 @@ impl Engine {
                     }
                     Some(Shard::Gone) => {}
                     Some(Shard::Unmade(asked)) => lacks.add(asked),
-                    Some(Shard::Unread(asked, refusal)) => {
-                        lacks.add(asked);
+                    Some(Shard::Unread(refusal)) => {
+                        // Like a silent old place, it keeps the move from ending: the next look asks again.
+                        lacks.add(Asked::Silent);
                         unread += 1;
                         why_unread = Some(refusal);
                     }
@@ -374,16 +375,19 @@ impl Engine {
                 Ok(shard) => shard,
                 Err(refusal) if refusal.reason == Reason::ShardsMissing && self.all_answer(&others.alive) => {
                     let is_unread = self.has_unread_disk(&others.alive);
-                    // One that was found bad is better than none.
-                    let copied =
-                        if is_doubted && !is_unread { self.copied(row, &chunk, others).await } else { Err(asked) };
+                    // One that was found bad is better than none. After the move, it is only the new place that is doubted.
+                    let copied = if is_doubted && (row.moved || !is_unread) {
+                        self.copied(row, &chunk, others).await
+                    } else {
+                        Err(asked)
+                    };
                     match copied {
                         Ok(shard) => shard,
                         Err(asked) => {
                             if row.moved {
                                 self.report(&chunk, row.slot, FaultKind::Missing);
                             }
-                            return Ok(if is_unread { Shard::Unread(asked, refusal) } else { Shard::Unmade(asked) });
+                            return Ok(if is_unread { Shard::Unread(refusal) } else { Shard::Unmade(asked) });
                         }
                     }
                 }

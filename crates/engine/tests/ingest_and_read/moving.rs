@@ -271,20 +271,43 @@ async fn a_slot_does_not_move_half_empty_while_disks_of_nodes_that_answer_cannot
     assert_whole(&cluster, items[0].0);
 }
 
-/// Each look ended with "later", so the slot never moved and no other slot of its volume was planned.
-#[tokio::test(start_paused = true)]
-async fn one_chunk_that_other_disks_cannot_read_does_not_stop_the_repair_of_its_volume() {
+/// Node 3 is lost, and nodes 1 and 2 cannot read their shards of one chunk of the volume that is to move.
+async fn with_one_unreadable_chunk() -> (Cluster, Vec<(ItemId, Vec<u8>)>, MoveRow) {
     let (cluster, items) = stored_with(24).await;
     set_fault(&cluster, 3, MemoryFault::Unreachable);
     change(&cluster, 3, MachineChange::LostIn(0)).await;
-    let (planned, engine) = (plan(&cluster).await, cluster.engine_of(FREE));
-    let row = planned.iter().max_by_key(|row| volume(&cluster, row).user_bytes).expect("slots move");
-    let chunks = StoredChunk::all_of(&cluster.catalog.state(), &volume(&cluster, row), items[0].0).expect("reads");
-    let set_both = |fault| [1, 2].map(|node| set_fault(&cluster, node, fault));
-    set_both(MemoryFault::UnreadableAt(chunks[1].index));
-    assert!(!work_off(&cluster, &engine, row).await.expect("gets on"), "the old place may have the one shard");
-    assert!(volume(&cluster, row).slot_on(NodeId(FREE)).is_some());
-    set_both(MemoryFault::None);
+    let row = plan(&cluster).await.into_iter().max_by_key(|row| volume(&cluster, row).user_bytes).expect("slots move");
+    let chunks = StoredChunk::all_of(&cluster.catalog.state(), &volume(&cluster, &row), items[0].0).expect("reads");
+    for node in [1, 2] {
+        set_fault(&cluster, node, MemoryFault::UnreadableAt(chunks[1].index));
+    }
+    (cluster, items, row)
+}
+
+/// Each look ended with "later", so the slot never moved and no other slot of its volume was planned.
+#[tokio::test(start_paused = true)]
+async fn a_slot_moves_without_one_unreadable_chunk_and_gets_it_when_the_old_place_returns() {
+    let (cluster, items, row) = with_one_unreadable_chunk().await;
+    let engine = cluster.engine_of(FREE);
+    assert!(!work_off(&cluster, &engine, &row).await.expect("gets on"), "the old place may have the one shard");
+    assert!(volume(&cluster, &row).slot_on(NodeId(FREE)).is_some());
+    engine.report_faults().await.expect("the catalog answers");
+    set_fault(&cluster, 3, MemoryFault::None);
+    cluster.clock.advance(LATER_MS);
+    assert!(work_off(&cluster, &engine, &row).await.expect("gets on"));
+    assert_read(&cluster, &items).await;
+}
+
+/// The queue of bad shards is short, so only the move itself remembers all that is missing.
+#[tokio::test(start_paused = true)]
+async fn a_move_does_not_end_while_disks_cannot_be_read_although_the_old_place_has_nothing() {
+    let (cluster, items, row) = with_one_unreadable_chunk().await;
+    cluster.disks[2].wipe(disk(3));
+    set_fault(&cluster, 3, MemoryFault::None);
+    assert!(!work_off(&cluster, &cluster.engine_of(FREE), &row).await.expect("gets on"));
+    for node in [1, 2] {
+        set_fault(&cluster, node, MemoryFault::None);
+    }
     settle(&cluster).await;
     assert_whole(&cluster, items[0].0);
 }
