@@ -84,7 +84,7 @@ impl Repair {
             ("repair_ceiling_of_disk_mib_s", by_disk),
             ("repair_percent_of_ceiling", 100.0 * mib / seconds / by_cpu.min(by_disk)),
             ("repair_stages_together_mib_s", self.together_mib_s),
-            ("repair_percent_of_stages_together", 100.0 * mib / seconds / self.together_mib_s),
+            ("repair_percent_of_stages_together", 100.0 * mib / seconds / self.together_mib_s * sources / 4.0),
             ("repair_idle_percent", idle),
             ("repair_waiting_for_disk_percent", waiting),
             ("repair_stolen_percent", stolen),

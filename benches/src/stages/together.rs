@@ -32,11 +32,12 @@ const STORED: usize = 128;
 /// MiB of shards that are made in a second. It needs about a GiB in the temporary folder.
 pub(crate) fn rebuild_mib_s(scale: Scale) -> Result<f64> {
     let (folder, runtime) = (tempfile::tempdir()?, one_worker()?);
-    let store = disk::open(folder.path().join("disk"))?;
+    // Two stores, as on two nodes: reads of a file wait for the writes that extend it.
+    let (source, target) = (disk::open(folder.path().join("source"))?, disk::open(folder.path().join("target"))?);
     for index in 0..STORED {
-        runtime.block_on(store.put(disk::shard(index, vec![1; SHARD_BYTES].into())))?;
+        runtime.block_on(source.put(disk::shard(index, vec![1; SHARD_BYTES].into())))?;
     }
-    let bench = Bench { store, runtime, key: ItemKey::from_bytes([7; 32]), each: scale.pick(64, 2) };
+    let bench = Bench { source, target, runtime, key: ItemKey::from_bytes([7; 32]), each: scale.pick(64, 2) };
     let (listener, start) = (TcpListener::bind("127.0.0.1:0")?, Instant::now());
     thread::scope(|scope| {
         let (bench, mut running) = (&bench, Vec::new());
@@ -48,12 +49,15 @@ pub(crate) fn rebuild_mib_s(scale: Scale) -> Result<f64> {
         running.into_iter().try_for_each(|half| half.join().expect("no stage panics"))
     })?;
     let mib_s = (LANES * bench.each) as f64 / start.elapsed().as_secs_f64();
-    bench.runtime.block_on(bench.store.shutdown());
+    for store in [&bench.source, &bench.target] {
+        bench.runtime.block_on(store.shutdown());
+    }
     Ok(mib_s)
 }
 
 struct Bench {
-    store: LocalShards,
+    source: LocalShards,
+    target: LocalShards,
     runtime: Runtime,
     key: ItemKey,
     /// Shards that each lane makes.
@@ -65,7 +69,7 @@ impl Bench {
     fn send(&self, lane: usize, mut socket: TcpStream) -> Result<()> {
         for number in 0..self.each * scheme().data() {
             let address = disk::address((lane * STORED / LANES + number) % STORED);
-            let (_, payload) = self.runtime.block_on(self.store.get(DISK, &address))?.into_parts();
+            let (_, payload) = self.runtime.block_on(self.source.get(DISK, &address))?.into_parts();
             let sealed = seal::seal(&self.key, position(0), payload.into());
             socket.write_all(sealed.tag.as_bytes())?;
             socket.write_all(&sealed.bytes)?;
@@ -87,7 +91,7 @@ impl Bench {
                 *shard = Some(opened);
             }
             let made = erasure::reconstruct_shard(scheme(), &shards, ShardIndex(5))?;
-            self.runtime.block_on(self.store.put(disk::shard(STORED + lane * self.each + number, made)))?;
+            self.runtime.block_on(self.target.put(disk::shard(lane * self.each + number, made)))?;
         }
         Ok(())
     }
