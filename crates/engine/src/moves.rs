@@ -48,9 +48,9 @@ const UNDER_WAY_MAX: usize = 3 * LANES;
 /// A disk that needs longer than this to store a shard, or to list those of an item, counts as hanging.
 /// The move stops waiting, so that other moves can go on.
 const DISK_DEADLINE: Duration = Duration::from_secs(60);
-/// No move tries such a disk again for this long: each try blocks a worker, and lanes, until the deadline.
+/// After a disk has hung, moves leave it alone for this long. Each try would block a worker until the deadline.
 const HUNG_DISK_REST: Duration = Duration::from_secs(300);
-/// A slot moves without the shards that other disks fail to read, if the new place has this many for each of them.
+/// A slot may move although some shards cannot be made because of read errors, if those are at most one in ten.
 /// Otherwise one unreadable file would stop the repair of its whole volume.
 const HERE_FOR_EACH_UNREAD: u64 = 9;
 /// Shards that a disk is asked to list at first for an item: what it lists behind the item is read for nothing.
@@ -375,7 +375,8 @@ impl Engine {
                 Ok(shard) => shard,
                 Err(refusal) if refusal.reason == Reason::ShardsMissing && self.all_answer(&others.alive) => {
                     let is_unread = self.has_unread_disk(&others.alive);
-                    // One that was found bad is better than none. After the move, it is only the new place that is doubted.
+                    // A shard that was reported bad is better than none, unless a good one may still be made.
+                    // After the move, such a report is about the new place, so the old place is always asked.
                     let copied = if is_doubted && (row.moved || !is_unread) {
                         self.copied(row, &chunk, others).await
                     } else {

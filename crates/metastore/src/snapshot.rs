@@ -113,10 +113,10 @@ impl SnapshotFolder {
         Ok(durable::sync(to)?)
     }
 
-    /// Removes the folder, with a rest after each file as long as removing it took. Freeing the blocks of a table can hold up
-    /// every sync on the disk for a tenth of a second, and the syncs of the log must get through in between.
+    /// Removes the folder file by file. After each file the thread sleeps for as long as the removal took.
+    /// Freeing a large file can delay every sync on the disk by 100 ms; the pauses let the log sync in between.
     fn remove(&self) -> Result<(), FileError> {
-        // First, so that what a crash leaves does not pass for a snapshot.
+        // The manifest goes first, so that a half-removed folder is not mistaken for a snapshot.
         let files = self.manifest.files.iter().map(|file| self.file(&file.name));
         for file in [self.path.join(MANIFEST_FILE)].into_iter().chain(files) {
             let began = Instant::now();
@@ -533,7 +533,7 @@ mod tests {
         assert!(!path.exists());
     }
 
-    /// It stayed marked for removal, and went when the node stopped.
+    /// Such a snapshot stayed marked for removal, and was deleted when the node stopped.
     #[test]
     fn a_snapshot_that_is_signed_after_another_of_the_same_entry_came_is_kept() {
         let folder = tempfile::tempdir().unwrap();

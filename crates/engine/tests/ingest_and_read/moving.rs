@@ -312,7 +312,7 @@ async fn a_move_does_not_end_while_disks_cannot_be_read_although_the_old_place_h
     assert_whole(&cluster, items[0].0);
 }
 
-/// The mark of a short outage stayed until the end of the next look, and kept the most endangered volumes at one worker.
+/// After a short outage, the most endangered volumes still counted as stalled and had to share one worker.
 #[tokio::test(start_paused = true)]
 async fn a_move_no_longer_counts_as_stalled_once_a_shard_arrives() {
     let (cluster, _) = stored_with(24).await;
