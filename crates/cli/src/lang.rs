@@ -1,5 +1,5 @@
 //! The command line in two languages: its help, its mistakes of usage, and the Chinese words that may be typed for codes.
-//! What it shares with the console is in [`strongroom_words`].
+//! What it shares with the console is in [`strongroom_i18n`].
 
 mod help;
 mod typed;
@@ -10,8 +10,8 @@ mod sources;
 #[cfg(test)]
 mod tests;
 
-use strongroom_words::chinese;
-pub(crate) use strongroom_words::{Lang, agency};
+use strongroom_i18n::chinese;
+pub(crate) use strongroom_i18n::{Lang, agency};
 
 pub(crate) use help::in_chinese;
 pub(crate) use typed::{in_codes, office, put};

@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use clap::Args;
 use strongroom_client::{Client, ClientSettings, Confirm, Context, MetNodes};
+use strongroom_i18n::signing;
 use strongroom_proto::admin::{AgencyWords, ListWordsRequest};
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_types::{ItemId, Reason, Refusal};
-use strongroom_words::signing;
 
 use crate::commands::RENEW_BEFORE_MS;
 use crate::failure::Failure;

@@ -11,7 +11,7 @@ use maud::{Markup, Render, html};
 use strongroom_proto::catalog::Item;
 
 pub(crate) use chain::{Progress, Step, chain};
-pub(crate) use strongroom_words::is_unseen;
+pub(crate) use strongroom_i18n::is_unseen;
 pub(crate) use table::{Facts, Table, cells};
 
 use crate::visit::Visit;

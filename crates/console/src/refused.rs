@@ -3,9 +3,9 @@
 use http::{Method, StatusCode};
 use maud::{Markup, html};
 use strongroom_client::ClientError;
+use strongroom_i18n::Lang;
 use strongroom_proto::identity::Person;
 use strongroom_types::{ErrorKind, Reason, Refusal, Role};
-use strongroom_words::Lang;
 
 use crate::parts::{self, time};
 use crate::reply::{Answer, Page, Reply, Stop};

@@ -218,7 +218,7 @@ async fn known(sessions: &Sessions, client: &Client) -> Result<Arc<Known>, Clien
     let units = client.ask(ListUnitsRequest {}).await?.units;
     let known = Arc::new(Known { units, agencies: client.ask(ListWordsRequest {}).await?.agencies });
     let first = Arc::clone(&known);
-    strongroom_words::agency::learn_by(move || first.agencies.clone());
+    strongroom_i18n::agency::learn_by(move || first.agencies.clone());
     sessions.lock().known = Some((Instant::now(), Arc::clone(&known)));
     Ok(known)
 }

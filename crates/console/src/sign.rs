@@ -6,9 +6,9 @@ use bytes::Bytes;
 use http::StatusCode;
 use maud::{Markup, Render, html};
 use strongroom_client::{Agreed, Signable};
+use strongroom_i18n::signing;
 use strongroom_proto::identity::{Assertion, Console};
 use strongroom_types::{Assent, IdempotencyKey, ItemId, UnixMillis};
-use strongroom_words::signing;
 
 use crate::guard::{self, Site};
 use crate::parts;

@@ -12,11 +12,11 @@ use maud::{Markup, html};
 use strongroom_client::Client;
 use strongroom_custody::base::act::Act;
 use strongroom_custody::rulebook::profile::Profile;
+use strongroom_i18n::Lang;
 use strongroom_proto::admin::ShowProfileRequest;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_proto::rpc::{Call, Paged};
 use strongroom_types::{ItemId, Refusal, UnixMillis};
-use strongroom_words::Lang;
 
 use crate::form::Form;
 use crate::parts::time::DAY_MS;

@@ -2,9 +2,9 @@
 //! so a missing one does not compile. What the cluster says is translated by the tables that the command line uses.
 
 use strongroom_custody::rulebook::words::Of;
+use strongroom_i18n::Lang;
 use strongroom_proto::admin::Word;
 use strongroom_types::UnixMillis;
-use strongroom_words::Lang;
 
 use crate::form::Choices;
 use crate::parts::time;
@@ -14,8 +14,8 @@ use crate::visit::Visit;
 macro_rules! t {
     ($visit:expr, $zh:literal, $en:literal $(, $value:expr)* $(,)?) => {
         match $visit.lang {
-            strongroom_words::Lang::Zh => format!($zh $(, $value)*),
-            strongroom_words::Lang::En => format!($en $(, $value)*),
+            strongroom_i18n::Lang::Zh => format!($zh $(, $value)*),
+            strongroom_i18n::Lang::En => format!($en $(, $value)*),
         }
     };
 }

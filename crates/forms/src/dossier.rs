@@ -3,13 +3,13 @@
 use serde::{Deserialize, Serialize};
 use strongroom_client::Client;
 use strongroom_custody::rulebook::{profile::acts::RequestAct, words::Of};
+use strongroom_i18n::chinese;
 use strongroom_proto::{
     convert,
     report::ListUsesRequest,
     request::{Act, Approval, Request, ShowRequestRequest},
 };
 use strongroom_types::{ItemId, Reason, Refusal, RequestId};
-use strongroom_words::chinese;
 
 use crate::{
     Facts, Form, FormError, Kind, Values,

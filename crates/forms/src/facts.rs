@@ -170,7 +170,7 @@ fn with_each_officer(form: &Form) -> Vec<String> {
 
 /// With a mark in place of each character that hides text or turns it round.
 fn visible(text: &str) -> String {
-    let shown = |letter| if strongroom_words::is_unseen(letter) { char::REPLACEMENT_CHARACTER } else { letter };
+    let shown = |letter| if strongroom_i18n::is_unseen(letter) { char::REPLACEMENT_CHARACTER } else { letter };
     let lines = text.split(['\n', '\r', '\x0c']).map(str::trim).filter(|line| !line.is_empty());
     lines.collect::<Vec<_>>().join("\n").chars().map(shown).collect()
 }

@@ -15,13 +15,13 @@ use strongroom_custody::rulebook::{
     profile::Profile,
     words::{self, Of, Word},
 };
+use strongroom_i18n::chinese;
 use strongroom_proto::{
     admin::{ListUnitsRequest, ShowProfileRequest, Unit},
     convert,
     rpc::{Call, Paged},
 };
 use strongroom_types::{Reason, Refusal, RequestId, UnixMillis};
-use strongroom_words::chinese;
 
 use crate::{
     Dossier, Facts, FormError, Kind, Source,

@@ -24,7 +24,7 @@ const FLOORS: [(&str, Floor); 21] = [
     ("strongroom-topology", Floor::At(1)),
     ("strongroom-shardstore", Floor::At(2)),
     ("strongroom-package", Floor::At(2)),
-    ("strongroom-words", Floor::At(2)),
+    ("strongroom-i18n", Floor::At(2)),
     ("strongroom-engine", Floor::At(3)),
     ("strongroom-net", Floor::At(3)),
     ("strongroom-metastore", Floor::At(4)),

@@ -6,8 +6,8 @@ use std::ffi::OsString;
 use clap::CommandFactory as _;
 use strongroom_custody::base::record::Fact;
 use strongroom_custody::rulebook::{profile::Profile, words};
+use strongroom_i18n::WORDS;
 use strongroom_proto::admin::{AgencyWords, Word};
-use strongroom_words::WORDS;
 
 use super::sources::Literal;
 use super::*;
@@ -107,7 +107,7 @@ const SPEAKING: [&str; 15] = [
     "node",
     "metastore",
     "ledger",
-    "words",
+    "i18n",
     "cli",
 ];
 /// Of these also what their error types say.
@@ -119,7 +119,7 @@ fn is_message(name: &str, literal: &Literal) -> bool {
     let is_talk = ["expect", "tracing", "debug!", "info!", "warn!", "error!", "assert"].into_iter().any(is_in);
     let is_told = is_in("Refusal::")
         || (ERRORS_SHOWN.contains(&name) && literal.within.iter().any(|within| within == "error"))
-        || (["cli", "words"].contains(&name) && ["Failure::", "Self::failed", "hint", "tell"].into_iter().any(is_in));
+        || (["cli", "i18n"].contains(&name) && ["Failure::", "Self::failed", "hint", "tell"].into_iter().any(is_in));
     let is_statement =
         ["let message =", "let remedy =", "let hint ="].iter().any(|start| literal.before.contains(start));
     // Commands that people are to type are the same in both languages.
@@ -319,7 +319,7 @@ fn every_fact_of_a_record_has_its_chinese_name() {
     let is_told =
         |fact: &Fact| is_chinese(&Lang::Zh.name("facts", fact.name())) || NAMES_OF_SUMS.contains(&fact.name());
     let missing: Vec<_> = Fact::ALL.into_iter().filter(|fact| !is_told(fact)).map(Fact::name).collect();
-    assert!(missing.is_empty(), "the crate `words` has no word for {missing:?}");
+    assert!(missing.is_empty(), "the crate `i18n` has no word for {missing:?}");
 }
 
 /// Digests are called what they are called everywhere.

@@ -265,7 +265,7 @@ const fn english(kind: Kind) -> &'static str {
 
 #[cfg(test)]
 mod tests {
-    use strongroom_words::Lang;
+    use strongroom_i18n::Lang;
 
     use super::*;
 

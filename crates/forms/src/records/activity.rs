@@ -1,11 +1,11 @@
 //! The interruptions or the exemptions of an activity.
 
+use strongroom_i18n::chinese;
 use strongroom_proto::{
     activity::{Activity, Exemption, Interruption, ShowActivityRequest, Statement},
     convert,
 };
 use strongroom_types::Refusal;
-use strongroom_words::chinese;
 
 use super::{Reader, length};
 use crate::{

@@ -1,12 +1,12 @@
 //! The register of a device: all its entries, or its faults.
 
+use strongroom_i18n::chinese;
 use strongroom_proto::{
     convert,
     device::{DeviceEntry, ListEntriesRequest, ListKeepersRequest, ShowDeviceRequest},
     search::SearchItemsRequest,
 };
 use strongroom_types::UnixMillis;
-use strongroom_words::chinese;
 
 use super::{About, Reader};
 use crate::{

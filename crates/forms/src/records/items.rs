@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use strongroom_custody::rulebook::words::Of;
+use strongroom_i18n::chinese;
 use strongroom_proto::{
     activity::{ActivityReport, ShowActivityRequest},
     admin::{Device, ListDevicesRequest},
@@ -13,7 +14,6 @@ use strongroom_proto::{
     search::{Hit, SearchItemsRequest},
 };
 use strongroom_types::DeviceId;
-use strongroom_words::chinese;
 
 use super::{About, Reader, activity, length};
 use crate::{

@@ -1,12 +1,12 @@
 //! A batch of disposal, and a hold that forbids one.
 
+use strongroom_i18n::chinese;
 use strongroom_proto::{
     catalog::{Item, ShowItemRequest},
     convert,
     disposal::{Disposal, DisposalPart, DisposalState, ShowDisposalRequest, Step},
     hold::{Hold, HoldState, Query, ShowHoldRequest},
 };
-use strongroom_words::chinese;
 
 use super::{About, Reader};
 use crate::{

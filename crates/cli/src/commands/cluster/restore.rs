@@ -7,6 +7,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::base::context::Signature;
+use strongroom_i18n::signing;
 use strongroom_net::{
     pki::OwnKey,
     sealed::{self, ReceiverKey},
@@ -17,7 +18,6 @@ use strongroom_node::{
     offline::{self, Planning, Survey, Wanted},
 };
 use strongroom_types::NodeId;
-use strongroom_words::signing;
 use zeroize::Zeroizing;
 
 use crate::clock;
