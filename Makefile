@@ -16,7 +16,7 @@ help: ## this menu
 
 demo: ## the whole story on this machine, told as it goes
 	@scripts/bootstrap.sh --demo
-	cargo build $(CARGO_FLAGS) --package strongroom-cli
+	cargo build $(CARGO_FLAGS) --package strongroom
 	"$(CARGO_TARGET_DIR)/release/strongroom" demo
 
 test: ## everything that a change must pass
@@ -53,7 +53,7 @@ crashes: build ## a voter or a station ends at every write and sync, docs/fault-
 	"$(CARGO_TARGET_DIR)/release/crash-points" "$(CARGO_TARGET_DIR)/release/strongroom" --seed $(SEED) $(ARGS)
 
 build: bootstrap ## the binary, in $CARGO_TARGET_DIR/release/strongroom
-	cargo build $(CARGO_FLAGS) --package strongroom-cli
+	cargo build $(CARGO_FLAGS) --package strongroom
 
 deb: build ## a Debian package, in $CARGO_TARGET_DIR/deb
 	deploy/deb.sh "$(CARGO_TARGET_DIR)/release/strongroom" "$(CARGO_TARGET_DIR)/deb"

@@ -60,7 +60,7 @@ if ! has ccache; then missing+=(ccache); fi
 if ! has_libclang; then missing+=(libclang-dev); fi
 if [ "$purpose" = test ] && ! python3 -c 'import ensurepip, venv' 2>/dev/null; then missing+=(python3-venv); fi
 
-# The checker of accessibility; crates/cli/tests/console/chromium.rs names the same file.
+# The checker of accessibility; crates/strongroom/tests/cluster/console/chromium.rs names the same file.
 axe_version=4.14.1
 axe_sha256=e6b0ce02b84d892e2e33e403485e7f3d6c29e2be6df65daf44d89ba564139745
 axe=$HOME/.cache/strongroom/axe-core-$axe_version.js

@@ -38,7 +38,7 @@ pub(crate) type Figures = Vec<(&'static str, f64)>;
 
 /// Makes `count` items, unless `kept` has them, and measures.
 pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Path>) -> Result<Figures> {
-    ensure!(binary.is_file(), "{} is not there: build strongroom-cli first", binary.display());
+    ensure!(binary.is_file(), "{} is not there: run `make build` first", binary.display());
     let count = count.max(1).next_multiple_of(agency::ITEMS_PER_CASE);
     let passing = tempfile::tempdir()?;
     let cluster = up(binary, scale, count, kept.unwrap_or_else(|| passing.path()))?;

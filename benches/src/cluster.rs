@@ -136,7 +136,7 @@ struct Bench {
 
 impl Bench {
     fn up(binary: &Path) -> Result<Self> {
-        ensure!(binary.is_file(), "{} is not there: build strongroom-cli first", binary.display());
+        ensure!(binary.is_file(), "{} is not there: run `make build` first", binary.display());
         say("e2e: six nodes come up");
         Ok(Self { cluster: Cluster::up(binary, Shape::default()), files: memory_folder()? })
     }

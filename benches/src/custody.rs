@@ -56,7 +56,7 @@ pub(crate) struct Custody {
 
 /// Brings a cluster up, fills its catalogue, measures, and takes it down.
 pub(crate) fn measure(binary: &Path, scale: Scale) -> Result<Custody> {
-    ensure!(binary.is_file(), "{} is not there: build strongroom-cli first", binary.display());
+    ensure!(binary.is_file(), "{} is not there: run `make build` first", binary.display());
     let (count, case_count, explained) = scale.pick((1_000_000, 100_000, 2000), (20_000, 2000, 200));
     say("custody: six nodes come up");
     let cluster = Cluster::up(binary, Shape::default());

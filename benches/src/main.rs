@@ -18,7 +18,7 @@ mod sums;
 mod sys;
 
 // The client that is measured allocates and copies as the command line does.
-#[path = "../../crates/cli/src/memory.rs"]
+#[path = "../../crates/strongroom/src/memory.rs"]
 mod memory;
 
 use std::path::{Path, PathBuf};

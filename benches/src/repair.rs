@@ -101,7 +101,7 @@ impl Repair {
 
 /// Brings a cluster up, stores `node_mib` on each node, measures, and takes it down.
 pub(crate) fn measure(binary: &Path, scale: Scale, node_mib: u32) -> Result<Repair> {
-    ensure!(binary.is_file(), "{} is not there: build strongroom-cli first", binary.display());
+    ensure!(binary.is_file(), "{} is not there: run `make build` first", binary.display());
     let node_bytes = u64::from(node_mib) << 20;
     // A disk takes a slot only with an eighth more room than that needs, above its reserve.
     let (needed, free) = (

@@ -1,4 +1,4 @@
-//! Filling and printing, with the real typesetter. `cli/tests/leaving/forms.rs` fills every form from a cluster.
+//! Filling and printing, with the real typesetter. `strongroom/tests/cluster/leaving/forms.rs` fills every form from a cluster.
 
 use std::{fs, process::Command, time::Duration};
 

@@ -15,7 +15,7 @@ enum Floor {
 }
 
 /// The table of ARCHITECTURE.md.
-const FLOORS: [(&str, Floor); 21] = [
+const FLOORS: &[(&str, Floor)] = &[
     ("strongroom-types", Floor::At(0)),
     ("strongroom-proto", Floor::At(1)),
     ("strongroom-codec", Floor::At(1)),
@@ -34,6 +34,7 @@ const FLOORS: [(&str, Floor); 21] = [
     ("strongroom-console", Floor::At(6)),
     ("strongroom-node", Floor::At(6)),
     ("strongroom-cli", Floor::At(7)),
+    ("strongroom", Floor::At(8)),
     ("strongroom-testkit", Floor::Side),
     ("strongroom-benches", Floor::Side),
     ("xtask", Floor::Side),

@@ -1,0 +1,384 @@
+//! Most voters of a real cluster are lost, or all of them, and it begins anew (semantics C3). The commands are those of
+//! `docs/operations.md`, word for word: they are read from the page, and run on every machine that the page names.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output, Stdio};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use serde_json::{Value, json};
+use strongroom_testkit::{Cluster, Shape, bytes, damage};
+
+use crate::BINARY;
+
+const PAGE: &str = include_str!("../../../../docs/operations.md");
+const PATIENCE: Duration = Duration::from_secs(120);
+const LOOK_PERIOD: Duration = Duration::from_millis(300);
+
+/// One step of a runbook: where it is to be done, and the commands.
+struct Step {
+    place: String,
+    commands: String,
+}
+
+/// The steps under a heading of the page.
+fn steps(heading: &str) -> Vec<Step> {
+    let start = PAGE.find(&format!("### {heading}\n")).expect("the heading is on the page");
+    let section = &PAGE[start + 4..];
+    let section = &section[..section.find("\n#").unwrap_or(section.len())];
+    let mut steps = Vec::new();
+    let mut place = String::new();
+    let mut lines = section.lines();
+    while let Some(line) = lines.next() {
+        if let Some(bold) = line.strip_prefix("**") {
+            place = bold.split("**").next().unwrap_or_default().trim_end_matches([':', '.']).to_owned();
+        } else if line == "```sh" {
+            let commands = lines.by_ref().take_while(|line| *line != "```").collect::<Vec<_>>().join("\n");
+            steps.push(Step { place: place.clone(), commands });
+        }
+    }
+    steps
+}
+
+/// The machines of a cluster, each with a shell in which `systemctl`, `sudo` and `hostname` are its own.
+struct Machines<'a> {
+    cluster: &'a Cluster,
+    stick: PathBuf,
+    programs: PathBuf,
+}
+
+impl<'a> Machines<'a> {
+    fn of(cluster: &'a Cluster) -> Self {
+        let (stick, programs) = (cluster.path("stick"), cluster.path("programs"));
+        fs::create_dir_all(&stick).expect("a folder");
+        fs::create_dir_all(&programs).expect("a folder");
+        let program = |name: &str, text: &str| {
+            let path = programs.join(name);
+            fs::write(&path, format!("#!/bin/sh\n{text}\n")).expect("writes");
+            fs::set_permissions(&path, fs::Permissions::from_mode(0o755)).expect("executable");
+        };
+        program("sudo", "[ \"$1\" = -u ] && shift 2\nexec \"$@\"");
+        program("hostname", "echo \"$MACHINE\"");
+        let binary = BINARY;
+        program("strongroom", &format!("exec {binary} \"$@\""));
+        // As systemd does it: the command returns, and the node goes on.
+        program(
+            "systemctl",
+            &format!(
+                "case $1 in\n stop) exec {binary} dev stop \"$MACHINE\" --dir \"$CLUSTER\" ;;\n start) cd \"$STRONGROOM_HOME\"\n \
+                 NO_COLOR=1 setsid {binary} node run --config \"$STRONGROOM_HOME/node.toml\" >>node.log 2>&1 </dev/null &\n \
+                 echo $! >pid ;;\nesac"
+            ),
+        );
+        Self { cluster, stick, programs }
+    }
+
+    /// A shell on a machine, or at a person's desk.
+    fn shell(&self, machine: &str, commands: &str) -> Command {
+        let path = format!("{}:{}", self.programs.display(), std::env::var("PATH").expect("a path"));
+        let mut shell = Command::new("sh");
+        shell.args(["-eu", "-c", commands]).env("PATH", path).env("LANG", "C");
+        shell.env("STICK", &self.stick).env("MACHINE", machine).env("CLUSTER", self.cluster.dir());
+        shell.env("STRONGROOM_HOME", self.cluster.file(&format!("nodes/{machine}")));
+        shell.env("STRONGROOM_CONTEXT", self.cluster.file("context.toml"));
+        shell
+    }
+
+    fn run(&self, machine: &str, commands: &str) -> Output {
+        self.shell(machine, commands).output().expect("a shell")
+    }
+
+    fn done(&self, machine: &str, commands: &str) {
+        let ran = self.run(machine, commands);
+        assert!(ran.status.success(), "{commands} on {machine}: {}", text(&ran.stderr));
+    }
+
+    /// Somebody who has one identity, as everybody has at their own desk.
+    fn at_desk(&self, person: &str, commands: &str) {
+        let whole = fs::read_to_string(self.cluster.file("context.toml")).expect("reads");
+        let (head, _) = whole.split_once("[identities.").expect("identities");
+        let desk = self.cluster.path(&format!("desk-of-{person}"));
+        fs::create_dir_all(&desk).expect("a folder");
+        let folder = self.cluster.dir();
+        let head =
+            head.replace("\"pki/", &format!("\"{folder}/pki/")).replace("\"policy.", &format!("\"{folder}/policy."));
+        let context = desk.join("context.toml");
+        let own = format!("{folder}/identities/{person}");
+        let own = format!("[identities.{person}]\ncertificate = \"{own}.pem\"\nkey = \"{own}.key\"\n");
+        fs::write(&context, format!("default-identity = \"{person}\"\n{head}{own}")).expect("writes");
+        let ran = self.shell("desk", commands).env("STRONGROOM_CONTEXT", &context).output().expect("a shell");
+        assert!(ran.status.success(), "{commands} as {person}: {}", text(&ran.stderr));
+    }
+
+    /// The command is killed again and again, each time a little later; then it is said again.
+    fn done_after_kills(&self, machine: &str, command: &str) {
+        for wait_ms in [1, 4, 10, 20, 35, 60, 100, 160] {
+            let mut shell = self.shell(machine, &format!("exec {command}"));
+            let mut running = shell.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("a shell");
+            thread::sleep(Duration::from_millis(wait_ms));
+            let _ = running.kill();
+            running.wait().expect("its end");
+        }
+        self.done(machine, command);
+    }
+}
+
+fn text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).into_owned()
+}
+
+#[track_caller]
+fn wait_for(what: &str, is_so: impl Fn() -> bool) {
+    let start = Instant::now();
+    while !is_so() {
+        assert!(start.elapsed() < PATIENCE, "{what} did not come about");
+        thread::sleep(LOOK_PERIOD);
+    }
+}
+
+/// What `cluster status` says of a cluster that may just begin; nothing where no node answers yet.
+fn status(cluster: &Cluster) -> Option<Value> {
+    let ran = cluster.command(&["cluster", "status", "--output", "json"]).output().expect("runs");
+    serde_json::from_slice(&ran.stdout).ok().filter(|_| ran.status.success())
+}
+
+fn roles(cluster: &Cluster) -> BTreeMap<String, String> {
+    let nodes = status(cluster).map(|status| status["nodes"].clone()).unwrap_or_default();
+    let nodes = nodes.as_array().cloned().unwrap_or_default();
+    let word = |node: &Value, name: &str| node[name].as_str().unwrap_or_default().to_owned();
+    nodes.iter().map(|node| (word(node, "name"), word(node, "raft_role"))).collect()
+}
+
+fn voters(cluster: &Cluster) -> Vec<String> {
+    let votes = |role: &String| ["leader", "voter"].contains(&role.as_str());
+    roles(cluster).into_iter().filter(|(_, role)| votes(role)).map(|(name, _)| name).collect()
+}
+
+/// Plays a runbook: `left` are the machines that are left, the first of them a voter where there is one.
+fn play(machines: &Machines<'_>, heading: &str, left: &[&str]) {
+    for Step { place, commands } in steps(heading) {
+        match place.as_str() {
+            "1. On every machine that is left" => left.iter().for_each(|machine| machines.done(machine, &commands)),
+            "2. On the voter that is left" | "2. On any machine that is left" => {
+                let ran = machines.run(left[0], &commands);
+                let said = text(&ran.stderr);
+                // The page says what to do then.
+                if let Some((before, _)) = said.split_once(" has newer metadata") {
+                    let newest = before.rsplit(' ').next().expect("a node").to_owned();
+                    machines.done(&newest, &commands);
+                } else {
+                    assert!(ran.status.success(), "{said}");
+                }
+            }
+            "3. Two people, each where their key is" => {
+                machines.at_desk("ops", &commands);
+                let early = machines.run(left[0], "strongroom node restore \"$STICK/restore.order\"");
+                assert!(
+                    text(&early.stderr).contains("two people sign it"),
+                    "one is not enough: {}",
+                    text(&early.stderr)
+                );
+                machines.at_desk("security", &commands);
+            }
+            "4. On every machine that is left" => {
+                // The machine of the plan starts last: the others must not bring the old group back meanwhile.
+                for machine in left[1..].iter().chain(&left[..1]) {
+                    let (restore, start) = commands.split_once('\n').expect("two commands");
+                    machines.done_after_kills(machine, restore);
+                    machines.done(machine, start);
+                }
+            }
+            "5. Anybody" => {
+                wait_for("an answer", || machines.run("desk", &commands).status.success());
+            }
+            "6. On a machine that comes back later" => {}
+            "6. Two operators or security officers" => {
+                let strays = || machines.cluster.json(&["cluster", "strays"]);
+                wait_for("a search of all disks", || strays()["waiting_nodes"] == json!([]));
+                for person in ["ops", "security"] {
+                    assert_ne!(strays()["slots"], json!([]), "before {person} has signed");
+                    machines.at_desk(person, &commands);
+                }
+                assert_eq!(strays()["slots"], json!([]));
+            }
+            other => panic!("the page has a step that this test does not know: {other}"),
+        }
+    }
+}
+
+/// Footage from before can be copied out, receipts verify, and uploads go on.
+fn check_whole(cluster: &Cluster, before: &(PathBuf, Value), content: &[u8]) {
+    let (file, item) = before;
+    cluster.done(&["verify", &file.display().to_string()]);
+    let copied = cluster.copy_out(item["item"].as_str().expect("an id"), "copied");
+    assert_eq!(fs::read(copied).expect("reads"), content);
+    let (after, _) = cluster.ingest_bytes("after", &bytes(5_000_000, 9));
+    cluster.done(&["verify", &after.display().to_string()]);
+    let policy = cluster.file("policy.tlog-policy").display().to_string();
+    cluster.done(&["verify", &after.display().to_string(), "--policy", &policy]);
+}
+
+#[test]
+fn c3_all_voters_but_one_are_gone_and_one_comes_back() {
+    let cluster = Cluster::up(BINARY, Shape::default());
+    let content = bytes(9_000_000, 1);
+    let before = cluster.ingest_bytes("before", &content);
+    cluster.on("kill", &["n2", "n3"]);
+    let machines = Machines::of(&cluster);
+    let left = ["n1", "n4", "n5", "n6"];
+    play(&machines, "All voters but one are gone", &left);
+
+    wait_for("three new voters", || voters(&cluster).len() == 3);
+    let now = voters(&cluster);
+    assert!(now.contains(&"n1".to_owned()) && !now.contains(&"n2".to_owned()), "{now:?}");
+    check_whole(&cluster, &before, &content);
+
+    // A former voter comes back with what it had then: it ends by itself, and says why.
+    let (_, commands) = steps("All voters but one are gone")
+        .into_iter()
+        .find(|step| step.place.starts_with("6."))
+        .map(|step| (step.place, step.commands))
+        .expect("the page says it");
+    machines.done("n2", "systemctl start strongroom");
+    let log = |node: &str| fs::read_to_string(cluster.file(&format!("nodes/{node}/node.log"))).expect("a log");
+    wait_for("its end", || log("n2").contains("the cluster began anew without the vote of n2"));
+    machines.done("n2", &commands);
+    wait_for("a learner", || roles(&cluster).get("n2").is_some_and(|role| role == "learner"));
+    assert_eq!(voters(&cluster), now);
+    let kept = fs::read_dir(cluster.file("nodes/n2/data")).expect("a folder");
+    let is_kept = |name: &str| name.starts_with("meta-before-");
+    assert!(kept.flatten().any(|entry| entry.file_name().to_str().is_some_and(is_kept)), "nothing is deleted");
+
+    // The disk with the metadata of another one has died, and the guard still knows what it had promised.
+    fs::remove_dir_all(cluster.file("nodes/n3/data/meta")).expect("removes");
+    machines.done("n3", &commands);
+    wait_for("another learner", || roles(&cluster).get("n3").is_some_and(|role| role == "learner"));
+}
+
+#[test]
+fn c3_all_voters_are_gone() {
+    let shape = Shape { nodes: 7, scheme: "2+3", ..Shape::default() };
+    let cluster = Cluster::up(BINARY, shape);
+    let content = bytes(9_000_000, 1);
+    let before = cluster.ingest_bytes("before", &content);
+    let machines = Machines::of(&cluster);
+    // The key from the safe; everything else of these machines has burnt.
+    fs::copy(cluster.file("nodes/n1/keys/kek"), machines.stick.join("kek")).expect("copies");
+    cluster.on("kill", &["n1", "n2", "n3"]);
+    for lost in ["n1", "n2", "n3"] {
+        remove(&cluster.file(&format!("nodes/{lost}")));
+    }
+    let left = ["n4", "n5", "n6", "n7"];
+    play(&machines, "All voters are gone", &left);
+    wait_for("three new voters", || voters(&cluster).len() == 3);
+    assert!(voters(&cluster).iter().all(|voter| left.contains(&voter.as_str())));
+    check_whole(&cluster, &before, &content);
+}
+
+/// After the backup, footage comes in and a node is drained. Then the metadata of every machine is gone.
+#[test]
+fn c3_all_metadata_is_gone_and_a_backup_brings_it_back() {
+    let cluster = Cluster::up(BINARY, Shape { scheme: "2+2", ..Shape::default() });
+    let (content, machines) = (bytes(9_000_000, 1), Machines::of(&cluster));
+    let before = cluster.ingest_bytes("before", &content);
+    let item = before.1["item"].as_str().expect("an id");
+    machines.done_after_kills("desk", "strongroom backup write \"$STICK/backup\"");
+    let (later_file, later) = cluster.ingest_bytes("later", &bytes(5_000_000, 2));
+    let drained = holders(&cluster, item).into_iter().max().expect("a node");
+    cluster.done(&["cluster", "drain", &drained, "--reason", "a test"]);
+    wait_for("its release", || !holders(&cluster, item).contains(&drained));
+
+    let all = ["n1", "n2", "n3", "n4", "n5", "n6"];
+    lose_metadata(&machines, &all);
+    let said = cluster.refused(1, &["dev", "start", "n1", "--dir", &cluster.dir()]);
+    assert!(said.contains("delete nothing yet") && said.contains("node load-backup"), "{said}");
+    play(&machines, "All metadata is gone", &all);
+    wait_for("three new voters", || voters(&cluster).len() == 3);
+    check_whole(&cluster, &before, &content);
+
+    // The station still has what came later, and its receipt. The shards of it stay until two people decide.
+    let receipt = || fs::read(later["receipt"].as_str().expect("a path")).expect("a receipt");
+    let (old, again) = (receipt(), cluster.ingest(&later_file));
+    assert_eq!((&again["already_ingested"], &again["lost_as"]), (&json!(false), &later["item"]));
+    assert!(text(&receipt()).contains(again["item"].as_str().expect("an id")));
+    let mut files = fs::read_dir(later_file.with_file_name(".")).expect("a folder").flatten().map(|entry| entry.path());
+    let kept = files.find(|file| file.extension().is_some_and(|ending| ending == "lost")).expect("the old receipt");
+    assert_eq!(fs::read(kept).expect("reads"), old);
+    assert_eq!(cluster.ingest(&before.0)["item"], item);
+    assert_eq!(cluster.json(&["cluster", "strays"])["items"], json!([later["item"]]));
+    let stray_shards = || holders(&cluster, later["item"].as_str().expect("an id")).len();
+    for person in ["legal", "head"] {
+        assert_eq!(stray_shards(), 8);
+        cluster.done(&["--as", person, "cluster", "strays", "dispose", "--reason", "sent again"]);
+    }
+    wait_for("their erasure", || stray_shards() == 0);
+    cluster.wait_until_mended();
+    cluster.on("stop", &all);
+    machines.done("desk", "strongroom fsck \"$CLUSTER\"/nodes/*");
+}
+
+/// The backup is loaded on one machine alone. The second time, the disks believe voters that it does not know.
+#[test]
+fn c3_a_backup_from_before_the_present_voters_is_restored_only_where_somebody_says_so() {
+    let cluster = Cluster::up(BINARY, Shape { nodes: 3, scheme: "2+1", ..Shape::default() });
+    let (content, machines, all) = (bytes(1_000_000, 1), Machines::of(&cluster), ["n1", "n2", "n3"]);
+    let before = cluster.ingest_bytes("before", &content);
+    let [config, old, new] =
+        ["node.toml", "old", "new"].map(|name| cluster.file(&format!("nodes/n3/{name}")).display().to_string());
+    let swapped = cluster.json(&["node", "add-disk", &old, "--config", &config])["disk"].clone();
+    wait_for("the second disk", || cluster.status().to_string().contains(&swapped.to_string()));
+    // The cluster drains only a disk that it has registered.
+    let drain = ["cluster", "drain", "n3", "--disk", swapped.as_str().expect("an id"), "--reason", "worn"];
+    wait_for("its drain", || cluster.run(&drain).status.success());
+    machines.done("desk", "strongroom backup write \"$STICK/backup\"");
+    cluster.done(&["node", "remove-disk", &old, "--config", &config, "--failed"]);
+    cluster.done(&["node", "add-disk", &new, "--config", &config]);
+    let steps = steps("All metadata is gone");
+    let restore = "strongroom node restore \"$STICK/restore.order\"";
+    for (is_second, first) in [(false, "n2"), (true, "n3")] {
+        lose_metadata(&machines, &all);
+        machines.done(first, &steps[0].commands);
+        all.iter().for_each(|machine| machines.done(machine, steps[0].commands.lines().last().expect("the survey")));
+        machines.done(first, &steps[1].commands);
+        ["ops", "security"].iter().for_each(|person| machines.at_desk(person, &steps[2].commands));
+        for machine in all {
+            let said = text(&machines.run(machine, restore).stderr);
+            assert_eq!(said.contains("knows of later voters"), is_second, "{said}");
+            machines
+                .done(machine, &format!("{restore} --set-aside; : >\"$STRONGROOM_HOME/node.log\"; systemctl start"));
+        }
+        let log = |node: &str| fs::read_to_string(cluster.file(&format!("nodes/{node}/node.log"))).expect("a log");
+        wait_for("disks that follow", || all.iter().all(|node| log(node).contains("a disk believes the voters after")));
+    }
+    check_whole(&cluster, &before, &content);
+    assert!(cluster.status()["concerns"].to_string().contains("backup"));
+    assert!(cluster.status()["concerns"].to_string().contains("only one node votes"));
+    wait_for("a search of the disks that are there", || {
+        let strays = cluster.json(&["cluster", "strays"]);
+        strays["waiting_nodes"] == json!([]) && strays["absent_disks"] == json!([swapped])
+    });
+}
+
+/// The node of each shard of an item that is not erased.
+fn holders(cluster: &Cluster, item: &str) -> Vec<String> {
+    let shards = damage::shards_of(cluster, item).into_iter();
+    shards.filter(|shard| shard.payload().iter().any(|byte| *byte != 0)).map(|shard| shard.node).collect()
+}
+
+/// Keys and disks stay, and the key-encryption key is fetched from the safe.
+fn lose_metadata(machines: &Machines<'_>, nodes: &[&str]) {
+    fs::copy(machines.cluster.file("nodes/n1/keys/kek"), machines.stick.join("kek")).expect("copies");
+    machines.cluster.on("kill", nodes);
+    for node in nodes {
+        fs::remove_dir_all(machines.cluster.file(&format!("nodes/{node}/data"))).expect("removes");
+    }
+}
+
+fn remove(folder: &Path) {
+    fs::remove_dir_all(folder).expect("removes");
+    // `dev down` looks for the processes of all nodes.
+    fs::create_dir_all(folder).expect("a folder");
+}

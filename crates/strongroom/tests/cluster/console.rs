@@ -1,0 +1,15 @@
+//! The web console through the real binary: clusters of processes with two consoles, a visitor without JavaScript, and Chromium.
+//!
+//! Screenshots are left in `target/tmp/console`. `make console` takes them of every screen, in both languages and at 200 %.
+
+pub(crate) mod chromium;
+pub(crate) mod visitor;
+pub(crate) mod world;
+
+mod finding;
+mod footage;
+mod frame;
+mod identity;
+mod office;
+mod screens;
+mod stories;

@@ -1,0 +1,242 @@
+//! A real Chromium with a virtual authenticator, by WebDriver. `scripts/bootstrap.sh --test` installs it, and axe-core.
+//!
+//! What is wrong with the look of a page does not stop a story: all of it is told at [`Chromium::close`].
+
+use std::cell::RefCell;
+use std::fs;
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+
+use fantoccini::{Client, ClientBuilder, Locator, elements::Element};
+use hyper_util::client::legacy::connect::HttpConnector;
+use serde_json::{Value, json};
+
+use crate::console::visitor::Visitor;
+use crate::console::world::{PATIENCE, block_on, comes_about, wait_for};
+
+const AXE: &str = ".cache/strongroom/axe-core-4.14.1.js";
+const CHECK: &str = "
+    // At the end of a list its bar of actions covers no row.
+    scrollTo(0, document.body.scrollHeight);
+    const runOnly = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa'];
+    const { violations } = await axe.run({ runOnly, preload: false, resultTypes: ['violations'] });
+    scrollTo(0, 0);
+    const faults = violations.map(({ id, nodes }) => `${id}: ${nodes[0].html}: ${nodes[0].failureSummary}`);
+    return document.documentElement.scrollWidth > innerWidth ? [...faults, 'the page scrolls sideways'] : faults;";
+
+pub(crate) struct Chromium {
+    client: Client,
+    driver: Driver,
+    /// The driver's session, for the commands that extend WebDriver.
+    session: Visitor,
+    faults: RefCell<Vec<String>>,
+}
+
+struct Driver {
+    process: Child,
+    folder: tempfile::TempDir,
+}
+
+/// The language of `make console`, which looks at every screen, and at 200 % too.
+pub(crate) fn thorough() -> Option<String> {
+    std::env::var("CONSOLE_SCREENS").ok()
+}
+
+impl Chromium {
+    pub(crate) fn start() -> Self {
+        let (driver, address) = Driver::start();
+        let flags = "--headless --disable-gpu --disable-quic --no-first-run --disable-background-networking \
+            --disable-component-update --disable-sync --disable-dev-shm-usage --mute-audio --hide-scrollbars";
+        let is_root = driver.folder.path().metadata().expect("a folder").uid() == 0;
+        let args: Vec<_> = flags.split(' ').chain(is_root.then_some("--no-sandbox")).collect();
+        let prefs = json!({ "download.default_directory": driver.folder.path().join("downloads") });
+        let wanted = json!({
+            "goog:chromeOptions": { "args": args, "prefs": prefs },
+            "goog:loggingPrefs": { "browser": "SEVERE" },
+            "timeouts": { "script": PATIENCE.as_secs() * 1000 },
+        });
+        let wanted = serde_json::from_value(wanted).expect("an object");
+        let client = block_on(ClientBuilder::new(HttpConnector::new()).capabilities(wanted).connect(&address));
+        let client = client.expect("Chromium starts");
+        let id = block_on(client.session_id()).ok().flatten().expect("a session");
+        let session = Visitor::new(&format!("{address}/session/{id}"), None);
+        let chromium = Self { client, driver, session, faults: RefCell::default() };
+        chromium.zoom(1);
+        chromium.cookie("lang", &language());
+        chromium
+    }
+
+    /// Fails for whatever [`look`](Self::look) found.
+    pub(crate) fn close(self) {
+        let faults = self.faults.take();
+        assert!(faults.is_empty(), "{}", faults.join("\n"));
+    }
+
+    pub(crate) fn open(&self, origin: &str, path: &str) {
+        block_on(self.client.goto(&format!("{origin}{path}"))).expect("the page loads");
+    }
+
+    /// Goes on in the login of a visitor.
+    pub(crate) fn take_over(&self, visitor: &Visitor) {
+        visitor.cookies.borrow().iter().for_each(|(name, value)| self.cookie(name, value));
+    }
+
+    #[track_caller]
+    pub(crate) fn click(&self, css: &str) {
+        block_on(self.find(css).click()).expect("it can be clicked");
+    }
+
+    /// Clicks, and waits for the next page.
+    #[track_caller]
+    pub(crate) fn follow(&self, css: &str) {
+        self.find(css);
+        self.value("window.isLeft = true");
+        self.click(css);
+        self.until("!window.isLeft");
+    }
+
+    /// Types into an input, or gives it files.
+    #[track_caller]
+    pub(crate) fn fill(&self, css: &str, text: &str) {
+        block_on(self.find(css).send_keys(text)).expect("it takes keys");
+    }
+
+    #[track_caller]
+    pub(crate) fn text(&self, css: &str) -> String {
+        block_on(self.find(css).text()).expect("its text")
+    }
+
+    #[track_caller]
+    pub(crate) fn says(&self, words: &str) {
+        self.until(&format!("document.querySelector('main').innerText.includes({})", json!(words)));
+    }
+
+    /// What an expression of JavaScript comes to.
+    #[track_caller]
+    pub(crate) fn value(&self, expression: &str) -> Value {
+        block_on(self.client.execute(&format!("return {expression}"), Vec::new())).expect("the script runs")
+    }
+
+    /// Waits until a page has loaded in which an expression is true.
+    #[track_caller]
+    pub(crate) fn until(&self, expression: &str) {
+        let script = format!("return document.readyState === 'complete' && !!({expression})");
+        let is_so = comes_about(|| block_on(self.client.execute(&script, Vec::new())).is_ok_and(|is_so| is_so == true));
+        assert!(is_so, "never {expression}: {} {:?}", self.value("location + document.body.innerText"), self.errors());
+    }
+
+    /// Leaves a screenshot, and notes what breaks WCAG 2.2 AA or the content policy, and errors of scripts.
+    pub(crate) fn look(&self, name: &str) {
+        let axe = fs::read_to_string(std::env::home_dir().expect("a home").join(AXE));
+        self.devtools(
+            "Runtime.evaluate",
+            &json!({ "expression": axe.expect("axe-core: scripts/bootstrap.sh --test") }),
+        );
+        for zoom in [2, 1].into_iter().filter(|zoom| *zoom == 1 || thorough().is_some()) {
+            self.zoom(zoom);
+            let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("console/{}-{zoom}00", language()));
+            fs::create_dir_all(&folder).expect("a folder");
+            fs::write(folder.join(format!("{name}.png")), block_on(self.client.screenshot()).expect("a picture"))
+                .expect("writes");
+            let faults: Vec<String> =
+                serde_json::from_value(self.value(&format!("(async () => {{ {CHECK} }})()"))).expect("texts");
+            let faults = faults.into_iter().chain(self.errors());
+            self.faults.borrow_mut().extend(faults.map(|fault| format!("{name} at {zoom}00 %: {fault}")));
+        }
+    }
+
+    /// Does something with a USB key plugged in. It holds these credentials, and keeps what is made meanwhile.
+    pub(crate) fn with_key(&self, credentials: &mut Vec<Value>, work: &mut dyn FnMut()) {
+        let key = json!({ "protocol": "ctap2", "transport": "usb", "hasResidentKey": true, "hasUserVerification": true, "isUserVerified": true });
+        let id = self.command("POST", "/webauthn/authenticator", &key);
+        let key = format!("/webauthn/authenticator/{}", id.as_str().expect("an id"));
+        for credential in &*credentials {
+            self.command("POST", &format!("{key}/credential"), credential);
+        }
+        work();
+        *credentials =
+            serde_json::from_value(self.command("GET", &format!("{key}/credentials"), &Value::Null)).expect("a list");
+        self.command("DELETE", &key, &Value::Null);
+    }
+
+    /// Does something in another tab, and comes back.
+    pub(crate) fn in_another_tab(&self, work: &dyn Fn()) {
+        let first = block_on(self.client.window()).expect("a tab");
+        let second = block_on(self.client.new_window(true)).expect("a new tab").handle;
+        block_on(self.client.switch_to_window(second)).expect("switches");
+        work();
+        block_on(self.client.close_window()).expect("closes");
+        block_on(self.client.switch_to_window(first)).expect("switches");
+    }
+
+    pub(crate) fn downloads(&self) -> PathBuf {
+        self.driver.folder.path().join("downloads")
+    }
+
+    pub(crate) fn devtools(&self, command: &str, parameters: &Value) {
+        self.command("POST", "/goog/cdp/execute", &json!({ "cmd": command, "params": parameters }));
+    }
+
+    #[track_caller]
+    fn find(&self, css: &str) -> Element {
+        self.until(&format!("document.querySelector({})", json!(css)));
+        block_on(self.client.find(Locator::Css(css))).expect("it is there")
+    }
+
+    /// A screen of 1366×768.
+    fn zoom(&self, times: u32) {
+        let screen =
+            json!({ "width": 1366 / times, "height": 768 / times, "deviceScaleFactor": times, "mobile": false });
+        self.devtools("Emulation.setDeviceMetricsOverride", &screen);
+    }
+
+    fn cookie(&self, name: &str, value: &str) {
+        self.devtools("Network.setCookie", &json!({ "name": name, "value": value, "url": "http://localhost/" }));
+    }
+
+    /// Since it was asked last. The status of a refusal is none.
+    fn errors(&self) -> Vec<String> {
+        let log = self.command("POST", "/se/log", &json!({ "type": "browser" }));
+        let errors = log.as_array().expect("entries").iter().filter(|entry| entry["source"] != "network");
+        errors.map(|entry| entry["message"].to_string()).collect()
+    }
+
+    fn command(&self, method: &str, path: &str, body: &Value) -> Value {
+        let answer =
+            self.session.send(method, path, &[], if body.is_null() { String::new() } else { body.to_string() });
+        serde_json::from_slice::<Value>(&answer.ok().body).expect("JSON")["value"].take()
+    }
+}
+
+impl Drop for Chromium {
+    fn drop(&mut self) {
+        let _ = block_on(self.client.clone().close());
+    }
+}
+
+impl Driver {
+    fn start() -> (Self, String) {
+        let folder = tempfile::tempdir().expect("a folder");
+        let log = folder.path().join("log");
+        let mut command = Command::new("chromedriver");
+        command.arg("--port=0").stdout(fs::File::create(&log).expect("a file")).stderr(Stdio::null());
+        let driver = Self { process: command.spawn().expect("chromedriver: scripts/bootstrap.sh --test"), folder };
+        let port = || {
+            Some(fs::read_to_string(&log).ok()?.split_once("successfully on port ")?.1.split_once('.')?.0.to_owned())
+        };
+        wait_for("chromedriver", || port().is_some());
+        (driver, format!("http://127.0.0.1:{}", port().expect("it was there")))
+    }
+}
+
+impl Drop for Driver {
+    fn drop(&mut self) {
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
+}
+
+pub(crate) fn language() -> String {
+    thorough().unwrap_or_else(|| "zh".to_owned())
+}

@@ -1,0 +1,307 @@
+//! What holds on every screen: who gets in, what other sites and hostile texts cannot do, and how forms behave.
+
+use std::fs;
+use std::io::{Read as _, Write as _};
+use std::sync::Arc;
+
+use strongroom_client::Context;
+use strongroom_console::route::{self, Kind, Route};
+use strongroom_console::{ConsoleError, Settings};
+use strongroom_net::tls::CertificateFiles;
+use strongroom_types::Role;
+
+use crate::console::visitor::{Page, Visitor, encoded};
+use crate::console::world::{World, block_on, wait_for};
+
+const HOSTILE: &str = "\"><script>alert(1)\u{202e}4pm";
+/// The same as people read it.
+const DISARMED: &str = "\"><script>alert(1)\u{fffd}4pm";
+
+/// What the built-in profile lacks for the rarer forms.
+const FURTHER_RULES: &str = r#"
+[acts.transfer]
+requesters = ["legal", "unit-head"]
+approvers = "head"
+executors = ["archivist"]
+recipients = ["court"]
+paper = true
+urgent-oral = true
+valid-days = 30
+uses = 1
+rule = "R-000-25b"
+article = "第二十五条"
+
+[[standing-view]]
+roles = ["legal"]
+over = "handed-over"
+rule = "R-003-5d"
+article = "一并审查"
+
+[long-term]
+media = ["cluster"]
+triggers = [{ code = "petition", words = "上访", rule = "R-000-21b", article = "第二十一条" }]
+rule = "R-000-21b"
+article = "第二十一条"
+"#;
+
+#[test]
+fn every_address_is_open_to_the_roles_of_its_acts_and_to_nobody_else() {
+    let world = World::up();
+    let item = world.item(&format!("{HOSTILE}.mp4"));
+    let _ = world.cluster.submit(&item);
+    let mut public: Vec<_> = route::all().filter(|route| route.kind == Kind::Public).map(|route| route.path).collect();
+    public.sort_unstable();
+    assert_eq!(public, ["/check", "/enrol", "/login", "/login/trial", "/logout", "/prefer"]);
+    let routes = || route::all().filter(|route| route.kind != Kind::Public);
+
+    let stranger = world.stranger();
+    let key = form_key(&stranger, "/login");
+    for (route, method) in routes().flat_map(with_methods) {
+        let page = forged(&stranger, method, &address(route, &item), &key);
+        assert!(page.status == 401 || page.header("location").starts_with("/login"), "{method} {}", route.path);
+    }
+
+    let mut wrong = Vec::new();
+    for role in Role::ALL.into_iter().filter(|role| ![Role::Station, Role::Console].contains(role)) {
+        let visitor = world.visitor(role.name());
+        let key = form_key(&visitor, "/");
+        for (route, method) in routes().flat_map(with_methods) {
+            let may = route.acts.is_empty() || route.acts.iter().any(|act| act.roles().contains(&role));
+            if may && method != "GET" {
+                continue;
+            }
+            let page = forged(&visitor, method, &address(route, &item), &key);
+            let html = page.html();
+            // The cluster is the second opinion: a page that the role opens must make no call that the role may not.
+            let is_right = if may {
+                page.status < 500 && !html.contains("ROLE_NOT_ALLOWED")
+            } else {
+                page.status == 403 && html.contains("这不是您的职责")
+            };
+            let shows_footage = [Role::Ops, Role::Security].contains(&role) && html.contains("alert(1)");
+            let is_armed = page.header("content-type").starts_with("text/html")
+                && (html.contains("<script>") || page.text().contains('\u{202e}'));
+            if !is_right || shows_footage || is_armed {
+                wrong.push(format!("{role} {method} {}: {} {}", route.path, page.status, page.text()));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    let history = world.history(&item);
+    assert_eq!(history.last().map(String::as_str), Some("request.submit legal"), "looking changed something");
+}
+
+#[test]
+fn forms_do_what_they_say_once_and_only_for_their_own_pages() {
+    let mut profile = tempfile::NamedTempFile::new().expect("a file");
+    write!(profile, "{}{FURTHER_RULES}", include_str!("../../../../../profiles/dev.toml")).expect("written");
+    let world = World::up_with(Some(profile.path().to_owned()), &[]);
+    let item = world.item(&format!("{HOSTILE}.mp4"));
+    let legal = world.visitor("legal");
+    other_sites_do_nothing(&world, &legal, &item);
+    a_request_goes_through_its_chain(&world, &legal, &item);
+    the_head_is_away(&world, &legal, &item);
+    those_who_may_not_view_are_helped(&world, &legal, &item);
+    an_entry_is_changed(&world, &legal, &item);
+    other_machines_are_served_by_tls_only(&world);
+    a_form_outlasts_the_loss_of_the_majority(&world, &legal, &item);
+    fill(&legal, &format!("/items/{item}/keep"), &[("basis", "来信")]).says("必须保存，没有到期日");
+}
+
+fn other_sites_do_nothing(world: &World, legal: &Visitor, item: &str) {
+    let path = format!("/items/{item}/label");
+    let (own, others) = (form_key(legal, "/"), form_key(&world.visitor("legal"), "/"));
+    let form = |key: &str| encoded(&[("_key", key), ("name", "note"), ("value", HOSTILE)]);
+    let here = ("origin", legal.origin.as_str());
+    let in_query = format!("{path}?{}", form(&own));
+    for (path, headers, body, status) in [
+        (&path, vec![], form(&own), 403),
+        (&path, vec![("origin", "null")], form(&own), 403),
+        (&path, vec![("origin", world.origins[1].as_str())], form(&own), 403),
+        (&path, vec![here, ("sec-fetch-site", "same-site")], form(&own), 403),
+        (&path, vec![here], form(""), 403),
+        (&path, vec![here], form(&others), 403),
+        (&in_query, vec![here], String::new(), 403),
+        (&path, vec![here], form(&own) + &"&a".repeat(5000), 413),
+    ] {
+        assert_eq!(legal.send("POST", path, &headers, body).status, status, "{headers:?}");
+    }
+    assert_eq!(legal.send("GET", &path, &[("host", "evil.example")], "").status, 421);
+    assert_eq!(legal.send("GET", "/prefer?next=//evil.example", &[], "").header("location"), "/");
+    let page = legal.get(&in_query);
+    assert!(page.ok().header("content-security-policy").contains("frame-ancestors 'none'"));
+    assert!(page.header("cache-control") == "no-store" && !page.html().contains("<script>"));
+    assert_eq!(times(world, item, "item.label legal"), 0);
+
+    for _click in 0..2 {
+        assert_eq!(legal.send("POST", &path, &[here], form(&own)).status, 303);
+    }
+    assert_eq!(times(world, item, "item.label legal"), 1);
+    let page = legal.get(&format!("/items/{item}"));
+    page.says("已办理").says(&format!("note{DISARMED}")).says(&format!("{DISARMED}.mp4"));
+}
+
+fn a_request_goes_through_its_chain(world: &World, legal: &Visitor, item: &str) {
+    let choices = legal.get(&format!("/requests/new?item={item}"));
+    let copy = choices.links().into_iter().find(|link| link.ends_with("act=copy")).expect("legal may ask for a copy");
+    let ask = || legal.submit(&legal.get(&copy), "提交申请", &[("reason", HOSTILE)]);
+    ask().ok().says("REQ-1").says("待审批").says("approver、head").says("须经主管领导同意");
+
+    let recorder = world.visitor("recorder");
+    let refused = recorder.submit(&recorder.get(&copy), "提交申请", &[("reason", "自用")]);
+    assert_eq!(refused.says("ROLE_NOT_ALLOWED").says("法制部门请 legal 协助").says("自用").status, 403);
+    assert_eq!(legal.sign(&legal.get("/requests/REQ-1/approve")).says("SAME_PERSON").status, 403);
+
+    // The signature is over the text with its hidden mark, and is good for this request only.
+    let head = world.with_passkey("head");
+    ask().says("REQ-2");
+    let signed = head.signed(head.get("/requests/REQ-1/approve").says("原文一致").says(DISARMED));
+    assert_eq!(head.post("/requests/REQ-2/approve", &signed.fields).status, 403);
+    head.sign(&head.get("/requests/REQ-1/approve")).ok().says("已批准").says("已签署");
+    assert_eq!(times(world, item, "request.approve head"), 1);
+    assert!(world.visitor("archivist").get("/requests/REQ-1").links().contains(&"/copy/REQ-1".to_owned()));
+
+    ask().says("REQ-3");
+    for (who, step, state) in
+        [(&head, "REQ-1/revoke", "已撤销"), (&head, "REQ-2/reject", "已驳回"), (legal, "REQ-3/withdraw", "已撤回")]
+    {
+        who.submit(&who.get(&format!("/requests/{step}")), step, &[("reason", "不再\r\n需要")]).ok().says(state);
+    }
+    legal.get("/requests?which=mine").says("REQ-3");
+    head.get("/requests?which=mine").says("没有这样的申请");
+}
+
+fn the_head_is_away(world: &World, legal: &Visitor, item: &str) {
+    let path = format!("/requests/new?item={item}&act=transfer");
+    let ask = |who| fill(who, &path, &[("reason", "举证"), ("letter_no", "57号"), ("agent_id", "0417")]);
+    ask(legal).says("REQ-4").says("人民法院");
+    let scan = world.cluster.ingest_bytes("form.pdf", b"signed").1;
+    let (scan, custodian) = (scan["item"].as_str().expect("an item"), world.visitor("custodian"));
+    fill(legal, "/requests/REQ-4/paper", &[("scan", scan), ("approver", "head")]).ok();
+    custodian.sign(&custodian.get("/requests/REQ-4/attest")).says("签字件，custodian 证明");
+
+    ask(&world.visitor("unit-head")).says("REQ-5");
+    let said = [("approver", "head"), ("witness", "custodian"), ("reason", "当庭\r\n出示")];
+    // The form has whole seconds, and nothing is approved before it was asked for.
+    wait_for("the next second", || legal.sign(&fill(legal, "/requests/REQ-5/oral", &said)).status != 422);
+    legal.get("/requests/REQ-5").says("确认期限");
+    let head = world.visitor("head");
+    assert!(!head.sign(&head.get("/requests/REQ-5/confirm")).ok().text().contains("确认期限"));
+}
+
+fn those_who_may_not_view_are_helped(world: &World, legal: &Visitor, item: &str) {
+    let (view, custodian) = (format!("/view/{item}"), world.visitor("custodian"));
+    let refused = fill(&custodian, &view, &[("reason", "核对")]);
+    assert!(refused.links().iter().any(|link| link.starts_with("/requests/new?")), "{}", refused.text());
+    fill(&world.visitor("archivist"), &view, &[("reason", "核对")]).says("可以找谁").says("法制部门请 legal 协助");
+
+    let given = fill(&custodian, &format!("/lists/new?item={item}"), &[("viewer", "legal"), ("document", "卷7")]);
+    let close = given.ok().links().into_iter().find(|link| link.ends_with("/close")).expect("an open list");
+    fill(legal, &close, &[("result", "完整")]).says("已关闭 完整");
+}
+
+fn an_entry_is_changed(world: &World, legal: &Visitor, item: &str) {
+    let send =
+        |verb: &str, values: &[(&str, &str)]| legal.submit(&legal.get(&format!("/items/{item}/{verb}")), verb, values);
+    let refused = send("extend", &[("until", "2001-01-01"), ("reason", "等待复议")]);
+    assert_eq!(refused.says("RETENTION_SHORTEN_REFUSED").status, 403);
+    legal.submit(&refused, "extend", &[("until", "2071-03-01")]).says("必须保存至 2071-03-01").says("等待复议");
+    assert_eq!(send("extend", &[("until", "2072-01-01")]).says("请填写：事由").status, 422);
+    send("label", &[("label.content", "占道经营")]).ok().says("摄录内容占道经营");
+    assert_eq!(times(world, item, "item.label legal"), 2, "what was not changed is not sent again");
+    send("classify", &[("class", "trade-secret"), ("basis", "配方")]).ok().says("商业秘密");
+    send("restrict", &[("kind", "non-duty"), ("reason", "误录")]).ok().says("限制处理：与执法无关");
+    assert!(!send("unrestrict", &[("reason", "有关")]).ok().text().contains("限制处理：与执法无关"));
+    let receipt = legal.get(&format!("/items/{item}/receipt"));
+    assert!(receipt.ok().header("content-disposition").ends_with("alert%281%29_4pm.mp4.receipt"));
+}
+
+fn a_form_outlasts_the_loss_of_the_majority(world: &World, legal: &Visitor, item: &str) {
+    let form = legal.get(&format!("/items/{item}/extend"));
+    world.cluster.on("kill", &["n2", "n3"]);
+    let waiting = legal.submit(&form, "extend", &[("until", "2073-03-01"), ("reason", "再审")]);
+    assert_eq!(waiting.says("集群暂时没有应答").status, 503);
+    world.cluster.on("start", &["n2", "n3"]);
+    wait_for("an answer", || legal.submit(&waiting, "再次提交", &[]).status == 200);
+    legal.submit(&waiting, "再次提交", &[]).says("必须保存至 2073-03-01");
+    assert_eq!(times(world, item, "item.extend legal"), 2);
+}
+
+fn other_machines_are_served_by_tls_only(world: &World) {
+    let made = rcgen::generate_simple_self_signed(["jlzx.example".to_owned()]).expect("a certificate");
+    let [certificate, key] = ["web.pem", "web.key"].map(|name| world.cluster.path(name));
+    fs::write(&certificate, made.cert.pem()).expect("a file");
+    fs::write(&key, made.signing_key.serialize_pem()).expect("a file");
+    fs::set_permissions(&key, std::os::unix::fs::PermissionsExt::from_mode(0o600)).expect("a file");
+    let settings = |tls| Settings {
+        origin: "https://jlzx.example".to_owned(),
+        tls,
+        identity: Some("console".to_owned()),
+        trial_identities: false,
+        verify_receipt: Arc::new(|_| Err("none is fetched".to_owned())),
+    };
+    let context = || Context::load(&world.cluster.file("context.toml")).expect("a context");
+    let listen = || block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).expect("a port");
+    let plain = block_on(strongroom_console::run(settings(None), context(), listen(), async {}));
+    assert!(matches!(plain, Err(ConsoleError::Origin(_))));
+
+    let mut roots = rustls::RootCertStore::empty();
+    roots.add(made.cert.der().clone()).expect("a root");
+    let config = rustls::ClientConfig::builder_with_provider(Arc::new(rustls::crypto::aws_lc_rs::default_provider()));
+    let config = config.with_safe_default_protocol_versions().expect("versions").with_root_certificates(roots);
+    let name = "jlzx.example".try_into().expect("a name");
+    let connection = rustls::ClientConnection::new(Arc::new(config.with_no_client_auth()), name).expect("a client");
+    let listener = listen();
+    let socket = std::net::TcpStream::connect(listener.local_addr().expect("an address")).expect("a connection");
+    let ask = move || {
+        let (mut stream, mut answer) = (rustls::StreamOwned::new(connection, socket), String::new());
+        let cookie = format!("__Host-session-443=trial.{}.x", hex::encode("head"));
+        write!(stream, "GET / HTTP/1.1\r\nhost: jlzx.example\r\ncookie: {cookie}\r\nconnection: close\r\n\r\n")
+            .expect("sent");
+        stream.read_to_string(&mut answer).expect("an answer");
+        assert!(answer.contains("location: /login"), "this console has no trial door: {answer}");
+        assert!(answer.contains("__Host-session-443=; Path=/; HttpOnly; SameSite=Strict; Secure"), "{answer}");
+    };
+    let asked = async { tokio::task::spawn_blocking(ask).await.expect("the right answer") };
+    let tls = CertificateFiles::open(&certificate, &key).expect("a certificate");
+    block_on(strongroom_console::run(settings(Some(tls)), context(), listener, asked)).expect("it serves");
+}
+
+/// Opens a page, and sends its form.
+fn fill(visitor: &Visitor, path: &str, values: &[(&str, &str)]) -> Page {
+    visitor.submit(&visitor.get(path), "_key", values)
+}
+
+fn with_methods(route: &Route) -> impl Iterator<Item = (&Route, &str)> {
+    let methods: &[&str] = match route.kind {
+        Kind::Page => &["GET"],
+        Kind::Form | Kind::Public => &["GET", "POST"],
+        Kind::Post => &["POST"],
+        Kind::Put => &["PUT"],
+    };
+    methods.iter().map(move |method| (route, *method))
+}
+
+/// The route's path with the item and the request; other names are hostile.
+fn address(route: &Route, item: &str) -> String {
+    let filled = route.path.split('/').map(|part| match part {
+        "{item}" => item,
+        "{request}" => "REQ-1",
+        _ if part.starts_with('{') => "%3Cscript%3E%E2%80%AE",
+        _ => part,
+    });
+    format!("{}?item={item}", filled.collect::<Vec<_>>().join("/"))
+}
+
+/// A request that no page offered, with all that the visitor's own pages would add.
+fn forged(visitor: &Visitor, method: &str, address: &str, key: &str) -> Page {
+    visitor.send(method, address, &[("origin", &visitor.origin), ("x-form-key", key)], "")
+}
+
+fn form_key(visitor: &Visitor, path: &str) -> String {
+    visitor.get(path).form("_key").fields.into_iter().find(|(name, _)| name == "_key").expect("a form key").1
+}
+
+fn times(world: &World, item: &str, deed: &str) -> usize {
+    world.history(item).iter().filter(|done| *done == deed).count()
+}

@@ -1,0 +1,87 @@
+//! Every screen that links lead to, with the data of the demo.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use strongroom_console::route::{self, Kind, Route};
+use strongroom_types::Role;
+
+use crate::console::chromium::{Chromium, thorough};
+use crate::console::visitor::{Page, Visitor};
+use crate::console::world::World;
+
+#[test]
+fn no_link_leads_nowhere_and_every_screen_is_accessible() {
+    let world = World::with_samples();
+    begin_rare_matters(&world);
+    let roles = Role::ALL.into_iter().filter(|role| !matches!(role, Role::Station | Role::Console));
+    let visitors: Vec<_> = roles.map(|role| world.visitor(role.name())).chain([world.stranger()]).collect();
+    let mut pages: Vec<_> =
+        visitors.iter().flat_map(|visitor| crawl(visitor).into_iter().map(move |page| (visitor, page))).collect();
+    let broken = pages.iter().filter(|(_, page)| page.status == 404 || page.status >= 500);
+    assert_eq!(broken.map(|(_, page)| format!("{} {}", page.status, page.path)).collect::<Vec<_>>(), [""; 0]);
+
+    // Of each screen the fullest page that anybody got. Forms are all made by one function, and the stories look at some.
+    pages.retain(|(_, page)| page.status == 200 && page.header("content-type").starts_with("text/html"));
+    pages
+        .retain(|(_, page)| thorough().is_some() || route_of(&page.path).is_some_and(|route| route.kind != Kind::Form));
+    pages.sort_by_key(|(_, page)| page.body.len());
+    let screens: BTreeMap<_, _> = pages.iter().map(|found| (name_of(&found.1.path), found)).collect();
+    assert!(screens.len() > 35, "{:?}", screens.keys());
+    let chromium = Chromium::start();
+    for (name, (visitor, page)) in screens {
+        chromium.take_over(visitor);
+        // The page of health would load itself again while it is looked at.
+        chromium.open(&visitor.origin, if page.path == "/health" { "/health?still=yes" } else { &page.path });
+        chromium.look(&name);
+    }
+    chromium.close();
+}
+
+/// What has a screen of its own, and is not among the samples.
+fn begin_rare_matters(world: &World) {
+    let run = |words: &str| {
+        let mut command = world.cluster.command(&words.split(' ').collect::<Vec<_>>());
+        let done = command.args(["--output", "json"]).current_dir(world.cluster.path("")).output().expect("runs");
+        assert!(done.status.success(), "{words}: {}", String::from_utf8_lossy(&done.stderr));
+        serde_json::from_slice::<serde_json::Value>(&done.stdout).expect("JSON")
+    };
+    let (item, secret) = (world.item("投诉.mp4"), world.item("涉密.mp4"));
+    run(&format!("--as inspector inspection target --item {item} --complaint 12345-7 --reason 群众投诉"));
+    let record = &run(&format!("--as legal item extend {item} --until 2099-01-01T00:00:00 --reason 信访"))["record"];
+    run(&format!("--as legal correction propose extension {item} --record {record} --reason 年份有误"));
+    run("secret key lisi --to .");
+    run(&format!("--as legal item restrict {secret} --kind suspected-secret --reason 疑似涉密"));
+    run(&format!(
+        "--as legal secret propose --item {secret} --organ 市保密局 --receiver 李四 --receiver-key lisi.pub --carrier JM-1 \
+         --executor archivist --basis 保密审查意见"
+    ));
+    let longer = include_str!("../../../../../profiles/dev.toml").replace("months = 6", "months = 12");
+    std::fs::write(world.cluster.path("longer.toml"), longer).expect("writes");
+    run("--as security profile propose longer.toml");
+    std::fs::write(world.cluster.path("借用设备.mp4"), "footage").expect("writes");
+    run(
+        "ingest 借用设备.mp4 --device D9 --unit U1 --recorded-start 2026-03-01T09:00:00 --recorded-end 2026-03-01T09:01:00",
+    );
+}
+
+/// One page of each screen that a visitor can reach.
+fn crawl(visitor: &Visitor) -> Vec<Page> {
+    let (mut pages, mut links) = (Vec::new(), VecDeque::from(["/".to_owned()]));
+    let mut seen = BTreeSet::from([name_of("/prefer")]);
+    while let Some(link) = links.pop_front() {
+        if link.starts_with('/') && seen.insert(name_of(&link)) {
+            let page = visitor.get(&link);
+            links.extend(page.links());
+            pages.push(page);
+        }
+    }
+    pages
+}
+
+fn name_of(address: &str) -> String {
+    format!("screen{}", route_of(address).map_or(address, |route| route.path).replace('/', "-").replace(['{', '}'], ""))
+}
+
+fn route_of(address: &str) -> Option<&'static Route> {
+    route::find(&http::Method::GET, address.split(['?', '#']).next()?)
+}

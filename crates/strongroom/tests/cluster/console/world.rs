@@ -1,0 +1,103 @@
+//! A trial cluster of three nodes with its two consoles, and the people who come to it.
+
+use std::path::PathBuf;
+use std::sync::LazyLock;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use strongroom_client::{Client, Context};
+use strongroom_testkit::{Cluster, Shape, bytes, passkey};
+use tokio::runtime::Runtime;
+
+use crate::BINARY;
+use crate::console::visitor::Visitor;
+
+pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
+
+pub(crate) struct World {
+    pub(crate) cluster: Cluster,
+    pub(crate) origins: [String; 2],
+}
+
+impl World {
+    pub(crate) fn up() -> Self {
+        Self::up_with(None, &[])
+    }
+
+    /// With the footage, cases and requests of the demo.
+    pub(crate) fn with_samples() -> Self {
+        Self::up_with(None, &["--samples"])
+    }
+
+    pub(crate) fn up_with(profile: Option<PathBuf>, options: &[&str]) -> Self {
+        let cluster = Cluster::up(BINARY, Shape { nodes: 3, scheme: "1+2", profile, ..Shape::default() });
+        let places = cluster.json(&[&["dev", "up", "--dir", &cluster.dir()], options].concat());
+        let origins = [0, 1].map(|index| places["consoles"][index].as_str().expect("an address").to_owned());
+        Self { cluster, origins }
+    }
+
+    /// Ingests a small file; answers its item.
+    pub(crate) fn item(&self, name: &str) -> String {
+        self.cluster.ingest_bytes(name, &[name.as_bytes(), &bytes(20_000, 1)].concat()).1["item"]
+            .as_str()
+            .expect("an item")
+            .to_owned()
+    }
+
+    pub(crate) fn let_pass(&self, days: u32) {
+        self.cluster.done(&["cluster", "advance-clock", "--days", &days.to_string(), "--reason", "a test"]);
+    }
+
+    /// The acts that were done to an item, each with who did it: `item.seal station`.
+    pub(crate) fn history(&self, item: &str) -> Vec<String> {
+        let records = self.cluster.json(&["item", "history", item]);
+        let done = records.as_array().expect("records").iter().filter(|record| record["result"] == "done");
+        done.map(|record| ["act", "actor"].map(|name| record[name].as_str().unwrap_or_default()).join(" ")).collect()
+    }
+
+    pub(crate) fn stranger(&self) -> Visitor {
+        Visitor::new(&self.origins[0], None)
+    }
+
+    /// Comes in by the door of a trial, and signs with a certificate.
+    pub(crate) fn visitor(&self, who: &str) -> Visitor {
+        let visitor = self.stranger();
+        visitor.submit(&visitor.get("/login"), "/login/trial", &[("who", who)]).ok();
+        visitor
+    }
+
+    /// Gets a passkey, and logs in with it.
+    pub(crate) fn with_passkey(&self, who: &str) -> Visitor {
+        let context = Context::load(&self.cluster.file("context.toml")).expect("a context");
+        let passkey = block_on(async {
+            let clients =
+                ["security", "console", "head"].map(|name| Client::connect(&context, Some(name)).expect("a client"));
+            Box::pin(passkey::enrol(&clients, &self.origins[0], who)).await
+        });
+        let visitor = Visitor::new(&self.origins[0], Some(passkey));
+        visitor.sign(&visitor.get("/login")).ok();
+        visitor
+    }
+}
+
+#[track_caller]
+pub(crate) fn wait_for(what: &str, is_so: impl FnMut() -> bool) {
+    assert!(comes_about(is_so), "{what} did not come about");
+}
+
+pub(crate) fn comes_about(mut is_so: impl FnMut() -> bool) -> bool {
+    let start = Instant::now();
+    while !is_so() {
+        if start.elapsed() > PATIENCE {
+            return false;
+        }
+        thread::sleep(Duration::from_millis(100).max(start.elapsed() / 10));
+    }
+    true
+}
+
+pub(crate) fn block_on<T>(work: impl Future<Output = T>) -> T {
+    static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| Runtime::new().expect("a runtime"));
+    let _entered = RUNTIME.enter();
+    futures::executor::block_on(work)
+}

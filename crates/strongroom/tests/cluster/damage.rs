@@ -1,0 +1,119 @@
+//! Shards that are damaged or forged on disk under a running cluster: reads stay right, the shard is named, and made good
+//! again by itself. What cannot be made good stays named, and says why.
+
+use std::{
+    collections::BTreeSet,
+    fs,
+    time::{Duration, Instant},
+};
+
+use serde_json::Value;
+use strongroom_testkit::{
+    Cluster, Shape, bytes,
+    damage::{StoredShard, present_shards_of},
+};
+
+use crate::BINARY;
+
+const CHUNK: usize = 4 << 20;
+const DEADLINE: Duration = Duration::from_secs(20);
+
+type Harm = fn(&StoredShard, &[StoredShard]);
+
+/// Each way to harm a shard. The other shards are those of another item.
+const HARMS: [(&str, Harm); 5] = [
+    ("forged", |shard, _| shard.forge()),
+    ("flipped", |shard, _| shard.flip()),
+    ("zeroed", |shard, _| shard.zero()),
+    ("swapped", swap),
+    ("cut", |shard, _| shard.truncate()),
+];
+
+fn swap(shard: &StoredShard, others: &[StoredShard]) {
+    shard.replace_by(others.iter().find(|other| other.node == shard.node).expect("a shard on each node"));
+}
+
+fn nodes_of(shards: &[StoredShard]) -> BTreeSet<String> {
+    shards.iter().map(|shard| shard.node.clone()).collect()
+}
+
+/// Waits until `found` says that it is as expected.
+fn wait<T: PartialEq + std::fmt::Debug>(expected: &T, what: &str, found: impl Fn() -> T) {
+    let begun = Instant::now();
+    loop {
+        let now = found();
+        if now == *expected {
+            return;
+        }
+        assert!(begun.elapsed() < DEADLINE, "{what}: expected {expected:?}, found {now:?}");
+        std::thread::sleep(Duration::from_millis(100));
+    }
+}
+
+/// Records of an item that say this of its shards.
+fn records(cluster: &Cluster, item: &str, act: &str) -> Vec<Value> {
+    let history = cluster.json(&["item", "history", item]);
+    history.as_array().expect("records").iter().filter(|record| record["act"] == act).cloned().collect()
+}
+
+/// The nodes whose shards of an item wait, each with what hinders their repair.
+fn hindered(cluster: &Cluster, item: &str) -> BTreeSet<(String, String)> {
+    let status = cluster.status();
+    let bad = status["bad_shards"].as_array().expect("a list").iter().filter(|bad| bad["item"] == item);
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    bad.map(|bad| (text(&bad["node"]), text(&bad["hindrance"]))).collect()
+}
+
+/// SeaweedFS #5959: corrupt bytes came back although a healthy copy was there. Ozone #10702: what waited to be rebuilt was forgotten.
+#[test]
+fn bad_shards_on_two_nodes_are_read_around_named_and_mended_and_on_three_the_read_ends_with_an_error() {
+    let cluster = Cluster::up(BINARY, Shape::default());
+    let mut waiting = 0;
+    for (seed, (what, harm)) in (1..).zip(HARMS) {
+        let (_, other) = cluster.ingest_bytes(&format!("other-{what}"), &bytes(CHUNK, 100 + seed));
+        let (file, item) = cluster.ingest_bytes(&format!("file-{what}"), &bytes(CHUNK, seed));
+        let item = item["item"].as_str().expect("an item");
+        let others = present_shards_of(&cluster, other["item"].as_str().expect("an item"));
+        let shards = present_shards_of(&cluster, item);
+        assert_eq!(shards.len(), 6, "{what}");
+        // Slots 0 and 1 hold data: a reader that is not lucky asks both.
+        for shard in &shards[..2] {
+            harm(shard, &others);
+        }
+        for copy in ["first", "second"] {
+            let copy = cluster.copy_out(item, &format!("{what}-{copy}"));
+            assert!(fs::read(copy).expect("reads") == fs::read(&file).expect("reads"), "{what}: the copy differs");
+        }
+        let blamed = || {
+            let records = records(&cluster, item, "shard.fault");
+            let nodes = records.iter().map(|record| record["facts"]["node"].as_str().expect("a node").to_owned());
+            let nodes: BTreeSet<_> = nodes.collect();
+            (records.len(), nodes)
+        };
+        wait(&(2, nodes_of(&shards[..2])), what, blamed);
+        wait(&waiting, what, || cluster.status()["repair_queue"].as_u64().expect("a count"));
+        assert!(!records(&cluster, item, "shard.mend").is_empty(), "{what}: that it is good again is on record");
+        let mended = present_shards_of(&cluster, item);
+        let payloads = |shards: &[StoredShard]| shards[2..].iter().map(StoredShard::payload).collect::<Vec<_>>();
+        assert_eq!(payloads(&mended), payloads(&shards), "{what}: what was good stays where it was");
+        assert_eq!(blamed().0, 2, "{what}: one record for each bad shard, not for each read");
+
+        for shard in &mended[..3] {
+            harm(shard, &others);
+        }
+        let request = cluster.submit(item);
+        cluster.done(&["--as", "approver", "request", "approve", &request]);
+        let to = cluster.path(&format!("{what}-third"));
+        let said =
+            cluster.refused(1, &["--as", "archivist", "copy-out", &request, "--to", to.to_str().expect("UTF-8")]);
+        assert!(said.contains("cannot be read now"), "{what}: {said}");
+        let left = fs::read_dir(&to).into_iter().flatten().filter_map(Result::ok);
+        let left: Vec<_> =
+            left.filter(|entry| entry.file_name().to_string_lossy().ends_with(&format!("file-{what}"))).collect();
+        assert!(left.is_empty(), "{what}: {left:?}");
+        let why = "too few good shards answer".to_owned();
+        let stuck = nodes_of(&mended[..3]).into_iter().map(|node| (node, why.clone())).collect();
+        wait(&stuck, what, || hindered(&cluster, item));
+        waiting += 3;
+    }
+}

@@ -1,0 +1,132 @@
+//! A cluster grows, with real processes and disks: stored footage spreads over a new node and comes to rest, also when its leader is killed
+//! on the way, and what was planned is carried out as long as the cluster is what it was planned for.
+
+use std::fs;
+use std::path::PathBuf;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use serde_json::Value;
+use strongroom_testkit::{Cluster, Shape, bytes};
+
+use crate::BINARY;
+
+const PATIENCE: Duration = Duration::from_secs(180);
+const LOOK_PERIOD: Duration = Duration::from_millis(300);
+/// So small that a few films fill a good part of it.
+const CAPACITY: &str = "1GiB";
+
+#[track_caller]
+fn wait_for(what: &str, is_so: impl Fn() -> bool) {
+    let start = Instant::now();
+    while !is_so() {
+        assert!(start.elapsed() < PATIENCE, "{what} did not come about");
+        thread::sleep(LOOK_PERIOD);
+    }
+}
+
+/// Lets nodes use no more than a little of their disks.
+fn shrink(cluster: &Cluster, nodes: &[&str]) {
+    cluster.on("stop", nodes);
+    for name in nodes {
+        let path = cluster.file(&format!("nodes/{name}/node.toml"));
+        let mut config: toml::Table = fs::read_to_string(&path).expect("reads").parse().expect("TOML");
+        for disk in config["disk"].as_array_mut().expect("disks") {
+            disk.as_table_mut().expect("a disk").insert("capacity".to_owned(), CAPACITY.into());
+        }
+        fs::write(&path, config.to_string()).expect("writes");
+    }
+    cluster.on("start", nodes);
+}
+
+/// Volumes that are full close by themselves. Here one closes because a node of it is to be drained for a moment.
+fn close_volumes(cluster: &Cluster) {
+    let open = |cluster: &Cluster| {
+        let status = cluster.status();
+        let volumes = status["volumes"].as_array().expect("volumes").clone();
+        volumes.into_iter().find(|volume| volume["state"] != "closed")
+    };
+    while let Some(volume) = open(cluster) {
+        let node = volume["nodes"][0].as_str().expect("a node");
+        cluster.done(&["cluster", "drain", node, "--reason", "a test"]);
+        cluster.done(&["cluster", "undrain", node, "--reason", "a test"]);
+    }
+}
+
+fn used(cluster: &Cluster, name: &str) -> u64 {
+    let status = cluster.status();
+    let node = status["nodes"].as_array().expect("nodes").iter().find(|node| node["name"] == name).cloned();
+    node.and_then(|node| node["disks"][0]["used_bytes"].as_u64()).unwrap_or(0)
+}
+
+fn repair(cluster: &Cluster) -> Value {
+    cluster.json(&["cluster", "repair"])
+}
+
+fn is_still(cluster: &Cluster) -> bool {
+    let repair = repair(cluster);
+    repair["spreading"] == Value::Null && repair["moves"].as_array().is_some_and(Vec::is_empty)
+}
+
+#[test]
+fn stored_footage_spreads_over_a_new_node_and_plans_hold_for_the_cluster_that_they_were_made_for() {
+    let shape = Shape { nodes: 3, districts: 1, scheme: "1+1", ..Shape::default() };
+    let cluster = Cluster::up(BINARY, shape);
+    shrink(&cluster, &["n1", "n2", "n3"]);
+    let mut stored: Vec<(PathBuf, String)> = Vec::new();
+    for _ in 0..5 {
+        for _ in 0..4 {
+            let number = stored.len() as u64;
+            let (file, item) = cluster.ingest_bytes(&format!("film-{number}"), &bytes(12_000_000, number));
+            stored.push((file, item["item"].as_str().expect("an item").to_owned()));
+        }
+        close_volumes(&cluster);
+    }
+    wait_for("the end of what closing the volumes began", || is_still(&cluster));
+
+    // A plan is for the cluster of now.
+    let file = cluster.path("n3.plan").display().to_string();
+    let plan = ["cluster", "plan", "--drain", "n3", "--to", &file];
+    let planned = cluster.json(&plan);
+    assert!(planned["possible"] == true && planned["moving_bytes"].as_u64() > Some(0), "{planned:#}");
+    assert_eq!(cluster.json(&["cluster", "plan", "--add", "d1=1x1GiB", "--spread"])["possible"], true);
+    let said = cluster.refused(1, &["cluster", "plan", "--remove", "n3", "--to", &file]);
+    assert!(said.contains("no plan was written"), "{said}");
+    cluster.done(&["dev", "add-node", "--dir", &cluster.dir()]);
+    shrink(&cluster, &["n4"]);
+    let apply = ["cluster", "apply", &file, "--reason", "更换机器"];
+    let said = cluster.refused(3, &apply);
+    assert!(said.contains("has changed since it was planned") && said.contains("n4"), "{said}");
+
+    let planned = cluster.json(&["cluster", "spread"]);
+    assert!(planned["moving_bytes"].as_u64() > Some(0), "{planned:#}");
+    assert!(is_still(&cluster), "nothing moves before somebody says so");
+    cluster.done(&["cluster", "spread", "start", "--reason", "新增节点"]);
+    cluster.done(&["cluster", "spread", "pause", "--for", "1h", "--reason", "a test"]);
+    assert_eq!(repair(&cluster)["spreading"], "resting");
+    cluster.done(&["cluster", "spread", "start", "--reason", "新增节点"]);
+    wait_for("something on its way to n4", || used(&cluster, "n4") > 0);
+    let (leader, _) = cluster.leader_and_others();
+    cluster.on("kill", &[&leader]);
+    cluster.on("start", &[&leader]);
+    wait_for("the end of it", || is_still(&cluster));
+    assert!(used(&cluster, "n4") > 20_000_000, "{:#}", cluster.status());
+    cluster.done(&["cluster", "spread", "start", "--reason", "again"]);
+    wait_for("the end of nothing", || is_still(&cluster));
+
+    cluster.json(&plan);
+    cluster.done(&apply);
+    wait_for("n3 without slots or a word that it votes", || {
+        let repair = repair(&cluster);
+        repair["waiting_volumes"] == 0 && repair["moves"].as_array().is_some_and(Vec::is_empty)
+    });
+    wait_for("the old places to be released", || {
+        let status = cluster.status();
+        let nodes = status["nodes"].as_array().expect("nodes").clone();
+        nodes.iter().any(|node| node["name"] == "n3" && node["disks"][0]["shards"] == 0)
+    });
+    for (file, item) in &stored {
+        let copy = cluster.copy_out(item, &format!("copy-{item}"));
+        assert!(fs::read(copy).expect("reads") == fs::read(file).expect("reads"), "{item}");
+    }
+}

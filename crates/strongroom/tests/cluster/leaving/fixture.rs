@@ -1,0 +1,137 @@
+//! A package of 20 mixed items under the Xiamen profile, and one under the Qidong profile. Each is made once, and its cluster
+//! is gone before a test sees it. Tests copy a package before they change it.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::LazyLock;
+
+use serde_json::Value;
+use strongroom_testkit::{Cluster, Shape, bytes};
+
+use crate::BINARY;
+
+pub(crate) const CASE: &str = "城罚〔2026〕17号";
+/// What forms ask for and no record has.
+pub(crate) const FIELDS: &str = "--field purpose_of_proof=占道经营事实 --field witness=陈某 --field transcript=见询问笔录 --field category=行政检查";
+
+/// A package. Its archives and its image lie beside the bag.
+pub(crate) struct Made {
+    pub(crate) bag: PathBuf,
+    /// The cluster's policy, from outside the package.
+    pub(crate) policy: PathBuf,
+    pub(crate) digest: String,
+}
+
+/// A transfer to a court.
+pub(crate) fn xiamen() -> &'static Made {
+    static MADE: LazyLock<Made> = LazyLock::new(|| {
+        let cluster = cluster(Some("xiamen-chengguan"));
+        let items = a_case(&cluster, "patrol_inspection", &mixed());
+        say(&cluster, "recorder item label --activity A-1 行政执法相对人=某某商行 inspect_content=占道经营/询问");
+        let court = "--field 接收对象=思明区人民法院 --field letter_no=法函9号 --field agent_id=法官证3号";
+        say(&cluster, &format!("legal request submit --act transfer --reason 审理需要 {court} {}", naming(&items)));
+        say(&cluster, "approver request approve REQ-1");
+        let to = cluster.path("misdirected").display().to_string();
+        let two = "--field applicant=林某 --field applicant_unit=法制科 --field receiving_org=海沧区人民法院";
+        let said = cluster.refused(2, &words(&format!("archivist package make REQ-1 --to {to} {FIELDS} {two}")));
+        assert!(said.contains("cannot be 海沧区人民法院"), "{said}");
+        make(&cluster, "xiamen", "archivist", "--field applicant=法官赵某 --field applicant_unit=思明区人民法院")
+    });
+    &MADE
+}
+
+/// The disc for the case file.
+pub(crate) fn qidong() -> &'static Made {
+    static MADE: LazyLock<Made> = LazyLock::new(|| {
+        let cluster = cluster(Some("qidong-chengguan"));
+        let dir = cluster.dir();
+        say(&cluster, &format!("security pki issue-client keeper --authorities {dir}/pki --to {dir}/identities"));
+        let keeper = format!("keeper --certificate {dir}/identities/keeper.pem --role custodian --unit U1");
+        say(&cluster, &format!("security principal register {keeper}"));
+        let items = a_case(&cluster, "现场检查", &mixed());
+        say(&cluster, &format!("recorder request submit --act copy --reason 刻录光盘附卷 {}", naming(&items)));
+        say(&cluster, "unit-head request approve REQ-1");
+        make(&cluster, "qidong", "keeper", "--field production_method=光盘刻录")
+    });
+    &MADE
+}
+
+/// Three nodes, under one of the shipped profiles or the one for trying.
+pub(crate) fn cluster(profile: Option<&str>) -> Cluster {
+    let profile = profile.map(|name| Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../profiles/{name}.toml")));
+    Cluster::up(BINARY, Shape { nodes: 3, districts: 3, scheme: "1+2", profile, ..Shape::default() })
+}
+
+/// The words of a command line that begins with who types it.
+pub(crate) fn words(line: &str) -> Vec<&str> {
+    ["--as"].into_iter().chain(line.split_whitespace()).collect()
+}
+
+/// Runs such a line, which must succeed.
+#[track_caller]
+pub(crate) fn say(cluster: &Cluster, line: &str) -> Value {
+    cluster.json(&words(line))
+}
+
+/// Runs a program, which must succeed; answers what it printed.
+#[track_caller]
+pub(crate) fn succeed(command: &mut Command) -> String {
+    let output = command.env("LC_ALL", "C.UTF-8").output().expect("it is installed: scripts/bootstrap.sh --test");
+    let said = String::from_utf8_lossy(&output.stdout).into_owned();
+    assert!(output.status.success(), "{command:?}: {said}{}", String::from_utf8_lossy(&output.stderr));
+    said
+}
+
+/// `--item` for each.
+pub(crate) fn naming(items: &[String]) -> String {
+    format!("--item {}", items.join(" --item "))
+}
+
+/// An activity with files of these names and sizes, bound to [`CASE`]; answers the items.
+pub(crate) fn a_case(cluster: &Cluster, kind: &str, files: &[(String, usize)]) -> Vec<String> {
+    let facts = "--place 湖滨南路88号 --party 某某商行 --matter 占道经营 --officer 王某:ZF001 --officer 李某:ZF002";
+    say(cluster, &format!("recorder activity open A-1 --unit U1 --kind {kind} {facts} --started 2026-03-01T09:00:00"));
+    say(cluster, "station device dock-check D1 --offset-ms 1500 --un-ingested 0");
+    let ingest = |(minute, (name, size_bytes)): (u64, &(String, usize))| {
+        let file = cluster.path(name);
+        fs::write(&file, bytes(*size_bytes, minute)).expect("writes");
+        let at = format!("2026-03-01T09:{minute:02}");
+        let line = format!(
+            "station ingest --device D1 --unit U1 --activity A-1 --recorded-start {at}:00 --recorded-end {at}:59"
+        );
+        let ingested = cluster.json(&[words(&line), vec![file.to_str().expect("UTF-8")]].concat());
+        ingested[0]["item"].as_str().expect("an item").to_owned()
+    };
+    let items: Vec<_> = (1..).zip(files).map(ingest).collect();
+    say(cluster, &format!("legal case open {CASE} --unit U1 --title 占道经营"));
+    say(cluster, &format!("legal case bind {CASE} {}", naming(&items)));
+    items
+}
+
+/// Film, sound, pictures and papers, from one byte to more than a chunk, with names that need care.
+fn mixed() -> Vec<(String, usize)> {
+    let long = format!("{}.mp4", "很长的名称".repeat(14));
+    let odd =
+        [("现场 全景.MP4", (4 << 20) + 17), ("100%?;𠮷.jpg", 1), ("cafe\u{301}.wav", 4096), (long.as_str(), 70_000)];
+    let usual = (0..16)
+        .map(|number| (format!("执法{number}.{}", ["mp4", "wav", "jpg", "pdf"][number % 4]), 900 + 2111 * number));
+    odd.into_iter().map(|(name, size)| (name.to_owned(), size)).chain(usual).collect()
+}
+
+fn make(cluster: &Cluster, name: &str, who: &str, fields: &str) -> Made {
+    let kept = Path::new(env!("CARGO_TARGET_TMPDIR")).join("leaving");
+    // Nothing drops a static, so this run clears away what runs that have ended left.
+    for entry in fs::read_dir(&kept).into_iter().flatten().flatten() {
+        if !Path::new("/proc").join(entry.file_name()).exists() {
+            let _ = fs::remove_dir_all(entry.path());
+        }
+    }
+    let to = kept.join(std::process::id().to_string()).join(name);
+    let _ = fs::remove_dir_all(&to);
+    let line = format!("{who} package make REQ-1 --disc dvd --archive zip,zip-gbk,tar {FIELDS} {fields} --to");
+    let made = cluster.json(&[words(&line), vec![to.to_str().expect("UTF-8")]].concat());
+    let policy = to.join("policy.tlog-policy");
+    fs::copy(cluster.file("policy.tlog-policy"), &policy).expect("copies");
+    Made { bag: to.join("REQ-1"), policy, digest: made["packages"][0]["digest"].as_str().expect("a digest").to_owned() }
+}

@@ -1,0 +1,272 @@
+//! Every form, filled from a cluster by the command line and read back from its PDF. `STRONGROOM_FORMS=DIR` keeps them.
+
+use std::cell::RefCell;
+use std::io::Read as _;
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+use std::{env, fs, thread};
+
+use serde_json::Value;
+use strongroom_testkit::{Cluster, Shape, bytes};
+
+use crate::BINARY;
+
+const CASE: &str = "启城罚〔2026〕17号";
+
+#[test]
+fn every_form_is_filled_from_the_records() {
+    let profile = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../profiles/qidong-chengguan.toml");
+    let shape = Shape { nodes: 3, scheme: "2+1", profile: Some(profile), ..Shape::default() };
+    let office = Office { cluster: Cluster::up(BINARY, shape), printed: RefCell::default() };
+    let items = in_the_field(&office);
+    of_a_case(&office, &items);
+    of_a_copy(&office, &items);
+    of_other_offices(&office, &items);
+    of_a_device(&office);
+    of_an_inspection(&office, &items[0].0);
+    of_a_disposal(&office);
+    for form in office.run("form list").as_array().expect("a list") {
+        assert!(office.printed.borrow().iter().any(|kind| form["kind"] == **kind), "{form} was not printed");
+    }
+}
+
+/// Id and SHA-256.
+type Item = (String, String);
+
+/// R-000-13, R-000-16, R-000-20.
+fn in_the_field(office: &Office) -> [Item; 2] {
+    office.run("device add DSJ-017 --unit U1 --type bwc --model 警翼G7 --asset 0042");
+    office.run("device issue DSJ-017 --to recorder --accessories 充电座");
+    office.run("--as recorder device accept DSJ-017");
+    office.run("device dock-check DSJ-017 --offset-ms 90000 --un-ingested 0");
+    for activity in ["A-1", "A-2"] {
+        office.run(&format!(
+            "activity open {activity} --unit U1 --kind site_inspection --officer 陈志远:ZF001 --officer 林晓梅:ZF002 \
+             --place 人民中路88号 --party 鑫禾商行 --matter 占道经营 --started 2026-03-01T09:00"
+        ));
+        office.run(&format!("activity end {activity} --at 2026-03-01T10:00"));
+    }
+    let second = office.ingest(2, "09:41:30", "10:01:30", "--activity A-1 --label record_item=询问笔录");
+    let first =
+        office.ingest(1, "09:01:30", "09:21:30", "--activity A-1 --label content=现场勘验 --label sha256=forged");
+    office.refused("archive-entry U1 --month 2026-03", "摄录内容 content.2");
+    office.run(&format!("item label {} content=询问当事人", second.0));
+    office.print("archive-entry U1 --month 2026-03", "陈志远（ZF001） 09:00:00（推算） 询问当事人 共2项");
+    office.print("archive-entry U1 --month 2026-04", "2026-04-30 共0项");
+    office.refused("interruption-record A-1", "record it first");
+    office.run("activity exempt A-2 --cause evidence_need --text 暗访取证 --legal-basis 第十六条 --consented-by 周立 --office on_scene");
+    office.print("exemption-record A-2 --field 报告领导=王建国", "取证需要：暗访取证 周立 现场负责人 王建国※");
+    [first, second]
+}
+
+/// R-003-5c, R-003-5d.
+fn of_a_case(office: &Office, [first, second]: &[Item; 2]) {
+    office.run(&format!("case open {CASE} --unit U1 --title 鑫禾商行占道经营案"));
+    office.run(&format!("case bind {CASE} --item {} --item {}", second.0, first.0));
+    office.print(&format!("matters-list {CASE} --draft"), "草稿 录像有间断");
+    office.run(&format!(
+        "activity interruption A-1 --from 2026-03-01T09:20 --to 2026-03-01T09:40 --cause battery_low --text 更换电池 \
+         --voice-note {}@2.5 --reported-to 周立",
+        second.0
+    ));
+    office.print("interruption-record A-1 --field kept_by=赵敏", "中断记录书面说明 电量不足 更换电池 00:00:02 周立");
+
+    let scan = office.cluster.path("scan.pdf");
+    fs::write(&scan, bytes(1000, 9)).expect("writes");
+    let attached = office.run(&format!("form attach 事项清单 {CASE} {} --case {CASE}", scan.display()));
+    assert_eq!(office.run("item search 签字件")[0]["item"], attached["item"]);
+    assert!(office.run(&format!("item explain {}", text(&attached["item"]))).to_string().contains(CASE));
+
+    let list = format!("matters-list {CASE} --field 执法类别=行政处罚");
+    let pdf = office.print(&list, "1行政处罚※占道经营开展现场检查 2行政处罚※占道经营询问笔录 完整 共2项");
+    assert!(pdf == office.print(&list, ""), "the same records give the same bytes");
+    let review = format!(
+        "review-sheet {CASE} --field reviewer=孙悦 --field reviewed_at=2026-03-05 --field opinion=补正 \
+         --field review_complete=是 --field review_standard.1=是"
+    );
+    office.refused(&review, "是否规范 review_standard.2");
+    office.print(&format!("{review} --field review_standard.2=否"), "是※是※ 是※否※ 案审人员（签名）");
+}
+
+/// R-000-22, R-000-23, R-003-6c.
+fn of_a_copy(office: &Office, [first, second]: &[Item; 2]) {
+    let dir = office.cluster.dir();
+    office.run(&format!("pki issue-client 赵敏 --authorities {dir}/pki --to {dir}/identities"));
+    office.run(&format!("principal register 赵敏 --certificate {dir}/identities/赵敏.pem --role custodian --unit U1"));
+    office.run(&format!("request submit --act copy --item {} --item {} --reason 刻盘附卷", second.0, first.0));
+    office.print("retrieval-slip REQ-1", "待审批 尚未批准 尚未提供 主管领导（签名）");
+    office.refused("retrieval-slip REQ-1 --field approvals=局长", "cannot be typed");
+    office.refused("production-note REQ-1", "制作时间 produced_at");
+    office.run("--as unit-head request approve REQ-1");
+    office.run(&format!(
+        "--as 赵敏 copy-out REQ-1 --to {} --field production_method=自存储系统复制后刻录光盘 \
+         --field purpose_of_proof=当事人占用人行道摆放货物的事实 --field transcript=见询问笔录",
+        office.cluster.path("copy").display()
+    ));
+    office.print("retrieval-slip REQ-1", "unit-head（ 赵敏 已批准并使用");
+    office.print("production-note REQ-1", &format!("{CASE} 摆放货物的事实 见询问笔录 赵敏 公章 {}", first.1));
+    office.refused("extraction-list REQ-1", "witness");
+    office.print("extraction-list REQ-1 --field witness=吴海", &format!("VID_0001.mp4 50000 原始记录 {}", second.1));
+    office.print("disc-record REQ-1", "警翼G7 00:20:00 陈志远（签名） 林晓梅（签名） 使用部门室主要负责人（签名）");
+    office.print(&format!("disc-label REQ-1 --field digest={}", first.1), &format!("{CASE} 1–2 1/1 {}", first.1));
+    office.refused("publish-approval REQ-1", "is not a request for");
+    office.refused("transfer-letter REQ-1", "包校验值 digest");
+
+    let mut without = office.cluster.command(&["form", "fill", "disc-record", "REQ-1"]);
+    let told = without.env("STRONGROOM_TYPST", "/nowhere").output().expect("runs").stderr;
+    assert!(String::from_utf8_lossy(&told).contains("bootstrap.sh --forms"));
+    let own = office.cluster.path("templates");
+    let export = format!("form templates --to {}", own.display());
+    office.run(&export);
+    fs::write(own.join("form.typ"), "#import \"parts.typ\": *\n#show: paper\n本局专用#value(\"case_no\")")
+        .expect("writes");
+    office.print(&format!("disc-record REQ-1 --templates {}", own.display()), &format!("本局专用{CASE}"));
+    assert!(office.cluster.refused(1, &words(&export)).contains("exists with other contents"));
+}
+
+/// R-000-25a, R-000-25b, R-004-17.
+fn of_other_offices(office: &Office, [(item, sha256), _]: &[Item; 2]) {
+    let court = format!(
+        "--item {item} --reason 行政诉讼举证 --field recipient_kind=court --field letter_no=法函12号 --field agent_id=0312"
+    );
+    office.run(&format!(
+        "request submit --act transfer {court} --field receiving_org=启东市人民法院 --field receiver=郑书记员"
+    ));
+    office.run("--as head request approve REQ-2");
+    let made = office.run(&format!(
+        "--as 赵敏 package make REQ-2 --to {} --field purpose_of_proof=占道经营 --field witness=吴海",
+        office.cluster.path("package").display()
+    ));
+    let digest = text(&office.run("package list")[0]["digest"]);
+    assert!(made.to_string().contains(&digest));
+    office.print("transfer-register U1", &format!("启东市人民法院郑书记员行政诉讼举证 {digest} 未登记 共1项"));
+    let typed = format!("--field package_no=REQ-2 --field digest={digest} --field policy_fingerprint={sha256}");
+    office.print(&format!("transfer-letter REQ-2 {typed}"), &format!("启东市人民法院： 法函12号 {digest} 公章 回执"));
+
+    office.run(&format!(
+        "request submit --act view {court} --field purpose=judicial --field viewer_org=市法院 --field viewer=钱法官"
+    ));
+    office.run("--as head request approve REQ-3");
+    // It prints an address once the view is recorded, and serves it until it is ended.
+    let mut view = office.cluster.command(&["--as", "赵敏", "view", "REQ-3", item]);
+    let mut view = view.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().expect("runs");
+    let printed = view.stdout.as_mut().expect("a pipe").read_exact(&mut [0]);
+    view.kill().expect("ends");
+    view.wait().expect("has ended");
+    printed.expect("the view began");
+    office.print("view-register U1", "市法院钱法官行政诉讼举证 现场勘验head赵敏 共1项");
+
+    let file = office.cluster.path("masked.mp4");
+    fs::write(&file, bytes(1000, 8)).expect("writes");
+    let import = format!("derive import {} --from {item} --request REQ-1 --method masked --tool blur", file.display());
+    let masked = text(&office.run(&format!("--as 赵敏 {import}"))[0]["item"]);
+    office.run(&format!(
+        "request submit --act publish --item {masked} --reason 普法宣传 --field recipient_kind=society \
+         --field channel=政务公众号 --field clearance=不涉密"
+    ));
+    office.print("publish-approval REQ-4", &format!("普法宣传 政务公众号 不涉密 尚未批准 衍生件，源自{item:.8}"));
+}
+
+/// R-001-9, R-001-16.
+fn of_a_device(office: &Office) {
+    office.run("--as recorder device report-fault DSJ-017 --fault 镜头破损 --reported-to 周立");
+    office.run("--as unit-head device confirm-fault DSJ-017");
+    office.print("device-ledger DSJ-017 --field custodian=赵敏", "0042 90000毫秒 现存2件 配件：充电座 故障：镜头破损");
+    office.print("fault-register DSJ-017", "镜头破损 确认故障（unit-head） 未送修");
+}
+
+/// R-000-27.
+fn of_an_inspection(office: &Office, item: &str) {
+    let record =
+        office.run(&format!("inspection target --item {item} --complaint 12345 --reason 投诉"))["record"].clone();
+    office.refused(&format!("inspection-sheet #{record}"), "各项结果 results.1");
+    let result = format!(
+        "inspection result #{record} --item {item} --problem 未出示证件 --report-period 第3期 --head recorded=met \
+         --head uninterrupted=met --head handling=met --head devices=met --head"
+    );
+    office.cluster.done(&[words(&result), vec!["conduct=not met"]].concat());
+    office.print(&format!("inspection-sheet #{record}"), "指名检查 行为是否规范：不符合 保管维护情况：符合 未出示证件");
+}
+
+fn of_a_disposal(office: &Office) {
+    let [gone, held] = [3, 4].map(|number| office.ingest(number, "11:00:00", "11:10:00", ""));
+    office.run("cluster advance-clock --days 200 --reason test");
+    office.run(&format!("--as archivist disposal propose --item {} --item {} --basis 保存期限已满", gone.0, held.0));
+    office.run("cluster advance-clock --days 8 --reason test");
+    office.run("--as legal disposal approve DSP-1");
+    office.run("--as head disposal approve DSP-1");
+    office.run(&format!(
+        "hold place 鑫禾复议 --authority 市司法局 --document 司函3号 --reason 申请复议 --item {}",
+        held.0
+    ));
+    office.print("hold-order 鑫禾复议", "市司法局 司函3号 资料1件 至解除时止");
+    office.print("disposal-approval DSP-1", "保存期限已满 无暂缓销毁 不得销毁，暂缓销毁中：鑫禾复议 监销人（二）");
+    office.run("--as custodian disposal execute DSP-1 --supervisor inspector --supervisor unit-head");
+    office.refused("disposal-certificate DSP-1", "监销人签署 signed");
+    let began = Instant::now();
+    while !office.cluster.run(&words("--as inspector disposal sign DSP-1")).status.success() {
+        assert!(began.elapsed() < Duration::from_secs(300), "the nodes did not erase");
+        thread::sleep(Duration::from_secs(1));
+    }
+    office.run("--as unit-head disposal sign DSP-1");
+    office.print("disposal-certificate DSP-1", &format!("销毁1件，移出1件 {}已销毁 {}已移出批次", gone.1, held.1));
+    for who in ["legal", "head"] {
+        office.run(&format!("--as {who} hold release 鑫禾复议 --reason 复议终结"));
+    }
+    office.refused("hold-order 鑫禾复议", "解除来函");
+}
+
+struct Office {
+    cluster: Cluster,
+    printed: RefCell<Vec<String>>,
+}
+
+impl Office {
+    fn run(&self, line: &str) -> Value {
+        self.cluster.json(&words(line))
+    }
+
+    fn ingest(&self, number: u64, start: &str, end: &str, more: &str) -> Item {
+        let file = self.cluster.path(&format!("VID_{number:04}.mp4"));
+        fs::write(&file, bytes(50_000, number)).expect("writes");
+        let times = format!("--recorded-start 2026-03-01T{start} --recorded-end 2026-03-01T{end}");
+        let done = self.run(&format!("ingest {} --device DSJ-017 --unit U1 {times} {more}", file.display()));
+        (text(&done[0]["item"]), text(&done[0]["sha256"]))
+    }
+
+    /// Fills a form, whose PDF must have each of the words.
+    #[track_caller]
+    fn print(&self, line: &str, expected: &str) -> Vec<u8> {
+        let mut printed = self.printed.borrow_mut();
+        let folder = env::var_os("STRONGROOM_FORMS").map_or_else(|| self.cluster.path("forms"), PathBuf::from);
+        let files = self.run(&format!("form fill {line} --to {}/{:02}", folder.display(), printed.len()));
+        let [pdf, csv, json] = [0, 1, 2].map(|index| text(&files[index]["file"]));
+        let read =
+            Command::new("pdftotext").args(["-raw", &pdf, "-"]).output().expect("run scripts/bootstrap.sh --test");
+        let shown = words(&String::from_utf8_lossy(&read.stdout)).concat();
+        for word in words(expected).into_iter().chain(["试验集群"]) {
+            assert!(shown.contains(word), "{line}: no {word} in {shown}");
+        }
+        let form: Value = serde_json::from_slice(&fs::read(json).expect("reads")).expect("JSON");
+        assert!(fs::read_to_string(csv).expect("reads").starts_with(&format!("\u{feff}{},", form["title"])));
+        assert_eq!(shown.contains("草稿"), line.contains("--draft"));
+        printed.push(text(&form["kind"]));
+        fs::read(pdf).expect("reads")
+    }
+
+    #[track_caller]
+    fn refused(&self, line: &str, expected: &str) {
+        let folder = self.cluster.path("refused");
+        let said = self.cluster.refused(2, &words(&format!("form fill {line} --to {}", folder.display())));
+        assert!(said.contains(expected) && !folder.exists(), "{line}: {said}");
+    }
+}
+
+fn words(line: &str) -> Vec<&str> {
+    line.split_whitespace().collect()
+}
+
+fn text(value: &Value) -> String {
+    value.as_str().unwrap_or_else(|| panic!("{value} is no text")).to_owned()
+}

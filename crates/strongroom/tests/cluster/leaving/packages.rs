@@ -1,0 +1,244 @@
+//! Packages, their carriers, and the receipt that comes back.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::LazyLock;
+
+use serde_json::{Value, json};
+use strongroom_package::stamp;
+use strongroom_testkit::{Cluster, tsa::Tsa};
+use strongroom_types::Sha256Digest;
+
+use crate::BINARY;
+use crate::leaving::fixture::{self, CASE, FIELDS, Made, naming, say, succeed, words};
+
+/// Unpacks as a program on Chinese Windows does: a name without the UTF-8 flag is in GBK.
+const UNZIP: &str = "import sys, zipfile
+archive = zipfile.ZipFile(sys.argv[1], metadata_encoding='gbk')
+assert all(str(one.flag_bits >> 11 & 1) == sys.argv[2] for one in archive.infolist() if not one.filename.isascii())
+archive.extractall()";
+
+/// A Python with the Library of Congress's validator.
+static PYTHON: LazyLock<PathBuf> = LazyLock::new(|| {
+    let venv = Path::new(env!("CARGO_TARGET_TMPDIR")).join("bagit");
+    let python = venv.join("bin/python");
+    if !Command::new(&python).args(["-c", "import bagit"]).output().is_ok_and(|output| output.status.success()) {
+        succeed(Command::new("python3").args(["-m", "venv"]).arg(&venv));
+        succeed(Command::new(&python).args(["-m", "pip", "install", "--quiet", "bagit==1.9.0"]));
+    }
+    python
+});
+
+#[track_caller]
+fn validate(bag: &Path, policy: &Path) {
+    succeed(Command::new(&*PYTHON).args(["-m", "bagit", "--validate"]).arg(bag));
+    succeed(
+        Command::new("sha256sum")
+            .args(["--strict", "-c", "manifest-sha256.txt", "tagmanifest-sha256.txt"])
+            .current_dir(bag),
+    );
+    succeed(Command::new(BINARY).arg("verify").arg(bag).arg("--policy").arg(policy));
+}
+
+#[track_caller]
+fn assert_same(one: &Path, other: &Path) {
+    succeed(Command::new("diff").arg("-r").args([one, other]));
+}
+
+fn read_json(path: &Path) -> Value {
+    serde_json::from_slice(&fs::read(path).expect("reads")).expect("JSON")
+}
+
+fn check_with_carriers(made: &Made) {
+    validate(&made.bag, &made.policy);
+    assert_eq!(fs::read_dir(made.bag.join("data/originals")).expect("reads").count(), 20);
+    assert!(succeed(Command::new("sha256sum").arg(made.bag.join("tagmanifest-sha256.txt"))).starts_with(&made.digest));
+    assert!(fs::read_to_string(made.bag.join("bag-info.txt")).expect("reads").contains(CASE));
+    let letter = succeed(
+        Command::new("pdftotext").arg("-raw").arg(made.bag.with_file_name("REQ-1_音像资料移送函.pdf")).arg("-"),
+    );
+    assert!(
+        letter.split_whitespace().collect::<String>().contains(&made.digest) && !letter.contains("草稿"),
+        "{letter}"
+    );
+    for (ending, before, after, top) in [
+        ("zip", &["unzip", "-q"][..], None, "REQ-1"),
+        ("zip", &["python3", "-c", UNZIP], Some("1"), "REQ-1"),
+        ("gbk.zip", &["python3", "-c", UNZIP], Some("0"), "REQ-1"),
+        ("tar", &["tar", "-xf"], None, "REQ-1"),
+        ("iso", &["7z", "x", "-tudf"], None, ""),
+        ("iso", &["7z", "x", "-tiso"], None, ""),
+    ] {
+        let to = tempfile::tempdir().expect("a folder");
+        succeed(
+            Command::new(before[0])
+                .args(&before[1..])
+                .arg(made.bag.with_extension(ending))
+                .args(after)
+                .current_dir(&to),
+        );
+        assert_same(&made.bag, &to.path().join(top));
+    }
+}
+
+#[test]
+fn a_package_from_xiamen_is_valid_and_the_same_on_every_carrier() {
+    check_with_carriers(fixture::xiamen());
+}
+
+#[test]
+fn a_package_from_qidong_is_valid_and_the_same_on_every_carrier() {
+    check_with_carriers(fixture::qidong());
+}
+
+#[test]
+fn reading_back_finds_a_wrong_bit_and_a_short_disc() {
+    let image = fixture::qidong().bag.with_extension("iso");
+    let (mut bytes, disc) = (fs::read(&image).expect("reads"), tempfile::NamedTempFile::new().expect("a file"));
+    let read_back = |burnt: &[u8]| {
+        fs::write(&disc, burnt).expect("writes");
+        let output =
+            Command::new(BINARY).args(["--lang", "en", "package", "read-back"]).arg(&image).arg(disc.path()).output();
+        let output = output.expect("runs");
+        (!output.status.success()).then(|| String::from_utf8_lossy(&output.stderr).into_owned())
+    };
+    assert_eq!(read_back(&[&bytes[..], &[0; 4096]].concat()), None);
+    assert!(read_back(&bytes[..2_000_000]).expect("refused").contains("at byte 2000000"));
+    bytes[3_000_001] ^= 4;
+    assert!(read_back(&bytes).expect("refused").contains("at byte 3000001"));
+}
+
+#[test]
+fn a_request_is_packed_again_cut_into_discs_and_signed_for() {
+    let cluster = fixture::cluster(None);
+    let files = ["a.mp4", "b.wav", "c.mp4"].map(|name| (name.to_owned(), 600_000));
+    let items = fixture::a_case(&cluster, "patrol", &files);
+    say(&cluster, &format!("legal request submit --act copy --reason 行政复议 {}", naming(&items)));
+    say(&cluster, &format!("inspector request submit --act view --reason 纪检暗查 --item {}", items[0]));
+    // More records than one answer holds.
+    let labels: Vec<_> = (0..35).map(|number| format!("note{number}=1")).collect();
+    for labels in [labels.join(" "), labels.join(" ").replace("=1", "=2")] {
+        say(&cluster, &format!("legal item label {} {labels}", items[0]));
+    }
+    nothing_is_spent_on_what_cannot_succeed(&cluster);
+    the_same_bytes_again(&cluster, &items[0]);
+    let discs = a_disc_set_goes_on_where_it_broke_off(&cluster);
+    the_receiver_signs(&cluster, &discs, &items);
+}
+
+fn making(cluster: &Cluster, to: &str, more: &str) -> String {
+    format!("archivist package make REQ-1 --to {} {FIELDS} {more}", cluster.path(to).display())
+}
+
+fn uses(cluster: &Cluster) -> usize {
+    say(cluster, "legal request show REQ-1")["steps"].to_string().matches("copy-out.begin").count()
+}
+
+fn nothing_is_spent_on_what_cannot_succeed(cluster: &Cluster) {
+    let line = making(cluster, "first", "");
+    assert!(cluster.refused(3, &words(&line)).contains("APPROVAL_MISSING"));
+    say(cluster, "approver request approve REQ-1");
+    let unsaid = cluster.run(&words(&line.replace(FIELDS, "")));
+    assert!(String::from_utf8_lossy(&unsaid.stderr).contains("purpose_of_proof"), "{unsaid:?}");
+    assert!(cluster.refused(2, &words(&making(cluster, "first", "--disc 9MB"))).contains("needs a disc of"));
+    fs::create_dir(cluster.path("small")).expect("a folder");
+    let mut small = Command::new("unshare");
+    small.args(["-rm", "sh", "-c", "mount -t tmpfs -o size=1m small \"$0\" && exec \"$@\""]).arg(cluster.path("small"));
+    small.args([BINARY, "--lang", "en", "--context"]).arg(cluster.file("context.toml"));
+    let full = small.args(words(&making(cluster, "small", ""))).output().expect("runs");
+    assert!(String::from_utf8_lossy(&full.stderr).contains("the package needs"), "{full:?}");
+    assert_eq!(uses(cluster), 0);
+}
+
+fn the_same_bytes_again(cluster: &Cluster, item: &str) {
+    let first = making(cluster, "first", "--archive zip,tar");
+    say(cluster, &first);
+    assert!(cluster.refused(2, &words(&first)).contains("already"));
+    assert_eq!(uses(cluster), 1);
+
+    let history = read_json(&cluster.path(&format!("first/REQ-1/data/audit/{item}.json")));
+    let records = history["records"].as_array().expect("records");
+    let count = |act: &str| records.iter().filter(|record| record["says"]["act"] == act).count();
+    assert_eq!(["item.seal", "item.label", "request.submit", "request.approve"].map(count), [1, 70, 1, 1]);
+    let other = say(cluster, "inspector request show REQ-2")["steps"][0]["record"].clone();
+    let masked = records.iter().find(|record| record["seq"] == other).expect("the other request is there");
+    assert!(["says", "record", "salt"].iter().all(|field| masked.get(field).is_none()), "{masked}");
+    let found =
+        Command::new("grep").args(["-rlE", "纪检暗查|REQ-2"]).arg(cluster.path("first")).output().expect("runs");
+    assert_eq!(found.status.code(), Some(1), "{found:?}");
+
+    say(cluster, &format!("legal item label {item} place=别处"));
+    let (leader, _) = cluster.leader_and_others();
+    cluster.on("kill", &[&leader]);
+    say(cluster, &making(cluster, "second", "--archive zip,tar"));
+    assert_same(&cluster.path("first"), &cluster.path("second"));
+    cluster.on("start", &[&leader]);
+}
+
+fn a_disc_set_goes_on_where_it_broke_off(cluster: &Cluster) -> Vec<Value> {
+    let line = making(cluster, "discs", "--disc 10MB");
+    // It breaks off at the first image, when the first of three discs is recorded.
+    fs::create_dir(cluster.path("bin")).expect("a folder");
+    symlink("/bin/false", cluster.path("bin/genisoimage")).expect("links");
+    let path = format!("{}:{}", cluster.path("bin").display(), std::env::var("PATH").expect("a path"));
+    assert!(!cluster.command(&words(&line)).env("PATH", path).output().expect("runs").status.success());
+    let bag = cluster.path("discs/REQ-1_1-3");
+    let file = bag.join(read_json(&bag.join("data/contents.json"))["items"][0]["path"].as_str().expect("a path"));
+    fs::write(file.with_extension("mp4.part"), &fs::read(&file).expect("reads")[..1000]).expect("writes");
+    fs::rename(&file, bag.join("stray")).expect("moves");
+    assert!(cluster.refused(1, &words(&line)).contains("stray does not belong"));
+    fs::remove_file(bag.join("stray")).expect("removes");
+    // The first run had other templates, and so another digest.
+    let (tsa, stale) = (Tsa::start(), bag.join("proofs/stamps/0123456789abcdef.tsr"));
+    fs::create_dir(bag.join("proofs/stamps")).expect("a folder");
+    fs::write(&stale, tsa.reply(&stamp::request(&Sha256Digest::new([7; 32]), 1))).expect("writes");
+    assert!(cluster.refused(1, &words(&line)).contains(".tsr does not belong"));
+    fs::remove_file(stale).expect("removes");
+    let root = tsa.root().display().to_string();
+    cluster.done(&["cluster", "time-authority", "set", &tsa.url(), "--certificate", &root, "--reason", "agreed"]);
+
+    let discs = say(cluster, &line)["packages"].as_array().expect("discs").clone();
+    assert_eq!((discs.len(), uses(cluster)), (3, 3));
+    for disc in &discs {
+        let bag = Path::new(disc["folder"].as_str().expect("a folder"));
+        validate(bag, &cluster.file("policy.tlog-policy"));
+        succeed(Command::new(BINARY).arg("verify").arg(bag).args(["--authority-certificate", &root]));
+        assert!(fs::metadata(bag.with_extension("iso")).expect("an image").len() <= 10_000_000);
+    }
+    discs
+}
+
+fn the_receiver_signs(cluster: &Cluster, discs: &[Value], items: &[String]) {
+    let of = |disc: usize, field: &str| discs[disc][field].as_str().expect("a text");
+    let office = cluster.path("office").display().to_string();
+    for name in ["zhou", "other"] {
+        say(cluster, &format!("legal secret key {name} --to {office}"));
+    }
+    let sign = |disc| {
+        format!("legal package sign {} --signer 周某 --key {office}/zhou.key --to {office}/signed", of(disc, "folder"))
+    };
+    fs::write(Path::new(of(2, "folder")).join("B3SUMS"), "").expect("writes");
+    assert!(cluster.refused(1, &words(&sign(2))).contains("B3SUMS"));
+    say(cluster, &sign(0));
+    let receive = |key| format!("archivist package receive {office}/signed --receiver-key {office}/{key}.pub");
+    let forged = cluster.run(&words(&receive("other")));
+    assert!(String::from_utf8_lossy(&forged.stderr).contains("has not signed"), "{forged:?}");
+    say(cluster, &receive("zhou"));
+    cluster.wait_until_mended();
+    fs::write(format!("{office}/scan.pdf"), "已收到").expect("writes");
+    say(cluster, &format!("archivist package receive {office}/scan.pdf --signer 吴某 --digest {}", of(1, "digest")));
+
+    let listed = |filter: &str| -> Value {
+        let rows = say(cluster, &format!("legal package list {filter}"));
+        rows.as_array().expect("rows").iter().map(|row| json!([row["disc"], row["signed_for_by"]])).collect()
+    };
+    let all = json!([["3/3", []], ["2/3", ["吴某"]], ["1/3", ["周某"]], ["1/1", []]]);
+    assert_eq!(listed(&format!("--case {CASE} --receiver legal")), all);
+    assert_eq!(listed(&format!("--item {}", items[0])), json!([all[2], all[3]]));
+    assert_eq!(listed("--unsigned"), json!([all[0], all[3]]));
+    assert_eq!(listed("--receiver 法院"), json!([]));
+    say(cluster, "legal case open C-2 --unit U1 --title 另案");
+    assert_eq!(listed("--case C-2"), json!([]));
+}

@@ -1,0 +1,263 @@
+//! Real packages under `strongroom verify` and the procedure by hand: whole, damaged, hostile and stamped.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
+use strongroom_package::check::Folder;
+use strongroom_package::stamp::{self, Authority, StampError};
+use strongroom_testkit::{Random, tsa::Tsa};
+use strongroom_types::Sha256Digest;
+
+use crate::BINARY;
+use crate::leaving::fixture::{self, Made};
+
+#[test]
+fn a_package_verifies_without_a_network_from_a_read_only_mount() {
+    let script =
+        r#"mount --bind -o ro "$1" "$1"; test ! -w "$1"; exec env -i "$0" verify "$1" --policy "$2" --output json"#;
+    for made in [fixture::xiamen(), fixture::qidong()] {
+        let mut alone = Command::new("unshare");
+        alone
+            .args(["--map-root-user", "--net", "--mount", "sh", "-ec", script, BINARY])
+            .args([&made.bag, &made.policy]);
+        let told: Value = serde_json::from_str(&ends(0, &mut alone)).expect("JSON");
+        assert_eq!([&told[0]["trust"], &told[0]["digest"]], ["trusted", made.digest.as_str()]);
+        assert_eq!(told[0]["items"].as_array().expect("items").len(), items(made).len());
+    }
+}
+
+#[test]
+fn only_a_policy_from_elsewhere_makes_a_package_or_a_lone_proof_trusted() {
+    let (ours, other) = (fixture::xiamen(), fixture::qidong());
+    says(0, &mut verify(&ours.bag), "NOT PROVED");
+    says(0, verify(&ours.bag).args(["--fingerprint", &fingerprint(ours).to_uppercase()]), "trusted under");
+    says(1, verify(&ours.bag).args(["--fingerprint", &fingerprint(other)]), "not under the given");
+    says(1, verify(&ours.bag).arg("--policy").arg(&other.policy), "not under the given");
+    says(0, &mut verify(&ours.bag), "--fingerprint DIGITS");
+    says(1, verify(&ours.bag).args(["--fingerprint", &ours.digest]), "the package digest as the fingerprint");
+    ends(0, verify(&ours.bag).args(["--digest", &other.digest, "--digest", &ours.digest.to_uppercase()]));
+    says(
+        1,
+        verify(&ours.bag).args(["--fingerprint", &fingerprint(ours), "--digest", &other.digest]),
+        "not the package with",
+    );
+    says(2, verify(&ours.bag).args(["--digest", "12"]), "64 hex digits");
+    let proof = ours.bag.join("proofs/package.tlog-proof");
+    says(0, verify(&proof).arg("--policy").arg(&ours.policy), "is in the ledger");
+    says(1, verify(&proof).arg("--policy").arg(&other.policy), "does not count");
+    says(1, verify(&proof).args(["--digest", &ours.digest]), "not the folder of a package");
+    says(1, &mut verify(&proof), "only with `--policy`");
+    says(1, verify(&proof).args(["--fingerprint", &fingerprint(ours)]), "not the folder of a package");
+}
+
+#[test]
+fn any_flipped_bit_is_found_and_named() {
+    let (_around, bag) = copy(fixture::xiamen());
+    ends(0, &mut stamping(&bag, &Tsa::start()));
+    ends(0, &mut verify(&bag));
+    for (path, bit) in flips(&bag, 40) {
+        flip(&bag.join(&path), bit);
+        assert_eq!(named(&bag), [path.as_str()], "bit {bit}");
+        flip(&bag.join(&path), bit);
+    }
+}
+
+#[test]
+fn beside_the_name_that_the_maker_chose_stands_what_the_seal_says() {
+    let made = fixture::qidong();
+    let entry = &items(made)[0];
+    let sealed = ["file_name", "device", "recorded_start"].map(|name| entry["about"][name].as_str().expect("a text"));
+    says(0, &mut verify(&made.bag), &sealed.join("  "));
+}
+
+#[test]
+fn links_pipes_and_added_files_are_named_and_not_followed() {
+    let (around, bag) = copy(fixture::xiamen());
+    for name in ["B3SUMS", "bag-info.txt", "bagit.txt"] {
+        fs::rename(bag.join(name), around.path().join(name)).expect("moves");
+    }
+    symlink("../B3SUMS", bag.join("B3SUMS")).expect("a link");
+    symlink("..", bag.join("data/loop")).expect("a link");
+    ends(0, Command::new("mkfifo").arg(bag.join("bag-info.txt")));
+    fs::write(bag.join("data/originals/\x1b[2J\n✓"), "added").expect("writes");
+    assert_eq!(
+        named(&bag),
+        ["B3SUMS", "bag-info.txt", "bagit.txt", "data/loop", "data/originals/\u{fffd}[2J\u{fffd}✓"]
+    );
+    says(1, verify(&bag).args(["--lang", "zh"]), "bagit.txt：文件缺失");
+
+    let (around, bag) = copy(fixture::xiamen());
+    for number in 10..35 {
+        fs::write(bag.join(format!("{number}.db")), "added").expect("writes");
+    }
+    says(1, &mut verify(&bag), "is unchanged");
+    says(1, verify(&bag).args(["--lang", "zh"]), "均未改动");
+    says(1, &mut verify(&bag), "and 5 more");
+    assert_eq!(named(&bag).len(), 20);
+    says(1, verify(&bag).args(["--output", "json"]), "34.db");
+    assert!(!ends(1, verify(&bag).args(["--digest", &"0".repeat(64)])).contains("is unchanged"));
+    flip(&bag.join("B3SUMS"), 0);
+    assert_eq!(named(&bag)[0], "B3SUMS");
+    assert!(!ends(1, &mut verify(&bag)).contains("is unchanged"));
+    for archive in ["a.zip", "a.tar", "a.ISO"].map(|name| around.path().join(name)) {
+        fs::write(&archive, "packed").expect("writes");
+        says(1, &mut verify(&archive), "unpack the archive");
+        says(1, verify(&archive).args(["--fingerprint", &"0".repeat(64)]), "unpack the archive");
+    }
+}
+
+#[test]
+fn a_forgery_passes_neither_as_a_plain_folder_nor_beside_the_genuine_package() {
+    let made = fixture::xiamen();
+    let (_around, forged) = copy(made);
+    for marker in ["bagit.txt", "tagmanifest-sha256.txt", "proofs/package.json", "data/contents.json"] {
+        fs::remove_file(forged.join(marker)).expect("removes");
+    }
+    says(1, verify(&forged).arg("--policy").arg(&made.policy), "but has no receipt");
+    ends(0, Command::new("cp").arg("-r").arg(&made.bag).arg(forged.join(".hidden")));
+    says(1, verify(&forged).args(["--fingerprint", &fingerprint(made)]), "data is not the folder of a package");
+}
+
+#[test]
+fn the_procedure_by_hand_works_as_it_is_written() {
+    let guide = include_str!("../../../../../docs/verify.md");
+    let block = |kind: &str| guide.split("```").find_map(|block| block.strip_prefix(kind)).expect("a block");
+    for made in [fixture::xiamen(), fixture::qidong()] {
+        assert_eq!(fs::read_to_string(made.bag.join("verify/by-hand.py")).expect("reads"), block("python\n"));
+        let entry = &items(made)[0];
+        let [item, file, sum] = ["item", "path", "sha256"].map(|name| entry[name].as_str().expect("a text"));
+        let mut shell = Command::new("sh");
+        shell.args(["-ec", block("sh\n")]).current_dir(&made.bag).envs([("ITEM", item), ("FILE", file)]);
+        let expected = block("text\n").replace("DIGEST", &made.digest).replace("FINGERPRINT", &fingerprint(made));
+        assert_eq!(ends(0, &mut shell), expected.replace("SHA256", sum).replace("FILE", file));
+    }
+    let (_around, bag) = copy(fixture::xiamen());
+    let proof = fs::read_to_string(bag.join("proofs/package.json")).expect("reads");
+    for (after, skipped, failure) in [("\"salt\"", 9, "FAILED 1"), ("index ", 20, "FAILED 2"), ("— ", 110, "FAILED 3")]
+    {
+        let (mut forged, at) = (proof.clone().into_bytes(), proof.find(after).expect("it is there") + skipped);
+        forged[at] = if forged[at] == b'A' { b'B' } else { b'A' };
+        fs::write(bag.join("forged"), forged).expect("writes");
+        says(1, Command::new("python3").args(["verify/by-hand.py", "forged"]).current_dir(&bag), failure);
+    }
+}
+
+#[test]
+fn a_package_is_stamped_once_by_a_real_authority() {
+    let ((_around, bag), ours, other) = (copy(fixture::qidong()), Tsa::start(), Tsa::start());
+    assert_eq!(ends(0, &mut stamping(&bag, &ours)), ends(0, &mut stamping(&bag, &ours)));
+    says(0, &mut verify(&bag), "who made this time-stamp is not proved");
+    says(0, verify(&bag).arg("--authority-certificate").arg(ours.root()), "by CN=tsa-signer");
+    says(1, verify(&bag).arg("--authority-certificate").arg(other.root()), "no time-stamp from the given authority");
+    let theirs = r#"openssl ts -verify -data tagmanifest-sha256.txt -in proofs/stamps/*.tsr -CAfile "$0""#;
+    says(0, Command::new("sh").args(["-c", theirs]).arg(ours.root()).current_dir(&bag), "Verification: OK");
+}
+
+#[test]
+fn a_time_stamp_counts_only_for_its_digest_request_and_authority() {
+    let both = [Tsa::start(), Tsa::start_with("rsa:2048", "signer_digest = sha512\ness_cert_id_alg = sha1\n")];
+    let authority = |pem: PathBuf| Authority::from_pem(&fs::read(pem).expect("reads")).expect("certificates");
+    let digest = Sha256Digest::new([7; 32]);
+    for (tsa, other, nonce) in [(&both[0], &both[1], u64::MAX), (&both[1], &both[0], 5)] {
+        let (reply, root) = (tsa.reply(&stamp::request(&digest, nonce)), authority(tsa.root()));
+        let under = |reply: &[u8], authority: &Authority| stamp::verify(reply, &digest, Some(nonce), Some(authority));
+        let good = under(&reply, &root).expect("it holds");
+        assert_eq!(under(&reply, &authority(tsa.root().with_file_name("signer.pem"))), Ok(good.clone()));
+        assert_eq!(under(&reply, &authority(other.root())), Err(StampError::OtherAuthority));
+        assert_eq!(under(&tsa.reply(b"no request"), &root), Err(StampError::Refused(2)));
+        assert_eq!(stamp::verify(&reply, &digest, Some(6), None), Err(StampError::OtherNonce));
+        assert_eq!(stamp::verify(&reply, &Sha256Digest::new([8; 32]), None, None), Err(StampError::OtherDigest));
+        // Some bytes of a reply are not signed, but none of these changes what it says. The signature comes last.
+        for at in 0..reply.len() {
+            let mut damaged = reply.clone();
+            damaged[at] ^= 1 << (at % 8);
+            assert!(
+                under(&damaged, &root).ok().is_none_or(|stamp| stamp == good && at < reply.len() - 64),
+                "byte {at}"
+            );
+            assert!(under(&reply[..at], &root).is_err(), "cut at {at}");
+        }
+    }
+}
+
+/// Files with one bit of each; `make flips` asks for more. A small file is hit as often as a large one, and every third
+/// flip is in a file that no manifest lists.
+pub(crate) fn flips(bag: &Path, usual_count: u64) -> Vec<(String, usize)> {
+    let number = |name, usual| std::env::var(name).map_or(usual, |text| text.parse().expect("a number"));
+    let length = |path: &str| usize::try_from(bag.join(path).metadata().expect("a file").len()).expect("fits");
+    let (folder, mut random) = (Folder::walk(bag).expect("reads"), Random::new(number("SEED", 1)));
+    let all: Vec<_> = folder.paths().filter(|path| length(path) > 0).collect();
+    let is_unlisted =
+        |path: &&str| ["proofs/package", "proofs/stamps", "tag"].iter().any(|start| path.starts_with(start));
+    let unlisted: Vec<_> = all.iter().copied().filter(is_unlisted).collect();
+    let one = |index| {
+        let path = *random.one_of(if index % 3 == 0 { &unlisted } else { &all });
+        (path.to_owned(), random.position(length(path) * 8))
+    };
+    (0..number("FLIPS", usual_count)).map(one).collect()
+}
+
+pub(crate) fn flip(file: &Path, bit: usize) {
+    let mut bytes = fs::read(file).expect("reads");
+    bytes[bit / 8] ^= 1 << (bit % 8);
+    fs::write(file, bytes).expect("writes");
+}
+
+/// A package that may be changed, and the folder around it.
+pub(crate) fn copy(made: &Made) -> (tempfile::TempDir, PathBuf) {
+    let around = tempfile::tempdir().expect("a folder");
+    let bag = around.path().join("bag");
+    ends(0, Command::new("cp").args(["-r", "--no-preserve=mode"]).args([&made.bag, &bag]));
+    (around, bag)
+}
+
+pub(crate) fn fingerprint(made: &Made) -> String {
+    hex::encode(Sha256::digest(fs::read(&made.policy).expect("reads")))
+}
+
+pub(crate) fn items(made: &Made) -> Vec<Value> {
+    let contents = fs::read(made.bag.join("data/contents.json")).expect("reads");
+    serde_json::from_slice::<Value>(&contents).expect("JSON")["items"].as_array().expect("items").clone()
+}
+
+pub(crate) fn stamping(bag: &Path, tsa: &Tsa) -> Command {
+    let mut command = Command::new(BINARY);
+    command
+        .env_clear()
+        .arg("stamp")
+        .arg(bag)
+        .args(["--authority", &tsa.url(), "--authority-certificate"])
+        .arg(tsa.root());
+    command
+}
+
+pub(crate) fn verify(path: &Path) -> Command {
+    let mut command = Command::new(BINARY);
+    command.env_clear().arg("verify").arg(path);
+    command
+}
+
+/// The files that `verify` finds wrong.
+fn named(bag: &Path) -> Vec<String> {
+    let said = ends(1, &mut verify(bag));
+    said.lines().filter_map(|line| Some(line.strip_prefix("  ")?.split_once(": ")?.0.to_owned())).collect()
+}
+
+#[track_caller]
+pub(crate) fn says(code: i32, command: &mut Command, words: &str) {
+    let said = ends(code, command);
+    assert!(said.contains(words), "{command:?}: {said}");
+}
+
+/// All that a command prints, which must end with this code.
+#[track_caller]
+pub(crate) fn ends(code: i32, command: &mut Command) -> String {
+    let output = command.output().expect("it runs");
+    let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert_eq!(output.status.code(), Some(code), "{command:?}: {said}");
+    said
+}

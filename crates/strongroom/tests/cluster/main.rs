@@ -1,0 +1,41 @@
+//! The tests that run the real binary: clusters of processes with TLS and disks, the command line, and a browser.
+//!
+//! They are one program, so that they link once. nextest gives each test a process of its own.
+
+mod approvals;
+mod attacks;
+mod audit;
+mod authorisation;
+mod backups;
+mod clocks;
+mod cluster;
+mod coming_back;
+mod compat;
+mod console;
+mod crashes;
+mod damage;
+mod disposal;
+mod docking;
+mod draws;
+mod faults;
+mod founding;
+mod growing;
+mod keys;
+mod language;
+mod leaving;
+mod links;
+mod mending;
+mod moves;
+mod network;
+mod organisation;
+mod overload;
+mod parsers;
+mod profiles;
+mod python_client;
+mod registers;
+mod regulations;
+mod rotation;
+mod upgrades;
+mod voters;
+
+const BINARY: &str = env!("CARGO_BIN_EXE_strongroom");
