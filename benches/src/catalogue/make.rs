@@ -15,10 +15,10 @@ use strongroom_custody::{
     Actor, Command,
     keeping::case::{BindCase, OpenCase},
     organisation::register::{AddDevice, AddUnit},
-    registers::equipment::DeviceType,
 };
 use strongroom_engine::{Envelope, Machine};
 use strongroom_metastore::load::Load;
+use strongroom_profile::equipment::DeviceType;
 use strongroom_testkit::{Cluster, Random};
 use strongroom_types::{
     KeyHash,

@@ -9,7 +9,7 @@ use prost_reflect::{
     DescriptorPool, DynamicMessage, EnumValueDescriptor, FieldDescriptor, Kind, MapKey, ReflectMessage, Value as Field,
 };
 use serde_json::{Map, Value};
-use strongroom_custody::rulebook::words::Of;
+use strongroom_profile::words::Of;
 use strongroom_types::{NodeId, UnixMillis};
 
 use crate::lang::{Lang, agency};

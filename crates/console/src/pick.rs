@@ -1,7 +1,7 @@
 //! Items, people and units to choose from, so that nobody types an id.
 
 use maud::{Markup, html};
-use strongroom_custody::rulebook::profile::parts::Code;
+use strongroom_profile::parts::Code;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::identity::{ListPeopleRequest, Person};
 use strongroom_proto::search::SearchItemsRequest;

@@ -6,7 +6,7 @@ use std::fmt::{Display, Write as _};
 
 use futures::future::BoxFuture;
 use http::Method;
-use strongroom_custody::base::act::Act;
+use strongroom_profile::act::Act;
 use strongroom_types::Role;
 
 use crate::reply::Answer;
@@ -44,7 +44,7 @@ macro_rules! routes {
         pub(crate) const ROUTES: &[$crate::route::Route] = &[$($crate::route::Route {
             kind: $crate::route::Kind::$kind,
             path: $path,
-            acts: &[$(strongroom_custody::base::act::Act::$act),*],
+            acts: &[$(strongroom_profile::act::Act::$act),*],
             answer: |visit| Box::pin($answer(visit)),
         }),*];
     };

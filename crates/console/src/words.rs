@@ -1,8 +1,8 @@
 //! What people read, in their language. The console's own words stand where they are used, Chinese and English side by side,
 //! so a missing one does not compile. What the cluster says is translated by the tables that the command line uses.
 
-use strongroom_custody::rulebook::words::Of;
 use strongroom_i18n::Lang;
+use strongroom_profile::words::Of;
 use strongroom_proto::admin::Word;
 use strongroom_types::UnixMillis;
 

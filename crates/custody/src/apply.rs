@@ -1,5 +1,6 @@
 //! The one entry that changes custody state.
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     Refusal,
     rows::{Overlay, RowError, Rows},
@@ -8,7 +9,7 @@ use strongroom_types::{
 use crate::{
     assent,
     audit::digest,
-    base::{act::Act, context::Context, record::Record, step::Stop},
+    base::{context::Context, record::Record, step::Stop},
     command::{Answer, Command},
     organisation::place::{self, Place},
     registers::decision::Decision,

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::act::Act;
 use strongroom_types::{CorrectionId, ItemId, RecordSeq, SessionId, UnixMillis, UploadEpoch, limits};
 
 use crate::{
     base::{
-        act::Act,
         record::{Fact, Value},
         step::Stop,
     },

@@ -17,6 +17,7 @@ pub mod removal;
 use std::collections::{BTreeMap, BTreeSet};
 
 use minicbor::bytes::ByteVec;
+use strongroom_profile::act::Act;
 use strongroom_types::{
     BatchId, DiskId, EraseList, EraseTarget, ItemId, NodeId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId,
     UnixMillis, limits,
@@ -25,7 +26,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::{self, check_reason, names},
         clock,
         cluster::{COUNTERS, newest_first},

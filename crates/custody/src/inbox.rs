@@ -11,6 +11,8 @@ mod work;
 
 use std::ops::Bound;
 
+use strongroom_profile::act::Act;
+use strongroom_profile::inbox::Kind;
 use strongroom_types::{
     ItemId, PrincipalId, Reason, RecordSeq, Role, UnitId, UnixMillis, limits,
     rows::{Key, Overlay, Rows, Table, TableId, prefix_end},
@@ -19,11 +21,9 @@ use strongroom_types::{
 use crate::{
     assent,
     base::{
-        act::Act,
         clock,
         context::Context,
         meter::Meter,
-        named,
         record::{Actor, Fact},
         step::Stop,
     },
@@ -38,60 +38,6 @@ const LIST_COST_MAX: usize = 60_000;
 const FETCH_ROWS: usize = 64;
 /// Stands for what the person would type.
 const TYPED: &str = "-";
-
-named! {
-    /// The step that is to be taken.
-    pub enum Kind {
-        0 ApproveRequest = "approve-request",
-        1 AttestPaper = "attest-paper",
-        2 ConfirmOral = "confirm-oral",
-        3 CarryOut = "carry-out",
-        4 ReleaseHold = "release-hold",
-        5 ApproveCorrection = "approve-correction",
-        6 ApproveDisposal = "approve-disposal",
-        7 ExecuteDisposal = "execute-disposal",
-        8 SignDisposal = "sign-disposal",
-        9 ApproveRemoval = "approve-removal",
-        10 HandOverRemoval = "hand-over-removal",
-        11 ExecuteRemoval = "execute-removal",
-        12 CloseRemoval = "close-removal",
-        13 ApproveProfile = "approve-profile",
-        14 ApproveUnits = "approve-units",
-        15 ConfirmMandate = "confirm-mandate",
-        16 ApproveVoter = "approve-voter",
-        17 ApproveNode = "approve-node",
-        18 ApproveKeys = "approve-keys",
-        19 ReleaseQuarantine = "release-quarantine",
-        20 TakeCase = "take-case",
-        21 ArchiveCase = "archive-case",
-        22 ReviewList = "review-list",
-        23 TakeDevice = "take-device",
-        24 ConfirmFault = "confirm-fault",
-        25 CollectDevice = "collect-device",
-        26 OpenSealedDevice = "open-sealed-device",
-        27 ReadNotice = "read-notice",
-        28 ConfirmDelay = "confirm-delay",
-        29 BringIn = "bring-in",
-        30 LabelActivity = "label-activity",
-        31 ExplainGaps = "explain-gaps",
-        32 LabelItems = "label-items",
-        33 Appraise = "appraise",
-        34 EnterResults = "enter-results",
-        35 Rectify = "rectify",
-        36 UrgeRectification = "urge-rectification",
-        50 Help = "help",
-        51 ReadAnswer = "read-answer",
-        52 TendMachines = "tend-machines",
-        53 ChangeDisk = "change-disk",
-        55 CheckRefusals = "check-refusals",
-        37 PrepareLeave = "prepare-leave",
-        38 RegisterPasskey = "register-passkey",
-        39 CheckPasskey = "check-passkey",
-        41 ConfirmPasskey = "confirm-passkey",
-        42 CheckCertificate = "check-certificate",
-        40 CheckDisowned = "check-disowned",
-    }
-}
 
 /// What waits for one person.
 #[derive(Debug, Default)]

@@ -11,6 +11,7 @@ pub mod draw;
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::{Source, act::Act, parts::Inspection};
 use strongroom_types::{
     Cite, DrawId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits,
     rows::{Key, RowError, Rows, Table},
@@ -18,7 +19,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::{check_given, check_text, form},
         cluster::newest_first,
         record::{Fact, Value},
@@ -29,7 +29,6 @@ use crate::{
     item,
     keeping::transfer::reaches_item,
     registers::{access, decision::Decision},
-    rulebook::profile::{Source, parts::Inspection},
 };
 
 pub const INSPECTION_RESULTS: Table<(InspectionOf, ItemId, RecordSeq), ResultRow> =

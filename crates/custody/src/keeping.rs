@@ -15,16 +15,16 @@ pub mod transfer;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use strongroom_profile::{Profile, Source, act::Act, words::check_label_name};
+use strongroom_types::named;
 use strongroom_types::{
     Cite, CorrectionId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits,
     rows::{RowError, Rows, Table},
 };
 
-use crate::base::named;
 use crate::{
     base::{
-        act::Act,
-        check::{check_given, check_label_name},
+        check::check_given,
         record::{Fact, Value},
         step::Stop,
     },
@@ -34,10 +34,7 @@ use crate::{
         access::{self, PrincipalRow},
         decision::Decision,
     },
-    rulebook::{
-        in_force::newest_profile,
-        profile::{Profile, Source},
-    },
+    rulebook::in_force::newest_profile,
 };
 
 /// The keeping of each item.

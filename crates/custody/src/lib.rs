@@ -46,7 +46,6 @@ pub mod inbox;
 
 pub use apply::{Applied, apply};
 pub use base::{
-    act::Act,
     context::Context,
     record::{Actor, Fact, Record, Stamp, Value},
 };

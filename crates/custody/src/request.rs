@@ -22,6 +22,15 @@ pub mod viewlist;
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::fields::{PURPOSE, RECIPIENT_KIND, asked_handed_on};
+use strongroom_profile::{
+    Profile, Source,
+    act::Act,
+    acts::{ActRule, NoRule, RecipientKind, RequestAct},
+    derived::Method,
+    words::{self, check_label_name},
+};
+use strongroom_types::named;
 use strongroom_types::{
     Cite, ItemId, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, RequestId, Role, UnitId, UnixMillis, limits,
     rows::{RowError, Rows, Table},
@@ -29,15 +38,13 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
-        check::{check_given, check_label_name, check_text, fields_missing, form},
+        check::{check_given, check_text, fields_missing, form},
         clock,
         cluster::{COUNTERS, newest_first},
-        named,
         record::{Fact, Value},
         step::Stop,
     },
-    item::{derived::Method, refuse_quarantined, sealed, unit_of},
+    item::{refuse_quarantined, sealed, unit_of},
     keeping::{
         confidentiality,
         transfer::{reaches_item, within_item},
@@ -50,14 +57,7 @@ use crate::{
         approval::{ApprovalRow, PaperRow},
         mandate::{Asked, UnderMandate},
     },
-    rulebook::{
-        in_force::{PROFILES, newest_profile},
-        profile::{
-            Profile, Source,
-            acts::{ActRule, NoRule, RecipientKind, RequestAct},
-        },
-        words,
-    },
+    rulebook::in_force::{PROFILES, newest_profile},
 };
 
 /// Requests by number, newest first: the key is [`newest_first`] of the number.
@@ -117,21 +117,6 @@ const DAY_MS: i64 = 24 * 3600 * 1000;
 
 /// Most ends that one tick records; the next tick goes on.
 const PER_TICK: usize = 16;
-
-/// The field of a form that says for which purpose.
-pub const PURPOSE: &str = "purpose";
-
-/// The field of a form that says what kind of recipient it is for.
-pub const RECIPIENT_KIND: &str = "recipient_kind";
-
-/// The field of a form with the recipient's own name, where people name more than the kind.
-pub const RECIPIENT: &str = "recipient";
-
-/// The field of a form with the number of the letter 来函/介绍信文号.
-pub const LETTER_NO: &str = "letter_no";
-
-/// The field of a form with the identity papers of the person who comes for the footage 经办人证件.
-pub const AGENT_ID: &str = "agent_id";
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct RequestRow {
@@ -718,17 +703,6 @@ fn check_recipient(fields: &BTreeMap<String, String>, rule: &ActRule) -> Result<
         format!("the field {RECIPIENT_KIND:?} names none of the recipients that the rule is for"),
         format!("say which: `--field {RECIPIENT_KIND}=…`, one of {}", told_recipients(&rule.recipients)),
     ))
-}
-
-/// What whoever asks says of footage that leaves the agency: to what kind of recipient, by which letter and by whose hand (G8),
-/// whether or not the profile asks for it too; another authority that only looks shows its letter.
-#[must_use]
-pub fn asked_handed_on(act: RequestAct, rule: &ActRule) -> &'static [&'static str] {
-    match act {
-        RequestAct::Transfer | RequestAct::Provide => &[RECIPIENT_KIND, LETTER_NO, AGENT_ID],
-        RequestAct::View if !rule.recipients.is_empty() => &[RECIPIENT_KIND, LETTER_NO],
-        RequestAct::View | RequestAct::Copy | RequestAct::Publish => &[],
-    }
 }
 
 /// Refuses a form with empty fields, and names all of them at once.

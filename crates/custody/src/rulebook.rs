@@ -1,6 +1,4 @@
-//! What the regulations say: profiles, their words and floors.
+//! The profiles that are in force, and the minimum retention that follows from them.
 
 pub mod floors;
 pub mod in_force;
-pub mod profile;
-pub mod words;

@@ -3,6 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use strongroom_profile::{
+    Profile,
+    fields::{PURPOSE, RECIPIENT, RECIPIENT_KIND},
+    words::{self, Of, Word, is_code},
+};
 use strongroom_types::{ActivityId, ItemId, Refusal, UnitId, rows::Rows};
 
 use crate::{
@@ -13,14 +18,10 @@ use crate::{
     item::{ITEMS, query::HoldQuery},
     registers::{decision::Decision, unit::UNITS},
     request::{
-        PURPOSE, RECIPIENT, RECIPIENT_KIND, REQUESTS, SubmitRequest,
+        REQUESTS, SubmitRequest,
         session::{BeginSession, Under},
     },
-    rulebook::{
-        in_force::{newest_profile, profile_of},
-        profile::Profile,
-        words::{self, Of, Word, is_code},
-    },
+    rulebook::in_force::{newest_profile, profile_of},
 };
 
 /// The command with codes where words were said; none where it says none.

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::act::Act;
 use strongroom_types::{Reason, RecordSeq, Refusal, UnixMillis, limits};
 
 use crate::{
     audit::digest,
     base::{
-        act::Act,
         check::check_given,
         clock::{self, Reading},
         record::{Fact, Value},

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use strongroom_custody::{Act, Fact, Record, Value};
+use strongroom_custody::{Fact, Record, Value};
 use strongroom_package::FactsError;
 use strongroom_package::check::{BagFacts, BagRecords};
+use strongroom_profile::act::Act;
 use strongroom_types::ItemId;
 
 use crate::receipt::{CustodyRecords, done, missing};

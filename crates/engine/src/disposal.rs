@@ -6,7 +6,7 @@
 use std::str::FromStr;
 
 use strongroom_custody::{
-    Act, Fact, Record,
+    Fact, Record,
     disposal::{
         self as batches, BatchItemRow, BatchState, ItemFate,
         erasure::{self, AttestKeys, EraseOrderRow, Keeper, NoteErasure, PartState},
@@ -19,6 +19,7 @@ use strongroom_package::{
         CertifiedItem, Disposal, DisposalExecution, DisposalFacts, DisposalStep, ErasureStep, Parts, SignedStatement,
     },
 };
+use strongroom_profile::act::Act;
 use strongroom_shardstore::{CheckpointProof, PermitProof};
 use strongroom_types::{
     BatchId, ClusterId, DiskId, ItemId, NodeId, Reason, RecordSeq, Refusal, TreeHash, limits, rows::Rows,

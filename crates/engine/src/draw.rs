@@ -1,13 +1,14 @@
 //! Proofs of draws 抽样证明, from the rows of one replica.
 
 use strongroom_custody::{
-    Act, Fact, Record,
+    Fact, Record,
     inspection::draw::{self, CommitDraw, row::DrawState},
 };
 use strongroom_package::{
     FactsError, Records,
     draw::{Draw, DrawFacts, DrawStep, RecordedDraw},
 };
+use strongroom_profile::act::Act;
 use strongroom_types::{
     ClusterId, DrawCommitment, DrawId, DrawSeed, DrawShare, NodeId, PopulationDigest, Reason, Refusal, rows::Rows,
 };

@@ -26,6 +26,7 @@ use strongroom_custody::{
     },
     registers::access::within_unit,
 };
+use strongroom_profile::act::Act;
 use strongroom_types::{
     ChunkDigest, ChunkIndex, ItemDigest, ItemId, Reason, RecordSeq, Refusal, Sha256Digest, SubtreeValue, UnixMillis,
     UploadEpoch, limits, rows::encode,
@@ -722,7 +723,7 @@ fn remembered_in(rows: &Snapshot, actor: &Actor, idempotency: &Idempotency) -> R
 fn refuse_early(rows: &dyn strongroom_types::rows::Rows, actor: &Actor) -> Result<(), Refusal> {
     match actor {
         Actor::Client(key) => {
-            custody::registers::access::authorize(rows, key, custody::Act::ItemSeal).map(|_| ()).map_err(refusal_of)
+            custody::registers::access::authorize(rows, key, Act::ItemSeal).map(|_| ()).map_err(refusal_of)
         }
         Actor::Node(_) => Ok(()),
     }
@@ -732,7 +733,7 @@ fn refuse_early(rows: &dyn strongroom_types::rows::Rows, actor: &Actor) -> Resul
 fn resumable(rows: &dyn strongroom_types::rows::Rows, actor: &Actor, item: ItemId) -> Result<UploadRow, Stop> {
     let upload = upload::read_upload(rows, item)?;
     if let Actor::Client(key) = actor {
-        let station = custody::registers::access::authorize(rows, key, custody::Act::UploadResume)?;
+        let station = custody::registers::access::authorize(rows, key, Act::UploadResume)?;
         within_unit(&station, &upload.description.unit)?;
     }
     Ok(upload)

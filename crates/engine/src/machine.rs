@@ -10,7 +10,7 @@ mod plans;
 
 use minicbor::bytes::ByteVec;
 use strongroom_custody::{
-    Act, Actor, Context, Record, assent,
+    Actor, Context, Record, assent,
     base::{
         clock,
         cluster::CLUSTER,
@@ -28,6 +28,7 @@ use strongroom_ledger::{
     Policy, TreeHead,
     tree::{self, AppendError, TreeError},
 };
+use strongroom_profile::act::Act;
 use strongroom_topology as topology;
 use strongroom_types::{
     CommandDigest, IdempotencyKey, KeyHash, Reason, RecordSeq, Refusal, UnixMillis, limits,

@@ -1,8 +1,9 @@
 //! The proofs in a package. They are the same each time they are asked for, because their checkpoint is kept (ADR 0048).
 
-use strongroom_custody::{Act, Actor, Record, item::RECORDS_BY_ITEM, request::package};
+use strongroom_custody::{Actor, Record, item::RECORDS_BY_ITEM, request::package};
 use strongroom_ledger::tree;
 use strongroom_package::bag::{self, BagProof, History, HistoryRecord};
+use strongroom_profile::act::Act;
 use strongroom_types::{
     ItemId, Reason, RecordSeq, Refusal, RequestId,
     rows::{Key, RowError, Rows, Table},

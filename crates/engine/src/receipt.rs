@@ -5,6 +5,7 @@ use strongroom_ledger::{Policy, PolicyFingerprint, SignedCheckpoint, TlogProof, 
 use strongroom_package::{
     Evidence, FactsError, Proof, Provable, Receipt, RecordFacts, Records, SealFacts, VoterChangeFacts,
 };
+use strongroom_profile::act::Act;
 use strongroom_types::{ClusterId, ItemDigest, ItemId, Reason, RecordSeq, Refusal, Sha256Digest, rows::Rows};
 
 use crate::{
@@ -24,7 +25,7 @@ pub struct CustodyRecords;
 impl RecordFacts for CustodyRecords {
     fn seal(&self, record: &[u8]) -> Result<SealFacts, FactsError> {
         let record = done(record)?;
-        if record.act != custody::Act::ItemSeal {
+        if record.act != Act::ItemSeal {
             return Err(FactsError(format!("the record is of {}, no seal", record.act.name())));
         }
         let [item] = record.items.as_slice() else { return Err(missing("one item")) };

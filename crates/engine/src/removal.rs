@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use strongroom_custody::{
-    Act, Fact, Record,
+    Fact, Record,
     base::cluster::newest_first,
     disposal::{
         erasure,
@@ -18,6 +18,7 @@ use strongroom_package::{
     FactsError, Records,
     removal::{CertifiedObligation, Removal, RemovalExecution, RemovalFacts, RemovalStep, RemovedItem},
 };
+use strongroom_profile::act::Act;
 use strongroom_types::{
     ItemId, Reason, RecordSeq, Refusal, RemovalId, RequestId, UnixMillis, limits,
     rows::{RowError, Rows},

@@ -7,11 +7,12 @@
 use sha2::{Digest, Sha256};
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::{
-    Act, Actor, Fact, Record,
+    Actor, Fact, Record,
     organisation::restore::{RestoreCluster, RestoreNow, RestoreOrder, RestorePlan, ShownRecord},
     registers::{access::PRINCIPALS, signature::ASSENTS},
 };
 use strongroom_ledger::{KeyName, LogKey, OutsideRule, Policy, VerifierKey, tree};
+use strongroom_profile::act::Act;
 use strongroom_shardstore::restore::check_order;
 use strongroom_topology as topology;
 use strongroom_types::{

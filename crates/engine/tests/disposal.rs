@@ -162,7 +162,7 @@ impl World {
                 devices: vec![strongroom_custody::organisation::register::AddDevice {
                     device: id("D1"),
                     unit: id("U1"),
-                    device_type: strongroom_custody::registers::equipment::DeviceType::Bwc,
+                    device_type: strongroom_profile::equipment::DeviceType::Bwc,
                     brand_model: "X1".to_owned(),
                     asset: None,
                 }],

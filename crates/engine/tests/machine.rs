@@ -14,7 +14,7 @@ use aws_lc_rs::signature::Ed25519KeyPair;
 use people::key;
 use proptest::prelude::*;
 use strongroom_custody::{
-    Act, Actor, Fact, Record,
+    Actor, Fact, Record,
     base::{
         clock::{self, Reading},
         cluster::{CLUSTER, COUNTERS, ClusterRow, CountersRow},
@@ -41,7 +41,7 @@ use strongroom_custody::{
         ApproveRequest, SubmitRequest,
         session::{BeginSession, SESSIONS, Under},
     },
-    rulebook::{in_force::PROFILES, profile::acts::RequestAct},
+    rulebook::in_force::PROFILES,
     tick::{AdvanceClock, Tick},
 };
 use strongroom_engine::{
@@ -53,6 +53,7 @@ use strongroom_engine::{
 };
 use strongroom_ledger::{CosignerKey, KeyName, LogKey, OutsideRule, Policy, TreeHead, tree};
 use strongroom_package::{DrawProof, Evidence, draw::Draw};
+use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_topology::{self as topology, ClassRow, NodeState, Promise, Registration};
 use strongroom_types::{
     ChunkDigest, ChunkIndex, ClusterId, CommandDigest, DiskId, DrawId, DrawShare, ItemDigest, ItemId, KeyHash, NodeId,
@@ -211,7 +212,7 @@ impl Cluster {
         let device = strongroom_custody::organisation::register::AddDevice {
             device: id("D1"),
             unit: id("U1"),
-            device_type: strongroom_custody::registers::equipment::DeviceType::Bwc,
+            device_type: strongroom_profile::equipment::DeviceType::Bwc,
             brand_model: "X1".to_owned(),
             asset: None,
         };

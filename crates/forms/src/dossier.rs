@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 use strongroom_client::Client;
-use strongroom_custody::rulebook::{profile::acts::RequestAct, words::Of};
 use strongroom_i18n::chinese;
+use strongroom_profile::{acts::RequestAct, words::Of};
 use strongroom_proto::{
     convert,
     report::ListUsesRequest,

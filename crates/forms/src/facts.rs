@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use strongroom_custody::rulebook::profile::Profile;
+use strongroom_profile::Profile;
 use strongroom_types::{Refusal, UnixMillis};
 
 use crate::{

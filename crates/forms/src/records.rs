@@ -11,11 +11,11 @@ mod keeping;
 use std::{collections::BTreeMap, pin::Pin, sync::Arc};
 
 use strongroom_client::{Client, ClientError};
-use strongroom_custody::rulebook::{
-    profile::Profile,
+use strongroom_i18n::chinese;
+use strongroom_profile::{
+    Profile,
     words::{self, Of, Word},
 };
-use strongroom_i18n::chinese;
 use strongroom_proto::{
     admin::{ListUnitsRequest, ShowProfileRequest, Unit},
     convert,

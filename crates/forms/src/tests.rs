@@ -2,7 +2,7 @@
 
 use std::{fs, process::Command, time::Duration};
 
-use strongroom_custody::rulebook::profile::Profile;
+use strongroom_profile::Profile;
 
 use crate::{
     Facts, Form, FormError, Kind, Printer, Values,

@@ -4,7 +4,7 @@
 use std::str::FromStr as _;
 use std::sync::{LazyLock, OnceLock};
 
-use strongroom_custody::rulebook::words::{self, Of, is_code};
+use strongroom_profile::words::{self, Of, is_code};
 use strongroom_proto::admin::{AgencyWords, Word};
 use strongroom_types::Role;
 
@@ -76,7 +76,7 @@ impl Agencies {
 
 #[cfg(test)]
 mod tests {
-    use strongroom_custody::rulebook::profile::Profile;
+    use strongroom_profile::Profile;
 
     use super::*;
 

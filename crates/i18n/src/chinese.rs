@@ -3,7 +3,7 @@
 
 use std::sync::OnceLock;
 
-use strongroom_custody::rulebook::words::is_code;
+use strongroom_profile::words::is_code;
 use strongroom_types::{Reason, UnixMillis};
 
 use super::agency;

@@ -17,7 +17,7 @@ use strongroom_codec::{
     wrap::{self, WrappedKey},
 };
 use strongroom_custody::{
-    Act, Actor,
+    Actor,
     base::record::Record,
     ingest::upload,
     item::{ITEM_KEYS, sm3},
@@ -31,6 +31,7 @@ use strongroom_engine::{
     policies,
 };
 use strongroom_ledger::{Cosignature, CosignerKey, LogKey, SignedCheckpoint, TreeHead, tree};
+use strongroom_profile::act::Act;
 use strongroom_proto::{
     convert,
     peer::{

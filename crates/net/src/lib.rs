@@ -1,4 +1,4 @@
-//! Mutual TLS between clients and nodes and among nodes: certificates, acceptor, channels, shards of other nodes.
+//! Mutual TLS between clients and nodes and among nodes: certificates, acceptor, channels, links that carry shards.
 //!
 //! Outside [`web`], every connection is TLS 1.3 with a certificate on both sides. Two authorities stand apart: the client authority
 //! signs what people, stations and the nodes' client ports show; the peer authority signs what nodes show each other.
@@ -8,9 +8,8 @@
 pub mod channel;
 pub mod listen;
 pub mod pki;
-pub mod remote_shards;
 pub mod sealed;
-mod shard_link;
+pub mod shard_link;
 pub mod tls;
 pub mod tuning;
 pub mod web;

@@ -346,7 +346,7 @@ impl TlsConnection {
         &self.identity
     }
 
-    /// Whether it carries shards and no calls: see [`crate::remote_shards::ShardPort`].
+    /// Whether it carries shards and no calls: see [`crate::shard_link`].
     #[must_use]
     pub fn carries_shards(&self) -> bool {
         self.stream.get_ref().1.alpn_protocol() == Some(ALPN_SHARDS)

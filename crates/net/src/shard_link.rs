@@ -7,7 +7,7 @@
 //!            payload                 the shard's bytes, where the message speaks of any
 //! ```
 //!
-//! A caller offers the protocol [`ALPN_SHARDS`] in its handshake; certificates, authority and key are those of the calls
+//! A caller offers the protocol `ALPN_SHARDS` in its handshake; certificates, authority and key are those of the calls
 //! between nodes. The caller keeps connections that were used lately and opens more while calls are under way. One that is
 //! given up half-way is closed, so an answer never meets the wrong call. `docs/adr/0030-shards-beside-grpc.md` has what
 //! this saves.
@@ -18,7 +18,6 @@ use std::time::Duration;
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use prost::Message;
-use strongroom_shardstore::PAYLOAD_BYTES_MAX;
 use strongroom_types::{buffer, limits};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::Semaphore;
@@ -65,11 +64,7 @@ impl ShardLinks {
 
     /// Asks the other node, and waits for its answer. Both calls that there are may be made twice: where a connection had
     /// ended since its last call, another one carries this one.
-    pub(crate) async fn call<Q: Message, A: Message + Default>(
-        &self,
-        message: &Q,
-        payload: &Bytes,
-    ) -> io::Result<(A, Bytes)> {
+    pub async fn call<Q: Message, A: Message + Default>(&self, message: &Q, payload: &Bytes) -> io::Result<(A, Bytes)> {
         let _turn = self.0.calls.acquire().await.expect("the semaphore is never closed");
         if let Some(link) = self.take_idle() {
             match self.call_on(link, message, payload).await {
@@ -117,7 +112,7 @@ fn has_ended(error: &io::Error) -> bool {
 }
 
 /// How long the next call of a connection is; none where the caller has closed it, or has asked nothing for long.
-pub(crate) async fn next_call(link: &mut (impl AsyncRead + Unpin)) -> io::Result<Option<Lengths>> {
+pub async fn next_call(link: &mut (impl AsyncRead + Unpin)) -> io::Result<Option<Lengths>> {
     match timeout(IDLE_MAX_CALLED, read_lengths(link)).await {
         Ok(Err(error)) if has_ended(&error) => Ok(None),
         Ok(outcome) => outcome.map(Some),
@@ -126,7 +121,7 @@ pub(crate) async fn next_call(link: &mut (impl AsyncRead + Unpin)) -> io::Result
 }
 
 /// The rest of that call.
-pub(crate) async fn receive_call<M: Message + Default>(
+pub async fn receive_call<M: Message + Default>(
     link: &mut (impl AsyncRead + Unpin),
     lengths: Lengths,
 ) -> io::Result<(M, Bytes)> {
@@ -135,11 +130,7 @@ pub(crate) async fn receive_call<M: Message + Default>(
 }
 
 /// Sends one frame.
-pub(crate) async fn send(
-    link: &mut (impl AsyncWrite + Unpin),
-    message: &impl Message,
-    payload: Bytes,
-) -> io::Result<()> {
+pub async fn send(link: &mut (impl AsyncWrite + Unpin), message: &impl Message, payload: Bytes) -> io::Result<()> {
     let length = |bytes: usize| u32::try_from(bytes).map_err(|_| malformed("a frame is too long"));
     let mut head = BytesMut::with_capacity(LENGTHS_BYTES + message.encoded_len());
     head.put_u32(length(message.encoded_len())?);
@@ -155,9 +146,9 @@ async fn receive<M: Message + Default>(link: &mut (impl AsyncRead + Unpin)) -> i
 }
 
 /// The lengths at the beginning of a frame, in bytes.
-pub(crate) struct Lengths {
+pub struct Lengths {
     message: usize,
-    pub(crate) payload: usize,
+    pub payload: usize,
 }
 
 async fn read_lengths(link: &mut (impl AsyncRead + Unpin)) -> io::Result<Lengths> {
@@ -166,7 +157,7 @@ async fn read_lengths(link: &mut (impl AsyncRead + Unpin)) -> io::Result<Lengths
     let mut bytes = &bytes[..];
     let mut length = || usize::try_from(bytes.get_u32()).expect("a word holds 32 bits");
     let lengths = Lengths { message: length(), payload: length() };
-    if lengths.message > MESSAGE_BYTES_MAX || lengths.payload > PAYLOAD_BYTES_MAX {
+    if lengths.message > MESSAGE_BYTES_MAX || lengths.payload > limits::SHARD_BYTES_MAX {
         return Err(malformed("a frame is longer than any"));
     }
     Ok(lengths)

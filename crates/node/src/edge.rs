@@ -7,7 +7,7 @@ use futures::future::BoxFuture;
 use prost::Message as _;
 use sha2::{Digest, Sha256};
 use strongroom_custody::{
-    self as custody, Act, Actor,
+    self as custody, Actor,
     base::{
         clock,
         context::{Asserted, Signature, Signed},
@@ -24,6 +24,7 @@ use strongroom_engine::{
     catalog::{broken, refusal_of},
 };
 use strongroom_net::listen::{PeerIdentity, identity_of};
+use strongroom_profile::act::Act;
 use strongroom_proto::{ASSENT_HEADER, LOGIN_HEADER, PASSKEY_HEADER, convert, identity::Assertion, rpc::Call, status};
 use strongroom_types::{
     CommandDigest, ItemId, KeyHash, Reason, RecordSeq, Refusal, Role, Sha256Digest, UnixMillis,

@@ -47,6 +47,7 @@ mod samples;
 pub mod clock;
 pub mod key_files;
 pub mod offline;
+pub mod remote_shards;
 
 pub use check::check;
 pub use config::{Config, ConfigError, RawConfig};

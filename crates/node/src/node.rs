@@ -5,6 +5,7 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
+use crate::remote_shards::{RemoteShards, ShardDeadlines};
 use bytes::Bytes;
 use strongroom_custody::{
     base::clock,
@@ -15,11 +16,7 @@ use strongroom_custody::{
 };
 use strongroom_engine::{Catalog, Engine, Genesis, Shards, System};
 use strongroom_metastore::{Metastore, RaftRole, catalog::RaftCatalog};
-use strongroom_net::{
-    channel::Channels,
-    remote_shards::{RemoteShards, ShardDeadlines},
-    tls::CertificateFiles,
-};
+use strongroom_net::{channel::Channels, tls::CertificateFiles};
 use strongroom_proto::peer::{
     KnownVoters, PingDisk, PingResponse, Voter, VoterSet, meta_service_client::MetaServiceClient,
 };

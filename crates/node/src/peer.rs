@@ -5,16 +5,14 @@ mod meta;
 
 use std::sync::Arc;
 
+use crate::remote_shards::ShardPort;
 use axum::{
     Router,
     extract::{Request as HttpRequest, State},
     middleware::{self, Next},
     response::Response,
 };
-use strongroom_net::{
-    listen::{PeerIdentity, TlsConnection},
-    remote_shards::ShardPort,
-};
+use strongroom_net::listen::{PeerIdentity, TlsConnection};
 use strongroom_proto::{peer::meta_service_server::MetaServiceServer, status};
 use strongroom_types::{NodeId, Reason, Refusal};
 use tokio::sync::watch;

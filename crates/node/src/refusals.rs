@@ -11,9 +11,10 @@ use std::{
     time::Duration,
 };
 
-use strongroom_custody::{Act, Actor, organisation::register::NoteRefusal};
+use strongroom_custody::{Actor, organisation::register::NoteRefusal};
 use strongroom_engine::Catalog;
 use strongroom_net::listen::{HandshakeFault, RefusedHandshake};
+use strongroom_profile::act::Act;
 use strongroom_types::{ErrorKind, ItemId, KeyHash, NodeId, Reason, Refusal};
 use tokio::sync::{mpsc, watch};
 

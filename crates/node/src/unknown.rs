@@ -12,8 +12,8 @@ use axum::{
 };
 use prost::Message;
 use prost_types::FileDescriptorSet;
-use strongroom_custody::Act;
 use strongroom_net::listen::PeerIdentity;
+use strongroom_profile::act::Act;
 use strongroom_proto::{DESCRIPTORS, status};
 use strongroom_types::{Reason, Refusal};
 use tracing::Instrument;

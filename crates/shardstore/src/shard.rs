@@ -7,8 +7,8 @@ use strongroom_types::{
     ChunkDigest, ChunkIndex, DiskId, ItemId, PlacementEpoch, ShardIndex, UploadEpoch, VolumeId, limits,
 };
 
-/// Largest payload of a shard in bytes: a 1+m shard is a whole sealed chunk.
-pub const PAYLOAD_BYTES_MAX: usize = limits::CHUNK_BYTES + 65536;
+/// Largest payload of a shard in bytes.
+pub const PAYLOAD_BYTES_MAX: usize = limits::SHARD_BYTES_MAX;
 
 /// Where a shard belongs. An address is written once; its order is the order of the index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -13,6 +13,7 @@ pub mod erase;
 pub mod id;
 pub mod limits;
 pub mod media_type;
+mod named;
 pub mod reason;
 pub mod role;
 pub mod rows;

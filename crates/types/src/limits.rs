@@ -2,6 +2,8 @@
 
 /// Plain bytes of an original in one chunk. A power of two, so that a chunk is a whole BLAKE3 subtree.
 pub const CHUNK_BYTES: usize = 4 << 20;
+/// Largest payload of a shard in bytes: a 1+m shard is a whole sealed chunk.
+pub const SHARD_BYTES_MAX: usize = CHUNK_BYTES + 65536;
 /// Bytes of an original between two committed steps of progress.
 pub const PROGRESS_BYTES: u64 = 64 << 20;
 /// Chunks between two committed steps of progress.

@@ -9,16 +9,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Finding;
 use crate::SourceFile;
 
-const LANGUAGE: &str = "crates/custody/src/rulebook/profile";
+const LANGUAGE: &str = "crates/profile/src";
 
 /// What everything hangs on.
 const ROOT: &str = "Profile";
 
 /// What is no use of a profile: reading its file, and showing it to whoever writes it.
 const NO_READERS: [&str; 4] = [
-    "crates/custody/src/rulebook/profile/read.rs",
-    "crates/custody/src/rulebook/profile/reader.rs",
-    "crates/custody/src/rulebook/profile/explain.rs",
+    "crates/profile/src/read.rs",
+    "crates/profile/src/reader.rs",
+    "crates/profile/src/explain.rs",
     "crates/cli/src/commands/profile.rs",
 ];
 
@@ -179,9 +179,9 @@ mod tests {
             ("", 2),
         ] {
             let files = [
-                SourceFile::new("crates/custody/src/rulebook/profile/parts.rs", PARTS),
+                SourceFile::new("crates/profile/src/parts.rs", PARTS),
                 SourceFile::new("crates/custody/src/field/device.rs", reader),
-                SourceFile::new("crates/custody/src/rulebook/profile/explain.rs", "p.devices.internet Devices"),
+                SourceFile::new("crates/profile/src/explain.rs", "p.devices.internet Devices"),
                 SourceFile::new("crates/cli/src/commands/profile.rs", "p.devices.internet Devices"),
                 SourceFile::new("crates/custody/tests/rules/profiles.rs", "p.devices.internet Devices"),
             ];

@@ -14,7 +14,7 @@ use bytes::Bytes;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use strongroom_client::{Client, ClientError, IngestOptions, IngestProgress, Original, media};
-use strongroom_custody::item::derived::Method;
+use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_proto::convert;
 use strongroom_proto::ingest::Derivation;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use strongroom_client::Client;
-use strongroom_custody::rulebook::profile::Profile;
+use strongroom_profile::Profile;
 use strongroom_proto::cluster::ShowStatusResponse;
 use strongroom_types::ErasureScheme;
 

@@ -2,7 +2,7 @@
 //! its register are corrected by further entries.
 
 use clap::{Args, Subcommand, builder::PossibleValuesParser};
-use strongroom_custody::registers::equipment::DeviceType;
+use strongroom_profile::equipment::DeviceType;
 use strongroom_proto::{admin, device};
 use strongroom_types::{DeviceId, PrincipalId, UnitId, UnixMillis};
 

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use serde_json::{Value, json};
-use strongroom_custody::rulebook::profile::{
-    self,
+use strongroom_profile::{
+    self as profile,
     acts::{self, RequestAct},
     explain::{self, Explained, Left},
     reader,

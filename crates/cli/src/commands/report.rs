@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use clap::Subcommand;
 use clap::builder::PossibleValuesParser;
 use serde_json::{Value, json};
-use strongroom_custody::audit::figures::Figure;
+use strongroom_profile::figures::Figure;
 use strongroom_proto::report::{Counted, ListFiguresRequest};
 use strongroom_types::{UnitId, UnixMillis};
 

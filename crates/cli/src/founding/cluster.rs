@@ -6,10 +6,10 @@ use strongroom_custody::organisation::{
     genesis::CreateCluster,
     register::{AddDevice, AddUnit, RegisterPrincipal},
 };
-use strongroom_custody::rulebook::profile::Profile;
 use strongroom_engine::{Genesis, NodeRequest, System, genesis};
 use strongroom_ledger::{KeyName, LogKey, OutsideRule, Policy, VerifierKey};
 use strongroom_net::pki::{self, Authority, AuthorityKind, Renewal};
+use strongroom_profile::Profile;
 use strongroom_topology::{ClassRow, Promise};
 use strongroom_types::{ClusterId, ErasureScheme, NodeId, UnixMillis, rows::encode};
 use zeroize::Zeroizing;

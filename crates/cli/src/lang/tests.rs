@@ -5,8 +5,8 @@ use std::ffi::OsString;
 
 use clap::CommandFactory as _;
 use strongroom_custody::base::record::Fact;
-use strongroom_custody::rulebook::{profile::Profile, words};
 use strongroom_i18n::WORDS;
+use strongroom_profile::{Profile, words};
 use strongroom_proto::admin::{AgencyWords, Word};
 
 use super::sources::Literal;
@@ -93,10 +93,11 @@ fn all_help_has_its_chinese() {
 }
 
 /// Crates whose messages reach people. Messages of other crates are only for the logs of nodes.
-const SPEAKING: [&str; 15] = [
+const SPEAKING: &[&str] = &[
     "types",
     "proto",
     "codec",
+    "profile",
     "custody",
     "topology",
     "engine",
@@ -131,7 +132,7 @@ fn is_message(name: &str, literal: &Literal) -> bool {
 #[test]
 fn all_messages_have_their_chinese() {
     let (mut messages, mut all) = (BTreeMap::new(), BTreeSet::new());
-    for name in SPEAKING {
+    for &name in SPEAKING {
         for literal in sources::literals(name) {
             all.insert(literal.text.clone());
             if is_message(name, &literal) {
@@ -179,11 +180,13 @@ fn all_heads_have_their_chinese() {
 }
 
 /// Where the words stand that commands print of states and kinds.
-const ENUMS: [(&str, &str); 25] = [
+const ENUMS: &[(&str, &str)] = &[
     ("types", "role.rs"),
     ("types", "media_type.rs"),
     ("topology", "row.rs"),
-    ("custody", "base/act.rs"),
+    ("profile", "act.rs"),
+    ("profile", "equipment.rs"),
+    ("profile", "figures.rs"),
     ("custody", "audit/figures.rs"),
     ("custody", "keeping/case.rs"),
     ("custody", "field/deadline.rs"),

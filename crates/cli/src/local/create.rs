@@ -8,10 +8,9 @@ use std::path::{Path, PathBuf};
 
 use strongroom_client::{ContextFile, IdentityFiles};
 use strongroom_custody::organisation::register::{AddDevice, RegisterPrincipal};
-use strongroom_custody::registers::equipment::DeviceType;
-use strongroom_custody::rulebook::profile::Profile;
 use strongroom_engine::System;
 use strongroom_net::pki;
+use strongroom_profile::{Profile, equipment::DeviceType};
 use strongroom_topology::Promise;
 use strongroom_types::{DistrictName, ErasureScheme, Role, UnitId};
 

@@ -8,8 +8,7 @@ mod notice;
 use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, Render as _, html};
-use strongroom_custody::base::act::Act;
-use strongroom_custody::rulebook::words::Of;
+use strongroom_profile::{act::Act, words::Of};
 use strongroom_proto::activity::{Activity, ActivityReport, Deadline, ListActivitiesRequest, ShowActivityRequest};
 use strongroom_proto::catalog::Item;
 use strongroom_types::Role;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use maud::html;
 use strongroom_client::copy_out::name;
-use strongroom_custody::rulebook::words::Of;
+use strongroom_profile::words::Of;
 use strongroom_proto::access::{BeginCopyOutRequest, EndSessionRequest, GrantedItem};
 use strongroom_proto::convert;
 use strongroom_proto::ingest::FetchReceiptRequest;

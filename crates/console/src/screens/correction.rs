@@ -1,7 +1,7 @@
 //! 更正: two offices take back a mistaken extension, trigger, binding or term. Nothing is edited.
 
 use maud::{Markup, Render as _, html};
-use strongroom_custody::base::act::Act;
+use strongroom_profile::act::Act;
 use strongroom_proto::catalog::{ExplainItemRequest, ListItemRecordsRequest};
 use strongroom_proto::correction::{
     ApproveCorrectionRequest, Archive, Binding, Correction, CorrectionState, ListCorrectionsRequest, Mark, Mistake,

@@ -3,7 +3,7 @@
 mod change;
 
 use maud::{Markup, html};
-use strongroom_custody::base::act::Act;
+use strongroom_profile::act::Act;
 use strongroom_proto::admin::ListDevicesRequest;
 use strongroom_proto::device::{
     DeviceEntry, DeviceState, ListDeviceStatesRequest, ListEntriesRequest, ListProvisionsRequest, ListTiesRequest,

@@ -1,7 +1,7 @@
 //! 到期与销毁: items at their end, and batches from the proposal to the certificate.
 
 use maud::{Markup, html};
-use strongroom_custody::base::act::Act;
+use strongroom_profile::act::Act;
 use strongroom_proto::disposal::{
     ApproveDisposalRequest, CloseLostRequest, Disposal, DisposalPart, DisposalState, ExecuteDisposalRequest, Execution,
     FetchCertificateRequest, ListDisposalsRequest, PlanDisposalRequest, ProposeDisposalRequest, ProposedItem,

@@ -1,7 +1,7 @@
 //! 请人协助: one click under a refusal puts it into the inbox of somebody who can help, and they answer from there.
 
 use maud::{Markup, html};
-use strongroom_custody::inbox::Kind;
+use strongroom_profile::inbox::Kind;
 use strongroom_proto::inbox::{AskHelpRequest, CloseHelpRequest, InboxEntry, ListInboxRequest};
 use strongroom_types::limits;
 

@@ -1,7 +1,7 @@
 //! 暂缓销毁: one person places a hold at once, and two offices release it.
 
 use maud::{Markup, html};
-use strongroom_custody::rulebook::words::Of;
+use strongroom_profile::words::Of;
 use strongroom_proto::hold::{
     Hold, HoldState, ListHoldsRequest, PlaceHoldRequest, PreviewHoldRequest, Query, ReleaseHoldRequest, Scope,
     ShowHoldRequest,

@@ -1,7 +1,7 @@
 //! 待办: what waits for the person, by deadline. The cluster says whose turn it is; this page only says where each step is taken.
 
 use maud::{Markup, html};
-use strongroom_custody::inbox::Kind;
+use strongroom_profile::inbox::Kind;
 use strongroom_proto::identity::{ListAssentsRequest, SignedAssent};
 use strongroom_proto::inbox::{InboxEntry, ListInboxRequest};
 

@@ -5,8 +5,7 @@ mod kept;
 
 use maud::{Markup, html};
 use strongroom_client::ClientError;
-use strongroom_custody::base::act::Act;
-use strongroom_custody::rulebook::words::Of;
+use strongroom_profile::{act::Act, words::Of};
 use strongroom_proto::activity::ShowActivityRequest;
 use strongroom_proto::catalog::{ExplainItemRequest, Item, ListItemRecordsRequest, Record, ShowItemRequest};
 use strongroom_proto::convert::required;

@@ -1,7 +1,7 @@
 //! 密钥: one's own passkeys, and for security officers those of everybody: inviting, registering, confirming, revoking.
 
 use maud::{Markup, html};
-use strongroom_custody::base::act::Act;
+use strongroom_profile::act::Act;
 use strongroom_proto::identity::{
     ConfirmPasskeyRequest, InvitePasskeyRequest, ListPasskeysRequest, Passkey, RegisterPasskeyRequest,
     RevokePasskeyRequest,

@@ -3,8 +3,8 @@
 
 use maud::{Markup, Render as _, html};
 use strongroom_client::ClientError;
-use strongroom_custody::base::act::Act;
 use strongroom_ledger::SignedCheckpoint;
+use strongroom_profile::act::Act;
 use strongroom_proto::ledger::{
     FetchCheckpointRequest, FetchPolicyRequest, LedgerRecord, ListRecordsRequest, ProveInclusionRequest,
 };

@@ -1,8 +1,7 @@
 //! 任命与授权: who decides while a head is away.
 
 use maud::{Markup, html};
-use strongroom_custody::base::act::Act;
-use strongroom_custody::rulebook::profile::acts::RequestAct;
+use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_proto::mandate::{
     AppointDeputyRequest, ConfirmAppointmentRequest, DelegateRightRequest, ListMandatesRequest, Mandate,
     RevokeMandateRequest, Scope,

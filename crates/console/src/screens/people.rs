@@ -1,7 +1,7 @@
 //! 人员: who has which office, and what has to be settled when somebody leaves.
 
 use maud::{Markup, html};
-use strongroom_custody::base::act::Act;
+use strongroom_profile::act::Act;
 use strongroom_proto::admin::{ListPrincipalsRequest, Principal, RegisterPrincipalRequest, RevokePrincipalRequest};
 use strongroom_proto::device::{ClearPersonRequest, ListTiesRequest};
 use strongroom_proto::identity::{ListPeopleRequest, Person};

@@ -10,7 +10,7 @@ use axum::body::Body;
 use http::{StatusCode, header};
 use maud::{Markup, html};
 use strongroom_client::media;
-use strongroom_custody::base::act::Act;
+use strongroom_profile::act::Act;
 use strongroom_proto::access::{BeginViewRequest, EndSessionRequest};
 use strongroom_proto::catalog::{LabelItemRequest, ShowItemRequest};
 use strongroom_proto::convert;

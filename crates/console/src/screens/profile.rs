@@ -1,9 +1,11 @@
 //! 管理制度: what the cluster does by which article, and new versions with what they change.
 
 use maud::{Markup, html};
-use strongroom_custody::rulebook::profile::Profile;
-use strongroom_custody::rulebook::profile::explain::{self, Explained};
-use strongroom_custody::rulebook::words::Of;
+use strongroom_profile::{
+    Profile,
+    explain::{self, Explained},
+    words::Of,
+};
 use strongroom_proto::admin::{ListProfilesRequest, ShowProfileRequest};
 use strongroom_proto::profile::{
     ApproveProfileRequest, ListProposalsRequest, PreviewProfileRequest, Proposal, ProposeProfileRequest,

@@ -1,7 +1,7 @@
 //! 隔离待核: what came from a device that is not registered, until the custodian and the head of the unit release it.
 
 use maud::html;
-use strongroom_custody::base::act::Act;
+use strongroom_profile::act::Act;
 use strongroom_proto::catalog::{Item, ListItemRecordsRequest, Record, ReleaseQuarantineRequest};
 use strongroom_proto::search::SearchItemsRequest;
 

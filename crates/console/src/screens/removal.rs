@@ -2,8 +2,8 @@
 //! over, and signed for, with the command line at the machine that has the carrier.
 
 use maud::{Markup, html};
-use strongroom_custody::base::act::Act;
 use strongroom_net::pki;
+use strongroom_profile::act::Act;
 use strongroom_proto::secret::{
     ApproveRemovalRequest, CloseRemovalRequest, DestroyCopyRequest, ExecuteRemovalRequest,
     FetchRemovalCertificateRequest, ListRemovalsRequest, ProposeRemovalRequest, Removal, RemovalForm, RemovalStep,

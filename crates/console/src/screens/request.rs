@@ -4,9 +4,11 @@ mod decide;
 mod new;
 
 use maud::{Markup, html};
-use strongroom_custody::request::{PURPOSE, RECIPIENT_KIND};
-use strongroom_custody::rulebook::profile::acts::{ActRule, RequestAct};
-use strongroom_custody::rulebook::words::Of;
+use strongroom_profile::{
+    acts::{ActRule, RequestAct},
+    fields::{PURPOSE, RECIPIENT_KIND},
+    words::Of,
+};
 use strongroom_proto::convert::required;
 use strongroom_proto::identity::Person;
 use strongroom_proto::request::{Act, Approval, ListRequestsRequest, Request, RequestState, ShowRequestRequest};

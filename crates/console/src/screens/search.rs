@@ -1,7 +1,7 @@
 //! 资料: from a million items to fifty, by words, unit and days. It shows no picture: that would be a viewing.
 
 use maud::{Markup, html};
-use strongroom_custody::rulebook::words::Of;
+use strongroom_profile::words::Of;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::search::{CountItemsRequest, DayCount, Hit, SearchItemsRequest, SearchItemsResponse};
 

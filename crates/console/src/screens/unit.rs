@@ -1,7 +1,7 @@
 //! 单位: the parts of the agency, who keeps their devices, and what becomes of them.
 
 use maud::{Markup, html};
-use strongroom_custody::base::act::Act;
+use strongroom_profile::act::Act;
 use strongroom_proto::admin::{AddUnitRequest, ListProfilesRequest, ListUnitsRequest, ShowUnitRequest, Unit};
 use strongroom_proto::device::{ListKeepersRequest, NameKeeperRequest};
 use strongroom_proto::organisation::{

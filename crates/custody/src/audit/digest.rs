@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use minicbor::bytes::ByteVec;
+use strongroom_profile::act::Act;
 use strongroom_types::{
     RecordSeq, UnixMillis,
     rows::{RowError, Rows, Table, TableId},
@@ -15,7 +16,6 @@ use strongroom_types::{
 use crate::{
     audit::{retained, set_hash::SetHash},
     base::{
-        act::Act,
         clock,
         record::{Fact, Value},
         step::Stop,

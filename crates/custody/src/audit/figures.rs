@@ -5,6 +5,8 @@
 //! who doubts the figure can check it. Nothing is judged here: [`crate::field::deadline`] decides what is late,
 //! [`crate::field::gaps`] what is a gap.
 
+use strongroom_profile::act::Act;
+use strongroom_profile::figures::Figure;
 use strongroom_types::{
     ActivityId, DeviceId, DrawId, ErrorKind, ItemId, RecordSeq, RequestId, UnitId, UnixMillis,
     rows::{Key, RowError, Rows},
@@ -12,10 +14,8 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::each,
         cluster::{RECORDS_INDEXED, newest_first},
-        named,
         record::{Fact, Record},
         step::Stop,
     },
@@ -30,68 +30,6 @@ use crate::{
     item,
     registers::{access::PRINCIPALS, equipment::DEVICES},
 };
-
-named! {
-    /// The things that are counted. The first ones are of activities that began in the period, the others of records
-    /// that were written in it.
-    pub enum Figure {
-        /// 应当记录的执法活动.
-        0 Activities = "activities",
-        /// 已记录.
-        1 Recorded = "recorded",
-        /// 免录.
-        2 Exempt = "exempt",
-        /// 设备涉密封存，未上传.
-        3 DeviceSealed = "device-sealed",
-        /// 应录未录，没有说明.
-        4 NotRecorded = "not-recorded",
-        /// 尚无录像，活动没有登记结束.
-        5 NotEnded = "not-ended",
-        /// 按时入库.
-        6 OnTime = "on-time",
-        /// 逾期入库.
-        7 Late = "late",
-        /// 逾期未入库.
-        8 NotBroughtIn = "not-brought-in",
-        /// 逾期标注.
-        9 LabelledLate = "labelled-late",
-        /// 逾期未标注.
-        10 Unlabelled = "unlabelled",
-        /// 间断没有说明.
-        11 Gaps = "gaps",
-        /// 申请.
-        12 Requests = "requests",
-        /// 驳回的申请.
-        13 Rejected = "rejected",
-        /// 查阅.
-        14 Views = "views",
-        /// 复制、移送、提供.
-        15 HandedOut = "handed-out",
-        /// 系统拒绝的操作.
-        16 Refusals = "refusals",
-        /// 设备故障.
-        17 Faults = "faults",
-        /// 设备遗失.
-        18 Losses = "losses",
-        /// 抽查.
-        19 Draws = "draws",
-        /// 抽查符合.
-        20 Met = "met",
-        /// 抽查不符合.
-        21 NotMet = "not-met",
-    }
-}
-
-impl Figure {
-    /// Whether it says of an activity that something was late or stands open.
-    #[must_use]
-    pub const fn stands_open(self) -> bool {
-        matches!(
-            self,
-            Self::NotRecorded | Self::Late | Self::NotBroughtIn | Self::LabelledLate | Self::Unlabelled | Self::Gaps
-        )
-    }
-}
 
 /// One thing that a figure counts.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,11 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use strongroom_profile::act::Act;
 use strongroom_types::{ClusterId, PrincipalId};
 
 use crate::{
     base::{
-        act::Act,
         context::{Asserted, Signature},
         record::{Fact, Record},
     },

@@ -3,17 +3,14 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::equipment::{DeviceType, Ratio};
 use strongroom_types::{Role, UnitId, rows::Rows};
 
 use crate::{
     base::{check::every, step::Stop},
     field::device::{self, row::Place},
-    registers::{
-        access::PRINCIPALS,
-        equipment::{DEVICES, DeviceType},
-        unit::UNITS,
-    },
-    rulebook::{in_force::profile_of, profile::equipment::Ratio},
+    registers::{access::PRINCIPALS, equipment::DEVICES, unit::UNITS},
+    rulebook::in_force::profile_of,
 };
 
 /// One ratio, and what a unit has.

@@ -3,6 +3,7 @@
 //! Written apart from the rules on purpose. Those decide; this only follows what was decided, so that a row that
 //! changed without its record, or a record that changed, comes out as a difference at the next digest or row.
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     ActivityId, BatchId, CaseId, CorrectionId, HoldId, ItemId, PrincipalId, ProfileName, Reason, RecordSeq, UnixMillis,
     limits,
@@ -22,7 +23,6 @@ use crate::{
         },
     },
     base::{
-        act::Act,
         check,
         cluster::newest_first,
         record::{Fact, Record, Value},

@@ -53,16 +53,6 @@ where
     Ok(found)
 }
 
-pub(crate) fn check_label_name(name: &str) -> Result<(), Refusal> {
-    if name.is_empty() || name.len() > limits::NAME_BYTES_MAX || name.chars().any(char::is_control) {
-        return Err(Refusal::invalid(format!(
-            "a label's name takes 1 to {} bytes without control characters",
-            limits::NAME_BYTES_MAX
-        )));
-    }
-    Ok(())
-}
-
 pub(crate) fn check_text(what: &str, text: &str) -> Result<(), Refusal> {
     if text.len() > limits::TEXT_BYTES_MAX {
         return Err(Refusal::invalid(format!("{what} takes at most {} bytes", limits::TEXT_BYTES_MAX)));

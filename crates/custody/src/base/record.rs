@@ -6,13 +6,12 @@
 use std::collections::BTreeMap;
 
 use minicbor::bytes::ByteVec;
+use strongroom_profile::act::Act;
+use strongroom_types::named;
 use strongroom_types::{
     ActivityId, BatchId, CaseId, DeviceId, DrawId, HoldId, ItemId, KeyHash, NodeId, PrincipalId, ProfileName, Reason,
     RecordSeq, RemovalId, RequestId, UnitId, UnixMillis,
 };
-
-use crate::base::act::Act;
-use crate::base::named;
 
 /// The caller of a command. It is resolved to a principal inside `apply`, so that a revocation is effective at once.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]

@@ -15,6 +15,7 @@
 use std::{collections::BTreeMap, fmt};
 
 use minicbor::bytes::ByteVec;
+use strongroom_profile::act::Act;
 use strongroom_types::{
     BatchId, ClusterId, DiskId, EraseList, EraseTarget, ItemId, NodeId, Reason, RecordSeq, Refusal, RemovalId,
     TreeHash, limits,
@@ -23,7 +24,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::check_reason,
         record::{Fact, Record, RecordError, Value},
         step::{DisposalStepRow, Stop},

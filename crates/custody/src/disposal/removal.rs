@@ -21,6 +21,7 @@ pub mod statement;
 use std::collections::{BTreeMap, BTreeSet};
 
 use minicbor::bytes::ByteVec;
+use strongroom_profile::act::Act;
 use strongroom_types::{
     BatchId, HoldId, ItemId, NodeId, PrincipalId, Reason, RecordSeq, Refusal, RemovalId, Role, UnitId, UnixMillis,
     limits,
@@ -29,7 +30,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::{self, check_reason, names, refuse_future},
         cluster::newest_first,
         record::{Fact, Value},

@@ -8,6 +8,7 @@ pub mod row;
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::{Profile, act::Act, topic::Topic, words::check_label_name};
 use strongroom_types::{
     ActivityId, DeviceId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits,
     rows::{RowError, Rows, Table},
@@ -15,8 +16,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
-        check::{self, check_label_name, check_text, refuse_future, required},
+        check::{self, check_text, refuse_future, required},
         cluster::newest_first,
         record::{Fact, Value},
         step::Stop,
@@ -39,10 +39,7 @@ use crate::{
         decision::Decision,
         unit,
     },
-    rulebook::{
-        in_force::{newest_profile, profile_of, rule_of},
-        profile::{Profile, topic::Topic},
-    },
+    rulebook::in_force::{newest_profile, profile_of, rule_of},
 };
 
 pub const ACTIVITIES: Table<ActivityId, ActivityRow> = Table::new(49, "activities");

@@ -2,23 +2,21 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::{Source, act::Act, topic::Topic};
 use strongroom_types::{
     Cite, DeviceId, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
-    base::{act::Act, cluster::newest_first, record::Fact, step::Stop},
+    base::{cluster::newest_first, record::Fact, step::Stop},
     field::device::{DEVICES_OF, custody, finding_fact, row::Tie},
     registers::{
         access::{PRINCIPALS, different_person, within_unit},
         decision::Decision,
         equipment::DEVICES,
     },
-    rulebook::{
-        in_force,
-        profile::{Source, topic::Topic},
-    },
+    rulebook::in_force,
 };
 
 /// Clearances of a person, newest first.

@@ -3,15 +3,13 @@
 //!
 //! Every number is the profile's. Where its text sets no time, nothing is ever late.
 
+use strongroom_profile::{
+    Profile,
+    parts::{self, Field, Start},
+};
 use strongroom_types::{RecordSeq, UnixMillis};
 
-use crate::{
-    field::activity::row::{ActivityRow, Moment},
-    rulebook::profile::{
-        Profile,
-        parts::{self, Field, Start},
-    },
-};
+use crate::field::activity::row::{ActivityRow, Moment};
 
 const MINUTE_MS: i64 = 60 * 1000;
 

@@ -5,13 +5,14 @@
 //! Whatever a text knows, they may also explain in words of their own why they are late. That changes no deadline: it is shown
 //! beside the lateness, and the head of the unit answers for having read it.
 
+use strongroom_profile::{Profile, act::Act};
 use strongroom_types::{
     ActivityId, Reason, RecordSeq, Refusal,
     rows::{RowError, Rows},
 };
 
 use crate::{
-    base::{act::Act, check::required, record::Fact, step::Stop},
+    base::{check::required, record::Fact, step::Stop},
     field::{
         activity::{
             self, ACTIVITIES,
@@ -20,7 +21,7 @@ use crate::{
         notice::NoticeRow,
     },
     registers::{access::different_person, decision::Decision},
-    rulebook::{in_force::profile_of, profile::Profile},
+    rulebook::in_force::profile_of,
 };
 
 /// The notice that asks the head of a unit.

@@ -21,6 +21,7 @@ pub mod row;
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::{Source, act::Act, topic::Topic, words::check_label_name};
 use strongroom_types::{
     Cite, DeviceId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnixMillis, limits,
     rows::{RowError, Rows, Table},
@@ -28,8 +29,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
-        check::{self, check_label_name, check_text, field_missing, refuse_future, required},
+        check::{self, check_text, field_missing, refuse_future, required},
         cluster::newest_first,
         record::{Fact, Value},
         step::Stop,
@@ -48,10 +48,7 @@ use crate::{
         decision::Decision,
         equipment::{DEVICES, DeviceRow},
     },
-    rulebook::{
-        in_force,
-        profile::{Source, topic::Topic},
-    },
+    rulebook::in_force,
 };
 
 /// Where each device is.

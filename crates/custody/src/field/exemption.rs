@@ -1,14 +1,14 @@
 //! Exemptions 免录: why there is lawfully no recording of an activity, on what basis, and who agreed. Consent that was
 //! late, or given by somebody to themselves, is accepted as a finding, and the head of the unit is told (R-000-16).
 
+use strongroom_profile::{Profile, act::Act, parts::Person};
+use strongroom_types::named;
 use strongroom_types::{
     ActivityId, Cite, ItemId, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits, rows::Table,
 };
 
-use crate::base::named;
 use crate::{
     base::{
-        act::Act,
         check::{check_text, refuse_future, required},
         cluster::newest_first,
         record::Fact,
@@ -25,10 +25,7 @@ use crate::{
     },
     keeping::paper,
     registers::decision::Decision,
-    rulebook::{
-        in_force,
-        profile::{Profile, parts::Person},
-    },
+    rulebook::in_force,
 };
 
 /// Exemptions of a unit, newest first.

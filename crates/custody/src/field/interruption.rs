@@ -2,6 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::{
+    Profile,
+    act::Act,
+    parts::{Code, Interruption},
+};
 use strongroom_types::{
     ActivityId, Cite, ItemId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits,
     rows::{Rows, Table},
@@ -9,7 +14,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::{check_text, refuse_future, required},
         cluster::newest_first,
         record::{Fact, Value},
@@ -23,13 +27,7 @@ use crate::{
     },
     keeping::paper,
     registers::{access::PRINCIPALS, decision::Decision},
-    rulebook::{
-        in_force,
-        profile::{
-            Profile,
-            parts::{Code, Interruption},
-        },
-    },
+    rulebook::in_force,
 };
 
 /// Interruption records of a unit, newest first.

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::{Source, act::Act, topic::Topic};
 use strongroom_types::{
     DeviceId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits,
     rows::{Rows, Table},
@@ -11,7 +12,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         record::{Fact, Value},
         step::Stop,
     },
@@ -25,10 +25,7 @@ use crate::{
         equipment::DEVICES,
         unit,
     },
-    rulebook::{
-        in_force,
-        profile::{Source, topic::Topic},
-    },
+    rulebook::in_force,
 };
 
 pub const KEEPERS: Table<UnitId, KeepersRow> = Table::new(48, "keepers");

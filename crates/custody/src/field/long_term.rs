@@ -2,13 +2,18 @@
 //! If a label or a matter says 投诉 and no trigger is set, the head of the unit is asked whether one applies
 //! (R-000-21b, R-004-7).
 
+use strongroom_profile::{
+    Profile,
+    act::Act,
+    parts::{Medium, Trigger},
+};
 use strongroom_types::{
     ActivityId, ItemId, RecordSeq, UnitId, limits,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
-    base::{act::Act, clock, cluster::newest_first, step::Stop},
+    base::{clock, cluster::newest_first, step::Stop},
     field::{
         activity,
         notice::{self, NOTICES, NoticeRow, Question},
@@ -16,13 +21,7 @@ use crate::{
     item::ItemRow,
     keeping::{self, TriggerRow, shared},
     registers::decision::Decision,
-    rulebook::{
-        in_force::profile_of,
-        profile::{
-            Profile,
-            parts::{Medium, Trigger},
-        },
-    },
+    rulebook::in_force::profile_of,
 };
 
 /// Notices that ask about words said of an activity or its items: under which unit each is.

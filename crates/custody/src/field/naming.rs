@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 
 use sha2::{Digest, Sha256};
+use strongroom_profile::Profile;
 use strongroom_types::{
     ItemId, NameDigest, ProfileName, UnixMillis,
     rows::{RowError, Rows, Table},
@@ -19,7 +20,7 @@ use crate::{
     item::ItemRow,
     keeping::{case, correction},
     registers::unit::UNITS,
-    rulebook::{in_force::newest_profile, profile::Profile},
+    rulebook::in_force::newest_profile,
 };
 
 /// How many items were given a name, by the digest of the name.

@@ -3,6 +3,10 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::{
+    act::Act,
+    topic::{Topic, cited},
+};
 use strongroom_types::{
     ActivityId, DeviceId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, RequestId, Role, UnitId, UnixMillis, limits,
     rows::{RowError, Rows, Table},
@@ -10,7 +14,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::{check_text, required},
         cluster::newest_first,
         record::Fact,
@@ -22,10 +25,7 @@ use crate::{
         decision::Decision,
         unit,
     },
-    rulebook::{
-        in_force,
-        profile::topic::{Topic, cited},
-    },
+    rulebook::in_force,
 };
 
 /// Notices to the head of a unit, newest first.

@@ -1,9 +1,10 @@
 //! Statements 书面说明: ingested like any original, and filed with the interruption or exemption that they explain.
 
+use strongroom_profile::act::Act;
 use strongroom_types::{ActivityId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits};
 
 use crate::{
-    base::{act::Act, check::required, cluster::newest_first, record::Fact, step::Stop},
+    base::{check::required, cluster::newest_first, record::Fact, step::Stop},
     field::{
         activity::{self, row::ActivityRow},
         exemption::EXEMPTIONS,

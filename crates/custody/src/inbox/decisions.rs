@@ -2,16 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use strongroom_profile::{act::Act, acts::RequestAct, inbox::Kind};
 use strongroom_types::{Role, SessionId, limits};
 
 use crate::{
-    base::{act::Act, step::Stop},
+    base::step::Stop,
     command::Command,
     disposal::{
         ApproveDisposal, BatchState, DISPOSALS, ExecuteDisposal, SignDisposal,
         removal::{ExecuteRemoval, REMOVALS, RemovalState, RemovalStep, StepRemoval},
     },
-    inbox::{Desk, Entry, Kind, LIST_COST_MAX, TYPED, name_in},
+    inbox::{Desk, Entry, LIST_COST_MAX, TYPED, name_in},
     ingest::quarantine::{QUARANTINE_RELEASES, ReleaseQuarantine},
     keeping::{
         case::{ArchiveCase, CASES, CaseState, Term},
@@ -33,7 +34,6 @@ use crate::{
         mandate::{ConfirmMandate, MANDATES},
         session::{BeginSession, Under},
     },
-    rulebook::profile::acts::RequestAct,
     search::{
         self, Page, Query,
         card::{Field, Position},

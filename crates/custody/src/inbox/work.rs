@@ -1,9 +1,10 @@
 //! Daily work: devices, notices, footage that is missing or lacks labels, inspections, items at their end.
 
+use strongroom_profile::{act::Act, inbox::Kind};
 use strongroom_types::{DeviceId, DrawId, ItemId, PrincipalId, RecordSeq, Role, limits, rows::Key};
 
 use crate::{
-    base::{act::Act, step::Stop},
+    base::step::Stop,
     disposal,
     field::{
         activity::{self, ACTIVITIES_BY_UNIT, row::ActivityRow},
@@ -16,7 +17,7 @@ use crate::{
         notice::{self, AcknowledgeNotice, NOTICES},
         report::{self, Preservation},
     },
-    inbox::{Desk, Entry, Kind, LIST_COST_MAX, TYPED, name_in},
+    inbox::{Desk, Entry, LIST_COST_MAX, TYPED, name_in},
     inspection::{
         self, AnswerRectification, INSPECTION_RESULTS, InspectionOf,
         draw::{DRAWS, TARGETS, row::DrawState},

@@ -1,9 +1,10 @@
 //! Who brings in a derived item: only somebody who had its original by an approved request, in a session that is on the ledger.
 
+use strongroom_profile::act::Act;
 use strongroom_types::{ItemId, Reason, Refusal, limits, rows::Rows};
 
 use crate::{
-    base::{act::Act, check::check_given, step::Stop},
+    base::{check::check_given, step::Stop},
     disposal,
     item::{
         Description, ItemRow,

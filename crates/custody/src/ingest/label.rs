@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::{Profile, act::Act, words::check_label_name};
 use strongroom_types::{ActivityId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, limits};
 
 use crate::{
     base::{
-        act::Act,
-        check::{check_label_name, check_text},
+        check::check_text,
         record::{Fact, Value},
         step::Stop,
     },
@@ -15,10 +15,7 @@ use crate::{
     item::{ITEMS, ItemRow, LabelValue, refuse_quarantined, sealed},
     keeping::transfer::within_item,
     registers::decision::Decision,
-    rulebook::{
-        in_force::{self, newest_profile},
-        profile::Profile,
-    },
+    rulebook::in_force::{self, newest_profile},
 };
 
 /// Appends a label.

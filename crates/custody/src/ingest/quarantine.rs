@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     ItemId, Reason, RecordSeq, Refusal, Role,
     rows::{RowError, Rows, Table},
@@ -9,7 +10,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::check_given,
         record::{Fact, Value},
         step::{RoleStepRow, Stop},

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use minicbor::bytes::ByteVec;
+use strongroom_profile::{act::Act, words::check_label_name};
 use strongroom_types::{
     ChunkIndex, EraseList, EraseTarget, ItemId, MediaType, NodeId, PrincipalId, Reason, RecordSeq, Refusal, Role,
     UnixMillis, UploadEpoch, VolumeId, limits,
@@ -14,8 +15,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
-        check::{self, check_label_name, check_text},
+        check::{self, check_text},
         clock::{self, ClockRow},
         cluster::{COUNTERS, CountersRow, newest_first},
         record::{Fact, Value},

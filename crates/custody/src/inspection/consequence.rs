@@ -4,6 +4,11 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::{
+    Profile,
+    act::Act,
+    words::{self, Of},
+};
 use strongroom_types::{
     ActivityId, Cite, ItemId, Reason, RecordSeq, Refusal, limits,
     rows::{Key, RowError, Rows, Table},
@@ -11,7 +16,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::{check_given, check_text},
         record::{Fact, Value},
         step::Stop,
@@ -20,11 +24,7 @@ use crate::{
     item::sealed,
     keeping::transfer::within_item,
     registers::{access::within_unit, decision::Decision},
-    rulebook::{
-        in_force::{newest_profile, profile_of},
-        profile::Profile,
-        words::{self, Of},
-    },
+    rulebook::in_force::{newest_profile, profile_of},
 };
 
 /// Consequences by what they are about and their record.

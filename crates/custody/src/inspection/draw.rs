@@ -17,6 +17,7 @@ pub mod sample;
 use std::collections::{BTreeMap, BTreeSet};
 
 use minicbor::bytes::ByteVec;
+use strongroom_profile::{Source, act::Act, parts::Inspection, topic::cited};
 use strongroom_types::{
     ClusterId, DrawCommitment, DrawId, DrawShare, ItemId, NodeId, PrincipalId, ProfileName, Reason, RecordSeq, Refusal,
     Role, UnitId, UnixMillis, limits,
@@ -25,7 +26,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::{check_given, check_text},
         clock,
         cluster::newest_first,
@@ -44,10 +44,7 @@ use crate::{
         access::{PrincipalRow, role_refused, whole_agency, within_unit},
         decision::Decision,
     },
-    rulebook::{
-        in_force::newest_profile,
-        profile::{Source, parts::Inspection, topic::cited},
-    },
+    rulebook::in_force::newest_profile,
 };
 
 /// Draws by number, newest first.

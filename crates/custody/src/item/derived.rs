@@ -3,12 +3,11 @@
 //! Each names one original, never another derived item. It comes from a desk, so it counts for no activity and no device. It is kept at
 //! least as long as its original, and has its class and restriction.
 
+use strongroom_profile::derived::Method;
 use strongroom_types::{
     ItemId, RequestId, limits,
     rows::{RowError, Rows, Table},
 };
-
-use crate::base::named;
 
 /// What was made of each original, as long as it is kept.
 pub const DERIVED_ITEMS: Table<(ItemId, ItemId), ItemId> = Table::new(35, "derived_items");
@@ -27,22 +26,6 @@ pub struct Derivation {
     /// The request under which the original was handed out.
     #[n(3)]
     pub request: RequestId,
-}
-
-named! {
-    /// How a derived item was made.
-    pub enum Method {
-        /// 片段: a part of the recording.
-        0 Clip = "clip",
-        /// 转码件: all of it in another format.
-        1 Transcode = "transcode",
-        /// 截图: one picture of it.
-        2 Still = "still",
-        /// 遮挡处理件: faces, voices or numbers are hidden. Nothing else is published.
-        3 Masked = "masked",
-        /// 文字记录: what is said, in writing.
-        4 Transcript = "transcript",
-    }
 }
 
 /// The items that were made of an original; at most a page.

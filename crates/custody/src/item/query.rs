@@ -2,19 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::words::{self, check_label_name};
 use strongroom_types::{
     ActivityId, DeviceId, Reason, Refusal, UnitId, UnixMillis, limits,
     rows::{RowError, Rows},
 };
 
 use crate::{
-    base::{
-        check::{check_label_name, check_text},
-        step::Stop,
-    },
+    base::{check::check_text, step::Stop},
     item::{ItemRow, LabelValue},
     registers::access::{PrincipalRow, within_unit},
-    rulebook::{in_force::newest_profile, words},
+    rulebook::in_force::newest_profile,
 };
 
 /// What a hold by query covers: items that meet every condition it names.

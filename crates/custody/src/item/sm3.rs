@@ -3,13 +3,14 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     ItemId, Reason, RecordSeq, Refusal,
     rows::{Key, RowError, Rows, Table},
 };
 
 use crate::{
-    base::{act::Act, record::Fact, step::Stop},
+    base::{record::Fact, step::Stop},
     item,
     registers::decision::Decision,
 };

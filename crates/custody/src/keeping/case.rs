@@ -12,6 +12,7 @@ pub mod number;
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     CaseId, CorrectionId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits,
     rows::{RowError, Rows, Table},
@@ -19,7 +20,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::check_given,
         clock,
         record::{Fact, Value},

@@ -1,6 +1,11 @@
 //! What the class 密级 of an item does to a request for it (G11): it adds approvals to every act and forbids some. Both are
 //! asked for when the request is decided and again when it is carried out, because a class may be set in between.
 
+use strongroom_profile::{
+    Profile,
+    acts::{ActRule, RequestAct},
+    parts::Confidentiality,
+};
 use strongroom_types::{
     Cite, ItemId, Reason, Refusal,
     rows::{RowError, Rows},
@@ -9,11 +14,6 @@ use strongroom_types::{
 use crate::{
     base::step::Stop,
     keeping::{self, Class},
-    rulebook::profile::{
-        Profile,
-        acts::{ActRule, RequestAct},
-        parts::Confidentiality,
-    },
 };
 
 /// The rule with the approvals that the classes of these items add to it.

@@ -8,6 +8,8 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::act::Act;
+use strongroom_types::named;
 use strongroom_types::{
     CaseId, CorrectionId, ItemId, Reason, RecordSeq, Refusal, Role, UnixMillis, limits,
     rows::{RowError, Rows, Table},
@@ -15,11 +17,9 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::check_given,
         clock,
         cluster::newest_first,
-        named,
         record::{Fact, Value},
         step::{RoleStepRow, Stop},
     },

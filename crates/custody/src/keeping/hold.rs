@@ -8,6 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     ActivityId, CaseId, HoldId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits,
     rows::{RowError, Rows, Table},
@@ -15,7 +16,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::{check_given, check_text},
         record::{Fact, Value},
         step::{RoleStepRow, Stop},

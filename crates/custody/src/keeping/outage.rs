@@ -8,6 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     CorrectionId, Reason, RecordSeq, Refusal, UnixMillis, limits,
     rows::{RowError, Rows, Table},
@@ -15,7 +16,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         clock::{self, CLOCK, ClockRow},
         cluster::newest_first,
         record::{Fact, Value},

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use strongroom_profile::{Source, topic};
 use strongroom_types::{
     ActivityId, CaseId, Cite, HoldId, ItemId, PrincipalId, ProfileName, RecordSeq, Refusal, UnitId, UnixMillis,
     rows::{RowError, Rows},
@@ -24,7 +25,6 @@ use crate::{
     rulebook::{
         floors::{self, Retention},
         in_force::{PROFILES, ProfileRow},
-        profile::{Source, topic},
     },
 };
 

@@ -10,6 +10,7 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     CaseId, ItemId, ProfileName, Reason, RecordSeq, Refusal, Role, UnitId, limits,
     rows::{RowError, Rows, Table},
@@ -17,7 +18,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::{check_given, check_text},
         clock,
         record::{Fact, Value},

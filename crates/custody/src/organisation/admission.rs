@@ -12,6 +12,7 @@
 use std::collections::BTreeMap;
 
 use minicbor::bytes::ByteVec;
+use strongroom_profile::act::Act;
 use strongroom_types::{
     KeyHash, NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits,
     rows::{RowError, Rows, Table},
@@ -19,7 +20,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::check_given,
         cluster::newest_first,
         record::{Fact, Value},

@@ -3,10 +3,11 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::act::Act;
 use strongroom_types::{KeyHash, NodeId, RecordSeq, Refusal, UnixMillis, rows::Table};
 
 use crate::{
-    base::{act::Act, record::Fact, step::Stop},
+    base::{record::Fact, step::Stop},
     registers::decision::Decision,
 };
 

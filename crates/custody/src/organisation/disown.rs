@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::act::Act;
 use strongroom_types::{Reason, RecordSeq, Refusal};
 
 use crate::{
     base::{
-        act::Act,
         check::{check_reason, every},
         cluster::newest_first,
         record::Fact,

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use minicbor::bytes::ByteVec;
+use strongroom_profile::act::Act;
 use strongroom_types::{
     KeyHash, PrincipalId, Reason, RecordSeq, Refusal, Role, Sha256Digest, UnixMillis,
     rows::{Rows, Table},
@@ -11,7 +12,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::{check_given, required, sha256},
         record::{Fact, Value},
         step::Stop,

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::{Profile, act::Act};
 use strongroom_types::{Reason, RecordSeq, Refusal, Role};
 
 use crate::{
     base::{
-        act::Act,
         clock::{CLOCK, ClockRow},
         cluster::{CLUSTER, ClusterRow, RECORDS_INDEXED},
         record::Fact,
@@ -18,7 +18,7 @@ use crate::{
         register::{self, AddDevice, AddUnit, RegisterPrincipal},
     },
     registers::decision::Decision,
-    rulebook::{in_force::PROFILES, profile::Profile},
+    rulebook::in_force::PROFILES,
     search::filing::FILED,
 };
 

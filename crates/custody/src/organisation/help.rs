@@ -4,11 +4,11 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::act::Act;
 use strongroom_types::{PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, rows::Table};
 
 use crate::{
     base::{
-        act::Act,
         check::{check_given, check_text},
         record::Fact,
         step::Stop,

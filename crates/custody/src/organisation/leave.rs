@@ -12,6 +12,7 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     BatchId, DeviceId, PrincipalId, Reason, RecordSeq, Refusal, RemovalId, RequestId, Role, UnitId, UnixMillis,
     rows::{RowError, Rows, Table},
@@ -19,7 +20,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::{check_given, each, every},
         clock,
         record::Fact,

@@ -4,13 +4,14 @@
 //! that the browser writes into the signature. So the two steps that end retention, change a profile or give somebody a passkey, are taken
 //! at two consoles; and what would give the same power by one signature is signed with a certificate.
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     BatchId, CorrectionId, Reason, RecordSeq, Refusal, RemovalId, Role, limits,
     rows::{RowError, Rows},
 };
 
 use crate::{
-    base::{act::Act, clock, cluster::newest_first, step::Stop},
+    base::{clock, cluster::newest_first, step::Stop},
     disposal::{DISPOSALS, removal::REMOVALS},
     keeping::{
         correction::CORRECTIONS,

@@ -9,11 +9,11 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::act::Act;
 use strongroom_types::{DiskId, NodeId, RecordSeq, Refusal};
 
 use crate::{
     base::{
-        act::Act,
         check::check_given,
         record::{Fact, Value},
         step::Stop,

@@ -10,6 +10,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use strongroom_profile::{Profile, act::Act};
 use strongroom_types::{
     PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits,
     rows::{RowError, Rows, Table},
@@ -17,7 +18,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::{check_text, field_missing, sha256},
         clock,
         record::{Fact, Value},
@@ -31,7 +31,6 @@ use crate::{
     rulebook::{
         floors::{self, PROFILE_VERSIONS, VersionRow, VersionsRow},
         in_force::{PROFILES, ProfileRow},
-        profile::Profile,
     },
 };
 

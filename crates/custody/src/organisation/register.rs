@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use strongroom_profile::{act::Act, equipment::DeviceType, topic::Topic};
 use strongroom_types::{DeviceId, ItemId, KeyHash, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Role, UnitId};
 
 use crate::{
     base::{
-        act::Act,
         check::{check_text, field_missing},
         record::{Fact, Stamp, Value},
         step::Stop,
@@ -17,14 +17,11 @@ use crate::{
         access::{PRINCIPALS, PRINCIPALS_BY_KEY, PrincipalRow, active, reaches, refuse_known_key, within_unit},
         console,
         decision::{Decision, principal_of},
-        equipment::{DEVICES, DeviceAsset, DeviceRow, DeviceType},
+        equipment::{DEVICES, DeviceAsset, DeviceRow},
         sponsor,
         unit::{self, UNITS, UnitRow},
     },
-    rulebook::{
-        in_force::{self, newest_profile},
-        profile::topic::Topic,
-    },
+    rulebook::in_force::{self, newest_profile},
 };
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]

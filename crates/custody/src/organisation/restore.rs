@@ -13,6 +13,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use minicbor::bytes::ByteVec;
+use strongroom_profile::act::Act;
 use strongroom_types::{
     Assent, ClusterId, IdempotencyKey, KeyHash, NodeId, PrincipalId, Reason, RecordSeq, Refusal, RestoreTerms, Role,
     TreeHash, UnixMillis, limits,
@@ -21,7 +22,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::{check_given, sha256},
         clock::{self, CLOCK},
         cluster::newest_first,

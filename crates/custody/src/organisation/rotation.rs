@@ -10,6 +10,7 @@
 use std::collections::BTreeMap;
 
 use minicbor::bytes::ByteVec;
+use strongroom_profile::act::Act;
 use strongroom_types::{
     ItemId, PrincipalId, Reason, RecordSeq, Refusal,
     rows::{RowError, Rows, Table},
@@ -18,7 +19,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::check_given,
         cluster::newest_first,
         record::{Fact, Value},

@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     RecordSeq, Refusal, UnixMillis, limits,
     rows::{RowError, Rows, Table},
@@ -13,7 +14,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::check_given,
         record::{Fact, Value},
         step::Stop,

@@ -8,6 +8,7 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     DiskId, EraseList, EraseTarget, ItemId, NodeId, PrincipalId, Reason, RecordSeq, Refusal, StraySlot, VolumeId,
     limits,
@@ -16,7 +17,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::{check_given, names, sha256},
         record::{Fact, Value},
         step::Stop,

@@ -15,6 +15,7 @@ use std::{
     slice,
 };
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     CaseId, DeviceId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits,
     rows::{RowError, Rows, Table},
@@ -22,7 +23,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::{check_given, each, every},
         clock,
         record::{Fact, Value},

@@ -2,16 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     Cite, KeyHash, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
-    base::{
-        act::Act,
-        step::{RoleStepRow, Stop},
-    },
+    base::step::{RoleStepRow, Stop},
     registers::{
         decision::{Decision, principal_of},
         login::{self, LOGINS},

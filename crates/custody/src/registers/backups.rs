@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     IdempotencyKey, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis,
     rows::{RowError, Rows, Table},
@@ -12,7 +13,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::check_given,
         record::{Fact, Value},
         step::Stop,

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     PrincipalId, RecordSeq, Refusal, Role, limits,
     rows::{RowError, Rows, Table},
@@ -9,7 +10,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         cluster::CLUSTER,
         record::Fact,
         step::{RoleStepRow, Stop},

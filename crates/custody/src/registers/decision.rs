@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     Assent, Cite, ItemId, KeyHash, NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis,
     rows::{RowError, Rows},
@@ -9,7 +10,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         clock,
         cluster::{CLUSTER, ClusterRow, newest_first},
         context::{Context, Signed},

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     KeyHash, Reason, RecordSeq, Refusal, Sha256Digest, UnixMillis,
     rows::{RowError, Rows, Table},
@@ -12,7 +13,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::sha256,
         clock::{self, ClockRow},
         record::Fact,

@@ -1,13 +1,15 @@
 //! The register of passkeys 通行密钥, and the check of what one has signed against it (ADR 0045).
 
 use minicbor::bytes::ByteVec;
+use strongroom_profile::act::Act;
+use strongroom_types::named;
 use strongroom_types::{
     Assent, KeyHash, PrincipalId, Reason, RecordSeq, Refusal, Sha256Digest, UnixMillis,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
-    base::{act::Act, check::sha256, cluster::CLUSTER, context::Signed, named, step::Stop},
+    base::{check::sha256, cluster::CLUSTER, context::Signed, step::Stop},
     registers::{
         access::{self, PRINCIPALS},
         assertion,

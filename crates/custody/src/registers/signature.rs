@@ -4,11 +4,12 @@ use aws_lc_rs::signature::{
     ECDSA_P256_SHA256_ASN1, ECDSA_P384_SHA384_ASN1, ED25519, RSA_PKCS1_2048_8192_SHA256, UnparsedPublicKey,
     VerificationAlgorithm,
 };
+use strongroom_profile::act::Act;
 use strongroom_types::{
     Assent, IdempotencyKey, KeyHash, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, rows::Table,
 };
 
-use crate::base::{act::Act, check, clock::ClockRow, context::Signature};
+use crate::base::{check, clock::ClockRow, context::Signature};
 
 /// Assents that were used, by whose and the call's key, with the record of the decision: none counts twice.
 pub const ASSENTS: Table<(PrincipalId, IdempotencyKey), RecordSeq> = Table::new(89, "assents");

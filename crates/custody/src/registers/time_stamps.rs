@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use minicbor::bytes::ByteVec;
+use strongroom_profile::act::Act;
 use strongroom_types::{
     Reason, RecordSeq, Refusal, UnixMillis,
     rows::{Key, RowError, Rows, Table},
@@ -10,7 +11,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::{check_given, sha256},
         cluster::newest_first,
         record::Fact,

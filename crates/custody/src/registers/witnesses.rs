@@ -4,6 +4,8 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::act::Act;
+use strongroom_types::named;
 use strongroom_types::{
     RecordSeq, Refusal, limits,
     rows::{RowError, Rows, Table},
@@ -11,9 +13,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::{check_given, sha256},
-        named,
         record::Fact,
         step::Stop,
     },

@@ -9,6 +9,7 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::{act::Act, acts::ActRule};
 use strongroom_types::{
     ItemId, PrincipalId, Reason, RecordSeq, Refusal, RequestId, Role, UnixMillis, limits,
     rows::{Rows, Table},
@@ -16,7 +17,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::check_given,
         record::{Fact, Value},
         step::{RoleStepRow, Stop},
@@ -32,7 +32,6 @@ use crate::{
         self, REQUESTS_DUE, RequestRow, different_person,
         mandate::{MandateKind, UnderMandate},
     },
-    rulebook::profile::acts::ActRule,
 };
 
 /// The request that a signed form speaks for.

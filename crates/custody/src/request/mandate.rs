@@ -16,15 +16,18 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::{
+    act::Act,
+    acts::{ActRule, RequestAct},
+};
+use strongroom_types::named;
 use strongroom_types::{
     PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits,
     rows::{RowError, Rows, Table},
 };
 
-use crate::base::named;
 use crate::{
     base::{
-        act::Act,
         check::{check_given, check_text, every},
         record::{Fact, Value},
         step::{RoleStepRow, Stop},
@@ -35,10 +38,7 @@ use crate::{
         unit::UNITS,
     },
     request::{self, RequestRow},
-    rulebook::{
-        in_force::{newest_profile, profile_of},
-        profile::acts::{ActRule, RequestAct},
-    },
+    rulebook::in_force::{newest_profile, profile_of},
 };
 
 /// Mandates of a person.

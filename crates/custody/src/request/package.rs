@@ -9,6 +9,7 @@
 use std::collections::BTreeSet;
 
 use minicbor::bytes::ByteVec;
+use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_types::{
     ItemId, PrincipalId, Reason, RecordSeq, Refusal, RequestId, SessionId, Sha256Digest, UnixMillis, limits,
     rows::{RowError, Rows, Table},
@@ -16,7 +17,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::{required, sha256},
         cluster::newest_first,
         record::{Fact, Record},
@@ -30,7 +30,6 @@ use crate::{
         self, RequestRow,
         session::{self, SessionRow},
     },
-    rulebook::profile::acts::RequestAct,
 };
 
 /// What the first assembly for a request fixed.

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use strongroom_profile::{acts::ActRule, chain::Chain};
 use strongroom_types::{
     PrincipalId, Reason, Refusal, Role, UnixMillis,
     rows::{RowError, Rows},
@@ -18,7 +19,6 @@ use crate::{
         approval::ApprovalRow,
         mandate::{self, Asked},
     },
-    rulebook::profile::{acts::ActRule, chain::Chain},
 };
 
 /// A step that is still to be taken.

@@ -4,6 +4,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use strongroom_profile::{
+    acts::{ActRule, RequestAct},
+    fields::{LETTER_NO, RECIPIENT_KIND},
+    words::check_label_name,
+};
 use strongroom_types::{
     ItemId, Reason, Refusal, limits,
     rows::{RowError, Rows},
@@ -11,15 +16,14 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::{check_label_name, check_text, every},
+        check::{check_text, every},
         step::Stop,
     },
     field::{activity::ACTIVITIES, known as labels},
     item::{ITEMS, ItemRow},
     keeping::hold::{self, HOLDS, HoldScope, HoldState, PlaceHold},
     registers::{access::PRINCIPALS, decision::Decision, equipment::DEVICES, unit::UNITS},
-    request::{self, LETTER_NO, RECIPIENT_KIND, RequestRow, session::SessionRow},
-    rulebook::profile::acts::{ActRule, RequestAct},
+    request::{self, RequestRow, session::SessionRow},
 };
 
 /// Fields that the record of a session itself fills in: when, what, and by whose hand.

@@ -2,6 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::{
+    Profile,
+    act::Act,
+    acts::{ActRule, Over, RequestAct, StandingView},
+};
 use strongroom_types::{
     Cite, ItemId, KeyHash, PrincipalId, Reason, RecordSeq, Refusal, RemovalId, RequestId, SessionId, UnitId,
     UnixMillis, limits,
@@ -10,7 +15,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::form,
         clock,
         record::{Fact, Value},
@@ -32,13 +36,7 @@ use crate::{
         register::{self, Entered},
         uses, viewlist,
     },
-    rulebook::{
-        in_force::newest_profile,
-        profile::{
-            Profile,
-            acts::{ActRule, Over, RequestAct, StandingView},
-        },
-    },
+    rulebook::in_force::newest_profile,
 };
 
 /// Sessions of reading.

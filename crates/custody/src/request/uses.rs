@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use strongroom_profile::parts::Field;
 use strongroom_types::{
     ItemId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis,
     rows::{RowError, Rows, Table},
@@ -17,7 +18,7 @@ use crate::{
         self, RequestRow,
         register::{self, Entered, UNLESS_SAID},
     },
-    rulebook::{in_force::PROFILES, profile::parts::Field},
+    rulebook::in_force::PROFILES,
 };
 
 /// Beginnings of sessions that show footage or hand it out, newest first: the key is [`newest_first`] of the record.

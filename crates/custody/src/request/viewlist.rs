@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::{act::Act, acts::Over};
 use strongroom_types::{
     ItemId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnixMillis, limits,
     rows::{RowError, Rows, Table},
@@ -12,7 +13,6 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        act::Act,
         check::check_given,
         cluster::newest_first,
         record::{Fact, Value},
@@ -23,7 +23,7 @@ use crate::{
         access::{self, PrincipalRow, different_person, role_refused, within_unit},
         decision::Decision,
     },
-    rulebook::{in_force::newest_profile, profile::acts::Over},
+    rulebook::in_force::newest_profile,
 };
 
 /// Lists that were handed to a person to look at, newest first.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use strongroom_profile::{Profile, Source, topic::Topic};
 use strongroom_types::{
     ProfileName, RecordSeq, Refusal, UnitId,
     rows::{RowError, Rows, Table},
@@ -10,10 +11,7 @@ use strongroom_types::{
 use crate::{
     base::{check::every, step::Stop},
     registers::unit,
-    rulebook::{
-        floors::PROFILE_VERSIONS,
-        profile::{Profile, Source, topic::Topic},
-    },
+    rulebook::floors::PROFILE_VERSIONS,
 };
 
 /// Every version of every profile.

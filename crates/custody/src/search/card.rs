@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
+use strongroom_types::named;
 use strongroom_types::{
     ActivityId, ItemId, PrincipalId, UnixMillis, limits,
     rows::{Key, RowError, Rows},
 };
 
 use crate::{
-    base::{cluster::newest_first, named, step::Stop},
+    base::{cluster::newest_first, step::Stop},
     field::{
         activity::{
             self, ACTIVITIES,

@@ -20,10 +20,10 @@ use strongroom_custody::{
         notice::{self, AcknowledgeNotice, NOTICES},
         report::{self, ActivityReport, Preservation},
     },
-    inbox::Kind,
     ingest::label::{LabelActivity, LabelItem},
     keeping::shared::{ACTIVITY_ITEMS, AttachedRow, Detached},
 };
+use strongroom_profile::inbox::Kind;
 use strongroom_types::{ActivityId, Reason, RecordSeq, UnitId, UnixMillis, limits};
 
 use crate::{

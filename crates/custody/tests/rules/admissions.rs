@@ -1,9 +1,10 @@
 //! A machine becomes a node when two people have said so, and its number is nobody else's ever after.
 
 use strongroom_custody::{
-    Act, Answer, Command, Fact,
+    Answer, Command, Fact,
     organisation::admission::{self, ApproveNode, Candidate, ProposeNode, WithdrawNode},
 };
+use strongroom_profile::act::Act;
 use strongroom_types::{KeyHash, NodeId, Reason, RecordSeq, Refusal};
 
 use crate::fixture::Cluster;

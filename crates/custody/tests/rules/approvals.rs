@@ -1,12 +1,11 @@
 //! How requests end, and approvals that do not come from the approver's own hand: on paper, and by word of mouth.
 
 use strongroom_custody::{
-    Act, Command, Fact,
+    Command, Fact,
     base::step::Stop,
     field::notice::{AcknowledgeNotice, NOTICES, NoticeRow},
     keeping::{Class, ClassifyItem},
     organisation::register::{AddDevice, AddUnit},
-    registers::equipment::DeviceType,
     request::{
         self, ApproveRequest, RequestRow, RequestState, RevokeRequest, WithdrawRequest,
         approval::{AttestPaper, ConfirmOral, EnterOral, FilePaper},
@@ -14,8 +13,8 @@ use strongroom_custody::{
         session::{BeginSession, EndSession, Under, check_read},
         standing,
     },
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::{act::Act, acts::RequestAct, equipment::DeviceType};
 use strongroom_types::{MediaType, Reason, RecordSeq, RequestId, limits};
 
 use crate::{

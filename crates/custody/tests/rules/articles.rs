@@ -15,9 +15,8 @@ use strongroom_custody::{
     },
     ingest::label::LabelActivity,
     organisation::register::AddDevice,
-    registers::equipment::DeviceType,
-    rulebook::profile::{Profile, topic::Topic},
 };
+use strongroom_profile::{Profile, equipment::DeviceType, topic::Topic};
 use strongroom_types::{Cite, Reason, Refusal};
 
 use crate::{

@@ -13,8 +13,8 @@ use strongroom_custody::{
         mandate::{ConfirmMandate, GiveMandate, MandateKind, MandateScope, RevokeMandate},
         session::{BeginSession, Under, check_read},
     },
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::acts::RequestAct;
 use strongroom_types::{RecordSeq, RequestId, Role, UnixMillis};
 
 use crate::fixture::{Cluster, DAY, HOUR, created, id, item, key, session, small, submit};

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 
 use strongroom_custody::{
-    Act, Command, Fact,
+    Command, Fact,
     assent::asked,
     base::clock::{self, CLOCK, ClockRow},
     disposal::ApproveDisposal,
     keeping::hold::{HoldScope, ReleaseHold},
     organisation::register::{RegisterPrincipal, RotatePrincipal},
 };
+use strongroom_profile::act::Act;
 use strongroom_types::{BatchId, ClusterId, Reason, RecordSeq, Role};
 
 use crate::{

@@ -12,8 +12,8 @@ use strongroom_custody::{
         session::{BeginSession, SESSIONS, Under},
         still_missing,
     },
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::acts::RequestAct;
 use strongroom_types::{Reason, RequestId, Role};
 
 use crate::fixture::{Cluster, DAY, created, fields, id, item, key, session, small, submit};

@@ -1,12 +1,10 @@
 //! Deadlines as the five texts count them, from what an activity says of its instants.
 
-use strongroom_custody::{
-    field::{
-        activity::row::{ActivityRow, Delay, DelayAnswer, Moment, MomentValue},
-        deadline::{self, DelayException, IngestDeadlines, Standing},
-    },
-    rulebook::profile::Profile,
+use strongroom_custody::field::{
+    activity::row::{ActivityRow, Delay, DelayAnswer, Moment, MomentValue},
+    deadline::{self, DelayException, IngestDeadlines, Standing},
 };
+use strongroom_profile::Profile;
 use strongroom_types::{RecordSeq, UnixMillis};
 
 use crate::{

@@ -5,13 +5,13 @@ use strongroom_custody::{
     ingest::upload::SealOriginal,
     inspection::draw::count::Walk,
     item::{
-        derived::{self, Derivation, Method},
+        derived::{self, Derivation},
         query::HoldQuery,
     },
     keeping::{self, Class, ClassifyItem, ExtendItem, RestrictItem, RestrictionKind},
     request::session::{BeginSession, Under},
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::{acts::RequestAct, derived::Method};
 use strongroom_types::{Reason, RequestId};
 
 use crate::{

@@ -13,13 +13,12 @@ use strongroom_custody::{
     },
     item::{ITEM_KEYS, ITEMS, ITEMS_BY_UNIT},
     organisation::register::{AddDevice, RegisterPrincipal, RevokePrincipal, RotatePrincipal},
-    registers::equipment::DeviceType,
     request::{
         self, ApproveRequest, REQUESTS, RejectRequest, RequestState,
         session::{BeginSession, EndSession, SESSIONS, Under},
     },
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::{acts::RequestAct, equipment::DeviceType};
 use strongroom_types::{
     ChunkIndex, ItemId, NodeId, RecordSeq, RequestId, Role, UploadEpoch, limits,
     rows::{MemoryRows, encode},

@@ -2,7 +2,7 @@
 
 use proptest::prelude::*;
 use strongroom_custody::{
-    Act, Command, Fact,
+    Command, Fact,
     field::{
         clearance::{self, CLEARANCES, ClearPerson, ClearanceRow},
         device::{
@@ -16,10 +16,10 @@ use strongroom_custody::{
         keeper::{KEEPERS, KeeperTerm, KeepersRow, NameKeeper},
         notice::{AcknowledgeNotice, NOTICES, NoticeRow, Seen},
     },
-    inbox::Kind,
     organisation::register::{AddDevice, RegisterPrincipal},
-    registers::equipment::{DeviceAsset, DeviceRow, DeviceType},
+    registers::equipment::{DeviceAsset, DeviceRow},
 };
+use strongroom_profile::{act::Act, equipment::DeviceType, inbox::Kind};
 use strongroom_types::{DeviceId, Reason, RecordSeq, Role, UnixMillis, limits};
 
 use crate::{

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use strongroom_custody::{
-    Act, Answer, Command, Fact,
+    Answer, Command, Fact,
     base::{
         clock::{CLOCK, ClockRow},
         cluster::{COUNTERS, newest_first},
@@ -29,8 +29,8 @@ use strongroom_custody::{
         tombstone::{PermitKind, Tombstone, UNSWEPT},
     },
     request::session::{BeginSession, Under},
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_types::{
     BatchId, ChunkIndex, DiskId, EraseList, EraseTarget, ItemId, NodeId, PlacementEpoch, Reason, RecordSeq, ShardIndex,
     UnixMillis, UploadEpoch, VolumeId, limits,

@@ -4,7 +4,7 @@
 use std::{cell::Cell, ops::Bound};
 
 use strongroom_custody::{
-    Act, Actor, Answer, Command, Context, Fact,
+    Actor, Answer, Command, Context, Fact,
     base::cluster::newest_first,
     inspection::draw::{
         self, CommitDraw, DRAW_COUNTED, DRAW_COUNTS, RecordDraw, RevealDraw, TARGETS, TargetInspection,
@@ -16,6 +16,7 @@ use strongroom_custody::{
     keeping::{RestrictItem, RestrictionKind},
     request::session::{BeginSession, Under},
 };
+use strongroom_profile::act::Act;
 use strongroom_types::{
     DrawCommitment, DrawDigest, DrawId, DrawSeed, DrawShare, ItemId, MediaType, NodeId, PopulationDigest, Reason,
     RecordSeq, Refusal, Role, limits,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_custody::{
-    Act, Actor, Answer, Applied, Command, Context, Fact, Record,
+    Actor, Answer, Applied, Command, Context, Fact, Record,
     audit::{digest, replay::Replay, retained},
     base::{
         clock::{self, CLOCK, Reading},
@@ -24,17 +24,12 @@ use strongroom_custody::{
         genesis::CreateCluster,
         register::{AddDevice, AddUnit, RegisterPrincipal},
     },
-    registers::{
-        access::{PRINCIPALS, PRINCIPALS_BY_KEY, PrincipalRow},
-        equipment::DeviceType,
-    },
+    registers::access::{PRINCIPALS, PRINCIPALS_BY_KEY, PrincipalRow},
     request::{ApproveRequest, RequestRow, SubmitRequest, mandate::MandateKind, session::Under},
-    rulebook::{
-        in_force::PROFILES,
-        profile::{Profile, acts::RequestAct, explain::explained},
-    },
+    rulebook::in_force::PROFILES,
     tick::{AdvanceClock, Tick},
 };
+use strongroom_profile::{Profile, act::Act, acts::RequestAct, equipment::DeviceType, explain::explained};
 use strongroom_types::{
     ChunkDigest, ChunkIndex, ClusterId, ErrorKind, ItemDigest, ItemId, KeyHash, NodeId, PlacementEpoch, PrincipalId,
     Reason, RecordSeq, Refusal, RequestId, Role, SessionId, Sha256Digest, SubtreeValue, UnitId, UnixMillis,

@@ -8,7 +8,7 @@ use std::{
 };
 
 use strongroom_custody::{
-    Act, Answer,
+    Answer,
     base::{
         clock::{ClockRow, ReadingRow},
         cluster::CountersRow,
@@ -38,11 +38,7 @@ use strongroom_custody::{
         restore::RestoreRow,
         voters::{VoterChangeEnd, VoterChangeRow},
     },
-    registers::{
-        access::PrincipalRow,
-        equipment::{DeviceRow, DeviceType},
-        unit::UnitRow,
-    },
+    registers::{access::PrincipalRow, equipment::DeviceRow, unit::UnitRow},
     request::{
         RequestRow, RequestState, RequestStep,
         approval::{ApprovalRow, OralApproval, PaperApproval, PaperRow},
@@ -53,9 +49,9 @@ use strongroom_custody::{
     rulebook::{
         floors::{Retention, VersionRow, VersionsRow},
         in_force::ProfileRow,
-        profile::{Profile, acts::RequestAct},
     },
 };
+use strongroom_profile::{Profile, act::Act, acts::RequestAct, equipment::DeviceType};
 use strongroom_types::{
     BatchId, ChunkIndex, CorrectionId, DiskId, EraseList, EraseTarget, NodeId, PlacementEpoch, Reason, RecordSeq,
     Refusal, RequestId, Role, ShardIndex, UnixMillis, UploadEpoch, VolumeId, rows::encode,

@@ -3,13 +3,13 @@
 use strongroom_custody::{
     Actor, Answer, Command, Context,
     disposal::removal::RemovalStep,
-    inbox::{self, Inbox, Kind},
+    inbox::{self, Inbox},
     ingest::label::LabelActivity,
     organisation::help::{AskHelp, CloseHelp},
     registers::access,
     request::session::{BeginSession, Under},
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::{acts::RequestAct, inbox::Kind};
 use strongroom_types::{Reason, Refusal, Role, limits, rows::MemoryRows};
 
 use crate::{

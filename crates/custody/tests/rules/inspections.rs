@@ -4,15 +4,15 @@
 use std::collections::BTreeMap;
 
 use strongroom_custody::{
-    Act, Answer, Command, Fact,
-    audit::figures::{self, Figure},
+    Answer, Command, Fact,
+    audit::figures::{self},
     field::notice::NOTICES,
-    inbox::Kind,
     inspection::{
         self, AnswerRectification, DueRow, HeadResult, InspectionOf, RecordResult, Rectification, ResultRow,
         draw::{self, TargetInspection, row::DrawRow},
     },
 };
+use strongroom_profile::{act::Act, figures::Figure, inbox::Kind};
 use strongroom_types::{Reason, RecordSeq, Role, UnixMillis, limits};
 
 use crate::{

@@ -10,8 +10,8 @@ use strongroom_custody::{
         report::Preservation,
         statement::{FileStatement, Filed, StatementOf},
     },
-    rulebook::profile::Profile,
 };
+use strongroom_profile::Profile;
 use strongroom_types::{Reason, RecordSeq, UnixMillis, limits};
 
 use crate::{

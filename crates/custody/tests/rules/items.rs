@@ -13,8 +13,8 @@ use strongroom_custody::{
         retention,
     },
     organisation::register::AddDevice,
-    registers::equipment::DeviceType,
 };
+use strongroom_profile::equipment::DeviceType;
 use strongroom_types::{ItemId, MediaType, Reason, RecordSeq, UnixMillis, limits};
 
 use crate::fixture::{Cluster, START, fields, id, item, small};

@@ -1,7 +1,7 @@
 //! People leave: their posts are another's from the date, their access ends, and their names stay.
 
 use strongroom_custody::{
-    Act, Answer, Command, Fact,
+    Answer, Command, Fact,
     base::step::RoleStepRow,
     field::{
         device::{
@@ -18,14 +18,14 @@ use strongroom_custody::{
     },
     registers::{
         access::{self, LEAVES, LeaveRow, LeftRow, PRINCIPALS},
-        equipment::{DeviceAsset, DeviceType},
+        equipment::DeviceAsset,
     },
     request::{
         ApproveRequest,
         mandate::{ConfirmMandate, GiveMandate, MANDATES, MandateKind, MandateScope},
     },
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::{act::Act, acts::RequestAct, equipment::DeviceType};
 use strongroom_types::{Reason, RecordSeq, Role, UnixMillis};
 
 use crate::{

@@ -1,12 +1,13 @@
 //! What operators decide about nodes and disks: who may, and that nothing the topology refuses is granted.
 
 use strongroom_custody::{
-    Act, Command, Fact,
+    Command, Fact,
     organisation::{
         machines::{ChangeMachine, MachineChange},
         plans::{ApplyPlan, PlannedChange, PlannedClass},
     },
 };
+use strongroom_profile::act::Act;
 use strongroom_types::{DiskId, NodeId, Reason, Refusal};
 
 use crate::fixture::Cluster;

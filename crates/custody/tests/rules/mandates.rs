@@ -1,14 +1,14 @@
 //! Mandates: deputies who are appointed to preside, and rights that were lent.
 
 use strongroom_custody::{
-    Act, Answer, Command, Fact,
+    Answer, Command, Fact,
     organisation::register::{AddUnit, RegisterPrincipal, RevokePrincipal},
     request::{
         ApproveRequest, RejectRequest,
         mandate::{ConfirmMandate, GiveMandate, MANDATES, MandateKind, MandateScope, RevokeMandate},
     },
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_types::{Reason, RecordSeq, RequestId, Role, limits};
 
 use crate::{

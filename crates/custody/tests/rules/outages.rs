@@ -1,7 +1,7 @@
 //! Outages that wrong wall clocks recorded, or did not: two offices correct them, the sum must fit, and T never moves.
 
 use strongroom_custody::{
-    Act, Command, Fact,
+    Command, Fact,
     base::clock::{self, ClockRow, Reading},
     disposal,
     keeping::{
@@ -10,6 +10,7 @@ use strongroom_custody::{
     },
     tick::Tick,
 };
+use strongroom_profile::act::Act;
 use strongroom_types::{CorrectionId, NodeId, Reason, RecordSeq, limits};
 
 use crate::fixture::{Cluster, DAY, HOUR, MINUTE, Signing, signed};

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use strongroom_custody::{
-    Act, Answer, Command, Fact,
+    Answer, Command, Fact,
     audit::{
-        figures::{self, Counted, Figure},
+        figures::{self, Counted},
         provision,
         trail::{self, Trail},
     },
@@ -21,13 +21,12 @@ use strongroom_custody::{
     inspection::consequence::{About, EnterConsequence},
     item::RECORDS_BY_ITEM,
     organisation::register::{AddDevice, RegisterPrincipal},
-    registers::equipment::DeviceType,
     request::{
         session::{BeginSession, SESSIONS, Under},
         uses::{self, Line, USES, Use},
     },
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::{act::Act, acts::RequestAct, equipment::DeviceType, figures::Figure};
 use strongroom_types::{Reason, RecordSeq, Role, UnitId};
 
 use crate::{

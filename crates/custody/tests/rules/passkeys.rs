@@ -3,7 +3,7 @@
 
 use sha2::{Digest as _, Sha256};
 use strongroom_custody::{
-    Act, Actor, Command, Fact, Record,
+    Actor, Command, Fact, Record,
     assent::asked,
     audit::replay::Replay,
     base::{
@@ -11,7 +11,6 @@ use strongroom_custody::{
         context::{Asserted, Signature, Signed},
     },
     disposal::ApproveDisposal,
-    inbox::Kind,
     ingest::upload::ResumeUpload,
     organisation::{
         disown::DisownAssent,
@@ -27,6 +26,7 @@ use strongroom_custody::{
         signature::{DISOWNED, SignedRow},
     },
 };
+use strongroom_profile::{act::Act, inbox::Kind};
 use strongroom_types::{BatchId, KeyHash, Reason, RecordSeq, Role, Sha256Digest};
 
 use crate::{

@@ -7,8 +7,8 @@ use strongroom_custody::{
         self, people,
         session::{BeginSession, Under},
     },
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::acts::RequestAct;
 use strongroom_types::{Reason, RequestId, Role};
 
 use crate::fixture::{Cluster, created, id, key, session, small, submit};

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use strongroom_custody::rulebook::profile::{
+use strongroom_profile::{
     Profile,
     acts::{ActRule, NoRule, Over, RecipientKind, RequestAct},
     chain::Chain,

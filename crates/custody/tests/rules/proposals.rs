@@ -1,7 +1,7 @@
 //! The life of a profile: proposed, approved by another, withdrawn or in force a day later; and what that does to items.
 
 use strongroom_custody::{
-    Act, Answer, Command, Fact, Record,
+    Answer, Command, Fact, Record,
     item::ITEMS,
     keeping::retention,
     organisation::{
@@ -13,9 +13,9 @@ use strongroom_custody::{
     rulebook::{
         floors::PROFILE_VERSIONS,
         in_force::{PROFILES, newest_profile},
-        profile::Profile,
     },
 };
+use strongroom_profile::{Profile, act::Act};
 use strongroom_types::{ProfileName, Reason, RecordSeq, Role, UnixMillis, limits};
 
 use crate::{

@@ -1,7 +1,7 @@
 //! The registers of people, units and devices, the first command, and what the cluster itself notes.
 
 use strongroom_custody::{
-    Act, Actor, Answer, Command, Context, Fact, apply,
+    Actor, Answer, Command, Context, Fact, apply,
     base::{
         clock::{self, CLOCK, Reading},
         cluster::CLUSTER,
@@ -10,11 +10,12 @@ use strongroom_custody::{
         genesis::CreateCluster,
         register::{AddDevice, AddUnit, NoteRefusal, RegisterPrincipal, RevokePrincipal, RotatePrincipal},
     },
-    registers::{access::PRINCIPALS, equipment::DeviceType, unit::UNITS},
+    registers::{access::PRINCIPALS, unit::UNITS},
     request::session::{BeginSession, Under},
-    rulebook::{in_force::PROFILES, profile::acts::RequestAct},
+    rulebook::in_force::PROFILES,
     tick::{AdvanceClock, Tick},
 };
+use strongroom_profile::{act::Act, acts::RequestAct, equipment::DeviceType};
 use strongroom_types::{NodeId, Reason, RecordSeq, Refusal, Role, limits, rows::MemoryRows};
 
 use crate::{

@@ -3,7 +3,7 @@
 
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair as _};
 use strongroom_custody::{
-    Act, Answer, Command, Fact, Record,
+    Answer, Command, Fact, Record,
     base::{
         clock::{CLOCK, ClockRow},
         cluster::COUNTERS,
@@ -28,6 +28,7 @@ use strongroom_custody::{
     organisation::leave::LeavePrincipal,
     request::session::{BeginSession, EndSession, Under, check_read},
 };
+use strongroom_profile::act::Act;
 use strongroom_types::{
     BatchId, ClusterId, DiskId, EraseList, EraseTarget, ItemId, NodeId, Reason, RecordSeq, RemovalId, limits,
 };

@@ -1,10 +1,10 @@
 //! Requests and their chains: who asks, who approves, what is missing.
 
 use strongroom_custody::{
-    Act, Answer, Command, Fact,
+    Answer, Command, Fact,
     request::{ApproveRequest, RejectRequest, RequestState, SubmitRequest, rule_of_row, standing, still_missing},
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_types::{Reason, RequestId, Role, limits};
 
 use crate::fixture::{Cluster, DAY, id, item, small, submit};

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_custody::{
-    Act, Command, Fact, Record, Value,
+    Command, Fact, Record, Value,
     audit::{
         digest::{self, RETENTION_DIGEST},
         replay::Replay,
@@ -22,6 +22,7 @@ use strongroom_custody::{
     registers::unit::UNITS,
     rulebook::{floors::PROFILE_VERSIONS, in_force::PROFILES},
 };
+use strongroom_profile::act::Act;
 use strongroom_types::{
     CorrectionId, RecordSeq, UnixMillis,
     rows::{MemoryRows, Rows as _},
@@ -110,7 +111,7 @@ fn only_what_decides_retention_counts() {
     let sum = |cluster: &Cluster| digest::sum(&cluster.rows).expect("reads");
     let before = sum(&cluster);
     let request = crate::fixture::submit(
-        strongroom_custody::rulebook::profile::acts::RequestAct::Copy,
+        strongroom_profile::acts::RequestAct::Copy,
         &[1],
         &[("reason", "x"), ("produced-by", "w")],
     );

@@ -1,13 +1,14 @@
 //! Who may ask for what: every command against every role, and keys that nobody holds any more.
 
 use strongroom_custody::{
-    Act, Command,
+    Command,
     base::step::Stop,
     ingest::label::LabelItem,
     organisation::register::{RevokePrincipal, RotatePrincipal},
     registers::access,
     request::{self, session},
 };
+use strongroom_profile::act::Act;
 use strongroom_types::{Reason, Role};
 
 use crate::{

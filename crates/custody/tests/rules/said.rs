@@ -13,8 +13,8 @@ use strongroom_custody::{
         hold::{HoldScope, PlaceHold},
     },
     organisation::proposal::{ApproveProfile, ProposeProfile},
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::acts::RequestAct;
 use strongroom_types::{ItemId, Reason};
 
 use crate::{

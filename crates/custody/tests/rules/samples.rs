@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_custody::{
-    Act, Command,
+    Command,
     base::clock::Reading,
     disposal::{
         ApproveDisposal, DiskOfNode, ExecuteDisposal, ProposeDisposal, ProposedItem, SignDisposal, WithdrawDisposal,
@@ -67,7 +67,7 @@ use strongroom_custody::{
     },
     registers::backups::{BeginBackup, FinishBackup, ForgetFolder},
     registers::console::{Console, SetConsoles},
-    registers::equipment::{DeviceAsset, DeviceType},
+    registers::equipment::DeviceAsset,
     registers::login::{CloseLogin, OpenLogin},
     registers::time_stamps::{SetTimeAuthority, StampCheckpoint},
     registers::witnesses::{NoteWitness, SetWitness, Standing},
@@ -79,9 +79,9 @@ use strongroom_custody::{
         session::{BeginSession, EndSession, Under},
         viewlist::{CloseList, GiveList},
     },
-    rulebook::profile::acts::RequestAct,
     tick::{AdvanceClock, Tick},
 };
+use strongroom_profile::{act::Act, acts::RequestAct, equipment::DeviceType};
 use strongroom_types::{
     BatchId, ChunkIndex, CorrectionId, DiskId, DrawCommitment, DrawId, DrawShare, EraseList, EraseTarget, KeyHash,
     NodeId, PlacementEpoch, Reason, RecordSeq, Refusal, RemovalId, RequestId, Role, Sha256Digest, ShardIndex,

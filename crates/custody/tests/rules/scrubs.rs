@@ -1,9 +1,10 @@
 //! Operators ask for a pass through the disks, or have them rest for a while that ends by itself.
 
 use strongroom_custody::{
-    Act, Answer, Command, Fact,
+    Answer, Command, Fact,
     organisation::scrub::{self, SteerScrub},
 };
+use strongroom_profile::act::Act;
 use strongroom_types::{Reason, limits};
 
 use crate::fixture::Cluster;

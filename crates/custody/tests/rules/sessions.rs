@@ -1,7 +1,7 @@
 //! Sessions of reading: under which grant, by whom, until when.
 
 use strongroom_custody::{
-    Act, Answer, Command, Fact,
+    Answer, Command, Fact,
     base::step::Stop,
     organisation::register::{RevokePrincipal, RotatePrincipal},
     request::{
@@ -9,8 +9,8 @@ use strongroom_custody::{
         package::{self, Bag, OpenPackage, ReceivePackage, RecordPackage, Signed},
         session::{BeginSession, EndSession, SESSIONS, SessionRow, Under, check_read, check_session},
     },
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_types::{Reason, RequestId, Sha256Digest};
 
 use crate::fixture::{Cluster, DAY, HOUR, id, item, key, session, submit};

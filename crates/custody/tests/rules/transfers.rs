@@ -1,7 +1,7 @@
 //! Cases change hands by a receipt of two sides, and nothing is kept for less because of it.
 
 use strongroom_custody::{
-    Act, Answer, Command, Fact,
+    Answer, Command, Fact,
     base::step::RoleStepRow,
     ingest::label::LabelItem,
     keeping::{
@@ -14,8 +14,8 @@ use strongroom_custody::{
         register::RegisterPrincipal,
         unit_change::{ApproveUnitChange, ProposeUnitChange, UnitChange},
     },
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_types::{Reason, RecordSeq, Role, limits};
 
 use crate::{

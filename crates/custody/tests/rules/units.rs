@@ -1,7 +1,7 @@
 //! Units are renamed, merged, divided and abolished: powers move, and what was made stays as it is.
 
 use strongroom_custody::{
-    Act, Answer, Command, Fact,
+    Answer, Command, Fact,
     base::{clock, step::Stop},
     field::{
         device::{self, DEVICE_ENTRIES, row::What},
@@ -25,8 +25,8 @@ use strongroom_custody::{
         equipment::DEVICES,
         unit::{self, FormerName, UNITS, UnitEnd, UnitRow},
     },
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_types::{Reason, RecordSeq, Role, UnixMillis};
 
 use crate::{

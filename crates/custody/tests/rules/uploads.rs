@@ -1,7 +1,7 @@
 //! From the first byte to the seal, and what is refused on the way.
 
 use strongroom_custody::{
-    Act, Actor, Answer, Command, Fact,
+    Actor, Answer, Command, Fact,
     base::cluster::{COUNTERS, CountersRow, newest_first},
     ingest::upload::{self, CommitProgress, ExpireUploads, OpenUpload, ResumeUpload, Seal, SealOriginal},
     item::{
@@ -9,6 +9,7 @@ use strongroom_custody::{
         manifest::{AbsentShard, ManifestStep},
     },
 };
+use strongroom_profile::act::Act;
 use strongroom_types::{
     ChunkIndex, ItemDigest, NodeId, Reason, Sha256Digest, ShardIndex, UnixMillis, UploadEpoch, limits,
 };

@@ -1,12 +1,13 @@
 //! Standing views by what ties an item to a person: one's own activity, one's own case, and lists that were handed over.
 
 use strongroom_custody::{
-    Act, Answer, Command, Fact,
+    Answer, Command, Fact,
     field::activity::row::{AttachItem, CorrectActivity, Corrected, Officer, OpenActivity},
     keeping::case::{ArchiveCase, BindCase, OpenCase, Term},
     organisation::register::{AddUnit, RegisterPrincipal},
     request::viewlist::{CloseList, GiveList},
 };
+use strongroom_profile::act::Act;
 use strongroom_types::{Reason, RecordSeq, Role};
 
 use crate::{

@@ -1,9 +1,10 @@
 //! A voter is replaced by two people, and the record of it leads from one policy to the next.
 
 use strongroom_custody::{
-    Act, Answer, Command, Fact,
+    Answer, Command, Fact,
     organisation::voters::{self, ApproveVoter, ProposeVoter, VotersNow, WithdrawVoter},
 };
+use strongroom_profile::act::Act;
 use strongroom_types::{NodeId, Reason, RecordSeq};
 
 use crate::fixture::Cluster;

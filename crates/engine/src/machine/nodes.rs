@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use strongroom_custody::{
-    Act, Actor, Fact, Record, Stamp, Value, base::clock, ingest::upload, item::manifest::ManifestRun,
-};
+use strongroom_custody::{Actor, Fact, Record, Stamp, Value, base::clock, ingest::upload, item::manifest::ManifestRun};
+use strongroom_profile::act::Act;
 use strongroom_topology::{
     self as topology, AwayNote, AwaySays, Part, RepairReport, ScrubReport, ScrubRow, ShardFault, SlotMove,
 };

@@ -17,15 +17,14 @@ use strongroom_custody::{
         genesis::CreateCluster,
         register::{AddDevice, AddUnit, RegisterPrincipal},
     },
-    registers::equipment::DeviceType,
     request::{ApproveRequest, SubmitRequest, session::Under},
-    rulebook::profile::acts::RequestAct,
 };
 use strongroom_engine::{
     Answer, Catalog, Command, Engine, Genesis, Idempotency, Shards, System, health::Health, ingest::Announced,
     ingest::Sealed, memory::MemoryCatalog,
 };
 use strongroom_ledger::{CosignerKey, KeyName, LogKey, OutsideRule, Policy};
+use strongroom_profile::{acts::RequestAct, equipment::DeviceType};
 use strongroom_shardstore::{MemoryShards, ShardStore};
 use strongroom_topology::{ClassRow, Promise, Registration};
 use strongroom_types::{Clock, ClusterId, CommandDigest, DiskId, ItemId, KeyHash, NodeId, Refusal, Role, UnixMillis};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use strongroom_custody::rulebook::words::Of;
 use strongroom_i18n::chinese;
+use strongroom_profile::words::Of;
 use strongroom_proto::{
     activity::{ActivityReport, ShowActivityRequest},
     admin::{Device, ListDevicesRequest},

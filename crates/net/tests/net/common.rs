@@ -1,23 +1,19 @@
 //! A cluster's authorities in a temporary folder, and servers on loopback.
 
-use std::future::pending;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
-use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use futures::{Stream, StreamExt};
+use futures::Stream;
 use strongroom_net::channel::Channels;
 use strongroom_net::listen::{
     AcceptLimits, HandshakeFault, PeerIdentity, RefusedHandshake, TlsConnection, identity_of, incoming,
 };
 use strongroom_net::pki::{Authority, AuthorityKind, Issued, Validity, write_private, write_public};
-use strongroom_net::remote_shards::ShardPort;
 use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
 use strongroom_net::tuning::{NetTuning, tune_server};
-use strongroom_shardstore::MemoryShards;
 use strongroom_types::{Clock, ClusterId, NodeId, UnixMillis};
 use tempfile::TempDir;
 use tokio::net::TcpListener;
@@ -139,9 +135,9 @@ impl Running {
     }
 }
 
-const ANYWHERE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
+pub(crate) const ANYWHERE: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
 
-async fn listen(
+pub(crate) async fn listen(
     at: SocketAddr,
     tls: Arc<rustls::ServerConfig>,
     limits: AcceptLimits,
@@ -163,35 +159,6 @@ pub(crate) async fn serve(callers: Callers, tls: Arc<rustls::ServerConfig>, limi
     });
     let server = tune_server(Server::builder(), &NetTuning::LAN).add_service(service);
     tokio::spawn(async move { server.serve_with_incoming(connections).await.expect("serves") });
-    running
-}
-
-/// Answers connections that carry shards for as long as `admits` says so.
-pub(crate) async fn serve_shards(
-    store: Arc<MemoryShards>,
-    tls: Arc<rustls::ServerConfig>,
-    admits: impl Fn() -> bool + Clone + Send + 'static,
-) -> Running {
-    serve_shards_at(ANYWHERE, store, tls, admits).await
-}
-
-/// The same at an address.
-pub(crate) async fn serve_shards_at(
-    at: SocketAddr,
-    store: Arc<MemoryShards>,
-    tls: Arc<rustls::ServerConfig>,
-    admits: impl Fn() -> bool + Clone + Send + 'static,
-) -> Running {
-    let (running, connections) = listen(at, tls, AcceptLimits::of_peers()).await;
-    let port = Arc::new(ShardPort::new(store));
-    tokio::spawn(async move {
-        let mut connections = pin!(connections);
-        while let Some(connection) = connections.next().await {
-            let (port, admits, connection) = (Arc::clone(&port), admits.clone(), connection.expect("accepted"));
-            assert!(connection.carries_shards());
-            tokio::spawn(async move { port.serve(connection, admits, pending()).await });
-        }
-    });
     running
 }
 

@@ -2,4 +2,3 @@
 
 mod common;
 mod loopback;
-mod remote_shards;

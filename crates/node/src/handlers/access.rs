@@ -5,13 +5,13 @@ use std::{sync::Arc, time::Duration};
 use bytes::Bytes;
 use futures::{Stream, StreamExt, stream};
 use strongroom_custody::{
-    Act,
     base::step::Stop,
     field::{activity, naming::Names},
     item::{ITEMS, ItemRow},
     request::session::Under,
 };
 use strongroom_engine::Snapshot;
+use strongroom_profile::act::Act;
 use strongroom_proto::{
     access::{
         BeginCopyOutRequest, BeginCopyOutResponse, BeginViewRequest, BeginViewResponse, EndSessionRequest, GrantedItem,

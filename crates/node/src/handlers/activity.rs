@@ -4,7 +4,6 @@
 mod shown;
 
 use strongroom_custody::{
-    Act,
     base::step::Stop,
     field::{
         activity::{
@@ -25,6 +24,7 @@ use strongroom_custody::{
     ingest::upload,
     registers::access::within_unit,
 };
+use strongroom_profile::act::Act;
 use strongroom_proto::{
     activity::{
         AcknowledgeNoticeRequest, ActivityReport as WireReport, AddPhaseRequest, AnswerDelayRequest, AttachItemRequest,

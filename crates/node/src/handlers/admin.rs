@@ -2,21 +2,18 @@
 
 use bytes::Bytes;
 use strongroom_custody::{
-    Act, Command,
+    Command,
     base::{check::every, step::Stop},
     organisation::register::{AddDevice, AddUnit, RegisterPrincipal, RevokePrincipal, RotatePrincipal},
     registers::{
         access::{PRINCIPALS, PrincipalRow},
-        equipment::{DEVICES, DeviceAsset, DeviceRow, DeviceType},
+        equipment::{DEVICES, DeviceAsset, DeviceRow},
         unit::{self, FormerName, UNITS, UnitRow},
     },
-    rulebook::{
-        in_force::{PROFILES, ProfileRow, newest_profile},
-        profile::Profile,
-        words,
-    },
+    rulebook::in_force::{PROFILES, ProfileRow, newest_profile},
 };
 use strongroom_net::pki::key_hash_of_certificate;
+use strongroom_profile::{Profile, act::Act, equipment::DeviceType, words};
 use strongroom_proto::{
     admin::{
         AddDeviceRequest, AddUnitRequest, AgencyWords, Device, FormerName as WireName, ListDevicesRequest,

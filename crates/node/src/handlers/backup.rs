@@ -5,12 +5,13 @@ use std::{collections::BTreeSet, io, sync::Arc, time::Duration};
 use bytes::Bytes;
 use futures::{StreamExt, stream};
 use strongroom_custody::{
-    Act, Command,
+    Command,
     base::step::Stop,
     organisation::strays::{self, AdoptStrays, DisposeStrays},
     registers::backups::{self, BACKUP_FOLDERS, BeginBackup, FinishBackup, FolderRow, ForgetFolder},
 };
 use strongroom_engine::{Catalog, policies, restore};
+use strongroom_profile::act::Act;
 use strongroom_proto::{
     backup::{
         AdoptStraysRequest, BackupFolder, BackupHead, BackupPart, DisposeStraysRequest, FinishBackupRequest,

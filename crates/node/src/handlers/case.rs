@@ -1,7 +1,6 @@
 //! Cases: what they keep and for how long is decided in `custody::keeping::case`.
 
 use strongroom_custody::{
-    Act,
     base::{
         check::every,
         clock,
@@ -18,6 +17,7 @@ use strongroom_custody::{
     },
     registers::access::within_unit,
 };
+use strongroom_profile::act::Act;
 use strongroom_proto::{
     case::{
         AnswerCaseRequest, Archive as WireArchive, ArchiveCaseRequest, BindCaseRequest, Binding, Case,

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use prost::Message;
 use strongroom_custody::{
-    Act,
     base::{cluster::newest_first, step::Stop},
     disposal::{self, removal},
     field::{long_term, naming::Names},
@@ -27,6 +26,7 @@ use strongroom_custody::{
     },
     registers::equipment::DEVICES,
 };
+use strongroom_profile::act::Act;
 use strongroom_proto::{
     catalog::{
         ClassifyItemRequest, ExplainItemRequest, ExplainItemResponse, ExtendItemRequest, Item, LabelActivityRequest,

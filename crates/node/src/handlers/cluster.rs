@@ -5,7 +5,6 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures::future::join_all;
 use strongroom_custody::{
-    Act,
     base::{
         clock,
         cluster::{CLUSTER, COUNTERS},
@@ -28,6 +27,7 @@ use strongroom_engine::{
 };
 use strongroom_ledger::{Policy, tree};
 use strongroom_metastore::MetastoreMetrics;
+use strongroom_profile::act::Act;
 use strongroom_proto::cluster::{
     Admission, AdvanceClockRequest, ApplyPlanRequest, ApproveNodeRequest, ApproveVoterRequest, BadShard,
     ChangeMachineRequest, DiskStatus, ListAdmissionsRequest, ListAdmissionsResponse, ListScrubsRequest,

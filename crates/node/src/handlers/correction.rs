@@ -1,7 +1,7 @@
 //! Corrections: who may correct what, and when it takes effect, is decided in `custody::keeping::correction`.
 
 use strongroom_custody::{
-    Act, Answer, Command,
+    Answer, Command,
     base::{
         clock,
         step::{RoleStepRow, Stop},
@@ -15,6 +15,7 @@ use strongroom_custody::{
         outage::{self, RightOutage},
     },
 };
+use strongroom_profile::act::Act;
 use strongroom_proto::{
     convert,
     correction::{

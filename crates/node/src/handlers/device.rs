@@ -1,7 +1,6 @@
 //! The register of devices: what is decided stands in `custody::field::device`, `custody::field::keeper` and `custody::field::clearance`.
 
 use strongroom_custody::{
-    Act,
     audit::provision,
     base::step::Stop,
     field::{
@@ -20,6 +19,7 @@ use strongroom_custody::{
         equipment::{DEVICES, DeviceRow},
     },
 };
+use strongroom_profile::act::Act;
 use strongroom_proto::{
     convert,
     device::{

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use strongroom_custody::{
-    Act, Answer, Command,
+    Answer, Command,
     base::step::{DisposalStepRow, Stop},
     disposal::{
         self, ApproveDisposal, BatchItemRow, BatchRow, BatchState, DISPOSALS, ExecuteDisposal, ExecutionRow, ItemFate,
@@ -13,6 +13,7 @@ use strongroom_custody::{
     registers::access::{PrincipalRow, within_unit},
 };
 use strongroom_engine::disposal::certificate;
+use strongroom_profile::act::Act;
 use strongroom_proto::{
     convert,
     disposal::{

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use strongroom_custody::{
-    Act, Answer, Command,
+    Answer, Command,
     base::step::{RoleStepRow, Stop},
     disposal::removal,
     item::{self, ITEMS, ITEMS_BY_UNIT, ItemRow, query::HoldQuery},
@@ -18,6 +18,7 @@ use strongroom_custody::{
     said,
 };
 use strongroom_engine::{Snapshot, catalog::broken};
+use strongroom_profile::act::Act;
 use strongroom_proto::{
     convert,
     hold::{

@@ -3,7 +3,6 @@
 use bytes::Bytes;
 use sha2::{Digest as _, Sha256};
 use strongroom_custody::{
-    Act,
     base::{check::every, clock, step::Stop},
     organisation::{
         disown::DisownAssent,
@@ -20,6 +19,7 @@ use strongroom_custody::{
     },
     rulebook::in_force::newest_profile,
 };
+use strongroom_profile::act::Act;
 use strongroom_proto::{
     convert,
     identity::{

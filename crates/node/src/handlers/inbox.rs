@@ -3,11 +3,11 @@
 mod watch;
 
 use strongroom_custody::{
-    Act,
     base::step::Stop,
-    inbox::{self, Entry, Kind},
+    inbox::{self, Entry},
     organisation::help::{AskHelp, CloseHelp},
 };
+use strongroom_profile::{act::Act, inbox::Kind};
 use strongroom_proto::convert;
 use strongroom_proto::inbox::{
     AskHelpRequest, CloseHelpRequest, InboxEntry, ListInboxRequest, ListInboxResponse,

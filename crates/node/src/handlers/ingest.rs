@@ -5,12 +5,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use minicbor::bytes::ByteVec;
 use strongroom_custody::{
-    Act,
     base::step::Stop,
-    item::{
-        self, Description, DeviceProof,
-        derived::{Derivation, Method},
-    },
+    item::{self, Description, DeviceProof, derived::Derivation},
     keeping::{self, transfer::within_item},
     registers::access::within_unit,
 };
@@ -18,6 +14,7 @@ use strongroom_engine::{
     Idempotency,
     ingest::{Announced, Sealed, UploadStream},
 };
+use strongroom_profile::{act::Act, derived::Method};
 use strongroom_proto::{
     convert,
     ingest::{

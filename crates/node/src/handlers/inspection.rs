@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use strongroom_custody::{
-    Act, Answer,
+    Answer,
     base::step::Stop,
     inspection::{
         self, AnswerRectification, InspectionOf, RecordResult, ResultRow,
@@ -16,6 +16,7 @@ use strongroom_custody::{
     rulebook::in_force::newest_profile,
 };
 use strongroom_engine::draw::proof;
+use strongroom_profile::act::Act;
 use strongroom_proto::{
     convert,
     hold::Query,

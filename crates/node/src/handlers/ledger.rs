@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use prost::Message;
 use strongroom_custody::{
-    Act, Fact, Record,
+    Fact, Record,
     audit::{digest, retained},
     base::step::Stop,
     registers::{time_stamps::SetTimeAuthority, witnesses::SetWitness},
@@ -16,6 +16,7 @@ use strongroom_ledger::{
     Leaf, SignedCheckpoint, TlogProof,
     tree::{self, TreeError},
 };
+use strongroom_profile::act::Act;
 use strongroom_proto::{
     catalog,
     ledger::{

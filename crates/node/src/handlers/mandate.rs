@@ -1,13 +1,12 @@
 //! Mandates: who may give them and where they count is decided in `custody::request::mandate`.
 
 use strongroom_custody::{
-    Act,
     base::step::Stop,
     request::mandate::{
         ConfirmMandate, GiveMandate, MANDATES, Mandate, MandateKind, MandateScope, MandatesRow, RevokeMandate,
     },
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_proto::{
     convert,
     mandate::{

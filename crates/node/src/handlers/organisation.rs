@@ -1,7 +1,6 @@
 //! What becomes of units, and of people who leave: what is asked for, and what it would come to.
 
 use strongroom_custody::{
-    Act,
     base::step::Stop,
     field::{
         device::row::Tie,
@@ -18,6 +17,7 @@ use strongroom_custody::{
     registers::access::{self, LEAVES},
     request::mandate::Mandate,
 };
+use strongroom_profile::act::Act;
 use strongroom_proto::{
     convert,
     organisation::{

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use strongroom_custody::{
-    Act,
     base::step::Stop,
     field::activity,
     item::{self, ItemRow, sm3},
@@ -20,6 +19,7 @@ use strongroom_custody::{
     },
 };
 use strongroom_engine::{packages, policies};
+use strongroom_profile::act::Act;
 use strongroom_proto::{
     convert,
     package::{

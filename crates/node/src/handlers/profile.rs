@@ -1,16 +1,15 @@
 //! The life of a profile: proposals, approvals, and what a version would do.
 
 use strongroom_custody::{
-    Act,
     base::{check::every, step::Stop},
     item::ITEMS,
     organisation::proposal::{
         self, ApproveProfile, Effects, PROPOSALS, Preview, ProposalRow, ProposeProfile, WithdrawProfile,
     },
     registers::access::whole_agency,
-    rulebook::profile::{self, Profile},
 };
 use strongroom_engine::{Snapshot, catalog::broken};
+use strongroom_profile::{Profile, act::Act};
 use strongroom_proto::{
     convert,
     profile::{
@@ -45,8 +44,8 @@ service! { ProfileService, caller, asked;
 
 async fn propose(caller: Caller, asked: ProposeProfileRequest) -> Result<ProposeProfileResponse, Stop> {
     // Refuse a text that is too long here, before it is written to every voter's log.
-    if asked.toml.len() > profile::TEXT_BYTES_MAX {
-        let told = format!("toml takes at most {} bytes", profile::TEXT_BYTES_MAX);
+    if asked.toml.len() > strongroom_profile::TEXT_BYTES_MAX {
+        let told = format!("toml takes at most {} bytes", strongroom_profile::TEXT_BYTES_MAX);
         return Err(Refusal::invalid(told).into());
     }
     let name = Profile::from_toml(&asked.toml).ok().map(|profile| profile.name);

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use strongroom_custody::{
-    Act, Fact, Record, Value,
+    Fact, Record, Value,
     audit::{
-        figures::{self, Counted, Figure},
+        figures::{self, Counted},
         trail::{self, Trail},
     },
     base::{
@@ -28,8 +28,8 @@ use strongroom_custody::{
         session::{SESSIONS, SessionRow},
         uses::{self, Filled, USES},
     },
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::{act::Act, acts::RequestAct, figures::Figure};
 use strongroom_proto::{
     convert,
     report::{

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_custody::{
-    Act, Answer, Command,
+    Answer, Command,
     base::{clock, step::Stop},
     inbox, item,
     keeping::transfer::reaches_item,
@@ -15,8 +15,8 @@ use strongroom_custody::{
         people, register,
         viewlist::{CloseList, GiveList, VIEW_LISTS, ViewListRow},
     },
-    rulebook::profile::acts::RequestAct,
 };
+use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_proto::{
     convert,
     request::{

@@ -3,7 +3,6 @@
 use bytes::Bytes;
 use prost::Message;
 use strongroom_custody::{
-    Act,
     base::{clock, step::Stop},
     disposal,
     field::naming::Names,
@@ -16,6 +15,7 @@ use strongroom_custody::{
         due, filing,
     },
 };
+use strongroom_profile::act::Act;
 use strongroom_proto::{
     convert,
     search::{

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use strongroom_custody::{
-    Act, Answer, Command,
+    Answer, Command,
     base::{
         cluster::CLUSTER,
         step::{DisposalStepRow, Stop},
@@ -20,6 +20,7 @@ use strongroom_custody::{
     registers::access::role_refused,
 };
 use strongroom_engine::removal as copies_of;
+use strongroom_profile::act::Act;
 use strongroom_proto::{
     convert,
     secret::{

@@ -7,12 +7,13 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use strongroom_custody::{
-    Act, Actor,
+    Actor,
     disposal::erasure::{self, EraseOrderRow, NoteErasure, SweepDisposed},
     item::tombstone::UNSWEPT,
     organisation::register::NoteRefusal,
 };
 use strongroom_engine::{Catalog, catalog::broken, disposal::permit_proof};
+use strongroom_profile::act::Act;
 use strongroom_shardstore::{DiskKeeper, DiskStat, DiskState, Erasure, PermitError};
 use strongroom_types::{DiskId, ErrorKind, RecordSeq, Refusal, limits};
 

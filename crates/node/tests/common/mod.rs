@@ -15,7 +15,6 @@ use strongroom_custody::{
         genesis::CreateCluster,
         register::{AddDevice, AddUnit, RegisterPrincipal},
     },
-    registers::equipment::DeviceType,
 };
 use strongroom_engine::Genesis;
 use strongroom_ledger::{CosignerKey, KeyName, LogKey, OutsideRule, Policy};
@@ -31,6 +30,7 @@ use strongroom_node::{
     config::{RawDisk, RawKeys, RawListen, RawRaft, RawTls},
     run_on,
 };
+use strongroom_profile::equipment::DeviceType;
 use strongroom_proto::ASSENT_HEADER;
 use strongroom_shardstore::{Disk, DiskMarker};
 use strongroom_topology::{ClassRow, Promise, Registration};

@@ -90,7 +90,7 @@ async fn a_record_that_permits_nothing_is_refused() {
     let error = refused("an approval", |ledger, _| {
         let list = list(&[1]);
         let record =
-            strongroom_custody::Record { act: strongroom_custody::Act::DisposalApprove, ..ledger.executed(&list) };
+            strongroom_custody::Record { act: strongroom_profile::act::Act::DisposalApprove, ..ledger.executed(&list) };
         let seq = ledger.append(record.to_bytes());
         ledger.permit(seq, &list, TreeHead::EMPTY)
     })
@@ -173,7 +173,7 @@ async fn b10_a_removal_is_erased_only_for_exactly_what_its_receiver_signed() {
 
 /// A record that releases places which slots left.
 fn released(ledger: &Ledger, list: &EraseList) -> strongroom_custody::Record {
-    strongroom_custody::Record { act: strongroom_custody::Act::SlotRelease, ..ledger.executed(list) }
+    strongroom_custody::Record { act: strongroom_profile::act::Act::SlotRelease, ..ledger.executed(list) }
 }
 
 #[tokio::test]
@@ -402,7 +402,8 @@ async fn the_debris_of_a_stream_is_erased_by_its_permit() {
     let mut ledger = Ledger::new();
     let target = EraseTarget::Upload(address(1, 0).item, UploadEpoch(1), ChunkIndex(3));
     let list = EraseList::new([target]).expect("a list");
-    let record = strongroom_custody::Record { act: strongroom_custody::Act::UploadResume, ..ledger.executed(&list) };
+    let record =
+        strongroom_custody::Record { act: strongroom_profile::act::Act::UploadResume, ..ledger.executed(&list) };
     let seq = ledger.append(record.to_bytes());
     let permit = disk.admit(&ledger.permit(seq, &list, TreeHead::EMPTY)).expect("verifies");
     assert_eq!(disk.erase(&permit).await.expect("erases").shards, 2);

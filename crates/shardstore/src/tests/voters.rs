@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair as _};
 use strongroom_custody::{
-    Act, Fact, Record, Stamp,
+    Fact, Record, Stamp,
     disposal::{
         erasure::permitted,
         removal::statement::{StatedItem, Statement},
@@ -14,6 +14,7 @@ use strongroom_custody::{
 use strongroom_ledger::{
     CosignerKey, KeyName, LogKey, OutsideRule, Policy, SignedCheckpoint, TlogProof, TreeHead, tree,
 };
+use strongroom_profile::act::Act;
 use strongroom_types::{
     ClusterId, EraseList, EraseTarget, ItemDigest, NodeId, Reason, RecordSeq, Sha256Digest, UnixMillis,
     rows::MemoryRows,

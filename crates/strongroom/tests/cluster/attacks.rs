@@ -19,9 +19,9 @@ use strongroom_custody::{Actor, base::context::Signature, keeping::hold::Release
 use strongroom_engine::{Envelope, Genesis, Idempotency, Outcome};
 use strongroom_net::channel::Channels;
 use strongroom_net::pki::{key_hash_of_certificate, public_key_of_certificate};
-use strongroom_net::remote_shards::{RemoteShards, ShardDeadlines};
 use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
 use strongroom_net::tuning::NetTuning;
+use strongroom_node::remote_shards::{RemoteShards, ShardDeadlines};
 use strongroom_proto::peer::{ProposeRequest, meta_service_client::MetaServiceClient};
 use strongroom_shardstore::{GetError, PutError, PutShard, ShardAddress, ShardStore};
 use strongroom_testkit::damage::{StoredShard, shards_of};

@@ -11,7 +11,6 @@ use std::path::{Path, PathBuf};
 
 use strongroom_client::Context;
 use strongroom_codec::shares::Share;
-use strongroom_custody::rulebook::profile::{Profile, acts::RequestAct};
 use strongroom_custody::{Actor, Command, ingest::upload, request};
 use strongroom_engine::machine::{self, Envelope, Machine};
 use strongroom_engine::{Genesis, receipt::CustodyRecords};
@@ -20,6 +19,7 @@ use strongroom_ledger::{Policy, SignedCheckpoint};
 use strongroom_net::{pki, tls::TrustedAuthority};
 use strongroom_node::Config;
 use strongroom_package::verify_receipt;
+use strongroom_profile::{Profile, acts::RequestAct};
 use strongroom_shardstore::{Disk, DiskConfig, ExpectedMarker, StoreSettings};
 use strongroom_testkit::{Cluster, Shape, bytes};
 use strongroom_types::rows::{MemoryRows, Rows as _, encode};

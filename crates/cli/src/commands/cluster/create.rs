@@ -9,9 +9,9 @@ use clap::Args;
 use serde_json::{Value, json};
 use strongroom_custody::organisation::register::RegisterPrincipal;
 use strongroom_custody::registers::signature;
-use strongroom_custody::rulebook::profile::Profile;
 use strongroom_engine::{NodeRequest, System};
 use strongroom_net::pki::{self, Authority, CertificateUse};
+use strongroom_profile::Profile;
 use strongroom_topology::Promise;
 use strongroom_types::{ErasureScheme, NodeId, PrincipalId, Role};
 

@@ -6,7 +6,7 @@ use std::process::Stdio;
 use std::str::FromStr;
 use std::time::Duration;
 
-use strongroom_custody::item::derived::Method;
+use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::Item;
 use strongroom_types::UnixMillis;
 use tokio::io::{AsyncBufReadExt as _, BufReader};

@@ -6,12 +6,13 @@ use std::path::{Path, PathBuf};
 
 use sha2::{Digest, Sha256};
 use strongroom_client::{Client, copy_out::outgoing::Outgoing};
-use strongroom_custody::{Act, Fact, Record};
+use strongroom_custody::{Fact, Record};
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_ledger::{Policy, PolicyFingerprint};
 use strongroom_package::bag::{self, BagProof, Contents, ContentsItem, History};
 use strongroom_package::check::{self, Folder, Given};
 use strongroom_package::{FileDigests, Receipt, page, stamp, verify_receipt};
+use strongroom_profile::act::Act;
 use strongroom_proto::access::GrantedItem;
 use strongroom_proto::package::{FetchItemProofsRequest, OpenPackageResponse, RecordPackageRequest};
 use strongroom_types::{CHINA, RecordSeq, RequestId, SessionId, Sha256Digest, UnixMillis};

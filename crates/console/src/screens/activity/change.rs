@@ -1,6 +1,6 @@
 //! Opening an activity, and adding to what is known of it.
 
-use strongroom_custody::rulebook::words::Of;
+use strongroom_profile::words::Of;
 use strongroom_proto::activity::{
     Activity, AddPhaseRequest, AttachItemRequest, CorrectActivityRequest, ListActivitiesRequest, Officer,
     OpenActivityRequest, Phase, SetMomentRequest, TriggerActivityRequest,

@@ -2,8 +2,7 @@
 
 use bytes::Bytes;
 use maud::{Markup, html};
-use strongroom_custody::rulebook::profile::parts::Person;
-use strongroom_custody::rulebook::words::Of;
+use strongroom_profile::{parts::Person, words::Of};
 use strongroom_proto::activity::{
     Activity, ActivityReport, AnswerDelayRequest, Exemption, FileStatementRequest, Interruption,
     RecordExemptionRequest, RecordInterruptionRequest, Statement,

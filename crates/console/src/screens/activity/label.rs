@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use strongroom_custody::rulebook::words::Of;
+use strongroom_profile::words::Of;
 use strongroom_proto::catalog::{Item, LabelActivityRequest, LabelItemRequest};
 
 use super::{back, form_about, read};

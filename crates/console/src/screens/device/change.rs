@@ -1,8 +1,7 @@
 //! What people enter into the register of a device.
 
 use maud::html;
-use strongroom_custody::base::act::Act;
-use strongroom_custody::registers::equipment::DeviceType;
+use strongroom_profile::{act::Act, equipment::DeviceType};
 use strongroom_proto::admin::{AddDeviceRequest, Device};
 use strongroom_proto::device::{
     AnswerOfferRequest, ConfirmFaultRequest, CorrectEntryRequest, DockDeviceRequest, HandOverDeviceRequest,

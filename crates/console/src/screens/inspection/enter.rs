@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 
 use maud::html;
-use strongroom_custody::base::act::Act;
-use strongroom_custody::rulebook::words::Of;
+use strongroom_profile::{act::Act, words::Of};
 use strongroom_proto::catalog::ShowItemRequest;
 use strongroom_proto::inbox::ListInboxRequest;
 use strongroom_proto::inspection::{

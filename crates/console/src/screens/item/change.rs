@@ -1,7 +1,7 @@
 //! What people add to an item's entry: labels, a longer term, a restriction, a class.
 
 use maud::html;
-use strongroom_custody::rulebook::words::Of;
+use strongroom_profile::words::Of;
 use strongroom_proto::catalog::{
     ClassifyItemRequest, ExtendItemRequest, Item, LabelItemRequest, RestrictItemRequest, TriggerItemRequest,
     UnrestrictItemRequest,

@@ -1,7 +1,7 @@
 //! Why an item is kept and until when: each reason in words, and as a bar on one scale of time.
 
 use maud::{Markup, html};
-use strongroom_custody::rulebook::words::Of;
+use strongroom_profile::words::Of;
 use strongroom_proto::catalog::{ExplainItemResponse, Item, RetentionReason};
 use strongroom_types::UnixMillis;
 

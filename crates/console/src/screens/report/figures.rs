@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use maud::html;
-use strongroom_custody::audit::figures::Figure;
+use strongroom_profile::figures::Figure;
 use strongroom_proto::activity::{Interruption, ListInterruptionsRequest};
 use strongroom_proto::report::{Counted, ListFiguresRequest};
 

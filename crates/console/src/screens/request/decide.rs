@@ -1,7 +1,7 @@
 //! The steps that people take at a request: by their own key, by a signed paper, or by word of mouth.
 
 use maud::{Markup, html};
-use strongroom_custody::base::act::Act;
+use strongroom_profile::act::Act;
 use strongroom_proto::request::{
     ApproveRequestRequest, AttestPaperRequest, ConfirmOralApprovalRequest, EnterOralApprovalRequest, FilePaperRequest,
     RejectRequestRequest, Request, RequestState, RevokeRequestRequest, WithdrawRequestRequest,

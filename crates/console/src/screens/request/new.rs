@@ -1,11 +1,13 @@
 //! A new request: people choose what for, and the form then asks what the agency's rules ask for that.
 
 use maud::{Markup, html};
-use strongroom_custody::item::derived::Method;
-use strongroom_custody::request::{PURPOSE, RECIPIENT, RECIPIENT_KIND, asked_handed_on};
-use strongroom_custody::rulebook::profile::Profile;
-use strongroom_custody::rulebook::profile::acts::{ActRule, RecipientKind, RequestAct};
-use strongroom_custody::rulebook::words::Of;
+use strongroom_profile::{
+    Profile,
+    acts::{ActRule, RecipientKind, RequestAct},
+    derived::Method,
+    fields::{PURPOSE, RECIPIENT, RECIPIENT_KIND, asked_handed_on},
+    words::Of,
+};
 use strongroom_proto::catalog::Item;
 use strongroom_proto::convert::required;
 use strongroom_proto::request::SubmitRequestRequest;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_types::named;
 use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, RecordSeq, UnitId, UnixMillis};
 
-use crate::base::named;
 use crate::field::{delay, device::row::ClockOffset};
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]

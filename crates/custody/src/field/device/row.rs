@@ -1,9 +1,8 @@
 //! What the register of devices stores, and the commands that change it. Numbers are stored and never reused.
 
+use strongroom_profile::act::Act;
+use strongroom_types::named;
 use strongroom_types::{ActivityId, DeviceId, PrincipalId, RecordSeq, UnitId, UnixMillis};
-
-use crate::base::act::Act;
-use crate::base::named;
 
 /// Where a device is and what is known about it.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]

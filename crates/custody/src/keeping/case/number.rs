@@ -4,13 +4,14 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_profile::act::Act;
 use strongroom_types::{
     CaseId, HoldId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits,
     rows::{RowError, Rows, Table},
 };
 
 use crate::{
-    base::{act::Act, check::check_given, record::Fact, step::Stop},
+    base::{check::check_given, record::Fact, step::Stop},
     keeping::{
         case::{self, BindingRow, CASE_ITEMS, CASES, CASES_BY_ITEM, CaseRow},
         hold::{HOLDS, HOLDS_BY_CASE},

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use strongroom_custody::{
     base::step::Stop,
-    inbox::{Entry, Inbox, Kind},
+    inbox::{Entry, Inbox},
     registers::access,
 };
 use strongroom_ledger::tree;
+use strongroom_profile::inbox::Kind;
 use strongroom_proto::cluster::ShowStatusRequest;
 use strongroom_types::{ErrorKind, PrincipalId, RecordSeq, Role, UnixMillis, limits};
 

@@ -236,7 +236,8 @@ fn these_records<M>(
 
 #[cfg(test)]
 mod tests {
-    use strongroom_custody::{Act, Stamp};
+    use strongroom_custody::Stamp;
+    use strongroom_profile::act::Act;
     use strongroom_types::rows::MemoryRows;
 
     use super::*;

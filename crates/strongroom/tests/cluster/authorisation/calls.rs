@@ -6,7 +6,7 @@ use std::pin::Pin;
 use bytes::Bytes;
 use prost::Message;
 use prost_types::FileDescriptorSet;
-use strongroom_custody::Act;
+use strongroom_profile::act::Act;
 use strongroom_proto::DESCRIPTORS;
 use strongroom_proto::access::{BeginCopyOutRequest, BeginViewRequest, EndSessionRequest, ReadRequest};
 use strongroom_proto::admin::{

@@ -54,14 +54,14 @@ pub(crate) async fn nobody_begins_without_approval(world: &World, originals: &Or
     let view_request = submit(world, &legal, Act::View, &originals.item).await.expect("legal may ask");
     for (number, role) in Role::ALL.into_iter().enumerate() {
         let channel = world.role(role, number % world.nodes());
-        let expected = |act: strongroom_custody::Act| {
+        let expected = |act: strongroom_profile::act::Act| {
             if act.roles().contains(&role) { Reason::ApprovalMissing } else { Reason::RoleNotAllowed }
         };
         let what = format!("{role} under a request that nobody approved");
         let copied = refused(&what, copy_out(world, &channel, &copy).await);
-        assert_eq!(copied, expected(strongroom_custody::Act::CopyOutBegin), "{what}");
+        assert_eq!(copied, expected(strongroom_profile::act::Act::CopyOutBegin), "{what}");
         let viewed = refused(&what, view(world, &channel, &view_request, &originals.item).await);
-        assert_eq!(viewed, expected(strongroom_custody::Act::ViewBegin), "{what}");
+        assert_eq!(viewed, expected(strongroom_profile::act::Act::ViewBegin), "{what}");
 
         match view(world, &channel, "", &originals.item).await {
             Ok(session) => {
@@ -77,7 +77,7 @@ pub(crate) async fn nobody_begins_without_approval(world: &World, originals: &Or
             }
             Err(status) => {
                 assert!(!STANDING.contains(&role), "{role} has a standing view: {status:?}");
-                assert_eq!(reason(&status), Some(expected(strongroom_custody::Act::ViewBegin)), "{role}");
+                assert_eq!(reason(&status), Some(expected(strongroom_profile::act::Act::ViewBegin)), "{role}");
             }
         }
     }
@@ -101,7 +101,7 @@ pub(crate) async fn a_session_is_of_one_person_and_of_its_items(world: &World, o
     let mut people: Vec<_> = others
         .into_iter()
         .map(|role| {
-            let may = strongroom_custody::Act::SessionRead.roles().contains(&role);
+            let may = strongroom_profile::act::Act::SessionRead.roles().contains(&role);
             let why = if may { Reason::OutsideGrant } else { Reason::RoleNotAllowed };
             (role.to_string(), world.of_role(role), why)
         })

@@ -1,7 +1,7 @@
 //! The calls about consoles, passkeys and logins, for the table in `calls`.
 
 use bytes::Bytes;
-use strongroom_custody::Act;
+use strongroom_profile::act::Act;
 use strongroom_proto::identity::{
     CloseLoginRequest, ConfirmPasskeyRequest, DisownAssentRequest, InvitePasskeyRequest, ListAssentsRequest,
     ListPasskeysRequest, ListPeopleRequest, OfferPasskeyRequest, OpenLoginRequest, PlanSigningRequest,

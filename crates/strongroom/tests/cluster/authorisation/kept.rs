@@ -1,7 +1,7 @@
 //! Calls about the keeping of items, and about the units that keep them.
 
 use bytes::Bytes;
-use strongroom_custody::Act;
+use strongroom_profile::act::Act;
 use strongroom_proto::admin::ShowUnitRequest;
 use strongroom_proto::case::{
     AnswerCaseRequest, ArchiveCaseRequest, BindCaseRequest, CloseCaseRequest, ListCaseItemsRequest, ListCasesRequest,

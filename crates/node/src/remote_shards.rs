@@ -13,6 +13,10 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use strongroom_net::{
+    listen::TlsConnection,
+    shard_link::{self, ShardLinks},
+};
 use strongroom_proto::convert::{fixed, required};
 use strongroom_proto::peer::{
     GetShard, PutShard as WirePut, ShardAddress as WireAddress, ShardAnswer, ShardCall, ShardFault, ShardFound,
@@ -27,9 +31,6 @@ use strongroom_types::{
 use tokio::io::AsyncReadExt;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
-
-use crate::listen::TlsConnection;
-use crate::shard_link::{self, ShardLinks};
 
 /// How long a call may take.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,15 +1,22 @@
 //! Shards of another node, over real connections, against a store in memory.
 
+#[allow(dead_code, reason = "these tests need a part of it")]
+#[path = "../../net/tests/net/common.rs"]
+mod common;
+
+use std::future::pending;
 use std::net::SocketAddr;
+use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use crate::common::{Callers, PATIENCE, Pki, ask, channels, serve, serve_shards, time, trust};
+use crate::common::{ANYWHERE, Callers, PATIENCE, Pki, Running, ask, channels, listen, serve, time, trust};
 use bytes::Bytes;
+use futures::StreamExt;
 use strongroom_net::listen::AcceptLimits;
-use strongroom_net::remote_shards::{RemoteShards, ShardDeadlines};
 use strongroom_net::tls;
+use strongroom_node::remote_shards::{RemoteShards, ShardDeadlines, ShardPort};
 use strongroom_shardstore::{
     GetError, MemoryFault, MemoryShards, PAYLOAD_BYTES_MAX, PutError, PutShard, ShardAddress, ShardStore, crc32c,
 };
@@ -20,6 +27,35 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 const DISK: DiskId = DiskId::new([9; 16]);
+
+/// Answers connections that carry shards for as long as `admits` says so.
+async fn serve_shards(
+    store: Arc<MemoryShards>,
+    tls: Arc<rustls::ServerConfig>,
+    admits: impl Fn() -> bool + Clone + Send + 'static,
+) -> Running {
+    serve_shards_at(ANYWHERE, store, tls, admits).await
+}
+
+/// The same at an address.
+async fn serve_shards_at(
+    at: SocketAddr,
+    store: Arc<MemoryShards>,
+    tls: Arc<rustls::ServerConfig>,
+    admits: impl Fn() -> bool + Clone + Send + 'static,
+) -> Running {
+    let (running, connections) = listen(at, tls, AcceptLimits::of_peers()).await;
+    let port = Arc::new(ShardPort::new(store));
+    tokio::spawn(async move {
+        let mut connections = pin!(connections);
+        while let Some(connection) = connections.next().await {
+            let (port, admits, connection) = (Arc::clone(&port), admits.clone(), connection.expect("accepted"));
+            assert!(connection.carries_shards());
+            tokio::spawn(async move { port.serve(connection, admits, pending()).await });
+        }
+    });
+    running
+}
 
 fn address(slot: u8) -> ShardAddress {
     ShardAddress {
@@ -166,7 +202,7 @@ async fn a_call_over_a_connection_that_has_ended_is_made_over_another() {
         // A runtime of its own ends with everything that it serves.
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().expect("one");
         let (store, tls) = (Arc::clone(&store), Arc::clone(&tls));
-        let serving = runtime.spawn(crate::common::serve_shards_at(address_of_node, store, tls, || true));
+        let serving = runtime.spawn(serve_shards_at(address_of_node, store, tls, || true));
         serving.await.expect("serves");
         remote.put(shard(round, Bytes::from_static(b"x"))).await.expect("put, over a new connection");
         remote.get(DISK, &address(round)).await.expect("got, over the same one");

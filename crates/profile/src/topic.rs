@@ -4,9 +4,9 @@
 //! a general rule is named instead: how people and offices work together, or the semantics of the cluster.
 
 use strongroom_types::Cite;
+use strongroom_types::named;
 
-use crate::base::named;
-use crate::rulebook::profile::{Profile, Source};
+use crate::{Profile, Source};
 
 named! {
     /// Something that a text may speak of.
@@ -108,6 +108,7 @@ impl Profile {
 }
 
 /// The rule and its sentence, or a general rule where the text names none.
-pub(crate) fn cited<'a>(source: Option<&'a Source>, general: &'static str) -> Cite<'a> {
+#[must_use]
+pub fn cited<'a>(source: Option<&'a Source>, general: &'static str) -> Cite<'a> {
     source.filter(|source| !source.rule.is_empty()).map_or_else(|| general.into(), Cite::from)
 }

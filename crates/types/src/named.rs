@@ -1,6 +1,7 @@
 //! Enums whose variants have a number for stored data and a name for people and scripts.
 
 /// An enum whose variants each have a number, which is stored and never reused, and a name.
+#[macro_export]
 macro_rules! named {
     ($(#[$meta:meta])* pub enum $type:ident {$($(#[$doc:meta])* $number:literal $variant:ident = $name:literal,)*}) => {
         $(#[$meta])*
@@ -26,5 +27,3 @@ macro_rules! named {
         }
     };
 }
-
-pub(crate) use named;

@@ -6,8 +6,8 @@ use strongroom_types::Role;
 use toml::de::DeValue;
 
 use crate::{
-    base::act::Act,
-    rulebook::profile::reader::{Section, Spelt},
+    act::Act,
+    reader::{Section, Spelt},
 };
 
 /// Most steps that a chain is nested: `all` of (`any` of (`all` of roles)).

@@ -3,9 +3,9 @@
 use std::fmt;
 
 use strongroom_types::Role;
+use strongroom_types::named;
 
-use crate::base::named;
-use crate::rulebook::profile::{Source, acts::RequestAct, chain::Chain};
+use crate::{Source, acts::RequestAct, chain::Chain};
 
 /// The text that a profile is made from.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]

@@ -16,11 +16,9 @@ use toml::{
 };
 
 use crate::{
-    base::{act::Act, check},
-    rulebook::profile::{
-        Source,
-        parts::{Code, Day, Field},
-    },
+    Source,
+    act::Act,
+    parts::{Code, Day, Field},
 };
 
 /// A mistake in a profile file: where it is, what is wrong and what would be right.
@@ -545,7 +543,7 @@ fn cut(text: &str) -> String {
 }
 
 fn is_name(name: &str) -> bool {
-    check::check_label_name(name).is_ok()
+    crate::words::check_label_name(name).is_ok()
 }
 
 fn is_code(code: &str) -> bool {

@@ -1,6 +1,6 @@
 //! What a profile says, value by value, in both languages; and what it leaves open, with what is refused for it.
 
-use crate::rulebook::profile::{
+use crate::{
     Floor, Profile, Source,
     acts::{ActRule, Over, RequestAct},
     chain::Chain,

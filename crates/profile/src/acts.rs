@@ -1,9 +1,9 @@
 //! The five acts, what each needs, and who may view without asking.
 
 use strongroom_types::Role;
+use strongroom_types::named;
 
-use crate::base::named;
-use crate::rulebook::profile::{Source, chain::Chain, parts::Code};
+use crate::{Source, chain::Chain, parts::Code};
 
 named! {
     /// The five acts (G8): none implies another.

@@ -1,6 +1,8 @@
 //! A profile 管理制度配置: one agency's regulation as data. Values that a text leaves open stay unspecified, and the
 //! system refuses to guess: an act without an approver is refused, a profile without a floor keeps everything.
 //!
+//! Beside it stand the names that the rules share with clients: acts, steps of an inbox, figures, fields of a request.
+//!
 //! `docs/profiles.md` says field by field how an agency writes one.
 
 pub mod acts;
@@ -11,6 +13,13 @@ pub mod parts;
 pub mod read;
 pub mod reader;
 pub mod topic;
+pub mod words;
+
+pub mod act;
+pub mod derived;
+pub mod fields;
+pub mod figures;
+pub mod inbox;
 
 #[cfg(test)]
 mod tests;
@@ -19,7 +28,7 @@ use std::collections::BTreeMap;
 
 use strongroom_types::{Cite, ProfileName, Role};
 
-use crate::rulebook::profile::{
+use crate::{
     acts::{ActRule, NoRule, RequestAct, StandingView},
     equipment::Ratio,
     parts::{

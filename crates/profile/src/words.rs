@@ -3,16 +3,13 @@
 
 use std::collections::BTreeMap;
 
-use strongroom_types::{Refusal, Role};
-
 use crate::{
-    base::named,
-    rulebook::profile::{
-        Profile,
-        acts::{RecipientKind, RequestAct},
-        parts::Code,
-    },
+    Profile,
+    acts::{RecipientKind, RequestAct},
+    parts::Code,
 };
+use strongroom_types::named;
+use strongroom_types::{Refusal, Role, limits};
 
 named! {
     /// What a word is said of.
@@ -235,6 +232,20 @@ pub fn label(words: &[Word], said: &str) -> String {
     code.unwrap_or_else(|| said.to_owned())
 }
 
+/// Checks the name of a label.
+///
+/// # Errors
+/// [`Refusal`] where it is empty, too long or holds a control character.
+pub fn check_label_name(name: &str) -> Result<(), Refusal> {
+    if name.is_empty() || name.len() > limits::NAME_BYTES_MAX || name.chars().any(char::is_control) {
+        return Err(Refusal::invalid(format!(
+            "a label's name takes 1 to {} bytes without control characters",
+            limits::NAME_BYTES_MAX
+        )));
+    }
+    Ok(())
+}
+
 /// Fewer say too little.
 const PART_LETTERS_MIN: usize = 2;
 
@@ -259,7 +270,7 @@ mod tests {
     use super::*;
 
     fn qidong() -> Profile {
-        Profile::from_toml(include_str!("../../../../profiles/qidong-chengguan.toml")).expect("a profile")
+        Profile::from_toml(include_str!("../../../profiles/qidong-chengguan.toml")).expect("a profile")
     }
 
     #[test]

@@ -1,5 +1,5 @@
 use super::*;
-use crate::rulebook::profile::{chain::Chain, explain::left_open};
+use crate::{chain::Chain, explain::left_open};
 
 const GOOD: &str = r#"
 name = "city"
@@ -244,7 +244,7 @@ fn a_file_that_is_too_long_is_refused() {
 
 #[test]
 fn an_explanation_tells_where_approval_may_be_delegated() {
-    let text = include_str!("../../../../../profiles/qidong-chengguan.toml");
+    let text = include_str!("../../../profiles/qidong-chengguan.toml");
     let tells = |text: &str| {
         let lines = explain::explained(&Profile::from_toml(text).expect("a profile"));
         lines.iter().any(|line| line.en.contains("delegated") && line.zh.contains("经授权的人"))

@@ -6,19 +6,17 @@ use strongroom_types::{ProfileName, Role, limits};
 use toml::{Spanned, de::DeTable};
 
 use crate::{
-    base::act::Act,
-    rulebook::profile::{
-        Floor, Profile, Source, TEXT_BYTES_MAX,
-        acts::{ActRule, Over, RecipientKind, RequestAct, StandingView},
-        chain, equipment,
-        parts::{
-            Accountability, Activities, Code, Confidentiality, DailyInspection, Deadline, DeadlineException, Due,
-            Evening, Evidence, Exemption, Form, Ingest, Inspection, Interruption, Labels, Layout, LongTerm, Medium,
-            Naming, Office, Person, Point, Regulation, Start, Trigger,
-        },
-        reader::{Book, Mistakes, Section},
-        topic::Topic,
+    Floor, Profile, Source, TEXT_BYTES_MAX,
+    act::Act,
+    acts::{ActRule, Over, RecipientKind, RequestAct, StandingView},
+    chain, equipment,
+    parts::{
+        Accountability, Activities, Code, Confidentiality, DailyInspection, Deadline, DeadlineException, Due, Evening,
+        Evidence, Exemption, Form, Ingest, Inspection, Interruption, Labels, Layout, LongTerm, Medium, Naming, Office,
+        Person, Point, Regulation, Start, Trigger,
     },
+    reader::{Book, Mistakes, Section},
+    topic::Topic,
 };
 
 const HOURS: std::ops::RangeInclusive<u32> = 1..=720;
