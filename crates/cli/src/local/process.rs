@@ -15,6 +15,8 @@ use super::sys;
 use crate::failure::Failure;
 
 const LOOK_PERIOD: Duration = Duration::from_millis(20);
+/// No process takes longer to load its program.
+const EXEC_TIMEOUT: Duration = Duration::from_secs(30);
 const PID_FILE: &str = "pid";
 
 /// A node or a console.
@@ -120,10 +122,34 @@ fn program() -> Result<PathBuf, Failure> {
 
 /// Whether the process runs with these arguments: a pid alone may be somebody else's by now.
 fn is_ours(pid: u32, expected: &[OsString]) -> bool {
-    let Ok(line) = fs::read(format!("/proc/{pid}/cmdline")) else { return false };
+    let Some(line) = command_line(pid) else { return false };
     let arguments: Vec<&[u8]> = line.split(|byte| *byte == 0).collect();
     let expected: Vec<&[u8]> = expected.iter().map(|word| word.as_encoded_bytes()).collect();
     arguments.get(1..=expected.len()).is_some_and(|found| found == expected)
+}
+
+/// The command line of a process that runs. Linux shows an empty one while a process executes a program, as each of
+/// ours does twice when it starts, and while it exits. So an empty line says nothing yet, and is read again.
+fn command_line(pid: u32) -> Option<Vec<u8>> {
+    let deadline = std::time::Instant::now() + EXEC_TIMEOUT;
+    loop {
+        let line = fs::read(format!("/proc/{pid}/cmdline")).ok()?;
+        if !line.is_empty() {
+            return Some(line);
+        }
+        if is_gone(pid) || is_kernel_thread(pid) || std::time::Instant::now() > deadline {
+            return None;
+        }
+        std::thread::sleep(Duration::from_millis(1));
+    }
+}
+
+/// A thread of the kernel never has a command line. After a reboot one may have the pid that a file names.
+fn is_kernel_thread(pid: u32) -> bool {
+    const PF_KTHREAD: u32 = 0x0020_0000;
+    let stat = fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
+    let flags = stat.rsplit_once(')').and_then(|(_, fields)| fields.split_whitespace().nth(6)?.parse::<u32>().ok());
+    flags.is_some_and(|flags| flags & PF_KTHREAD != 0)
 }
 
 /// Whether the process has ended and given back its files and ports. One that waits for its parent to ask has.
@@ -148,6 +174,23 @@ mod tests {
         assert_eq!(state_of("12 (a) b) S 1 2"), Some('S'));
         assert_eq!(state_of("12 (strongroom) Z 1 2"), Some('Z'));
         assert_eq!(state_of(""), None);
+    }
+
+    #[test]
+    fn a_process_stays_ours_while_it_executes_itself_again() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let script = folder.path().join("again");
+        fs::write(&script, "exec sh \"$0\"").expect("writes");
+        let mut child = Command::new("sh").arg(&script).spawn().expect("runs");
+        let arguments = [script.into_os_string()];
+        let missed = (0..2000).filter(|_| !is_ours(child.id(), &arguments)).count();
+        child.kill().expect("ends");
+        while !is_gone(child.id()) {
+            std::thread::yield_now();
+        }
+        assert!(!is_ours(child.id(), &arguments), "a process that has ended is nobody's");
+        child.wait().expect("has ended");
+        assert_eq!(missed, 0);
     }
 
     #[test]
