@@ -21,6 +21,7 @@ pub mod uplink;
 mod data;
 mod history;
 mod random;
+mod wait;
 
 pub use cluster::{Cluster, Shape};
 pub use data::bytes;
@@ -29,3 +30,4 @@ pub use powercut::Loss;
 pub use random::Random;
 pub use shim::Shim;
 pub use uplink::{Relay, Uplink};
+pub use wait::{comes_about, wait_for};

@@ -3,17 +3,13 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::thread;
-use std::time::{Duration, Instant};
 
 use serde_json::Value;
-use strongroom_testkit::{Cluster, Shape, bytes};
+use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
 use strongroom_types::UnixMillis;
 
 use crate::BINARY;
 
-const PATIENCE: Duration = Duration::from_secs(240);
-const LOOK_PERIOD: Duration = Duration::from_millis(500);
 /// Exit code of what the rules refuse.
 const REFUSED: i32 = 3;
 const JUDICIAL: [(&str, &str); 6] = [
@@ -228,16 +224,11 @@ fn time_ends_what_nobody_decides(office: &Office) {
     let row = office.json("legal", &["request", "show", &request]);
     assert!(row["next"].to_string().contains("lapses at"), "{row}");
     office.cluster.done(&["cluster", "advance-clock", "--days", "31", "--reason", "a test"]);
-    let start = Instant::now();
-    loop {
+    // The record of it comes with the next tick of the clock.
+    wait_for("the record of the end", || {
         let row = office.json("legal", &["request", "show", &request]);
         assert_eq!(text(&row, "state"), "lapsed");
-        // The record of it comes with the next tick of the clock.
-        if acts(&row) == ["request.submit", "request.lapse"] {
-            break;
-        }
-        assert!(start.elapsed() < PATIENCE, "no record of the end: {row}");
-        thread::sleep(LOOK_PERIOD);
-    }
+        acts(&row) == ["request.submit", "request.lapse"]
+    });
     office.refused("head", &["request", "approve", &request]);
 }

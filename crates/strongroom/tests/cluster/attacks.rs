@@ -10,8 +10,6 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::thread;
-use std::time::{Duration, Instant};
 
 use minicbor::bytes::ByteVec;
 use serde_json::Value;
@@ -25,7 +23,7 @@ use strongroom_node::remote_shards::{RemoteShards, ShardDeadlines};
 use strongroom_proto::peer::{ProposeRequest, meta_service_client::MetaServiceClient};
 use strongroom_shardstore::{GetError, PutError, PutShard, ShardAddress, ShardStore};
 use strongroom_testkit::damage::{StoredShard, shards_of};
-use strongroom_testkit::{Cluster, Link, Network, Shape, bytes};
+use strongroom_testkit::{Cluster, Link, Network, Shape, bytes, wait_for};
 use strongroom_topology as topology;
 use strongroom_types::{
     Assent, ChunkDigest, ChunkIndex, CommandDigest, DiskId, IdempotencyKey, ItemId, NodeId, PlacementEpoch, Reason,
@@ -36,8 +34,6 @@ use tonic::transport::Channel;
 
 use crate::BINARY;
 
-const PATIENCE: Duration = Duration::from_secs(120);
-const LOOK_PERIOD: Duration = Duration::from_millis(200);
 /// The node whose shards people try to reach. It is no voter.
 const TRIED: &str = "n6";
 /// One is disposed of, one comes under a hold after its disposal was approved, one is copied out once, one is left alone.
@@ -52,15 +48,6 @@ fn text<'a>(value: &'a Value, name: &str) -> &'a str {
 
 fn texts(names: &[String]) -> Vec<&str> {
     names.iter().map(String::as_str).collect()
-}
-
-#[track_caller]
-fn wait_for(what: &str, is_so: impl Fn() -> bool) {
-    let start = Instant::now();
-    while !is_so() {
-        assert!(start.elapsed() < PATIENCE, "{what} did not come about");
-        thread::sleep(LOOK_PERIOD);
-    }
 }
 
 fn copy_folder(from: &Path, to: &Path) {

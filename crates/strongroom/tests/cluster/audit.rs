@@ -3,16 +3,11 @@
 
 use std::fs;
 use std::path::Path;
-use std::thread;
-use std::time::{Duration, Instant};
 
 use serde_json::Value;
-use strongroom_testkit::{Cluster, Shape, bytes};
+use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
 
 use crate::BINARY;
-
-const PATIENCE: Duration = Duration::from_secs(120);
-const LOOK_PERIOD: Duration = Duration::from_millis(200);
 
 fn text<'a>(value: &'a Value, name: &str) -> &'a str {
     value[name].as_str().unwrap_or_else(|| panic!("{name} of {value:#} is no text"))
@@ -24,11 +19,7 @@ fn digests(cluster: &Cluster) -> usize {
 
 /// Waits until a digest more is recorded than there were.
 fn next_digest(cluster: &Cluster, before: usize) {
-    let start = Instant::now();
-    while digests(cluster) <= before {
-        assert!(start.elapsed() < PATIENCE, "no digest was recorded");
-        thread::sleep(LOOK_PERIOD);
-    }
+    wait_for("one more digest", || digests(cluster) > before);
 }
 
 /// Exports until the checkpoint covers all records that the rows are of.
@@ -71,15 +62,8 @@ fn an_auditor_makes_anew_from_records_what_every_node_holds_and_finds_what_was_a
     // A voter that was away takes the digests up where the others are.
     let (leader, _) = cluster.leader_and_others();
     cluster.on("kill", &[&leader]);
-    let start = Instant::now();
-    while !cluster
-        .run(&["item", "extend", &first, "--until", "2098-01-01T00:00:00", "--reason", "复查"])
-        .status
-        .success()
-    {
-        assert!(start.elapsed() < PATIENCE, "no other node leads");
-        thread::sleep(LOOK_PERIOD);
-    }
+    let extend = ["item", "extend", &first, "--until", "2098-01-01T00:00:00", "--reason", "复查"];
+    wait_for("another leader", || cluster.run(&extend).status.success());
     cluster.on("start", &[&leader]);
     let before = digests(&cluster);
     cluster.done(&["cluster", "advance-clock", "--days", "1", "--reason", "a test"]);
@@ -88,11 +72,8 @@ fn an_auditor_makes_anew_from_records_what_every_node_holds_and_finds_what_was_a
     let path = |name: &str| cluster.path(name).display().to_string();
     for name in cluster.names() {
         let context = cluster.context_of(&[&name]);
-        let start = Instant::now();
-        while !cluster.run_in(&context, &["ledger", "rows", "--to", &path(&name)]).status.success() {
-            assert!(start.elapsed() < PATIENCE, "{name} does not answer");
-            thread::sleep(LOOK_PERIOD);
-        }
+        let rows = || cluster.run_in(&context, &["ledger", "rows", "--to", &path(&name)]);
+        wait_for(&format!("an answer of {name}"), || rows().status.success());
     }
     export(&cluster, &path("records"));
     let policy = cluster.file("policy.tlog-policy").display().to_string();
@@ -161,15 +142,9 @@ fn an_inspection_is_complete_when_each_drawn_item_has_its_result() {
     }
     let period = ["--from", "2026-01-01T00:00:00+08:00", "--to", "2099-01-01T00:00:00+08:00"];
     cluster.json(&[&["draw", "record", "--unit", "U1", "--ratio", "60"], &period[..]].concat());
-    let start = Instant::now();
-    let drawn = loop {
-        let shown = cluster.json(&["draw", "show", "DRAW-1"]);
-        if text(&shown, "state") == "completed" {
-            break shown;
-        }
-        assert!(start.elapsed() < PATIENCE, "{shown:#}");
-        thread::sleep(LOOK_PERIOD);
-    };
+    let shown = || cluster.json(&["draw", "show", "DRAW-1"]);
+    wait_for("the end of the draw", || text(&shown(), "state") == "completed");
+    let drawn = shown();
     let sample: Vec<_> =
         drawn["sample"].as_array().expect("a list").iter().map(|id| id.as_str().expect("an id")).collect();
     let [first, second] = sample.as_slice() else { panic!("60 % of three: {sample:?}") };

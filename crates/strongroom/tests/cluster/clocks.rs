@@ -9,20 +9,17 @@
 
 use std::cell::Cell;
 use std::fs;
-use std::thread;
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use serde_json::Value;
 use strongroom_net::pki::{Authority, Validity, write_public};
-use strongroom_testkit::{Cluster, Shape, boots, bytes, clocks};
+use strongroom_testkit::{Cluster, Shape, boots, bytes, clocks, wait_for};
 use strongroom_types::{Role, UnixMillis};
 
 use crate::BINARY;
 
 /// A command's wall time may run ahead of the newest tick by ten minutes (`custody::base::clock`), and tests take a while.
 const LATEST_MS: i64 = 12 * 60 * 1000;
-const PATIENCE: Duration = Duration::from_secs(60);
-const LOOK_PERIOD: Duration = Duration::from_millis(200);
 const HOUR_MS: i64 = 3_600_000;
 const DAY_MS: i64 = 24 * HOUR_MS;
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
@@ -48,15 +45,6 @@ fn ms(time: &str) -> i64 {
 
 fn text<'a>(value: &'a Value, name: &str) -> &'a str {
     value[name].as_str().unwrap_or_else(|| panic!("a text {name:?} in {value:#}"))
-}
-
-#[track_caller]
-fn wait_for(what: &str, is_so: impl Fn() -> bool) {
-    let start = Instant::now();
-    while !is_so() {
-        assert!(start.elapsed() < PATIENCE, "{what} did not come about");
-        thread::sleep(LOOK_PERIOD);
-    }
 }
 
 /// What `cluster clock` says.

@@ -7,16 +7,14 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::{Value, json};
-use strongroom_testkit::{Cluster, Shape, bytes, damage};
+use strongroom_testkit::{Cluster, Shape, bytes, damage, wait_for};
 
 use crate::BINARY;
 
 const PAGE: &str = include_str!("../../../../docs/operations.md");
-const PATIENCE: Duration = Duration::from_secs(120);
-const LOOK_PERIOD: Duration = Duration::from_millis(300);
 
 /// One step of a runbook: where it is to be done, and the commands.
 struct Step {
@@ -128,15 +126,6 @@ impl<'a> Machines<'a> {
 
 fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
-}
-
-#[track_caller]
-fn wait_for(what: &str, is_so: impl Fn() -> bool) {
-    let start = Instant::now();
-    while !is_so() {
-        assert!(start.elapsed() < PATIENCE, "{what} did not come about");
-        thread::sleep(LOOK_PERIOD);
-    }
 }
 
 /// What `cluster status` says of a cluster that may just begin; nothing where no node answers yet.

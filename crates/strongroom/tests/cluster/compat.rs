@@ -5,16 +5,12 @@ use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::thread;
-use std::time::{Duration, Instant};
 
-use strongroom_testkit::{Cluster, Shape, bytes};
+use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
 
 use crate::BINARY;
 
 const KEPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/compat");
-const PATIENCE: Duration = Duration::from_secs(60);
-const LOOK_PERIOD: Duration = Duration::from_millis(200);
 /// Sizes of originals: one that is stored whole, one in shards.
 const SIZES: [usize; 2] = [4_000, 90_000];
 
@@ -44,12 +40,9 @@ fn goes_on(archive: &Path) {
     let cluster = Cluster::up_in(folder, BINARY, shape(), Vec::new());
 
     // Until the first tick the cluster goes by the time at which it was stopped, and takes no decision that was signed today.
-    let (start, wall) = (Instant::now(), || cluster.json(&["cluster", "clock"])["wall"].clone());
+    let wall = || cluster.json(&["cluster", "clock"])["wall"].clone();
     let before = wall();
-    while wall() == before {
-        assert!(start.elapsed() < PATIENCE, "{}: the clock stands at {before}", archive.display());
-        thread::sleep(LOOK_PERIOD);
-    }
+    wait_for(&format!("a tick of the clock of {}", archive.display()), || wall() != before);
     let holds = cluster.json(&["--as", "legal", "hold", "list"]);
     assert_eq!(holds.as_array().map(Vec::len), Some(1), "{}: {holds:#}", archive.display());
     let of_device = cluster.json(&["item", "list", "--device", "D1"]);

@@ -4,16 +4,11 @@
 //! Months pass by the clock of a trial cluster.
 
 use std::fs;
-use std::thread;
-use std::time::{Duration, Instant};
 
 use serde_json::Value;
-use strongroom_testkit::{Cluster, Shape, bytes};
+use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
 
 use crate::BINARY;
-
-const PATIENCE: Duration = Duration::from_secs(240);
-const LOOK_PERIOD: Duration = Duration::from_millis(500);
 
 /// The development profile with the shortest floor that there can be.
 fn profile() -> tempfile::NamedTempFile {
@@ -25,15 +20,6 @@ fn profile() -> tempfile::NamedTempFile {
 
 fn text<'a>(value: &'a Value, name: &str) -> &'a str {
     value[name].as_str().expect("a text")
-}
-
-#[track_caller]
-fn wait_for(what: &str, is_so: impl Fn() -> bool) {
-    let start = Instant::now();
-    while !is_so() {
-        assert!(start.elapsed() < PATIENCE, "{what} did not come about");
-        thread::sleep(LOOK_PERIOD);
-    }
 }
 
 fn let_pass(cluster: &Cluster, days: &str) {

@@ -10,16 +10,14 @@ use std::io::Write as _;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde_json::Value;
-use strongroom_testkit::bytes;
+use strongroom_testkit::{bytes, wait_for};
 
 use crate::BINARY;
 
 const PATIENCE: Duration = Duration::from_secs(60);
-const LOOK_PERIOD: Duration = Duration::from_millis(100);
 /// A passphrase as a script gives it.
 const PASSPHRASE: &str = "correct horse battery staple\n";
 
@@ -177,15 +175,6 @@ fn machine(number: u8) -> Machine {
 fn joined(machine: &str, child: Child) {
     let done = child.wait_with_output().expect("ends");
     assert!(done.status.success(), "{machine}: {}", String::from_utf8_lossy(&done.stderr));
-}
-
-#[track_caller]
-fn wait_for(what: &str, is_so: impl Fn() -> bool) {
-    let start = Instant::now();
-    while !is_so() {
-        assert!(start.elapsed() < PATIENCE, "{what} did not come about");
-        thread::sleep(LOOK_PERIOD);
-    }
 }
 
 #[test]

@@ -3,27 +3,14 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::thread;
-use std::time::{Duration, Instant};
 
 use serde_json::Value;
-use strongroom_testkit::{Cluster, Shape, bytes};
+use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
 
 use crate::BINARY;
 
-const PATIENCE: Duration = Duration::from_secs(180);
-const LOOK_PERIOD: Duration = Duration::from_millis(300);
 /// So small that a few films fill a good part of it.
 const CAPACITY: &str = "1GiB";
-
-#[track_caller]
-fn wait_for(what: &str, is_so: impl Fn() -> bool) {
-    let start = Instant::now();
-    while !is_so() {
-        assert!(start.elapsed() < PATIENCE, "{what} did not come about");
-        thread::sleep(LOOK_PERIOD);
-    }
-}
 
 /// Lets nodes use no more than a little of their disks.
 fn shrink(cluster: &Cluster, nodes: &[&str]) {

@@ -2,24 +2,18 @@
 //! was away is completed, and a node that dies while it repairs goes on. The proof is always the same: two nodes that were never
 //! damaged are taken away, and everything is read without them.
 
-use std::{
-    fs,
-    path::PathBuf,
-    thread,
-    time::{Duration, Instant},
-};
+use std::{fs, path::PathBuf, thread};
 
 use serde_json::Value;
 use strongroom_testkit::{
     Cluster, Shape, bytes,
     damage::{StoredShard, present_shards_of, shards_of},
+    wait_for,
 };
 
 use crate::BINARY;
 
 const CHUNK: usize = 4 << 20;
-const PATIENCE: Duration = Duration::from_secs(120);
-const LOOK_PERIOD: Duration = Duration::from_millis(100);
 /// Nodes that nobody damages, in two districts; no voter is among them.
 const SOUND: [&str; 2] = ["n5", "n6"];
 
@@ -71,14 +65,6 @@ fn two_of_each_chunk(cluster: &Cluster, kept: &[Kept]) -> Vec<StoredShard> {
     chosen
 }
 
-fn wait(what: &str, mut is_so: impl FnMut() -> bool) {
-    let begun = Instant::now();
-    while !is_so() {
-        assert!(begun.elapsed() < PATIENCE, "{what} did not come about");
-        thread::sleep(LOOK_PERIOD);
-    }
-}
-
 /// Has every disk looked through now, and waits until that is done and everything is mended.
 fn scrub(cluster: &Cluster) -> Vec<Value> {
     let passes = || cluster.json(&["cluster", "scrub"])["scrubs"].as_array().expect("a list").clone();
@@ -86,7 +72,7 @@ fn scrub(cluster: &Cluster) -> Vec<Value> {
     let is_new = |pass: &&Value| before.iter().all(|old| old["disk"] != pass["disk"] || old["began"] != pass["began"]);
     let finished = |passes: &[Value]| passes.iter().filter(is_new).filter(|pass| pass["state"] == "finished").count();
     cluster.done(&["cluster", "scrub", "start", "--reason", "a test"]);
-    wait("a pass through every disk", || finished(&passes()) == cluster.names().len());
+    wait_for("a pass through every disk", || finished(&passes()) == cluster.names().len());
     cluster.wait_until_mended();
     passes()
 }
@@ -191,7 +177,7 @@ fn a_repair_goes_on_after_its_node_died_in_the_middle_of_it() {
     all.iter().filter(|shard| shard.node == node).for_each(StoredShard::zero);
     cluster.done(&["cluster", "scrub", "start", "--reason", "a test"]);
     for _ in 0..3 {
-        wait("work to be interrupted", || {
+        wait_for("work to be interrupted", || {
             let status = cluster.status();
             status["repair_queue"] != 0 || !records(&cluster, "shard.mend").is_empty()
         });
@@ -202,7 +188,7 @@ fn a_repair_goes_on_after_its_node_died_in_the_middle_of_it() {
         let passes = cluster.json(&["cluster", "scrub"]);
         passes["scrubs"].as_array().expect("a list").iter().all(|pass| !pass["last_finished"].is_null())
     };
-    wait("a pass through every disk", finished);
+    wait_for("a pass through every disk", finished);
     cluster.wait_until_mended();
     read_without_the_sound(&cluster, &kept);
 }
@@ -224,7 +210,7 @@ fn what_a_write_missed_is_completed_when_the_node_is_back() {
     words.extend(["--recorded-start", "2026-03-01T09:30:00+08:00", "--recorded-end", "2026-03-01T09:31:00+08:00"]);
     let output = thread::scope(|scope| {
         let ingest = scope.spawn(|| cluster.run_in(&gateway, &words));
-        wait("the first chunks", || arrived() > before + 4 * CHUNK as u64);
+        wait_for("the first chunks", || arrived() > before + 4 * CHUNK as u64);
         cluster.on("kill", &["n4"]);
         ingest.join().expect("runs")
     });
@@ -254,7 +240,7 @@ fn a_disk_that_comes_back_emptied_is_filled_again_without_anybody_asking() {
         fs::remove_file(segment.expect("an entry").path()).expect("is gone");
     }
     cluster.on("start", &["n4"]);
-    wait("a pass through it", || !records(&cluster, "scrub.finish").is_empty());
+    wait_for("a pass through it", || !records(&cluster, "scrub.finish").is_empty());
     cluster.wait_until_mended();
     read_without_the_sound(&cluster, &kept);
 }
@@ -268,5 +254,5 @@ fn operators_let_a_scrub_rest_and_it_goes_on_by_itself() {
     cluster.refused(3, &[&["--as", "legal"], &rest[..]].concat());
     cluster.done(&rest);
     assert!(!cluster.json(&["cluster", "scrub"])["rests_until"].is_null());
-    wait("the end of the rest", || cluster.json(&["cluster", "scrub"])["rests_until"].is_null());
+    wait_for("the end of the rest", || cluster.json(&["cluster", "scrub"])["rests_until"].is_null());
 }

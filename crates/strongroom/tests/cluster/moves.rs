@@ -5,25 +5,13 @@ use std::fs;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
-use std::time::{Duration, Instant};
 
 use serde_json::Value;
-use strongroom_testkit::{Cluster, Shape, bytes};
+use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
 
 use crate::BINARY;
 
-const PATIENCE: Duration = Duration::from_secs(180);
-const LOOK_PERIOD: Duration = Duration::from_millis(300);
 const SIZE: usize = 9_000_000;
-
-#[track_caller]
-fn wait_for(what: &str, is_so: impl Fn() -> bool) {
-    let start = Instant::now();
-    while !is_so() {
-        assert!(start.elapsed() < PATIENCE, "{what} did not come about");
-        thread::sleep(LOOK_PERIOD);
-    }
-}
 
 /// Four slots of a volume on six nodes: two are free.
 fn up() -> Cluster {

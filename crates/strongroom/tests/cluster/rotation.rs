@@ -2,26 +2,12 @@
 
 use std::fs;
 use std::path::PathBuf;
-use std::thread;
-use std::time::{Duration, Instant};
 
 use serde_json::Value;
 use strongroom_shardstore::Disk;
-use strongroom_testkit::{Cluster, Shape, bytes};
+use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
 
 use crate::BINARY;
-
-const PATIENCE: Duration = Duration::from_secs(120);
-const LOOK_PERIOD: Duration = Duration::from_millis(200);
-
-#[track_caller]
-fn wait_for(what: &str, is_so: impl Fn() -> bool) {
-    let start = Instant::now();
-    while !is_so() {
-        assert!(start.elapsed() < PATIENCE, "{what} did not come about");
-        thread::sleep(LOOK_PERIOD);
-    }
-}
 
 /// Says a command line, in which `D/` is the folder of the cluster.
 fn try_to(cluster: &Cluster, line: &str) -> Result<Value, String> {

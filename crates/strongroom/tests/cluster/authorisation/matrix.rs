@@ -1,4 +1,4 @@
-//! Every role against every call: the table of `custody::Act` is what the cluster does, no more and no less.
+//! Every role against every call: the table of `Act` is what the cluster does, no more and no less.
 
 use std::collections::BTreeMap;
 use std::fs;

@@ -11,9 +11,10 @@ use std::process::{Child, Command, Stdio};
 use fantoccini::{Client, ClientBuilder, Locator, elements::Element};
 use hyper_util::client::legacy::connect::HttpConnector;
 use serde_json::{Value, json};
+use strongroom_testkit::{comes_about, wait_for};
 
 use crate::console::visitor::Visitor;
-use crate::console::world::{PATIENCE, block_on, comes_about, wait_for};
+use crate::console::world::{PATIENCE, block_on};
 
 const AXE: &str = ".cache/strongroom/axe-core-4.14.1.js";
 const CHECK: &str = "

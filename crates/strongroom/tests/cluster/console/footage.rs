@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use sha2::{Digest as _, Sha256};
 use strongroom_testkit::bytes;
+use strongroom_testkit::wait_for;
 
 use crate::console::visitor::{Page, Visitor, encoded};
-use crate::console::world::{World, wait_for};
+use crate::console::world::World;
 
 const CHUNK: usize = 4 << 20;
 

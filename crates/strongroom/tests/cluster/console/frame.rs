@@ -8,10 +8,11 @@ use strongroom_client::Context;
 use strongroom_console::route::{self, Kind, Route};
 use strongroom_console::{ConsoleError, Settings};
 use strongroom_net::tls::CertificateFiles;
+use strongroom_testkit::wait_for;
 use strongroom_types::Role;
 
 use crate::console::visitor::{Page, Visitor, encoded};
-use crate::console::world::{World, block_on, wait_for};
+use crate::console::world::{World, block_on};
 
 const HOSTILE: &str = "\"><script>alert(1)\u{202e}4pm";
 /// The same as people read it.

@@ -9,11 +9,12 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
+use strongroom_testkit::wait_for;
 
 use crate::BINARY;
 use crate::console::chromium::{Chromium, language};
 use crate::console::visitor::Visitor;
-use crate::console::world::{World, wait_for};
+use crate::console::world::World;
 
 const GO: &str = "main form[method=post] button.go";
 const SIGN: &str = "form[data-sign] button";

@@ -2,8 +2,7 @@
 
 use std::path::PathBuf;
 use std::sync::LazyLock;
-use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use strongroom_client::{Client, Context};
 use strongroom_testkit::{Cluster, Shape, bytes, passkey};
@@ -78,22 +77,6 @@ impl World {
         visitor.sign(&visitor.get("/login")).ok();
         visitor
     }
-}
-
-#[track_caller]
-pub(crate) fn wait_for(what: &str, is_so: impl FnMut() -> bool) {
-    assert!(comes_about(is_so), "{what} did not come about");
-}
-
-pub(crate) fn comes_about(mut is_so: impl FnMut() -> bool) -> bool {
-    let start = Instant::now();
-    while !is_so() {
-        if start.elapsed() > PATIENCE {
-            return false;
-        }
-        thread::sleep(Duration::from_millis(100).max(start.elapsed() / 10));
-    }
-    true
 }
 
 pub(crate) fn block_on<T>(work: impl Future<Output = T>) -> T {

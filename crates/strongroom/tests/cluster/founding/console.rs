@@ -10,10 +10,11 @@ use std::sync::Arc;
 use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 use strongroom_client::{Client, Context};
 use strongroom_testkit::passkey;
+use strongroom_testkit::wait_for;
 use tokio::net::TcpSocket;
 use tokio::runtime::Runtime;
 
-use crate::founding::{PATIENCE, Town, free_ports, register, wait_for};
+use crate::founding::{PATIENCE, Town, free_ports, register};
 
 const HOST: &str = "a.jlzx.example";
 const UNIT: &str = include_str!("../../../../../deploy/strongroom-console.service");

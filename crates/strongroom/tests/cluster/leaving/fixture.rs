@@ -1,7 +1,7 @@
 //! A package of 20 mixed items under the Xiamen profile, and one under the Qidong profile. Each is made once, and its cluster
 //! is gone before a test sees it. Tests copy a package before they change it.
 
-use std::fs;
+use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
@@ -11,6 +11,7 @@ use strongroom_testkit::{Cluster, Shape, bytes};
 
 use crate::BINARY;
 
+const POLICY: &str = "policy.tlog-policy";
 pub(crate) const CASE: &str = "城罚〔2026〕17号";
 /// What forms ask for and no record has.
 pub(crate) const FIELDS: &str = "--field purpose_of_proof=占道经营事实 --field witness=陈某 --field transcript=见询问笔录 --field category=行政检查";
@@ -26,17 +27,19 @@ pub(crate) struct Made {
 /// A transfer to a court.
 pub(crate) fn xiamen() -> &'static Made {
     static MADE: LazyLock<Made> = LazyLock::new(|| {
-        let cluster = cluster(Some("xiamen-chengguan"));
-        let items = a_case(&cluster, "patrol_inspection", &mixed());
-        say(&cluster, "recorder item label --activity A-1 行政执法相对人=某某商行 inspect_content=占道经营/询问");
-        let court = "--field 接收对象=思明区人民法院 --field letter_no=法函9号 --field agent_id=法官证3号";
-        say(&cluster, &format!("legal request submit --act transfer --reason 审理需要 {court} {}", naming(&items)));
-        say(&cluster, "approver request approve REQ-1");
-        let to = cluster.path("misdirected").display().to_string();
-        let two = "--field applicant=林某 --field applicant_unit=法制科 --field receiving_org=海沧区人民法院";
-        let said = cluster.refused(2, &words(&format!("archivist package make REQ-1 --to {to} {FIELDS} {two}")));
-        assert!(said.contains("cannot be 海沧区人民法院"), "{said}");
-        make(&cluster, "xiamen", "archivist", "--field applicant=法官赵某 --field applicant_unit=思明区人民法院")
+        once_per_run("xiamen", |to| {
+            let cluster = cluster(Some("xiamen-chengguan"));
+            let items = a_case(&cluster, "patrol_inspection", &mixed());
+            say(&cluster, "recorder item label --activity A-1 行政执法相对人=某某商行 inspect_content=占道经营/询问");
+            let court = "--field 接收对象=思明区人民法院 --field letter_no=法函9号 --field agent_id=法官证3号";
+            say(&cluster, &format!("legal request submit --act transfer --reason 审理需要 {court} {}", naming(&items)));
+            say(&cluster, "approver request approve REQ-1");
+            let wrong = cluster.path("misdirected").display().to_string();
+            let two = "--field applicant=林某 --field applicant_unit=法制科 --field receiving_org=海沧区人民法院";
+            let said = cluster.refused(2, &words(&format!("archivist package make REQ-1 --to {wrong} {FIELDS} {two}")));
+            assert!(said.contains("cannot be 海沧区人民法院"), "{said}");
+            make(&cluster, to, "archivist", "--field applicant=法官赵某 --field applicant_unit=思明区人民法院")
+        })
     });
     &MADE
 }
@@ -44,15 +47,17 @@ pub(crate) fn xiamen() -> &'static Made {
 /// The disc for the case file.
 pub(crate) fn qidong() -> &'static Made {
     static MADE: LazyLock<Made> = LazyLock::new(|| {
-        let cluster = cluster(Some("qidong-chengguan"));
-        let dir = cluster.dir();
-        say(&cluster, &format!("security pki issue-client keeper --authorities {dir}/pki --to {dir}/identities"));
-        let keeper = format!("keeper --certificate {dir}/identities/keeper.pem --role custodian --unit U1");
-        say(&cluster, &format!("security principal register {keeper}"));
-        let items = a_case(&cluster, "现场检查", &mixed());
-        say(&cluster, &format!("recorder request submit --act copy --reason 刻录光盘附卷 {}", naming(&items)));
-        say(&cluster, "unit-head request approve REQ-1");
-        make(&cluster, "qidong", "keeper", "--field production_method=光盘刻录")
+        once_per_run("qidong", |to| {
+            let cluster = cluster(Some("qidong-chengguan"));
+            let dir = cluster.dir();
+            say(&cluster, &format!("security pki issue-client keeper --authorities {dir}/pki --to {dir}/identities"));
+            let keeper = format!("keeper --certificate {dir}/identities/keeper.pem --role custodian --unit U1");
+            say(&cluster, &format!("security principal register {keeper}"));
+            let items = a_case(&cluster, "现场检查", &mixed());
+            say(&cluster, &format!("recorder request submit --act copy --reason 刻录光盘附卷 {}", naming(&items)));
+            say(&cluster, "unit-head request approve REQ-1");
+            make(&cluster, to, "keeper", "--field production_method=光盘刻录")
+        })
     });
     &MADE
 }
@@ -119,19 +124,43 @@ fn mixed() -> Vec<(String, usize)> {
     odd.into_iter().map(|(name, size)| (name.to_owned(), size)).chain(usual).collect()
 }
 
-fn make(cluster: &Cluster, name: &str, who: &str, fields: &str) -> Made {
+/// Makes the package in `to`, with the cluster's policy beside it; answers its digest.
+fn make(cluster: &Cluster, to: &Path, who: &str, fields: &str) -> String {
+    let line = format!("{who} package make REQ-1 --disc dvd --archive zip,zip-gbk,tar {FIELDS} {fields} --to");
+    let made = cluster.json(&[words(&line), vec![to.to_str().expect("UTF-8")]].concat());
+    fs::copy(cluster.file(POLICY), to.join(POLICY)).expect("copies");
+    made["packages"][0]["digest"].as_str().expect("a digest").to_owned()
+}
+
+/// Every test is a process of its own, and a child of the runner. The first one that needs a package makes it, in a
+/// folder that is named after the runner's process, and the others wait for it.
+fn once_per_run(name: &str, make: impl FnOnce(&Path) -> String) -> Made {
+    let (runner, run) = match std::env::var("NEXTEST_RUN_ID") {
+        Ok(run) => (std::os::unix::process::parent_id(), run),
+        Err(_) => (std::process::id(), fs::read_to_string("/proc/sys/kernel/random/uuid").expect("reads")),
+    };
     let kept = Path::new(env!("CARGO_TARGET_TMPDIR")).join("leaving");
-    // Nothing drops a static, so this run clears away what runs that have ended left.
     for entry in fs::read_dir(&kept).into_iter().flatten().flatten() {
         if !Path::new("/proc").join(entry.file_name()).exists() {
             let _ = fs::remove_dir_all(entry.path());
         }
     }
-    let to = kept.join(std::process::id().to_string()).join(name);
-    let _ = fs::remove_dir_all(&to);
-    let line = format!("{who} package make REQ-1 --disc dvd --archive zip,zip-gbk,tar {FIELDS} {fields} --to");
-    let made = cluster.json(&[words(&line), vec![to.to_str().expect("UTF-8")]].concat());
-    let policy = to.join("policy.tlog-policy");
-    fs::copy(cluster.file("policy.tlog-policy"), &policy).expect("copies");
-    Made { bag: to.join("REQ-1"), policy, digest: made["packages"][0]["digest"].as_str().expect("a digest").to_owned() }
+    let to = kept.join(runner.to_string()).join(name);
+    let (_lock, done) = (lock(&to), to.with_extension("done"));
+    let of_this_run = |text: String| text.strip_prefix(&run).map(str::to_owned);
+    let digest = fs::read_to_string(&done).ok().and_then(of_this_run).unwrap_or_else(|| {
+        let _ = fs::remove_dir_all(&to);
+        let digest = make(&to);
+        fs::write(&done, format!("{run}{digest}")).expect("writes");
+        digest
+    });
+    Made { bag: to.join("REQ-1"), policy: to.join(POLICY), digest }
+}
+
+/// Keeps other tests from a folder that they share, until the file is dropped.
+pub(crate) fn lock(folder: &Path) -> File {
+    fs::create_dir_all(folder.parent().expect("a parent")).expect("a folder");
+    let file = File::create(folder.with_extension("lock")).expect("a file");
+    file.lock().expect("locks");
+    file
 }

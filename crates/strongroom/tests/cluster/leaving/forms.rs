@@ -4,11 +4,10 @@ use std::cell::RefCell;
 use std::io::Read as _;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
-use std::{env, fs, thread};
+use std::{env, fs};
 
 use serde_json::Value;
-use strongroom_testkit::{Cluster, Shape, bytes};
+use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
 
 use crate::BINARY;
 
@@ -204,11 +203,7 @@ fn of_a_disposal(office: &Office) {
     office.print("disposal-approval DSP-1", "保存期限已满 无暂缓销毁 不得销毁，暂缓销毁中：鑫禾复议 监销人（二）");
     office.run("--as custodian disposal execute DSP-1 --supervisor inspector --supervisor unit-head");
     office.refused("disposal-certificate DSP-1", "监销人签署 signed");
-    let began = Instant::now();
-    while !office.cluster.run(&words("--as inspector disposal sign DSP-1")).status.success() {
-        assert!(began.elapsed() < Duration::from_secs(300), "the nodes did not erase");
-        thread::sleep(Duration::from_secs(1));
-    }
+    wait_for("the erasure", || office.cluster.run(&words("--as inspector disposal sign DSP-1")).status.success());
     office.run("--as unit-head disposal sign DSP-1");
     office.print("disposal-certificate DSP-1", &format!("销毁1件，移出1件 {}已销毁 {}已移出批次", gone.1, held.1));
     for who in ["legal", "head"] {

@@ -23,7 +23,7 @@ archive.extractall()";
 /// A Python with the Library of Congress's validator.
 static PYTHON: LazyLock<PathBuf> = LazyLock::new(|| {
     let venv = Path::new(env!("CARGO_TARGET_TMPDIR")).join("bagit");
-    let python = venv.join("bin/python");
+    let (python, _lock) = (venv.join("bin/python"), fixture::lock(&venv));
     if !Command::new(&python).args(["-c", "import bagit"]).output().is_ok_and(|output| output.status.success()) {
         succeed(Command::new("python3").args(["-m", "venv"]).arg(&venv));
         succeed(Command::new(&python).args(["-m", "pip", "install", "--quiet", "bagit==1.9.0"]));

@@ -6,17 +6,15 @@ use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::process::{Child, Command, Output, Stdio};
-use std::time::{Duration, Instant};
 
 use serde_json::Value;
-use strongroom_testkit::{Cluster, Shape, bytes, tsa::Tsa};
+use strongroom_testkit::{Cluster, Shape, bytes, tsa::Tsa, wait_for};
 
 use crate::BINARY;
 use crate::leaving::forks;
 
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
 const NAME: &str = "jcy.example/w1";
-const PATIENCE: Duration = Duration::from_secs(180);
 
 #[test]
 fn outsiders_sign_a_ledger_that_grows_and_refuse_a_rollback_a_fork_and_a_restore_that_lost_records() {
@@ -261,15 +259,6 @@ fn wait_for_cosignature(cluster: &Cluster) -> u64 {
     let size = cluster.json(&["ledger", "checkpoint"])["size"].as_u64().unwrap();
     wait_for("a cosignature", || listed(cluster)["cosigned_size"].as_u64() >= Some(size));
     size
-}
-
-#[track_caller]
-fn wait_for(what: &str, is_there: impl Fn() -> bool) {
-    let start = Instant::now();
-    while !is_there() {
-        assert!(start.elapsed() < PATIENCE, "waited in vain for {what}");
-        std::thread::sleep(Duration::from_millis(500));
-    }
 }
 
 fn http(address: &str, line: &str, body: &str) -> String {

@@ -1,7 +1,9 @@
 //! Activities, inspections and devices.
 
 use super::{day, ingest};
-use crate::console::world::{World, wait_for};
+use strongroom_testkit::wait_for;
+
+use crate::console::world::World;
 
 #[test]
 fn a_squad_accounts_for_its_recordings_and_its_devices() {

@@ -3,10 +3,11 @@
 use std::fs;
 
 use strongroom_ledger::Policy;
+use strongroom_testkit::wait_for;
 
 use super::{Tab, ingest};
 use crate::console::visitor::Visitor;
-use crate::console::world::{World, wait_for};
+use crate::console::world::World;
 
 #[test]
 fn what_ends_the_keeping_of_an_item_is_done_by_forms_and_passkeys() {

@@ -4,7 +4,9 @@ use std::fs;
 
 use super::{day, ingest};
 use crate::console::visitor::Visitor;
-use crate::console::world::{World, wait_for};
+use strongroom_testkit::wait_for;
+
+use crate::console::world::World;
 
 const LONG_TERM: &str = r#"
 [long-term]

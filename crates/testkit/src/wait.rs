@@ -1,0 +1,28 @@
+//! Waiting for a condition, with one timeout for all tests.
+
+use std::thread;
+use std::time::{Duration, Instant};
+
+/// Nothing that a test waits for takes longer, on a busy machine and with production timers.
+const TIMEOUT: Duration = Duration::from_secs(240);
+
+/// Asks until the answer is yes; false after the timeout. Most questions start a process, so the interval grows.
+pub fn comes_about(mut is_so: impl FnMut() -> bool) -> bool {
+    let start = Instant::now();
+    while !is_so() {
+        if start.elapsed() > TIMEOUT {
+            return false;
+        }
+        thread::sleep((start.elapsed() / 5).clamp(Duration::from_millis(100), Duration::from_secs(1)));
+    }
+    true
+}
+
+/// As [`comes_about`].
+///
+/// # Panics
+/// After the timeout.
+#[track_caller]
+pub fn wait_for(what: &str, is_so: impl FnMut() -> bool) {
+    assert!(comes_about(is_so), "{what} did not come about");
+}
