@@ -1,11 +1,11 @@
 //! Forms. One function serves a form's page and its sending: it describes the form, calls [`Form::filled`], and then does
 //! the work. If that is refused, the form is shown again with what was typed, under the refusal.
 
-use http::StatusCode;
 use maud::{Markup, html};
 
 use crate::reply::{Page, Reply, Stop};
-use crate::visit::Visit;
+use crate::url;
+use crate::visit::{SentForm, Visit};
 use crate::words::t;
 
 /// A page that is one form, sent to its own address.
@@ -73,17 +73,19 @@ impl Form {
     /// Stops with the form's page until it was sent with every field that it requires.
     pub(crate) fn filled(self, v: &Visit) -> Result<(), Stop> {
         if !v.is_sent() {
-            return Err(Stop::Shown(self.reply(v, StatusCode::OK, html! {})));
+            return Err(Stop::Shown(Reply::Page(Box::new(self.page(v)))));
         }
         let empty = self.fields.iter().find(|field| field.is_required && v.get(&field.name).is_empty());
         let missing = empty.map(|Field { label, .. }| v.mistake(t!(v, "请填写：{label}", "Please fill in: {label}")));
-        v.notes().form = Some(self);
+        let labels = self.fields.iter().map(|field| (field.name.clone(), field.label.clone())).collect();
+        // Made first, because its form key is drawn under the same lock.
+        let page = self.page(v);
+        v.notes().form = Some(SentForm { page, labels });
         missing.map_or(Ok(()), Err)
     }
 
-    pub(crate) fn reply(self, v: &Visit, status: StatusCode, refusal: Markup) -> Reply {
+    fn page(self, v: &Visit) -> Page {
         let body = html! {
-            (refusal)
             form.box.form method="post" action=(v.here()) {
                 (v.key_field())
                 (self.about)
@@ -94,16 +96,7 @@ impl Form {
                 }
             }
         };
-        Page { status, ..self.page }.reply(body)
-    }
-
-    pub(crate) fn title(&self) -> &str {
-        &self.page.title
-    }
-
-    /// What the form calls a field.
-    pub(crate) fn label(&self, name: &str) -> Option<&str> {
-        self.fields.iter().find(|field| field.name == name).map(|field| field.label.as_str())
+        Page { body, ..self.page }
     }
 }
 
@@ -207,7 +200,7 @@ impl Field {
         let Self { name, label, is_required, .. } = self;
         let values = if v.is_sent() || v.has(name) { v.all(name) } else { self.preset.clone() };
         let value = values.first().map_or("", String::as_str);
-        let id = format!("field-{}", crate::route::segment(name));
+        let id = format!("field-{}", url::segment(name));
         let hint_id = (!self.hint.is_empty()).then(|| format!("{id}-hint"));
         let hint = html! { @if let Some(id) = &hint_id { small.dim id=(id) { (self.hint) } } };
         let words = html! { (label) @if !is_required { span.optional { (v.t("（选填）", " (optional)")) } } };

@@ -5,8 +5,6 @@ use std::net::Ipv4Addr;
 use http::{HeaderMap, HeaderValue, request::Parts};
 use sha2::{Digest as _, Sha256};
 
-use crate::visit::Visit;
-
 /// The cookie with the token of a login.
 pub(crate) const SESSION: &str = "session";
 /// The cookie that has the next page say that something was done.
@@ -65,7 +63,7 @@ impl Site {
     }
 
     /// Browsers do not keep cookies apart by port, so the name does.
-    fn cookie_name(&self, name: &str) -> String {
+    pub(crate) fn cookie_name(&self, name: &str) -> String {
         match name {
             LANG | SIZE => name.to_owned(),
             _ if self.is_secure => format!("__Host-{name}-{}", self.port),
@@ -83,58 +81,6 @@ pub(crate) fn protect(headers: &mut HeaderMap) {
 
 pub(crate) fn header<'a>(request: &'a Parts, name: &str) -> &'a str {
     request.headers.get(name).and_then(|value| str::from_utf8(value.as_bytes()).ok()).unwrap_or_default()
-}
-
-impl Visit {
-    /// A cookie of this console; empty where there is none.
-    pub(crate) fn cookie(&self, name: &str) -> &str {
-        let name = self.console.site.cookie_name(name);
-        let mut cookies = self.header("cookie").split(';').filter_map(|cookie| cookie.trim().split_once('='));
-        cookies.find(|(known, _)| *known == name).map_or("", |(_, value)| value)
-    }
-
-    /// Sets a cookie to a value of letters and digits. An empty value deletes it.
-    pub(crate) fn set_cookie(&self, name: &str, value: &str) {
-        let site = &self.console.site;
-        let age = match name {
-            _ if value.is_empty() => "; Max-Age=0",
-            LANG | SIZE => "; Max-Age=34560000",
-            _ => "",
-        };
-        let (name, secure) = (site.cookie_name(name), if site.is_secure { "; Secure" } else { "" });
-        self.notes().cookies.push(format!("{name}={value}; Path=/; HttpOnly; SameSite=Strict{secure}{age}"));
-    }
-
-    /// Whether the browser says that a page of this console sent it.
-    pub(crate) fn is_from_here(&self) -> bool {
-        self.header("origin") == self.console.site.origin
-            && ["", "same-origin"].contains(&self.header("sec-fetch-site"))
-    }
-
-    /// The key for the forms of this answer: a random part, and a proof that only the holder of the login's cookie can make.
-    pub(crate) fn form_key(&self) -> String {
-        self.notes().form_key.get_or_insert_with(|| self.key_of(&random())).clone()
-    }
-
-    /// Whether what was sent has a key of this login. Digests are compared, so that the time tells nothing of the right key.
-    pub(crate) fn has_form_key(&self) -> bool {
-        let sent = if self.has(KEY_FIELD) { self.get(KEY_FIELD) } else { self.header("x-form-key") };
-        sent.split_once('-').is_some_and(|(drawn, _)| digest([sent]) == digest([self.key_of(drawn).as_str()]))
-    }
-
-    /// The next idempotency key. The same form with the same text gives the same keys.
-    pub(crate) fn call_key(&self) -> String {
-        let mut notes = self.notes();
-        notes.key_count += 1;
-        let mut input: Vec<_> = self.input.iter().collect();
-        input.sort();
-        let sent = input.into_iter().flat_map(|(name, value)| [name.as_str(), value]);
-        format!("{}-{}", digest([self.path(), self.header("x-form-key")].into_iter().chain(sent)), notes.key_count)
-    }
-
-    fn key_of(&self, drawn: &str) -> String {
-        format!("{drawn}-{}", digest(["strongroom form key", self.cookie(SESSION), drawn]))
-    }
 }
 
 /// 128 random bits in hexadecimal.

@@ -4,11 +4,10 @@ use axum::response::Response;
 use http::header;
 use maud::{DOCTYPE, Markup, html};
 
-use crate::parts::{self, time};
 use crate::reply::{self, Page};
 use crate::visit::Visit;
 use crate::words::t;
-use crate::{assets, guard, route};
+use crate::{assets, guard, parts, time, url};
 
 /// The menu, in groups. An entry has its address, then the other paths that belong to it; its Chinese; its English.
 const MENU: [&[(&[&str], &str, &str)]; 5] = [
@@ -88,7 +87,7 @@ pub(crate) fn response(v: &Visit, page: &Page, inbox_count: usize) -> Response {
 }
 
 fn bar(v: &Visit) -> Markup {
-    let prefer = |name, value| route::address("/prefer", &[(name, value), ("next", v.here())]);
+    let prefer = |name, value| url::address("/prefer", &[(name, value), ("next", v.here())]);
     html! {
         header.top {
             a.skip href="#main" { (v.t("跳到正文", "Skip to the content")) }

@@ -4,30 +4,59 @@
 //! as that person's (`docs/adr/0047-the-console.md`). A request goes this way:
 //!
 //! ```text
-//! server ─► guard: host, origin, form key ─► session: who? ─► route: a role for it? ─► screen ─► layout
-//!                                                          form · sign · refused ◄──────┘ where it stops early
+//! server ─► guard: host, origin, form key ─► login: who? ─► route: a role for it? ─► screen ─► layout
+//!                                                        form · sign · refused ◄──────┘ where it stops early
 //! ```
+//!
+//! Each module uses only those listed before it: the parts that screens share, then the screens, their table, and the server.
 
-mod server;
+mod url;
 
-mod guard;
-pub mod route;
-mod session;
-mod viewings;
-mod visit;
-
-mod form;
-mod pick;
-mod refused;
-mod reply;
-mod sign;
-
-mod assets;
-mod layout;
-mod parts;
 mod words;
 
+mod guard;
+
+mod routing;
+
+mod reply;
+
+mod assets;
+
+mod session;
+
+mod viewings;
+
+mod console;
+
+mod visit;
+
+mod time;
+
+mod form;
+
+mod translate;
+
+mod login;
+
+mod parts;
+
+mod pick;
+
+mod layout;
+
+mod refused;
+
+mod sign;
+
+mod streaming;
+
+mod handler;
+
 mod screens;
+
+pub mod route;
+
+mod server;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -37,6 +66,8 @@ use futures::future::BoxFuture;
 use strongroom_client::{Client, ClientError, ClientSettings, Context, VerifyReceipt};
 use strongroom_net::tls::CertificateFiles;
 use tokio::net::TcpListener;
+
+use crate::console::Console;
 
 /// How long a call is tried: longer than an election, and shorter than people wait for a page.
 const PATIENCE: Duration = Duration::from_secs(15);
@@ -76,18 +107,6 @@ pub enum ConsoleError {
     Tls(#[from] rustls::Error),
 }
 
-/// What all visits share.
-pub(crate) struct Console {
-    pub(crate) settings: Settings,
-    pub(crate) site: guard::Site,
-    /// The cluster in the console's own name.
-    pub(crate) client: Client,
-    /// The identities that visitors of a trial may take.
-    pub(crate) trial_clients: BTreeMap<String, Client>,
-    pub(crate) sessions: session::Sessions,
-    pub(crate) viewings: viewings::Viewings,
-}
-
 /// Serves browsers until `stop` is ready.
 ///
 /// # Errors
@@ -113,13 +132,13 @@ fn run_boxed(
         if !is_loopback && (settings.tls.is_none() || settings.trial_identities) {
             return Err(ConsoleError::NotLoopback);
         }
-        let console = Arc::new(Console::new(settings, &context)?);
-        let tls = console.settings.tls.clone().map(server::acceptor).transpose()?;
-        let certificates = console.settings.tls.iter().chain([console.client.certificate()]);
+        let console = Arc::new(console_of(&settings, &context)?);
+        let tls = settings.tls.clone().map(server::acceptor).transpose()?;
+        let certificates = settings.tls.iter().chain([console.client.certificate()]);
         let watches: Vec<_> = certificates.map(|files| Arc::clone(files).watch(CERTIFICATES_PERIOD)).collect();
         tokio::select! {
             () = server::serve(&console, listener, tls) => {}
-            () = session::close_silent(&console) => {}
+            () = console.sessions.close_silent(&console.client) => {}
             () = console.viewings.watch() => {}
             _ = futures::future::join_all(watches) => {}
             () = stop => {}
@@ -128,26 +147,25 @@ fn run_boxed(
     })
 }
 
-impl Console {
-    fn new(settings: Settings, context: &Context) -> Result<Self, ConsoleError> {
-        let site = guard::Site::of(&settings.origin).filter(|site| site.is_secure == settings.tls.is_some());
-        let site = site.ok_or_else(|| ConsoleError::Origin(settings.origin.clone()))?;
-        let connect = |identity| {
-            let calling = ClientSettings { patience: PATIENCE, nodes: Some(Arc::default()), ..Default::default() };
-            Client::connect_with(context, identity, calling)
-        };
-        let mut trial_clients = BTreeMap::new();
-        for name in context.identity_names().filter(|_| settings.trial_identities) {
-            trial_clients.insert(name.to_owned(), connect(Some(name))?);
-        }
-        let client = connect(settings.identity.as_deref())?;
-        Ok(Self {
-            settings,
-            site,
-            client,
-            trial_clients,
-            sessions: session::Sessions::default(),
-            viewings: viewings::Viewings::default(),
-        })
+fn console_of(settings: &Settings, context: &Context) -> Result<Console, ConsoleError> {
+    let site = guard::Site::of(&settings.origin).filter(|site| site.is_secure == settings.tls.is_some());
+    let site = site.ok_or_else(|| ConsoleError::Origin(settings.origin.clone()))?;
+    let connect = |identity| {
+        let calling = ClientSettings { patience: PATIENCE, nodes: Some(Arc::default()), ..Default::default() };
+        Client::connect_with(context, identity, calling)
+    };
+    let mut trial_clients = BTreeMap::new();
+    for name in context.identity_names().filter(|_| settings.trial_identities) {
+        trial_clients.insert(name.to_owned(), connect(Some(name))?);
     }
+    let client = connect(settings.identity.as_deref())?;
+    Ok(Console {
+        site,
+        routes: route::all().collect(),
+        client,
+        trial_clients,
+        sessions: session::Sessions::default(),
+        viewings: viewings::Viewings::default(),
+        verify_receipt: Arc::clone(&settings.verify_receipt),
+    })
 }

@@ -5,7 +5,6 @@ pub(crate) mod filter;
 pub(crate) mod matter;
 pub(crate) mod sheet;
 mod table;
-pub(crate) mod time;
 
 use maud::{Markup, Render, html};
 use strongroom_proto::catalog::Item;
@@ -14,6 +13,7 @@ pub(crate) use chain::{Progress, Step, chain};
 pub(crate) use strongroom_i18n::is_unseen;
 pub(crate) use table::{Facts, Table, cells};
 
+use crate::time;
 use crate::visit::Visit;
 use crate::words::t;
 
@@ -141,12 +141,6 @@ pub(crate) fn items(v: &Visit, items: &[Item]) -> Markup {
         cells![item(v, one), time::at(v, one.recorded_start_unix_ms), length, size(one.size_bytes), tail]
     };
     Table::new(&heads).numbers(&[2, 3]).rows(items.iter().map(row)).show(v.t("没有资料。", "No items."))
-}
-
-/// Words with a capital first letter, to begin a line.
-pub(crate) fn capital(words: &str) -> String {
-    let mut letters = words.chars();
-    letters.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(letters).collect()
 }
 
 /// A number with commas between thousands.

@@ -9,8 +9,9 @@ use strongroom_types::{DeviceId, Role};
 
 use crate::form::{self, Choices, Field};
 use crate::parts::matter::table;
-use crate::parts::{self, cells, time};
+use crate::parts::{self, cells};
 use crate::reply::{Page, Stop};
+use crate::time;
 use crate::visit::Visit;
 
 /// The items that a form is about. Where its address names none, it stops with a page on which to find and tick them.

@@ -5,18 +5,19 @@ use maud::{Markup, html};
 use strongroom_client::ClientError;
 use strongroom_i18n::Lang;
 use strongroom_proto::identity::Person;
-use strongroom_types::{ErrorKind, Reason, Refusal, Role};
+use strongroom_types::{ErrorKind, Reason, Refusal, Role, limits};
 
-use crate::parts::{self, time};
-use crate::reply::{Answer, Page, Reply, Stop};
-use crate::route::{self, Route};
-use crate::screens::help;
-use crate::visit::Visit;
-use crate::words::t;
-use crate::{guard, server, session};
+use crate::parts::{self, Facts};
+use crate::reply::{self, Answer, Page, Reply};
+use crate::routing::Route;
+use crate::visit::{SentForm, Visit};
+use crate::words::{self, t};
+use crate::{session, time, url};
 
 /// So many holders of a role are named.
 const NAMED_MAX: usize = 6;
+/// Of a refusal, and of what the person adds: together they fit into a note.
+const PART_CHARS_MAX: usize = limits::TEXT_BYTES_MAX / 9;
 
 /// The answer to a visit that ended with this error.
 pub(crate) async fn reply(v: &Visit, error: &ClientError) -> Reply {
@@ -32,7 +33,7 @@ pub(crate) async fn reply(v: &Visit, error: &ClientError) -> Reply {
         ErrorKind::WeAreBroken => (StatusCode::BAD_GATEWAY, v.t("系统故障", "A fault of the system")),
     };
     if v.request.method == Method::PUT {
-        return server::plain(status, v.say(&refusal.message)).into();
+        return reply::plain(status, v.say(&refusal.message)).into();
     }
     let page = Page { status, ..Page::new(title) };
     if status.is_server_error() {
@@ -48,12 +49,12 @@ pub(crate) async fn reply(v: &Visit, error: &ClientError) -> Reply {
     if let Some((address, _)) =
         offers.iter().find(|(address, _)| is_by_rule && roles.is_empty() && !v.may_open(address))
     {
-        roles = route::of_address(address).map(Route::roles).unwrap_or_default();
+        roles = v.console.route_of(address).map(Route::roles).unwrap_or_default();
     }
     if is_by_rule && roles.is_empty() && offers.is_empty() {
         roles = usual_helpers(v, refusal.reason);
     }
-    let matter = v.lang.pair(form.as_ref().map_or(title, |form| form.title()), v.say(&refusal.message));
+    let matter = v.lang.pair(form.as_ref().map_or(title, |form| &form.page.title), v.say(&refusal.message));
     let helpers = helpers(v, if is_by_rule || status == StatusCode::NOT_FOUND { &roles } else { &[] }, &matter).await;
     let mut message = v.say(&refusal.message);
     if !refusal.article.is_empty() {
@@ -90,7 +91,9 @@ pub(crate) async fn reply(v: &Visit, error: &ClientError) -> Reply {
         }
     };
     match form {
-        Some(form) => form.reply(v, status, told),
+        Some(SentForm { page, .. }) => {
+            Reply::Page(Box::new(Page { status, body: html! { (told) (page.body) }, ..page }))
+        }
         None => page.reply(told),
     }
 }
@@ -133,20 +136,6 @@ pub(crate) async fn other_roles(v: &Visit, route: &Route) -> Answer {
         (to_read_out(v, Reason::RoleNotAllowed, 0))
     };
     page(v, StatusCode::FORBIDDEN, v.t("这不是您的职责", "This is not for your role"), body)
-}
-
-/// Nobody is logged in. What a form held is in it again after the login.
-pub(crate) fn log_in(v: &Visit) -> Stop {
-    if v.request.method == Method::PUT {
-        let words = v.t("登录已结束，请重新登录", "The login has ended: log in again");
-        return Stop::Shown(server::plain(StatusCode::UNAUTHORIZED, words.to_owned()).into());
-    }
-    // The cookie of an ended login would be refused, with a record, at every further request.
-    if !v.cookie(guard::SESSION).is_empty() {
-        v.set_cookie(guard::SESSION, "");
-    }
-    let next = Some(v.here_filled()).filter(|next| next != "/").unwrap_or_default();
-    Stop::Shown(Reply::redirect(&route::address("/login", &[("next", &next)])))
 }
 
 pub(crate) fn no_such_page(v: &Visit) -> Answer {
@@ -199,7 +188,39 @@ async fn helpers(v: &Visit, roles: &[Role], matter: &str) -> Markup {
         (!names.is_empty()).then(|| (v.role(role.name()), names))
     };
     let helpers: Vec<_> = roles.iter().filter_map(of_role).collect();
-    html! { @if !helpers.is_empty() { (help::offer(v, matter, &helpers)) } }
+    html! { @if !helpers.is_empty() { (offer_help(v, matter, &helpers)) } }
+}
+
+/// A button for each of these people, under the name of their role. `matter` says what was refused.
+fn offer_help(v: &Visit, matter: &str, helpers: &[(String, Vec<String>)]) -> Markup {
+    let buttons = |facts: Facts, (role, names): &(String, Vec<String>)| {
+        facts.fact(
+            role,
+            html! { .buttons { @for name in names {
+                button.btn name="to" value=(name) { (t!(v, "请 {name} 协助", "Ask {name}")) }
+            } } },
+        )
+    };
+    html! {
+        h3 { (v.t("可以找谁", "Who can help")) }
+        form.stack.helpers method="post" action="/help" {
+            (v.key_field())
+            input type="hidden" name="matter" value=(matter.chars().take(PART_CHARS_MAX).collect::<String>());
+            input type="hidden" name="about" value=(page_of(v));
+            p.small.dim { (v.t("按一下，上面的说明就会进入对方的待办，并记入存证日志。", "One click puts what is said above into their inbox, and into the ledger.")) }
+            details {
+                summary { (v.t("附上几句话", "Add a few words")) }
+                textarea name="words" rows="2" maxlength=(PART_CHARS_MAX) aria-label=(v.t("留言", "Note")) {}
+            }
+            (helpers.iter().fold(Facts::new(), buttons))
+        }
+    }
+}
+
+/// The page that was refused, where it can be opened again.
+fn page_of(v: &Visit) -> &str {
+    let opens = v.console.has_page(v.path()) && v.here().len() <= limits::TEXT_BYTES_MAX;
+    if opens { v.here() } else { "" }
 }
 
 /// Whom to ask where a remedy names nobody: the legal office knows the rules, and the head of the unit its daily work.
@@ -210,7 +231,7 @@ fn usual_helpers(v: &Visit, reason: Reason) -> Vec<Role> {
         Reason::ClockUntrusted | Reason::DisposalIncomplete => vec![Role::Ops],
         Reason::PasskeyRefused | Reason::SignElsewhere | Reason::AssentMissing => vec![Role::Security],
         Reason::RoleNotAllowed | Reason::SamePerson | Reason::OutsideUnit => {
-            route::of_address(v.path()).map(Route::roles).unwrap_or_default()
+            v.console.route_of(v.path()).map(Route::roles).unwrap_or_default()
         }
         _ if v.me.unit.is_empty() => vec![Role::Legal],
         _ => vec![Role::UnitHead, Role::Legal],
@@ -226,7 +247,7 @@ fn page(v: &Visit, status: StatusCode, title: &str, body: Markup) -> Answer {
 }
 
 fn back(v: &Visit) -> Markup {
-    let before = v.header("referer").strip_prefix(&v.console.site.origin).map_or("/", route::local);
+    let before = v.header("referer").strip_prefix(&v.console.site.origin).map_or("/", url::local);
     let address = v.notes().back.clone().unwrap_or_else(|| before.to_owned());
     html! { a.btn href=(address) { (v.t("返回", "Back")) } }
 }
@@ -235,7 +256,7 @@ fn heading(v: &Visit, reason: Reason) -> String {
     match v.lang {
         Lang::Zh => reason.chinese().to_owned(),
         Lang::En if reason == Reason::InvalidArgument => "Please check what was given".to_owned(),
-        Lang::En => parts::capital(&v.value("result", reason.name())),
+        Lang::En => words::capital(&v.value("result", reason.name())),
     }
 }
 

@@ -7,7 +7,7 @@ use maud::{Markup, html};
 use strongroom_client::ClientError;
 use strongroom_types::Refusal;
 
-use crate::route;
+use crate::url;
 
 /// What every screen returns.
 pub(crate) type Answer = Result<Reply, Stop>;
@@ -80,12 +80,12 @@ impl Page {
 impl Reply {
     /// Sends the browser to an address of this console, and never to another site.
     pub(crate) fn redirect(address: &str) -> Self {
-        Self::raw(StatusCode::SEE_OTHER, &[(header::LOCATION, route::local(address))], Body::empty())
+        Self::raw(StatusCode::SEE_OTHER, &[(header::LOCATION, url::local(address))], Body::empty())
     }
 
     /// A file to save under `name`.
     pub(crate) fn download(name: &str, content_type: &str, body: impl Into<Body>) -> Self {
-        let name = route::segment(name.replace(crate::parts::is_unseen, "_"));
+        let name = url::segment(name.replace(strongroom_i18n::is_unseen, "_"));
         let disposition = format!("attachment; filename*=UTF-8''{name}");
         let headers = [(header::CONTENT_TYPE, content_type), (header::CONTENT_DISPOSITION, &disposition)];
         Self::raw(StatusCode::OK, &headers, body.into())
@@ -104,6 +104,10 @@ pub(crate) fn response(status: StatusCode, headers: &[(HeaderName, &str)], body:
     let headers = headers.iter().filter_map(|(name, value)| Some((name.clone(), HeaderValue::from_str(value).ok()?)));
     response.headers_mut().extend(headers);
     response
+}
+
+pub(crate) fn plain(status: StatusCode, text: String) -> Response {
+    response(status, &[(header::CONTENT_TYPE, "text/plain; charset=utf-8")], text.into())
 }
 
 impl From<Response> for Reply {

@@ -1,6 +1,6 @@
 //! The screens, each with its routes at its top.
 
-pub(crate) mod help;
+mod help;
 mod inbox;
 mod report;
 mod search;
@@ -40,10 +40,14 @@ mod signed;
 mod check;
 mod trial;
 
-use crate::route::Route;
+use crate::handler::Handler;
+
+pub(crate) fn handlers() -> impl Iterator<Item = &'static Handler> {
+    ALL.iter().copied().flatten()
+}
 
 #[rustfmt::skip]
-pub(crate) const ALL: &[&[Route]] = &[
+const ALL: &[&[Handler]] = &[
     inbox::ROUTES,
     help::ROUTES,
     search::ROUTES,

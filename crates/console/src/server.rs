@@ -24,12 +24,14 @@ use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 
 use self::limits::{Impatient, Seat, Seats};
+use crate::console::Console;
+use crate::handler::Handler;
 use crate::parts::matter;
 use crate::reply::{self, Answer, Reply, Stop};
-use crate::route::{self, Kind, Route};
-use crate::session::{self, Me};
+use crate::routing::{self, Kind, Route};
+use crate::session::Me;
 use crate::visit::Visit;
-use crate::{Console, assets, guard, layout, refused};
+use crate::{assets, guard, layout, login, refused, screens};
 
 /// A head has room for an address with a thousand chosen items, twice: it is the referrer too.
 const HEAD_BYTES_MAX: usize = 128 << 10;
@@ -92,12 +94,12 @@ async fn respond(console: Arc<Console>, request: Request) -> Response {
     let (request, body) = request.into_parts();
     // A foreign name that points to this machine must not make a foreign page ours.
     if !guard::header(&request, "host").eq_ignore_ascii_case(&console.site.host) {
-        return plain(StatusCode::MISDIRECTED_REQUEST, format!("请访问 Please open {}\n", console.site.origin));
+        return reply::plain(StatusCode::MISDIRECTED_REQUEST, format!("请访问 Please open {}\n", console.site.origin));
     }
     if let Some(asset) = assets::response(request.uri.path()) {
         return asset;
     }
-    let route = route::find(&request.method, request.uri.path());
+    let handler = routing::find(screens::handlers(), &request.method, request.uri.path());
     let mut v = Visit {
         client: console.client.clone(),
         me: Me { now: console.client.now(), ..Me::default() },
@@ -111,13 +113,13 @@ async fn respond(console: Arc<Console>, request: Request) -> Response {
     if v.cookie(guard::LANG) == "en" {
         v.lang = Lang::En;
     }
-    let reply = match answer(&mut v, route, body).await {
+    let reply = match answer(&mut v, handler, body).await {
         Ok(reply) | Err(Stop::Shown(reply)) => reply,
         Err(Stop::Failed(error)) => refused::reply(&v, &error).await,
     };
     let mut response = match reply {
         Reply::Raw(response) => *response,
-        Reply::Page(page) if v.request.method == Method::PUT => plain(page.status, page.title),
+        Reply::Page(page) if v.request.method == Method::PUT => reply::plain(page.status, page.title),
         Reply::Page(page) => layout::response(&v, &page, v.inbox_count().await),
     };
     for cookie in v.notes().cookies.iter().filter_map(|cookie| HeaderValue::from_str(cookie).ok()) {
@@ -126,8 +128,8 @@ async fn respond(console: Arc<Console>, request: Request) -> Response {
     response
 }
 
-async fn answer(v: &mut Visit, route: Option<&Route>, body: Body) -> Answer {
-    let Some(route) = route else { return refused::no_such_page(v) };
+async fn answer(v: &mut Visit, handler: Option<&Handler>, body: Body) -> Answer {
+    let Some(Handler { route, answer }) = handler else { return refused::no_such_page(v) };
     if v.is_sent() && !v.is_from_here() {
         return refused::foreign(v);
     }
@@ -145,12 +147,12 @@ async fn answer(v: &mut Visit, route: Option<&Route>, body: Body) -> Answer {
         return refused::foreign(v);
     }
     if route.kind != Kind::Public {
-        session::identify(v).await?;
+        login::identify(v).await?;
     }
     if !v.may_take(route) {
         return refused::other_roles(v, route).await;
     }
-    (route.answer)(v).await
+    answer(v).await
 }
 
 /// Everything that was sent. Names that begin with `_` are the frame's own, and a link cannot give them. Nor can it skip a preview.
@@ -164,8 +166,4 @@ fn input(route: &Route, request: &Parts, form: &[u8]) -> Vec<(String, String)> {
         input.extend(later.into_iter().filter(|(name, _)| !taken.contains(name)));
     }
     input
-}
-
-pub(crate) fn plain(status: StatusCode, text: String) -> Response {
-    reply::response(status, &[(header::CONTENT_TYPE, "text/plain; charset=utf-8")], text.into())
 }

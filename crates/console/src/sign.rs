@@ -11,9 +11,9 @@ use strongroom_proto::identity::{Assertion, Console};
 use strongroom_types::{Assent, IdempotencyKey, ItemId, UnixMillis};
 
 use crate::guard::{self, Site};
-use crate::parts;
 use crate::reply::{Answer, Page, Stop};
 use crate::visit::Visit;
+use crate::{parts, words};
 
 /// The field with the digest of what the page showed.
 const MATTER: &str = "_matter";
@@ -85,7 +85,7 @@ impl Signing {
                     h2 { (v.t("您要签署的内容", "What you sign")) }
                     // What people wrote is in these sentences: only our own advice loses its command.
                     ul.told { @for line in &told {
-                        li { (parts::capital(&if line.starts_with("you can ") { v.say(line) } else { v.lang.say(line) })) }
+                        li { (words::capital(&if line.starts_with("you can ") { v.say(line) } else { v.lang.say(line) })) }
                     } }
                     @if !items.is_empty() { (parts::items(v, &items)) }
                 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::str::FromStr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use axum::body::Body;
 use bytes::Bytes;
@@ -14,16 +15,17 @@ use strongroom_i18n::Lang;
 use strongroom_profile::{Profile, act::Act};
 use strongroom_proto::admin::ShowProfileRequest;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
+use strongroom_proto::identity::{ListPeopleRequest, Person};
+use strongroom_proto::inbox::ListInboxRequest;
 use strongroom_proto::rpc::{Call, Paged};
 use strongroom_types::{ItemId, Refusal, UnixMillis};
 
-use crate::form::Form;
-use crate::parts::time::DAY_MS;
-use crate::reply::{Answer, Reply, Stop};
-use crate::route::{self, Route};
+use crate::console::Console;
+use crate::reply::{Answer, Page, Reply, Stop};
+use crate::routing::Route;
 use crate::session::{Known, Me};
 use crate::words::t;
-use crate::{Console, guard};
+use crate::{guard, url};
 
 /// Rows of one page of a list.
 const PAGE_ROWS: u32 = 50;
@@ -33,6 +35,8 @@ const ITEMS_NAMED_MAX: usize = 200;
 const FILLED_BYTES_MAX: usize = 8000;
 /// So many calls of one page are under way at once.
 const CALLS_AT_ONCE: usize = 8;
+/// A page does not wait longer for the menu's count.
+const COUNT_PATIENCE: Duration = Duration::from_secs(1);
 
 pub(crate) struct Visit {
     pub(crate) console: Arc<Console>,
@@ -55,7 +59,7 @@ pub(crate) struct Notes {
     /// The body of a PUT, until it is taken.
     pub(crate) body: Body,
     /// The form that was sent.
-    pub(crate) form: Option<Form>,
+    pub(crate) form: Option<SentForm>,
     /// The key that the forms of the answer carry.
     pub(crate) form_key: Option<String>,
     /// Idempotency keys that were given out.
@@ -68,6 +72,19 @@ pub(crate) struct Notes {
     pub(crate) back: Option<String>,
     /// Values of `Set-Cookie`.
     pub(crate) cookies: Vec<String>,
+}
+
+/// A form as it was filled in, to be shown again under a refusal.
+pub(crate) struct SentForm {
+    pub(crate) page: Page,
+    /// The name of each field, and what the form calls it.
+    pub(crate) labels: Vec<(String, String)>,
+}
+
+impl SentForm {
+    fn label(&self, name: &str) -> Option<&str> {
+        self.labels.iter().find(|(known, _)| known == name).map(|(_, label)| label.as_str())
+    }
 }
 
 /// What was sent.
@@ -106,11 +123,6 @@ impl Visit {
         Ok(self.parse::<UnixMillis>(name)?.0)
     }
 
-    /// The midnight at which a day ends.
-    pub(crate) fn day_end(&self, name: &str) -> Result<i64, Stop> {
-        Ok(self.instant(name)? + DAY_MS)
-    }
-
     /// An item's id as calls take it.
     pub(crate) fn item_id(&self, name: &str) -> Result<Bytes, Stop> {
         Ok(self.parse::<ItemId>(name)?.into())
@@ -144,7 +156,7 @@ impl Visit {
 
     /// Path and query.
     pub(crate) fn here(&self) -> &str {
-        route::local(self.request.uri.path_and_query().map_or("/", |here| here.as_str()))
+        url::local(self.request.uri.path_and_query().map_or("/", |here| here.as_str()))
     }
 
     /// This address with one value of the query changed, or left out where it is empty. A list begins again at its first page, with nothing ticked.
@@ -154,16 +166,16 @@ impl Visit {
             .iter()
             .map(|(name, value)| (&**name, &**value))
             .filter(|(known, _)| ![name, "page", "all"].contains(known));
-        route::address(route::local(self.path()), &kept.chain([(name, value)]).collect::<Vec<_>>())
+        url::address(url::local(self.path()), &kept.chain([(name, value)]).collect::<Vec<_>>())
     }
 
     /// The address at which this page opens again, with what was sent already filled in where that is short enough.
     pub(crate) fn here_filled(&self) -> String {
-        if route::find(&Method::GET, self.path()).is_none() {
+        if !self.console.has_page(self.path()) {
             return "/".to_owned();
         }
         let sent = self.input.iter().filter(|(name, _)| !name.starts_with('_'));
-        let filled = route::address(self.path(), &sent.map(|(name, value)| (&**name, &**value)).collect::<Vec<_>>());
+        let filled = url::address(self.path(), &sent.map(|(name, value)| (&**name, &**value)).collect::<Vec<_>>());
         if self.is_sent() && filled.len() <= FILLED_BYTES_MAX { filled } else { self.here().to_owned() }
     }
 
@@ -175,6 +187,64 @@ impl Visit {
     fn unreadable(&self, name: &str) -> Stop {
         let label = self.notes().form.as_ref().and_then(|form| form.label(name)).unwrap_or(name).to_owned();
         self.mistake(t!(self, "无法识别“{label}”的内容", "What was given as “{label}” cannot be read"))
+    }
+}
+
+/// Cookies and form keys.
+impl Visit {
+    /// A cookie of this console; empty where there is none.
+    pub(crate) fn cookie(&self, name: &str) -> &str {
+        let name = self.console.site.cookie_name(name);
+        let mut cookies = self.header("cookie").split(';').filter_map(|cookie| cookie.trim().split_once('='));
+        cookies.find(|(known, _)| *known == name).map_or("", |(_, value)| value)
+    }
+
+    /// Sets a cookie to a value of letters and digits. An empty value deletes it.
+    pub(crate) fn set_cookie(&self, name: &str, value: &str) {
+        let site = &self.console.site;
+        let age = match name {
+            _ if value.is_empty() => "; Max-Age=0",
+            guard::LANG | guard::SIZE => "; Max-Age=34560000",
+            _ => "",
+        };
+        let (name, secure) = (site.cookie_name(name), if site.is_secure { "; Secure" } else { "" });
+        self.notes().cookies.push(format!("{name}={value}; Path=/; HttpOnly; SameSite=Strict{secure}{age}"));
+    }
+
+    /// Whether the browser says that a page of this console sent it.
+    pub(crate) fn is_from_here(&self) -> bool {
+        self.header("origin") == self.console.site.origin
+            && ["", "same-origin"].contains(&self.header("sec-fetch-site"))
+    }
+
+    /// The key for the forms of this answer: a random part, and a proof that only the holder of the login's cookie can make.
+    pub(crate) fn form_key(&self) -> String {
+        self.notes().form_key.get_or_insert_with(|| self.key_of(&guard::random())).clone()
+    }
+
+    /// Whether what was sent has a key of this login. Digests are compared, so that the time tells nothing of the right key.
+    pub(crate) fn has_form_key(&self) -> bool {
+        let sent = if self.has(guard::KEY_FIELD) { self.get(guard::KEY_FIELD) } else { self.header("x-form-key") };
+        sent.split_once('-')
+            .is_some_and(|(drawn, _)| guard::digest([sent]) == guard::digest([self.key_of(drawn).as_str()]))
+    }
+
+    /// The next idempotency key. The same form with the same text gives the same keys.
+    pub(crate) fn call_key(&self) -> String {
+        let mut notes = self.notes();
+        notes.key_count += 1;
+        let mut input: Vec<_> = self.input.iter().collect();
+        input.sort();
+        let sent = input.into_iter().flat_map(|(name, value)| [name.as_str(), value]);
+        format!(
+            "{}-{}",
+            guard::digest([self.path(), self.header("x-form-key")].into_iter().chain(sent)),
+            notes.key_count
+        )
+    }
+
+    fn key_of(&self, drawn: &str) -> String {
+        format!("{drawn}-{}", guard::digest(["strongroom form key", self.cookie(guard::SESSION), drawn]))
     }
 }
 
@@ -192,7 +262,7 @@ impl Visit {
 
     /// Whether there is such an address, and the person's roles open it.
     pub(crate) fn may_open(&self, address: &str) -> bool {
-        route::of_address(address).is_some_and(|route| self.may_take(route))
+        self.console.route_of(address).is_some_and(|route| self.may_take(route))
     }
 
     pub(crate) fn may_take(&self, route: &Route) -> bool {
@@ -241,6 +311,29 @@ impl Visit {
         shown.filter(|item| item.item_id == bare.item_id).unwrap_or(bare)
     }
 
+    /// Nobody where the cluster does not tell: a page is still of use without names.
+    pub(crate) async fn everybody(&self) -> Vec<Person> {
+        self.ask(ListPeopleRequest {}).await.map(|listed| listed.people).unwrap_or_default()
+    }
+
+    /// How many things wait for the person, for the menu.
+    pub(crate) async fn inbox_count(&self) -> usize {
+        if self.me.name.is_empty() {
+            return 0;
+        }
+        if let Some(count) = self.console.sessions.inbox_count(&self.me.name) {
+            return count;
+        }
+        let inbox = tokio::time::timeout(COUNT_PATIENCE, self.ask(ListInboxRequest {})).await;
+        let count = inbox.ok().and_then(Result::ok).map_or(0, |inbox| inbox.entries.len());
+        self.note_inbox_count(count);
+        count
+    }
+
+    pub(crate) fn note_inbox_count(&self, count: usize) {
+        self.console.sessions.note_inbox_count(&self.me.name, count);
+    }
+
     /// The profile in force for a unit. Where that is not known, the one of the person's own unit, or the first.
     pub(crate) async fn profile(&self, unit: &str) -> Result<Profile, Stop> {
         let of = |id: &str| self.known.units.iter().find(|unit| unit.unit_id == id);
@@ -274,6 +367,11 @@ impl Visit {
 
 /// The answer.
 impl Visit {
+    /// The words of the reader's language.
+    pub(crate) const fn t<'a>(&self, zh: &'a str, en: &'a str) -> &'a str {
+        self.lang.pick(en, zh)
+    }
+
     /// Goes on to a page, which says that it was done.
     pub(crate) fn done(&self, address: &str) -> Answer {
         self.console.sessions.changed(&self.me.name);

@@ -5,11 +5,11 @@ use strongroom_client::ClientError;
 use strongroom_types::Reason;
 
 use crate::form::Choices;
-use crate::guard;
-use crate::parts::{self, Progress, Step, Table, Tone, time};
+use crate::parts::{self, Progress, Step, Table, Tone};
 use crate::reply::{Answer, Page, Stop};
-use crate::route::segment;
+use crate::url::segment;
 use crate::visit::Visit;
+use crate::{guard, time};
 
 /// A table whose heads are given in one text for each language, with `|` between them.
 pub(crate) fn table(v: &Visit, zh: &str, en: &str) -> Table {

@@ -14,13 +14,13 @@ use strongroom_proto::catalog::Item;
 use strongroom_types::Role;
 
 use crate::form::{self, Field, Form};
+use crate::handler::routes;
 use crate::parts::matter::{self, address_of, said, table, taken, two_lines};
-use crate::parts::{self, Facts, Table, cells, time};
-use crate::pick;
+use crate::parts::{self, Facts, Table, cells};
 use crate::reply::{Answer, Page, Stop};
-use crate::route::{self, routes};
 use crate::visit::Visit;
 use crate::words::t;
+use crate::{pick, time, url};
 
 routes! {
     Page "/activities" [ActivityShow] list;
@@ -100,7 +100,7 @@ async fn show(v: &Visit) -> Answer {
     let (one, report) = read(v).await?;
     let items = recordings(v, &report).await;
     let may_exempt = v.may(Act::ActivityExempt) && v.profile(&one.unit_id).await?.exemption.is_some();
-    let with_activity = |path: &str| route::address(path, &[("activity", &one.activity_id)]);
+    let with_activity = |path: &str| url::address(path, &[("activity", &one.activity_id)]);
     let button = |verb: &str, zh: &str, en: &str| parts::button(v, &to(v, verb), v.t(zh, en));
     Page::new(title(v, &one))
         .crumb("/activities", v.t("执法活动", "Activities"))
@@ -134,7 +134,7 @@ async fn show(v: &Visit) -> Answer {
 fn open_points(v: &Visit, one: &Activity, report: &ActivityReport, items: &[Item]) -> Markup {
     let mut rows = Vec::new();
     let mut add = |what: String, verb: &str, query: &[(&str, &str)], words: &str| {
-        rows.push(cells![what, parts::main_button(v, &route::address(&to(v, verb), query), words)]);
+        rows.push(cells![what, parts::main_button(v, &url::address(&to(v, verb), query), words)]);
     };
     if one.moments.iter().all(|moment| moment.name != "activity_ended") {
         add(

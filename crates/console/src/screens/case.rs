@@ -14,12 +14,13 @@ use strongroom_proto::case::{
 use strongroom_proto::catalog::Item;
 
 use crate::form::{self, Choices, Field};
+use crate::handler::routes;
 use crate::parts::matter::{self, Steps, address_of, named, said, table, taken, two_lines};
-use crate::parts::{self, Facts, Table, cells, time};
+use crate::parts::{self, Facts, Table, cells};
 use crate::reply::{Answer, Page, Stop};
-use crate::route::{self, routes};
 use crate::visit::Visit;
 use crate::words::t;
+use crate::{time, url};
 
 routes! {
     Page "/cases" [CaseList] list;
@@ -103,7 +104,7 @@ async fn show(v: &Visit) -> Answer {
     let items = v.items(&ids).await;
     let matters = matters(v, &items).await;
     let to = |verb: &str| format!("{}/{verb}", back(v));
-    let with_case = |path: &str| route::address(path, &[("case", &case.case_id)]);
+    let with_case = |path: &str| url::address(path, &[("case", &case.case_id)]);
     let is_open = case.state() == CaseState::Open;
     let actions = html! {
         (parts::button(v, &with_case("/cases/bind"), v.t("关联资料", "Bind items")))
@@ -155,7 +156,7 @@ fn facts(v: &Visit, case: &Case) -> Facts {
         .fact(v.t("保存至", "Kept until"), kept(v, case));
     for one in &case.archives {
         let date = time::date(one.date_unix_ms);
-        let correct = route::address(
+        let correct = url::address(
             "/corrections/term",
             &[("case", &case.case_id), ("record", &one.record_seq.to_string()), ("date", &date)],
         );
@@ -179,7 +180,7 @@ fn evidence(v: &Visit, bindings: &[Binding], items: &[Item]) -> Table {
         let Some(item) = items.iter().find(|item| item.item_id == one.item_id) else {
             return cells![two_lines(&id, v.say(&one.gone)), "", bound, ""];
         };
-        let correct = route::address("/corrections/binding", &[("case", v.get("id")), ("item", &id)]);
+        let correct = url::address("/corrections/binding", &[("case", v.get("id")), ("item", &id)]);
         let name = two_lines(parts::item(v, item), matter::findings(v, &item.findings));
         cells![name, time::at(v, item.recorded_start_unix_ms), bound, corrected(v, &one.correction_id, &correct)]
     });

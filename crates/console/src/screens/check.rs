@@ -3,9 +3,9 @@
 use maud::html;
 
 use crate::guard;
+use crate::handler::routes;
 use crate::parts::{self, Facts, Table, Tone, cells};
 use crate::reply::{Answer, Page, Reply};
-use crate::route::routes;
 use crate::visit::Visit;
 
 routes! {

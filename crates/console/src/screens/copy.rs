@@ -13,13 +13,14 @@ use strongroom_proto::request::{Request, ShowRequestRequest};
 use strongroom_types::Refusal;
 
 use crate::form::{Field, Form};
-use crate::guard;
-use crate::parts::{self, Facts, Table, Tone, cells, time};
+use crate::handler::routes;
+use crate::parts::{self, Facts, Table, Tone, cells};
 use crate::reply::{Answer, Page, Reply, Stop};
-use crate::route::{routes, segment};
-use crate::viewings::{self, Purpose, Viewing};
+use crate::url::segment;
+use crate::viewings::{Purpose, Viewing};
 use crate::visit::Visit;
 use crate::words::t;
+use crate::{guard, streaming, time};
 
 routes! {
     Form "/copy/{request}" [CopyOutBegin] begin;
@@ -54,7 +55,7 @@ async fn begin(v: &Visit) -> Answer {
         .fields(register(v, &request))
         .button(v.t("登记并开始下载", "Record it and download"))
         .filled(v)?;
-    v.console.viewings.check_room(v)?;
+    streaming::check_room(v)?;
     let asked =
         BeginCopyOutRequest { request_id: id.clone(), registered: registered(v, &request), ..Default::default() };
     let begun = v.ask(asked).await?;
@@ -77,7 +78,7 @@ async fn begin(v: &Visit) -> Answer {
 }
 
 async fn files(v: &Visit) -> Answer {
-    let copy = v.console.viewings.named(v, Purpose::Copy)?;
+    let copy = streaming::viewing(v, Purpose::Copy)?;
     let (id, here) = (&copy.request, format!("/copying/{}", copy.session));
     let rows = copy.items.iter().zip(name::plan(&copy.items)).enumerate().map(|(index, (item, name))| {
         let named = html! {
@@ -120,7 +121,7 @@ async fn files(v: &Visit) -> Answer {
 }
 
 async fn sums(v: &Visit) -> Answer {
-    let copy = v.console.viewings.named(v, Purpose::Copy)?;
+    let copy = streaming::viewing(v, Purpose::Copy)?;
     let line = |(item, name): (&GrantedItem, String)| format!("{}  {name}\n", hex::encode(&item.sha256));
     Ok(Reply::download(
         "SHA256SUMS",
@@ -130,15 +131,15 @@ async fn sums(v: &Visit) -> Answer {
 }
 
 async fn original(v: &Visit) -> Answer {
-    let copy = v.console.viewings.named(v, Purpose::Copy)?;
+    let copy = streaming::viewing(v, Purpose::Copy)?;
     let (index, name) = file(v, &copy)?;
-    let range = viewings::asked_range(v, copy.items[index].size_bytes)?;
-    let body = copy.clone().read(v, index, range.clone()).await?;
-    Ok(viewings::ranged(v, Reply::download(&name, BYTES, body), &copy.items[index], &range))
+    let range = streaming::asked_range(v, copy.items[index].size_bytes)?;
+    let body = streaming::read(v, copy.clone(), index, range.clone()).await?;
+    Ok(streaming::ranged(v, Reply::download(&name, BYTES, body), &copy.items[index], &range))
 }
 
 async fn receipt(v: &Visit) -> Answer {
-    let copy = v.console.viewings.named(v, Purpose::Copy)?;
+    let copy = streaming::viewing(v, Purpose::Copy)?;
     let (index, name) = file(v, &copy)?;
     let GrantedItem { item_id, mut receipt, .. } = copy.items[index].clone();
     if receipt.is_empty() {
@@ -148,7 +149,7 @@ async fn receipt(v: &Visit) -> Answer {
 }
 
 async fn end(v: &Visit) -> Answer {
-    let copy = v.console.viewings.named(v, Purpose::Copy)?;
+    let copy = streaming::viewing(v, Purpose::Copy)?;
     let (complete, left) = (v.has("complete"), copy.items.len() - copy.sent().len());
     if complete && left > 0 {
         v.if_refused(&format!("/copying/{}", copy.session), v.t("继续下载", "Go on downloading"));

@@ -10,14 +10,14 @@ use strongroom_proto::correction::{
 use strongroom_types::Role;
 
 use crate::form::{Choices, Field, Form};
+use crate::handler::routes;
 use crate::parts::matter::{self, Steps, address_of, named, table, taken, two_lines};
-use crate::parts::{self, Facts, cells, time};
-use crate::pick;
+use crate::parts::{self, Facts, cells};
 use crate::reply::{Answer, Page, Stop};
-use crate::route::routes;
 use crate::sign::Signing;
 use crate::visit::Visit;
 use crate::words::t;
+use crate::{pick, time};
 
 routes! {
     Page "/corrections" [CorrectionList] list;

@@ -12,13 +12,13 @@ use strongroom_proto::device::{
 use strongroom_types::{Role, UnixMillis};
 
 use crate::form::{self, Choices, Field};
+use crate::handler::routes;
 use crate::parts::matter::{self, address_of, named, said, table, taken, two_lines};
-use crate::parts::{self, Facts, Table, Tone, cells, time};
-use crate::pick;
+use crate::parts::{self, Facts, Table, Tone, cells};
 use crate::reply::{Answer, Page, Stop};
-use crate::route::{self, routes};
 use crate::visit::Visit;
 use crate::words::t;
+use crate::{pick, time, url};
 
 routes! {
     Page "/devices" [DeviceLedger] list;
@@ -132,7 +132,7 @@ async fn show(v: &Visit) -> Answer {
         .show(html! { .split {
             (parts::section(v.t("设备台账", "Register"), register))
             .box { (facts) .buttons {
-                (parts::button(v, &route::address("/items", &[("device", &one.device_id)]), v.t("查看资料", "Its items")))
+                (parts::button(v, &url::address("/items", &[("device", &one.device_id)]), v.t("查看资料", "Its items")))
                 @if !["lost", "sealed"].contains(&one.place.as_str()) {
                     (button("check", "登记检查", "Record a check"))
                     @if reports { (button("fault", "报告故障", "Report a fault")) (button("loss", "报告遗失", "Report it lost")) }

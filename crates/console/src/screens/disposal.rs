@@ -11,14 +11,15 @@ use strongroom_proto::search::ListDueRequest;
 use strongroom_types::{DiskId, Role};
 
 use crate::form::{self, Choices, Field, Form};
+use crate::handler::routes;
 use crate::parts::matter::{self, Steps, address_of, named, table, taken, two_lines};
-use crate::parts::{self, Facts, Tone, cells, time};
+use crate::parts::{self, Facts, Tone, cells};
 use crate::pick::{self, Tick};
 use crate::reply::{Answer, Page, Reply, Stop};
-use crate::route::{self, routes};
 use crate::sign::Signing;
 use crate::visit::Visit;
 use crate::words::t;
+use crate::{time, url};
 
 routes! {
     Page "/due" [DisposalList] due;
@@ -73,7 +74,7 @@ async fn due(v: &Visit) -> Answer {
     let table = table(v, "资料|单位|录制时间|保存至|依据|情况|", "Item|Unit|Recorded|Kept until|Rule|State|")
         .rows(rows)
         .next(v, &next);
-    let all = route::address(
+    let all = url::address(
         "/due",
         &[("unit", v.get("unit")), ("days", v.get("days")), ("page", v.get("page")), ("all", "yes")],
     );

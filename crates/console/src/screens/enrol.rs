@@ -8,8 +8,8 @@ use strongroom_proto::identity::{OfferPasskeyRequest, ShowInvitationRequest, Sho
 
 use super::keys::check_code;
 use crate::form::{Field, Form};
+use crate::handler::routes;
 use crate::reply::{Answer, Page, Stop};
-use crate::route::routes;
 use crate::sign::{self, Text};
 use crate::visit::Visit;
 use crate::words::t;

@@ -5,9 +5,10 @@ use strongroom_forms::{About, FormError, Kind, Printer, Source, Values};
 use tokio::sync::Semaphore;
 
 use crate::form::{Field, Form};
+use crate::handler::routes;
 use crate::parts::{self, Table, cells};
 use crate::reply::{Answer, Page, Reply, Stop};
-use crate::route::{address, routes, segment};
+use crate::url::{address, segment};
 use crate::visit::Visit;
 use crate::words::t;
 

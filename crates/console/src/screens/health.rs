@@ -15,10 +15,10 @@ use strongroom_proto::cluster::{
 use strongroom_types::{ErasureScheme, NodeId};
 
 use crate::form::Field;
-use crate::parts::time::{self, DAY_MS};
+use crate::handler::routes;
 use crate::parts::{self, Facts, Table, Tone, cells};
 use crate::reply::{Answer, Page, Stop};
-use crate::route::routes;
+use crate::time::{self, DAY_MS};
 use crate::visit::Visit;
 use crate::words::t;
 

@@ -1,49 +1,20 @@
 //! 请人协助: one click under a refusal puts it into the inbox of somebody who can help, and they answer from there.
 
-use maud::{Markup, html};
+use maud::html;
 use strongroom_profile::inbox::Kind;
 use strongroom_proto::inbox::{AskHelpRequest, CloseHelpRequest, InboxEntry, ListInboxRequest};
-use strongroom_types::limits;
 
 use crate::form::{Field, Form};
-use crate::parts::{self, Facts, Tone, matter};
+use crate::handler::routes;
+use crate::parts::{self, Tone, matter};
 use crate::reply::{Answer, Page};
-use crate::route::{self, routes};
+use crate::url;
 use crate::visit::Visit;
 use crate::words::t;
 
 routes! {
     Post "/help" [HelpAsk] ask;
     Form "/help/{record}" [HelpClose] answer;
-}
-
-/// Of a refusal, and of what the person adds: together they fit into a note.
-const PART_CHARS_MAX: usize = limits::TEXT_BYTES_MAX / 9;
-
-/// A button for each of these people, under the name of their role. `matter` says what was refused.
-pub(crate) fn offer(v: &Visit, matter: &str, helpers: &[(String, Vec<String>)]) -> Markup {
-    let buttons = |facts: Facts, (role, names): &(String, Vec<String>)| {
-        facts.fact(
-            role,
-            html! { .buttons { @for name in names {
-                button.btn name="to" value=(name) { (t!(v, "请 {name} 协助", "Ask {name}")) }
-            } } },
-        )
-    };
-    html! {
-        h3 { (v.t("可以找谁", "Who can help")) }
-        form.stack.helpers method="post" action="/help" {
-            (v.key_field())
-            input type="hidden" name="matter" value=(matter.chars().take(PART_CHARS_MAX).collect::<String>());
-            input type="hidden" name="about" value=(page_of(v));
-            p.small.dim { (v.t("按一下，上面的说明就会进入对方的待办，并记入存证日志。", "One click puts what is said above into their inbox, and into the ledger.")) }
-            details {
-                summary { (v.t("附上几句话", "Add a few words")) }
-                textarea name="words" rows="2" maxlength=(PART_CHARS_MAX) aria-label=(v.t("留言", "Note")) {}
-            }
-            (helpers.iter().fold(Facts::new(), buttons))
-        }
-    }
 }
 
 async fn ask(v: &Visit) -> Answer {
@@ -70,7 +41,7 @@ async fn answer(v: &Visit) -> Answer {
     // Looking up another unit's item would be a refusal in the reader's name.
     let items = if v.me.unit.is_empty() { v.items_in(&note.text).await } else { Vec::new() };
     // Anybody can write a note, so its link leads nowhere but to this console.
-    let page = route::local(&note.detail);
+    let page = url::local(&note.detail);
     Form::new(t!(v, "{} 的留言", "A note from {}", note.from), "/")
         .about(matter::taken(v, &note.text, note.since_unix_ms(), note.record_seq()))
         .about(html! {
@@ -83,10 +54,4 @@ async fn answer(v: &Visit) -> Answer {
     let (note_record_seq, answer) = (note.record_seq(), v.text("answer"));
     v.ask(CloseHelpRequest { from: note.from, note_record_seq, answer, ..Default::default() }).await?;
     v.done("/")
-}
-
-/// The page that was refused, where it can be opened again.
-fn page_of(v: &Visit) -> &str {
-    let opens = route::find(&http::Method::GET, v.path()).is_some() && v.here().len() <= limits::TEXT_BYTES_MAX;
-    if opens { v.here() } else { "" }
 }

@@ -9,14 +9,14 @@ use strongroom_proto::hold::{
 use strongroom_types::{Role, limits};
 
 use crate::form::{Field, Form};
+use crate::handler::routes;
 use crate::parts::matter::{self, Steps, address_of, named, table, taken, two_lines};
-use crate::parts::{self, Facts, cells, time};
-use crate::pick;
+use crate::parts::{self, Facts, cells};
 use crate::reply::{Answer, Page, Stop};
-use crate::route::{self, routes};
 use crate::sign::Signing;
 use crate::visit::Visit;
 use crate::words::t;
+use crate::{pick, time, url};
 
 routes! {
     Page "/holds" [HoldList] list;
@@ -69,7 +69,7 @@ async fn show(v: &Visit) -> Answer {
     }
     let is_my_turn = offices.iter().any(|role| v.me.roles.contains(role) && by(role.name()).is_none())
         && hold.release_steps.iter().all(|step| step.principal_id != v.me.name);
-    let widen = route::address(
+    let widen = url::address(
         "/holds/new",
         &[("hold", &hold.hold_id), ("authority", &hold.authority), ("document", &hold.document)],
     );

@@ -5,9 +5,11 @@ use strongroom_profile::inbox::Kind;
 use strongroom_proto::identity::{ListAssentsRequest, SignedAssent};
 use strongroom_proto::inbox::{InboxEntry, ListInboxRequest};
 
-use crate::parts::{self, Tone, time, time::DAY_MS};
+use crate::handler::routes;
+use crate::parts::{self, Tone};
 use crate::reply::{Answer, Page};
-use crate::route::{routes, segment};
+use crate::time::{self, DAY_MS};
+use crate::url::segment;
 use crate::visit::Visit;
 use crate::words::t;
 

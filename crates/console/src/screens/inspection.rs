@@ -10,10 +10,11 @@ use strongroom_proto::inspection::{
 };
 use strongroom_types::Role;
 
+use crate::handler::routes;
 use crate::parts::matter::{self, address_of, named, table, taken, two_lines};
-use crate::parts::{self, Facts, Tone, cells, time};
+use crate::parts::{self, Facts, Tone, cells};
 use crate::reply::{Answer, Page, Reply, Stop};
-use crate::route::routes;
+use crate::time;
 use crate::visit::Visit;
 use crate::words::t;
 

@@ -11,9 +11,11 @@ use strongroom_proto::catalog::{ExplainItemRequest, Item, ListItemRecordsRequest
 use strongroom_proto::convert::required;
 use strongroom_proto::ingest::FetchReceiptRequest;
 
-use crate::parts::{self, Facts, Table, Tone, cells, time};
+use crate::handler::routes;
+use crate::parts::{self, Facts, Table, Tone, cells};
 use crate::reply::{Answer, Page, Reply, Stop};
-use crate::route::{address, routes, segment};
+use crate::time;
+use crate::url::{address, segment};
 use crate::visit::Visit;
 use crate::words::t;
 
@@ -74,7 +76,7 @@ async fn show(v: &Visit) -> Answer {
 async fn receipt(v: &Visit) -> Answer {
     let item = entry(v).await?;
     let receipt = v.ask(FetchReceiptRequest { item_id: item.item_id.clone() }).await?.receipt;
-    let facts = (v.console.settings.verify_receipt)(&receipt).map_err(|detail| ClientError::Protocol { detail })?;
+    let facts = (v.console.verify_receipt)(&receipt).map_err(|detail| ClientError::Protocol { detail })?;
     if facts.item != v.parse("item")? {
         let detail = v.t("回执属于另一件资料", "the receipt is of another item").to_owned();
         return Err(ClientError::Protocol { detail }.into());

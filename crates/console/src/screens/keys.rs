@@ -9,13 +9,14 @@ use strongroom_proto::identity::{
 use strongroom_types::KeyHash;
 
 use crate::form::{Field, Form};
-use crate::guard;
-use crate::parts::{self, Facts, Table, Tone, cells, time};
+use crate::handler::routes;
+use crate::parts::{self, Facts, Table, Tone, cells};
 use crate::reply::{Answer, Page, Reply, Stop};
-use crate::route::{address, routes};
 use crate::sign::Signing;
+use crate::url::address;
 use crate::visit::Visit;
 use crate::words::t;
+use crate::{guard, time};
 
 routes! {
     Page "/keys" [PasskeyList] list;

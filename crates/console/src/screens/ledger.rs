@@ -11,10 +11,11 @@ use strongroom_proto::ledger::{
 use strongroom_types::Refusal;
 
 use crate::form::{self, Field};
+use crate::handler::routes;
 use crate::parts::matter::{named, table};
-use crate::parts::{self, Facts, Tone, cells, time};
+use crate::parts::{self, Facts, Tone, cells};
 use crate::reply::{Answer, Page, Reply, Stop};
-use crate::route::routes;
+use crate::time;
 use crate::visit::Visit;
 use crate::words::t;
 

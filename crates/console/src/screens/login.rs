@@ -8,9 +8,9 @@ use strongroom_client::{Decision as _, LoginToken};
 use strongroom_proto::identity::ShowConsolesRequest;
 
 use crate::guard;
+use crate::handler::routes;
 use crate::parts::{self, Tone};
 use crate::reply::{Answer, Page, Reply};
-use crate::route::routes;
 use crate::sign::{self, Text};
 use crate::visit::Visit;
 

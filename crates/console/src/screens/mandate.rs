@@ -8,13 +8,13 @@ use strongroom_proto::mandate::{
 };
 
 use crate::form::{Field, Form};
+use crate::handler::routes;
 use crate::parts::matter::{self, table, taken, two_lines};
-use crate::parts::{self, Table, cells, time};
-use crate::pick;
+use crate::parts::{self, Table, cells};
 use crate::reply::{Answer, Page, Stop};
-use crate::route::{self, routes};
 use crate::sign::Signing;
 use crate::visit::Visit;
+use crate::{pick, time, url};
 
 routes! {
     Page "/mandates" [MandateList] list;
@@ -29,7 +29,7 @@ const BACK: &str = "/mandates";
 async fn list(v: &Visit) -> Answer {
     let (mandates, next) = v.page(ListMandatesRequest::default()).await?;
     let rows = mandates.iter().map(|one| {
-        let to = |verb: &str| route::address(&format!("{BACK}/{}/{verb}", one.record_seq), &[("holder", &one.holder)]);
+        let to = |verb: &str| url::address(&format!("{BACK}/{}/{verb}", one.record_seq), &[("holder", &one.holder)]);
         let mut row = told(v, one);
         row.push(html! { .buttons {
             @if one.state == "unconfirmed" && ![&one.holder, &one.given_by].contains(&&v.me.name) {

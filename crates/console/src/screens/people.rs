@@ -11,14 +11,14 @@ use strongroom_proto::organisation::{
 use strongroom_types::{Reason, Refusal, Role};
 
 use crate::form::{self, Choices, Field, Form};
+use crate::handler::routes;
 use crate::parts::matter::{self, address_of, named, said, table, taken};
-use crate::parts::{self, Facts, Tone, cells, time};
-use crate::pick;
+use crate::parts::{self, Facts, Tone, cells};
 use crate::reply::{Answer, Page, Stop};
-use crate::route::{self, routes};
 use crate::sign::Signing;
 use crate::visit::Visit;
 use crate::words::t;
+use crate::{pick, time, url};
 
 routes! {
     Page "/people" [PrincipalList PrincipalTasks DeviceClearance] list;
@@ -85,7 +85,7 @@ async fn show(v: &Visit) -> Answer {
         .crumb("/people", v.t("人员", "People"))
         .beside(ended(v, &one))
         .action(html! { @if !one.revoked && v.may(Act::PrincipalRegister) {
-            (parts::button(v, &route::address("/keys", &[("person", &one.principal_id)]), v.t("通行密钥", "Passkeys")))
+            (parts::button(v, &url::address("/keys", &[("person", &one.principal_id)]), v.t("通行密钥", "Passkeys")))
             @if waiting.leaves_unix_ms.is_some() { (button("stay", "取消离岗", "Stays after all")) } @else { (button("leave", "办理离岗", "Leaves")) }
             (button("revoke", "终止权限", "End access"))
         } })

@@ -19,12 +19,13 @@ use strongroom_types::limits;
 
 use super::copy;
 use crate::form::{Field, Form};
-use crate::guard;
-use crate::parts::{self, Facts, Tone, item_address, time};
+use crate::handler::routes;
+use crate::parts::{self, Facts, Tone, item_address};
 use crate::reply::{Answer, Page, Reply, Stop};
-use crate::route::{routes, segment};
-use crate::viewings::{self, Purpose, Viewing};
+use crate::url::segment;
+use crate::viewings::{Purpose, Viewing};
 use crate::visit::Visit;
+use crate::{guard, streaming, time};
 
 routes! {
     Form "/view/{item}" [ViewBegin] begin;
@@ -63,7 +64,7 @@ async fn begin(v: &Visit) -> Answer {
         .button(v.t("开始查阅", "Begin viewing"))
         .filled(v)?;
     v.if_refused(&format!("/requests/new?act=view&item={}", hex::encode(&item_id)), v.t("申请查阅", "Ask to view it"));
-    v.console.viewings.check_room(v)?;
+    streaming::check_room(v)?;
     let reason = request.fields.get("reason").cloned().unwrap_or_else(|| v.text("reason"));
     let (request_id, registered) = (request.request_id.clone(), copy::registered(v, &request));
     let asked = BeginViewRequest { request_id, item_id, reason: v.text("reason"), registered, ..Default::default() };
@@ -103,7 +104,7 @@ async fn granted(v: &Visit, item_id: &[u8]) -> Result<Markup, Stop> {
 }
 
 async fn player(v: &Visit) -> Answer {
-    let viewing = v.console.viewings.named(v, Purpose::View)?;
+    let viewing = streaming::viewing(v, Purpose::View)?;
     v.console.viewings.keep_for(viewing.session, SILENCE_MAX);
     let (granted, here) = (&viewing.items[0], format!("/viewing/{}", viewing.session));
     let item = v.ask(ShowItemRequest { item_id: granted.item_id.clone() }).await?.item.unwrap_or_default();
@@ -203,9 +204,9 @@ fn marks(v: &Visit, here: &str, labels: &BTreeMap<String, String>) -> Markup {
 
 /// One range, to the end of its chunk at most: no stream stays open while a player is paused, and every range is checked anew.
 async fn footage(v: &Visit) -> Answer {
-    let viewing = v.console.viewings.named(v, Purpose::View)?;
+    let viewing = streaming::viewing(v, Purpose::View)?;
     let granted = &viewing.items[0];
-    let mut range = viewings::asked_range(v, granted.size_bytes)?;
+    let mut range = streaming::asked_range(v, granted.size_bytes)?;
     match (Element::of(&granted.file_name), v.header("sec-fetch-dest")) {
         (Some(Element::Video), "video") if !v.header("range").is_empty() => {
             range.end = range.end.min((range.start + 1).next_multiple_of(limits::CHUNK_BYTES as u64));
@@ -213,19 +214,19 @@ async fn footage(v: &Visit) -> Answer {
         (Some(Element::Image), "image") => {}
         _ => return Ok(Reply::raw(StatusCode::FORBIDDEN, &[], Body::empty())),
     }
-    let body = viewing.clone().read(v, 0, range.clone()).await?;
+    let body = streaming::read(v, viewing.clone(), 0, range.clone()).await?;
     let reply = Reply::raw(StatusCode::OK, &[(header::CONTENT_TYPE, media::content_type(&granted.file_name))], body);
-    Ok(viewings::ranged(v, reply, granted, &range))
+    Ok(streaming::ranged(v, reply, granted, &range))
 }
 
 async fn alive(v: &Visit) -> Answer {
-    let viewing = v.console.viewings.named(v, Purpose::View)?;
+    let viewing = streaming::viewing(v, Purpose::View)?;
     v.console.viewings.keep_for(viewing.session, if v.has("leaving") { AFTER_LEAVING } else { SILENCE_MAX });
     Ok(Reply::raw(StatusCode::NO_CONTENT, &[], Body::empty()))
 }
 
 async fn mark(v: &Visit) -> Answer {
-    let viewing = v.console.viewings.named(v, Purpose::View)?;
+    let viewing = streaming::viewing(v, Purpose::View)?;
     let seconds: u32 = v.parse("at")?;
     let (item_id, name) =
         (viewing.items[0].item_id.clone(), format!("{MARK}{}", time::length(i64::from(seconds) * 1000)));
@@ -234,7 +235,7 @@ async fn mark(v: &Visit) -> Answer {
 }
 
 async fn end(v: &Visit) -> Answer {
-    let viewing = v.console.viewings.named(v, Purpose::View)?;
+    let viewing = streaming::viewing(v, Purpose::View)?;
     v.ask(EndSessionRequest { session_id: viewing.session.into(), complete: true, ..Default::default() }).await?;
     v.console.viewings.forget(viewing.session);
     v.done(&item_address(&viewing.items[0].item_id))

@@ -13,13 +13,14 @@ use strongroom_proto::profile::{
 };
 
 use crate::form::{Field, Form};
+use crate::handler::routes;
 use crate::parts::matter::{self, Steps, address_of, table, taken, two_lines};
-use crate::parts::{self, Tone, cells, time};
+use crate::parts::{self, Tone, cells};
 use crate::reply::{Answer, Page, Stop};
-use crate::route::{self, routes};
 use crate::sign::Signing;
 use crate::visit::Visit;
-use crate::words::t;
+use crate::words::{self, t};
+use crate::{time, url};
 
 routes! {
     Page "/profiles" [ProfileShow] list;
@@ -74,7 +75,7 @@ async fn show(v: &Visit) -> Answer {
     Page::new(profile.regulation.as_ref().map_or(&profile.agency, |text| &text.title))
         .crumb("/profiles", v.t("管理制度", "Rules"))
         .beside(parts::tag(Tone::Green, t!(v, "配置第 {} 版", "version {}", shown.version)))
-        .action(parts::button(v, &route::address("/profiles/new", &[("like", &shown.name)]), v.t("提出新版本", "Propose a new version")))
+        .action(parts::button(v, &url::address("/profiles/new", &[("like", &shown.name)]), v.t("提出新版本", "Propose a new version")))
         .action(parts::print_button(v))
         .show(html! {
             .box { (stated(v, &explain::explained(&profile))) }
@@ -209,7 +210,7 @@ fn stated(v: &Visit, values: &[Explained]) -> Markup {
 fn use_of(v: &Visit, place: &str) -> Markup {
     let Some(named) = place.strip_prefix("acts.") else { return html! {} };
     let (act, purpose) = named.split_once('.').unwrap_or((named, ""));
-    html! { b { (parts::capital(&v.value("request act", act))) " " (v.word(Of::Purpose, purpose)) } " " }
+    html! { b { (words::capital(&v.value("request act", act))) " " (v.word(Of::Purpose, purpose)) } " " }
 }
 
 async fn waiting(v: &Visit) -> Result<Proposal, Stop> {

@@ -6,10 +6,10 @@ use strongroom_proto::catalog::{Item, ListItemRecordsRequest, Record, ReleaseQua
 use strongroom_proto::search::SearchItemsRequest;
 
 use crate::form::{Field, Form};
+use crate::handler::routes;
 use crate::parts::matter::{self, address_of, table, taken, two_lines};
 use crate::parts::{self, Tone, cells};
 use crate::reply::{Answer, Page, Stop};
-use crate::route::routes;
 use crate::sign::Signing;
 use crate::visit::Visit;
 use crate::words::t;

@@ -12,14 +12,14 @@ use strongroom_proto::secret::{
 use strongroom_types::Role;
 
 use crate::form::{Field, Form};
+use crate::handler::routes;
 use crate::parts::matter::{self, Steps, address_of, named, table, taken, two_lines};
-use crate::parts::{self, Facts, Tone, cells, time};
-use crate::pick;
+use crate::parts::{self, Facts, Tone, cells};
 use crate::reply::{Answer, Page, Reply, Stop};
-use crate::route::routes;
 use crate::sign::Signing;
 use crate::visit::Visit;
 use crate::words::t;
+use crate::{pick, time};
 
 routes! {
     Page "/removals" [DisposalList] list;

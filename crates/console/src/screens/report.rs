@@ -9,9 +9,11 @@ use maud::{Markup, html};
 use strongroom_proto::rpc::Paged;
 use strongroom_types::UnixMillis;
 
-use crate::parts::{self, filter, sheet::Sheet, time};
+use crate::handler::routes;
+use crate::parts::{self, filter, sheet::Sheet};
 use crate::reply::{Answer, Page, Reply, Stop};
-use crate::route::{address, routes};
+use crate::time;
+use crate::url::address;
 use crate::visit::Visit;
 
 routes! {

@@ -14,12 +14,14 @@ use strongroom_proto::identity::Person;
 use strongroom_proto::request::{Act, Approval, ListRequestsRequest, Request, RequestState, ShowRequestRequest};
 use strongroom_types::Role;
 
-use crate::parts::{self, Facts, Progress, Step, Table, Tone, cells, time};
+use crate::handler::routes;
+use crate::parts::{self, Facts, Progress, Step, Table, Tone, cells};
 use crate::refused::{holders, roles_in};
 use crate::reply::{Answer, Page, Stop};
-use crate::route::{routes, segment};
+use crate::time;
+use crate::url::segment;
 use crate::visit::Visit;
-use crate::words::t;
+use crate::words::{self, t};
 
 routes! {
     Page "/requests" [RequestList] list;
@@ -88,7 +90,7 @@ async fn list(v: &Visit) -> Answer {
     .action(parts::button(v, "/lists", v.t("查阅清单", "Viewing lists")))
     .action(parts::main_button(
         v,
-        &crate::route::address("/requests/new", &[("item", v.get("item"))]),
+        &crate::url::address("/requests/new", &[("item", v.get("item"))]),
         v.t("新的申请", "New request"),
     ))
     .show(html! {
@@ -147,7 +149,7 @@ async fn show(v: &Visit) -> Answer {
 }
 
 fn chain(v: &Visit, request: &Request, people: &[Person], unit: &str) -> Vec<Step> {
-    let step = |progress, title: &str, lines| Step { progress, title: parts::capital(title), lines };
+    let step = |progress, title: &str, lines| Step { progress, title: words::capital(title), lines };
     let first = parts::record(v, request.steps.first().map_or(0, |step| step.record_seq));
     let lines = cells![request.requester, time::at(v, request.submitted_at_unix_ms), first];
     let mut steps = vec![step(Progress::Done, v.t("提交", "Submitted"), lines)];
@@ -248,7 +250,7 @@ fn form(v: &Visit, request: &Request) -> Facts {
                 RECIPIENT_KIND => v.word(Of::Recipient, value),
                 _ => value.clone(),
             };
-            facts.fact(&parts::capital(&v.word(Of::Field, name)), value)
+            facts.fact(&words::capital(&v.word(Of::Field, name)), value)
         },
     )
 }
@@ -258,7 +260,7 @@ async fn entry(v: &Visit) -> Result<Request, Stop> {
 }
 
 fn title(v: &Visit, request: &Request) -> String {
-    let act = parts::capital(&v.value("request act", act_of(request).map_or("", RequestAct::name)));
+    let act = words::capital(&v.value("request act", act_of(request).map_or("", RequestAct::name)));
     match request.item_ids.len() {
         1 => t!(v, "{act} 1 件资料", "{act} 1 item"),
         count => t!(v, "{act} {count} 件资料", "{act} {count} items"),

@@ -5,9 +5,11 @@ use strongroom_profile::words::Of;
 use strongroom_proto::catalog::Item;
 use strongroom_proto::search::{CountItemsRequest, DayCount, Hit, SearchItemsRequest, SearchItemsResponse};
 
-use crate::parts::{self, Table, Tone, cells, filter, sheet::Sheet, time, time::DAY_MS};
+use crate::handler::routes;
+use crate::parts::{self, Table, Tone, cells, filter, sheet::Sheet};
 use crate::reply::{Answer, Page, Stop};
-use crate::route::{address, routes, segment};
+use crate::time::{self, DAY_MS};
+use crate::url::{address, segment};
 use crate::visit::Visit;
 use crate::words::t;
 

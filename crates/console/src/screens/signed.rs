@@ -8,9 +8,11 @@ use strongroom_types::Role;
 use super::keys::check_code;
 use crate::form::{Field, Form};
 use crate::guard::Site;
-use crate::parts::{self, Table, Tone, cells, time};
+use crate::handler::routes;
+use crate::parts::{self, Table, Tone, cells};
 use crate::reply::{Answer, Page};
-use crate::route::{routes, segment};
+use crate::time;
+use crate::url::segment;
 use crate::visit::Visit;
 
 routes! {

@@ -4,9 +4,9 @@
 use maud::{Markup, html};
 use strongroom_types::Role;
 
+use crate::handler::routes;
 use crate::refused;
 use crate::reply::{Answer, Reply};
-use crate::route::routes;
 use crate::visit::Visit;
 
 routes! {

@@ -11,14 +11,14 @@ use strongroom_proto::organisation::{
 use strongroom_types::Role;
 
 use crate::form::{Field, Form};
+use crate::handler::routes;
 use crate::parts::matter::{self, address_of, table, taken, two_lines};
-use crate::parts::{self, Facts, Tone, cells, time};
-use crate::pick;
+use crate::parts::{self, Facts, Tone, cells};
 use crate::reply::{Answer, Page, Stop};
-use crate::route::{self, routes};
 use crate::sign::Signing;
 use crate::visit::Visit;
 use crate::words::t;
+use crate::{pick, time, url};
 
 routes! {
     Page "/units" [UnitList] list;
@@ -87,7 +87,7 @@ async fn show(v: &Visit) -> Answer {
     Page::new(&one.full_name)
         .crumb("/units", v.t("单位", "Units"))
         .beside(ended(v, &one))
-        .action(parts::button(v, &route::address("/people", &[("unit", &one.unit_id)]), v.t("人员", "Its people")))
+        .action(parts::button(v, &url::address("/people", &[("unit", &one.unit_id)]), v.t("人员", "Its people")))
         .action(html! { @if is_mine && one.ended_unix_ms.is_none() {
             (button("keeper", "指定设备管理员", "Name a custodian")) (button("rename", "更名", "Rename")) (button("end", "合并或撤销", "Merge or abolish"))
         } })

@@ -25,11 +25,12 @@ use strongroom_proto::search::ListUploadsRequest;
 use strongroom_types::{DeviceId, ItemId, MediaType, Reason, Role, Sha256Digest};
 
 use crate::form::{Choices, Field};
+use crate::handler::routes;
 use crate::parts::matter::{table, two_lines};
-use crate::parts::{self, Table, Tone, cells, time};
+use crate::parts::{self, Table, Tone, cells};
 use crate::reply::{Answer, Page, Reply, Stop};
-use crate::route::{self, routes};
 use crate::visit::Visit;
+use crate::{time, url};
 
 routes! {
     Page "/upload" [UploadOpen] page;
@@ -85,7 +86,7 @@ async fn unfinished(v: &Visit) -> Result<Markup, Stop> {
     }
     let rows = uploads.iter().map(|one| {
         let form = [("device", &*one.device_id), ("unit", &one.unit_id), ("activity", &one.activity_id)];
-        let go_on = parts::button(v, &route::address("/upload", &form), v.t("接着传", "Go on"));
+        let go_on = parts::button(v, &url::address("/upload", &form), v.t("接着传", "Go on"));
         cells![
             two_lines(
                 parts::typed(&one.file_name),
@@ -234,8 +235,7 @@ async fn seal(v: &Visit) -> Answer {
     if sealed.receipt.is_empty() {
         sealed.receipt = v.ask(FetchReceiptRequest { item_id: sealed.item_id }).await?.receipt;
     }
-    let facts =
-        (v.console.settings.verify_receipt)(&sealed.receipt).map_err(|detail| ClientError::Protocol { detail })?;
+    let facts = (v.console.verify_receipt)(&sealed.receipt).map_err(|detail| ClientError::Protocol { detail })?;
     if (facts.cluster, facts.size_bytes, facts.sha256) != (v.client.cluster(), size_bytes, sha256) {
         return Err(
             v.mistake(v.t("回执与文件不符，请告知系统管理员", "The receipt is not of this file: tell the operators"))

@@ -5,12 +5,13 @@ use strongroom_proto::request::{CloseViewListRequest, GiveViewListRequest, ListV
 use strongroom_types::Role;
 
 use crate::form::{Field, Form};
-use crate::parts::{self, Table, Tone, cells, time};
-use crate::pick;
+use crate::handler::routes;
+use crate::parts::{self, Table, Tone, cells};
 use crate::reply::{Answer, Page};
-use crate::route::{routes, segment};
+use crate::url::segment;
 use crate::visit::Visit;
 use crate::words::t;
+use crate::{pick, time};
 
 routes! {
     Page "/lists" [ListShow] list;

@@ -9,10 +9,10 @@ use strongroom_proto::activity::{
 use super::{back, form_about, read};
 use crate::form::{Choices, Field, Form};
 use crate::parts::matter::{self, address_of};
-use crate::parts::{self, Tone, time};
-use crate::pick;
+use crate::parts::{self, Tone};
 use crate::reply::{Answer, Page};
 use crate::visit::Visit;
+use crate::{pick, time};
 
 pub(super) async fn open(v: &Visit) -> Answer {
     // Whoever opened one before need not type the number of their certificate again.

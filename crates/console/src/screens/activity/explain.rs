@@ -12,11 +12,11 @@ use strongroom_types::{Reason, Role};
 use super::{back, form_about, read, to};
 use crate::form::Field;
 use crate::parts::matter::{self, table, taken, two_lines};
-use crate::parts::{self, Facts, cells, time};
-use crate::pick;
+use crate::parts::{self, Facts, cells};
 use crate::reply::{Answer, Stop};
 use crate::visit::Visit;
 use crate::words::t;
+use crate::{pick, time};
 
 /// Interruptions and exemptions with their papers; nothing where there are none.
 pub(super) fn listed(v: &Visit, report: &ActivityReport) -> Markup {

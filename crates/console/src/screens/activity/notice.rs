@@ -5,10 +5,10 @@ use strongroom_proto::activity::{AcknowledgeNoticeRequest, ListNoticesRequest, N
 
 use crate::form::{Field, Form};
 use crate::parts::matter::{self, address_of, named, table, taken, two_lines};
-use crate::parts::{self, cells, time};
+use crate::parts::{self, cells};
 use crate::reply::{Answer, Page};
-use crate::route;
 use crate::visit::Visit;
+use crate::{time, url};
 
 pub(super) async fn list(v: &Visit) -> Answer {
     let (notices, next) = v.page(ListNoticesRequest { unseen_only: !v.has("seen"), ..Default::default() }).await?;
@@ -42,12 +42,12 @@ fn answer(v: &Visit, one: &Notice) -> Markup {
     } else {
         address_of("activity", &one.activity_id)
     };
-    let seen = route::address(&format!("/notices/{}", one.record_seq), &[("unit", &one.unit_id)]);
+    let seen = url::address(&format!("/notices/{}", one.record_seq), &[("unit", &one.unit_id)]);
     html! {
         @if !one.seen_by.is_empty() { (one.opinion) (taken(v, &one.seen_by, one.seen_unix_ms, 0)) }
         @else if one.finding == "DELAY_TO_CONFIRM" { (parts::button(v, &about, v.t("查看执法活动", "Go to the activity"))) }
         @else if let Some(prompt) = one.prompts.first() { .buttons {
-            (parts::button(v, &route::address(&format!("{about}/keep"), &[("code", &prompt.trigger)]), v.t("长期保存", "Keep without end")))
+            (parts::button(v, &url::address(&format!("{about}/keep"), &[("code", &prompt.trigger)]), v.t("长期保存", "Keep without end")))
             (parts::button(v, &seen, v.t("不适用", "Does not apply")))
         } }
         @else { (parts::button(v, &seen, v.t("阅知", "Acknowledge"))) }

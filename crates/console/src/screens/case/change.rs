@@ -10,11 +10,10 @@ use super::back;
 use crate::form::{Field, Form};
 use crate::parts;
 use crate::parts::matter::{address_of, named};
-use crate::pick;
 use crate::reply::Answer;
-use crate::route;
 use crate::sign::Signing;
 use crate::visit::Visit;
+use crate::{pick, url};
 
 pub(super) async fn open(v: &Visit) -> Answer {
     Form::new(v.t("建立案件", "Open a case"), "/cases")
@@ -151,5 +150,5 @@ fn form(v: &Visit, title: &str) -> Form {
 /// An address to which the chosen items go along.
 fn with_items(v: &Visit, path: &str, case: &str) -> String {
     let items = v.all("item");
-    route::address(path, &items.iter().map(|id| ("item", id.as_str())).chain([("case", case)]).collect::<Vec<_>>())
+    url::address(path, &items.iter().map(|id| ("item", id.as_str())).chain([("case", case)]).collect::<Vec<_>>())
 }

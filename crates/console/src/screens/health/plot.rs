@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 
-use crate::parts::time::{self, DAY_MS};
+use crate::time::{self, DAY_MS};
 
 /// The area of the line; labels stand right of it and below.
 const WIDTH: f64 = 300.0;

@@ -5,8 +5,8 @@ use maud::Markup;
 use strongroom_proto::cluster::{Sample, ShowRepairResponse};
 
 use super::plot::{Plot, Point};
-use crate::parts::time::{self, DAY_MS};
 use crate::parts::{count, size};
+use crate::time::{self, DAY_MS};
 use crate::visit::Visit;
 use crate::words::t;
 

@@ -15,10 +15,10 @@ use strongroom_types::Role;
 use super::{back, inspection, sheet};
 use crate::form::{Field, Form};
 use crate::parts::matter::{self, address_of, named};
-use crate::parts::{self, Facts, time};
-use crate::pick;
+use crate::parts::{self, Facts};
 use crate::reply::{Answer, Stop};
 use crate::visit::Visit;
+use crate::{pick, time};
 
 pub(super) async fn draw(v: &Visit) -> Answer {
     let title = v.t("发起抽查", "Draw a sample");

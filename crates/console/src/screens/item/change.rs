@@ -9,8 +9,9 @@ use strongroom_proto::catalog::{
 
 use super::entry;
 use crate::form::{Field, Form};
-use crate::parts::{self, Tone, item_address, time};
+use crate::parts::{self, Tone, item_address};
 use crate::reply::{Answer, Page};
+use crate::time;
 use crate::visit::Visit;
 use crate::words::t;
 

@@ -5,9 +5,9 @@ use strongroom_profile::words::Of;
 use strongroom_proto::catalog::{ExplainItemResponse, Item, RetentionReason};
 use strongroom_types::UnixMillis;
 
-use crate::parts::{self, time};
 use crate::visit::Visit;
 use crate::words::t;
+use crate::{parts, time};
 
 /// The latest date stands at this percentage of the width. Only a bar without an end goes further.
 const DATED_PERCENT: f64 = 72.0;

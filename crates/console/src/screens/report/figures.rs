@@ -8,10 +8,11 @@ use strongroom_proto::activity::{Interruption, ListInterruptionsRequest};
 use strongroom_proto::report::{Counted, ListFiguresRequest};
 
 use super::{Month, answer, units, walk};
+use crate::parts::filter;
 use crate::parts::sheet::{Cell, Sheet};
-use crate::parts::{filter, time, time::DAY_MS};
 use crate::reply::{Answer, Stop};
-use crate::route::address;
+use crate::time::{self, DAY_MS};
+use crate::url::address;
 use crate::visit::Visit;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

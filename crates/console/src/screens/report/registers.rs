@@ -9,10 +9,11 @@ use strongroom_proto::report::{Field, ListUsesRequest, Use};
 use strongroom_proto::rpc::Paged;
 
 use super::{Month, answer, units, walk};
+use crate::parts::filter;
 use crate::parts::sheet::{Cell, Sheet};
-use crate::parts::{filter, time, time::DAY_MS};
 use crate::reply::{Answer, Stop};
 use crate::screens::device;
+use crate::time::{self, DAY_MS};
 use crate::visit::Visit;
 
 /// Everything that was shown or handed out. One register alone has the columns that the agency's text gives it.

@@ -4,8 +4,9 @@ use maud::html;
 use strongroom_proto::report::{ListTrailRequest, list_trail_request::Subject};
 
 use crate::parts::sheet::{Cell, Sheet};
-use crate::parts::{self, matter, time};
+use crate::parts::{self, matter};
 use crate::reply::{Answer, Page};
+use crate::time;
 use crate::visit::Visit;
 use crate::words::t;
 

@@ -9,12 +9,12 @@ use strongroom_proto::request::{
 
 use super::{address_of, entry, title};
 use crate::form::{Field, Form};
-use crate::parts::{self, Facts, time};
-use crate::pick;
+use crate::parts::{self, Facts};
 use crate::reply::{Answer, Reply};
 use crate::sign::Signing;
 use crate::visit::Visit;
 use crate::words::t;
+use crate::{pick, time};
 
 pub(super) async fn approve(v: &Visit) -> Answer {
     let request = entry(v).await?;

@@ -18,8 +18,8 @@ use crate::form::{Field, Form};
 use crate::parts::{self, Facts, Table, cells};
 use crate::reply::{Answer, Page};
 use crate::visit::Visit;
-use crate::words::t;
-use crate::{pick, route};
+use crate::words::{self, t};
+use crate::{pick, url};
 
 pub(super) async fn ask(v: &Visit) -> Answer {
     let item_ids = v.item_ids()?;
@@ -72,7 +72,7 @@ fn choices(v: &Visit, profile: &Profile, items: &[Item]) -> Markup {
     let mut table = Table::new(&[v.t("用途", "Use"), v.t("审批", "Approval"), ""]).numbers(&[2]);
     for (_, act) in ACTS {
         let rules = profile.acts.get(&act).map_or(&[][..], Vec::as_slice);
-        let name = html! { b { (parts::capital(&v.value("request act", act.name()))) } };
+        let name = html! { b { (words::capital(&v.value("request act", act.name()))) } };
         let closed = |why: &str| [cells![name, html! { span.dim { (why) } }, ""]];
         table = if rules.is_empty() {
             table
@@ -102,12 +102,12 @@ fn choice(v: &Visit, act: RequestAct, rule: &ActRule) -> Vec<Markup> {
         html! { span.dim { (t!(v, "须由{}申请", "for {} to ask", roles(v, &rule.requesters))) } }
     };
     let what =
-        html! { b { (parts::capital(&named(v, act, rule))) } p.quote lang="zh-CN" { "“" (rule.source.article) "”" } };
+        html! { b { (words::capital(&named(v, act, rule))) } p.quote lang="zh-CN" { "“" (rule.source.article) "”" } };
     cells![what, approvers(v, rule), step]
 }
 
 fn field(v: &Visit, rule: &ActRule, name: &str) -> Field {
-    let label = parts::capital(&v.word(Of::Field, name));
+    let label = words::capital(&v.word(Of::Field, name));
     match name {
         "reason" => Field::reason(v),
         RECIPIENT_KIND => {
@@ -128,7 +128,7 @@ fn address(v: &Visit, act: &str, purpose: &str) -> String {
     let items = v.all("item");
     let query: Vec<_> =
         items.iter().map(|id| ("item", id.as_str())).chain([("act", act), (PURPOSE, purpose)]).collect();
-    route::address("/requests/new", &query)
+    url::address("/requests/new", &query)
 }
 
 fn named(v: &Visit, act: RequestAct, rule: &ActRule) -> String {

@@ -4,6 +4,7 @@ use jiff::{Timestamp, civil::DateTime};
 use maud::{Markup, html};
 use strongroom_types::{CHINA, UnixMillis};
 
+use crate::reply::Stop;
 use crate::visit::Visit;
 use crate::words::t;
 
@@ -68,6 +69,13 @@ pub(crate) fn span(v: &Visit, ms: i64) -> String {
         seconds @ 60..7200 => t!(v, "{} 分钟", "{} min", seconds / 60),
         seconds @ 7200..172_800 => t!(v, "{} 小时", "{} hours", seconds / 3600),
         seconds => t!(v, "{} 天", "{} days", seconds / 86_400),
+    }
+}
+
+impl Visit {
+    /// The midnight at which a day ends.
+    pub(crate) fn day_end(&self, name: &str) -> Result<i64, Stop> {
+        Ok(self.instant(name)? + DAY_MS)
     }
 }
 

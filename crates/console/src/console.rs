@@ -1,0 +1,43 @@
+//! What all visits share.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use http::Method;
+use strongroom_client::{Client, VerifyReceipt};
+
+use crate::guard::Site;
+use crate::routing::{self, Route};
+use crate::session::Sessions;
+use crate::viewings::Viewings;
+
+pub(crate) struct Console {
+    pub(crate) site: Site,
+    /// The routes of all screens, so that a page can ask where a link leads.
+    pub(crate) routes: Vec<&'static Route>,
+    /// The cluster in the console's own name.
+    pub(crate) client: Client,
+    /// The identities that visitors of a trial may take.
+    pub(crate) trial_clients: BTreeMap<String, Client>,
+    pub(crate) sessions: Sessions,
+    pub(crate) viewings: Viewings,
+    /// Checks receipts before people get them.
+    pub(crate) verify_receipt: Arc<VerifyReceipt>,
+}
+
+impl Console {
+    /// Whether a GET of this path has a route.
+    pub(crate) fn has_page(&self, path: &str) -> bool {
+        self.route(&Method::GET, path).is_some()
+    }
+
+    /// The route that a link or a button with this address leads to.
+    pub(crate) fn route_of(&self, address: &str) -> Option<&'static Route> {
+        let path = address.split(['?', '#']).next()?;
+        self.route(&Method::GET, path).or_else(|| self.route(&Method::POST, path))
+    }
+
+    fn route(&self, method: &Method, path: &str) -> Option<&'static Route> {
+        routing::find(self.routes.iter().copied(), method, path)
+    }
+}

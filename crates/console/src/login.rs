@@ -1,0 +1,88 @@
+//! Who is there, by the cookie of a login. The cluster is asked at every request, so a person whose access ends is out at once.
+
+use hex::FromHex as _;
+use http::{Method, StatusCode};
+use strongroom_client::{Client, LoginToken};
+use strongroom_proto::identity::WhoAmIRequest;
+use strongroom_types::UnixMillis;
+
+use crate::reply::{self, Reply, Stop};
+use crate::session::{self, Me, Sender};
+use crate::visit::Visit;
+use crate::{guard, url};
+
+/// Makes the visit that of the person whom its cookie names, or stops with the way to the login.
+pub(crate) async fn identify(v: &mut Visit) -> Result<(), Stop> {
+    let token = v.token();
+    let client = token.as_ref().map(|token| v.console.client.for_login(token)).or_else(|| v.trial_client());
+    let Some(client) = client else { return Err(log_in(v)) };
+    let told = match client.ask(WhoAmIRequest {}).await {
+        Err(error) if session::is_refused(&error) => return Err(log_in(v)),
+        told => told?,
+    };
+    let sender = if v.has("unattended") { Sender::Page } else { Sender::Person };
+    if !token.map_or(told.trial, |token| v.console.sessions.hear(&token, sender)) {
+        return Err(log_in(v));
+    }
+    v.known = v.console.sessions.known(&client).await?;
+    v.client = client;
+    let person = told.person.unwrap_or_default();
+    v.me = Me {
+        name: person.principal_id,
+        roles: person.roles.iter().filter_map(|role| role.parse().ok()).collect(),
+        unit: person.unit_id,
+        agency: told.agency,
+        now: UnixMillis(told.now_unix_ms),
+        is_trial: told.trial,
+        node: told.node,
+        rp_id: told.rp_id,
+        credential_ids: told.credential_ids,
+    };
+    Ok(())
+}
+
+impl Visit {
+    /// From the next request on, the browser is the person's whose login the cluster has just opened.
+    pub(crate) fn begin_login(&self, token: &LoginToken) {
+        self.console.sessions.hear(token, Sender::Person);
+        self.set_cookie(guard::SESSION, &hex::encode(token.as_bytes()));
+    }
+
+    /// From the next request on, the browser has this identity of a trial. Anybody may take one, so the cookie proves nothing.
+    pub(crate) fn begin_trial(&self, identity: &str) {
+        self.set_cookie(guard::SESSION, &format!("trial.{}.{}", hex::encode(identity), guard::random()));
+    }
+
+    /// Ends the login here at once, and in the cluster as soon as that answers.
+    pub(crate) async fn end_login(&self) {
+        self.console.viewings.end_of(self.cookie(guard::SESSION)).await;
+        self.set_cookie(guard::SESSION, "");
+        if let Some(token) = self.token() {
+            self.console.sessions.end(&self.console.client, &token).await;
+        }
+    }
+
+    /// The token of a login by passkey; none for an identity of a trial.
+    pub(crate) fn token(&self) -> Option<LoginToken> {
+        <[u8; 32]>::from_hex(self.cookie(guard::SESSION)).ok().map(LoginToken::new)
+    }
+
+    fn trial_client(&self) -> Option<Client> {
+        let (identity, _) = self.cookie(guard::SESSION).strip_prefix("trial.")?.split_once('.')?;
+        self.console.trial_clients.get(str::from_utf8(&hex::decode(identity).ok()?).ok()?).cloned()
+    }
+}
+
+/// Nobody is logged in. What a form held is in it again after the login.
+fn log_in(v: &Visit) -> Stop {
+    if v.request.method == Method::PUT {
+        let words = v.t("登录已结束，请重新登录", "The login has ended: log in again");
+        return Stop::Shown(reply::plain(StatusCode::UNAUTHORIZED, words.to_owned()).into());
+    }
+    // The cookie of an ended login would be refused, with a record, at every further request.
+    if !v.cookie(guard::SESSION).is_empty() {
+        v.set_cookie(guard::SESSION, "");
+    }
+    let next = Some(v.here_filled()).filter(|next| next != "/").unwrap_or_default();
+    Stop::Shown(Reply::redirect(&url::address("/login", &[("next", &next)])))
+}

@@ -1,0 +1,178 @@
+//! What the cluster says, in the reader's language: its sentences and codes by the tables that the command line uses, and the
+//! agency's own words, units and people.
+
+use strongroom_i18n::Lang;
+use strongroom_profile::words::Of;
+use strongroom_proto::admin::Word;
+use strongroom_proto::identity::Person;
+use strongroom_types::{Role, UnixMillis};
+
+use crate::form::Choices;
+use crate::visit::Visit;
+use crate::words::{self, t};
+use crate::{session, time};
+
+impl Visit {
+    /// A sentence of the cluster, such as what a request still lacks. Commands to type are left out.
+    pub(crate) fn say(&self, english: &str) -> String {
+        short_times(&without_commands(&self.lang.say(english)))
+    }
+
+    /// The remedy of a refusal, as far as it can be followed in a browser.
+    pub(crate) fn advice(&self, english: &str) -> String {
+        short_times(&for_browsers(&self.lang.say(english)))
+    }
+
+    /// A code under its head in `values.txt`: `value("state", "pending")`, `value("act", "item.seal")`.
+    pub(crate) fn value(&self, head: &str, code: &str) -> String {
+        match self.lang {
+            Lang::En if code.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_') => {
+                code.to_lowercase().replace('_', " ")
+            }
+            Lang::En if head == "act" => words::capital(&code.replace('.', ": ").replace('-', " ")),
+            Lang::En | Lang::Zh => self.lang.value(head, code),
+        }
+    }
+
+    /// The state in a wire enum's `as_str_name()`, such as `HOLD_STATE_STANDING`.
+    pub(crate) fn state(&self, head: &str, wire_name: &str) -> String {
+        let code = wire_name.split_once("STATE_").map_or(wire_name, |(_, code)| code);
+        self.value(head, &code.to_lowercase().replace('_', "-"))
+    }
+
+    /// These codes to choose from, each said under `head`.
+    pub(crate) fn values(&self, head: &str, codes: &[&str]) -> Choices {
+        codes.iter().map(|code| ((*code).to_owned(), self.value(head, code))).collect()
+    }
+
+    /// What the agency calls the holders of a role.
+    pub(crate) fn role(&self, name: &str) -> String {
+        self.value("role", name)
+    }
+
+    /// The agency's word for one of its codes; in English the code itself, with spaces.
+    pub(crate) fn word(&self, of: Of, code: &str) -> String {
+        let every = self.known.agencies.iter().flat_map(|agency| &agency.words);
+        let word = self.own_words().chain(every).find(|word| word.of == of.name() && word.code == code);
+        word.filter(|_| self.lang == Lang::Zh).map_or_else(|| code.replace('_', " "), |word| word.words.clone())
+    }
+
+    /// Every code of this kind that the person's agency has, to choose from.
+    pub(crate) fn words(&self, of: Of) -> Choices {
+        let mut choices = Choices::new();
+        for word in self.own_words().filter(|word| word.of == of.name()) {
+            if choices.iter().all(|(code, _)| *code != word.code) {
+                choices.push((word.code.clone(), self.word(of, &word.code)));
+            }
+        }
+        choices
+    }
+
+    /// The name and the value of a record's fact.
+    pub(crate) fn fact(&self, name: &str, value: &str) -> (String, String) {
+        let value = match name {
+            "label" => self.word(Of::Label, value),
+            "trigger" => self.word(Of::Trigger, value),
+            "purpose" => self.word(Of::Purpose, value),
+            "activity_kind" => self.word(Of::Activity, value),
+            _ => short_times(&self.lang.value(&name.replace('_', " "), value)),
+        };
+        (self.lang.name("facts", name), value)
+    }
+
+    /// The full name of a unit.
+    pub(crate) fn unit(&self, id: &str) -> String {
+        self.known.units.iter().find(|unit| unit.unit_id == id).map_or(id, |unit| &unit.full_name).to_owned()
+    }
+
+    /// The units that have not ended, to choose from.
+    pub(crate) fn units(&self) -> Choices {
+        let standing = self.known.units.iter().filter(|unit| unit.ended_unix_ms.is_none());
+        standing.map(|unit| (unit.unit_id.clone(), unit.full_name.clone())).collect()
+    }
+
+    /// People who have one of these roles, to choose from; everybody where no role is named.
+    pub(crate) async fn people(&self, roles: &[Role]) -> Choices {
+        let fits = |person: &Person| roles.is_empty() || session::holds(person, roles);
+        let choice = |person: Person| {
+            let (name, roles) = (person.principal_id, self.join(person.roles.iter().map(|role| self.role(role))));
+            (name.clone(), t!(self, "{name}（{roles}）", "{name} ({roles})"))
+        };
+        self.everybody().await.into_iter().filter(fits).map(choice).collect()
+    }
+
+    /// Several words in a row.
+    pub(crate) fn join(&self, words: impl IntoIterator<Item = String>) -> String {
+        words.into_iter().collect::<Vec<_>>().join(self.t("、", ", "))
+    }
+
+    fn own_words(&self) -> impl Iterator<Item = &Word> {
+        let unit = &self.me.unit;
+        let own = self.known.agencies.iter().filter(move |agency| unit.is_empty() || agency.unit_ids.contains(unit));
+        own.flat_map(|agency| &agency.words)
+    }
+}
+
+/// A text whose instants are written as on every page: `2026-12-15 09:05:00`.
+fn short_times(text: &str) -> String {
+    let short = |piece: &str| {
+        let (before, instant) =
+            piece.split_at_checked(piece.len().checked_sub("2026-12-15T09:05:00.000+08:00".len())?)?;
+        Some(format!("{before}{}", time::full(instant.parse::<UnixMillis>().ok()?.0)))
+    };
+    text.split_inclusive("+08:00").map(|piece| short(piece).unwrap_or_else(|| piece.to_owned())).collect()
+}
+
+/// How a command or one of its options begins in a sentence.
+const COMMANDS: [&str; 2] = ["`strongroom ", "`--"];
+/// What stands before a command that a sentence can do without.
+const JOINTS: [&str; 7] = [": ", "：", ", ", "，", "、", " or ", " 或 "];
+const CLAUSE_ENDS: [char; 2] = [';', '；'];
+
+/// A sentence without the commands that are only added to it, as after a colon.
+fn without_commands(sentence: &str) -> String {
+    let (mut said, mut rest) = (String::new(), sentence);
+    while let Some(start) = COMMANDS.iter().filter_map(|opening| rest.find(opening)).min()
+        && let Some((_, after)) = rest[start + 1..].split_once('`')
+    {
+        let goes_on = after.starts_with(' ') && !JOINTS.iter().any(|joint| after.starts_with(joint));
+        let before = JOINTS.iter().find_map(|joint| rest[..start].strip_suffix(joint)).filter(|_| !goes_on);
+        said.push_str(before.unwrap_or(&rest[..rest.len() - after.len()]));
+        rest = after;
+    }
+    said + rest
+}
+
+/// Advice without commands, and without the clauses that make no sense then.
+fn for_browsers(advice: &str) -> String {
+    let advice = without_commands(advice);
+    let clauses = advice.split_inclusive(CLAUSE_ENDS);
+    let kept: String = clauses.filter(|clause| !COMMANDS.iter().any(|opening| clause.contains(opening))).collect();
+    kept.trim().trim_end_matches(CLAUSE_ENDS).to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn instants_in_a_sentence_are_short() {
+        assert_eq!(short_times("自 2026-12-25T15:11:54.317+08:00 起，+08:00"), "自 2026-12-25 15:11:54 起，+08:00");
+    }
+
+    #[test]
+    fn advice_names_no_command_and_no_option() {
+        for (advice, expected) in [
+            ("give the term: `--term-months N` or `--permanent`", "give the term"),
+            ("请分别抽样：`--unit`、`--from`、`--to`", "请分别抽样"),
+            ("say which: `--field purpose=…`, one of a, b", "say which, one of a, b"),
+            ("say why: `--reason`; the record names it", "say why; the record names it"),
+            ("请扩大范围；可用 `--dry-run` 查看数量", "请扩大范围"),
+            ("sign it first, `strongroom disposal sign`", "sign it first"),
+            ("see `strongroom case show 7`", ""),
+            ("fill in `place`", "fill in `place`"),
+        ] {
+            assert_eq!(for_browsers(advice), expected);
+        }
+    }
+}
