@@ -1,13 +1,4 @@
-//! The screens, each with its routes at its top.
-
-mod help;
-mod inbox;
-mod report;
-mod search;
-
-mod item;
-mod request;
-mod view_list;
+//! The screens, each with its routes at its top. Each uses only those listed before it.
 
 mod copy;
 mod forms;
@@ -15,30 +6,42 @@ mod health;
 mod player;
 mod upload;
 
+mod item;
+mod request;
+mod view_list;
+
+mod unit;
+
+mod people;
+
+mod ledger;
+mod mandate;
+mod profile;
+
 mod activity;
 mod case;
 mod device;
 mod inspection;
 
-mod correction;
 mod disposal;
+
+mod correction;
 mod hold;
 mod quarantine;
 mod removal;
 
-mod ledger;
-mod mandate;
-mod people;
-mod profile;
-mod unit;
+mod help;
+mod inbox;
+mod report;
+mod search;
 
-mod enrol;
 mod keys;
-mod login;
-mod signed;
+mod trial;
 
 mod check;
-mod trial;
+mod enrol;
+mod login;
+mod signed;
 
 use crate::handler::Handler;
 

@@ -43,7 +43,7 @@ async fn list(v: &Visit) -> Answer {
         .action(parts::button(v, "/mandates/appoint", v.t("登记主持工作的副职", "Enter an appointment")))
         .action(parts::button(v, "/mandates/delegate", v.t("授权他人审批", "Lend my right to decide")))
         .show(html! {
-            (matter::tabs(v, super::people::TABS))
+            (matter::tabs(v, super::unit::TABS))
             .box { (heads(v).rows(rows).next(v, &next).show(v.t(
                 "没有任命或授权。领导外出前，可以在制度允许的范围内授权他人审批。",
                 "No mandates. Before being away, a head can lend the right to decide, as far as the rules allow it.",

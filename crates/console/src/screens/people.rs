@@ -30,13 +30,6 @@ routes! {
     Form "/person/{id}/revoke" [PrincipalRevoke] revoke;
 }
 
-pub(super) const TABS: &[(&str, &str, &str)] = &[
-    ("/units", "单位", "Units"),
-    ("/people", "人员", "People"),
-    ("/mandates", "任命与授权", "Mandates"),
-    ("/profiles", "管理制度", "Rules"),
-];
-
 async fn list(v: &Visit) -> Answer {
     let mut people = everybody(v).await?;
     people.retain(|one| {
@@ -58,7 +51,7 @@ async fn list(v: &Visit) -> Answer {
     Page::new(v.t("人员", "People"))
         .action(parts::main_button(v, "/people/new", v.t("登记人员", "Register somebody")))
         .show(html! {
-            (matter::tabs(v, TABS))
+            (matter::tabs(v, super::unit::TABS))
             (form::filters(v, filters))
             .box { (table.show(v.t("没有符合条件的人员。", "Nobody fits."))) }
         })

@@ -62,7 +62,7 @@ async fn list(v: &Visit) -> Answer {
     Page::new(v.t("管理制度", "Rules"))
         .action(parts::button(v, "/profiles/new", v.t("提出新制度", "Propose a profile")))
         .show(html! {
-            (matter::tabs(v, super::people::TABS))
+            (matter::tabs(v, super::unit::TABS))
             @if !proposals.is_empty() { (parts::section(v.t("待生效版本", "Versions that wait"), waiting.show(""))) }
             .box { (table.show(v.t("还没有制度。", "No profile yet."))) }
         })

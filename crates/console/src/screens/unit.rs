@@ -31,6 +31,13 @@ routes! {
     Form "/unit/{id}/end" [UnitPropose] end;
 }
 
+pub(super) const TABS: &[(&str, &str, &str)] = &[
+    ("/units", "单位", "Units"),
+    ("/people", "人员", "People"),
+    ("/mandates", "任命与授权", "Mandates"),
+    ("/profiles", "管理制度", "Rules"),
+];
+
 async fn list(v: &Visit) -> Answer {
     let units = v.ask(ListUnitsRequest {}).await?.units;
     let changes = v.ask(ListUnitChangesRequest {}).await?.changes;
@@ -63,7 +70,7 @@ async fn list(v: &Visit) -> Answer {
         ]
     });
     Page::new(v.t("单位", "Units")).action(parts::main_button(v, "/units/new", v.t("登记单位", "Register a unit"))).show(html! {
-        (matter::tabs(v, super::people::TABS))
+        (matter::tabs(v, TABS))
         @if !changes.is_empty() { (parts::section(v.t("尚未生效的变更", "Changes that wait"), waiting.show(""))) }
         .box { (table(v, "名称|简称|适用制度|", "Name|Short name|Under the rules of|").rows(rows).show(v.t("还没有单位。", "No unit yet."))) }
     })
