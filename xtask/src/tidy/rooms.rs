@@ -1,25 +1,35 @@
-//! The rooms of custody: `lib.rs` lists its modules in order, and each uses only those before it. And no two tables have one number.
+//! Modules in order: a crate's `lib.rs` lists its modules, and each uses only those before it. And no two tables have one number.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Finding;
 use crate::SourceFile;
 
-const HOUSE: &str = "crates/custody/src/";
+/// The files whose `mod` lines are such an order: the roots of crates, or modules further in.
+const ORDERED: &[&str] = &["crates/custody/src/lib.rs", "crates/console/src/lib.rs", "crates/console/src/screens.rs"];
 
 pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
-    let in_house = files.iter().filter_map(|file| Some((file, file.path.strip_prefix(HOUSE)?.strip_suffix(".rs")?)));
-    let house = in_house.clone().find(|(_, path)| *path == "lib").map_or("", |(house, _)| house.text.as_str());
-    let rooms: Vec<&str> = house.lines().filter_map(|line| line.strip_prefix("pub mod ")?.strip_suffix(';')).collect();
-    let floor_of = |room: &str| rooms.iter().position(|other| *other == room);
+    let parents = files.iter().filter(|file| ORDERED.contains(&file.path.as_str()));
+    parents.flat_map(|parent| out_of_order(files, parent)).chain(same_numbers(files)).collect()
+}
+
+fn out_of_order(files: &[SourceFile], parent: &SourceFile) -> Vec<Finding> {
+    let Some((folder, above)) = module_of(&parent.path) else { return Vec::new() };
+    let order: Vec<&str> = parent.text.lines().filter_map(declared).collect();
+    let place_of = |path: &[&str]| {
+        let name = path.strip_prefix(above.as_slice())?.first()?;
+        order.iter().position(|listed| listed == name)
+    };
     let mut findings = Vec::new();
-    for (file, path) in in_house {
-        let Some(own) = floor_of(path.split('/').next().unwrap_or(path)) else { continue };
-        for used in used(&file.text).into_iter().filter(|used| floor_of(used) > Some(own)) {
-            findings.push(Finding::new(&file.path, 0, format!("{} uses {used}, which stands on it", rooms[own])));
+    for file in files {
+        let Some((_, module)) = module_of(&file.path).filter(|(own, _)| *own == folder) else { continue };
+        let Some(own) = place_of(&module) else { continue };
+        let places: BTreeSet<_> = used(&file.text, &module).iter().filter_map(|path| place_of(path)).collect();
+        for later in places.range(own + 1..) {
+            let message = format!("{} uses {}, which stands on it", order[own], order[*later]);
+            findings.push(Finding::new(&file.path, 0, message));
         }
     }
-    findings.extend(same_numbers(files));
     findings
 }
 
@@ -40,37 +50,48 @@ fn same_numbers(files: &[SourceFile]) -> Vec<Finding> {
     findings
 }
 
-/// What follows `crate::`, also in braces. Tests may use what they like, and so may comments.
-fn used(text: &str) -> BTreeSet<String> {
+/// The folder of a file's crate, and the path of its module there.
+fn module_of(path: &str) -> Option<(&str, Vec<&str>)> {
+    let (folder, module) = path.strip_suffix(".rs")?.split_once("/src/")?;
+    Some((folder, if module == "lib" { Vec::new() } else { module.split('/').collect() }))
+}
+
+/// The name in a line such as `pub mod item;`.
+fn declared(line: &str) -> Option<&str> {
+    let (visibility, name) = line.strip_suffix(';')?.split_once("mod ")?;
+    (visibility.is_empty() || visibility.starts_with("pub")).then_some(name)
+}
+
+/// The paths that begin with `crate::` or `super::`, also in braces, each from the crate's root. Tests may use what they like,
+/// and so may comments.
+fn used<'a>(text: &'a str, module: &[&'a str]) -> Vec<Vec<&'a str>> {
     let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or(text);
-    let code: String = code.lines().map(|line| line.split("//").next().unwrap_or(line)).collect::<Vec<_>>().join("\n");
-    let mut found = BTreeSet::new();
-    for rest in code.split("crate::").skip(1) {
-        let Some(inner) = rest.strip_prefix('{') else {
-            found.insert(word(rest));
-            continue;
-        };
-        let mut depth = 0;
-        let mut begins = true;
-        for (position, letter) in inner.char_indices() {
-            match letter {
-                '{' => depth += 1,
-                '}' if depth == 0 => break,
-                '}' => depth -= 1,
-                ',' if depth == 0 => begins = true,
-                _ if begins && letter.is_alphabetic() => {
-                    found.insert(word(&inner[position..]));
-                    begins = false;
+    let is_in_word = |letter: char| letter.is_alphanumeric() || letter == '_';
+    let (mut found, mut path, mut braces) = (Vec::new(), None::<Vec<&str>>, Vec::new());
+    for line in code.lines().map(|line| line.split("//").next().unwrap_or(line)) {
+        for piece in line.split_inclusive(|letter| !is_in_word(letter)) {
+            let word = piece.trim_end_matches(|letter| !is_in_word(letter));
+            match (word, &mut path) {
+                ("crate", None) => path = Some(Vec::new()),
+                ("super", None) => path = module.split_last().map(|(_, above)| above.to_vec()),
+                ("super", Some(path)) => path.truncate(path.len().saturating_sub(1)),
+                ("", _) | (_, None) => (),
+                (_, Some(path)) => path.push(word),
+            }
+            match &piece[word.len()..] {
+                ":" => (),
+                "" | " " if !braces.is_empty() => (),
+                "{" if word.is_empty() => braces.extend(path.clone()),
+                mark => {
+                    if mark == "}" {
+                        braces.pop();
+                    }
+                    found.extend(std::mem::replace(&mut path, braces.last().cloned()));
                 }
-                _ => (),
             }
         }
     }
     found
-}
-
-fn word(text: &str) -> String {
-    text.chars().take_while(|letter| letter.is_alphanumeric() || *letter == '_').collect()
 }
 
 #[cfg(test)]
@@ -91,8 +112,35 @@ mod tests {
             ),
             ("apply.rs", "use crate::{base, item};\n", 0),
         ] {
-            let file = SourceFile::new(&format!("{HOUSE}{path}"), text);
+            let file = SourceFile::new(&format!("crates/custody/src/{path}"), text);
             assert_eq!(check(&[house_of(&house), file]).len(), expected, "{path} {text:?}");
+        }
+    }
+
+    #[test]
+    fn the_console_and_its_screens_are_held_to_their_order() {
+        for (path, text, expected) in [
+            ("console/src/visit.rs", "use crate::route::Route;\n", Some("visit uses route")),
+            ("console/src/visit.rs", "use super::{\n    screens,\n};\n", Some("visit uses screens")),
+            ("console/src/screens/unit.rs", "fn f() { crate::route::all() }\n", Some("screens uses route")),
+            ("console/src/screens/unit.rs", "fn f() { super::people::roles() }\n", Some("unit uses people")),
+            ("console/src/screens/unit.rs", "use crate::{visit, screens::{self, people}};\n", Some("unit uses people")),
+            ("console/src/screens/unit/end.rs", "use super::super::people as p;\n", Some("unit uses people")),
+            ("console/src/screens/unit/end.rs", "use super::people;\n", None),
+            ("console/src/screens/people.rs", "use super::unit;\nuse crate::visit::{Visit, route};\n", None),
+            ("console/src/visit.rs", "pub(crate) fn route() {}\npub(super) fn screens() {}\n", None),
+            ("node/src/visit.rs", "use crate::route;\n", None),
+        ] {
+            let findings = check(&[
+                SourceFile::new(
+                    "crates/console/src/lib.rs",
+                    "mod visit;\n\npub(crate) mod screens;\n\npub mod route;\n",
+                ),
+                SourceFile::new("crates/console/src/screens.rs", "mod unit;\n\nmod people;\n"),
+                SourceFile::new(&format!("crates/{path}"), text),
+            ]);
+            let finding = |uses| Finding::new(&format!("crates/{path}"), 0, format!("{uses}, which stands on it"));
+            assert_eq!(findings, Vec::from_iter(expected.map(finding)), "{path} {text:?}");
         }
     }
 
