@@ -1,0 +1,126 @@
+#!/usr/bin/env bash
+# Prints the folder of a tool at its pinned version, and fills it the first time. Everything goes below
+# ~/.cache/strongroom and nothing needs root; scripts/bootstrap.sh installs what this script needs of the system.
+#
+#   scripts/tools.sh typst | cargo-nextest | cargo-deny   conda-forge's build where micromamba exists, else compiled
+#   scripts/tools.sh --no-compile NAME                    the same, but fails where it would have to compile
+#   scripts/tools.sh typst-licences                       the licences of Typst and of what is linked into it
+#   scripts/tools.sh linters                              shellcheck, and what scripts/lint/ pins from PyPI and npm
+set -euo pipefail
+shopt -s inherit_errexit nullglob
+cd "$(dirname "${BASH_SOURCE[0]}")"
+
+# crates/forms/src/printer.rs names Typst's folder too.
+declare -A versions=([typst]=0.15.1 [cargo-nextest]=0.9.132 [cargo-deny]=0.19.0 [shellcheck]=0.9.0)
+cache=$HOME/.cache/strongroom
+
+say() { printf '%s\n' "tools: $*" >&2; }
+fail() { say "$@" && exit 1; }
+has() { command -v "$1" >/dev/null; }
+runs() { "$1" --version >/dev/null 2>&1; }
+
+# Two runs may want one tool at once: the second waits for the first.
+lock() {
+    mkdir -p "$cache"
+    exec 9>"$1.lock"
+    flock 9
+}
+
+# from_conda FOLDER NAME
+from_conda() {
+    has micromamba || return 1
+    say "installing $2 ${versions[$2]} from conda-forge"
+    rm -rf "$1"
+    micromamba create --yes --quiet --prefix "$1" --override-channels -c conda-forge "$2=${versions[$2]}" >&2
+}
+
+# rust_program NAME CRATE
+rust_program() {
+    local folder=$cache/$1-${versions[$1]}
+    lock "$folder"
+    if ! runs "$folder/bin/$1" && ! from_conda "$folder" "$1"; then
+        [ "$may_compile" ] || exit 1
+        say "compiling $1 ${versions[$1]}, once; this takes many minutes, and seconds where micromamba exists"
+        rm -rf "$folder"
+        env -u CARGO_TARGET_DIR cargo install --locked --root "$folder" --version "${versions[$1]}" "$2" >&2
+    fi
+    echo "$folder"
+}
+
+typst_licences() {
+    local typst package
+    typst=$(rust_program typst typst-cli)
+    lock "$typst"
+    if [ ! -d "$typst/licences" ]; then
+        rm -rf "$typst/licences.part"
+        if [ -d "$typst/conda-meta" ]; then
+            package=$(sed -n 's/.*"extracted_package_dir": "\(.*\)".*/\1/p' "$typst"/conda-meta/typst-*.json)
+            cp -r "$package/info/licenses" "$typst/licences.part" ||
+                fail "micromamba no longer keeps Typst's licences: delete $typst and try again"
+        else
+            licences_of_crates "$typst/licences.part"
+        fi
+        mv "$typst/licences.part" "$typst/licences"
+    fi
+    echo "$typst/licences"
+}
+
+# Copies the licence files of every crate that typst-cli is compiled from. Typst's own are in the crate typst-assets.
+licences_of_crates() {
+    local sources=${CARGO_HOME:-$HOME/.cargo}/registry/src manifests crate file
+    cargo info --quiet "typst-cli@${versions[typst]}" >/dev/null
+    manifests=("$sources"/*/"typst-cli-${versions[typst]}/Cargo.toml")
+    cargo metadata --quiet --locked --format-version 1 --filter-platform host-tuple --manifest-path "${manifests[0]}" |
+        grep -o '"manifest_path":"[^"]*"' | cut -d'"' -f4 | xargs -d '\n' dirname | while read -r crate; do
+        for file in "$crate"/{LICEN[CS]E,licen[cs]e,NOTICE,COPYING,COPYRIGHT}*; do
+            mkdir -p "$1/${crate##*/}"
+            cp -r "$file" "$1/${crate##*/}/"
+        done
+    done
+    cp "$1/typst-assets-${versions[typst]}"/{LICENSE,NOTICE} "$1/"
+}
+
+linters() {
+    local folder
+    folder=$cache/linters-$(cat lint/requirements.txt lint/package.json - <<<"${versions[shellcheck]}" | cksum | cut -d' ' -f1)
+    lock "$folder"
+    if [ ! -e "$folder/complete" ] || ! runs "$folder/bin/python"; then
+        if ! has npm || ! python3 -c 'import ensurepip, venv' 2>/dev/null; then
+            fail "the linters need npm and Python with venv: run scripts/bootstrap.sh --check"
+        fi
+        say "installing the linters"
+        rm -rf "$folder"
+        python3 -m venv "$folder"
+        from_conda "$folder/shellcheck" shellcheck || shellcheck_from_debian "$folder/shellcheck"
+        "$folder/bin/pip" install --quiet --disable-pip-version-check --requirement lint/requirements.txt >&2
+        cp lint/package.json "$folder/"
+        npm install --prefix "$folder" --loglevel=error --ignore-scripts --no-audit --no-fund --no-package-lock >&2
+        ln -s ../shellcheck/bin/shellcheck ../node_modules/.bin/{biome,tsc} "$folder/bin/"
+        touch "$folder/complete"
+    fi
+    echo "$folder"
+}
+
+shellcheck_from_debian() {
+    mkdir -p "$1"
+    (cd "$1" && apt-get download -qq -o APT::Sandbox::User="$(id -un)" "shellcheck=${versions[shellcheck]}-*" >&2) ||
+        fail "could not fetch shellcheck ${versions[shellcheck]}: on Debian 12 run apt-get update, elsewhere install micromamba"
+    dpkg-deb --extract "$1"/shellcheck_*.deb "$1"
+    ln -s usr/bin "$1/bin"
+}
+
+may_compile=yes
+if [ "${1:-}" = --no-compile ]; then
+    may_compile=
+    shift
+fi
+case "${1:-}" in
+    typst) rust_program typst typst-cli ;;
+    cargo-nextest | cargo-deny) rust_program "$1" "$1" ;;
+    typst-licences) typst_licences ;;
+    linters) linters ;;
+    *)
+        say "usage: scripts/tools.sh [--no-compile] typst | cargo-nextest | cargo-deny | typst-licences | linters"
+        exit 2
+        ;;
+esac
