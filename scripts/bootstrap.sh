@@ -1,14 +1,18 @@
 #!/usr/bin/env bash
-# Installs what a bare Debian with only Rust lacks: a C compiler, make, clang and libclang for RocksDB and its bindings, and
-# ccache, which compiles RocksDB once. Says nothing and asks for nothing where all is there.
+# Installs what a bare Debian with only Rust lacks, and names a compiled RocksDB in .cargo/local.toml. Says nothing and asks
+# for nothing where all is there. Every purpose gets a C compiler, make, and libclang for RocksDB's bindings; clang comes
+# only where RocksDB is compiled from source.
 #
-#   scripts/bootstrap.sh           for building
-#   scripts/bootstrap.sh --test    also Python with venv, for the test of a client in another language, and tries to
-#                                  install libfaketime, for the test of clocks, which is skipped without it
-#                                  and Chromium, a Chinese font, ffmpeg and axe-core for the tests of the console
-#   scripts/bootstrap.sh --demo    also tries to install ffmpeg, which makes the demo's footage; goes on without it
-#   scripts/bootstrap.sh --forms   also Typst and a Chinese font, which print forms as PDF; --test and --demo do so too
+#   scripts/bootstrap.sh           for building, also what we ship
+#   scripts/bootstrap.sh --demo    at a terminal, where the demo ends in the console, also tries to install ffmpeg for
+#                                  footage that plays and, if it need not be compiled, Typst with its font
+#   scripts/bootstrap.sh --forms   also Typst and a Chinese font, which print forms as PDF
+#   scripts/bootstrap.sh --check   as --forms, and the linters, cargo-nextest and poppler, for lints and in-process tests
+#   scripts/bootstrap.sh --test    as --check, and what the tests of clusters run: Chromium, axe-core, ffmpeg, Go and more;
+#                                  tries to install libfaketime, for the test of clocks, which is skipped without it
+#   scripts/bootstrap.sh --soak    as --test, and cargo-deny and clang for the release build
 set -euo pipefail
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 say() { printf '%s\n' "bootstrap: $*" >&2; }
 
@@ -25,6 +29,15 @@ has_libclang() {
     return 1
 }
 
+# stddef.h and the like, without which libclang reads no header of RocksDB.
+has_clang_headers() {
+    local folder
+    for folder in /usr/lib/llvm-*/lib /usr/lib /usr/lib64 /usr/local/lib ${LIBCLANG_PATH:+"$LIBCLANG_PATH"}; do
+        compgen -G "$folder/clang/*/include/stddef.h" >/dev/null && return 0
+    done
+    return 1
+}
+
 as_root() {
     if [ "$(id -u)" -eq 0 ]; then
         "$@"
@@ -33,38 +46,71 @@ as_root() {
     fi
 }
 
+can_install() { has apt-get && { [ "$(id -u)" -eq 0 ] || has sudo; }; }
+
+updated=
+update() {
+    [ -z "$updated" ] || return 0
+    updated=yes
+    as_root apt-get update -qq >&2 || say "apt-get update failed; going on with the lists that apt has"
+}
+
 install() {
-    if ! has apt-get || { [ "$(id -u)" -ne 0 ] && ! has sudo; }; then
-        return 1
-    fi
-    as_root apt-get update -qq >&2 &&
+    can_install && update &&
         as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@" >&2
 }
 
-purpose=build
+require() {
+    say "installing $*"
+    install "$@" && return
+    say "could not install $*."
+    say "On Debian, as root: apt-get install $*. Elsewhere, install the same programs by your system's names."
+    exit 1
+}
+
 case "${1:-}" in
-    '') ;;
-    --demo) purpose=demo ;;
-    --test) purpose=test ;;
-    --forms) purpose=forms ;;
+    '') needs=(release) ;;
+    --demo) needs=(demo) ;;
+    --forms) needs=(forms) ;;
+    --check) needs=(forms check) ;;
+    --test) needs=(forms check test) ;;
+    --soak) needs=(forms check test soak release) ;;
     *)
-        say "usage: scripts/bootstrap.sh [--demo | --test | --forms]"
+        say "usage: scripts/bootstrap.sh [--demo | --forms | --check | --test | --soak]"
         exit 2
         ;;
 esac
+needs() { [[ " ${needs[*]} " == *" $1 "* ]]; }
+
+if ! has cargo; then
+    say "there is no cargo. Install Rust (https://rustup.rs), then try again."
+    exit 1
+fi
+
+has_font() { [ -n "$(find /usr/share/fonts -name NotoSerifCJK-Regular.ttc 2>/dev/null)" ]; }
+has_rocksdb() { compgen -G "$HOME/.cache/strongroom/rocksdb-*/librocksdb.*" >/dev/null; }
 
 missing=()
 if ! has cc || ! has c++ || ! has make; then missing+=(build-essential); fi
-if ! has clang; then missing+=(clang); fi
-if ! has ccache; then missing+=(ccache); fi
-if ! has_libclang; then missing+=(libclang-dev); fi
-if [ "$purpose" = test ] && ! python3 -c 'import ensurepip, venv' 2>/dev/null; then missing+=(python3-venv); fi
+if ! has clang++ && { needs release || { ! has micromamba && ! has_rocksdb; }; }; then
+    # It brings libclang and the headers.
+    missing+=(clang)
+elif ! has_libclang || ! has_clang_headers; then
+    missing+=(libclang-dev)
+fi
+if needs forms && ! has_font; then missing+=(fonts-noto-cjk); fi
+if needs check; then
+    if ! has git; then missing+=(git); fi
+    if ! has npm; then missing+=(npm); fi
+    if ! python3 -c 'import ensurepip, venv' 2>/dev/null; then missing+=(python3-venv); fi
+    if ! has pdftotext; then missing+=(poppler-utils); fi
+fi
 
 # The checker of accessibility; crates/strongroom/tests/cluster/console/chromium.rs names the same file.
 axe_version=4.14.1
 axe_sha256=e6b0ce02b84d892e2e33e403485e7f3d6c29e2be6df65daf44d89ba564139745
 axe=$HOME/.cache/strongroom/axe-core-$axe_version.js
-if [ "$purpose" = test ]; then
+if needs test; then
     if ! has openssl; then missing+=(openssl); fi
     if ! has genisoimage; then missing+=(genisoimage); fi
     if ! has 7z; then missing+=(p7zip-full); fi
@@ -73,22 +119,9 @@ if [ "$purpose" = test ]; then
     if ! has go || [ ! -d /usr/share/gocode/src/golang.org/x/mod ]; then missing+=(golang-go golang-golang-x-mod-dev); fi
     if [ -z "$(fc-list :lang=zh-cn 2>/dev/null)" ]; then missing+=(fontconfig fonts-noto-cjk); fi
     if ! has ffmpeg; then missing+=(ffmpeg); fi
-    if [ ! -e "$axe" ] && ! has npm; then missing+=(npm); fi
 fi
 
-if [ "${#missing[@]}" -gt 0 ]; then
-    say "installing ${missing[*]}"
-    if ! install "${missing[@]}"; then
-        say "could not install ${missing[*]}."
-        say "On Debian, as root: apt-get install ${missing[*]}. Elsewhere: a C++ compiler, make, clang, libclang and ccache."
-        exit 1
-    fi
-fi
-
-if ! has cargo; then
-    say "there is no cargo. Install Rust (https://rustup.rs), then try again."
-    exit 1
-fi
+if [ "${#missing[@]}" -gt 0 ]; then require "${missing[@]}"; fi
 
 # Plain cargo builds where make does.
 if [ -n "${CARGO_TARGET_DIR:-}" ] && [ ! -e target ] && [ ! -L target ]; then
@@ -96,47 +129,77 @@ if [ -n "${CARGO_TARGET_DIR:-}" ] && [ ! -e target ] && [ ! -L target ]; then
     ln -s "$CARGO_TARGET_DIR" target
 fi
 
-# The typesetter of forms; crates/forms/src/printer.rs names the same folder.
-typst_version=0.15.1
-typst=$HOME/.cache/strongroom/typst-$typst_version
+# Where conda-forge lets it down, rocksdb.sh compiles after all.
+if ! rocksdb=$(scripts/rocksdb.sh dev) && { has clang++ || ! { require clang && rocksdb=$(scripts/rocksdb.sh dev); }; }; then
+    say "could not provide RocksDB: scripts/rocksdb.sh dev failed, and says why above. Mend that and try again,"
+    say "or delete .cargo/local.toml and run plain cargo, which compiles RocksDB by itself."
+    exit 1
+fi
+settings=$(printf '[env]\nROCKSDB_LIB_DIR = "%s"' "$(sed 's/["\\]/\\&/g' <<<"$rocksdb")")
+if [ "$(cat .cargo/local.toml 2>/dev/null)" != "$settings" ]; then
+    echo "$settings" >".cargo/local.toml.$$"
+    mv ".cargo/local.toml.$$" .cargo/local.toml
+fi
 
-has_typst() { "${STRONGROOM_TYPST:-$typst/bin/typst}" --version >/dev/null 2>&1; }
-
-install_for_forms() {
-    if [ -z "$(find /usr/share/fonts -name NotoSerifCJK-Regular.ttc 2>/dev/null)" ]; then
-        say "installing fonts-noto-cjk for forms"
-        install fonts-noto-cjk || return 1
+has_typst_prebuilt() {
+    if [ -n "${STRONGROOM_TYPST:-}" ]; then
+        "$STRONGROOM_TYPST" --version >/dev/null 2>&1 && return
+        say "STRONGROOM_TYPST names $STRONGROOM_TYPST, which does not run: correct it or unset it"
+        needs demo || exit 1
+        return 1
     fi
-    if ! has_typst && has micromamba; then
-        say "installing Typst $typst_version from conda-forge"
-        rm -rf "$typst"
-        micromamba create --yes --quiet --prefix "$typst" -c conda-forge "typst=$typst_version" >&2
-    fi
-    if ! has_typst; then
-        say "building Typst $typst_version, which takes many minutes; STRONGROOM_TYPST names one that you have"
-        pkg-config --exists openssl 2>/dev/null || install pkg-config libssl-dev
-        env -u CARGO_TARGET_DIR cargo install --locked --root "$typst" --version "$typst_version" typst-cli >&2
-    fi
-    has_typst
+    scripts/tools.sh --no-compile typst >/dev/null
 }
 
-if [ "$purpose" = test ] && ! has pdftotext; then install poppler-utils; fi
-if [ "$purpose" != build ] && ! install_for_forms; then
-    say "could not install Typst $typst_version or the font Noto Serif CJK: see docs/forms.md"
-    [ "$purpose" = demo ] || exit 1
+if needs forms && ! has_typst_prebuilt; then
+    pkg-config --exists openssl 2>/dev/null || require pkg-config libssl-dev
+    if ! scripts/tools.sh typst >/dev/null; then
+        say "could not install Typst. STRONGROOM_TYPST names one that you have: see docs/forms.md"
+        exit 1
+    fi
 fi
 
-if [ "$purpose" = demo ] && ! has ffmpeg; then
-    say "installing ffmpeg for the demo's footage"
-    install ffmpeg || say "could not install ffmpeg; the demo goes on without it"
+# The story needs none of this. Only a visitor gets the console, where footage is played and forms are printed.
+if needs demo && [ -t 0 ] && [ -t 1 ]; then
+    extras=()
+    if ! has ffmpeg; then extras+=(ffmpeg); fi
+    if ! has_typst_prebuilt; then
+        say "the demo's console prints forms as PDF only after scripts/bootstrap.sh --forms"
+    elif ! has_font; then
+        extras+=(fonts-noto-cjk)
+    fi
+    if [ "${#extras[@]}" -gt 0 ]; then
+        say "installing ${extras[*]} for the demo's console"
+        install "${extras[@]}" || say "could not install ${extras[*]}; the demo goes on without"
+    fi
 fi
 
-if [ "$purpose" = test ] && ! has faketime; then
+# Cargo finds its subcommands in its own folder, whatever PATH says.
+cargo_subcommand() {
+    local folder bin=${CARGO_HOME:-$HOME/.cargo}/bin
+    cargo "$1" --version >/dev/null 2>&1 && return
+    if ! folder=$(scripts/tools.sh "cargo-$1"); then
+        say "could not install cargo-$1, for the reason above. Put one on PATH and try again."
+        exit 1
+    fi
+    mkdir -p "$bin"
+    ln -sf "$folder/bin/cargo-$1" "$bin/"
+}
+
+if needs check; then
+    # Without micromamba, shellcheck is taken out of Debian's package.
+    if ! has micromamba && can_install && ! apt-cache show shellcheck >/dev/null 2>&1; then update; fi
+    scripts/tools.sh linters >/dev/null
+    cargo_subcommand nextest
+fi
+if needs soak; then cargo_subcommand deny; fi
+
+if needs test && ! has faketime; then
     say "installing faketime for the test of clocks"
     install faketime || say "could not install faketime; the test of clocks is skipped"
 fi
 
-if [ "$purpose" = test ] && [ ! -e "$axe" ]; then
+if needs test && [ ! -e "$axe" ]; then
     say "fetching axe-core $axe_version from npm"
     fetched=$(mktemp -d)
     trap 'rm -r "$fetched"' EXIT
