@@ -25,6 +25,8 @@ pub const TEMPLATES: [(&str, &str); 4] = [
 
 /// Where `scripts/bootstrap.sh` installs it, under the home folder.
 const INSTALLED: &str = ".cache/strongroom/typst-0.15.1/bin/typst";
+/// Where the Debian package has it.
+const PACKAGED: &str = "/usr/lib/strongroom/typst";
 const FONTS: [&str; 2] = ["NotoSerifCJK-Regular.ttc", "NotoSerifCJK-Bold.ttc"];
 /// Where distributions put them, under `/usr/share/fonts`.
 const FONT_FOLDERS: [&str; 4] = ["opentype/noto", "google-noto-cjk", "google-noto-serif-cjk-fonts", "noto-cjk"];
@@ -52,6 +54,7 @@ impl Printer {
         let mut places = Vec::from_iter(variable("STRONGROOM_TYPST"));
         if places.is_empty() {
             places.extend(variable("HOME").map(|home| home.join(INSTALLED)));
+            places.push(PACKAGED.into());
             let path = variable("PATH").unwrap_or_default();
             places.extend(
                 env::split_paths(&path).filter(|folder| folder.is_absolute()).map(|folder| folder.join("typst")),
