@@ -1,11 +1,18 @@
 #!/bin/sh
-# Makes a Debian package of a built binary: deploy/deb.sh BINARY FOLDER. It brings the program, the services and their users; what is
-# a node's own, `strongroom node init` writes.
+# Makes a Debian package of a built binary: deploy/deb.sh BINARY FOLDER. It brings the program, the services and their users, and
+# Typst, which Debian lacks; what is a node's own, `strongroom node init` writes.
 set -eu
 
 binary=$1
 out=$2
 here=$(dirname "$0")
+headers=$(objdump -p "$binary")
+if echo "$headers" | grep -q 'NEEDED.*librocksdb'; then
+    echo "deb: $binary links RocksDB dynamically, so it is a development build and runs on no other machine: use make deb" >&2
+    exit 1
+fi
+typst=$("$here/../scripts/tools.sh" typst)
+typst_licences=$("$here/../scripts/tools.sh" typst-licences)
 version=$("$binary" --version | cut -d ' ' -f 2)
 architecture=$(dpkg --print-architecture)
 tree=$(mktemp -d)
@@ -31,13 +38,23 @@ find "$tree/usr/share/man" -name '*.1' -exec gzip -9n {} +
     rm -r completions
 )
 
-# What it needs of the system, as the binary says itself.
-libraries=$(objdump -p "$binary" | awk '$1 == "NEEDED" { print $2 }' | grep -v '^ld-linux')
-needs=$(for library in $libraries; do
-    dpkg -S "*/$library" | head -n 1 | cut -d : -f 1
-done | sort -u | paste -s -d , | sed 's/,/, /g')
+# Off the PATH, so that it stands in no other Typst's way; crates/forms/src/printer.rs names the same place.
+install -D -m 755 "$typst/bin/typst" "$tree/usr/lib/strongroom/typst"
+cp -r "$typst_licences" "$tree/usr/share/doc/strongroom/typst"
+chmod -R u=rwX,go=rX "$tree/usr/share/doc/strongroom/typst"
+cat >> "$tree/usr/share/doc/strongroom/copyright" <<COPYRIGHT
 
-mkdir -p "$tree/DEBIAN"
+/usr/lib/strongroom/typst is $("$tree/usr/lib/strongroom/typst" --version), by the Typst Project Developers, under the Apache License 2.0.
+Its licence and notices, and those of the libraries and fonts in it, are in /usr/share/doc/strongroom/typst.
+COPYRIGHT
+
+# What they need of the system, as the programs say themselves. dpkg-shlibdeps wants to stand in a source package.
+mkdir "$tree/debian" "$tree/DEBIAN"
+: > "$tree/debian/control"
+needs=$(cd "$tree" && dpkg-shlibdeps -O --warnings=0 "$tree/usr/bin/strongroom" "$tree/usr/lib/strongroom/typst")
+needs=${needs#shlibs:Depends=}
+rm -r "$tree/debian"
+
 cat > "$tree/DEBIAN/control" <<CONTROL
 Package: strongroom
 Version: $version
@@ -45,11 +62,14 @@ Architecture: $architecture
 Maintainer: The Strongroom authors <strongroom@localhost>
 Installed-Size: $(du -sk "$tree/usr" | cut -f 1)
 Depends: $needs, adduser
-Recommends: chrony | time-daemon, genisoimage
+Recommends: chrony | time-daemon, ffmpeg, fonts-noto-cjk, genisoimage
 Section: admin
 Priority: optional
 Description: keeps law-enforcement footage as evidence
  One program: a storage node, and the command line for everybody who works with it.
+ It brings Typst, which prints forms as PDF in the font of fonts-noto-cjk.
+ Clips and stills need ffmpeg, and images of discs genisoimage. A machine that
+ is only a node needs none of these three packages.
  After the installation: sudo -u strongroom strongroom node init --help
 CONTROL
 cat > "$tree/DEBIAN/postinst" <<'POSTINST'
