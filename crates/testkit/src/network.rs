@@ -1,18 +1,14 @@
 //! Faults between the nodes of a cluster: delay, loss, silence and resets, for each pair of nodes and each direction.
 //!
-//! Every connection between nodes goes through a relay in this process. The nodes know each other by the addresses of
-//! the genesis file; there the relay listens, and the nodes listen at the same port of another loopback address. The
-//! kernel's table of sockets shows which node connects, so that a fault can be between two nodes and affect no others.
-//! docs/adr/0010-network-faults-by-relay.md says why it is made this way.
+//! Every connection between nodes goes through a relay in this process. Each node's `[peer-addresses]` name a port of the
+//! relay for each other node, so that a fault can be between two nodes and affect no others. It needs no root.
 //!
 //! The promises of TCP still hold: bytes come late or not at all, never changed, swapped or twice. Bytes that are held
 //! back by silence pass when the link is open again, as if TCP sent them again.
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io;
-use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
-use std::path::PathBuf;
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -26,8 +22,6 @@ use tokio::time::{Instant, sleep_until};
 use crate::cluster::Cluster;
 use crate::random::Random;
 
-/// Where the nodes listen in truth; the relay listens at 127.0.0.1, where the genesis file says.
-const BEHIND: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
 const PIECE_BYTES: usize = 64 << 10;
 /// So many pieces may be on their way in one direction of a connection.
 const PIECES: usize = 64;
@@ -55,19 +49,12 @@ pub enum Link {
 
 /// The links that are not open, by sender and receiver.
 type Links = BTreeMap<(String, String), Link>;
-/// The node that a connection comes from, by the address that it comes from.
-type Who = dyn Fn(SocketAddr) -> Option<String> + Send + Sync;
 
 /// The network between the nodes of a cluster. Faults end with the value, and so do all connections.
 pub struct Network {
     runtime: tokio::runtime::Runtime,
     links: watch::Sender<Links>,
-    shared: Arc<Shared>,
-}
-
-struct Shared {
-    who: Box<Who>,
-    connections: AtomicU64,
+    connections: Arc<AtomicU64>,
 }
 
 impl Network {
@@ -87,43 +74,40 @@ impl Network {
             .iter()
             .map(|node| (text(&node["name"]), text(&node["peer"])))
             .collect();
-        let pid_files: Vec<_> =
-            nodes.iter().map(|(name, _)| (name.clone(), cluster.file(&format!("nodes/{name}/pid")))).collect();
-        let network = Self::new(move |from| owner(from, &pid_files));
-        for (name, peer) in nodes {
-            let known: SocketAddrV4 = peer.parse().expect("an address");
-            let behind = SocketAddrV4::new(BEHIND, known.port());
-            let config = cluster.file(&format!("nodes/{name}/node.toml"));
-            let before = fs::read_to_string(&config).expect("reads a configuration");
-            let after = before.replace(&format!("peer = \"{known}\""), &format!("peer = \"{behind}\""));
-            assert_ne!(before, after, "{name} does not listen where it is known");
-            fs::write(&config, after).expect("writes a configuration");
-            network.relay(&name, known.into(), behind.into());
+        let network = Self::new();
+        for (from, _) in &nodes {
+            let path = cluster.file(&format!("nodes/{from}/node.toml"));
+            let mut config = fs::read_to_string(&path).expect("reads a configuration") + "
+[peer-addresses]
+";
+            for (to, peer) in nodes.iter().filter(|(to, _)| to != from) {
+                config += &format!("{to} = \"{}\"
+", network.relay(from, to, peer.parse().expect("an address")));
+            }
+            fs::write(&path, config).expect("writes a configuration");
         }
         cluster.bring_up();
         network
     }
 
-    fn new(who: impl Fn(SocketAddr) -> Option<String> + Send + Sync + 'static) -> Self {
+    fn new() -> Self {
         let runtime = tokio::runtime::Builder::new_multi_thread()
             .worker_threads(2)
             .enable_all()
             .build()
             .expect("a runtime for the relay");
-        let shared = Arc::new(Shared { who: Box::new(who), connections: AtomicU64::new(0) });
-        Self { runtime, links: watch::Sender::new(Links::new()), shared }
+        Self { runtime, links: watch::Sender::new(Links::new()), connections: Arc::default() }
     }
 
-    /// Listens at `known` for connections to the node `to`, which is at `behind`. Answers where it listens.
-    fn relay(&self, to: &str, known: SocketAddr, behind: SocketAddr) -> SocketAddr {
-        let listener = self.runtime.block_on(TcpListener::bind(known)).expect("the node's address is free");
+    /// Listens for connections of the node `from` to the node `to`, which is at `behind`. Answers where it listens.
+    fn relay(&self, from: &str, to: &str, behind: SocketAddr) -> SocketAddr {
+        let listener = self.runtime.block_on(TcpListener::bind("127.0.0.1:0")).expect("a free port");
         let at = listener.local_addr().expect("an address");
-        let (to, links, shared) = (to.to_owned(), self.links.clone(), Arc::clone(&self.shared));
+        let (from, to) = (from.to_owned(), to.to_owned());
+        let (links, connections) = (self.links.clone(), Arc::clone(&self.connections));
         self.runtime.spawn(async move {
-            while let Ok((stream, from)) = listener.accept().await {
-                // A connection from an unknown address is closed: a test sees that its nodes do not come up.
-                let Some(from) = (shared.who)(from) else { continue };
-                let number = shared.connections.fetch_add(1, Ordering::Relaxed);
+            while let Ok((stream, _)) = listener.accept().await {
+                let number = connections.fetch_add(1, Ordering::Relaxed);
                 let ways = (Way::new(&links, &from, &to, number), Way::new(&links, &to, &from, number));
                 tokio::spawn(carry(stream, behind, ways));
             }
@@ -154,7 +138,7 @@ impl Network {
     /// How many connections nodes have made so far.
     #[must_use]
     pub fn connections(&self) -> u64 {
-        self.shared.connections.load(Ordering::Relaxed)
+        self.connections.load(Ordering::Relaxed)
     }
 }
 
@@ -267,30 +251,9 @@ async fn pump(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, way: Way) {
     tokio::join!(reading, writing);
 }
 
-/// The node whose process has the socket that is connected from `from`.
-fn owner(from: SocketAddr, pid_files: &[(String, PathBuf)]) -> Option<String> {
-    let table = fs::read_to_string("/proc/net/tcp").ok()?;
-    let socket = PathBuf::from(format!("socket:[{}]", inode_at(&table, from)?));
-    let has_it = |pid_file: &PathBuf| -> io::Result<bool> {
-        let pid = fs::read_to_string(pid_file)?;
-        let descriptors = fs::read_dir(format!("/proc/{}/fd", pid.trim()))?;
-        Ok(descriptors.flatten().any(|descriptor| fs::read_link(descriptor.path()).is_ok_and(|link| link == socket)))
-    };
-    pid_files.iter().find(|(_, pid_file)| has_it(pid_file).unwrap_or(false)).map(|(name, _)| name.clone())
-}
-
-/// The inode of the socket with this local address in the kernel's table.
-fn inode_at(table: &str, local: SocketAddr) -> Option<&str> {
-    let SocketAddr::V4(local) = local else { return None };
-    // The address stands there as the machine's number, the port as people write it.
-    let wanted = format!("{:08X}:{:04X}", u32::from_ne_bytes(local.ip().octets()), local.port());
-    let row = table.lines().find(|row| row.split_whitespace().nth(1) == Some(&wanted))?;
-    row.split_whitespace().nth(9)
-}
-
 #[cfg(test)]
 mod tests {
-    use std::io::{ErrorKind, Read, Write};
+    use std::io::{self, ErrorKind, Read, Write};
     use std::net;
     use std::thread;
 
@@ -304,7 +267,7 @@ mod tests {
     /// Node `s` answers what it is sent; `a` and `b` call it.
     struct Stage {
         network: Network,
-        at: SocketAddr,
+        at: BTreeMap<&'static str, SocketAddr>,
     }
 
     impl Stage {
@@ -316,13 +279,8 @@ mod tests {
                     thread::spawn(move || answer(stream));
                 }
             });
-            // Here the callers are known by the loopback address that they call from.
-            let network = Network::new(|from| match from.ip().to_string().as_str() {
-                "127.0.0.11" => Some("a".to_owned()),
-                "127.0.0.12" => Some("b".to_owned()),
-                _ => None,
-            });
-            let at = network.relay("s", "127.0.0.1:0".parse().expect("an address"), behind);
+            let network = Network::new();
+            let at = ["a", "b"].map(|from| (from, network.relay(from, "s", behind))).into();
             Self { network, at }
         }
 
@@ -331,13 +289,7 @@ mod tests {
         }
 
         fn try_call(&self, name: &str) -> io::Result<net::TcpStream> {
-            let from: Ipv4Addr = if name == "a" { "127.0.0.11" } else { "127.0.0.12" }.parse().expect("an address");
-            let stream = self.network.runtime.block_on(async {
-                let socket = tokio::net::TcpSocket::new_v4().expect("a socket");
-                socket.bind((from, 0).into()).expect("binds");
-                socket.connect(self.at).await?.into_std()
-            })?;
-            stream.set_nonblocking(false).expect("blocks");
+            let stream = net::TcpStream::connect(self.at[name])?;
             stream.set_read_timeout(Some(PATIENCE)).expect("a deadline");
             Ok(stream)
         }
@@ -461,13 +413,5 @@ mod tests {
         stage.network.set(&["a"], &["s"], Link::Lossy { percent: 50 });
         let late = (0..20).filter(|_| round_trip(&mut a) >= RETRANSMISSION).count();
         assert!((1..20).contains(&late), "{late} of 20 were lost");
-    }
-
-    #[test]
-    fn the_kernels_table_names_the_socket_of_an_address() {
-        let table = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n   \
-                     0: 0100007F:1F90 0200007F:1F91 01 00000000:00000000 00:00000000 00000000     0        0 4711 1 x\n";
-        assert_eq!(inode_at(table, "127.0.0.1:8080".parse().expect("an address")), Some("4711"));
-        assert_eq!(inode_at(table, "127.0.0.1:8081".parse().expect("an address")), None);
     }
 }

@@ -328,8 +328,7 @@ fn channels_to(cluster: &Cluster, node: &str, caller: &Caller<'_>) -> (Channels,
             Arc::new(config.with_no_client_auth())
         }
     };
-    let behind = row.peer_address.replace("127.0.0.1", "127.0.0.2");
-    (Channels::new(config, NetTuning::LAN), row.id, behind)
+    (Channels::new(config, NetTuning::LAN), row.id, row.peer_address.clone())
 }
 
 /// The same shard as it would be put again, with these bytes.
