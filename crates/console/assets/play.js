@@ -1,7 +1,7 @@
 // The player: its own buttons, the clock in the watermark, and signs of life for as long as the page is open.
 
 const byId = id => document.getElementById(id);
-const { address, key, now, at } = byId("viewing").dataset;
+const { address, key, now, at, beatMs } = byId("viewing").dataset;
 const footage = byId("footage"), player = byId("player");
 const IDLE_MS = 30 * 60 * 1000, FRAME_S = 1 / 25;
 // The cluster's time in Beijing, whatever this PC's clock says.
@@ -21,7 +21,7 @@ const beat = async () => {
   const answer = await tell("");
   if (answer && answer.status !== 204 && answer.status < 500) end();
 };
-const beating = setInterval(beat, 10000);
+const beating = setInterval(beat, Number(beatMs));
 addEventListener("pageshow", beat);
 addEventListener("pagehide", () => tell("?leaving=yes"));
 

@@ -65,6 +65,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use strongroom_client::{Client, ClientError, ClientSettings, Context, VerifyReceipt};
 use strongroom_net::tls::CertificateFiles;
+use strongroom_types::{Refusal, Timing};
 use tokio::net::TcpListener;
 
 use crate::console::Console;
@@ -102,6 +103,9 @@ pub enum ConsoleError {
     /// The context or the console's identity cannot be used.
     #[error(transparent)]
     Client(#[from] ClientError),
+    /// The speed of a trial's timers is none.
+    #[error(transparent)]
+    Timing(#[from] Refusal),
     /// TLS cannot be set up.
     #[error(transparent)]
     Tls(#[from] rustls::Error),
@@ -159,7 +163,9 @@ fn console_of(settings: &Settings, context: &Context) -> Result<Console, Console
         trial_clients.insert(name.to_owned(), connect(Some(name))?);
     }
     let client = connect(settings.identity.as_deref())?;
+    let speed = std::env::var_os(Timing::VARIABLE).filter(|_| settings.trial_identities);
     Ok(Console {
+        timing: Timing::of_trial(speed)?,
         site,
         routes: route::all().collect(),
         client,

@@ -48,6 +48,7 @@ pub(crate) struct Node {
     /// Whether this node voted before the cluster began anew, and begins without what it had.
     pub(crate) begins_anew: bool,
     pub(crate) system: System,
+    pub(crate) timing: strongroom_types::Timing,
     pub(crate) metastore: Arc<Metastore>,
     pub(crate) catalog: Arc<RaftCatalog>,
     pub(crate) engine: Engine,

@@ -28,7 +28,7 @@ use strongroom_net::{
 };
 use strongroom_shardstore::{ExpectedMarker, LocalShards, StoreSettings, space};
 use strongroom_topology::{NodeRow, Registration};
-use strongroom_types::{DiskId, rows::Rows};
+use strongroom_types::{DiskId, Timing, rows::Rows};
 use tokio::{net::TcpListener, sync::watch};
 use tokio_util::task::TaskTracker;
 use tonic::{service::Routes, transport::Server};
@@ -250,6 +250,15 @@ struct Opened {
     peer_ca: TrustedAuthority,
 }
 
+/// Only a trial cluster can shorten its timers.
+fn timing(is_trial: bool, speed: Option<std::ffi::OsString>) -> anyhow::Result<Timing> {
+    if !is_trial && speed.is_some() {
+        tracing::warn!(variable = Timing::VARIABLE, "ignored: this is no trial cluster");
+        return Ok(Timing::PRODUCTION);
+    }
+    Ok(Timing::of_trial(speed)?)
+}
+
 async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
     let system = clock::system().context("could not read this machine's clocks")?;
     let genesis = read_genesis(&config.genesis)?;
@@ -303,6 +312,7 @@ async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
         id: config.node,
         registration: to_tell(config, &genesis, registration, local.stat().iter().map(|stat| stat.disk).collect()),
         begins_anew: was_told_of_restore && is_empty,
+        timing: timing(genesis.create.cluster.trial, std::env::var_os(Timing::VARIABLE))?,
         genesis,
         system,
         metastore,
@@ -497,4 +507,15 @@ async fn open_metastore(
     settings.free_bytes = Arc::new(move || space(&folder).map_or(u64::MAX, |space| space.available_bytes));
     let opened = Metastore::open(settings, Arc::new(MachineApplier), Arc::new(signers), channels).await;
     Ok(Arc::new(opened.context("could not open the metadata")?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_trial_cluster_shortens_its_timers() {
+        let minute = |is_trial| timing(is_trial, Some("3".into())).expect("a speed").of(Duration::from_secs(60));
+        assert_eq!([minute(true), minute(false)].map(|timer| timer.as_secs()), [20, 60]);
+    }
 }

@@ -77,12 +77,16 @@ impl Network {
         let network = Self::new();
         for (from, _) in &nodes {
             let path = cluster.file(&format!("nodes/{from}/node.toml"));
-            let mut config = fs::read_to_string(&path).expect("reads a configuration") + "
+            let mut config = fs::read_to_string(&path).expect("reads a configuration")
+                + "
 [peer-addresses]
 ";
             for (to, peer) in nodes.iter().filter(|(to, _)| to != from) {
-                config += &format!("{to} = \"{}\"
-", network.relay(from, to, peer.parse().expect("an address")));
+                config += &format!(
+                    "{to} = \"{}\"
+",
+                    network.relay(from, to, peer.parse().expect("an address"))
+                );
             }
             fs::write(&path, config).expect("writes a configuration");
         }

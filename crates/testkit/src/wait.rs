@@ -3,8 +3,19 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
+use strongroom_types::Timing;
+
 /// Nothing that a test waits for takes longer, on a busy machine and with production timers.
 const TIMEOUT: Duration = Duration::from_secs(240);
+
+/// The timers of the trial clusters that this process starts.
+///
+/// # Panics
+/// Where the environment names no valid speed.
+#[must_use]
+pub fn timing() -> Timing {
+    Timing::of_trial(std::env::var_os(Timing::VARIABLE)).expect("a speed")
+}
 
 /// Asks until the answer is yes; false after the timeout. Most questions start a process, so the interval grows.
 pub fn comes_about(mut is_so: impl FnMut() -> bool) -> bool {

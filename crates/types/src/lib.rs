@@ -22,6 +22,7 @@ pub mod scheme;
 pub mod spoken;
 mod stray;
 pub mod time;
+mod timing;
 
 mod cbor;
 
@@ -43,6 +44,7 @@ pub use role::Role;
 pub use scheme::ErasureScheme;
 pub use stray::StraySlot;
 pub use time::{CHINA, UnixMillis};
+pub use timing::Timing;
 
 /// Whether a value is the one that stands where nothing was said. A stored field that came later is left out then, so that what
 /// was stored before it keeps its bytes.

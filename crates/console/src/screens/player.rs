@@ -36,7 +36,9 @@ routes! {
     Post "/viewing/{session}/end" [SessionEnd] end;
 }
 
-/// A page gives a sign of life every ten seconds; in a hidden tab the browser lets it do so once a minute.
+/// A page gives a sign of life this often.
+const BEAT: Duration = Duration::from_secs(10);
+/// In a hidden tab the browser lets it do so only once a minute.
 const SILENCE_MAX: Duration = Duration::from_secs(90);
 /// A page that has gone may only be loading again.
 const AFTER_LEAVING: Duration = Duration::from_secs(20);
@@ -83,7 +85,7 @@ async fn begin(v: &Visit) -> Answer {
         items: vec![convert::required("item", begun.item)?],
         sent: Default::default(),
     };
-    v.console.viewings.add(viewing, SILENCE_MAX);
+    v.console.viewings.add(viewing, v.console.timing.of(SILENCE_MAX));
     Ok(Reply::redirect(&format!("/viewing/{session}")))
 }
 
@@ -105,7 +107,7 @@ async fn granted(v: &Visit, item_id: &[u8]) -> Result<Markup, Stop> {
 
 async fn player(v: &Visit) -> Answer {
     let viewing = streaming::viewing(v, Purpose::View)?;
-    v.console.viewings.keep_for(viewing.session, SILENCE_MAX);
+    v.console.viewings.keep_for(viewing.session, v.console.timing.of(SILENCE_MAX));
     let (granted, here) = (&viewing.items[0], format!("/viewing/{}", viewing.session));
     let item = v.ask(ShowItemRequest { item_id: granted.item_id.clone() }).await?.item.unwrap_or_default();
     let element = Element::of(&granted.file_name);
@@ -120,7 +122,8 @@ async fn player(v: &Visit) -> Answer {
         );
     let page = Page::new(parts::item_name(&item)).crumb(item_address(&granted.item_id), v.t("资料页", "The item"));
     page.asset("media.css").asset("play.js").show(html! {
-        .split #viewing data-address=(here) data-key=(v.form_key()) data-now=(v.now().0) data-at=(v.get("at")) {
+        .split #viewing data-address=(here) data-key=(v.form_key()) data-now=(v.now().0) data-at=(v.get("at"))
+            data-beat-ms=(v.console.timing.of(BEAT).as_millis()) {
             .stack {
                 noscript { (parts::note(Tone::Amber, v.t("播放需要启用 JavaScript。", "The player needs JavaScript."))) }
                 #undecodable role="alert" hidden[element.is_some()] { (cannot_show(v)) }
@@ -221,7 +224,9 @@ async fn footage(v: &Visit) -> Answer {
 
 async fn alive(v: &Visit) -> Answer {
     let viewing = streaming::viewing(v, Purpose::View)?;
-    v.console.viewings.keep_for(viewing.session, if v.has("leaving") { AFTER_LEAVING } else { SILENCE_MAX });
+    v.console
+        .viewings
+        .keep_for(viewing.session, if v.has("leaving") { AFTER_LEAVING } else { v.console.timing.of(SILENCE_MAX) });
     Ok(Reply::raw(StatusCode::NO_CONTENT, &[], Body::empty()))
 }
 

@@ -97,6 +97,7 @@ async fn read(caller: Caller, asked: ReadRequest) -> Result<Answers<ReadResponse
         Ok(ticket) => Arc::new(ticket),
         Err(refusal) => return Err(caller.refuse(reading, refusal).await),
     };
+    let stall = caller.edge.node.timing.of(READ_STALL);
     let pieces = caller.engine().read_range(ticket, asked.offset_bytes, asked.length_bytes)?;
     let pieces = pieces.then(move |piece| {
         let (caller, _slot) = (caller.clone(), &slot);
@@ -108,7 +109,7 @@ async fn read(caller: Caller, asked: ReadRequest) -> Result<Answers<ReadResponse
         }
     });
     let messages = pieces.flat_map(move |piece| in_messages(asked.offset_bytes, piece));
-    Ok(Box::pin(until_stalled(messages, READ_STALL)))
+    Ok(Box::pin(until_stalled(messages, stall)))
 }
 
 fn granted(caller: &Caller, rows: &Snapshot, item: ItemId) -> Result<GrantedItem, Stop> {

@@ -188,11 +188,11 @@ async fn tell(node: &Node, volume: VolumeId, outcome: Result<bool, MoveError>) -
         }
         Ok(false) => {
             tracing::warn!(%volume, "shards are missing at the new place of a slot, and nobody can make them now");
-            LATER
+            node.timing.of(LATER)
         }
         Err(error @ MoveError::Hangs(_)) => {
             tracing::warn!(%volume, %error, "a slot does not come to this node");
-            LATER
+            node.timing.of(LATER)
         }
         Err(MoveError::Over) => PACE,
         Err(MoveError::Later(refusal)) if refusal.reason.kind() == ErrorKind::TryAgain => {

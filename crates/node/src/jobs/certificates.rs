@@ -23,7 +23,7 @@ const RETRY_PACE: Duration = Duration::from_secs(5);
 const DEADLINE: Duration = Duration::from_secs(10);
 
 pub(super) async fn run(node: Arc<Node>) {
-    let watched = join_all(node.certificates.iter().map(|files| Arc::clone(files).watch(PACE)));
+    let watched = join_all(node.certificates.iter().map(|files| Arc::clone(files).watch(node.timing.of(PACE))));
     tokio::join!(watched, renew_in_time(&node), tell_of_authorities(&node));
 }
 
@@ -62,7 +62,7 @@ async fn renew_in_time(node: &Node) {
         let pause = match renew(node, shown).await {
             Ok(()) => {
                 told.clear();
-                PACE
+                node.timing.of(PACE)
             }
             Err(why) => {
                 if told != why {

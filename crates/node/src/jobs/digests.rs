@@ -19,7 +19,7 @@ const AGAINST_MIN: usize = 2;
 
 pub(super) async fn run(node: Arc<Node>, on_fatal: FatalHook) {
     loop {
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(node.timing.of(PACE)).await;
         for (index, mut known) in node.beats.digests() {
             known.retain(|(of, _)| *of != node.id);
             let Some(own) = node.metastore.digest_at(index) else { continue };

@@ -180,7 +180,7 @@ fn proposals(node: &Node, watch: &mut Watch) -> Result<Vec<Command>, RowError> {
     let rows: &dyn Rows = &*rows;
     let mut proposals = notes(rows, watch, node.boottime_ms())?;
     let is_spreading = spread::read(rows)?.is_some();
-    if is_spreading || moves::are_wanted(rows)? || Watch::is_due(&mut watch.looked, LOOK_EVERY) {
+    if is_spreading || moves::are_wanted(rows)? || Watch::is_due(&mut watch.looked, node.timing.of(LOOK_EVERY)) {
         let seen = seen(node);
         let waiting = moves::waiting(rows, &seen)?;
         // What has no place to go may find one because others spread.
@@ -190,7 +190,7 @@ fn proposals(node: &Node, watch: &mut Watch) -> Result<Vec<Command>, RowError> {
             proposals.extend(spread_further(rows, seen)?);
         }
     }
-    if Watch::is_due(&mut watch.released, RELEASE_EVERY) && !moves::left(rows, 1000)?.is_empty() {
+    if Watch::is_due(&mut watch.released, node.timing.of(RELEASE_EVERY)) && !moves::left(rows, 1000)?.is_empty() {
         proposals.push(strongroom_custody::Command::ReleaseSlots(ReleaseSlots::default()).into());
     }
     Ok(proposals)

@@ -9,12 +9,12 @@ const FIRST: Duration = Duration::from_secs(15);
 const PACE: Duration = Duration::from_secs(60);
 
 pub(super) async fn run(node: Arc<Node>) {
-    tokio::time::sleep(FIRST).await;
+    tokio::time::sleep(node.timing.of(FIRST)).await;
     loop {
         if node.settled.is_known() {
             tokio::task::block_in_place(|| note(&node));
         }
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(node.timing.of(PACE)).await;
     }
 }
 

@@ -21,7 +21,7 @@ pub(super) async fn run(node: Arc<Node>) {
         while let Some(item) = next(&node, after) {
             if let Err(refusal) = Box::pin(digest(&node, item)).await {
                 tracing::info!(item_id = %item, error = %refusal, "an SM3 digest waits");
-                pause = RETRY_PACE;
+                pause = node.timing.of(RETRY_PACE);
             }
             after = Some(item);
         }

@@ -193,7 +193,7 @@ fn a_clip_goes_on_after_a_pause_in_which_ops_sees_a_node_die_and_its_repair() {
     assert!(watermark.starts_with("legal "), "{watermark}");
     chromium.in_another_tab(&|| ops_sees_a_node_die_and_its_repair(&world, &chromium));
     // The pause itself is what is tested: it is longer than a console waits for a page that says nothing.
-    thread::sleep(PAUSE.saturating_sub(paused.elapsed()));
+    thread::sleep(strongroom_testkit::timing().of(PAUSE).saturating_sub(paused.elapsed()));
     chromium.until(&format!("document.querySelector('.watermark > span').innerText > '{watermark}'"));
     // A click lands in the middle of the bar.
     chromium.click("#seek");
