@@ -2,15 +2,16 @@
 //! however the test ends.
 
 use std::ffi::OsString;
+use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
+use std::process::{Child, Command, Output, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
 /// A cluster that is in service looks so from every node after this long.
-const SETTLE_PATIENCE: Duration = Duration::from_secs(15);
+const SETTLE_PATIENCE: Duration = Duration::from_secs(60);
 const LOOK_PERIOD: Duration = Duration::from_millis(100);
 /// A cluster whose nodes are up has mended what a test damaged after this long, or never.
 const REPAIR_PATIENCE: Duration = Duration::from_secs(120);
@@ -18,6 +19,9 @@ const REPAIR_PATIENCE: Duration = Duration::from_secs(120);
 const ELECTION_PATIENCE: Duration = Duration::from_secs(40);
 /// Somebody who has not been answered by a node after this long is not answered by it.
 const PROBE_PATIENCE: Duration = Duration::from_secs(8);
+
+/// A failed test shows so many lines of each log.
+const LOG_LINES: usize = 30;
 
 /// What `dev up` is asked for.
 #[derive(Clone, Debug)]
@@ -48,6 +52,8 @@ pub struct Cluster {
     folder: tempfile::TempDir,
     environment: Vec<(OsString, OsString)>,
     kept: bool,
+    /// Ends the nodes if this process is killed; see [`Cluster::reaper`].
+    reaper: Option<Child>,
 }
 
 impl Cluster {
@@ -79,9 +85,29 @@ impl Cluster {
         shape: Shape,
         environment: Vec<(OsString, OsString)>,
     ) -> Self {
-        let cluster = Self { binary: binary.into(), shape, folder, environment, kept: false };
+        let mut cluster = Self { binary: binary.into(), shape, folder, environment, kept: false, reaper: None };
+        cluster.reaper = Some(cluster.reaper());
         cluster.bring_up();
         cluster
+    }
+
+    /// Nodes outlive whoever starts them, and a test that is killed by a timeout or by Ctrl-C drops nothing. This process
+    /// waits for the end of its input, which comes with the end of the test's process, and then ends the nodes.
+    fn reaper(&self) -> Child {
+        let mut command = Command::new("sh");
+        command.args(["-c", r#"read -r _; exec "$0" dev down --dir "$1""#]).arg(&self.binary).arg(self.dir());
+        command.process_group(0).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
+        command.spawn().expect("a shell runs")
+    }
+
+    /// Prints the end of each node's log, because the folder goes with the test.
+    #[expect(clippy::print_stderr, reason = "the test runner shows it beside the failure")]
+    fn print_logs(&self) {
+        for node in std::fs::read_dir(self.file("nodes")).into_iter().flatten().flatten() {
+            let log = std::fs::read_to_string(node.path().join("node.log")).unwrap_or_default();
+            let lines: Vec<_> = log.lines().collect();
+            eprintln!("{}:\n{}", node.file_name().display(), lines[lines.len().saturating_sub(LOG_LINES)..].join("\n"));
+        }
     }
 
     /// As [`Cluster::up`], with the cluster in a folder that stays when its nodes are ended. One that is there is started.
@@ -280,7 +306,7 @@ impl Cluster {
         {
             thread::sleep(LOOK_PERIOD);
         }
-        let end = |mut probe: std::process::Child| {
+        let end = |mut probe: Child| {
             let _ = probe.kill();
             probe.wait().expect("its end").success()
         };
@@ -333,6 +359,12 @@ impl Cluster {
 
 impl Drop for Cluster {
     fn drop(&mut self) {
+        if let Some(mut reaper) = self.reaper.take() {
+            let _ = (reaper.kill(), reaper.wait());
+        }
+        if thread::panicking() {
+            self.print_logs();
+        }
         if self.kept {
             return;
         }

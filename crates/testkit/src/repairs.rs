@@ -442,8 +442,8 @@ impl Stage {
     /// The process of a node that runs.
     fn pid(&self, name: &str) -> Option<String> {
         let pid = fs::read_to_string(self.pid_file(name)).ok()?.trim().to_owned();
-        let line = fs::read(format!("/proc/{pid}/cmdline")).ok()?;
-        (!line.is_empty()).then_some(pid)
+        // Not by its command line, which is also empty while it starts. Only one that has ended has no program.
+        fs::read_link(format!("/proc/{pid}/exe")).is_ok().then_some(pid)
     }
 
     /// Every node that there is by now.
