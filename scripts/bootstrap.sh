@@ -135,7 +135,8 @@ if ! rocksdb=$(scripts/rocksdb.sh dev) && { has clang++ || ! { require clang && 
     say "or delete .cargo/local.toml and run plain cargo, which compiles RocksDB by itself."
     exit 1
 fi
-settings=$(printf '[env]\nROCKSDB_LIB_DIR = "%s"' "$(sed 's/["\\]/\\&/g' <<<"$rocksdb")")
+# Gathering entropy from the processor's jitter is half the time of a short command. Development builds use the kernel's.
+settings=$(printf '[env]\nAWS_LC_SYS_NO_JITTER_ENTROPY = "1"\nROCKSDB_LIB_DIR = "%s"' "$(sed 's/["\\]/\\&/g' <<<"$rocksdb")")
 if [ "$(cat .cargo/local.toml 2>/dev/null)" != "$settings" ]; then
     echo "$settings" >".cargo/local.toml.$$"
     mv ".cargo/local.toml.$$" .cargo/local.toml
