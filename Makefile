@@ -1,87 +1,117 @@
-# The menu. `make` prints it; the work is done by cargo and `cargo xtask`.
+# The menu. `make` prints it; docs/dev/build-and-test.md explains it.
 #
-# There is one profile, release, for everything, and one target folder, kept outside the checkout: RocksDB takes
-# long to compile and is compiled once. For the same reason there is no `clean`.
+# The target folder is outside the checkout, so that a new clone reuses the compiled dependencies.
 
 CARGO_TARGET_DIR ?= $(HOME)/.cache/strongroom/target
 export CARGO_TARGET_DIR
 
-CARGO_FLAGS := --release --locked
+# Cargo unifies features over the packages that it is asked for. Asking for all of them gives every target the same
+# features, so none compiles again what another has built.
+ALL := --locked --workspace
+# What we ship has RocksDB from source and aws-lc as it comes, whatever .cargo/local.toml says.
+SHIPPED := rocksdb=$$(scripts/rocksdb.sh source) && ROCKSDB_LIB_DIR=$$rocksdb AWS_LC_SYS_NO_JITTER_ENTROPY=0
+RELEASE := $(CARGO_TARGET_DIR)/release
+# Trial clusters run their long timers three times as fast.
+NEXTEST := STRONGROOM_TRIAL_SPEED=3 cargo nextest run $(ALL)
 
 .DEFAULT_GOAL := help
-.PHONY: help demo test crate console lives flips faults crashes build deb machines bench lint doc fmt tidy verify fix bootstrap
+.PHONY: help demo dev check test soak only crate console lives flips faults crashes build deb installed machines bench \
+	verify lint doc tidy fmt fix bootstrap
 
 help: ## this menu
 	@grep -hE '^[a-z]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z]+):.*## (.*)/  make \1\t\2/' | expand -t 18
 
-demo: ## the whole story on this machine, told as it goes
+demo: dev ## the whole story on this machine, told as it goes
+	"$(CARGO_TARGET_DIR)/debug/strongroom" demo
+
+# `--examples` builds nothing. It makes cargo choose the features that the tests need.
+dev: ## the binary for work, in target/debug/strongroom
 	@scripts/bootstrap.sh --demo
-	cargo build $(CARGO_FLAGS) --package strongroom
-	"$(CARGO_TARGET_DIR)/release/strongroom" demo
+	cargo build $(ALL) --bin strongroom --examples
 
-test: ## everything that a change must pass
+check: ## lints and the tests that start no cluster
+	@scripts/bootstrap.sh --check
+	$(MAKE) --no-print-directory lint
+	$(NEXTEST) --profile check
+
+test: ## lints and every test: what a change must pass
 	@scripts/bootstrap.sh --test
-	$(MAKE) --no-print-directory verify
-	cargo test $(CARGO_FLAGS) --workspace
+	$(MAKE) --no-print-directory lint
+	scripts/lint-test.sh
+	$(NEXTEST)
+	cargo test $(ALL) --doc
 
-# Cargo settles a library's features over the packages that it is asked to build. Without `strongroom-proto` beside
-# them, some crates would see other features below RocksDB's build script and compile RocksDB once more.
+soak: ## before a release, and after a change to the data path: release build, production timers, long seeds, cargo deny
+	@scripts/bootstrap.sh --soak
+	$(MAKE) --no-print-directory doc
+	$(SHIPPED) LIVES=0..1000 ASKING=0..1000 FLIPS=1000 cargo nextest run $(ALL) --release --profile soak
+	$(MAKE) --no-print-directory faults crashes
+	cargo deny check
+
+only: ## the tests that a nextest filter names: make only TESTS='test(voters::)'
+	@scripts/bootstrap.sh --test
+	$(NEXTEST) --filterset '$(TESTS)'
+
 crate: ## the tests of one crate: make crate NAME=engine
-	cargo test $(CARGO_FLAGS) --package strongroom-$(NAME) --package strongroom-proto
+	$(MAKE) --no-print-directory only TESTS='package(strongroom-$(NAME))'
 
 console: ## every screen of the console in Chromium, in both languages and at 200 %; pictures in target/tmp/console
 	@scripts/bootstrap.sh --test
-	CONSOLE_SCREENS=zh cargo test $(CARGO_FLAGS) --workspace --test console -- screens:: stories::
-	CONSOLE_SCREENS=en cargo test $(CARGO_FLAGS) --workspace --test console -- screens:: stories::
+	CONSOLE_SCREENS=zh $(NEXTEST) --profile soak console::screens:: console::stories::
+	CONSOLE_SCREENS=en $(NEXTEST) --profile soak console::screens:: console::stories::
 
-LIVES ?= 0..10000
-lives: ## random lives of a cluster against the reference model: make lives LIVES=0..500
-	LIVES=$(LIVES) cargo test $(CARGO_FLAGS) --package strongroom-custody --package strongroom-proto --test rules -- no_life_of
+lives: bootstrap ## random lives of a cluster against the reference model: make lives LIVES=0..500
+	$(SHIPPED) LIVES=$(or $(LIVES),0..10000) cargo test $(ALL) --release --test rules -- no_life_of
 
 flips: ## random bits of real packages, each named by `verify` and by the page: make flips FLIPS=500 SEED=7
 	@scripts/bootstrap.sh --test
-	FLIPS=$(or $(FLIPS),10000) SEED=$(SEED) cargo test $(CARGO_FLAGS) --workspace --test leaving -- any_flipped_bit
+	$(SHIPPED) FLIPS=$(or $(FLIPS),10000) SEED=$(SEED) cargo test $(ALL) --release --test cluster -- any_flipped_bit
 
-ROUNDS ?= 20
 SEED ?= 1
-faults: build ## kills and power cuts under load, docs/fault-rounds.md: make faults ROUNDS=100 SEED=7
-	cargo build $(CARGO_FLAGS) --package strongroom-testkit --package strongroom-proto
-	"$(CARGO_TARGET_DIR)/release/fault-rounds" "$(CARGO_TARGET_DIR)/release/strongroom" --seed $(SEED) --rounds $(ROUNDS) $(ARGS)
+faults: build ## kills and power cuts under load: make faults ROUNDS=100 SEED=7
+	$(SHIPPED) cargo build $(ALL) --release --bin fault-rounds
+	"$(RELEASE)/fault-rounds" "$(RELEASE)/strongroom" --seed $(SEED) --rounds $(or $(ROUNDS),20) $(ARGS)
 
-crashes: build ## a voter or a station ends at every write and sync, docs/fault-rounds.md: make crashes SEED=7 ARGS="--from 0 --count 100"
-	cargo build $(CARGO_FLAGS) --package strongroom-testkit --package strongroom-proto
-	"$(CARGO_TARGET_DIR)/release/crash-points" "$(CARGO_TARGET_DIR)/release/strongroom" --seed $(SEED) $(ARGS)
+crashes: build ## a voter or a station ends at every write and sync: make crashes SEED=7 ARGS="--from 0 --count 100"
+	$(SHIPPED) cargo build $(ALL) --release --bin crash-points
+	"$(RELEASE)/crash-points" "$(RELEASE)/strongroom" --seed $(SEED) $(ARGS)
 
-build: bootstrap ## the binary, in $CARGO_TARGET_DIR/release/strongroom
-	cargo build $(CARGO_FLAGS) --package strongroom
+build: bootstrap ## the binary that we ship, in target/release/strongroom
+	$(SHIPPED) cargo build $(ALL) --release --bin strongroom
 
-deb: build ## a Debian package, in $CARGO_TARGET_DIR/deb
-	deploy/deb.sh "$(CARGO_TARGET_DIR)/release/strongroom" "$(CARGO_TARGET_DIR)/deb"
+deb: build ## a Debian package, in target/deb
+	@scripts/bootstrap.sh --forms
+	deploy/deb.sh "$(RELEASE)/strongroom" "$(CARGO_TARGET_DIR)/deb"
+
+installed: deb ## the package on a minimal Debian 12: demo, form, disc and clip as an unprivileged user; as root
+	tests/machines/installed.sh "$(CARGO_TARGET_DIR)"/deb/*.deb
 
 machines: deb ## the life of a cluster, from the package to a restore, on machines that are namespaces; as root
 	tests/machines/founding.sh "$(CARGO_TARGET_DIR)"/deb/*.deb
 
 bench: build ## what the path costs, stage by stage and end to end: make bench ARGS=--quick
-	cargo run $(CARGO_FLAGS) --quiet --package strongroom-benches -- $(ARGS)
+	$(SHIPPED) cargo build $(ALL) --release --bin strongroom-benches
+	"$(RELEASE)/strongroom-benches" $(ARGS)
 
-verify: ## format, lints, documentation and tidiness; writes nothing to the checkout
+verify: lint doc tidy ## lints, documentation and tidiness; writes nothing to the checkout
+
+lint: ## rustfmt, clippy and the linters of scripts; a warning is an error
 	cargo fmt --all --check
-	$(MAKE) --no-print-directory lint doc tidy
-
-lint: ## clippy, where a warning is an error
-	cargo clippy $(CARGO_FLAGS) --workspace --all-targets -- -D warnings
+	scripts/lint.sh
+	cargo clippy $(ALL) --all-targets -- -D warnings
 
 doc: ## the crates' documentation, where a broken link is an error
-	RUSTDOCFLAGS="-D warnings" cargo doc $(CARGO_FLAGS) --workspace --no-deps
+	RUSTDOCFLAGS="-D warnings" cargo doc $(ALL) --no-deps
 
-tidy: ## floors, module openings, indexes, leftovers, wire style
-	cargo run $(CARGO_FLAGS) --quiet --package xtask -- tidy
+tidy: ## layers, module openings, links, leftovers, wire style
+	cargo build $(ALL) --quiet --bin xtask --examples
+	"$(CARGO_TARGET_DIR)/debug/xtask" tidy
 
 fmt: ## formats the code
 	cargo fmt --all
 
-fix: fmt ## formats, and mends what clippy can mend itself
-	cargo clippy $(CARGO_FLAGS) --workspace --all-targets --fix --allow-dirty --allow-staged
+fix: fmt ## formats, and applies clippy's own fixes
+	cargo clippy $(ALL) --all-targets --fix --allow-dirty --allow-staged
 
 bootstrap: ## installs what a bare Debian lacks; quiet where nothing does
 	@scripts/bootstrap.sh
