@@ -7,10 +7,9 @@ use std::path::Path;
 
 use strongroom_client::{ClientError, ContextError, CopyOutError, ExitKind, IngestError};
 use strongroom_forms::FormError;
+use strongroom_i18n::Lang;
 use strongroom_net::pki::PkiError;
 use strongroom_types::{ErrorKind, Reason, Refusal, rule};
-
-use crate::lang::Lang;
 
 /// Why a command did not do what it was asked.
 #[derive(Clone, Debug)]

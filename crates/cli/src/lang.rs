@@ -11,8 +11,7 @@ mod sources;
 mod tests;
 
 use strongroom_i18n::chinese;
-pub(crate) use strongroom_i18n::{Lang, agency};
 
 pub(crate) use help::in_chinese;
-pub(crate) use typed::{in_codes, office, put};
+pub(crate) use typed::{in_codes, put};
 pub(crate) use usage::told as usage_told;

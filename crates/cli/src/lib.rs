@@ -8,7 +8,6 @@ mod conditions;
 mod failure;
 mod founding;
 mod items;
-mod json;
 mod lang;
 mod local;
 mod lookup;
@@ -25,9 +24,9 @@ use std::process::ExitCode;
 
 use clap::error::ErrorKind;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser};
+use strongroom_i18n::Lang;
 
 use commands::Command;
-use lang::Lang;
 use session::Globals;
 
 /// Keeps law-enforcement footage as evidence: sealed, retained, handed out only with approval, provable to outsiders.

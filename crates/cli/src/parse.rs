@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use strongroom_i18n::units::length;
 use strongroom_types::UnixMillis;
 
 use crate::failure::Failure;
@@ -49,51 +50,10 @@ pub(crate) fn month(text: &str) -> Result<(UnixMillis, UnixMillis), String> {
     Ok((from, from.plus_months_rounded_up(1)))
 }
 
-/// Units of a length of time, the longest first.
-const UNITS_MS: [(char, i64); 4] = [('d', 24 * 3_600_000), ('h', 3_600_000), ('m', 60_000), ('s', 1000)];
-
-/// A length of time in milliseconds, such as `3d4h`, `90m`, `0s` or `-2h`.
-pub(crate) fn length(text: &str) -> Result<i64, String> {
-    let told = || "write a length such as 3d, 4h30m or 0s".to_owned();
-    let (sign, mut rest) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
-    let (mut sum_ms, mut units) = (0_i64, UNITS_MS.iter());
-    if rest.is_empty() {
-        return Err(told());
-    }
-    while !rest.is_empty() {
-        let end = rest.find(|letter: char| !letter.is_ascii_digit()).ok_or_else(told)?;
-        let (number, unit) = rest.split_at(end);
-        let letter = unit.chars().next().ok_or_else(told)?;
-        // Each unit once, the longest first.
-        let (_, unit_ms) = units.find(|(name, _)| *name == letter).ok_or_else(told)?;
-        let part_ms = number.parse::<i64>().ok().and_then(|number| number.checked_mul(*unit_ms)).ok_or_else(told)?;
-        sum_ms = sum_ms.checked_add(part_ms).ok_or_else(told)?;
-        rest = &unit[letter.len_utf8()..];
-    }
-    Ok(sign * sum_ms)
-}
-
 /// How long something is waited for: a length of time that is not negative.
 pub(crate) fn patience(text: &str) -> Result<Duration, String> {
     let ms = u64::try_from(length(text)?).map_err(|_| "nothing is waited for less than 0s".to_owned())?;
     Ok(Duration::from_millis(ms))
-}
-
-/// A length of time as [`length`] reads it, in whole seconds.
-pub(crate) fn length_text(ms: i64) -> String {
-    let (mut left_ms, mut text) = (ms.unsigned_abs(), String::new());
-    for (unit, unit_ms) in UNITS_MS {
-        let count = left_ms / unit_ms.unsigned_abs();
-        left_ms %= unit_ms.unsigned_abs();
-        if count > 0 {
-            text.push_str(&format!("{count}{unit}"));
-        }
-    }
-    match (text.is_empty(), ms < 0) {
-        (true, _) => "0s".to_owned(),
-        (false, true) => format!("-{text}"),
-        (false, false) => text,
-    }
 }
 
 /// `RECORD=LENGTH`, as the right length of an outage is given.
@@ -105,6 +65,8 @@ pub(crate) fn outage(text: &str) -> Result<(u64, i64), String> {
 
 #[cfg(test)]
 mod tests {
+    use strongroom_i18n::units::length_text;
+
     use super::*;
 
     #[test]

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use strongroom_client::{Context, ReceiptFacts, SealedAs, Station};
 use strongroom_engine::receipt::CustodyRecords;
+use strongroom_i18n::Lang;
 use strongroom_package::{Proof, ProofError, Provable, ReceiptError, ReceiptVerdict, Records, Trust, verify_receipt};
 
 use crate::failure::{Failure, chain};
-use crate::lang::Lang;
 
 /// Where a station keeps what it remembers.
 #[derive(Clone, Debug, Args)]

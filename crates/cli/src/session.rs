@@ -6,16 +6,17 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use clap::Args;
+use clap::builder::{EnumValueParser, TypedValueParser};
+use clap::{Args, ValueEnum};
 use strongroom_client::{Client, ClientSettings, Confirm, Context, MetNodes};
-use strongroom_i18n::signing;
+use strongroom_i18n::offices::office;
+use strongroom_i18n::{Lang, agency, signing};
 use strongroom_proto::admin::{AgencyWords, ListWordsRequest};
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_types::{ItemId, Reason, Refusal};
 
 use crate::commands::RENEW_BEFORE_MS;
 use crate::failure::Failure;
-use crate::lang::{Lang, agency, office};
 use crate::output::{Format, Output};
 use crate::shown::time;
 
@@ -35,7 +36,7 @@ pub(crate) struct Globals {
     #[arg(long, global = true, help_heading = COMMON, value_enum, default_value_t, value_name = "FORM")]
     pub(crate) output: Format,
     /// Language of messages; by default that of LANG
-    #[arg(long, global = true, help_heading = COMMON, value_enum, value_name = "LANG")]
+    #[arg(long, global = true, help_heading = COMMON, value_parser = LangName::parser(), value_name = "LANG")]
     pub(crate) lang: Option<Lang>,
     /// Sign decisions without being asked at the terminal
     #[arg(long, global = true, help_heading = COMMON)]
@@ -55,6 +56,24 @@ pub(crate) struct Globals {
     /// Whether the context is one's own, and not one that was named.
     #[arg(skip)]
     pub(crate) has_own_context: bool,
+}
+
+/// The values of `--lang`.
+#[derive(Clone, Copy, ValueEnum)]
+enum LangName {
+    /// 中文.
+    Zh,
+    /// English.
+    En,
+}
+
+impl LangName {
+    fn parser() -> impl TypedValueParser<Value = Lang> {
+        EnumValueParser::new().map(|name| match name {
+            Self::Zh => Lang::Zh,
+            Self::En => Lang::En,
+        })
+    }
 }
 
 /// Somebody's own context.

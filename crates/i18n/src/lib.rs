@@ -4,17 +4,19 @@
 
 pub mod agency;
 pub mod chinese;
+pub mod json;
+pub mod offices;
 pub mod signing;
+pub mod table;
+pub mod units;
 
 mod phrases;
 
 use std::ffi::OsString;
 use std::fmt::Display;
 
-use clap::ValueEnum;
-
 /// A language.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Lang {
     /// 中文.
     Zh,
@@ -38,7 +40,13 @@ impl Lang {
             Some(value) => value.strip_prefix('='),
             None => None,
         });
-        let asked = named.filter_map(|name| Self::from_str(name, false).ok()).last();
+        let asked = named
+            .filter_map(|name| match name {
+                "zh" => Some(Self::Zh),
+                "en" => Some(Self::En),
+                _ => None,
+            })
+            .last();
         asked.unwrap_or_else(|| Self::of_environment(variable))
     }
 

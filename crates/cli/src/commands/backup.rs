@@ -9,17 +9,19 @@ use clap::Subcommand;
 use indicatif::ProgressBar;
 use serde_json::{Value, json};
 use strongroom_client::backup::{BackupError, Backups, Stored, size_bytes};
-use strongroom_codec::{backup::BackupKey, wrap::KeyEncryptionKey};
+use strongroom_codec::backup::BackupKey;
+use strongroom_codec::wrap::KeyEncryptionKey;
+use strongroom_i18n::json;
+use strongroom_i18n::units::length;
 use strongroom_node::offline::backup::Source;
 use strongroom_proto::backup::{BackupHead, ForgetFolderRequest, ListFoldersRequest};
 use strongroom_types::{NodeId, UnixMillis};
 
-use super::cluster::restore::of_node;
+use crate::commands::cluster::restore::of_node;
 use crate::failure::{Failure, chain};
 use crate::founding::home::{Home, read_seed};
-use crate::parse::length;
 use crate::session::{Globals, Usual};
-use crate::{json, signals};
+use crate::signals;
 
 /// What was copied out of another cluster lies in folders of its own.
 const DEPTH: usize = 2;

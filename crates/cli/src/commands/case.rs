@@ -3,6 +3,7 @@
 use clap::{Subcommand, ValueEnum};
 use serde_json::json;
 use strongroom_client::Client;
+use strongroom_i18n::json;
 use strongroom_proto::activity::ShowActivityRequest;
 use strongroom_proto::case::{
     AnswerCaseRequest, ArchiveCaseRequest, BindCaseRequest, CloseCaseRequest, ListCaseItemsRequest, ListCasesRequest,
@@ -13,7 +14,6 @@ use strongroom_types::{ActivityId, CaseId, ItemId, UnitId, UnixMillis, limits};
 
 use crate::failure::Failure;
 use crate::items::Items;
-use crate::json;
 use crate::session::{Globals, Usual};
 use crate::shown::{self, ids, or_empty};
 

@@ -10,10 +10,11 @@ mod strays;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use admission::Admission;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use strongroom_client::Client;
+use strongroom_i18n::units::{length, length_text, short_size};
+use strongroom_i18n::{Lang, json};
 use strongroom_proto::cluster::{
     AdvanceClockRequest, DiskStatus, ListSamplesRequest, ListScrubsRequest, ListScrubsResponse,
     ListVoterChangesRequest, NodeStatus, Outage, PlanVoterRequest, PlanVoterResponse, ProposeVoterRequest,
@@ -21,14 +22,12 @@ use strongroom_proto::cluster::{
 };
 use strongroom_types::{DiskId, NodeId, RecordSeq, limits};
 
-use super::machines::{Machine, health, show_risks};
+use crate::commands::machines::{Machine, health, show_risks};
 use crate::failure::Failure;
-use crate::json;
-use crate::lang::Lang;
-use crate::output::{Output, short_size};
-use crate::parse::{length, length_text};
+use crate::output::Output;
 use crate::session::{Globals, Usual};
 use crate::shown;
+use admission::Admission;
 
 /// What can be asked about the machines.
 #[derive(Debug, Subcommand)]

@@ -4,18 +4,19 @@
 use bytes::Bytes;
 use clap::Subcommand;
 use serde_json::{Value, json};
+use strongroom_i18n::json;
+use strongroom_i18n::units::{self, length_text};
+use strongroom_proto::correction::mistake::Kind;
 use strongroom_proto::correction::{
     ApproveCorrectionRequest, Archive, Binding, Correction as WireCorrection, ListCorrectionsRequest, Mark, Mistake,
     Outages, PlanOutagesRequest, PlanOutagesResponse, ProposeCorrectionRequest, RightOutage, ShowCorrectionRequest,
-    WithdrawCorrectionRequest, mistake::Kind,
+    WithdrawCorrectionRequest,
 };
 use strongroom_types::{CaseId, CorrectionId, ItemId, UnixMillis};
 
 use crate::failure::Failure;
-use crate::json;
-use crate::parse::{self, length_text};
 use crate::session::{Globals, Usual};
-use crate::shown;
+use crate::{parse, shown};
 
 /// What can be done with corrections.
 #[derive(Debug, Subcommand)]
@@ -112,7 +113,7 @@ pub(crate) enum Propose {
         #[arg(value_name = "RECORD=LENGTH", value_parser = parse::outage, required_unless_present = "unrecorded")]
         outages: Vec<(u64, i64)>,
         /// Time that no record names: how much more there was, such as 3d, or less, such as -3d
-        #[arg(long, value_name = "LENGTH", value_parser = parse::length, allow_hyphen_values = true)]
+        #[arg(long, value_name = "LENGTH", value_parser = units::length, allow_hyphen_values = true)]
         unrecorded: Option<i64>,
         /// Why
         #[arg(long, value_name = "TEXT")]

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use clap::Args;
 use strongroom_client::{Client, Context, CopiedOut, IngestOptions, IngestedItem, Original, Station};
+use strongroom_i18n::units::short_size;
 use strongroom_ledger::TreeHead;
 use strongroom_proto::catalog::{ListItemRecordsRequest, Record};
 use strongroom_proto::ledger::ListRecordsRequest;
@@ -20,19 +21,17 @@ use strongroom_proto::request::{Act, SubmitRequestRequest};
 use strongroom_types::{ErasureScheme, ItemId, MediaType, Reason, RequestId};
 use tokio::time::{Instant, sleep};
 
-use super::ledger::Auditor;
-use super::{dev, item};
-use crate::clock;
+use crate::commands::ledger::Auditor;
+use crate::commands::{dev, item};
 use crate::failure::Failure;
 use crate::local::create::{self, Plan};
 use crate::local::folder::DevFolder;
 use crate::local::footage::{self, Recording};
-use crate::local::process::Signal;
-use crate::local::{console, health, process, samples, tamper};
-use crate::output::{Output, may_colour, short_size};
-use crate::receipts;
+use crate::local::process::{self, Signal};
+use crate::local::{console, health, samples, tamper};
+use crate::output::{Output, may_colour};
 use crate::session::Globals;
-use crate::signals;
+use crate::{clock, receipts, signals};
 
 const NODES: u64 = 6;
 const DISTRICTS: u64 = 3;

@@ -1,14 +1,15 @@
 //! `strongroom device`: the register of recording devices 设备台账. A device changes hands in two steps, and entries of
 //! its register are corrected by further entries.
 
-use clap::{Args, Subcommand, builder::PossibleValuesParser};
+use clap::builder::PossibleValuesParser;
+use clap::{Args, Subcommand};
+use strongroom_i18n::json;
 use strongroom_profile::equipment::DeviceType;
 use strongroom_proto::{admin, device};
 use strongroom_types::{DeviceId, PrincipalId, UnitId, UnixMillis};
 
 use crate::clock;
 use crate::failure::Failure;
-use crate::json;
 use crate::session::{Globals, Usual};
 use crate::shown::{self, or_empty};
 

@@ -6,18 +6,18 @@ use bytes::Bytes;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use strongroom_client::Client;
+use strongroom_i18n::json;
+use strongroom_i18n::table::Page;
 use strongroom_proto::catalog::ListItemsRequest;
+use strongroom_proto::disposal::close_lost_request::Lost;
 use strongroom_proto::disposal::{
     CloseLostRequest, ExecuteDisposalRequest, FetchCertificateRequest, ListDisposalsRequest, PlanDisposalRequest,
     ProposeDisposalRequest, ProposedItem, ShowDisposalRequest, SignDisposalRequest, WithdrawDisposalRequest,
-    close_lost_request::Lost,
 };
 use strongroom_types::{BatchId, DiskId, ItemId, NodeId, PrincipalId, limits};
 
 use crate::failure::Failure;
 use crate::items;
-use crate::json;
-use crate::output::Page;
 use crate::session::{Globals, Usual};
 use crate::shown::{self, or_empty, tell_of_more};
 

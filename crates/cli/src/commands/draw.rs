@@ -8,6 +8,8 @@ use bytes::Bytes;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use strongroom_client::Client;
+use strongroom_i18n::json;
+use strongroom_i18n::table::Page;
 use strongroom_package::{DrawVerdict, Trust};
 use strongroom_proto::inspection::{
     DrawQuery, FetchDrawProofRequest, ListDrawsRequest, PreviewDrawRequest, RecordDrawRequest, ShowDrawRequest,
@@ -16,12 +18,8 @@ use strongroom_types::{DrawId, NodeId, UnixMillis};
 
 use crate::conditions::{Conditions, WireConditions};
 use crate::failure::Failure;
-use crate::json;
-use crate::output::Page;
-use crate::parse;
-use crate::receipts;
 use crate::session::{Globals, Usual};
-use crate::shown;
+use crate::{parse, receipts, shown};
 
 /// How the name of a proof ends.
 const PROOF: &str = "draw";

@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 use strongroom_client::Client;
+use strongroom_i18n::json;
 use strongroom_proto::hold::{
     Counts, ListHoldsRequest, PlaceHoldRequest, PreviewHoldRequest, Query, ReleaseHoldRequest, Scope, ShowHoldRequest,
 };
@@ -10,10 +11,8 @@ use strongroom_types::{CaseId, HoldId, UnixMillis, limits};
 use crate::conditions::{Conditions, WireConditions};
 use crate::failure::Failure;
 use crate::items::Items;
-use crate::json;
-use crate::parse;
 use crate::session::{Globals, Usual};
-use crate::shown;
+use crate::{parse, shown};
 
 /// What can be done with holds.
 #[derive(Debug, Subcommand)]

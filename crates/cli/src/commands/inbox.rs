@@ -1,12 +1,13 @@
 //! `strongroom inbox`: what waits for the caller.
 
 use clap::{Args, Subcommand};
+use strongroom_i18n::json;
 use strongroom_proto::inbox::{AskHelpRequest, CloseHelpRequest, ListInboxRequest};
 use strongroom_types::PrincipalId;
 
 use crate::failure::Failure;
 use crate::session::{Globals, Usual};
-use crate::{json, shown};
+use crate::shown;
 
 #[derive(Debug, Args)]
 pub(crate) struct Inbox {

@@ -19,14 +19,15 @@ use indicatif::ProgressBar;
 use strongroom_client::{
     Client, IngestError, IngestOptions, IngestProgress, IngestedItem, Original, ReceiptPlace, Station, VerifyReceipt,
 };
+use strongroom_i18n::units::short_size;
 use strongroom_types::{ActivityId, DeviceId, ItemId, MediaType, Reason, UnitId, UnixMillis};
 use tokio::time::{Instant, interval_at};
 
 use crate::failure::Failure;
-use crate::output::{Output, short_size};
-use crate::receipts::StationFolder;
+use crate::output::Output;
+use crate::parse;
+use crate::receipts::{self, StationFolder};
 use crate::session::{Globals, Usual};
-use crate::{parse, receipts};
 use found::Found;
 
 /// Originals on their way at once. Photos mostly wait for the cluster; films share what the card and the link give.

@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 use serde_json::Value;
+use strongroom_i18n::json;
 use strongroom_proto::inspection::{
     AnswerRectificationRequest, HeadResult, InspectionRef, ListTargetsRequest, RecordResultRequest, Rectification,
     ResultEntry, ShowSheetRequest, ShowSheetResponse, Target, TargetItemsRequest,
@@ -10,7 +11,6 @@ use strongroom_types::{ItemId, PrincipalId, UnixMillis};
 
 use crate::failure::Failure;
 use crate::items::Items;
-use crate::json;
 use crate::parse;
 use crate::session::{Globals, Usual};
 use crate::shown::{self, ids};

@@ -2,10 +2,12 @@
 
 mod find;
 
-use clap::{Args, Subcommand, builder::PossibleValuesParser};
+use clap::builder::PossibleValuesParser;
+use clap::{Args, Subcommand};
 use serde_json::json;
 use strongroom_client::Client;
 use strongroom_custody::keeping::{Class, RestrictionKind};
+use strongroom_i18n::json;
 use strongroom_net::channel::Channels;
 use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
 use strongroom_net::tuning::NetTuning;
@@ -18,7 +20,6 @@ use strongroom_proto::status;
 use strongroom_types::{ActivityId, DeviceId, ItemId, UnitId, UnixMillis};
 
 use crate::failure::Failure;
-use crate::json;
 use crate::output::Format;
 use crate::parse;
 use crate::session::{Globals, Usual};

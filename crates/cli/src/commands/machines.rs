@@ -7,18 +7,19 @@ use std::time::{Duration, Instant};
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use strongroom_client::Client;
+use strongroom_i18n::table::Page;
+use strongroom_i18n::units::{length_text, short_size};
+use strongroom_i18n::{Lang, json};
 use strongroom_proto::cluster::{
     ChangeMachineRequest, ClassRisk, PlanMachineRequest, PlanMachineResponse, PlanStopRequest, ShowRepairRequest,
 };
 use strongroom_types::{DiskId, NodeId};
 
-use super::cluster::Pause;
-use super::plans::{self, Plan};
+use crate::commands::cluster::Pause;
+use crate::commands::plans::{self, Plan};
 use crate::failure::Failure;
-use crate::json;
-use crate::lang::Lang;
-use crate::output::{Output, Page, short_size};
-use crate::parse::{length_text, patience};
+use crate::output::Output;
+use crate::parse::patience;
 use crate::session::Globals;
 use crate::shown;
 

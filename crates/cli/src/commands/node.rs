@@ -270,10 +270,10 @@ impl Init {
         for (first, second) in on_one_device(&place.disks) {
             let (first, second) = (first.display(), second.display());
             output.talk(match output.lang {
-                crate::lang::Lang::En => {
+                strongroom_i18n::Lang::En => {
                     format!("careful: {first} and {second} are on one file system, and fail together")
                 }
-                crate::lang::Lang::Zh => format!("请注意：{first} 与 {second} 位于同一文件系统，会同时失效"),
+                strongroom_i18n::Lang::Zh => format!("请注意：{first} 与 {second} 位于同一文件系统，会同时失效"),
             });
         }
         let (home, system) = (Home::at(&self.to), clock::system()?);

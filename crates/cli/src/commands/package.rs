@@ -10,12 +10,14 @@ mod receipt;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use strongroom_proto::package::{self as wire, ListPackagesRequest};
+use strongroom_i18n::json;
+use strongroom_proto::package as wire;
+use strongroom_proto::package::ListPackagesRequest;
 use strongroom_types::{CaseId, ItemId};
 
 use crate::failure::Failure;
 use crate::session::{Globals, Usual};
-use crate::{json, shown};
+use crate::shown;
 
 /// What can be done with packages.
 #[derive(Debug, Subcommand)]

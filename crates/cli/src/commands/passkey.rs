@@ -4,14 +4,15 @@ use bytes::Bytes;
 use clap::Subcommand;
 use serde_json::json;
 use strongroom_client::{Client, invitation_code};
+use strongroom_i18n::json;
+use strongroom_proto::identity as wire;
 use strongroom_proto::identity::{
-    self as wire, ConfirmPasskeyRequest, Console, InvitePasskeyRequest, ListPasskeysRequest, RegisterPasskeyRequest,
+    ConfirmPasskeyRequest, Console, InvitePasskeyRequest, ListPasskeysRequest, RegisterPasskeyRequest,
     RevokePasskeyRequest, SetConsolesRequest, ShowConsolesRequest,
 };
 use strongroom_types::PrincipalId;
 
 use crate::failure::Failure;
-use crate::json;
 use crate::session::{Globals, Usual};
 use crate::shown::{done, or_empty};
 

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use clap::Subcommand;
 use strongroom_client::{Client, Context, IdentityFiles};
+use strongroom_i18n::{Lang, json};
 use strongroom_proto::admin::{
     ListPrincipalsRequest, RegisterPrincipalRequest, RevokePrincipalRequest, RotatePrincipalRequest,
 };
@@ -13,8 +14,6 @@ use strongroom_proto::organisation::{LeavePrincipalRequest, ListTasksRequest, St
 use strongroom_types::{PrincipalId, Role, UnitId, UnixMillis};
 
 use crate::failure::Failure;
-use crate::json;
-use crate::lang::Lang;
 use crate::output::Format;
 use crate::session::{Globals, Usual};
 use crate::shown::{done, list, or_empty};

@@ -4,12 +4,11 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use serde_json::{Value, json};
-use strongroom_profile::{
-    self as profile,
-    acts::{self, RequestAct},
-    explain::{self, Explained, Left},
-    reader,
-};
+use strongroom_i18n::json;
+use strongroom_profile as profile;
+use strongroom_profile::acts::{self, RequestAct};
+use strongroom_profile::explain::{self, Explained, Left};
+use strongroom_profile::reader;
 use strongroom_proto::admin::{ListProfilesRequest, ShowProfileRequest};
 use strongroom_proto::profile::{
     ApproveProfileRequest, ListProposalsRequest, PreviewProfileRequest, Proposal, ProposeProfileRequest,
@@ -18,7 +17,6 @@ use strongroom_proto::profile::{
 use strongroom_types::ProfileName;
 
 use crate::failure::Failure;
-use crate::json;
 use crate::output::{Format, Output};
 use crate::session::{Globals, Usual};
 use crate::shown;

@@ -9,6 +9,8 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use strongroom_client::{Client, CopyOutProgress};
 use strongroom_custody::disposal::removal::statement::{Statement, is_signed};
+use strongroom_i18n::json;
+use strongroom_i18n::table::Page;
 use strongroom_net::pki::{self, StatementKey};
 use strongroom_package::FileDigests;
 use strongroom_proto::secret::{
@@ -18,13 +20,11 @@ use strongroom_proto::secret::{
 };
 use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, RemovalId, UnixMillis};
 
+use crate::commands::copy_out::Bars;
 use crate::failure::Failure;
-use crate::json;
-use crate::output::{Output, Page};
+use crate::output::Output;
 use crate::session::{Globals, Usual};
 use crate::shown::{self, ids, or_empty};
-
-use super::copy_out::Bars;
 
 /// What can be done about state secrets.
 #[derive(Debug, Subcommand)]

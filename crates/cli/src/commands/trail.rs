@@ -1,13 +1,14 @@
 //! `strongroom trail`: who did what and what stands unexplained. Each line names its record, which `ledger prove` proves.
 
 use clap::{Args, Subcommand};
-use strongroom_proto::inspection::{EnterConsequenceRequest, enter_consequence_request::About};
-use strongroom_proto::report::{ListTrailRequest, TrailStep, list_trail_request::Subject};
+use strongroom_i18n::{Lang, json};
+use strongroom_proto::inspection::EnterConsequenceRequest;
+use strongroom_proto::inspection::enter_consequence_request::About;
+use strongroom_proto::report::list_trail_request::Subject;
+use strongroom_proto::report::{ListTrailRequest, TrailStep};
 use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, UnixMillis};
 
 use crate::failure::Failure;
-use crate::json;
-use crate::lang::Lang;
 use crate::output::Format;
 use crate::parse;
 use crate::session::{Globals, Usual};

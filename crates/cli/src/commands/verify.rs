@@ -12,18 +12,19 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::{Value, json};
 use strongroom_client::ingest;
+use strongroom_i18n::Lang;
+use strongroom_i18n::table::Page;
+use strongroom_i18n::units::size;
 use strongroom_ledger::{PolicyFingerprint, VerifiedCheckpoint};
+use strongroom_package::certificate::Disposal;
 use strongroom_package::check::{Folder, Given, Report};
+use strongroom_package::removal::Removal;
 use strongroom_package::stamp::Authority;
-use strongroom_package::{
-    CertificateVerdict, FileDigests, Provable, ReceiptVerdict, RemovalVerdict, Trust, certificate::Disposal,
-    removal::Removal,
-};
+use strongroom_package::{CertificateVerdict, FileDigests, Provable, ReceiptVerdict, RemovalVerdict, Trust};
 use strongroom_types::{ItemDigest, ItemId, PrincipalId, RecordSeq, Sha256Digest, UnixMillis};
 
 use crate::failure::Failure;
-use crate::lang::Lang;
-use crate::output::{Output, Page, size};
+use crate::output::Output;
 use crate::receipts::{self, StationFolder};
 use crate::session::Globals;
 

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use clap::builder::{PossibleValue, StyledStr};
 use clap::{Arg, Command};
+use strongroom_i18n::table::columns;
 
 use super::chinese;
-use crate::output::columns;
 
 const HELP: &str = include_str!("help.txt");
 

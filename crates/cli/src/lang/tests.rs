@@ -5,13 +5,12 @@ use std::ffi::OsString;
 
 use clap::CommandFactory as _;
 use strongroom_custody::base::record::Fact;
-use strongroom_i18n::WORDS;
+use strongroom_i18n::{Lang, WORDS, agency, json};
 use strongroom_profile::{Profile, words};
 use strongroom_proto::admin::{AgencyWords, Word};
 
 use super::sources::Literal;
 use super::*;
-use crate::json;
 
 #[test]
 fn the_first_variable_that_is_set_decides() {
@@ -108,19 +107,20 @@ const SPEAKING: &[&str] = &[
     "node",
     "metastore",
     "ledger",
-    "i18n",
-    "cli",
 ];
+/// Crates that fail with a `Failure`, or show things under heads. All of them speak, and their error types are shown.
+const WITH_FAILURES: &[&str] = &["i18n", "cli"];
 /// Of these also what their error types say.
-const ERRORS_SHOWN: [&str; 6] = ["types", "client", "forms", "package", "net", "cli"];
+const ERRORS_SHOWN: [&str; 5] = ["types", "client", "forms", "package", "net"];
 
 /// Whether people read it as a message or hint; others may be a part of one.
 fn is_message(name: &str, literal: &Literal) -> bool {
     let is_in = |call: &str| literal.within.iter().any(|within| within.starts_with(call));
     let is_talk = ["expect", "tracing", "debug!", "info!", "warn!", "error!", "assert"].into_iter().any(is_in);
     let is_told = is_in("Refusal::")
-        || (ERRORS_SHOWN.contains(&name) && literal.within.iter().any(|within| within == "error"))
-        || (["cli", "i18n"].contains(&name) && ["Failure::", "Self::failed", "hint", "tell"].into_iter().any(is_in));
+        || ((ERRORS_SHOWN.contains(&name) || WITH_FAILURES.contains(&name))
+            && literal.within.iter().any(|within| within == "error"))
+        || (WITH_FAILURES.contains(&name) && ["Failure::", "Self::failed", "hint", "tell"].into_iter().any(is_in));
     let is_statement =
         ["let message =", "let remedy =", "let hint ="].iter().any(|start| literal.before.contains(start));
     // Commands that people are to type are the same in both languages.
@@ -132,7 +132,7 @@ fn is_message(name: &str, literal: &Literal) -> bool {
 #[test]
 fn all_messages_have_their_chinese() {
     let (mut messages, mut all) = (BTreeMap::new(), BTreeSet::new());
-    for &name in SPEAKING {
+    for &name in SPEAKING.iter().chain(WITH_FAILURES) {
         for literal in sources::literals(name) {
             all.insert(literal.text.clone());
             if is_message(name, &literal) {
@@ -169,7 +169,7 @@ fn is_head(literal: &Literal) -> bool {
 
 #[test]
 fn all_heads_have_their_chinese() {
-    let mut heads: Vec<_> = sources::literals("cli").into_iter().filter(is_head).collect();
+    let mut heads: Vec<_> = WITH_FAILURES.iter().flat_map(|name| sources::literals(name)).filter(is_head).collect();
     heads.iter_mut().for_each(|head| head.text = head.text.split('=').next().unwrap_or_default().to_owned());
     assert!(heads.len() > 400, "the sources are read wrongly: {} heads", heads.len());
     let known = |head: &str| WORDS.iter().any(|(english, _)| *english == head);

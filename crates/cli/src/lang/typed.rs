@@ -5,33 +5,11 @@ use std::ffi::OsString;
 
 use clap::Error;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use strongroom_i18n::offices::{OFFICES, office};
 use strongroom_types::{MediaType, Role, UnixMillis};
 
 use super::chinese;
 use super::usage::values;
-
-/// What offices are called besides.
-const OFFICES: [(&str, &str); 19] = [
-    ("记录人员", "recorder"),
-    ("保管人", "custodian"),
-    ("设备管理员", "custodian"),
-    ("记录仪管理员", "custodian"),
-    ("法制科", "legal"),
-    ("局法制科", "legal"),
-    ("案审人员", "legal"),
-    ("法制机构", "legal"),
-    ("授权负责人", "approver"),
-    ("授权的负责人", "approver"),
-    ("主管负责人", "approver"),
-    ("局主要领导", "head"),
-    ("局长", "head"),
-    ("督察", "inspector"),
-    ("执法协调科", "inspector"),
-    ("局办公室", "inspector"),
-    ("单位负责人", "unit-head"),
-    ("部门主要负责人", "unit-head"),
-    ("保密员", "secrecy"),
-];
 
 /// The command line with a code in place of the word that it was refused for; none where that is no word for one thing alone.
 pub(crate) fn in_codes(line: &[OsString], error: &Error) -> Option<Vec<OsString>> {
@@ -55,14 +33,6 @@ pub(crate) fn in_codes(line: &[OsString], error: &Error) -> Option<Vec<OsString>
     let code = code.or_else(|| chinese::code(&known, &said));
     let code = code.or_else(|| office(&said).filter(|_| argument.starts_with("--role")).map(str::to_owned))?;
     put(line, &argument, &said, &code)
-}
-
-/// The role of an office, by its own words or by those that an agency has for it, such as 城管执法人员: of the words that stand in
-/// them, the longest.
-pub(crate) fn office(said: &str) -> Option<&'static str> {
-    let ours = Role::ALL.map(|role| (chinese::word_for(role.name()), role.name()));
-    let named = ours.into_iter().chain(OFFICES).filter(|(words, _)| said.contains(words));
-    named.max_by_key(|(words, _)| words.len()).map(|(_, role)| role)
 }
 
 /// The command line with `code` where `argument` has `said`.

@@ -178,8 +178,8 @@ mod tests {
 
     use super::super::create::{self, Plan};
     use super::*;
-    use crate::lang::Lang;
     use crate::output::Format;
+    use strongroom_i18n::Lang;
 
     #[test]
     fn a_node_is_added_to_the_files_of_a_cluster() {

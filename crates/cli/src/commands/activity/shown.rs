@@ -1,11 +1,10 @@
 //! Activities as the command line shows them.
 
 use serde_json::{Value, json};
-
+use strongroom_i18n::json;
 use strongroom_proto::activity::ActivityReport;
 
 use crate::failure::Failure;
-use crate::json;
 use crate::session::Globals;
 use crate::shown::prompts;
 

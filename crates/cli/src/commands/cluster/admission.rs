@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 use clap::Subcommand;
 use serde_json::json;
 use strongroom_client::Client;
-use strongroom_engine::{Genesis, NodeRequest, node_request::Hosts};
+use strongroom_engine::node_request::Hosts;
+use strongroom_engine::{Genesis, NodeRequest};
+use strongroom_i18n::json;
 use strongroom_net::pki::AuthorityKind;
 use strongroom_proto::cluster::{ListAdmissionsRequest, ProposeNodeRequest, WithdrawNodeRequest};
 use strongroom_types::{NodeId, RecordSeq, spoken};
@@ -18,7 +20,6 @@ use crate::founding::admission::Admitting;
 use crate::founding::compared::Compared;
 use crate::founding::home::read_request;
 use crate::founding::passphrase::Passphrase;
-use crate::json;
 use crate::session::Globals;
 use crate::shown;
 

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use strongroom_custody::organisation::register::RegisterPrincipal;
 use strongroom_custody::registers::signature;
 use strongroom_engine::{NodeRequest, System};
+use strongroom_i18n::Lang;
 use strongroom_net::pki::{self, Authority, CertificateUse};
 use strongroom_profile::Profile;
 use strongroom_topology::Promise;
@@ -23,7 +24,6 @@ use crate::founding::home::{make_folder, read_request, write_over};
 use crate::founding::passphrase::Passphrase;
 use crate::founding::plan;
 use crate::founding::welcome::{self, Welcome};
-use crate::lang::Lang;
 use crate::output::Output;
 use crate::session::Globals;
 

@@ -6,22 +6,25 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use serde_json::json;
-use strongroom_codec::{shares, wrap::KeyEncryptionKey};
+use strongroom_codec::shares;
+use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_engine::key_ring;
+use strongroom_i18n::json;
 use strongroom_net::pki;
 use strongroom_proto::cluster::{ProposeKeysRequest, ShowKeysRequest, WithdrawKeysRequest};
 use strongroom_types::RecordSeq;
 use zeroize::Zeroizing;
 
 use super::create::share_page;
-use crate::commands::{pki::machines, recovery};
+use crate::commands::pki::machines;
+use crate::commands::recovery;
 use crate::failure::Failure;
 use crate::founding::admission::NextKeys;
 use crate::founding::cluster::{SHARES, SHARES_NEEDED};
 use crate::founding::compared::Compared;
 use crate::founding::home::{make_folder, read_request};
 use crate::session::{Globals, Usual};
-use crate::{clock, json, shown};
+use crate::{clock, shown};
 
 /// What can be done with the keys that voters share.
 #[derive(Debug, Subcommand)]

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use serde_json::json;
+use strongroom_i18n::json;
 use strongroom_proto::ledger::{
     ListTimeStampsRequest, ListWitnessesRequest, SetTimeAuthorityRequest, SetWitnessRequest,
 };
@@ -12,7 +13,7 @@ use strongroom_types::{Refusal, UnixMillis};
 
 use crate::failure::Failure;
 use crate::session::{Globals, Usual};
-use crate::{json, shown};
+use crate::shown;
 
 /// What can be done about witnesses.
 #[derive(Debug, Subcommand)]

@@ -5,12 +5,13 @@ use std::path::PathBuf;
 
 use serde_json::{Value, json};
 use strongroom_client::{IngestedItem, SealedAs};
+use strongroom_i18n::Lang;
+use strongroom_i18n::units::short_size;
 
 use super::found::Why;
 use super::{Ingest, Outcome, name};
 use crate::failure::Failure;
-use crate::lang::Lang;
-use crate::output::{Output, short_size};
+use crate::output::Output;
 
 /// Names that are said of many; of the others their number.
 const NAMES_SHOWN: usize = 5;

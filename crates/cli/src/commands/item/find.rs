@@ -2,11 +2,11 @@
 
 use clap::Args;
 use strongroom_client::Client;
+use strongroom_i18n::json;
 use strongroom_proto::search::{CountItemsRequest, ListDueRequest, ListUploadsRequest, SearchItemsRequest};
 use strongroom_types::{CaseId, DeviceId, UnitId, UnixMillis};
 
 use crate::failure::Failure;
-use crate::json;
 use crate::parse;
 use crate::session::Globals;
 use crate::shown::{self, or_empty};

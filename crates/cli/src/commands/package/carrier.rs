@@ -10,11 +10,13 @@ use clap::ValueEnum;
 use indicatif::ProgressBar;
 use jiff::Timestamp;
 use serde_json::json;
+use strongroom_i18n::units::short_size;
 use strongroom_types::CHINA;
-use zip::{CompressionMethod, ZipWriter, write::SimpleFileOptions};
+use zip::write::SimpleFileOptions;
+use zip::{CompressionMethod, ZipWriter};
 
 use crate::failure::Failure;
-use crate::output::{Output, short_size};
+use crate::output::Output;
 
 const IMAGER: &str = "genisoimage";
 const PIECE_BYTES: usize = 1 << 20;

@@ -4,9 +4,13 @@
 use std::io::{BufReader, Read};
 use std::time::Duration;
 
-use flate2::{Compression, read::DeflateDecoder, write::DeflateEncoder};
+use flate2::Compression;
+use flate2::read::DeflateDecoder;
+use flate2::write::DeflateEncoder;
 use serde::{Deserialize, Serialize};
-use strongroom_client::{Client, copy_out::name};
+use strongroom_client::Client;
+use strongroom_client::copy_out::name;
+use strongroom_i18n::units::short_size;
 use strongroom_package::bag::ContentsItem;
 use strongroom_proto::convert::fixed;
 use strongroom_proto::package::{PreviewPackageRequest, PreviewPackageResponse};
@@ -14,7 +18,7 @@ use strongroom_types::{RequestId, limits};
 
 use super::papers::Papers;
 use crate::failure::Failure;
-use crate::output::{Output, short_size};
+use crate::output::Output;
 
 const ORIGINALS: &str = "data/originals/";
 const DERIVED: &str = "data/derived/";

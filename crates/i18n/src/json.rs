@@ -12,9 +12,8 @@ use serde_json::{Map, Value};
 use strongroom_profile::words::Of;
 use strongroom_types::{NodeId, UnixMillis};
 
-use crate::lang::{Lang, agency};
-use crate::output::{short_size, size};
-use crate::parse::length_text;
+use crate::units::{length_text, short_size, size};
+use crate::{Lang, agency};
 
 static DESCRIPTORS: LazyLock<DescriptorPool> =
     LazyLock::new(|| DescriptorPool::decode(strongroom_proto::DESCRIPTORS).expect("the build wrote them"));
@@ -122,7 +121,7 @@ const NAMES: &[(&str, &str)] = &[
 /// What a column of a list, or a line of facts, shows of `thing`: its head, and the text under it. `placed at` shows the field
 /// `placed_at`, `letter=document` another one, and `carrier=form.carrier` one of a part.
 /// `items=items.count` says how many there are, `size=size_bytes.exact` a size to the byte.
-pub(crate) fn shown(lang: Lang, thing: &Value, column: &'static str) -> (&'static str, String) {
+pub fn shown(lang: Lang, thing: &Value, column: &'static str) -> (&'static str, String) {
     let (head, path) = column.split_once('=').unwrap_or_else(|| (column, column.rsplit('.').next().unwrap_or(column)));
     let path = path.replace(' ', "_");
     let field = |path: &str| path.split('.').fold(thing, |part, name| &part[name]);
@@ -279,7 +278,7 @@ impl Teller<'_> {
 }
 
 /// A message as JSON.
-pub(crate) fn of<M: Message + Name>(message: &M) -> Value {
+pub fn of<M: Message + Name>(message: &M) -> Value {
     let descriptor = DESCRIPTORS.get_message_by_name(&M::full_name()).expect("every message is described");
     let message = DynamicMessage::decode(descriptor, message.encode_to_vec().as_slice());
     object(&message.expect("it was encoded just now"))
@@ -372,8 +371,7 @@ fn word_of(value: &EnumValueDescriptor) -> String {
 }
 
 /// The words of all enumerations.
-#[cfg(test)]
-pub(crate) fn words() -> impl Iterator<Item = String> {
+pub fn words() -> impl Iterator<Item = String> {
     let values =
         DESCRIPTORS.all_enums().flat_map(|all| all.values().skip(1).map(|value| word_of(&value)).collect::<Vec<_>>());
     values.into_iter()

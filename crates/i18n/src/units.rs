@@ -1,0 +1,73 @@
+//! Sizes and durations as people read and type them.
+
+/// A size as people read it, with the exact number of bytes.
+pub fn size(bytes: u64) -> String {
+    if bytes < 1024 {
+        return format!("{bytes} B");
+    }
+    format!("{} ({bytes} B)", short_size(bytes))
+}
+
+/// A size as people read it.
+pub fn short_size(bytes: u64) -> String {
+    let (mut amount, mut unit) = (bytes as f64, None);
+    for larger in ["KiB", "MiB", "GiB", "TiB", "PiB", "EiB"] {
+        if amount >= 1024.0 {
+            (amount, unit) = (amount / 1024.0, Some(larger));
+        }
+    }
+    unit.map_or_else(|| format!("{bytes} B"), |unit| format!("{amount:.2} {unit}"))
+}
+
+/// Units of a length of time, the longest first.
+const UNITS_MS: [(char, i64); 4] = [('d', 24 * 3_600_000), ('h', 3_600_000), ('m', 60_000), ('s', 1000)];
+
+/// A length of time in milliseconds, such as `3d4h`, `90m`, `0s` or `-2h`.
+pub fn length(text: &str) -> Result<i64, String> {
+    let told = || "write a length such as 3d, 4h30m or 0s".to_owned();
+    let (sign, mut rest) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
+    let (mut sum_ms, mut units) = (0_i64, UNITS_MS.iter());
+    if rest.is_empty() {
+        return Err(told());
+    }
+    while !rest.is_empty() {
+        let end = rest.find(|letter: char| !letter.is_ascii_digit()).ok_or_else(told)?;
+        let (number, unit) = rest.split_at(end);
+        let letter = unit.chars().next().ok_or_else(told)?;
+        // Each unit once, the longest first.
+        let (_, unit_ms) = units.find(|(name, _)| *name == letter).ok_or_else(told)?;
+        let part_ms = number.parse::<i64>().ok().and_then(|number| number.checked_mul(*unit_ms)).ok_or_else(told)?;
+        sum_ms = sum_ms.checked_add(part_ms).ok_or_else(told)?;
+        rest = &unit[letter.len_utf8()..];
+    }
+    Ok(sign * sum_ms)
+}
+
+/// A length of time as [`length`] reads it, in whole seconds.
+pub fn length_text(ms: i64) -> String {
+    let (mut left_ms, mut text) = (ms.unsigned_abs(), String::new());
+    for (unit, unit_ms) in UNITS_MS {
+        let count = left_ms / unit_ms.unsigned_abs();
+        left_ms %= unit_ms.unsigned_abs();
+        if count > 0 {
+            text.push_str(&format!("{count}{unit}"));
+        }
+    }
+    match (text.is_empty(), ms < 0) {
+        (true, _) => "0s".to_owned(),
+        (false, true) => format!("-{text}"),
+        (false, false) => text,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sizes_name_their_bytes() {
+        assert_eq!(size(0), "0 B");
+        assert_eq!(size(1023), "1023 B");
+        assert_eq!(size(4 << 20), "4.00 MiB (4194304 B)");
+    }
+}
