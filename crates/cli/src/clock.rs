@@ -1,9 +1,8 @@
 //! This machine's clocks and randomness, for the edge: from here on, both are passed along.
 
+use strongroom_client::Failure;
 use strongroom_engine::System;
 use strongroom_types::UnixMillis;
-
-use crate::failure::Failure;
 
 /// The clocks and the random source.
 pub(crate) fn system() -> Result<System, Failure> {

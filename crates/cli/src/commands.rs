@@ -54,12 +54,12 @@ use std::pin::Pin;
 use std::process::ExitCode;
 
 use clap::Subcommand;
+use strongroom_client::Failure;
+
+use crate::session::Globals;
 
 pub(crate) use cluster::RENEW_BEFORE_MS;
 pub(crate) use pki::{file_stem, load_authority, write_new};
-
-use crate::failure::Failure;
-use crate::session::Globals;
 
 /// What can be asked for.
 #[derive(Debug, Subcommand)]

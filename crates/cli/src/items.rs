@@ -4,9 +4,8 @@ use std::io::{self, BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use strongroom_client::Failure;
 use strongroom_types::ItemId;
-
-use crate::failure::Failure;
 
 /// Items of a command line.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]

@@ -5,7 +5,6 @@
 mod clock;
 mod commands;
 mod conditions;
-mod failure;
 mod founding;
 mod items;
 mod lang;

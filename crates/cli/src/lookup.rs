@@ -6,10 +6,9 @@ use std::ffi::OsString;
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Error, Parser};
-use strongroom_client::Client;
+use strongroom_client::{Client, Failure};
 use strongroom_proto::catalog::{Item, ListItemsRequest};
 
-use crate::failure::Failure;
 use crate::lang;
 use crate::session::{Globals, Usual, apart};
 use crate::shown::time;

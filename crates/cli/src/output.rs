@@ -5,10 +5,10 @@ use std::io::{self, IsTerminal as _, Write as _};
 use clap::ValueEnum;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use serde_json::Value;
+use strongroom_client::Failure;
+use strongroom_client::report::{Progress, Reporter};
 use strongroom_i18n::Lang;
 use strongroom_i18n::table::{self, Page};
-
-use crate::failure::Failure;
 
 /// The form of data on stdout.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -107,6 +107,29 @@ impl Output {
         bar.set_message(self.lang.word(name));
         bar
     }
+}
+
+impl Reporter for Output {
+    fn lang(&self) -> Lang {
+        self.lang
+    }
+
+    fn note(&self, text: &str) {
+        self.talk(text);
+    }
+
+    fn bytes(&self, name: &str, total_bytes: u64) -> Progress {
+        progress(self.bar(name, total_bytes))
+    }
+
+    fn count(&self, name: &'static str, total: u64) -> Progress {
+        progress(self.counter(name, total))
+    }
+}
+
+/// A bar clears itself when it is dropped.
+fn progress(bar: ProgressBar) -> Progress {
+    Progress::new(move |position| bar.set_position(position))
 }
 
 /// How a bar over things that are counted looks.

@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use strongroom_client::Failure;
 use strongroom_i18n::units::length;
 use strongroom_types::UnixMillis;
-
-use crate::failure::Failure;
 
 /// Fields of a form, each given once.
 pub(crate) fn once(fields: impl IntoIterator<Item = (String, String)>) -> Result<BTreeMap<String, String>, Failure> {

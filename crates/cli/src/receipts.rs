@@ -5,12 +5,11 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use strongroom_client::{Context, ReceiptFacts, SealedAs, Station};
+use strongroom_client::failure::chain;
+use strongroom_client::{Context, Failure, ReceiptFacts, SealedAs, Station};
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_i18n::Lang;
 use strongroom_package::{Proof, ProofError, Provable, ReceiptError, ReceiptVerdict, Records, Trust, verify_receipt};
-
-use crate::failure::{Failure, chain};
 
 /// Where a station keeps what it remembers.
 #[derive(Clone, Debug, Args)]

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use clap::builder::{EnumValueParser, TypedValueParser};
 use clap::{Args, ValueEnum};
-use strongroom_client::{Client, ClientSettings, Confirm, Context, MetNodes};
+use strongroom_client::{Client, ClientSettings, Confirm, Context, Failure, MetNodes};
 use strongroom_i18n::offices::office;
 use strongroom_i18n::{Lang, agency, signing};
 use strongroom_proto::admin::{AgencyWords, ListWordsRequest};
@@ -16,7 +16,6 @@ use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_types::{ItemId, Reason, Refusal};
 
 use crate::commands::RENEW_BEFORE_MS;
-use crate::failure::Failure;
 use crate::output::{Format, Output};
 use crate::shown::time;
 

@@ -7,7 +7,7 @@ use std::path::Path;
 use bytes::Bytes;
 use prost::{Message, Name};
 use serde_json::{Value, json};
-use strongroom_client::Client;
+use strongroom_client::{Client, Failure};
 use strongroom_i18n::table::Page;
 use strongroom_i18n::{Lang, json};
 use strongroom_proto::catalog::Item;
@@ -15,7 +15,6 @@ use strongroom_proto::request::Request;
 use strongroom_proto::rpc::Paged;
 use strongroom_types::UnixMillis;
 
-use crate::failure::Failure;
 use crate::session::Globals;
 
 /// An instant as RFC 3339 in Beijing time.

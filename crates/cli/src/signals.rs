@@ -1,8 +1,7 @@
 //! Being told to end: by Ctrl-C or by SIGTERM.
 
+use strongroom_client::Failure;
 use tokio::signal::unix::{SignalKind, signal};
-
-use crate::failure::Failure;
 
 /// Returns when this process is told to end.
 pub(crate) async fn told_to_end() {

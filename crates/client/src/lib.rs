@@ -9,6 +9,8 @@
 
 pub mod context;
 pub mod error;
+pub mod failure;
+pub mod report;
 
 mod call;
 mod decision;
@@ -31,6 +33,7 @@ pub use context::{Context, ContextError, ContextFile, IdentityFiles};
 pub use copy_out::{CopiedItem, CopiedOut, CopyOutError, CopyOutProgress, HandedOver};
 pub use decision::{Decision, Signable};
 pub use error::{ClientError, ExitKind};
+pub use failure::Failure;
 pub use ingest::{
     IngestError, IngestOptions, IngestProgress, IngestedItem, Original, ReceiptFacts, ReceiptPlace, SealedAs, Station,
     VerifyReceipt,

@@ -2,7 +2,7 @@
 
 use std::{io, path::PathBuf};
 
-use strongroom_client::ClientError;
+use strongroom_client::{ClientError, Failure, failure::chain};
 use strongroom_types::Refusal;
 
 /// Why a form could not be made.
@@ -38,5 +38,11 @@ pub enum FormError {
 impl From<Refusal> for FormError {
     fn from(refusal: Refusal) -> Self {
         Self::Client(refusal.into())
+    }
+}
+
+impl From<FormError> for Failure {
+    fn from(error: FormError) -> Self {
+        if let FormError::Client(error) = error { error.into() } else { Self::failed(chain(&error)) }
     }
 }

@@ -2,15 +2,16 @@
 
 mod shown;
 
-use clap::{Args, Subcommand, builder::PossibleValuesParser};
+use clap::builder::PossibleValuesParser;
+use clap::{Args, Subcommand};
 use serde_json::Value;
-use strongroom_client::Client;
-use strongroom_custody::field::{activity::row::Moment, exemption::ConsentOffice};
+use strongroom_client::{Client, Failure};
+use strongroom_custody::field::activity::row::Moment;
+use strongroom_custody::field::exemption::ConsentOffice;
 use strongroom_proto::activity::{self, ListActivitiesRequest, ShowActivityRequest};
 use strongroom_types::{ActivityId, ItemId, PrincipalId, UnitId, UnixMillis};
 
-use super::device::at;
-use crate::failure::Failure;
+use crate::commands::device::at;
 use crate::session::{Globals, Usual};
 use crate::shown::{done, or_empty};
 

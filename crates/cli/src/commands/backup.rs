@@ -8,7 +8,9 @@ use std::path::{Path, PathBuf};
 use clap::Subcommand;
 use indicatif::ProgressBar;
 use serde_json::{Value, json};
+use strongroom_client::Failure;
 use strongroom_client::backup::{BackupError, Backups, Stored, size_bytes};
+use strongroom_client::failure::chain;
 use strongroom_codec::backup::BackupKey;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_i18n::json;
@@ -18,7 +20,6 @@ use strongroom_proto::backup::{BackupHead, ForgetFolderRequest, ListFoldersReque
 use strongroom_types::{NodeId, UnixMillis};
 
 use crate::commands::cluster::restore::of_node;
-use crate::failure::{Failure, chain};
 use crate::founding::home::{Home, read_seed};
 use crate::session::{Globals, Usual};
 use crate::signals;
@@ -250,13 +251,4 @@ fn shown(head: &BackupHead) -> Value {
         "key": hex::encode(&head.key_id),
         "size_bytes": size_bytes(head),
     })
-}
-
-impl From<BackupError> for Failure {
-    fn from(error: BackupError) -> Self {
-        match error {
-            BackupError::Client(error) => error.into(),
-            other => Self::failed(chain(&other)),
-        }
-    }
 }

@@ -2,7 +2,7 @@
 
 use clap::{Subcommand, ValueEnum};
 use serde_json::json;
-use strongroom_client::Client;
+use strongroom_client::{Client, Failure};
 use strongroom_i18n::json;
 use strongroom_proto::activity::ShowActivityRequest;
 use strongroom_proto::case::{
@@ -12,7 +12,6 @@ use strongroom_proto::case::{
 };
 use strongroom_types::{ActivityId, CaseId, ItemId, UnitId, UnixMillis, limits};
 
-use crate::failure::Failure;
 use crate::items::Items;
 use crate::session::{Globals, Usual};
 use crate::shown::{self, ids, or_empty};

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use strongroom_client::Client;
+use strongroom_client::{Client, Failure};
 use strongroom_i18n::units::{length, length_text, short_size};
 use strongroom_i18n::{Lang, json};
 use strongroom_proto::cluster::{
@@ -23,7 +23,6 @@ use strongroom_proto::cluster::{
 use strongroom_types::{DiskId, NodeId, RecordSeq, limits};
 
 use crate::commands::machines::{Machine, health, show_risks};
-use crate::failure::Failure;
 use crate::output::Output;
 use crate::session::{Globals, Usual};
 use crate::shown;

@@ -5,13 +5,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Subcommand;
-use strongroom_client::ClientError;
+use strongroom_client::{ClientError, Failure};
 use strongroom_console::{ConsoleError, Settings};
 use strongroom_net::tls::CertificateFiles;
 use strongroom_node::logging::{self, LogFormat};
 use tokio::net::TcpListener;
 
-use crate::failure::Failure;
 use crate::session::Globals;
 use crate::{receipts, signals};
 

@@ -5,10 +5,9 @@ use std::path::PathBuf;
 use clap::Args;
 use indicatif::ProgressBar;
 use serde_json::{Value, json};
-use strongroom_client::{CopiedItem, CopyOutProgress};
+use strongroom_client::{CopiedItem, CopyOutProgress, Failure};
 use strongroom_types::RequestId;
 
-use crate::failure::Failure;
 use crate::output::Output;
 use crate::parse;
 use crate::session::{Globals, Usual};

@@ -4,6 +4,7 @@
 use bytes::Bytes;
 use clap::Subcommand;
 use serde_json::{Value, json};
+use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_i18n::units::{self, length_text};
 use strongroom_proto::correction::mistake::Kind;
@@ -14,7 +15,6 @@ use strongroom_proto::correction::{
 };
 use strongroom_types::{CaseId, CorrectionId, ItemId, UnixMillis};
 
-use crate::failure::Failure;
 use crate::session::{Globals, Usual};
 use crate::{parse, shown};
 

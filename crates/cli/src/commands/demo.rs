@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use strongroom_client::{Client, Context, CopiedOut, IngestOptions, IngestedItem, Original, Station};
+use strongroom_client::{Client, Context, CopiedOut, Failure, IngestOptions, IngestedItem, Original, Station};
 use strongroom_i18n::units::short_size;
 use strongroom_ledger::TreeHead;
 use strongroom_proto::catalog::{ListItemRecordsRequest, Record};
@@ -23,7 +23,6 @@ use tokio::time::{Instant, sleep};
 
 use crate::commands::ledger::Auditor;
 use crate::commands::{dev, item};
-use crate::failure::Failure;
 use crate::local::create::{self, Plan};
 use crate::local::folder::DevFolder;
 use crate::local::footage::{self, Recording};

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use strongroom_client::{Client, ClientError, IngestOptions, IngestProgress, Original, media};
+use strongroom_client::{Client, ClientError, Failure, IngestOptions, IngestProgress, Original, media};
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_proto::convert;
@@ -21,11 +21,10 @@ use strongroom_proto::ingest::Derivation;
 use strongroom_proto::request::ShowRequestRequest;
 use strongroom_types::{DeviceId, ItemId, Reason, RequestId, UnixMillis};
 
-use crate::failure::Failure;
 use crate::output::Output;
-use crate::receipts::StationFolder;
+use crate::receipts::{self, StationFolder};
 use crate::session::{Globals, Usual};
-use crate::{receipts, signals};
+use crate::signals;
 use ffmpeg::{Film, Offset, Work};
 
 /// What can be made of an original.

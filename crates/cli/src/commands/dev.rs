@@ -6,17 +6,17 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use strongroom_client::Client;
+use strongroom_client::{Client, Failure};
 use strongroom_profile::Profile;
 use strongroom_proto::cluster::ShowStatusResponse;
 use strongroom_types::ErasureScheme;
 
-use super::profile;
 use crate::clock;
-use crate::failure::Failure;
+use crate::commands::profile;
 use crate::local::create::{self, Plan};
 use crate::local::folder::{DevFolder, NodeFolder};
-use crate::local::{console, health, node, process, process::Signal, samples};
+use crate::local::process::{self, Signal};
+use crate::local::{console, health, node, samples};
 use crate::output::Output;
 use crate::session::Globals;
 

@@ -3,13 +3,13 @@
 
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
+use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_profile::equipment::DeviceType;
 use strongroom_proto::{admin, device};
 use strongroom_types::{DeviceId, PrincipalId, UnitId, UnixMillis};
 
 use crate::clock;
-use crate::failure::Failure;
 use crate::session::{Globals, Usual};
 use crate::shown::{self, or_empty};
 

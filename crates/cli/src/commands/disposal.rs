@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use bytes::Bytes;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use strongroom_client::Client;
+use strongroom_client::{Client, Failure};
 use strongroom_i18n::json;
 use strongroom_i18n::table::Page;
 use strongroom_proto::catalog::ListItemsRequest;
@@ -16,7 +16,6 @@ use strongroom_proto::disposal::{
 };
 use strongroom_types::{BatchId, DiskId, ItemId, NodeId, PrincipalId, limits};
 
-use crate::failure::Failure;
 use crate::items;
 use crate::session::{Globals, Usual};
 use crate::shown::{self, or_empty, tell_of_more};

@@ -7,7 +7,7 @@ use std::str::FromStr;
 use bytes::Bytes;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use strongroom_client::Client;
+use strongroom_client::{Client, Failure};
 use strongroom_i18n::json;
 use strongroom_i18n::table::Page;
 use strongroom_package::{DrawVerdict, Trust};
@@ -17,7 +17,6 @@ use strongroom_proto::inspection::{
 use strongroom_types::{DrawId, NodeId, UnixMillis};
 
 use crate::conditions::{Conditions, WireConditions};
-use crate::failure::Failure;
 use crate::session::{Globals, Usual};
 use crate::{parse, receipts, shown};
 

@@ -6,12 +6,13 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
+use strongroom_client::Failure;
 use strongroom_forms::{About, Kind, Printer, Source, TEMPLATES, Values};
-use strongroom_proto::{case::BindCaseRequest, convert};
+use strongroom_proto::case::BindCaseRequest;
+use strongroom_proto::convert;
 use strongroom_types::{CaseId, UnitId, UnixMillis};
 
-use super::ingest;
-use crate::failure::Failure;
+use crate::commands::ingest;
 use crate::output::Output;
 use crate::parse;
 use crate::receipts::StationFolder;

@@ -5,11 +5,11 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::{Value, json};
+use strongroom_client::Failure;
 use strongroom_node::offline::fsck::{self, Report};
 use strongroom_types::ItemId;
 
-use super::cluster::restore::of_node;
-use crate::failure::Failure;
+use crate::commands::cluster::restore::of_node;
 use crate::founding::home::Home;
 use crate::session::Globals;
 

@@ -1,7 +1,7 @@
 //! `strongroom hold`: named legal matters that forbid disposal of what they cover.
 
 use clap::{Args, Subcommand};
-use strongroom_client::Client;
+use strongroom_client::{Client, Failure};
 use strongroom_i18n::json;
 use strongroom_proto::hold::{
     Counts, ListHoldsRequest, PlaceHoldRequest, PreviewHoldRequest, Query, ReleaseHoldRequest, Scope, ShowHoldRequest,
@@ -9,7 +9,6 @@ use strongroom_proto::hold::{
 use strongroom_types::{CaseId, HoldId, UnixMillis, limits};
 
 use crate::conditions::{Conditions, WireConditions};
-use crate::failure::Failure;
 use crate::items::Items;
 use crate::session::{Globals, Usual};
 use crate::{parse, shown};

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use strongroom_client::Failure;
 use strongroom_types::PrincipalId;
 
-use crate::failure::Failure;
 use crate::founding::compared::Compared;
 use crate::founding::welcome::{self, Welcome};
 use crate::output::Output;

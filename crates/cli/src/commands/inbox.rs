@@ -1,11 +1,11 @@
 //! `strongroom inbox`: what waits for the caller.
 
 use clap::{Args, Subcommand};
+use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::inbox::{AskHelpRequest, CloseHelpRequest, ListInboxRequest};
 use strongroom_types::PrincipalId;
 
-use crate::failure::Failure;
 use crate::session::{Globals, Usual};
 use crate::shown;
 

@@ -17,13 +17,13 @@ use clap::Args;
 use futures::StreamExt as _;
 use indicatif::ProgressBar;
 use strongroom_client::{
-    Client, IngestError, IngestOptions, IngestProgress, IngestedItem, Original, ReceiptPlace, Station, VerifyReceipt,
+    Client, Failure, IngestError, IngestOptions, IngestProgress, IngestedItem, Original, ReceiptPlace, Station,
+    VerifyReceipt,
 };
 use strongroom_i18n::units::short_size;
 use strongroom_types::{ActivityId, DeviceId, ItemId, MediaType, Reason, UnitId, UnixMillis};
 use tokio::time::{Instant, interval_at};
 
-use crate::failure::Failure;
 use crate::output::Output;
 use crate::parse;
 use crate::receipts::{self, StationFolder};

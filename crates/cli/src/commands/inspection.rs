@@ -2,6 +2,7 @@
 
 use clap::{Args, Subcommand};
 use serde_json::Value;
+use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::inspection::{
     AnswerRectificationRequest, HeadResult, InspectionRef, ListTargetsRequest, RecordResultRequest, Rectification,
@@ -9,7 +10,6 @@ use strongroom_proto::inspection::{
 };
 use strongroom_types::{ItemId, PrincipalId, UnixMillis};
 
-use crate::failure::Failure;
 use crate::items::Items;
 use crate::parse;
 use crate::session::{Globals, Usual};

@@ -5,7 +5,7 @@ mod find;
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use serde_json::json;
-use strongroom_client::Client;
+use strongroom_client::{Client, Failure};
 use strongroom_custody::keeping::{Class, RestrictionKind};
 use strongroom_i18n::json;
 use strongroom_net::channel::Channels;
@@ -19,7 +19,6 @@ use strongroom_proto::catalog::{
 use strongroom_proto::status;
 use strongroom_types::{ActivityId, DeviceId, ItemId, UnitId, UnixMillis};
 
-use crate::failure::Failure;
 use crate::output::Format;
 use crate::parse;
 use crate::session::{Globals, Usual};
@@ -345,7 +344,7 @@ async fn history(globals: &Globals, client: &Client, item: ItemId) -> Result<(),
 pub(super) async fn delete(globals: &Globals, item: ItemId) -> Result<Failure, Failure> {
     let context = globals.context()?;
     let (_, files) = context.identity(globals.identity_in(&context, Usual::Legal))?;
-    let unusable = |error: tls::TlsError| Failure::usage(crate::failure::chain(&error));
+    let unusable = |error: tls::TlsError| Failure::usage(strongroom_client::failure::chain(&error));
     let certificate = CertificateFiles::open(&files.certificate, &files.key).map_err(unusable)?;
     let authority = TrustedAuthority::from_file(&context.authority).map_err(unusable)?;
     let config = tls::client(certificate, &authority, TlsTime::system()).map_err(unusable)?;

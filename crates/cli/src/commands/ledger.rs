@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use serde_json::json;
-use strongroom_client::Client;
+use strongroom_client::{Client, Failure};
 use strongroom_i18n::json;
 use strongroom_ledger::{
     ConsistencyProof, Leaf, Policy, Salt, SignedCheckpoint, TlogProof, TreeHead, VerifiedCheckpoint, commitment,
@@ -19,7 +19,6 @@ use strongroom_proto::ledger::{
 };
 use strongroom_types::{RecordSeq, TreeHash};
 
-use crate::failure::Failure;
 use crate::session::{Globals, Usual};
 use crate::{receipts, shown};
 

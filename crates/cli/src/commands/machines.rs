@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use strongroom_client::Client;
+use strongroom_client::{Client, Failure};
 use strongroom_i18n::table::Page;
 use strongroom_i18n::units::{length_text, short_size};
 use strongroom_i18n::{Lang, json};
@@ -17,7 +17,6 @@ use strongroom_types::{DiskId, NodeId};
 
 use crate::commands::cluster::Pause;
 use crate::commands::plans::{self, Plan};
-use crate::failure::Failure;
 use crate::output::Output;
 use crate::parse::patience;
 use crate::session::Globals;

@@ -1,14 +1,14 @@
 //! `strongroom mandate`: deputies who are appointed to preside, and rights that were lent.
 
 use clap::{Args, Subcommand};
+use strongroom_client::Failure;
 use strongroom_proto::mandate::{
     AppointDeputyRequest, ConfirmAppointmentRequest, DelegateRightRequest, ListMandatesRequest, RevokeMandateRequest,
     Scope,
 };
 use strongroom_types::{PrincipalId, ProfileName, Role, UnitId, UnixMillis};
 
-use super::request::Act;
-use crate::failure::Failure;
+use crate::commands::request::Act;
 use crate::parse;
 use crate::session::{Globals, Usual};
 use crate::shown::{self, done, or_empty};

@@ -9,8 +9,10 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use strongroom_client::Failure;
 use strongroom_custody::organisation::restore::{RestoreOrder, RestorePlan};
-use strongroom_engine::{Genesis, restore::log_seed};
+use strongroom_engine::Genesis;
+use strongroom_engine::restore::log_seed;
 use strongroom_net::pki;
 use strongroom_node::Config;
 use strongroom_node::check::Checked;
@@ -18,19 +20,19 @@ use strongroom_node::config::RawListen;
 use strongroom_node::logging::{self, LogFormat};
 use strongroom_node::offline::{self, Standing};
 use strongroom_shardstore::DiskTrust;
-use strongroom_types::{DistrictName, rows::encode};
+use strongroom_types::DistrictName;
+use strongroom_types::rows::encode;
 
-use super::cluster::restore::{of_node, shown};
-use super::identity::same_cluster;
-use super::on_one_thread;
-use crate::clock;
-use crate::failure::Failure;
+use crate::commands::cluster::restore::{of_node, shown};
+use crate::commands::identity::same_cluster;
+use crate::commands::on_one_thread;
+use crate::founding::compared::Compared;
 use crate::founding::home::{Home, Place, make_folder, put_away, read_request, write_over};
 use crate::founding::letter::Letter;
 use crate::founding::restore::RestoreFile;
-use crate::founding::{compared::Compared, service};
+use crate::founding::service;
 use crate::session::Globals;
-use crate::signals;
+use crate::{clock, signals};
 
 /// A signed order begins a cluster anew within this time.
 const ORDER_MS: i64 = 7 * 24 * 3600 * 1000;

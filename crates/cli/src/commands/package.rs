@@ -10,12 +10,12 @@ mod receipt;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::package as wire;
 use strongroom_proto::package::ListPackagesRequest;
 use strongroom_types::{CaseId, ItemId};
 
-use crate::failure::Failure;
 use crate::session::{Globals, Usual};
 use crate::shown;
 

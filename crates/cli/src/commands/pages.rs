@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use clap::{Args, CommandFactory};
 use clap_complete::Shell;
+use strongroom_client::Failure;
 
-use crate::failure::Failure;
 use crate::{Arguments, lang};
 
 /// Writes manual pages and completions below a folder

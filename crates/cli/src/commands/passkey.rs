@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use clap::Subcommand;
 use serde_json::json;
-use strongroom_client::{Client, invitation_code};
+use strongroom_client::{Client, Failure, invitation_code};
 use strongroom_i18n::json;
 use strongroom_proto::identity as wire;
 use strongroom_proto::identity::{
@@ -12,7 +12,6 @@ use strongroom_proto::identity::{
 };
 use strongroom_types::PrincipalId;
 
-use crate::failure::Failure;
 use crate::session::{Globals, Usual};
 use crate::shown::{done, or_empty};
 

@@ -12,13 +12,14 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use serde_json::json;
+use strongroom_client::Failure;
 use strongroom_net::pki::{self, Authority, AuthorityKind, IssuedBy};
-use strongroom_types::{ClusterId, NodeId, rows::encode};
+use strongroom_types::rows::encode;
+use strongroom_types::{ClusterId, NodeId};
 
-use super::node::HOME;
-use super::{file_stem, load_authority};
 use crate::clock::{self, now};
-use crate::failure::Failure;
+use crate::commands::node::HOME;
+use crate::commands::{file_stem, load_authority};
 use crate::founding::home::{Home, make_folder};
 use crate::founding::letter::Letter;
 use crate::founding::passphrase::Passphrase;

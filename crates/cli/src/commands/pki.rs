@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use strongroom_client::Failure;
 use strongroom_engine::Genesis;
 use strongroom_net::pki::{
     self, Authority, AuthorityKind, CertificateFacts, CertificateUse, Issued, IssuedBy, PrivateKeyPem, Renewal,
@@ -13,7 +14,6 @@ use strongroom_types::{ClusterId, NodeId};
 use zeroize::Zeroizing;
 
 use crate::clock::{self, now};
-use crate::failure::Failure;
 use crate::founding::admission::RenewalKey;
 use crate::founding::compared::Compared;
 use crate::founding::home::read_request;

@@ -6,15 +6,14 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use strongroom_client::Client;
+use strongroom_client::{Client, Failure};
 use strongroom_node::config::ByteSize;
 use strongroom_proto::cluster::{
     ApplyPlanRequest, NodeStatus, PlanMachineRequest, PlannedChange, PlannedClass, PlannedNodes,
 };
 use strongroom_types::{DiskId, DistrictName, NodeId};
 
-use super::machines::show_plan;
-use crate::failure::Failure;
+use crate::commands::machines::show_plan;
 use crate::parse::pair;
 use crate::session::Globals;
 

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use clap::Subcommand;
-use strongroom_client::{Client, Context, IdentityFiles};
+use strongroom_client::{Client, Context, Failure, IdentityFiles};
 use strongroom_i18n::{Lang, json};
 use strongroom_proto::admin::{
     ListPrincipalsRequest, RegisterPrincipalRequest, RevokePrincipalRequest, RotatePrincipalRequest,
@@ -13,7 +13,6 @@ use strongroom_proto::identity::{DisownAssentRequest, ListAssentsRequest, ListPe
 use strongroom_proto::organisation::{LeavePrincipalRequest, ListTasksRequest, StayPrincipalRequest};
 use strongroom_types::{PrincipalId, Role, UnitId, UnixMillis};
 
-use crate::failure::Failure;
 use crate::output::Format;
 use crate::session::{Globals, Usual};
 use crate::shown::{done, list, or_empty};

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use serde_json::{Value, json};
+use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_profile as profile;
 use strongroom_profile::acts::{self, RequestAct};
@@ -16,7 +17,6 @@ use strongroom_proto::profile::{
 };
 use strongroom_types::ProfileName;
 
-use crate::failure::Failure;
 use crate::output::{Format, Output};
 use crate::session::{Globals, Usual};
 use crate::shown;

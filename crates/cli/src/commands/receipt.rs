@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use clap::Subcommand;
+use strongroom_client::Failure;
 use strongroom_proto::ingest::FetchReceiptRequest;
 use strongroom_types::ItemId;
 
-use crate::failure::Failure;
 use crate::session::{Globals, Usual};
 use crate::{receipts, shown};
 

@@ -5,11 +5,12 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
-use strongroom_codec::{recovery, shares, wrap::KeyEncryptionKey};
+use strongroom_client::Failure;
+use strongroom_codec::wrap::KeyEncryptionKey;
+use strongroom_codec::{recovery, shares};
 use strongroom_engine::Genesis;
 use zeroize::Zeroizing;
 
-use crate::failure::Failure;
 use crate::session::Globals;
 
 /// What can be done with recovery shares.

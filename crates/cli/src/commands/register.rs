@@ -4,6 +4,7 @@ mod uses;
 
 use clap::{Args, Subcommand};
 use serde_json::Value;
+use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::activity::{
     AcknowledgeNoticeRequest, Interruption, ListExemptionsRequest, ListInterruptionsRequest, ListNoticesRequest, Notice,
@@ -11,7 +12,6 @@ use strongroom_proto::activity::{
 use strongroom_proto::catalog::Prompt;
 use strongroom_types::UnitId;
 
-use crate::failure::Failure;
 use crate::session::{Globals, Usual};
 use crate::shown::{self, or_empty};
 

@@ -5,12 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use clap::Subcommand;
 use clap::builder::PossibleValuesParser;
 use serde_json::{Value, json};
+use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_profile::figures::Figure;
 use strongroom_proto::report::{Counted, ListFiguresRequest};
 use strongroom_types::{UnitId, UnixMillis};
 
-use crate::failure::Failure;
 use crate::parse;
 use crate::session::{Globals, Usual};
 use crate::shown::or_empty;

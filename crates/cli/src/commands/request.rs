@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use clap::{Subcommand, ValueEnum, builder::PossibleValuesParser};
-use strongroom_client::Client;
+use clap::builder::PossibleValuesParser;
+use clap::{Subcommand, ValueEnum};
+use strongroom_client::{Client, Failure};
 use strongroom_custody::request::Standing;
 use strongroom_proto::catalog::ShowItemRequest;
 use strongroom_proto::request::{
@@ -14,8 +15,7 @@ use strongroom_proto::request::{
 };
 use strongroom_types::{ItemId, PrincipalId, RequestId, UnitId, UnixMillis};
 
-use super::ingest;
-use crate::failure::Failure;
+use crate::commands::ingest;
 use crate::parse;
 use crate::receipts::StationFolder;
 use crate::session::{Globals, Usual};

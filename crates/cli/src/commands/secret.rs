@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use strongroom_client::{Client, CopyOutProgress};
+use strongroom_client::{Client, CopyOutProgress, Failure};
 use strongroom_custody::disposal::removal::statement::{Statement, is_signed};
 use strongroom_i18n::json;
 use strongroom_i18n::table::Page;
@@ -21,7 +21,6 @@ use strongroom_proto::secret::{
 use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, RemovalId, UnixMillis};
 
 use crate::commands::copy_out::Bars;
-use crate::failure::Failure;
 use crate::output::Output;
 use crate::session::{Globals, Usual};
 use crate::shown::{self, ids, or_empty};

@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::{Value, json};
+use strongroom_client::Failure;
 use strongroom_net::web;
 use strongroom_package::stamp::{self, Authority, Stamp};
 use strongroom_package::{FileDigests, bag, check};
 
 use crate::clock;
-use crate::failure::Failure;
 use crate::session::Globals;
 
 /// What to stamp, and where.

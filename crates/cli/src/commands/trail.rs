@@ -1,6 +1,7 @@
 //! `strongroom trail`: who did what and what stands unexplained. Each line names its record, which `ledger prove` proves.
 
 use clap::{Args, Subcommand};
+use strongroom_client::Failure;
 use strongroom_i18n::{Lang, json};
 use strongroom_proto::inspection::EnterConsequenceRequest;
 use strongroom_proto::inspection::enter_consequence_request::About;
@@ -8,7 +9,6 @@ use strongroom_proto::report::list_trail_request::Subject;
 use strongroom_proto::report::{ListTrailRequest, TrailStep};
 use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, UnixMillis};
 
-use crate::failure::Failure;
 use crate::output::Format;
 use crate::parse;
 use crate::session::{Globals, Usual};

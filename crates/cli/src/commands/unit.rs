@@ -2,7 +2,7 @@
 
 use clap::{Args, Subcommand};
 use serde_json::Value;
-use strongroom_client::Client;
+use strongroom_client::{Client, Failure};
 use strongroom_i18n::json;
 use strongroom_proto::organisation::moved::What;
 use strongroom_proto::organisation::unit_change::Change;
@@ -10,7 +10,6 @@ use strongroom_proto::organisation::{self, Abolish, Merge, Moved, Rename, Split,
 use strongroom_proto::{admin, device};
 use strongroom_types::{CaseId, DeviceId, PrincipalId, ProfileName, UnitId, UnixMillis};
 
-use crate::failure::Failure;
 use crate::parse;
 use crate::session::{Globals, Usual};
 use crate::shown::{done, or_empty, some};

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::{Value, json};
-use strongroom_client::ingest;
+use strongroom_client::{Failure, ingest};
 use strongroom_i18n::Lang;
 use strongroom_i18n::table::Page;
 use strongroom_i18n::units::size;
@@ -23,7 +23,6 @@ use strongroom_package::stamp::Authority;
 use strongroom_package::{CertificateVerdict, FileDigests, Provable, ReceiptVerdict, RemovalVerdict, Trust};
 use strongroom_types::{ItemDigest, ItemId, PrincipalId, RecordSeq, Sha256Digest, UnixMillis};
 
-use crate::failure::Failure;
 use crate::output::Output;
 use crate::receipts::{self, StationFolder};
 use crate::session::Globals;

@@ -16,18 +16,15 @@ use bytes::Bytes;
 use clap::Args;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::json;
-use strongroom_client::{Client, ClientError, media};
+use strongroom_client::{Client, ClientError, Failure, media};
 use strongroom_proto::access::BeginViewRequest;
 use strongroom_types::{IdempotencyKey, ItemId, RequestId, SessionId};
 use tokio::net::TcpListener;
 
-use crate::clock;
-use crate::failure::Failure;
 use crate::output::Output;
-use crate::parse;
 use crate::session::{Globals, Usual};
 use crate::shown::or_empty;
-use crate::signals;
+use crate::{clock, parse, signals};
 
 /// What to view.
 ///

@@ -1,11 +1,11 @@
 //! `strongroom view-list`: items that are handed to a reviewer to look at.
 
 use clap::Subcommand;
+use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::request::{self, CloseViewListRequest, GiveViewListRequest, ListViewListsRequest};
 use strongroom_types::{ItemId, PrincipalId, UnixMillis};
 
-use crate::failure::Failure;
 use crate::parse;
 use crate::session::{Globals, Usual};
 use crate::shown::{self, done, ids, or_empty};

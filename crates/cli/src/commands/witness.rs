@@ -9,11 +9,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use clap::Subcommand;
 use serde_json::json;
+use strongroom_client::Failure;
 use strongroom_ledger::KeyName;
 use strongroom_net::web::{self, Asked, Reply};
 use tokio::net::TcpListener;
 
-use crate::failure::Failure;
 use crate::output::Output;
 use crate::session::Globals;
 use crate::{clock, signals};

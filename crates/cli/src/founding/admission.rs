@@ -4,19 +4,18 @@
 use std::path::Path;
 
 use minicbor::bytes::ByteVec;
+use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::organisation::rotation::NewKeys;
 use strongroom_engine::{Genesis, NodeRequest, key_ring};
-use strongroom_net::{
-    pki::{self, Authority, CertificateUse, SERVER_DAYS, Validity},
-    sealed::{self, ReceiverKey},
-};
+use strongroom_net::pki::{self, Authority, CertificateUse, SERVER_DAYS, Validity};
+use strongroom_net::sealed::{self, ReceiverKey};
 use strongroom_topology::Registration;
-use strongroom_types::{NodeId, UnixMillis, rows::encode};
+use strongroom_types::rows::encode;
+use strongroom_types::{NodeId, UnixMillis};
 use zeroize::{ZeroizeOnDrop, Zeroizing};
 
 use super::letter::Letter;
-use crate::failure::Failure;
 
 /// What a node joins with.
 #[derive(minicbor::Encode, minicbor::Decode)]

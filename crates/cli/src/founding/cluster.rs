@@ -1,21 +1,21 @@
 //! What a cluster begins with: its authorities, the keys that voters share, and the genesis file.
 
-use strongroom_codec::{shares, wrap::KeyEncryptionKey};
+use strongroom_client::Failure;
+use strongroom_codec::shares;
+use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::base::cluster::ClusterRow;
-use strongroom_custody::organisation::{
-    genesis::CreateCluster,
-    register::{AddDevice, AddUnit, RegisterPrincipal},
-};
+use strongroom_custody::organisation::genesis::CreateCluster;
+use strongroom_custody::organisation::register::{AddDevice, AddUnit, RegisterPrincipal};
 use strongroom_engine::{Genesis, NodeRequest, System, genesis};
 use strongroom_ledger::{KeyName, LogKey, OutsideRule, Policy, VerifierKey};
 use strongroom_net::pki::{self, Authority, AuthorityKind, Renewal};
 use strongroom_profile::Profile;
 use strongroom_topology::{ClassRow, Promise};
-use strongroom_types::{ClusterId, ErasureScheme, NodeId, UnixMillis, rows::encode};
+use strongroom_types::rows::encode;
+use strongroom_types::{ClusterId, ErasureScheme, NodeId, UnixMillis};
 use zeroize::Zeroizing;
 
 use super::admission::{Admission, Admitting, VoterKeys};
-use crate::failure::Failure;
 
 /// So many recovery shares give the key-encryption key.
 pub(crate) const SHARES_NEEDED: u8 = 2;

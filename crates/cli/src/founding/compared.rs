@@ -3,8 +3,8 @@
 use std::io::{self, IsTerminal as _};
 
 use clap::Args;
+use strongroom_client::Failure;
 
-use crate::failure::Failure;
 use crate::session::Globals;
 
 /// The fingerprint that a script compares in place of a person.

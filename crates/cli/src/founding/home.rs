@@ -16,6 +16,7 @@ use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 
 use sha2::{Digest, Sha256};
+use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_engine::{Genesis, NodeRequest, System};
 use strongroom_ledger::CosignerKey;
@@ -25,12 +26,12 @@ use strongroom_node::config::{RawDisk, RawKeys, RawListen, RawTls};
 use strongroom_node::offline::backup::move_durably;
 use strongroom_node::{Config, RawConfig, key_files};
 use strongroom_shardstore::{Disk, DiskMarker, MarkerError};
-use strongroom_types::{DiskId, DistrictName, NodeId, rows::encode};
+use strongroom_types::rows::encode;
+use strongroom_types::{DiskId, DistrictName, NodeId};
 use zeroize::Zeroizing;
 
 use super::admission::{Admission, NextKeys, RenewalKey, VoterKeys};
 use super::letter::Letter;
-use crate::failure::Failure;
 
 const REQUEST: &str = "node.request";
 const REGISTRATION: &str = "registration.cbor";

@@ -5,9 +5,8 @@ use std::fmt::Write as _;
 use std::path::Path;
 
 use sha2::{Digest, Sha256};
+use strongroom_client::Failure;
 use strongroom_net::pki;
-
-use crate::failure::Failure;
 
 /// What a letter is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -6,9 +6,9 @@ use std::sync::OnceLock;
 
 use clap::Args;
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
+use strongroom_client::Failure;
 use zeroize::Zeroizing;
 
-use crate::failure::Failure;
 use crate::output::Output;
 
 /// A shorter one can be guessed by whoever copies the file.

@@ -4,16 +4,17 @@
 use std::path::Path;
 
 use minicbor::bytes::ByteVec;
+use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::Record;
 use strongroom_custody::base::context::Signature;
 use strongroom_custody::organisation::restore::RestoreOrder;
 use strongroom_net::sealed::{self, ReceiverKey};
-use strongroom_types::{ClusterId, NodeId, PrincipalId, rows::encode};
+use strongroom_types::rows::encode;
+use strongroom_types::{ClusterId, NodeId, PrincipalId};
 use zeroize::Zeroizing;
 
 use super::letter::Letter;
-use crate::failure::Failure;
 
 /// An order with what its machines need.
 #[derive(Clone, Debug, minicbor::Encode, minicbor::Decode)]

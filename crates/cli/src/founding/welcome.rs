@@ -4,16 +4,17 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use strongroom_client::{Context, ContextFile, IdentityFiles};
-use strongroom_engine::{Genesis, genesis::Trusted};
+use strongroom_client::{Context, ContextFile, Failure, IdentityFiles};
+use strongroom_engine::Genesis;
+use strongroom_engine::genesis::Trusted;
 use strongroom_ledger::Policy;
 use strongroom_net::pki::{self, OwnKey};
-use strongroom_types::{ClusterId, KeyHash, rows::encode, spoken};
+use strongroom_types::rows::encode;
+use strongroom_types::{ClusterId, KeyHash, spoken};
 use zeroize::Zeroizing;
 
 use super::home::{make_folder, write_over};
 use super::letter::Letter;
-use crate::failure::Failure;
 
 /// Begins what fingerprints of people's keys are made of.
 const DOMAIN: &str = "strongroom identity v1";

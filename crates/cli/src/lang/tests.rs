@@ -100,7 +100,6 @@ const SPEAKING: &[&str] = &[
     "custody",
     "topology",
     "engine",
-    "client",
     "forms",
     "package",
     "net",
@@ -109,9 +108,9 @@ const SPEAKING: &[&str] = &[
     "ledger",
 ];
 /// Crates that fail with a `Failure`, or show things under heads. All of them speak, and their error types are shown.
-const WITH_FAILURES: &[&str] = &["i18n", "cli"];
+const WITH_FAILURES: &[&str] = &["i18n", "client", "cli"];
 /// Of these also what their error types say.
-const ERRORS_SHOWN: [&str; 5] = ["types", "client", "forms", "package", "net"];
+const ERRORS_SHOWN: [&str; 4] = ["types", "forms", "package", "net"];
 
 /// Whether people read it as a message or hint; others may be a part of one.
 fn is_message(name: &str, literal: &Literal) -> bool {

@@ -9,7 +9,7 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use strongroom_client::{Client, IdentityFiles};
+use strongroom_client::{Client, Failure, IdentityFiles};
 use strongroom_net::pki::AuthorityKind;
 use strongroom_proto::admin::{ListPrincipalsRequest, RegisterPrincipalRequest};
 use strongroom_proto::identity::{Console, SetConsolesRequest, ShowConsolesRequest};
@@ -23,7 +23,6 @@ use super::process::{self, Process};
 use super::{node, ports};
 use crate::clock;
 use crate::commands::{load_authority, write_new};
-use crate::failure::Failure;
 use crate::founding::home::{make_folder, write_over};
 use crate::founding::passphrase::Passphrase;
 use crate::output::Output;

@@ -6,11 +6,12 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use strongroom_client::{ContextFile, IdentityFiles};
+use strongroom_client::{ContextFile, Failure, IdentityFiles};
 use strongroom_custody::organisation::register::{AddDevice, RegisterPrincipal};
 use strongroom_engine::System;
 use strongroom_net::pki;
-use strongroom_profile::{Profile, equipment::DeviceType};
+use strongroom_profile::Profile;
+use strongroom_profile::equipment::DeviceType;
 use strongroom_topology::Promise;
 use strongroom_types::{DistrictName, ErasureScheme, Role, UnitId};
 
@@ -18,7 +19,6 @@ use super::folder::{DevFile, DevFolder};
 use super::node::{self, Machine, PORTS};
 use super::ports;
 use crate::commands::{file_stem, write_new};
-use crate::failure::Failure;
 use crate::founding::cluster::{Founder, Terms};
 use crate::founding::home::{make_folder, write_over};
 use crate::founding::plan;

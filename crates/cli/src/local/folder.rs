@@ -9,9 +9,7 @@
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use strongroom_client::Context;
-
-use crate::failure::Failure;
+use strongroom_client::{Context, Failure};
 
 const DEV_FILE: &str = "dev.toml";
 

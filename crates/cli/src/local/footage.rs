@@ -4,10 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use strongroom_client::Failure;
 use strongroom_engine::System;
 use strongroom_types::UnixMillis;
-
-use crate::failure::Failure;
 
 /// Seconds of each recording.
 pub(crate) const SECONDS: u32 = 6;

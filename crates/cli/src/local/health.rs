@@ -2,14 +2,13 @@
 
 use std::time::Duration;
 
-use strongroom_client::{Client, ClientSettings, Context};
+use strongroom_client::{Client, ClientSettings, Context, Failure};
 use strongroom_proto::cluster::ShowStatusResponse;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::folder::DevFolder;
 use super::process;
-use crate::failure::Failure;
 
 const LOOK_PERIOD: Duration = Duration::from_millis(100);
 /// One look may take this long.
@@ -27,7 +26,7 @@ pub(crate) async fn wait(cluster: &DevFolder, names: &[String], patience: Durati
                     None => break,
                     Some(why) => why,
                 },
-                Err(error) => crate::failure::chain(&error),
+                Err(error) => strongroom_client::failure::chain(&error),
             };
             ensure_running(cluster, names)?;
             if Instant::now() > deadline {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use strongroom_client::{Client, ClientSettings, Context, ContextFile};
+use strongroom_client::{Client, ClientSettings, Context, ContextFile, Failure};
 use strongroom_engine::{Genesis, NodeRequest, System};
 use strongroom_net::pki::AuthorityKind;
 use strongroom_node::config::RawListen;
@@ -15,7 +15,6 @@ use strongroom_types::{DistrictName, NodeId, RecordSeq};
 use super::folder::{DevFolder, DevNode};
 use super::ports;
 use crate::commands::load_authority;
-use crate::failure::Failure;
 use crate::founding::admission::{Admitting, VoterKeys};
 use crate::founding::home::{Home, Place, write_over};
 use crate::founding::passphrase::Passphrase;

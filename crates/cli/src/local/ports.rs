@@ -7,9 +7,8 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::Path;
 
+use strongroom_client::Failure;
 use strongroom_engine::System;
-
-use crate::failure::Failure;
 
 const LOWEST: u16 = 10_240;
 const RANGE_FILE: &str = "/proc/sys/net/ipv4/ip_local_port_range";

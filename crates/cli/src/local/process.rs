@@ -6,13 +6,13 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
+use strongroom_client::Failure;
 use tokio::time::{Instant, sleep};
-
-pub(crate) use super::sys::Signal;
 
 use super::folder::NodeFolder;
 use super::sys;
-use crate::failure::Failure;
+
+pub(crate) use super::sys::Signal;
 
 const LOOK_PERIOD: Duration = Duration::from_millis(20);
 /// No process takes longer to load its program.

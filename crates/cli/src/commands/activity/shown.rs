@@ -1,10 +1,10 @@
 //! Activities as the command line shows them.
 
 use serde_json::{Value, json};
+use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::activity::ActivityReport;
 
-use crate::failure::Failure;
 use crate::session::Globals;
 use crate::shown::prompts;
 

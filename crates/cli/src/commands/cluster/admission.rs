@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use serde_json::json;
-use strongroom_client::Client;
+use strongroom_client::{Client, Failure};
 use strongroom_engine::node_request::Hosts;
 use strongroom_engine::{Genesis, NodeRequest};
 use strongroom_i18n::json;
@@ -15,7 +15,6 @@ use strongroom_types::{NodeId, RecordSeq, spoken};
 
 use crate::clock::now;
 use crate::commands::load_authority;
-use crate::failure::Failure;
 use crate::founding::admission::Admitting;
 use crate::founding::compared::Compared;
 use crate::founding::home::read_request;

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::{Value, json};
+use strongroom_client::Failure;
 use strongroom_custody::organisation::register::RegisterPrincipal;
 use strongroom_custody::registers::signature;
 use strongroom_engine::{NodeRequest, System};
@@ -18,7 +19,6 @@ use strongroom_types::{ErasureScheme, NodeId, PrincipalId, Role};
 
 use crate::clock;
 use crate::commands::{file_stem, profile};
-use crate::failure::Failure;
 use crate::founding::cluster::{Founded, Founder, SHARES, SHARES_NEEDED, Terms};
 use crate::founding::home::{make_folder, read_request, write_over};
 use crate::founding::passphrase::Passphrase;

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use serde_json::json;
+use strongroom_client::Failure;
 use strongroom_codec::shares;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_engine::key_ring;
@@ -18,7 +19,6 @@ use zeroize::Zeroizing;
 use super::create::share_page;
 use crate::commands::pki::machines;
 use crate::commands::recovery;
-use crate::failure::Failure;
 use crate::founding::admission::NextKeys;
 use crate::founding::cluster::{SHARES, SHARES_NEEDED};
 use crate::founding::compared::Compared;

@@ -5,13 +5,13 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use serde_json::json;
+use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::ledger::{
     ListTimeStampsRequest, ListWitnessesRequest, SetTimeAuthorityRequest, SetWitnessRequest,
 };
 use strongroom_types::{Refusal, UnixMillis};
 
-use crate::failure::Failure;
 use crate::session::{Globals, Usual};
 use crate::shown;
 

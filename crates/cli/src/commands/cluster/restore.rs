@@ -5,24 +5,20 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::base::context::Signature;
 use strongroom_i18n::signing;
-use strongroom_net::{
-    pki::OwnKey,
-    sealed::{self, ReceiverKey},
-    tls::CertificateFiles,
-};
-use strongroom_node::{
-    Config,
-    offline::{self, Planning, Survey, Wanted},
-};
+use strongroom_net::pki::OwnKey;
+use strongroom_net::sealed::{self, ReceiverKey};
+use strongroom_net::tls::CertificateFiles;
+use strongroom_node::Config;
+use strongroom_node::offline::{self, Planning, Survey, Wanted};
 use strongroom_types::NodeId;
 use zeroize::Zeroizing;
 
 use crate::clock;
 use crate::commands::node::HOME;
-use crate::failure::Failure;
 use crate::founding::home::{Home, read_seed};
 use crate::founding::letter::Letter;
 use crate::founding::restore::RestoreFile;

@@ -2,11 +2,11 @@
 
 use clap::Subcommand;
 use serde_json::json;
+use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::backup::{AdoptStraysRequest, DisposeStraysRequest, ListStraysRequest, ListStraysResponse};
 use strongroom_types::NodeId;
 
-use crate::failure::Failure;
 use crate::output::Output;
 use crate::session::{Globals, Usual};
 

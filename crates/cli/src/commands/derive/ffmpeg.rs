@@ -6,6 +6,7 @@ use std::process::Stdio;
 use std::str::FromStr;
 use std::time::Duration;
 
+use strongroom_client::Failure;
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::Item;
 use strongroom_types::UnixMillis;
@@ -13,7 +14,6 @@ use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Command;
 
 use super::{Made, digest_of};
-use crate::failure::Failure;
 use crate::output::Output;
 
 /// Formats of recorders alone: a playlist that is named like a film would read other files, or the network.

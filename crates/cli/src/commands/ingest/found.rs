@@ -8,7 +8,7 @@ use std::fs::{self, File};
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 
-use crate::failure::Failure;
+use strongroom_client::Failure;
 
 /// Files to ingest, in order.
 #[derive(Debug, Default)]

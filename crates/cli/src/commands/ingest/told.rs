@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
-use strongroom_client::{IngestedItem, SealedAs};
+use strongroom_client::{Failure, IngestedItem, SealedAs};
 use strongroom_i18n::Lang;
 use strongroom_i18n::units::short_size;
 
 use super::found::Why;
 use super::{Ingest, Outcome, name};
-use crate::failure::Failure;
 use crate::output::Output;
 
 /// Names that are said of many; of the others their number.

@@ -1,12 +1,11 @@
 //! `strongroom item find`, `count`, `due` and `uploads`: what the indexes of the catalogue answer.
 
 use clap::Args;
-use strongroom_client::Client;
+use strongroom_client::{Client, Failure};
 use strongroom_i18n::json;
 use strongroom_proto::search::{CountItemsRequest, ListDueRequest, ListUploadsRequest, SearchItemsRequest};
 use strongroom_types::{CaseId, DeviceId, UnitId, UnixMillis};
 
-use crate::failure::Failure;
 use crate::parse;
 use crate::session::Globals;
 use crate::shown::{self, or_empty};

@@ -1,11 +1,11 @@
 //! `strongroom ledger digest`: the hourly digests. Each is shown only after its record was found to open its leaf.
 
 use clap::Subcommand;
+use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::ledger::{ListDigestsRequest, ListRecordsRequest, RetentionDigest};
 
 use super::{Auditor, check_record};
-use crate::failure::Failure;
 use crate::session::Globals;
 use crate::shown;
 

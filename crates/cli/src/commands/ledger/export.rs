@@ -14,10 +14,10 @@ use std::path::Path;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use strongroom_client::Failure;
 use strongroom_proto::ledger::{ListRecordsRequest, ListRetainedRequest};
 
 use super::{Auditor, check_record};
-use crate::failure::Failure;
 use crate::session::Globals;
 
 /// Records and rows that are asked for at once.

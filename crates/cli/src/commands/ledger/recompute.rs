@@ -10,20 +10,17 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
-use strongroom_custody::{
-    Record,
-    audit::{
-        replay::{Compared, Replay, RowDifference},
-        retained,
-    },
-};
+use strongroom_client::Failure;
+use strongroom_custody::Record;
+use strongroom_custody::audit::replay::{Compared, Replay, RowDifference};
+use strongroom_custody::audit::retained;
 use strongroom_ledger::{Frontier, Policy, SignedCheckpoint, TreeHead};
 use strongroom_proto::ledger::LedgerRecord;
-use strongroom_types::{RecordSeq, rows::TableId};
+use strongroom_types::RecordSeq;
+use strongroom_types::rows::TableId;
 
 use super::check_record;
 use super::export::{HeadLine, RecordLine, RowsLine};
-use crate::failure::Failure;
 use crate::receipts;
 use crate::session::Globals;
 use crate::shown::or_empty;

@@ -5,7 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use sha2::{Digest, Sha256};
-use strongroom_client::{Client, copy_out::outgoing::Outgoing};
+use strongroom_client::copy_out::outgoing::Outgoing;
+use strongroom_client::{Client, Failure};
 use strongroom_custody::{Fact, Record};
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_ledger::{Policy, PolicyFingerprint};
@@ -19,7 +20,6 @@ use strongroom_types::{CHINA, RecordSeq, RequestId, SessionId, Sha256Digest, Uni
 
 use super::carrier;
 use super::plan::{Part, Plan};
-use crate::failure::Failure;
 use crate::output::Output;
 
 /// What all bags of a package are made from.

@@ -10,12 +10,12 @@ use clap::ValueEnum;
 use indicatif::ProgressBar;
 use jiff::Timestamp;
 use serde_json::json;
+use strongroom_client::Failure;
 use strongroom_i18n::units::short_size;
 use strongroom_types::CHINA;
 use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, ZipWriter};
 
-use crate::failure::Failure;
 use crate::output::Output;
 
 const IMAGER: &str = "genisoimage";

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::json;
+use strongroom_client::Failure;
 use strongroom_client::copy_out::outgoing::Outgoing;
 use strongroom_i18n::units::short_size;
 use strongroom_proto::package::OpenPackageRequest;
@@ -20,7 +21,6 @@ use super::carrier::{self, Archive};
 use super::papers::Papers;
 use super::plan::{self, Part, Plan};
 use crate::commands::stamp;
-use crate::failure::Failure;
 use crate::session::{Globals, Usual};
 use crate::{parse, receipts};
 

@@ -4,13 +4,12 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
-use strongroom_client::Client;
+use strongroom_client::{Client, Failure};
 use strongroom_forms::{Dossier, Form, Kind, Printer};
 use strongroom_types::RequestId;
 
 use super::bag::{Assembly, Made};
 use super::plan::Part;
-use crate::failure::Failure;
 
 type Said = BTreeMap<String, String>;
 /// Names and bytes.

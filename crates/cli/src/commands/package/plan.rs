@@ -8,8 +8,8 @@ use flate2::Compression;
 use flate2::read::DeflateDecoder;
 use flate2::write::DeflateEncoder;
 use serde::{Deserialize, Serialize};
-use strongroom_client::Client;
 use strongroom_client::copy_out::name;
+use strongroom_client::{Client, Failure};
 use strongroom_i18n::units::short_size;
 use strongroom_package::bag::ContentsItem;
 use strongroom_proto::convert::fixed;
@@ -17,7 +17,6 @@ use strongroom_proto::package::{PreviewPackageRequest, PreviewPackageResponse};
 use strongroom_types::{RequestId, limits};
 
 use super::papers::Papers;
-use crate::failure::Failure;
 use crate::output::Output;
 
 const ORIGINALS: &str = "data/originals/";

@@ -8,7 +8,8 @@ use clap::Args;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use sha2::{Digest, Sha256};
-use strongroom_client::{Client, copy_out::outgoing::Outgoing};
+use strongroom_client::copy_out::outgoing::Outgoing;
+use strongroom_client::{Client, Failure};
 use strongroom_custody::request::package::statement;
 use strongroom_net::pki::{self, StatementKey};
 use strongroom_package::bag;
@@ -17,7 +18,6 @@ use strongroom_proto::package::{ListPackagesRequest, ReceivePackageRequest};
 use strongroom_types::{ItemId, Refusal, Sha256Digest};
 
 use crate::commands::{ingest, request, verify};
-use crate::failure::Failure;
 use crate::receipts::StationFolder;
 use crate::session::{Globals, Usual};
 use crate::shown;

@@ -2,12 +2,12 @@
 
 use clap::Args;
 use serde_json::Value;
+use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::report::{ListUsesRequest, Use};
 use strongroom_types::{UnitId, UnixMillis};
 
 use crate::commands::request::Act;
-use crate::failure::Failure;
 use crate::parse;
 use crate::session::{Globals, Usual};
 use crate::shown::{or_empty, tell_of_more};

@@ -3,11 +3,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use strongroom_client::Failure;
 use strongroom_ledger::{ConsistencyProof, Policy, TlogProof, VerifiedCheckpoint};
 use strongroom_package::fork::{self, ForkError};
 use strongroom_types::RecordSeq;
-
-use crate::failure::Failure;
 
 /// A checkpoint from elsewhere, and the proofs that lead to it or from it.
 pub(super) struct Elsewhere {

@@ -4,13 +4,14 @@ use std::fs::File;
 use std::path::Path;
 
 use serde_json::{Value, json};
+use strongroom_client::Failure;
+use strongroom_client::failure::chain;
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_i18n::table::Page;
 use strongroom_package::check::{self, Fault, Faults, Folder, Given, Report};
 use strongroom_package::{FileDigests, bag};
 use strongroom_types::Sha256Digest;
 
-use crate::failure::{Failure, chain};
 use crate::output::Output;
 use crate::receipts;
 use crate::session::Globals;

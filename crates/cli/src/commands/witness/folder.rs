@@ -12,14 +12,15 @@
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
+use strongroom_client::Failure;
 use strongroom_ledger::witness::{self, Objection, SIZE_TYPE};
 use strongroom_ledger::{CosignerKey, KeyName, Policy, SignedCheckpoint, TreeHead, VerifierKey};
-use strongroom_net::{pki, web::Reply};
+use strongroom_net::pki;
+use strongroom_net::web::Reply;
 use strongroom_types::UnixMillis;
 use zeroize::Zeroizing;
 
 use crate::clock;
-use crate::failure::Failure;
 use crate::output::Output;
 
 const KEY: &str = "key";

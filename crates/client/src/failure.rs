@@ -1,19 +1,20 @@
-//! How a command fails: one clear message, then why, then what can mend it, and the exit code that says which kind.
+//! How an operation fails: one clear message, then why, then what can mend it, and the exit code that says which kind.
 
 use std::error::Error;
 use std::fmt::Write as _;
 use std::io;
 use std::path::Path;
 
-use strongroom_client::{ClientError, ContextError, CopyOutError, ExitKind, IngestError};
-use strongroom_forms::FormError;
 use strongroom_i18n::Lang;
 use strongroom_net::pki::PkiError;
 use strongroom_types::{ErrorKind, Reason, Refusal, rule};
 
-/// Why a command did not do what it was asked.
+use crate::backup::BackupError;
+use crate::{ClientError, ContextError, CopyOutError, ExitKind, IngestError};
+
+/// Why an operation did not do what it was asked.
 #[derive(Clone, Debug)]
-pub(crate) struct Failure {
+pub struct Failure {
     kind: Kind,
     message: String,
     /// Stable reason, where the cluster refused.
@@ -35,12 +36,12 @@ enum Kind {
 
 impl Failure {
     /// It could not be done: exit 1.
-    pub(crate) fn failed(message: impl Into<String>) -> Self {
+    pub fn failed(message: impl Into<String>) -> Self {
         Self::of(ExitKind::Failed, message)
     }
 
     /// It was asked for wrongly: exit 2.
-    pub(crate) fn usage(message: impl Into<String>) -> Self {
+    pub fn usage(message: impl Into<String>) -> Self {
         Self::of(ExitKind::Usage, message)
     }
 
@@ -56,17 +57,17 @@ impl Failure {
     }
 
     /// An error with everything that caused it: exit 1.
-    pub(crate) fn caused_by(what: impl Into<String>, error: &dyn Error) -> Self {
+    pub fn caused_by(what: impl Into<String>, error: &dyn Error) -> Self {
         Self::failed(format!("{}: {}", what.into(), chain(error)))
     }
 
     /// A file that could not be read or written.
-    pub(crate) fn file<'a>(doing: &'a str, path: &'a Path) -> impl FnOnce(io::Error) -> Self + use<'a> {
+    pub fn file<'a>(doing: &'a str, path: &'a Path) -> impl FnOnce(io::Error) -> Self + use<'a> {
         move |error| Self::failed(format!("could not {doing} {}: {error}", path.display()))
     }
 
     /// The output could not be written.
-    pub(crate) fn output(error: &io::Error) -> Self {
+    pub fn output(error: &io::Error) -> Self {
         let mut failure = Self::failed(format!("could not write the output: {error}"));
         if error.kind() == io::ErrorKind::BrokenPipe {
             failure.kind = Kind::NobodyReads;
@@ -76,7 +77,7 @@ impl Failure {
 
     /// The same, saying what can mend it where nothing said so before.
     #[must_use]
-    pub(crate) fn hint(mut self, hint: impl Into<String>) -> Self {
+    pub fn hint(mut self, hint: impl Into<String>) -> Self {
         if self.hint.is_empty() {
             self.hint = hint.into();
         }
@@ -85,14 +86,14 @@ impl Failure {
 
     /// The first failure of several, which were told already.
     #[must_use]
-    pub(crate) fn of_several(mut self, failed: usize, of: usize) -> Self {
+    pub fn of_several(mut self, failed: usize, of: usize) -> Self {
         self.message = format!("{failed} of {of} failed; the first: {}", self.message);
         self
     }
 
     /// The same, with the first line of its message, at most `most` findings below it, and the count of the rest.
     #[must_use]
-    pub(crate) fn shortened(mut self, most: usize, lang: Lang) -> Self {
+    pub fn shortened(mut self, most: usize, lang: Lang) -> Self {
         if let Some((end, _)) = self.message.match_indices('\n').nth(most) {
             let rest = self.message.split_off(end).matches('\n').count();
             self.message += &match lang {
@@ -104,22 +105,22 @@ impl Failure {
     }
 
     /// The reason that the cluster gave.
-    pub(crate) const fn reason(&self) -> Option<Reason> {
+    pub const fn reason(&self) -> Option<Reason> {
         self.reason
     }
 
     /// The message alone.
-    pub(crate) fn message(&self) -> &str {
+    pub fn message(&self) -> &str {
         &self.message
     }
 
     /// The rule that decided, or nothing.
-    pub(crate) fn rule(&self) -> &str {
+    pub fn rule(&self) -> &str {
         &self.rule
     }
 
     /// The exit code of the process.
-    pub(crate) const fn exit_code(&self) -> u8 {
+    pub const fn exit_code(&self) -> u8 {
         match self.kind {
             Kind::Ended(kind) => kind.code(),
             Kind::NobodyReads => 0,
@@ -127,7 +128,7 @@ impl Failure {
     }
 
     /// The message for people, without colours. Empty if the reader of our output has gone.
-    pub(crate) fn told(&self, lang: Lang) -> String {
+    pub fn told(&self, lang: Lang) -> String {
         let mut text = String::new();
         if self.kind == Kind::NobodyReads {
             return text;
@@ -178,7 +179,7 @@ impl Failure {
 }
 
 /// An error and what caused it, each once.
-pub(crate) fn chain(error: &dyn Error) -> String {
+pub fn chain(error: &dyn Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();
     while let Some(error) = cause {
@@ -213,12 +214,6 @@ impl From<ClientError> for Failure {
                 Self { kind, ..Self::failed(chain(&error)) }
             }
         }
-    }
-}
-
-impl From<FormError> for Failure {
-    fn from(error: FormError) -> Self {
-        if let FormError::Client(error) = error { error.into() } else { Self::failed(chain(&error)) }
     }
 }
 
@@ -257,6 +252,15 @@ impl From<CopyOutError> for Failure {
             | CopyOutError::FolderBusy { .. }
             | CopyOutError::InTheWay { .. }
             | CopyOutError::WrongBytes { .. } => Self::of(kind, chain(&error)),
+        }
+    }
+}
+
+impl From<BackupError> for Failure {
+    fn from(error: BackupError) -> Self {
+        match error {
+            BackupError::Client(error) => error.into(),
+            other => Self::failed(chain(&other)),
         }
     }
 }
