@@ -16,11 +16,17 @@ mod call;
 mod decision;
 mod login;
 
+pub mod card;
+pub mod ffmpeg;
+pub mod file_name;
 pub mod media;
+pub mod mp4;
+pub mod player;
 pub mod reading;
 
 pub mod backup;
 pub mod copy_out;
+pub mod delete;
 pub mod ingest;
 
 mod file;

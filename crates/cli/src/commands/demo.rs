@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use strongroom_client::{Client, Context, CopiedOut, Failure, IngestOptions, IngestedItem, Original, Station};
+use strongroom_client::{Client, Context, CopiedOut, Failure, IngestOptions, IngestedItem, Original, Station, delete};
 use strongroom_i18n::units::short_size;
 use strongroom_ledger::TreeHead;
 use strongroom_proto::catalog::{ListItemRecordsRequest, Record};
@@ -21,8 +21,8 @@ use strongroom_proto::request::{Act, SubmitRequestRequest};
 use strongroom_types::{ErasureScheme, ItemId, MediaType, Reason, RequestId};
 use tokio::time::{Instant, sleep};
 
+use crate::commands::dev;
 use crate::commands::ledger::Auditor;
-use crate::commands::{dev, item};
 use crate::local::create::{self, Plan};
 use crate::local::folder::DevFolder;
 use crate::local::footage::{self, Recording};
@@ -261,8 +261,7 @@ impl<'a> Story<'a> {
             refused.map(|_| ()).map_err(Failure::from),
             None,
         )?;
-        let as_security = Globals { identity: Some("security".to_owned()), ..self.globals.clone() };
-        let refused = item::delete(&as_security, item).await?;
+        let refused = delete::attempt(&self.context, Some("security"), item).await?;
         self.said_no("somebody calls DeleteItem", "有人调用 DeleteItem", Err(refused), Some(Reason::NoSuchAct))?;
         Ok(request)
     }

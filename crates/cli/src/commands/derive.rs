@@ -3,17 +3,16 @@
 //! It reads no footage from the cluster. It works on a file that was copied out under an approved request, so a second clip, or a
 //! second try, spends no use of the grant.
 
-mod ffmpeg;
-
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File};
-use std::path::{Path, PathBuf};
+use std::fs;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use strongroom_client::{Client, ClientError, Failure, IngestOptions, IngestProgress, Original, media};
+use strongroom_client::ffmpeg::{Film, Made, Offset, Work, digest_of};
+use strongroom_client::{Client, ClientError, Failure, IngestOptions, IngestProgress, Original, file_name, media};
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_proto::convert;
@@ -25,7 +24,6 @@ use crate::output::Output;
 use crate::receipts::{self, StationFolder};
 use crate::session::{Globals, Usual};
 use crate::signals;
-use ffmpeg::{Film, Offset, Work};
 
 /// What can be made of an original.
 #[derive(Debug, Subcommand)]
@@ -93,15 +91,6 @@ pub(crate) struct Grant {
     state: StationFolder,
 }
 
-/// A file that was made of an original.
-struct Made {
-    file: PathBuf,
-    method: String,
-    tool: String,
-    /// Which part of the recording it shows; none for all of it.
-    part: Option<(Offset, Offset)>,
-}
-
 impl Derive {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let client = globals.client(Usual::Archivist)?;
@@ -121,7 +110,7 @@ impl Derive {
             works.iter().try_for_each(|work| film.check(*work))?;
             fs::create_dir_all(&source.to).map_err(Failure::file("create", &source.to))?;
             for work in works {
-                let made = film.make(globals.output(), work, &source.to).await?;
+                let made = film.make(&globals.output(), work, &source.to).await?;
                 items.push(source.grant.bring_in(globals, &client, &original, made).await?);
             }
             Ok(items)
@@ -138,7 +127,7 @@ impl Source {
             .await?
             .request
             .unwrap_or_default();
-        let digest = digest_of(output, &self.file)?;
+        let digest = digest_of(&output, &self.file)?;
         for id in request.item_ids {
             match item(client, id).await {
                 Ok(item) if digest == item.blake3[..] => return Ok(item),
@@ -168,7 +157,7 @@ impl Grant {
         let (recorded_start, recorded_end) =
             part.map_or((start, end), |(from, to)| (from.after(start), to.after(start)));
         let mut json = json!({ "file": file.display().to_string(), "derived_from": hex::encode(&original.item_id), "method": method });
-        let (file_name, file_name_bytes) = super::ingest::name::of(&file);
+        let (file_name, file_name_bytes) = file_name::of(&file);
         let about = Original {
             device: DeviceId::DESK.parse().expect("it is a name"),
             unit: convert::parsed("unit_id", &original.unit_id).map_err(ClientError::from)?,
@@ -208,14 +197,6 @@ impl Grant {
 
 async fn item(client: &Client, item_id: Bytes) -> Result<Item, Failure> {
     Ok(client.ask(ShowItemRequest { item_id }).await?.item.unwrap_or_default())
-}
-
-fn digest_of(output: Output, path: &Path) -> Result<blake3::Hash, Failure> {
-    let digest = File::open(path).and_then(|file| {
-        let bar = output.bar("", file.metadata()?.len());
-        Ok(blake3::Hasher::new().update_reader(bar.wrap_read(file))?.finalize())
-    });
-    digest.map_err(Failure::file("read", path))
 }
 
 fn show(output: Output, items: &[Value]) -> Result<(), Failure> {

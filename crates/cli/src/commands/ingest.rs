@@ -1,8 +1,5 @@
 //! `strongroom ingest`: originals into the cluster, each with its verified receipt.
 
-mod film;
-mod found;
-pub(super) mod name;
 mod told;
 
 use std::collections::BTreeMap;
@@ -10,15 +7,16 @@ use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use bytes::Bytes;
 use clap::Args;
 use futures::StreamExt as _;
 use indicatif::ProgressBar;
+use strongroom_client::card::{self, Found, times_of, unix_millis};
 use strongroom_client::{
     Client, Failure, IngestError, IngestOptions, IngestProgress, IngestedItem, Original, ReceiptPlace, Station,
-    VerifyReceipt,
+    VerifyReceipt, file_name, mp4,
 };
 use strongroom_i18n::units::short_size;
 use strongroom_types::{ActivityId, DeviceId, ItemId, MediaType, Reason, UnitId, UnixMillis};
@@ -28,7 +26,6 @@ use crate::output::Output;
 use crate::parse;
 use crate::receipts::{self, StationFolder};
 use crate::session::{Globals, Usual};
-use found::Found;
 
 /// Originals on their way at once. Photos mostly wait for the cluster; films share what the card and the link give.
 const AT_ONCE: usize = 8;
@@ -36,8 +33,6 @@ const AT_ONCE: usize = 8;
 const TELL_PERIOD: Duration = Duration::from_secs(10);
 /// While the cluster is waited for, that is said this often.
 const TELL_WAITING_PERIOD: Duration = Duration::from_secs(60);
-/// No camera writes to one file for longer: then the file's times say nothing of its beginning.
-const RECORDING_MAX: Duration = Duration::from_secs(24 * 3600);
 
 /// Originals to upload: files, or folders with everything in them. Done twice, it is done once.
 #[derive(Debug, Args)]
@@ -120,7 +115,7 @@ pub(super) async fn paper(
     let verify = receipts::verifier(receipts::policy_of(&globals.context()?)?);
     let options = IngestOptions { receipt: ReceiptPlace::Nowhere, ..IngestOptions::new(Arc::new(station)) };
     let at = std::fs::metadata(scan).and_then(|metadata| metadata.modified()).map_err(Failure::file("read", scan))?;
-    let (file_name, file_name_bytes) = name::of(scan);
+    let (file_name, file_name_bytes) = file_name::of(scan);
     let original = Original {
         device: DeviceId::DESK.parse().expect("it is a name"),
         unit,
@@ -150,7 +145,7 @@ impl Ingest {
             ));
         }
         let proofs = self.device_proof.as_ref().map(|(_, ending)| ending.as_str());
-        let found = found::look(&self.paths, proofs);
+        let found = card::look(&self.paths, proofs);
         told::skipped(output, &found.skipped);
         let usual = IngestOptions::new(Arc::new(self.state.station()?));
         let options = IngestOptions {
@@ -175,8 +170,8 @@ impl Ingest {
     fn original(&self, file: &Path) -> Result<Original, Failure> {
         let metadata = std::fs::metadata(file).map_err(Failure::file("read", file))?;
         let modified = metadata.modified().map_err(Failure::file("read", file))?;
-        let (start, end) = times_of(film::length(file), metadata.created().ok(), modified);
-        let (file_name, file_name_bytes) = name::of(file);
+        let (start, end) = times_of(mp4::length(file), metadata.created().ok(), modified);
+        let (file_name, file_name_bytes) = file_name::of(file);
         Ok(Original {
             device: self.device.clone(),
             unit: self.unit.clone(),
@@ -211,7 +206,8 @@ impl Run<'_> {
         let tell = |outcome: &Outcome| {
             if let (Err(failure), true) = (&outcome.ended, count > 1) {
                 self.bar.suspend(|| {
-                    output.talk(output.lang.pair(name::shown(&outcome.file), failure.told(output.lang).trim_end()));
+                    output
+                        .talk(output.lang.pair(file_name::shown(&outcome.file), failure.told(output.lang).trim_end()));
                 });
             }
         };
@@ -303,43 +299,4 @@ fn check_proof(given: Option<&(String, Bytes)>, ingested: &IngestedItem) -> Resu
     );
     Err(Failure::failed(message)
         .hint("keep the proof; ingest its file as an original of its own, without --device-proof"))
-}
-
-/// Start and end of a recording by its file, which its device last writes to when the recording ends. A film says how long it
-/// is; of others the creation of the file tells when they began.
-fn times_of(film: Option<Duration>, created: Option<SystemTime>, modified: SystemTime) -> (UnixMillis, UnixMillis) {
-    // Cards keep the last writing to two seconds, and may so have it before the creation.
-    let written = || created.and_then(|created| modified.duration_since(created).ok());
-    let long = film.or_else(written).filter(|long| *long <= RECORDING_MAX).unwrap_or_default();
-    let end = unix_millis(modified);
-    (end.plus_ms(-i64::try_from(long.as_millis()).unwrap_or(0)), end)
-}
-
-fn unix_millis(time: SystemTime) -> UnixMillis {
-    let ms = |duration: Duration| i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);
-    match time.duration_since(SystemTime::UNIX_EPOCH) {
-        Ok(since) => UnixMillis(ms(since)),
-        Err(before) => UnixMillis(-ms(before.duration())),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_recording_ends_with_the_last_writing_and_began_as_its_file_says() {
-        let at = |seconds: u64| SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
-        for (film, created, modified, expected) in [
-            (None, Some(1000), 1300, (1000, 1300)),
-            (None, None, 1300, (1300, 1300)),
-            // To two seconds, and copied from elsewhere.
-            (None, Some(1301), 1300, (1300, 1300)),
-            (None, Some(1000), 1000 + 2 * 24 * 3600, (173_800, 173_800)),
-            (Some(60), Some(9000), 1300, (1240, 1300)),
-        ] {
-            let (start, end) = times_of(film.map(Duration::from_secs), created.map(at), at(modified));
-            assert_eq!((start.0 / 1000, end.0 / 1000), expected, "{film:?} {created:?} {modified}");
-        }
-    }
 }

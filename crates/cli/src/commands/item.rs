@@ -5,27 +5,20 @@ mod find;
 use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use serde_json::json;
-use strongroom_client::{Client, Failure};
+use strongroom_client::{Client, Failure, delete};
 use strongroom_custody::keeping::{Class, RestrictionKind};
 use strongroom_i18n::json;
-use strongroom_net::channel::Channels;
-use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
-use strongroom_net::tuning::NetTuning;
 use strongroom_proto::catalog::{
     ClassifyItemRequest, ExplainItemRequest, ExtendItemRequest, LabelActivityRequest, LabelItemRequest,
     ListItemRecordsRequest, ListItemsRequest, ReleaseQuarantineRequest, RestrictItemRequest, ShowItemRequest,
-    ShowItemResponse, TriggerItemRequest, UnrestrictItemRequest,
+    TriggerItemRequest, UnrestrictItemRequest,
 };
-use strongroom_proto::status;
 use strongroom_types::{ActivityId, DeviceId, ItemId, UnitId, UnixMillis};
 
 use crate::output::Format;
 use crate::parse;
 use crate::session::{Globals, Usual};
 use crate::shown::{self, or_empty};
-
-/// A call that no node offers. It is made all the same, so that its refusal can be seen.
-const DELETE_ITEM: &str = "/strongroom.catalog.v1.CatalogService/DeleteItem";
 
 /// What can be done with items.
 #[derive(Debug, Subcommand)]
@@ -193,7 +186,10 @@ impl Item {
             Self::Uploads => return find::uploads(globals, &client).await,
             Self::Explain { item } => return explain(globals, &client, item).await,
             Self::History { item } => return history(globals, &client, item).await,
-            Self::Delete { item } => return Err(delete(globals, item).await?),
+            Self::Delete { item } => {
+                let context = globals.context()?;
+                return Err(delete::attempt(&context, globals.identity_in(&context, Usual::Legal), item).await?);
+            }
             Self::Label { what, activity } => return label(globals, &client, what, activity).await,
             Self::Extend { item, until, reason } => {
                 let (item_id, until_unix_ms) = (item.into(), until.0);
@@ -335,42 +331,4 @@ async fn history(globals: &Globals, client: &Client, item: ItemId) -> Result<(),
     let records = client.ask(ListItemRecordsRequest { item_id: item.into() }).await?.records;
     let records: Vec<_> = records.iter().map(json::of).collect();
     globals.output().things(&records, &["seq", "when", "actor", "act", "result", "rule"])
-}
-
-/// The refusal that asking to delete an item is answered with.
-///
-/// # Errors
-/// Where it could not even be asked.
-pub(super) async fn delete(globals: &Globals, item: ItemId) -> Result<Failure, Failure> {
-    let context = globals.context()?;
-    let (_, files) = context.identity(globals.identity_in(&context, Usual::Legal))?;
-    let unusable = |error: tls::TlsError| Failure::usage(strongroom_client::failure::chain(&error));
-    let certificate = CertificateFiles::open(&files.certificate, &files.key).map_err(unusable)?;
-    let authority = TrustedAuthority::from_file(&context.authority).map_err(unusable)?;
-    let config = tls::client(certificate, &authority, TlsTime::system()).map_err(unusable)?;
-    let channels = Channels::new(config, NetTuning::LAN);
-    let mut last = Failure::failed("no node was asked");
-    for endpoint in &context.endpoints {
-        let channel = match &context.server_name {
-            Some(name) => channels.channel_named(endpoint, name),
-            None => channels.channel(endpoint),
-        }
-        .map_err(|error| Failure::usage(error.to_string()))?;
-        let mut grpc = tonic::client::Grpc::new(channel);
-        if let Err(error) = grpc.ready().await {
-            last = Failure::caused_by(format!("could not reach {endpoint}"), &error);
-            continue;
-        }
-        let request = ShowItemRequest { item_id: item.into() };
-        let codec = tonic_prost::ProstCodec::<ShowItemRequest, ShowItemResponse>::default();
-        let path = http::uri::PathAndQuery::from_static(DELETE_ITEM);
-        match grpc.unary(tonic::Request::new(request), path, codec).await {
-            Ok(_) => return Ok(Failure::failed("the node answered a call that must not exist")),
-            Err(status) if strongroom_net::channel::is_connection_failure(&status) => {
-                last = Failure::failed(format!("could not reach {endpoint}: {}", status.message()));
-            }
-            Err(status) => return Ok(status::to_refusal(&status).into()),
-        }
-    }
-    Err(last)
 }

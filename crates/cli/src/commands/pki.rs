@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 use serde_json::json;
 use strongroom_client::Failure;
+use strongroom_client::file_name::check_name;
 use strongroom_engine::Genesis;
 use strongroom_net::pki::{
     self, Authority, AuthorityKind, CertificateFacts, CertificateUse, Issued, IssuedBy, PrivateKeyPem, Renewal,
@@ -366,14 +367,6 @@ pub(crate) fn write_new(
     pki::write_private(&key, key_pem)?;
     pki::write_public(&certificate, certificate_pem)?;
     Ok(certificate)
-}
-
-/// Refuses what cannot be the name of a file here.
-pub(crate) fn check_name(name: &str) -> Result<(), Failure> {
-    if name.is_empty() || name.contains(['/', '\0']) || name.starts_with('.') {
-        return Err(Failure::usage(format!("{name:?} cannot be the name of a file")));
-    }
-    Ok(())
 }
 
 fn show(globals: &Globals, file: &Path, facts: &CertificateFacts) -> Result<(), Failure> {

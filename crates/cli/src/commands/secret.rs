@@ -381,7 +381,7 @@ impl Copies {
 fn draw_key(globals: &Globals, name: &str, to: &Path) -> Result<(), Failure> {
     let key = StatementKey::create()?;
     fs::create_dir_all(to).map_err(Failure::file("create", to))?;
-    super::pki::check_name(name)?;
+    strongroom_client::file_name::check_name(name)?;
     let (private, public) = (to.join(format!("{name}.key")), to.join(format!("{name}.pub")));
     if private.exists() {
         return Err(Failure::failed(format!("{} is there already", private.display()))

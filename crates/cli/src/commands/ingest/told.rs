@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
-use strongroom_client::{Failure, IngestedItem, SealedAs};
+use strongroom_client::card::Why;
+use strongroom_client::{Failure, IngestedItem, SealedAs, file_name};
 use strongroom_i18n::Lang;
 use strongroom_i18n::units::short_size;
 
-use super::found::Why;
-use super::{Ingest, Outcome, name};
+use super::{Ingest, Outcome};
 use crate::output::Output;
 
 /// Names that are said of many; of the others their number.
@@ -32,7 +32,7 @@ pub(super) fn skipped(output: Output, skipped: &BTreeMap<Why, Vec<PathBuf>>) {
             Why::Proof => (output.pick("signatures, which go with their files", "签名文件，随原件入库"), false),
             Why::Special => (output.pick("links and the like", "链接等特殊文件"), true),
         };
-        let names = if names { paths.iter().map(|path| name::shown(path)).collect() } else { Vec::new() };
+        let names = if names { paths.iter().map(|path| file_name::shown(path)).collect() } else { Vec::new() };
         let names = if names.is_empty() { String::new() } else { output.lang.pair("", some(output, &names)) };
         let count = paths.len();
         output.talk(match output.lang {
@@ -65,7 +65,7 @@ pub(super) fn outcomes(output: Output, asked: &Ingest, outcomes: &[Outcome]) -> 
     let mut notes: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (outcome, item) in items() {
         for note in notes_of(output, asked, item) {
-            notes.entry(note).or_default().push(format!("{} ({})", name::shown(&outcome.file), item.item));
+            notes.entry(note).or_default().push(format!("{} ({})", file_name::shown(&outcome.file), item.item));
         }
     }
     for (note, files) in notes {
@@ -195,7 +195,7 @@ fn differences(asked: &Ingest, sealed: &SealedAs) -> Vec<Difference> {
 }
 
 fn outcome_json(asked: &Ingest, outcome: &Outcome) -> Value {
-    let file = name::shown(&outcome.file);
+    let file = file_name::shown(&outcome.file);
     let item = match &outcome.ended {
         Ok(item) => item,
         Err(failure) => {
@@ -231,5 +231,5 @@ fn outcome_json(asked: &Ingest, outcome: &Outcome) -> Value {
 }
 
 fn receipt_path(item: &IngestedItem) -> Option<String> {
-    item.receipt_path.as_deref().map(name::shown)
+    item.receipt_path.as_deref().map(file_name::shown)
 }

@@ -7,23 +7,26 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
 
-use strongroom_client::Failure;
+use strongroom_types::UnixMillis;
+
+use crate::Failure;
 
 /// Files to ingest, in order.
 #[derive(Debug, Default)]
-pub(super) struct Found {
-    pub(super) files: Vec<PathBuf>,
+pub struct Found {
+    pub files: Vec<PathBuf>,
     /// Their bytes together.
-    pub(super) size_bytes: u64,
-    pub(super) skipped: BTreeMap<Why, Vec<PathBuf>>,
+    pub size_bytes: u64,
+    pub skipped: BTreeMap<Why, Vec<PathBuf>>,
     /// Folders that could not be read to the end. What was seen of them is among the files.
-    pub(super) unread: Vec<(PathBuf, Failure)>,
+    pub unread: Vec<(PathBuf, Failure)>,
 }
 
 /// Why something is not ingested.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Why {
+pub enum Why {
     /// A receipt, or the state of an upload.
     Ours,
     /// What an operating system leaves everywhere.
@@ -50,7 +53,7 @@ const SYSTEM: [&str; 11] = [
 ];
 
 /// Looks at everything that was named. `proofs` is how the names of files end that a device signed.
-pub(super) fn look(paths: &[PathBuf], proofs: Option<&str>) -> Found {
+pub fn look(paths: &[PathBuf], proofs: Option<&str>) -> Found {
     let (mut found, mut seen) = (Found::default(), BTreeSet::new());
     // The last is looked at first.
     let mut left: Vec<PathBuf> = paths.iter().rev().cloned().collect();
@@ -115,6 +118,27 @@ fn is_receipt(path: &Path) -> bool {
     read.is_ok_and(|count| String::from_utf8_lossy(&head[..count]).contains("\"strongroom-receipt/"))
 }
 
+/// No camera writes to one file for longer: then the file's times say nothing of its beginning.
+const RECORDING_MAX: Duration = Duration::from_secs(24 * 3600);
+
+/// Start and end of a recording by its file, which its device last writes to when the recording ends. A film says how long it
+/// is; of others the creation of the file tells when they began.
+pub fn times_of(film: Option<Duration>, created: Option<SystemTime>, modified: SystemTime) -> (UnixMillis, UnixMillis) {
+    // Cards keep the last writing to two seconds, and may so have it before the creation.
+    let written = || created.and_then(|created| modified.duration_since(created).ok());
+    let long = film.or_else(written).filter(|long| *long <= RECORDING_MAX).unwrap_or_default();
+    let end = unix_millis(modified);
+    (end.plus_ms(-i64::try_from(long.as_millis()).unwrap_or(0)), end)
+}
+
+pub fn unix_millis(time: SystemTime) -> UnixMillis {
+    let ms = |duration: Duration| i64::try_from(duration.as_millis()).unwrap_or(i64::MAX);
+    match time.duration_since(SystemTime::UNIX_EPOCH) {
+        Ok(since) => UnixMillis(ms(since)),
+        Err(before) => UnixMillis(-ms(before.duration())),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -150,5 +174,21 @@ mod tests {
         // What is named is taken, a link as well; what is not there will be said.
         let found = look(&[at("link"), at("absent")], None);
         assert_eq!(found.files, [at("link"), at("absent")]);
+    }
+
+    #[test]
+    fn a_recording_ends_with_the_last_writing_and_began_as_its_file_says() {
+        let at = |seconds: u64| SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
+        for (film, created, modified, expected) in [
+            (None, Some(1000), 1300, (1000, 1300)),
+            (None, None, 1300, (1300, 1300)),
+            // To two seconds, and copied from elsewhere.
+            (None, Some(1301), 1300, (1300, 1300)),
+            (None, Some(1000), 1000 + 2 * 24 * 3600, (173_800, 173_800)),
+            (Some(60), Some(9000), 1300, (1240, 1300)),
+        ] {
+            let (start, end) = times_of(film.map(Duration::from_secs), created.map(at), at(modified));
+            assert_eq!((start.0 / 1000, end.0 / 1000), expected, "{film:?} {created:?} {modified}");
+        }
     }
 }

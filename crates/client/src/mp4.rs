@@ -10,7 +10,7 @@ use std::time::Duration;
 const BOXES_MAX: usize = 10_000;
 
 /// The length of a film; none where the file is no such film, or was never finished.
-pub(super) fn length(file: &Path) -> Option<Duration> {
+pub fn length(file: &Path) -> Option<Duration> {
     File::open(file).and_then(|mut file| read(&mut file)).ok()
 }
 

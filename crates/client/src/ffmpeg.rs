@@ -1,20 +1,20 @@
 //! Runs ffmpeg on an original. The same work gives the same bytes again, and no file is written over another.
 
+use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::str::FromStr;
 use std::time::Duration;
 
-use strongroom_client::Failure;
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::Item;
 use strongroom_types::UnixMillis;
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Command;
 
-use super::{Made, digest_of};
-use crate::output::Output;
+use crate::Failure;
+use crate::report::Reporter;
 
 /// Formats of recorders alone: a playlist that is named like a film would read other files, or the network.
 const INPUT: &str = "-v error -protocol_whitelist file -format_whitelist \
@@ -28,17 +28,17 @@ const STORED_EARLY_MS: u32 = 1000;
 
 /// Milliseconds from the start of a recording.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Offset(u32);
+pub struct Offset(u32);
 
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Work {
+pub enum Work {
     Clip(Offset, Offset),
     Playable,
     Still(Offset),
 }
 
 /// An original that ffmpeg reads.
-pub(super) struct Film<'a> {
+pub struct Film<'a> {
     path: PathBuf,
     item: &'a Item,
     /// None where the file does not say.
@@ -52,7 +52,7 @@ pub(super) struct Film<'a> {
 }
 
 impl<'a> Film<'a> {
-    pub(super) async fn open(path: &Path, item: &'a Item) -> Result<Self, Failure> {
+    pub async fn open(path: &Path, item: &'a Item) -> Result<Self, Failure> {
         let path = std::path::absolute(path).map_err(Failure::file("read", path))?;
         let version = succeeded(Command::new("ffmpeg").arg("-version").output().await)?;
         let asked = "-show_entries format=duration,format_name:stream=codec_name -of default=nw=1";
@@ -74,7 +74,7 @@ impl<'a> Film<'a> {
     }
 
     /// Refuses a moment after the end: ffmpeg would give other pictures than the item is said to show.
-    pub(super) fn check(&self, work: Work) -> Result<(), Failure> {
+    pub fn check(&self, work: Work) -> Result<(), Failure> {
         match (work, self.length) {
             (Work::Clip(_, last) | Work::Still(last), Some(length)) if last > length => {
                 Err(Failure::usage(format!("the recording ends at {length}, before {last}")))
@@ -83,7 +83,7 @@ impl<'a> Film<'a> {
         }
     }
 
-    pub(super) async fn make(&self, output: Output, work: Work, folder: &Path) -> Result<Made, Failure> {
+    pub async fn make(&self, reporter: &dyn Reporter, work: Work, folder: &Path) -> Result<Made, Failure> {
         let (method, part, seek, ending, settings) = match work {
             Work::Clip(start, end) => {
                 let ending = format!("{start}-{end}.{}", if self.fits_mp4 { "mp4" } else { "mkv" });
@@ -118,12 +118,12 @@ impl<'a> Film<'a> {
         command.args(format!("-y -progress pipe:1 -abort_on empty_output {INPUT} -fflags +genpts {seek}-i").split(' '));
         command.arg(&self.path).args(settings.split(' ')).arg(draft.path());
         let length = part.map(|(start, end)| Offset(end.0 - start.0)).or(self.length);
-        let ended = run(output, command, length).await;
+        let ended = run(reporter, command, length).await;
         // It passes over what it cannot read, as at the end of a file whose camera lost its power.
         let had_errors = ended.as_ref().is_ok_and(|ended| !ended.stderr.is_empty());
         succeeded(ended)?;
         if had_errors {
-            output.talk(output.pick(
+            reporter.note(reporter.pick(
                 "ffmpeg reported errors, so parts of the original may be missing; the new item's record says so",
                 "ffmpeg 报告了错误，原件的部分内容可能缺失；新资料的记录中已注明",
             ));
@@ -131,7 +131,7 @@ impl<'a> Film<'a> {
         let remark = if had_errors { " (with errors)" } else { "" };
 
         // One that is there may be of a run whose upload broke off.
-        if !file.exists() || digest_of(output, &file)? != digest_of(output, draft.path())? {
+        if !file.exists() || digest_of(reporter, &file)? != digest_of(reporter, draft.path())? {
             let kept = draft.as_file().sync_all().and_then(|()| Ok(draft.persist_noclobber(&file)?));
             kept.map_err(Failure::file("write", &file))?;
         }
@@ -174,11 +174,15 @@ fn last_key_frame(found: &str, moment: Offset) -> Offset {
     if found.contains("packet,") { last.unwrap_or(Offset(0)) } else { moment }
 }
 
-async fn run(output: Output, mut command: Command, length: Option<Offset>) -> io::Result<std::process::Output> {
+async fn run(
+    reporter: &dyn Reporter,
+    mut command: Command,
+    length: Option<Offset>,
+) -> io::Result<std::process::Output> {
     let mut child =
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true).spawn()?;
     let mut lines = BufReader::new(child.stdout.take().expect("it is piped")).lines();
-    let bar = output.counter("seconds", length.map_or(0, |length| u64::from(length.0 / 1000)));
+    let bar = reporter.count("seconds", length.map_or(0, |length| u64::from(length.0 / 1000)));
     let follow = async {
         while let Ok(Some(line)) = lines.next_line().await {
             if let Some(Ok(done_us)) = line.strip_prefix("out_time_us=").map(str::parse::<u64>) {
@@ -187,7 +191,7 @@ async fn run(output: Output, mut command: Command, length: Option<Offset>) -> io
         }
     };
     let ((), ended) = tokio::join!(follow, child.wait_with_output());
-    bar.finish_and_clear();
+    drop(bar);
     ended
 }
 
@@ -204,7 +208,7 @@ fn succeeded(ended: io::Result<std::process::Output>) -> Result<String, Failure>
 }
 
 impl Offset {
-    pub(super) fn after(self, start: UnixMillis) -> UnixMillis {
+    pub fn after(self, start: UnixMillis) -> UnixMillis {
         start.plus_ms(self.0.into())
     }
 }
@@ -229,4 +233,21 @@ impl std::fmt::Display for Offset {
         let seconds = self.0 / 1000;
         write!(f, "{:02}:{:02}:{:02}.{:03}", seconds / 3600, seconds / 60 % 60, seconds % 60, self.0 % 1000)
     }
+}
+
+/// A file that was made of an original.
+pub struct Made {
+    pub file: PathBuf,
+    pub method: String,
+    pub tool: String,
+    /// Which part of the recording it shows; none for all of it.
+    pub part: Option<(Offset, Offset)>,
+}
+
+pub fn digest_of(reporter: &dyn Reporter, path: &Path) -> Result<blake3::Hash, Failure> {
+    let digest = File::open(path).and_then(|file| {
+        let bar = reporter.bytes("", file.metadata()?.len());
+        Ok(blake3::Hasher::new().update_reader(bar.wrap_read(file))?.finalize())
+    });
+    digest.map_err(Failure::file("read", path))
 }

@@ -6,8 +6,10 @@ use std::path::{Component, Path, PathBuf};
 use bytes::Bytes;
 use encoding_rs::GB18030;
 
+use crate::Failure;
+
 /// A file's name for people, and its bytes where that is not all of them.
-pub(crate) fn of(file: &Path) -> (String, Option<Bytes>) {
+pub fn of(file: &Path) -> (String, Option<Bytes>) {
     let name = file.file_name().unwrap_or(file.as_os_str()).as_bytes();
     match str::from_utf8(name) {
         Ok(text) => (text.to_owned(), None),
@@ -16,7 +18,7 @@ pub(crate) fn of(file: &Path) -> (String, Option<Bytes>) {
 }
 
 /// A path for people: each part by itself, since a card and the folder in which it is may be written in two ways.
-pub(super) fn shown(path: &Path) -> String {
+pub fn shown(path: &Path) -> String {
     let part = |part: Component<'_>| match str::from_utf8(part.as_os_str().as_bytes()) {
         Ok(text) => text.to_owned(),
         Err(_) => readable(part.as_os_str().as_bytes()),
@@ -35,6 +37,14 @@ fn readable(name: &[u8]) -> String {
         text.extend(chunk.invalid().iter().map(|byte| format!("%{byte:02X}")));
     }
     text
+}
+
+/// Refuses what cannot be the name of a file here.
+pub fn check_name(name: &str) -> Result<(), Failure> {
+    if name.is_empty() || name.contains(['/', '\0']) || name.starts_with('.') {
+        return Err(Failure::usage(format!("{name:?} cannot be the name of a file")));
+    }
+    Ok(())
 }
 
 #[cfg(test)]

@@ -1,0 +1,124 @@
+//! Serves one item to a media player on this machine: one address on loopback with a secret in it, range by range as the
+//! player asks. Nothing is saved here, and players are told not to keep anything.
+
+use std::net::Ipv4Addr;
+use std::ops::Range;
+use std::sync::Arc;
+
+use axum::body::Body;
+use axum::extract::State;
+use axum::http::{HeaderMap, HeaderValue, Method, Response, StatusCode, header};
+use bytes::Bytes;
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use strongroom_proto::access::GrantedItem;
+use strongroom_types::{ItemId, SessionId};
+use tokio::net::TcpListener;
+
+use crate::report::Reporter;
+use crate::{Client, ClientError, Failure, media};
+
+/// The server for one item of a session.
+pub struct Server {
+    address: String,
+    listener: TcpListener,
+    app: axum::Router,
+}
+
+impl Server {
+    /// Listens on a free port. `reporter` hears why a player gets no more.
+    pub async fn bind(
+        client: Client,
+        session: SessionId,
+        item: ItemId,
+        granted: &GrantedItem,
+        reporter: Arc<dyn Reporter>,
+    ) -> Result<Self, Failure> {
+        let (size_bytes, media_type) = (granted.size_bytes, media::content_type(&granted.file_name));
+        let shown = Arc::new(Shown { client, session, item, size_bytes, media_type, reporter });
+        let path = format!("/{}", hex::encode(rand::random::<[u8; 16]>()));
+        let app = axum::Router::new().route(&path, axum::routing::get(serve)).with_state(shown);
+        let bound = |error| Failure::caused_by("could not listen on loopback", &error);
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(bound)?;
+        let address = format!("http://{}{path}", listener.local_addr().map_err(bound)?);
+        Ok(Self { address, listener, app })
+    }
+
+    /// The URL to open in a player.
+    pub fn address(&self) -> &str {
+        &self.address
+    }
+
+    /// Serves until it is dropped.
+    pub async fn run(self) -> Result<(), Failure> {
+        let served = axum::serve(self.listener, self.app).await;
+        served.map_err(|error| Failure::caused_by("could not serve the player", &error))
+    }
+}
+
+/// What the one address shows.
+struct Shown {
+    client: Client,
+    session: SessionId,
+    item: ItemId,
+    size_bytes: u64,
+    media_type: &'static str,
+    reporter: Arc<dyn Reporter>,
+}
+
+impl Shown {
+    /// A range as the player takes it. Whether there is footage at all is known before it is answered.
+    async fn read(self: &Arc<Self>, range: Range<u64>) -> Result<Body, ClientError> {
+        let mut reading = self.client.read(self.session, self.item, range);
+        let first = reading.next().await.inspect_err(|error| self.tell(error))?;
+        let rest = stream::try_unfold(reading, |mut reading| async move {
+            Ok::<_, ClientError>(reading.next().await?.map(|piece: Bytes| (piece, reading)))
+        });
+        let shown = Arc::clone(self);
+        let pieces = stream::iter(first.map(Ok)).chain(rest).inspect_err(move |error| shown.tell(error));
+        Ok(Body::from_stream(pieces))
+    }
+
+    /// A player only sees that it ended.
+    fn tell(&self, error: &ClientError) {
+        let why = self.reporter.lang().say(&error.to_string());
+        self.reporter.note(&self.reporter.lang().pair(self.reporter.pick("the player gets no more", "播放中断"), why));
+    }
+}
+
+async fn serve(State(shown): State<Arc<Shown>>, method: Method, headers: HeaderMap) -> Response<Body> {
+    let asked = headers.get(header::RANGE).and_then(|value| value.to_str().ok());
+    // Other units than bytes are as if nothing had been asked.
+    let asked = asked.filter(|asked| asked.starts_with("bytes="));
+    let Some(range) = media::range(asked, shown.size_bytes) else {
+        return refuse(StatusCode::RANGE_NOT_SATISFIABLE, shown.size_bytes);
+    };
+    let length = range.end - range.start;
+    let body = if method == Method::HEAD {
+        Body::empty()
+    } else {
+        match shown.read(range.clone()).await {
+            Ok(body) => body,
+            Err(_) => return refuse(StatusCode::BAD_GATEWAY, shown.size_bytes),
+        }
+    };
+    let mut response = Response::new(body);
+    let headers = response.headers_mut();
+    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(shown.media_type));
+    headers.insert(header::CONTENT_LENGTH, length.into());
+    headers.insert(header::ACCEPT_RANGES, HeaderValue::from_static("bytes"));
+    headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    if asked.is_some() {
+        let text = format!("bytes {}-{}/{}", range.start, range.end.saturating_sub(1), shown.size_bytes);
+        headers.insert(header::CONTENT_RANGE, text.parse().expect("digits are a header's value"));
+        *response.status_mut() = StatusCode::PARTIAL_CONTENT;
+    }
+    response
+}
+
+fn refuse(code: StatusCode, size_bytes: u64) -> Response<Body> {
+    let mut response = Response::new(Body::empty());
+    *response.status_mut() = code;
+    let text = format!("bytes */{size_bytes}");
+    response.headers_mut().insert(header::CONTENT_RANGE, text.parse().expect("digits are a header's value"));
+    response
+}
