@@ -12,10 +12,11 @@ mod local;
 mod lookup;
 mod output;
 mod parse;
-mod receipts;
+mod proofs;
 mod session;
 mod shown;
 mod signals;
+mod station;
 
 use std::ffi::OsString;
 use std::io::Write as _;

@@ -7,12 +7,14 @@ use std::sync::Arc;
 use clap::Subcommand;
 use strongroom_client::{ClientError, Failure};
 use strongroom_console::{ConsoleError, Settings};
+use strongroom_engine::receipt::CustodyRecords;
 use strongroom_net::tls::CertificateFiles;
 use strongroom_node::logging::{self, LogFormat};
+use strongroom_verify::receipts;
 use tokio::net::TcpListener;
 
 use crate::session::Globals;
-use crate::{receipts, signals};
+use crate::signals;
 
 /// What can be done with a console.
 #[derive(Debug, Subcommand)]
@@ -52,7 +54,7 @@ impl Console {
             tls: tls.transpose().map_err(ClientError::from)?,
             identity: globals.identity.clone().or(usual),
             trial_identities,
-            verify_receipt: Arc::new(receipts::verifier(receipts::policy_of(&context)?)),
+            verify_receipt: Arc::new(receipts::verifier(CustodyRecords, receipts::policy_of(&context)?)),
         };
         let listener = TcpListener::bind(listen).await;
         let listener = listener.map_err(|error| Failure::failed(format!("could not listen on {listen}: {error}")))?;

@@ -13,16 +13,19 @@ use std::time::Duration;
 
 use clap::Args;
 use strongroom_client::{Client, Context, CopiedOut, Failure, IngestOptions, IngestedItem, Original, Station, delete};
+use strongroom_engine::receipt::CustodyRecords;
 use strongroom_i18n::units::short_size;
 use strongroom_ledger::TreeHead;
 use strongroom_proto::catalog::{ListItemRecordsRequest, Record};
 use strongroom_proto::ledger::ListRecordsRequest;
 use strongroom_proto::request::{Act, SubmitRequestRequest};
 use strongroom_types::{ErasureScheme, ItemId, MediaType, Reason, RequestId};
+use strongroom_verify::auditor::Auditor;
+use strongroom_verify::package::check_folder;
+use strongroom_verify::receipts;
 use tokio::time::{Instant, sleep};
 
 use crate::commands::dev;
-use crate::commands::ledger::Auditor;
 use crate::local::create::{self, Plan};
 use crate::local::folder::DevFolder;
 use crate::local::footage::{self, Recording};
@@ -30,7 +33,7 @@ use crate::local::process::{self, Signal};
 use crate::local::{console, health, samples, tamper};
 use crate::output::{Output, may_colour};
 use crate::session::Globals;
-use crate::{clock, receipts, signals};
+use crate::{clock, signals};
 
 const NODES: u64 = 6;
 const DISTRICTS: u64 = 3;
@@ -201,7 +204,7 @@ impl<'a> Story<'a> {
             device_proof: None,
             derived: None,
         };
-        let verify = receipts::verifier(Some(self.policy.clone()));
+        let verify = receipts::verifier(CustodyRecords, Some(self.policy.clone()));
         let item = self
             .client("station")?
             .ingest_file(&recording.path, &original, &IngestOptions::new(self.stage.station()), &verify, |_| {})
@@ -221,7 +224,7 @@ impl<'a> Story<'a> {
         self.next("A receipt proves itself offline, bit for bit", "入库回执可离线验证，逐位一致")?;
         let (recording, item) = self.first();
         let receipt = receipts::path_of(&recording.path);
-        let verdict = receipts::verify_files(&receipt, Some(&recording.path), Some(&self.policy))?;
+        let verdict = receipts::verify_files(&CustodyRecords, &receipt, Some(&recording.path), Some(&self.policy))?;
         let cosigners = verdict.checkpoint.cosigned_by().len();
         self.print(&format!("   SHA-256 {}\n   {}\n", item.sha256, verdict.trust))?;
         self.print(&format!(
@@ -236,7 +239,7 @@ impl<'a> Story<'a> {
         let middle = bytes.len() / 2;
         bytes[middle] ^= 1;
         fs::write(&forged, &bytes).map_err(Failure::file("write", &forged))?;
-        let refused = receipts::verify_files(&receipt, Some(&forged), Some(&self.policy));
+        let refused = receipts::verify_files(&CustodyRecords, &receipt, Some(&forged), Some(&self.policy));
         self.said_no("one bit of the file flipped", "翻转文件中的一位", refused.map(|_| ()), None)
     }
 
@@ -282,7 +285,7 @@ impl<'a> Story<'a> {
         let archivist = Globals { identity: Some("archivist".to_owned()), ..self.globals.clone() };
         let make = super::package::make::Make::plain(request, self.stage.root.join("package"));
         for made in make.make(&archivist).await? {
-            super::verify::package::check_folder(&archivist, &made.folder)?;
+            check_folder(&self.output, &CustodyRecords, &made.folder)?;
             let recorded =
                 self.output.pick("verified; its digest is in the ledger:", "核验通过，校验值已记入存证日志：");
             self.print(&format!("   {recorded} {}\n   {}\n", made.digest, made.folder.join("核验.html").display()))?;
@@ -362,12 +365,12 @@ impl<'a> Story<'a> {
     }
 
     async fn checkpoint(&self) -> Result<TreeHead, Failure> {
-        Ok(Auditor::of(&self.globals)?.newest().await?.1.head())
+        Ok(Auditor::connect(&self.context, Some("auditor"))?.newest().await?.1.head())
     }
 
     async fn check_the_ledger(&mut self, early: TreeHead) -> Result<(), Failure> {
         self.next("The auditor checks the ledger without trusting it", "审计员无需信任即可核查存证日志")?;
-        let auditor = Auditor::of(&self.globals)?;
+        let auditor = Auditor::connect(&self.context, Some("auditor"))?;
         let (_, newest) = auditor.newest().await?;
         self.print(&format!(
             "   {} {} · {} {}\n",

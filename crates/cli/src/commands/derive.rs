@@ -13,17 +13,19 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use strongroom_client::ffmpeg::{Film, Made, Offset, Work, digest_of};
 use strongroom_client::{Client, ClientError, Failure, IngestOptions, IngestProgress, Original, file_name, media};
+use strongroom_engine::receipt::CustodyRecords;
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_proto::convert;
 use strongroom_proto::ingest::Derivation;
 use strongroom_proto::request::ShowRequestRequest;
 use strongroom_types::{DeviceId, ItemId, Reason, RequestId, UnixMillis};
+use strongroom_verify::receipts;
 
 use crate::output::Output;
-use crate::receipts::{self, StationFolder};
 use crate::session::{Globals, Usual};
 use crate::signals;
+use crate::station::StationFolder;
 
 /// What can be made of an original.
 #[derive(Debug, Subcommand)]
@@ -176,7 +178,7 @@ impl Grant {
                 request_id: self.request.to_string(),
             }),
         };
-        let verify = receipts::verifier(receipts::policy_of(&globals.context()?)?);
+        let verify = receipts::verifier(CustodyRecords, receipts::policy_of(&globals.context()?)?);
         // Somebody sits in front of it, unlike a station.
         let patience = std::time::Duration::from_secs(120);
         let options = IngestOptions { patience, ..IngestOptions::new(Arc::new(self.state.station()?)) };

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use strongroom_client::{Client, Failure};
+use strongroom_engine::receipt::CustodyRecords;
 use strongroom_i18n::json;
 use strongroom_i18n::table::Page;
 use strongroom_package::{DrawVerdict, Trust};
@@ -15,10 +16,11 @@ use strongroom_proto::inspection::{
     DrawQuery, FetchDrawProofRequest, ListDrawsRequest, PreviewDrawRequest, RecordDrawRequest, ShowDrawRequest,
 };
 use strongroom_types::{DrawId, NodeId, UnixMillis};
+use strongroom_verify::receipts;
 
 use crate::conditions::{Conditions, WireConditions};
 use crate::session::{Globals, Usual};
-use crate::{parse, receipts, shown};
+use crate::{parse, shown};
 
 /// How the name of a proof ends.
 const PROOF: &str = "draw";
@@ -207,7 +209,8 @@ async fn verify(globals: &Globals, what: Verified, policy: Option<&Path>) -> Res
             (path.display().to_string(), fs::read(&path).map_err(Failure::file("read", &path))?.into())
         }
     };
-    let (verdict, trust) = receipts::verify_proof::<strongroom_package::draw::Draw>(&name, &bytes, policy.as_deref())?;
+    let (verdict, trust) =
+        receipts::verify_proof::<strongroom_package::draw::Draw>(&CustodyRecords, &name, &bytes, policy.as_deref())?;
     let output = globals.output();
     output.show(&verdict_json(&name, &verdict, trust), |page| {
         let told = output.pick("drawn again, with the same sample", "已复算，样本一致");

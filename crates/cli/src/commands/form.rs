@@ -15,8 +15,8 @@ use strongroom_types::{CaseId, UnitId, UnixMillis};
 use crate::commands::ingest;
 use crate::output::Output;
 use crate::parse;
-use crate::receipts::StationFolder;
 use crate::session::{Globals, Usual};
+use crate::station::StationFolder;
 
 /// What is done with forms.
 #[derive(Debug, Subcommand)]

@@ -18,14 +18,16 @@ use strongroom_client::{
     Client, Failure, IngestError, IngestOptions, IngestProgress, IngestedItem, Original, ReceiptPlace, Station,
     VerifyReceipt, file_name, mp4,
 };
+use strongroom_engine::receipt::CustodyRecords;
 use strongroom_i18n::units::short_size;
 use strongroom_types::{ActivityId, DeviceId, ItemId, MediaType, Reason, UnitId, UnixMillis};
+use strongroom_verify::receipts;
 use tokio::time::{Instant, interval_at};
 
 use crate::output::Output;
 use crate::parse;
-use crate::receipts::{self, StationFolder};
 use crate::session::{Globals, Usual};
+use crate::station::StationFolder;
 
 /// Originals on their way at once. Photos mostly wait for the cluster; films share what the card and the link give.
 const AT_ONCE: usize = 8;
@@ -112,7 +114,7 @@ pub(super) async fn paper(
     unit: UnitId,
     labels: BTreeMap<String, String>,
 ) -> Result<ItemId, Failure> {
-    let verify = receipts::verifier(receipts::policy_of(&globals.context()?)?);
+    let verify = receipts::verifier(CustodyRecords, receipts::policy_of(&globals.context()?)?);
     let options = IngestOptions { receipt: ReceiptPlace::Nowhere, ..IngestOptions::new(Arc::new(station)) };
     let at = std::fs::metadata(scan).and_then(|metadata| metadata.modified()).map_err(Failure::file("read", scan))?;
     let (file_name, file_name_bytes) = file_name::of(scan);
@@ -155,7 +157,7 @@ impl Ingest {
             patience: self.patience.unwrap_or(usual.patience),
             ..usual
         };
-        let verify = receipts::verifier(policy);
+        let verify = receipts::verifier(CustodyRecords, policy);
         let client = Client::connect(&context, globals.identity_in(&context, Usual::Station))?;
         let bar = output.bar(&told::title(output, &found.files), found.size_bytes);
         let waiting_told_at = Mutex::default();

@@ -8,19 +8,15 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use serde_json::json;
-use strongroom_client::{Client, Failure};
+use strongroom_client::Failure;
 use strongroom_i18n::json;
-use strongroom_ledger::{
-    ConsistencyProof, Leaf, Policy, Salt, SignedCheckpoint, TlogProof, TreeHead, VerifiedCheckpoint, commitment,
-};
-use strongroom_proto::ledger::{
-    FetchCheckpointRequest, FetchPolicyRequest, LedgerRecord, ListRecordsRequest, ProveConsistencyRequest,
-    ProveInclusionRequest,
-};
-use strongroom_types::{RecordSeq, TreeHash};
+use strongroom_ledger::SignedCheckpoint;
+use strongroom_proto::ledger::{FetchPolicyRequest, LedgerRecord, ListRecordsRequest, ProveConsistencyRequest};
+use strongroom_types::RecordSeq;
+use strongroom_verify::auditor::{Auditor, check_record, parse_policy};
 
 use crate::session::{Globals, Usual};
-use crate::{receipts, shown};
+use crate::shown;
 
 /// What can be asked of the ledger.
 #[derive(Debug, Subcommand)]
@@ -86,7 +82,8 @@ impl Ledger {
         if let Self::Recompute(command) = self {
             return command.run(globals);
         }
-        let auditor = Auditor::of(globals)?;
+        let context = globals.context()?;
+        let auditor = Auditor::connect(&context, globals.identity_in(&context, Usual::Auditor))?;
         match self {
             Self::Checkpoint { since, to } => checkpoint(globals, &auditor, since.as_deref(), to.as_deref()).await,
             Self::Records { from, limit } => records(globals, &auditor, from, limit).await,
@@ -101,83 +98,6 @@ impl Ledger {
             Self::Rows { to } => export::rows(globals, &auditor, &to).await,
             Self::Recompute(_) => unreachable!("it was done above, without an auditor"),
         }
-    }
-}
-
-/// A reader of the ledger who believes only what a policy from elsewhere confirms.
-pub(super) struct Auditor {
-    client: Client,
-    /// None where the context names none: then the cluster's own is used, and said to be.
-    policy: Option<Policy>,
-}
-
-impl Auditor {
-    pub(super) fn of(globals: &Globals) -> Result<Self, Failure> {
-        let context = globals.context()?;
-        let policy = receipts::policy_of(&context)?
-            .map(|text| Policy::parse_canonical(&text))
-            .transpose()
-            .map_err(|error| Failure::caused_by("could not read the context's policy", &error))?;
-        let client = Client::connect(&context, globals.identity_in(&context, Usual::Auditor))?;
-        Ok(Self { client, policy })
-    }
-
-    const fn trust(&self) -> &'static str {
-        if self.policy.is_some() { "trusted" } else { "self-consistent" }
-    }
-
-    async fn policy(&self) -> Result<Policy, Failure> {
-        match &self.policy {
-            Some(policy) => Ok(policy.clone()),
-            None => parse_policy(&self.client.ask(FetchPolicyRequest {}).await?.policy),
-        }
-    }
-
-    /// The newest checkpoint, verified.
-    pub(super) async fn newest(&self) -> Result<(Vec<u8>, VerifiedCheckpoint), Failure> {
-        let note = self.client.ask(FetchCheckpointRequest {}).await?.checkpoint;
-        let verified = self
-            .policy()
-            .await?
-            .verify(&note)
-            .map_err(|error| Failure::caused_by("could not verify the checkpoint", &error))?;
-        Ok((note.to_vec(), verified))
-    }
-
-    /// Proves that the tree of `new` begins with that of `old`.
-    pub(super) async fn prove_consistency(&self, old: TreeHead, new: TreeHead) -> Result<(), Failure> {
-        if new.size < old.size {
-            return Err(Failure::failed(format!(
-                "the cluster's newest checkpoint has {} records, the older one {}: it was rolled back or forked",
-                new.size, old.size
-            )));
-        }
-        self.consistency(ProveConsistencyRequest { old_size: old.size, new_size: new.size })
-            .await?
-            .verify(old, new)
-            .map_err(|error| Failure::caused_by("could not verify that nothing before was changed", &error))
-    }
-
-    async fn consistency(&self, request: ProveConsistencyRequest) -> Result<ConsistencyProof, Failure> {
-        let ProveConsistencyRequest { old_size, new_size } = request;
-        let proof = self.client.ask(request).await?;
-        let hashes = proof.hashes.iter().map(|hash| TreeHash::try_from(hash.as_ref())).collect::<Result<_, _>>();
-        let hashes = hashes.map_err(|error| Failure::caused_by("could not read the proof", &error))?;
-        Ok(ConsistencyProof { old_size, new_size, hashes })
-    }
-
-    /// Proves that a record is in the ledger; answers its leaf, the proof file and the checkpoint.
-    pub(super) async fn prove_inclusion(&self, seq: RecordSeq) -> Result<(Leaf, String, VerifiedCheckpoint), Failure> {
-        let bytes = self.client.ask(ProveInclusionRequest { seq: seq.0 }).await?.tlog_proof;
-        let text = String::from_utf8(bytes.to_vec()).map_err(|_| Failure::failed("the proof is no text"))?;
-        let unproved = |error| Failure::caused_by(format!("could not verify the proof of record {seq}"), &error);
-        let proof = TlogProof::parse_canonical(&text).map_err(unproved)?;
-        let leaf = proof.leaf().ok_or_else(|| Failure::failed("the proof carries no leaf"))?;
-        if leaf.seq != seq {
-            return Err(Failure::failed(format!("asked for record {seq}, got a proof of {}", leaf.seq)));
-        }
-        let checkpoint = proof.verify(&leaf, &self.policy().await?).map_err(unproved)?;
-        Ok((leaf, text, checkpoint))
     }
 }
 
@@ -262,24 +182,6 @@ async fn records(globals: &Globals, auditor: &Auditor, from: u64, limit: usize) 
     globals.output().things(&records.iter().map(json::of).collect::<Vec<_>>(), &columns)
 }
 
-/// Whether the record's bytes open the leaf that the tree holds. An erased record has no bytes; its leaf stays.
-fn check_record(record: &LedgerRecord) -> Result<Leaf, Failure> {
-    let wrong = |what: &str| Failure::failed(format!("record #{} is not what its leaf commits to: {what}", record.seq));
-    let leaf = Leaf::parse_canonical(&record.leaf).map_err(|error| wrong(&error.to_string()))?;
-    if leaf.seq.0 != record.seq {
-        return Err(wrong("it is another position"));
-    }
-    if record.record.is_empty() {
-        return Ok(leaf);
-    }
-    let salt = <[u8; 32]>::try_from(record.salt.as_ref()).map_err(|_| wrong("the salt is not 32 bytes"))?;
-    if commitment::commit(&Salt::new(salt), &record.record) == leaf.commitment {
-        Ok(leaf)
-    } else {
-        Err(wrong("the bytes differ"))
-    }
-}
-
 async fn prove(globals: &Globals, auditor: &Auditor, seq: RecordSeq, to: Option<&Path>) -> Result<(), Failure> {
     let (leaf, text, checkpoint) = auditor.prove_inclusion(seq).await?;
     if let Some(path) = to {
@@ -337,9 +239,4 @@ async fn policy(globals: &Globals, auditor: &Auditor) -> Result<(), Failure> {
         ));
     }
     Ok(())
-}
-
-fn parse_policy(bytes: &[u8]) -> Result<Policy, Failure> {
-    let text = std::str::from_utf8(bytes).map_err(|_| Failure::failed("the policy is no text"))?;
-    Policy::parse_canonical(text).map_err(|error| Failure::caused_by("could not read the cluster's policy", &error))
 }

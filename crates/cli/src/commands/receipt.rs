@@ -4,11 +4,13 @@ use std::path::PathBuf;
 
 use clap::Subcommand;
 use strongroom_client::Failure;
+use strongroom_engine::receipt::CustodyRecords;
 use strongroom_proto::ingest::FetchReceiptRequest;
 use strongroom_types::ItemId;
+use strongroom_verify::receipts;
 
 use crate::session::{Globals, Usual};
-use crate::{receipts, shown};
+use crate::shown;
 
 /// What can be done with receipts.
 #[derive(Debug, Subcommand)]
@@ -32,7 +34,7 @@ impl Receipt {
         let policy = receipts::policy_of(&globals.context()?)?;
         let request = FetchReceiptRequest { item_id: item.into() };
         let receipt = globals.client(Usual::Station)?.ask(request).await?.receipt;
-        receipts::verifier(policy)(&receipt).map_err(Failure::failed)?;
+        receipts::verifier(CustodyRecords, policy)(&receipt).map_err(Failure::failed)?;
         let path = to.unwrap_or_else(|| PathBuf::from(format!("{item}.receipt")));
         shown::written(globals, ("item", item), "receipt", &path, &receipt, "strongroom verify")
     }

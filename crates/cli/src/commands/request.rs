@@ -17,9 +17,9 @@ use strongroom_types::{ItemId, PrincipalId, RequestId, UnitId, UnixMillis};
 
 use crate::commands::ingest;
 use crate::parse;
-use crate::receipts::StationFolder;
 use crate::session::{Globals, Usual};
 use crate::shown::{self, ids};
+use crate::station::StationFolder;
 
 /// What can be done with requests.
 #[derive(Debug, Subcommand)]

@@ -6,13 +6,13 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
-use serde_json::{Value, json};
 use strongroom_client::Failure;
 use strongroom_net::web;
 use strongroom_package::stamp::{self, Authority, Stamp};
 use strongroom_package::{FileDigests, bag, check};
 
 use crate::clock;
+use crate::proofs::stamp_json;
 use crate::session::Globals;
 
 /// What to stamp, and where.
@@ -35,7 +35,7 @@ impl StampPackage {
         let stamp = stamp(&self.package, &self.authority, &pem).await?;
         globals
             .output()
-            .show(&json(&stamp), |page| page.tell(format!("time-stamped at {} by {}", stamp.time, stamp.signer)))
+            .show(&stamp_json(&stamp), |page| page.tell(format!("time-stamped at {} by {}", stamp.time, stamp.signer)))
     }
 }
 
@@ -64,10 +64,6 @@ pub(crate) async fn stamp(top: &Path, url: &str, certificate_pem: &[u8]) -> Resu
     let stamp = stamp::verify(&reply.body, &digest, Some(nonce), Some(&authority)).map_err(|error| failed(&error))?;
     put(top, &reply.body).map_err(Failure::file("write", top))?;
     Ok(stamp)
-}
-
-pub(crate) fn json(stamp: &Stamp) -> Value {
-    json!({ "time": stamp.time.to_string(), "signer": stamp.signer, "trusted": stamp.is_trusted })
 }
 
 /// The draft lies beside the package: one that a crash left inside would make the package fail its check.

@@ -1,23 +1,21 @@
 //! `strongroom witness`: a witness 见证方 on another agency's machine (C2SP tlog-witness). It needs no context and no certificate,
 //! and it never calls the cluster.
 
-mod folder;
-
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use clap::Subcommand;
 use serde_json::json;
 use strongroom_client::Failure;
 use strongroom_ledger::KeyName;
-use strongroom_net::web::{self, Asked, Reply};
+use strongroom_verify::witness::{Folder, read_policy};
 use tokio::net::TcpListener;
+use zeroize::Zeroizing;
 
 use crate::output::Output;
 use crate::session::Globals;
 use crate::{clock, signals};
-use folder::Folder;
 
 /// What the keeper of a witness can do.
 #[derive(Debug, Subcommand)]
@@ -68,11 +66,13 @@ impl Witness {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let folder = match self {
             Self::Run { folder, listen } => return serve(globals.output(), Folder::open(folder)?, listen).await,
-            Self::Init { folder, name, policy } => Folder::create(folder, &name, &folder::read_policy(&policy)?)?,
+            Self::Init { folder, name, policy } => {
+                Folder::create(folder, &name, &read_policy(&policy)?, &Zeroizing::new(clock::system()?.draw()))?
+            }
             Self::Show { folder } => Folder::open(folder)?,
             Self::Trust { folder, policy } => {
                 let folder = Folder::open(folder)?;
-                folder.trust(&folder::read_policy(&policy)?)?;
+                folder.trust(&read_policy(&policy)?)?;
                 folder
             }
         };
@@ -108,24 +108,8 @@ async fn serve(output: Output, folder: Folder, listen: SocketAddr) -> Result<(),
     let json = json!({ "address": address, "ledger": policy.origin().as_str(), "cosigned_size": last.head.size });
     output.thing(&json, &["address", "ledger", "cosigned size"])?;
 
-    // Comparing and storing are one step, or two requests could both continue the same checkpoint.
-    let folder = Mutex::new(folder);
-    let answer = move |asked: Asked<'_>| {
-        let mut folder = folder.lock().unwrap_or_else(PoisonError::into_inner);
-        let answered = match asked {
-            Asked::Post("/add-checkpoint", request) => folder.add_checkpoint(output, request, system.clock.wall()),
-            Asked::Get("/checkpoint") => {
-                folder.last().map(|last| Reply::text(if last.at.is_some() { 200 } else { 404 }, last.note))
-            }
-            Asked::Get(_) | Asked::Post(..) => Ok(Reply::text(404, "")),
-        };
-        answered.unwrap_or_else(|failure| {
-            output.talk(failure.told(output.lang));
-            Reply::text(500, "")
-        })
-    };
     tokio::select! {
-        () = web::serve(listener, Arc::new(answer)) => {}
+        () = folder.serve(listener, system.clock, Arc::new(output)) => {}
         () = signals::told_to_end() => {}
     }
     Ok(())

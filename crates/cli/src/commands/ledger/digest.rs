@@ -4,8 +4,8 @@ use clap::Subcommand;
 use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::ledger::{ListDigestsRequest, ListRecordsRequest, RetentionDigest};
+use strongroom_verify::auditor::{Auditor, check_record};
 
-use super::{Auditor, check_record};
 use crate::session::Globals;
 use crate::shown;
 

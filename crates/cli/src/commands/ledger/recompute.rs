@@ -18,10 +18,10 @@ use strongroom_ledger::{Frontier, Policy, SignedCheckpoint, TreeHead};
 use strongroom_proto::ledger::LedgerRecord;
 use strongroom_types::RecordSeq;
 use strongroom_types::rows::TableId;
+use strongroom_verify::auditor::check_record;
+use strongroom_verify::receipts;
 
-use super::check_record;
 use super::export::{HeadLine, RecordLine, RowsLine};
-use crate::receipts;
 use crate::session::Globals;
 use crate::shown::or_empty;
 

@@ -15,14 +15,15 @@ use strongroom_client::copy_out::outgoing::Outgoing;
 use strongroom_i18n::units::short_size;
 use strongroom_proto::package::OpenPackageRequest;
 use strongroom_types::{Reason, RequestId, SessionId};
+use strongroom_verify::receipts;
 
 use super::bag::{Assembly, Made};
 use super::carrier::{self, Archive};
 use super::papers::Papers;
 use super::plan::{self, Part, Plan};
 use crate::commands::stamp;
+use crate::parse;
 use crate::session::{Globals, Usual};
-use crate::{parse, receipts};
 
 /// Which package to make, and on what.
 #[derive(Debug, Args)]

@@ -11,16 +11,18 @@ use sha2::{Digest, Sha256};
 use strongroom_client::copy_out::outgoing::Outgoing;
 use strongroom_client::{Client, Failure};
 use strongroom_custody::request::package::statement;
+use strongroom_engine::receipt::CustodyRecords;
 use strongroom_net::pki::{self, StatementKey};
 use strongroom_package::bag;
 use strongroom_proto::convert;
 use strongroom_proto::package::{ListPackagesRequest, ReceivePackageRequest};
 use strongroom_types::{ItemId, Refusal, Sha256Digest};
+use strongroom_verify::package::check_folder;
 
-use crate::commands::{ingest, request, verify};
-use crate::receipts::StationFolder;
+use crate::commands::{ingest, request};
 use crate::session::{Globals, Usual};
 use crate::shown;
+use crate::station::StationFolder;
 
 /// What to sign for.
 #[derive(Debug, Args)]
@@ -71,7 +73,7 @@ impl Sign {
             return Err(Failure::usage(format!("{} is there already", self.to.display())));
         }
         let key = StatementKey::load(&fs::read_to_string(&self.key).map_err(Failure::file("read", &self.key))?)?;
-        verify::package::check_folder(globals, &self.package)?;
+        check_folder(&globals.output(), &CustodyRecords, &self.package)?;
         let digest = Sha256Digest::new(Sha256::digest(read(&self.package.join(bag::TAG_MANIFEST))?).into());
         let signature = hex::encode(key.sign(statement(&digest, &self.signer).as_bytes())?);
         Outgoing::put(&self.to, &bag::json(&Received { digest: digest.to_string(), signer: self.signer, signature }))?;

@@ -4,55 +4,36 @@ use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use clap::Args;
 use strongroom_client::failure::chain;
-use strongroom_client::{Context, Failure, ReceiptFacts, SealedAs, Station};
-use strongroom_engine::receipt::CustodyRecords;
+use strongroom_client::{Context, Failure, ReceiptFacts, SealedAs};
 use strongroom_i18n::Lang;
-use strongroom_package::{Proof, ProofError, Provable, ReceiptError, ReceiptVerdict, Records, Trust, verify_receipt};
-
-/// Where a station keeps what it remembers.
-#[derive(Clone, Debug, Args)]
-pub(crate) struct StationFolder {
-    /// Folder in which the station remembers what it has ingested; by default that of this user's programs
-    #[arg(long, env = "STRONGROOM_STATE", value_name = "DIR")]
-    state: Option<PathBuf>,
-}
-
-impl StationFolder {
-    /// The station.
-    pub(crate) fn station(&self) -> Result<Station, Failure> {
-        let folder = self.state.clone().or_else(|| Station::usual_folder(|name| std::env::var_os(name)));
-        folder.map(Station::new).ok_or_else(|| {
-            Failure::usage("there is no folder for the station's state").hint("say --state DIR, or set HOME")
-        })
-    }
-}
+use strongroom_package::{Proof, ProofError, Provable, ReceiptVerdict, RecordFacts, Records, Trust, verify_receipt};
 
 /// The name of a file's receipt.
-pub(crate) fn path_of(file: &Path) -> PathBuf {
+pub fn path_of(file: &Path) -> PathBuf {
     let mut name = file.file_name().unwrap_or_default().to_owned();
     name.push(".receipt");
     file.with_file_name(name)
 }
 
 /// The text of a policy file.
-pub(crate) fn read_policy(path: &Path) -> Result<String, Failure> {
+pub fn read_policy(path: &Path) -> Result<String, Failure> {
     fs::read_to_string(path).map_err(Failure::file("read the policy", path))
 }
 
 /// The policy that the context names, if it names one.
-pub(crate) fn policy_of(context: &Context) -> Result<Option<String>, Failure> {
+pub fn policy_of(context: &Context) -> Result<Option<String>, Failure> {
     context.policy.as_deref().map(read_policy).transpose()
 }
 
 /// What a client accepts as a receipt: one that verifies under `policy`.
-pub(crate) fn verifier(
+pub fn verifier(
+    records: impl RecordFacts + Send + Sync + 'static,
     policy: Option<String>,
 ) -> impl Fn(&[u8]) -> Result<ReceiptFacts, String> + Send + Sync + 'static {
     move |receipt| {
         let ReceiptVerdict { facts, seq: record, .. } =
-            verify(receipt, None, policy.as_deref()).map_err(|error| chain(&error))?;
+            verify_receipt(receipt, None, policy.as_deref(), &records).map_err(|error| chain(&error))?;
         Ok(ReceiptFacts {
             cluster: facts.cluster,
             item: facts.item,
@@ -76,7 +57,8 @@ pub(crate) fn verifier(
 }
 
 /// Verifies a receipt file, with the original where there is one.
-pub(crate) fn verify_files(
+pub fn verify_files(
+    records: &impl RecordFacts,
     receipt: &Path,
     original: Option<&Path>,
     policy: Option<&str>,
@@ -85,22 +67,20 @@ pub(crate) fn verify_files(
     let mut file = original.map(|path| File::open(path).map_err(Failure::file("read", path))).transpose()?;
     let file = file.as_mut().map(|file| -> &mut dyn Read { file });
     let shown = original.unwrap_or(receipt).display();
-    verify(&bytes, file, policy).map_err(|error| Failure::caused_by(format!("could not verify {shown}"), &error))
-}
-
-fn verify(receipt: &[u8], file: Option<&mut dyn Read>, policy: Option<&str>) -> Result<ReceiptVerdict, ReceiptError> {
-    verify_receipt(receipt, file, policy, &CustodyRecords)
+    verify_receipt(&bytes, file, policy, records)
+        .map_err(|error| Failure::caused_by(format!("could not verify {shown}"), &error))
 }
 
 /// Verifies a certificate, or the proof of a draw.
-pub(crate) fn verify_proof<T>(name: &str, bytes: &[u8], policy: Option<&str>) -> Result<(T::Verdict, Trust), Failure>
-where
-    T: Provable,
-    CustodyRecords: Records<T>,
-{
+pub fn verify_proof<T: Provable>(
+    records: &impl Records<T>,
+    name: &str,
+    bytes: &[u8],
+    policy: Option<&str>,
+) -> Result<(T::Verdict, Trust), Failure> {
     let bad = |error: ProofError| Failure::caused_by(format!("{name} does not verify"), &error);
     let proof = Proof::<T>::parse_canonical(bytes).map_err(bad)?;
-    let verdict = proof.verify(&CustodyRecords).map_err(bad)?;
+    let verdict = proof.verify(records).map_err(bad)?;
     let own = proof.policy().fingerprint();
     match policy {
         None => Ok((verdict, Trust::SelfConsistent { policy: own })),
@@ -112,7 +92,7 @@ where
 }
 
 /// How far a verdict can be believed, in the reader's language.
-pub(crate) fn trust_text(lang: Lang, trust: Trust) -> String {
+pub fn trust_text(lang: Lang, trust: Trust) -> String {
     match (lang, trust) {
         (Lang::En, trust) => trust.to_string(),
         (Lang::Zh, Trust::SelfConsistent { policy }) => {
@@ -126,9 +106,14 @@ pub(crate) fn trust_text(lang: Lang, trust: Trust) -> String {
 }
 
 /// Whether a policy from elsewhere was met.
-pub(crate) const fn trust_name(trust: Trust) -> &'static str {
+pub const fn trust_name(trust: Trust) -> &'static str {
     match trust {
         Trust::SelfConsistent { .. } => "self-consistent",
         Trust::Trusted { .. } => "trusted",
     }
+}
+
+/// The file that a receipt's name speaks of.
+pub(crate) fn original_of(path: &Path) -> Option<PathBuf> {
+    (path.extension()? == "receipt").then(|| path.with_extension(""))
 }

@@ -1,4 +1,5 @@
-//! All that a witness keeps. Each file is replaced whole and synced, and `checkpoint` is synced before its cosignature leaves.
+//! A witness 见证方 (C2SP tlog-witness), and all that it keeps.
+//! Each file is replaced whole and synced, and `checkpoint` is synced before its cosignature leaves.
 //!
 //! ```text
 //!  key            its name and its secret
@@ -11,17 +12,17 @@
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use strongroom_client::Failure;
+use strongroom_client::report::Reporter;
 use strongroom_ledger::witness::{self, Objection, SIZE_TYPE};
 use strongroom_ledger::{CosignerKey, KeyName, Policy, SignedCheckpoint, TreeHead, VerifierKey};
 use strongroom_net::pki;
-use strongroom_net::web::Reply;
-use strongroom_types::UnixMillis;
+use strongroom_net::web::{self, Asked, Reply};
+use strongroom_types::{Clock, UnixMillis};
+use tokio::net::TcpListener;
 use zeroize::Zeroizing;
-
-use crate::clock;
-use crate::output::Output;
 
 const KEY: &str = "key";
 const POLICY: &str = "policy";
@@ -34,7 +35,7 @@ const FORK: &str = "fork";
 const TWO_ROOTS: &str = "two-roots";
 
 /// The folder of a witness.
-pub(super) struct Folder {
+pub struct Folder {
     path: PathBuf,
     key: CosignerKey,
     /// The refusal that was told last; a cluster repeats itself every few seconds.
@@ -42,14 +43,14 @@ pub(super) struct Folder {
 }
 
 /// What a witness cosigned last.
-pub(super) struct Last {
-    pub(super) head: TreeHead,
-    pub(super) at: Option<UnixMillis>,
-    pub(super) note: String,
+pub struct Last {
+    pub head: TreeHead,
+    pub at: Option<UnixMillis>,
+    pub note: String,
 }
 
 impl Folder {
-    pub(super) fn create(path: PathBuf, name: &KeyName, policy: &Policy) -> Result<Self, Failure> {
+    pub fn create(path: PathBuf, name: &KeyName, policy: &Policy, seed: &[u8; 32]) -> Result<Self, Failure> {
         let has_cosigned = fs::read(path.join(CHECKPOINT)).is_ok_and(|note| note != NONE.as_bytes());
         if has_cosigned || path.join(KEY).exists() {
             return Err(Failure::failed(format!("{} is there already", path.display()))
@@ -62,12 +63,12 @@ impl Folder {
         pki::write_public(&path.join(POLICY), &policy.to_string())?;
         pki::write_public(&path.join(CHECKPOINT), NONE)?;
         // The key comes last: without it, the same command starts again.
-        let seed = Zeroizing::new(hex::encode(clock::system()?.draw::<32>()));
+        let seed = Zeroizing::new(hex::encode(seed));
         pki::write_secret(&path.join(KEY), Zeroizing::new(format!("{name} {}\n", *seed)).as_bytes())?;
         Self::open(path)
     }
 
-    pub(super) fn open(path: PathBuf) -> Result<Self, Failure> {
+    pub fn open(path: PathBuf) -> Result<Self, Failure> {
         let file = path.join(KEY);
         let text = Zeroizing::new(fs::read_to_string(&file).map_err(Failure::file("read", &file))?);
         let key = text.trim_end().split_once(' ').and_then(|(name, digits)| {
@@ -79,28 +80,28 @@ impl Folder {
     }
 
     /// Keeps a second server out, for as long as the answer is held.
-    pub(super) fn lock(&self) -> Result<File, Failure> {
+    pub fn lock(&self) -> Result<File, Failure> {
         let file = File::open(self.path.join(KEY)).map_err(Failure::file("read", &self.path))?;
         file.try_lock().map_err(|_| Failure::failed(format!("a witness runs in {} already", self.path.display())))?;
         Ok(file)
     }
 
-    pub(super) const fn key(&self) -> &VerifierKey {
+    pub const fn key(&self) -> &VerifierKey {
         self.key.verifier()
     }
 
-    pub(super) fn policy(&self) -> Result<Policy, Failure> {
+    pub fn policy(&self) -> Result<Policy, Failure> {
         read_policy(&self.path.join(POLICY))
     }
 
-    pub(super) fn trust(&self, policy: &Policy) -> Result<(), Failure> {
+    pub fn trust(&self, policy: &Policy) -> Result<(), Failure> {
         if self.policy()?.origin() != policy.origin() {
             return Err(Failure::failed("this witness is for another cluster"));
         }
         Ok(pki::write_public(&self.path.join(POLICY), &policy.to_string())?)
     }
 
-    pub(super) fn last(&self) -> Result<Last, Failure> {
+    pub fn last(&self) -> Result<Last, Failure> {
         let file = self.path.join(CHECKPOINT);
         let note = fs::read_to_string(&file).map_err(Failure::file("read", &file))?;
         if note == NONE {
@@ -112,7 +113,7 @@ impl Folder {
     }
 
     /// The files of refusals, each with its reason.
-    pub(super) fn refused(&self) -> Result<Vec<(String, String)>, Failure> {
+    pub fn refused(&self) -> Result<Vec<(String, String)>, Failure> {
         let mut refused = Vec::new();
         for entry in fs::read_dir(&self.path).map_err(Failure::file("read", &self.path))? {
             let file = entry.map_err(Failure::file("read", &self.path))?.path();
@@ -125,8 +126,29 @@ impl Folder {
         Ok(refused)
     }
 
+    /// Answers the calls of C2SP tlog-witness until it is dropped. The caller holds [`Self::lock`].
+    pub async fn serve(self, listener: TcpListener, clock: Arc<dyn Clock>, reporter: Arc<dyn Reporter>) {
+        // Comparing and storing are one step, or two requests could both continue the same checkpoint.
+        let folder = Mutex::new(self);
+        let answer = move |asked: Asked<'_>| {
+            let mut folder = folder.lock().unwrap_or_else(PoisonError::into_inner);
+            let answered = match asked {
+                Asked::Post("/add-checkpoint", request) => folder.add_checkpoint(&*reporter, request, clock.wall()),
+                Asked::Get("/checkpoint") => {
+                    folder.last().map(|last| Reply::text(if last.at.is_some() { 200 } else { 404 }, last.note))
+                }
+                Asked::Get(_) | Asked::Post(..) => Ok(Reply::text(404, "")),
+            };
+            answered.unwrap_or_else(|failure| {
+                reporter.note(&failure.told(reporter.lang()));
+                Reply::text(500, "")
+            })
+        };
+        web::serve(listener, Arc::new(answer)).await;
+    }
+
     /// Answers `add-checkpoint`. The files are read each time, so that memory never differs from them after a write has failed.
-    pub(super) fn add_checkpoint(&mut self, output: Output, request: &[u8], now: UnixMillis) -> Result<Reply, Failure> {
+    fn add_checkpoint(&mut self, reporter: &dyn Reporter, request: &[u8], now: UnixMillis) -> Result<Reply, Failure> {
         let last = self.last()?;
         let objection = match witness::decide(&self.policy()?, last.head, request) {
             Ok(signed) => return self.cosign(signed, now),
@@ -134,7 +156,7 @@ impl Folder {
         };
         let (why, kind) = explained(objection, last.head.size);
         if (kind.is_some() || objection == Objection::NotSigned) && why != self.told {
-            output.talk(format!("{now} {}", output.lang.say(&why)));
+            reporter.note(&format!("{now} {}", reporter.lang().say(&why)));
             let file = kind.map(|kind| self.path.join(format!("{REFUSED}{:.10}-{kind}", now.to_string())));
             if let Some(file) = file.filter(|file| !file.exists()) {
                 let evidence = format!("{why}\n{now}\n\n{}\n{}", last.note, String::from_utf8_lossy(request));
@@ -156,7 +178,7 @@ impl Folder {
     }
 }
 
-pub(super) fn read_policy(file: &Path) -> Result<Policy, Failure> {
+pub fn read_policy(file: &Path) -> Result<Policy, Failure> {
     let text = fs::read_to_string(file).map_err(Failure::file("read", file))?;
     Policy::parse_canonical(&text)
         .map_err(|error| Failure::caused_by(format!("could not read {}", file.display()), &error))

@@ -9,14 +9,14 @@ use strongroom_package::fork::{self, ForkError};
 use strongroom_types::RecordSeq;
 
 /// A checkpoint from elsewhere, and the proofs that lead to it or from it.
-pub(super) struct Elsewhere {
+pub(crate) struct Elsewhere {
     checkpoint: VerifiedCheckpoint,
     proofs: Vec<ConsistencyProof>,
 }
 
 impl Elsewhere {
     /// The checkpoint is verified first: a damaged file must not accuse a cluster.
-    pub(super) fn read(path: &Path, proofs: &[PathBuf], policy: Option<&str>) -> Result<Self, Failure> {
+    pub(crate) fn read(path: &Path, proofs: &[PathBuf], policy: Option<&str>) -> Result<Self, Failure> {
         let checkpoint = needed(policy)?.verify(text(path)?.as_bytes()).map_err(|error| unproved(path, &error))?;
         let proof =
             |path: &PathBuf| ConsistencyProof::parse_canonical(&text(path)?).map_err(|error| unproved(path, &error));
@@ -24,7 +24,7 @@ impl Elsewhere {
     }
 
     /// Whether the checkpoints of what lies at `path` are of the same ledger.
-    pub(super) fn compare(&self, path: &Path, own: &[&VerifiedCheckpoint]) -> Result<(), Failure> {
+    pub(crate) fn compare(&self, path: &Path, own: &[&VerifiedCheckpoint]) -> Result<(), Failure> {
         let (mut lacking, mut commands) = (None, Vec::new());
         for error in own.iter().filter_map(|own| fork::compare([own, &self.checkpoint], &self.proofs).err()) {
             let failure = unproved(path, &error);
@@ -43,14 +43,14 @@ impl Elsewhere {
 }
 
 /// Which record a `.tlog-proof` proves, under which checkpoint.
-pub(super) fn inclusion(path: &Path, policy: Option<&str>) -> Result<(RecordSeq, VerifiedCheckpoint), Failure> {
+pub(crate) fn inclusion(path: &Path, policy: Option<&str>) -> Result<(RecordSeq, VerifiedCheckpoint), Failure> {
     let proof = TlogProof::parse_canonical(&text(path)?).map_err(|error| unproved(path, &error))?;
     let leaf = proof.leaf().ok_or_else(|| Failure::failed("the proof carries no leaf"))?;
     Ok((leaf.seq, proof.verify(&leaf, &needed(policy)?).map_err(|error| unproved(path, &error))?))
 }
 
 /// The policy that was given, where nothing can be done without one.
-pub(super) fn needed(policy: Option<&str>) -> Result<Policy, Failure> {
+pub(crate) fn needed(policy: Option<&str>) -> Result<Policy, Failure> {
     let policy =
         policy.ok_or_else(|| Failure::usage("a checkpoint or a lone proof is verified only with `--policy`"))?;
     Policy::parse_canonical(policy).map_err(|error| Failure::caused_by("could not read the given policy", &error))

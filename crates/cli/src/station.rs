@@ -1,0 +1,24 @@
+//! The option that names the folder of a station.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use strongroom_client::{Failure, Station};
+
+/// Where a station keeps what it remembers.
+#[derive(Clone, Debug, Args)]
+pub(crate) struct StationFolder {
+    /// Folder in which the station remembers what it has ingested; by default that of this user's programs
+    #[arg(long, env = "STRONGROOM_STATE", value_name = "DIR")]
+    state: Option<PathBuf>,
+}
+
+impl StationFolder {
+    /// The station.
+    pub(crate) fn station(&self) -> Result<Station, Failure> {
+        let folder = self.state.clone().or_else(|| Station::usual_folder(|name| std::env::var_os(name)));
+        folder.map(Station::new).ok_or_else(|| {
+            Failure::usage("there is no folder for the station's state").hint("say --state DIR, or set HOME")
+        })
+    }
+}

@@ -1,0 +1,111 @@
+//! Reads the ledger of a running cluster, and verifies checkpoints, proofs and records before it believes them.
+
+use strongroom_client::{Client, Context, Failure};
+use strongroom_ledger::{ConsistencyProof, Leaf, Policy, Salt, TlogProof, TreeHead, VerifiedCheckpoint, commitment};
+use strongroom_proto::ledger::{
+    FetchCheckpointRequest, FetchPolicyRequest, LedgerRecord, ProveConsistencyRequest, ProveInclusionRequest,
+};
+use strongroom_types::{RecordSeq, TreeHash};
+
+use crate::receipts;
+
+/// A reader of the ledger who believes only what a policy from elsewhere confirms.
+pub struct Auditor {
+    /// Asks the cluster.
+    pub client: Client,
+    /// None where the context names none: then the cluster's own is used, and said to be.
+    pub policy: Option<Policy>,
+}
+
+impl Auditor {
+    /// Connects as this identity, and trusts the policy that the context names.
+    pub fn connect(context: &Context, identity: Option<&str>) -> Result<Self, Failure> {
+        let policy = receipts::policy_of(context)?
+            .map(|text| Policy::parse_canonical(&text))
+            .transpose()
+            .map_err(|error| Failure::caused_by("could not read the context's policy", &error))?;
+        let client = Client::connect(context, identity)?;
+        Ok(Self { client, policy })
+    }
+
+    pub const fn trust(&self) -> &'static str {
+        if self.policy.is_some() { "trusted" } else { "self-consistent" }
+    }
+
+    async fn policy(&self) -> Result<Policy, Failure> {
+        match &self.policy {
+            Some(policy) => Ok(policy.clone()),
+            None => parse_policy(&self.client.ask(FetchPolicyRequest {}).await?.policy),
+        }
+    }
+
+    /// The newest checkpoint, verified.
+    pub async fn newest(&self) -> Result<(Vec<u8>, VerifiedCheckpoint), Failure> {
+        let note = self.client.ask(FetchCheckpointRequest {}).await?.checkpoint;
+        let verified = self
+            .policy()
+            .await?
+            .verify(&note)
+            .map_err(|error| Failure::caused_by("could not verify the checkpoint", &error))?;
+        Ok((note.to_vec(), verified))
+    }
+
+    /// Proves that the tree of `new` begins with that of `old`.
+    pub async fn prove_consistency(&self, old: TreeHead, new: TreeHead) -> Result<(), Failure> {
+        if new.size < old.size {
+            return Err(Failure::failed(format!(
+                "the cluster's newest checkpoint has {} records, the older one {}: it was rolled back or forked",
+                new.size, old.size
+            )));
+        }
+        self.consistency(ProveConsistencyRequest { old_size: old.size, new_size: new.size })
+            .await?
+            .verify(old, new)
+            .map_err(|error| Failure::caused_by("could not verify that nothing before was changed", &error))
+    }
+
+    pub async fn consistency(&self, request: ProveConsistencyRequest) -> Result<ConsistencyProof, Failure> {
+        let ProveConsistencyRequest { old_size, new_size } = request;
+        let proof = self.client.ask(request).await?;
+        let hashes = proof.hashes.iter().map(|hash| TreeHash::try_from(hash.as_ref())).collect::<Result<_, _>>();
+        let hashes = hashes.map_err(|error| Failure::caused_by("could not read the proof", &error))?;
+        Ok(ConsistencyProof { old_size, new_size, hashes })
+    }
+
+    /// Proves that a record is in the ledger; answers its leaf, the proof file and the checkpoint.
+    pub async fn prove_inclusion(&self, seq: RecordSeq) -> Result<(Leaf, String, VerifiedCheckpoint), Failure> {
+        let bytes = self.client.ask(ProveInclusionRequest { seq: seq.0 }).await?.tlog_proof;
+        let text = String::from_utf8(bytes.to_vec()).map_err(|_| Failure::failed("the proof is no text"))?;
+        let unproved = |error| Failure::caused_by(format!("could not verify the proof of record {seq}"), &error);
+        let proof = TlogProof::parse_canonical(&text).map_err(unproved)?;
+        let leaf = proof.leaf().ok_or_else(|| Failure::failed("the proof carries no leaf"))?;
+        if leaf.seq != seq {
+            return Err(Failure::failed(format!("asked for record {seq}, got a proof of {}", leaf.seq)));
+        }
+        let checkpoint = proof.verify(&leaf, &self.policy().await?).map_err(unproved)?;
+        Ok((leaf, text, checkpoint))
+    }
+}
+
+/// Whether the record's bytes open the leaf that the tree holds. An erased record has no bytes; its leaf stays.
+pub fn check_record(record: &LedgerRecord) -> Result<Leaf, Failure> {
+    let wrong = |what: &str| Failure::failed(format!("record #{} is not what its leaf commits to: {what}", record.seq));
+    let leaf = Leaf::parse_canonical(&record.leaf).map_err(|error| wrong(&error.to_string()))?;
+    if leaf.seq.0 != record.seq {
+        return Err(wrong("it is another position"));
+    }
+    if record.record.is_empty() {
+        return Ok(leaf);
+    }
+    let salt = <[u8; 32]>::try_from(record.salt.as_ref()).map_err(|_| wrong("the salt is not 32 bytes"))?;
+    if commitment::commit(&Salt::new(salt), &record.record) == leaf.commitment {
+        Ok(leaf)
+    } else {
+        Err(wrong("the bytes differ"))
+    }
+}
+
+pub fn parse_policy(bytes: &[u8]) -> Result<Policy, Failure> {
+    let text = std::str::from_utf8(bytes).map_err(|_| Failure::failed("the policy is no text"))?;
+    Policy::parse_canonical(text).map_err(|error| Failure::caused_by("could not read the cluster's policy", &error))
+}

@@ -1,0 +1,406 @@
+//! Finds out what each path is (a package, a receipt, a file with one, a certificate, a proof or a copied-out folder), and
+//! verifies it. Everything is looked at, also after something was found wrong.
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+use strongroom_client::report::Reporter;
+use strongroom_client::{Failure, ingest};
+use strongroom_ledger::{PolicyFingerprint, VerifiedCheckpoint};
+use strongroom_package::certificate::Disposal;
+use strongroom_package::check::{BagRecords, Folder, Given, Report};
+use strongroom_package::removal::Removal;
+use strongroom_package::stamp::Authority;
+use strongroom_package::{CertificateVerdict, FileDigests, Provable, ReceiptVerdict, Records, RemovalVerdict, Trust};
+use strongroom_types::{RecordSeq, Sha256Digest};
+
+use crate::receipts::{self, original_of};
+use crate::{ledger, package};
+
+/// How the name of a certificate ends.
+const CERTIFICATE: &str = "certificate";
+
+/// What to verify, and what from elsewhere it is compared with.
+#[derive(Debug, Default)]
+pub struct Verification {
+    /// Files and folders.
+    pub paths: Vec<PathBuf>,
+    /// Text of the trust policy.
+    pub policy: Option<String>,
+    /// Folder of the receipts that do not lie beside their files.
+    pub receipts: Option<PathBuf>,
+    /// For packages, instead of the policy: its fingerprint as it was typed.
+    pub fingerprint: Option<String>,
+    /// Package digests as they were typed. If there are any, a package must have one of them.
+    pub digests: Vec<String>,
+    /// File of a checkpoint that must be of the same ledger.
+    pub checkpoint: Option<PathBuf>,
+    /// Files of consistency proofs that lead to that checkpoint or from it.
+    pub consistency: Vec<PathBuf>,
+    /// Certificate of the authority whose time-stamp a package must have.
+    pub authority_certificate: Option<PathBuf>,
+}
+
+/// Reads every kind of record that is verified here.
+pub trait Reader: BagRecords + Records<Disposal> + Records<Removal> {}
+
+impl<R: BagRecords + Records<Disposal> + Records<Removal>> Reader for R {}
+
+/// One thing that was looked at.
+pub struct Checked {
+    pub path: PathBuf,
+    pub outcome: Result<Found, Failure>,
+}
+
+impl Checked {
+    /// Whether it agrees with itself, and nothing from elsewhere was there to compare it with.
+    pub fn is_self_consistent(&self) -> bool {
+        let trust = match &self.outcome {
+            Ok(Found::Receipt(verdict)) => verdict.trust,
+            Ok(Found::Certificate(certified)) => certified.trust,
+            Ok(Found::Removal(certified)) => certified.trust,
+            Ok(Found::Package(report)) => report.trust,
+            Ok(Found::Sums(_) | Found::Inclusion(..)) | Err(_) => return false,
+        };
+        matches!(trust, Trust::SelfConsistent { .. })
+    }
+}
+
+/// What was found good.
+pub enum Found {
+    /// A receipt, with its file or without.
+    Receipt(Box<ReceiptVerdict>),
+    /// A certificate of disposition.
+    Certificate(Box<Certified<CertificateVerdict>>),
+    /// A certificate of a removal to a classified carrier.
+    Removal(Box<Certified<RemovalVerdict>>),
+    /// A list of digests, and how many files it names.
+    Sums(usize),
+    Package(Box<Report>),
+    /// A lone `.tlog-proof` of this record.
+    Inclusion(RecordSeq, VerifiedCheckpoint),
+}
+
+impl Found {
+    fn checkpoints(&self) -> Vec<&VerifiedCheckpoint> {
+        match self {
+            Self::Receipt(verdict) => vec![&verdict.checkpoint],
+            Self::Certificate(certified) => vec![&certified.verdict.checkpoint],
+            Self::Removal(certified) => vec![&certified.verdict.checkpoint],
+            Self::Sums(_) => Vec::new(),
+            Self::Package(report) => vec![&report.items_checkpoint, &report.checkpoint],
+            Self::Inclusion(_, checkpoint) => vec![checkpoint],
+        }
+    }
+}
+
+/// A certificate that holds, and under whose policy.
+pub struct Certified<V> {
+    pub verdict: V,
+    pub trust: Trust,
+}
+
+impl Verification {
+    /// One outcome for each thing that was found.
+    pub fn run(&self, reporter: &dyn Reporter, records: &impl Reader) -> Result<Vec<Checked>, Failure> {
+        let (policy, kept) = (self.policy.as_deref(), self.receipts.as_deref());
+        let elsewhere = self.checkpoint.as_deref().map(|path| ledger::Elsewhere::read(path, &self.consistency, policy));
+        let elsewhere = elsewhere.transpose()?;
+        let authority = self.authority_certificate.as_deref().map(read_authority).transpose()?;
+        let mut all = Vec::new();
+        let digests = self.digests(reporter)?;
+        for path in &self.paths {
+            let packages = packages_at(path);
+            if packages.is_empty() {
+                let needs_package = self.fingerprint.is_some() || authority.is_some() || !digests.is_empty();
+                // An archive that has a receipt is itself an original.
+                if is_archive(path) && (needs_package || !has_receipt(path, kept)?) {
+                    let advice = reporter.pick(
+                        "unpack the archive into an empty folder, or mount the disc image, and verify that folder",
+                        "请先将压缩包解压到空文件夹，或装载光盘映像，再核验该文件夹",
+                    );
+                    all.push(Checked { path: path.clone(), outcome: Err(no_package(path).hint(advice)) });
+                    continue;
+                }
+                // A forger must not get past these options by making a package look like something else.
+                if needs_package {
+                    return Err(no_package(path));
+                }
+                check(records, path, policy, kept, &mut all)?;
+            }
+            all.extend(beside(path, &packages).into_iter().map(|other| {
+                let advice = reporter.pick(
+                    "nothing is proved of it; to check a package alone, name its own folder",
+                    "该文件未经任何证明；如只需核验材料包，请指定材料包自身的文件夹",
+                );
+                Checked { outcome: Err(no_package(&other).hint(advice)), path: other }
+            }));
+            for path in packages {
+                let given = Given { policy: self.fingerprint(policy)?, authority: authority.as_ref() };
+                let outcome = package::check(reporter, records, &path, given, &digests)
+                    .map(|report| Found::Package(Box::new(report)));
+                all.push(Checked { path, outcome });
+            }
+        }
+        for checked in &mut all {
+            if let (Some(elsewhere), Ok(found)) = (&elsewhere, &checked.outcome)
+                && let Err(failure) = elsewhere.compare(&checked.path, &found.checkpoints())
+            {
+                checked.outcome = Err(failure);
+            }
+        }
+        Ok(all)
+    }
+
+    fn digests(&self, reporter: &dyn Reporter) -> Result<Vec<Sha256Digest>, Failure> {
+        let mistake = reporter.pick("a package digest has 64 hex digits", "包校验值应为 64 位十六进制数字");
+        self.digests.iter().map(|typed| digits(typed).parse().map_err(|_| Failure::usage(mistake))).collect()
+    }
+
+    fn fingerprint(&self, policy: Option<&str>) -> Result<Option<PolicyFingerprint>, Failure> {
+        match (&self.fingerprint, policy) {
+            (Some(typed), _) => {
+                digits(typed).parse().map(Some).map_err(|_| Failure::usage("a policy's fingerprint has 64 hex digits"))
+            }
+            (None, Some(_)) => Ok(Some(ledger::needed(policy)?.fingerprint())),
+            (None, None) => Ok(None),
+        }
+    }
+}
+
+/// Hex digits as typed from a letter, without what groups them.
+fn digits(typed: &str) -> String {
+    typed.replace(|c: char| c.is_whitespace() || matches!(c, '-' | ':'), "").to_ascii_lowercase()
+}
+
+fn no_package(path: &Path) -> Failure {
+    Failure::failed(format!("{} is not the folder of a package", package::plain(&path.display().to_string())))
+}
+
+fn is_archive(path: &Path) -> bool {
+    let ending = path.extension().unwrap_or_default();
+    path.is_file() && ["zip", "tar", "iso"].into_iter().any(|known| ending.eq_ignore_ascii_case(known))
+}
+
+fn has_receipt(path: &Path, kept: Option<&Path>) -> Result<bool, Failure> {
+    Ok(receipts::path_of(path).exists()
+        || kept.filter(|kept| kept.is_dir()).map_or(Ok(None), |kept| kept_receipt(path, kept))?.is_some())
+}
+
+fn read_authority(path: &Path) -> Result<Authority, Failure> {
+    let pem = fs::read(path).map_err(Failure::file("read", path))?;
+    Authority::from_pem(&pem).map_err(|error| Failure::caused_by(path.display().to_string(), &error))
+}
+
+/// The package that a folder is, or those in it, as of a disc set. A folder with receipts is a copied-out one.
+fn packages_at(path: &Path) -> Vec<PathBuf> {
+    if Folder::is_package(path) {
+        return vec![path.to_owned()];
+    }
+    let mut inside: Vec<_> = fs::read_dir(path).into_iter().flatten().flatten().map(|entry| entry.path()).collect();
+    let has_receipts = inside.iter().any(|path| original_of(path).is_some());
+    inside.retain(|path| !has_receipts && Folder::is_package(path));
+    inside.sort();
+    inside
+}
+
+/// What else lies in a folder of packages, other than their letters, labels and carriers. A reader would take it for checked.
+fn beside(folder: &Path, packages: &[PathBuf]) -> Vec<PathBuf> {
+    if packages.is_empty() || Folder::is_package(folder) {
+        return Vec::new();
+    }
+    let is_paper = |path: &Path| path.is_file() && path.extension().is_some_and(|ending| ending == "pdf");
+    let inside = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+    let mut others: Vec<_> =
+        inside.filter(|path| !packages.contains(path) && !is_archive(path) && !is_paper(path)).collect();
+    others.sort();
+    others
+}
+
+/// Looks at one path. `kept` is the folder of receipts that lie elsewhere.
+fn check(
+    records: &impl Reader,
+    path: &Path,
+    policy: Option<&str>,
+    kept: Option<&Path>,
+    all: &mut Vec<Checked>,
+) -> Result<(), Failure> {
+    let metadata = fs::metadata(path).map_err(Failure::file("read", path))?;
+    if metadata.is_dir() {
+        return check_folder(records, path, policy, all);
+    }
+    if path.extension().is_some_and(|extension| extension == CERTIFICATE) {
+        all.push(Checked { path: path.to_owned(), outcome: check_certificate(records, path, policy) });
+        return Ok(());
+    }
+    if path.extension().is_some_and(|extension| extension == "tlog-proof") {
+        let outcome = ledger::inclusion(path, policy).map(|(seq, checkpoint)| Found::Inclusion(seq, checkpoint));
+        all.push(Checked { path: path.to_owned(), outcome });
+        return Ok(());
+    }
+    let (receipt, original) = match original_of(path) {
+        Some(original) => (path.to_owned(), Some(original).filter(|original| original.exists())),
+        None => (receipts::path_of(path), Some(path.to_owned())),
+    };
+    let verify = |receipt: &Path| {
+        receipts::verify_files(records, receipt, original.as_deref(), policy)
+            .map(|verdict| Found::Receipt(Box::new(verdict)))
+    };
+    let beside = if receipt.exists() {
+        verify(&receipt)
+    } else {
+        Err(Failure::failed(format!("there is no receipt beside {}", path.display())).hint(
+            "a file is verified with its receipt; where it lies elsewhere, say --receipts DIR; where it was lost, \
+                   `strongroom receipt fetch ITEM` fetches it again",
+        ))
+    };
+    // There may be none beside it, or that of another file, as where a camera has begun its numbers again.
+    let elsewhere = match kept {
+        Some(kept) if beside.is_err() && receipt != path => kept_receipt(path, kept)?,
+        Some(_) | None => None,
+    };
+    let outcome = elsewhere.map_or(beside, |receipt| verify(&receipt));
+    all.push(Checked { path: original.unwrap_or(receipt), outcome });
+    Ok(())
+}
+
+/// The receipt of a file in a folder of receipts, by the file's digest.
+fn kept_receipt(original: &Path, kept: &Path) -> Result<Option<PathBuf>, Failure> {
+    let mut file = File::open(original).map_err(Failure::file("read", original))?;
+    let digests = FileDigests::of(&mut file).map_err(Failure::file("read", original))?;
+    ingest::receipt_in(kept, &digests.blake3).map_err(Failure::file("read", kept))
+}
+
+fn check_certificate(records: &impl Reader, path: &Path, policy: Option<&str>) -> Result<Found, Failure> {
+    let bytes = fs::read(path).map_err(Failure::file("read", path))?;
+    let name = path.display().to_string();
+    let is_removal = serde_json::from_slice::<Value>(&bytes).is_ok_and(|form| form["format"] == Removal::FORMAT);
+    if is_removal {
+        let (verdict, trust) = receipts::verify_proof::<Removal>(records, &name, &bytes, policy)?;
+        return Ok(Found::Removal(Box::new(Certified { verdict, trust })));
+    }
+    let (verdict, trust) = receipts::verify_proof::<Disposal>(records, &name, &bytes, policy)?;
+    Ok(Found::Certificate(Box::new(Certified { verdict, trust })))
+}
+
+/// Every receipt in the folder with its file, and the lists of digests that lie there.
+fn check_folder(
+    records: &impl Reader,
+    folder: &Path,
+    policy: Option<&str>,
+    all: &mut Vec<Checked>,
+) -> Result<(), Failure> {
+    let mut paths = Vec::new();
+    for entry in fs::read_dir(folder).map_err(Failure::file("read", folder))? {
+        paths.push(entry.map_err(Failure::file("read", folder))?.path());
+    }
+    paths.sort();
+    let before = all.len();
+    for receipt in paths.iter().filter(|path| path.is_file()) {
+        let Some(original) = original_of(receipt) else { continue };
+        if ingest::is_kept_apart(receipt) {
+            let verdict = receipts::verify_files(records, receipt, None, policy);
+            all.push(Checked {
+                path: receipt.clone(),
+                outcome: verdict.map(|verdict| Found::Receipt(Box::new(verdict))),
+            });
+            continue;
+        }
+        let outcome = if original.is_file() {
+            receipts::verify_files(records, receipt, Some(&original), policy)
+                .map(|verdict| Found::Receipt(Box::new(verdict)))
+        } else {
+            Err(Failure::failed(format!("{} is missing: only its receipt is there", original.display())))
+        };
+        all.push(Checked { path: original, outcome });
+    }
+    let with_receipts: BTreeSet<_> = all[before..].iter().map(|checked| checked.path.clone()).collect();
+    for (name, digest) in [("SHA256SUMS", Digest::Sha256), ("B3SUMS", Digest::Blake3)] {
+        let path = folder.join(name);
+        if path.is_file() {
+            all.push(Checked { outcome: check_sums(&path, &with_receipts, digest), path });
+        }
+    }
+    if all.len() == before {
+        return Err(Failure::failed(format!("{} holds no receipt and no list of digests", folder.display())));
+    }
+    Ok(())
+}
+
+#[derive(Clone, Copy)]
+enum Digest {
+    Sha256,
+    Blake3,
+}
+
+/// Lines as `sha256sum` and `b3sum` write them: digest, two spaces, name. Anybody can write a list, so it may only name files whose
+/// receipts were looked at.
+fn check_sums(list: &Path, with_receipts: &BTreeSet<PathBuf>, digest: Digest) -> Result<Found, Failure> {
+    let text = fs::read_to_string(list).map_err(Failure::file("read", list))?;
+    let mut count = 0;
+    for line in text.lines() {
+        let (listed, name) = line
+            .split_once("  ")
+            .ok_or_else(|| Failure::failed(format!("{}: {line:?} is no digest and name", list.display())))?;
+        let path = list.parent().unwrap_or(list).join(name);
+        if !with_receipts.contains(&path) || !path.is_file() {
+            let path = package::plain(&path.display().to_string());
+            return Err(Failure::failed(format!("{path} is listed in {}, but has no receipt", list.display()))
+                .hint("a list proves nothing by itself; if this was a package, ask the agency for a whole one"));
+        }
+        let mut file = File::open(&path).map_err(Failure::file("read", &path))?;
+        let digests = FileDigests::of(&mut file).map_err(Failure::file("read", &path))?;
+        let found = match digest {
+            Digest::Sha256 => digests.sha256.to_string(),
+            Digest::Blake3 => digests.blake3.to_string(),
+        };
+        if found != listed {
+            return Err(Failure::failed(format!("{} is not what {} lists", path.display(), list.display())));
+        }
+        count += 1;
+    }
+    Ok(Found::Sums(count))
+}
+
+#[cfg(test)]
+mod tests {
+    use strongroom_engine::receipt::CustodyRecords;
+
+    use super::*;
+
+    #[test]
+    fn the_receipt_of_a_file_is_found_by_name() {
+        assert_eq!(original_of(Path::new("/a/x.mp4.receipt")), Some(PathBuf::from("/a/x.mp4")));
+        assert_eq!(original_of(Path::new("/a/x.mp4")), None);
+        assert_eq!(original_of(Path::new("/a/.receipt")), None);
+        assert_eq!(receipts::path_of(Path::new("/a/x.mp4")), PathBuf::from("/a/x.mp4.receipt"));
+    }
+
+    #[test]
+    fn lists_of_digests_are_compared_with_the_files() {
+        let folder = tempfile::tempdir().expect("a folder");
+        fs::write(folder.path().join("a"), b"abc").expect("writes");
+        let list = folder.path().join("SHA256SUMS");
+        let sum = "ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad";
+        fs::write(&list, format!("{sum}  a\n")).expect("writes");
+        let with_receipts = BTreeSet::from([folder.path().join("a")]);
+        assert!(matches!(check_sums(&list, &with_receipts, Digest::Sha256), Ok(Found::Sums(1))));
+        assert!(check_sums(&list, &with_receipts, Digest::Blake3).is_err());
+        fs::write(folder.path().join("a"), b"abd").expect("writes");
+        assert!(check_sums(&list, &with_receipts, Digest::Sha256).is_err());
+    }
+
+    #[test]
+    fn a_file_without_a_receipt_is_not_verified() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let file = folder.path().join("a.mp4");
+        fs::write(&file, b"abc").expect("writes");
+        let mut all = Vec::new();
+        check(&CustodyRecords, &file, None, Some(&folder.path().join("receipts")), &mut all)
+            .expect("it can be looked at");
+        assert!(all[0].outcome.is_err());
+        assert!(check(&CustodyRecords, folder.path(), None, None, &mut all).is_err(), "an empty folder proves nothing");
+    }
+}
