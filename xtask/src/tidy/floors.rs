@@ -33,6 +33,7 @@ const FLOORS: &[(&str, Floor)] = &[
     ("strongroom-forms", Floor::At(6)),
     ("strongroom-verify", Floor::At(6)),
     ("strongroom-node", Floor::At(7)),
+    ("strongroom-export", Floor::At(7)),
     ("strongroom-station", Floor::At(8)),
     ("strongroom-console", Floor::At(8)),
     ("strongroom-cli", Floor::At(10)),

@@ -14,6 +14,7 @@ use std::time::Duration;
 use clap::Args;
 use strongroom_client::{Client, Context, CopiedOut, Failure, IngestOptions, IngestedItem, Original, Station, delete};
 use strongroom_engine::receipt::CustodyRecords;
+use strongroom_export::Package;
 use strongroom_i18n::units::short_size;
 use strongroom_ledger::TreeHead;
 use strongroom_proto::catalog::{ListItemRecordsRequest, Record};
@@ -32,7 +33,7 @@ use crate::local::footage::{self, Recording};
 use crate::local::process::{self, Signal};
 use crate::local::{console, health, samples, tamper};
 use crate::output::{Output, may_colour};
-use crate::session::Globals;
+use crate::session::{Globals, Usual};
 use crate::{clock, signals};
 
 const NODES: u64 = 6;
@@ -283,8 +284,9 @@ impl<'a> Story<'a> {
     async fn make_a_package(&mut self, request: RequestId) -> Result<(), Failure> {
         self.next("A package that a court checks without the cluster", "制作证据材料包，法院无需连接集群即可核验")?;
         let archivist = Globals { identity: Some("archivist".to_owned()), ..self.globals.clone() };
-        let make = super::package::make::Make::plain(request, self.stage.root.join("package"));
-        for made in make.make(&archivist).await? {
+        let package = Package::plain(request, self.stage.root.join("package"));
+        let client = archivist.client(Usual::Archivist)?;
+        for made in package.make(&client, &self.output, &CustodyRecords, Some(&self.policy), [].into()).await? {
             check_folder(&self.output, &CustodyRecords, &made.folder)?;
             let recorded =
                 self.output.pick("verified; its digest is in the ledger:", "核验通过，校验值已记入存证日志：");

@@ -1,15 +1,12 @@
 //! `strongroom package`: what leaves the cluster, and the receipt that comes back (`docs/packages.md`).
 
-mod bag;
-mod carrier;
-pub(super) mod make;
-mod papers;
-mod plan;
+mod make;
 mod receipt;
 
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use serde_json::json;
 use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::package as wire;
@@ -73,7 +70,13 @@ impl Package {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         match self {
             Self::Make(make) => Box::pin(make.run(globals)).await,
-            Self::ReadBack { image, drive } => carrier::read_back(globals.output(), &image, &drive),
+            Self::ReadBack { image, drive } => {
+                let output = globals.output();
+                let size_bytes = strongroom_export::read_back(&output, &image, &drive)?;
+                output.show(&json!({ "identical": true, "size_bytes": size_bytes }), |page| {
+                    page.line(output.pick("the disc is identical to its image", "光盘与镜像完全一致"));
+                })
+            }
             Self::Sign(sign) => sign.run(globals),
             Self::Receive(receive) => Box::pin(receive.run(globals)).await,
             Self::List(list) => list.run(globals).await,

@@ -1,27 +1,15 @@
-//! `package make`.
-//!
-//! ```text
-//!  fields, tools, discs, free space ─ a use is spent ─ the plan is fixed ─ each bag: files, manifests, record, carriers ─ end
-//! ```
-//! Every step can be done again, so a run that broke off is simply repeated.
+//! `package make`: its options, and what it shows.
 
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 use serde_json::json;
 use strongroom_client::Failure;
-use strongroom_client::copy_out::outgoing::Outgoing;
-use strongroom_i18n::units::short_size;
-use strongroom_proto::package::OpenPackageRequest;
-use strongroom_types::{Reason, RequestId, SessionId};
+use strongroom_engine::receipt::CustodyRecords;
+use strongroom_export::{Archive, Made, Package, disc_bytes};
+use strongroom_types::RequestId;
 use strongroom_verify::receipts;
 
-use super::bag::{Assembly, Made};
-use super::carrier::{self, Archive};
-use super::papers::Papers;
-use super::plan::{self, Part, Plan};
-use crate::commands::stamp;
 use crate::parse;
 use crate::session::{Globals, Usual};
 
@@ -37,11 +25,11 @@ pub(crate) struct Make {
     #[arg(long = "field", value_parser = parse::pair, value_name = "NAME=VALUE")]
     fields: Vec<(String, String)>,
     /// Cuts it into discs, each with an image and a label: `dvd`, `dvd-dl`, `bd`, `bd-dl`, or a size such as `700MB`
-    #[arg(long, value_parser = plan::disc_bytes, value_name = "SIZE")]
+    #[arg(long, value_parser = disc_bytes, value_name = "SIZE")]
     disc: Option<u64>,
     /// Also writes it as one file; `zip-gbk` is for old programs on Chinese Windows
     #[arg(long = "archive", value_delimiter = ',', value_name = "FORMAT")]
-    archives: Vec<Archive>,
+    archives: Vec<ArchiveName>,
     /// Leaves the forms out, for an office that writes them by hand
     #[arg(long)]
     no_forms: bool,
@@ -50,12 +38,14 @@ pub(crate) struct Make {
     templates: Option<PathBuf>,
 }
 
-impl Make {
-    /// One folder without forms, which needs no other program.
-    pub(crate) const fn plain(request: RequestId, to: PathBuf) -> Self {
-        Self { request, to, fields: Vec::new(), disc: None, archives: Vec::new(), no_forms: true, templates: None }
-    }
+#[derive(Clone, Copy, Debug, ValueEnum)]
+enum ArchiveName {
+    Zip,
+    ZipGbk,
+    Tar,
+}
 
+impl Make {
     pub(super) async fn run(&self, globals: &Globals) -> Result<(), Failure> {
         if self.no_forms {
             let output = globals.output();
@@ -73,7 +63,14 @@ impl Make {
                 "beside": made.beside.iter().map(|path| path.display().to_string()).collect::<Vec<_>>(),
             })
         };
-        let packages: Vec<_> = self.make(globals).await?.iter().map(told).collect();
+        let package = self.package();
+        // Before anything is asked of the context.
+        package.refuse_complete()?;
+        let client = globals.client(Usual::Archivist)?;
+        let policy = receipts::policy_of(&globals.context()?)?;
+        let said = parse::once(self.fields.clone())?;
+        let made = package.make(&client, &globals.output(), &CustodyRecords, policy.as_deref(), said).await?;
+        let packages: Vec<_> = made.iter().map(told).collect();
         globals.output().show(&json!({ "request": self.request.to_string(), "packages": packages }), |page| {
             for package in &packages {
                 page.thing(package, &["folder", "digest", "policy", "record", "files beside it=beside"]);
@@ -81,195 +78,19 @@ impl Make {
         })
     }
 
-    /// Makes every bag of the package.
-    pub(crate) async fn make(&self, globals: &Globals) -> Result<Vec<Made>, Failure> {
-        self.refuse_complete()?;
-        let (client, output) = (globals.client(Usual::Archivist)?, globals.output());
-        let policy = receipts::policy_of(&globals.context()?)?;
-        let said = parse::once(self.fields.clone())?;
-        let preview = plan::preview(&client, output, self.request).await?;
-        let is_first = preview.plan.is_empty();
-        let mut plan = Plan::of(&preview)?;
-        if is_first && !self.no_forms {
-            plan.papers = Some(Papers::read(&client, self.request, said.clone()).await?);
-        } else if !is_first {
-            output.talk(output.pick(
-                "this package was begun before: names, forms and histories stay as they were then",
-                "该证据材料包此前已制作过：文件名、文书和记录均以首次制作时为准",
-            ));
-        }
-        if plan.papers.is_none() && !self.no_forms {
-            output.talk(output.pick(
-                "this package was begun without forms and gets none: forms take a new request",
-                "该证据材料包首次制作时不含文书，本次也不含；如需文书，须另行申请",
-            ));
-        }
-        let registered = match &plan.papers {
-            Some(papers) => papers.registered(&said),
-            None => said.clone(),
+    fn package(&self) -> Package {
+        let archive = |name: &ArchiveName| match name {
+            ArchiveName::Zip => Archive::Zip,
+            ArchiveName::ZipGbk => Archive::ZipGbk,
+            ArchiveName::Tar => Archive::Tar,
         };
-        plan.to_bytes()?;
-        self.check_tools(&plan)?;
-        let parts = plan.cut(self.request, self.disc)?;
-        let mut outgoing = Outgoing::open(&client, self.request, &self.to)?;
-        self.check_space(&parts)?;
-
-        let mut may_begin_again = true;
-        loop {
-            let session = outgoing.begin(&registered).await?;
-            let attempt = async {
-                if is_first && !self.no_forms {
-                    // Only now does the register say who hands out, and when.
-                    let papers = Papers::read(&client, self.request, said.clone()).await?;
-                    plan.cut(self.request, self.disc)?.iter().try_for_each(|part| papers.forms(part).map(drop))?;
-                    plan.papers = Some(papers);
-                }
-                let opened = client.ask(opening(session, &plan)?).await?;
-                let plan = Plan::from_bytes(&opened.plan)?;
-                let (request, templates, policy) = (self.request, self.templates.as_deref(), policy.as_deref());
-                let (client, outgoing) = (&client, &outgoing);
-                self.assemble(&Assembly { client, output, outgoing, request, session, opened, plan, templates, policy })
-                    .await
-            };
-            let outcome = Box::pin(attempt).await;
-            match outcome {
-                // A session lasts a day.
-                Err(failure) if may_begin_again && failure.reason() == Some(Reason::GrantEnded) => {
-                    may_begin_again = false;
-                    outgoing.give_up(session).await?;
-                }
-                Err(failure) => {
-                    return Err(failure.hint("run the same command again: it goes on, and spends no second use"));
-                }
-                Ok(made) => {
-                    outgoing.finish(session).await?;
-                    return Ok(made);
-                }
-            }
+        Package {
+            request: self.request,
+            to: self.to.clone(),
+            disc: self.disc,
+            archives: self.archives.iter().map(archive).collect(),
+            no_forms: self.no_forms,
+            templates: self.templates.clone(),
         }
-    }
-
-    async fn assemble(&self, assembly: &Assembly<'_>) -> Result<Vec<Made>, Failure> {
-        let Assembly { output, opened, plan, .. } = assembly;
-        let mut all = Vec::new();
-        for part in plan.cut(self.request, self.disc)? {
-            let mut made = assembly.write(&part, self.to.join(&part.name)).await?;
-            if !opened.time_authority_url.is_empty() {
-                let certificate = opened.time_authority_certificate.as_bytes();
-                if let Err(failure) = stamp::stamp(&made.folder, &opened.time_authority_url, certificate).await {
-                    let without = output.pick("the package has no time-stamp: ", "证据材料包未加盖时间戳：");
-                    output.talk(format!("{without}{}", output.lang.say(failure.message())));
-                }
-            }
-            if let Some(papers) = &plan.papers {
-                for (name, pdf) in papers.beside(assembly, &part, &made, self.disc).await? {
-                    let path = self.to.join(name);
-                    Outgoing::put(&path, &pdf)?;
-                    made.beside.push(path);
-                }
-            }
-            for archive in &self.archives {
-                made.beside.push(archive.write(*output, &made.folder, assembly.made_at())?);
-            }
-            if let Some(disc_bytes) = self.disc {
-                made.beside.push(carrier::image(*output, &made.folder, disc_bytes)?);
-            }
-            all.push(made);
-        }
-        Ok(all)
-    }
-
-    /// Typing the command once too often must not spend a use.
-    fn refuse_complete(&self) -> Result<(), Failure> {
-        let request = self.request.to_string();
-        let is_there = self.own_entries().next().is_some();
-        if is_there && !Outgoing::is_under_way(&self.to) {
-            let message = format!("{} holds the package of {request} already", self.to.display());
-            return Err(Failure::usage(message).hint("choose an empty folder"));
-        }
-        Ok(())
-    }
-
-    /// What the folder holds of this request.
-    fn own_entries(&self) -> impl Iterator<Item = PathBuf> {
-        let request = self.request.to_string();
-        let is_own = move |entry: &fs::DirEntry| {
-            let name = entry.file_name().to_string_lossy().into_owned();
-            name.strip_prefix(&request).is_some_and(|rest| !rest.starts_with(|next: char| next.is_ascii_digit()))
-        };
-        fs::read_dir(&self.to).into_iter().flatten().flatten().filter(is_own).map(|entry| entry.path())
-    }
-
-    fn check_tools(&self, plan: &Plan) -> Result<(), Failure> {
-        if plan.papers.is_some() {
-            strongroom_forms::Printer::find(self.templates.as_deref())?;
-        }
-        if self.archives.contains(&Archive::ZipGbk) {
-            plan.items.iter().try_for_each(|item| carrier::gbk(&item.path).map(drop))?;
-        }
-        if self.disc.is_some() { carrier::find_imager() } else { Ok(()) }
-    }
-
-    /// What an earlier run wrote is credited. A finished carrier is written again beside itself, so the largest needs room.
-    fn still_needed(&self, total_bytes: u64) -> Result<u64, Failure> {
-        let (mut written, mut largest) = (0_u64, 0_u64);
-        for path in self.own_entries() {
-            if path.is_dir() {
-                written += carrier::files(&path)?.values().sum::<u64>();
-            } else {
-                let size_bytes = fs::metadata(&path).map_err(Failure::file("read", &path))?.len();
-                written += size_bytes;
-                if path.extension().is_none_or(|ending| ending != "part") {
-                    largest = largest.max(size_bytes);
-                }
-            }
-        }
-        Ok(total_bytes.saturating_sub(written).max(largest))
-    }
-
-    fn check_space(&self, parts: &[Part]) -> Result<(), Failure> {
-        let carriers = self.archives.len() as u64 + u64::from(self.disc.is_some());
-        let needed = self.still_needed(parts.iter().map(|part| part.bytes_max).sum::<u64>() * (1 + carriers))?;
-        let to = self.to.display();
-        let space = rustix::fs::statvfs(&self.to).map_err(|error| Failure::file("read", &self.to)(error.into()))?;
-        let free = space.f_bavail.saturating_mul(space.f_frsize);
-        // Some network file systems say 0 of everything.
-        if space.f_blocks > 0 && free < needed {
-            let message = format!("the package needs {}, and {to} has {} free", short_size(needed), short_size(free));
-            return Err(Failure::failed(message).hint("make room or choose another folder: this run has spent no use"));
-        }
-        let is_large = |bytes: u64| bytes > u64::from(u32::MAX);
-        let has_large = |part: &Part| {
-            (carriers > 0 && is_large(part.bytes_max)) || part.items.iter().any(|item| is_large(item.size_bytes))
-        };
-        if parts.iter().any(has_large) && is_fat(&self.to) {
-            return Err(Failure::failed(format!("{to} is on FAT32, which takes no file of 4 GiB"))
-                .hint("make room or choose another folder: this run has spent no use"));
-        }
-        Ok(())
-    }
-}
-
-fn opening(session: SessionId, plan: &Plan) -> Result<OpenPackageRequest, Failure> {
-    Ok(OpenPackageRequest { session_id: session.into(), plan: plan.to_bytes()?.into(), ..Default::default() })
-}
-
-fn is_fat(folder: &Path) -> bool {
-    rustix::fs::statfs(folder).is_ok_and(|found| found.f_type == libc::MSDOS_SUPER_MAGIC)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{Make, RequestId, fs};
-
-    #[test]
-    fn carriers_of_an_earlier_run_are_credited() {
-        let to = tempfile::tempdir().unwrap();
-        for name in ["REQ-1_1-3.iso", "REQ-1_2-3.iso", "REQ-1_3-3.iso.part", "REQ-10.iso"] {
-            fs::write(to.path().join(name), [0_u8; 100]).unwrap();
-        }
-        let make = Make::plain(RequestId(1), to.path().to_owned());
-        assert_eq!(make.still_needed(1000).ok(), Some(700));
-        assert_eq!(make.still_needed(310).ok(), Some(100));
     }
 }

@@ -6,49 +6,37 @@ use std::path::{Path, PathBuf};
 
 use sha2::{Digest, Sha256};
 use strongroom_client::copy_out::outgoing::Outgoing;
+use strongroom_client::report::Reporter;
 use strongroom_client::{Client, Failure};
-use strongroom_custody::{Fact, Record};
-use strongroom_engine::receipt::CustodyRecords;
-use strongroom_ledger::{Policy, PolicyFingerprint};
+use strongroom_ledger::Policy;
 use strongroom_package::bag::{self, BagProof, Contents, ContentsItem, History};
-use strongroom_package::check::{self, Folder, Given};
+use strongroom_package::check::{self, BagRecords, Folder, Given};
 use strongroom_package::{FileDigests, Receipt, page, stamp, verify_receipt};
-use strongroom_profile::act::Act;
 use strongroom_proto::access::GrantedItem;
 use strongroom_proto::package::{FetchItemProofsRequest, OpenPackageResponse, RecordPackageRequest};
-use strongroom_types::{CHINA, RecordSeq, RequestId, SessionId, Sha256Digest, UnixMillis};
+use strongroom_types::{CHINA, RequestId, SessionId, Sha256Digest, UnixMillis};
 
-use super::carrier;
-use super::plan::{Part, Plan};
-use crate::output::Output;
+use crate::carrier;
+use crate::part::{Made, Part};
+use crate::plan::Plan;
 
 /// What all bags of a package are made from.
-pub(super) struct Assembly<'a> {
-    pub(super) client: &'a Client,
-    pub(super) output: Output,
-    pub(super) outgoing: &'a Outgoing<'a>,
-    pub(super) request: RequestId,
-    pub(super) session: SessionId,
-    pub(super) opened: OpenPackageResponse,
-    pub(super) plan: Plan,
-    pub(super) templates: Option<&'a Path>,
+pub(crate) struct Assembly<'a, R> {
+    pub(crate) client: &'a Client,
+    pub(crate) reporter: &'a dyn Reporter,
+    pub(crate) records: &'a R,
+    pub(crate) outgoing: &'a Outgoing<'a>,
+    pub(crate) request: RequestId,
+    pub(crate) session: SessionId,
+    pub(crate) opened: OpenPackageResponse,
+    pub(crate) plan: Plan,
+    pub(crate) templates: Option<&'a Path>,
     /// The policy that this machine trusts.
-    pub(super) policy: Option<&'a str>,
+    pub(crate) policy: Option<&'a str>,
 }
 
-/// A bag that is complete and recorded.
-#[derive(Debug)]
-pub(crate) struct Made {
-    pub(crate) folder: PathBuf,
-    pub(crate) digest: Sha256Digest,
-    pub(super) policy: PolicyFingerprint,
-    pub(super) record: RecordSeq,
-    /// Letter, label, archives and image.
-    pub(super) beside: Vec<PathBuf>,
-}
-
-impl Assembly<'_> {
-    pub(super) async fn write(&self, part: &Part, folder: PathBuf) -> Result<Made, Failure> {
+impl<R: BagRecords> Assembly<'_, R> {
+    pub(crate) async fn write(&self, part: &Part, folder: PathBuf) -> Result<Made, Failure> {
         let mut files = Files { folder, listed: BTreeMap::new() };
         for item in &part.items {
             self.write_proofs(&mut files, item).await?;
@@ -71,7 +59,7 @@ impl Assembly<'_> {
         let proof = self.record(part, digest).await?;
         files.put(bag::TLOG_PROOF, proof.evidence.proof.to_string().as_bytes())?;
         files.put(bag::PROOF, &proof.to_bytes())?;
-        check_as_its_receiver(&files.folder, part)?;
+        check_as_its_receiver(self.records, &files.folder, part)?;
         // The policy of the receipts: a later one could not vouch for them.
         let policy = Policy::parse_canonical(&self.opened.policy).map_err(unproved)?.fingerprint();
         let record = proof.evidence.leaf.seq;
@@ -79,7 +67,7 @@ impl Assembly<'_> {
     }
 
     /// Time of the first assembly.
-    pub(super) fn made_at(&self) -> jiff::Timestamp {
+    pub(crate) fn made_at(&self) -> jiff::Timestamp {
         jiff::Timestamp::from_millisecond(self.opened.made_at_unix_ms).unwrap_or_default()
     }
 
@@ -100,8 +88,8 @@ impl Assembly<'_> {
             }
             asked.from_record_seq = page.next_record_seq;
         };
-        let sealed = verify_receipt(&bytes, None, None, &CustodyRecords).map_err(unproved)?.facts;
-        let receipt = Receipt::parse_canonical(&bytes, &CustodyRecords).map_err(unproved)?;
+        let sealed = verify_receipt(&bytes, None, None, self.records).map_err(unproved)?.facts;
+        let receipt = Receipt::parse_canonical(&bytes, self.records).map_err(unproved)?;
         if (sealed.item, sealed.sha256) != (item.item, item.sha256)
             || receipt.seal().policy.to_string() != self.opened.policy
         {
@@ -113,7 +101,7 @@ impl Assembly<'_> {
     }
 
     async fn write_items(&self, files: &mut Files, part: &Part) -> Result<(), Failure> {
-        let bar = self.output.bar(&part.name, part.items.iter().map(|item| item.size_bytes).sum());
+        let bar = self.reporter.bytes(&part.name, part.items.iter().map(|item| item.size_bytes).sum());
         let mut before = 0;
         for item in &part.items {
             let granted = GrantedItem {
@@ -128,7 +116,7 @@ impl Assembly<'_> {
             files.listed.insert(item.path.clone(), (item.sha256, item.size_bytes));
             before += item.size_bytes;
         }
-        bar.finish_and_clear();
+        drop(bar);
         Ok(())
     }
 
@@ -189,18 +177,16 @@ impl Assembly<'_> {
             ..Default::default()
         };
         let proof = BagProof::parse_canonical(&self.client.ask(asked).await?.proof).map_err(unproved)?;
-        proof.verify(&CustodyRecords).map_err(unproved)?;
-        let record = Record::from_bytes(&proof.evidence.record).map_err(unproved)?;
+        proof.verify(self.records).map_err(unproved)?;
         let is_in_chain = |text: &str| proof.policies().any(|policy| policy.to_string() == text);
-        let holds = (record.act, record.refused) == (Act::PackageRecord, None)
-            && record.bytes(Fact::Digest) == Some(digest.as_bytes().as_slice())
+        let holds = self.records.bag(&proof.evidence.record).is_ok_and(|facts| facts.digest == digest)
             && is_in_chain(&self.opened.policy);
         if !holds {
             return Err(Failure::failed(UNPROVED));
         }
         // No failure: a package that is made again keeps its policy, and this machine may have a later one.
         if !self.policy.is_none_or(is_in_chain) {
-            self.output.talk(self.output.pick(
+            self.reporter.note(self.reporter.pick(
                 "the package is not under this machine's policy: compare its fingerprint with the published ones",
                 "证据材料包所用的信任策略与本机的不同：请将其指纹与已公布的指纹核对",
             ));
@@ -245,14 +231,13 @@ impl Files {
 }
 
 /// Histories and checkpoint are one node's word. If the bag fails, that is to be known here, while the use is not spent.
-fn check_as_its_receiver(top: &Path, part: &Part) -> Result<(), Failure> {
+fn check_as_its_receiver(records: &impl BagRecords, top: &Path, part: &Part) -> Result<(), Failure> {
     let hashed = |item: &ContentsItem| {
         (item.path.clone(), FileDigests { size_bytes: item.size_bytes, blake3: item.blake3, sha256: item.sha256 })
     };
     let folder =
         Folder::walk(top).map_err(Failure::file("read", top))?.knowing(part.items.iter().map(hashed).collect());
-    match check::package(&folder, Given::default(), &CustodyRecords, &|_| {}).err().and_then(|mut all| all.pop_first())
-    {
+    match check::package(&folder, Given::default(), records, &|_| {}).err().and_then(|mut all| all.pop_first()) {
         Some((path, fault)) => {
             Err(Failure::caused_by(format!("could not verify {}", top.join(path).display()), &fault))
         }

@@ -8,8 +8,7 @@ use strongroom_client::{Client, Failure};
 use strongroom_forms::{Dossier, Form, Kind, Printer};
 use strongroom_types::RequestId;
 
-use super::bag::{Assembly, Made};
-use super::plan::Part;
+use crate::part::{Made, Part};
 
 type Said = BTreeMap<String, String>;
 /// Names and bytes.
@@ -17,32 +16,32 @@ type Files = Vec<(String, Vec<u8>)>;
 
 /// What the forms are filled from.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Papers {
+pub(crate) struct Papers {
     dossier: Dossier,
     said: Said,
 }
 
 impl Papers {
     /// Reads the records, and refuses if a field would stay empty.
-    pub(super) async fn read(client: &Client, request: RequestId, said: Said) -> Result<Self, Failure> {
+    pub(crate) async fn read(client: &Client, request: RequestId, said: Said) -> Result<Self, Failure> {
         let dossier = Box::pin(Dossier::of_request(client, request)).await?;
         dossier.check(&said)?;
         Ok(Self { dossier, said })
     }
 
     /// What goes into the register: what is said now, or else what was said at first.
-    pub(super) fn registered(&self, said: &Said) -> Said {
+    pub(crate) fn registered(&self, said: &Said) -> Said {
         self.dossier.registered(&self.said.clone().into_iter().chain(said.clone()).collect())
     }
 
     /// The forms of one bag, final.
-    pub(super) fn forms(&self, part: &Part) -> Result<Vec<Form>, Failure> {
+    pub(crate) fn forms(&self, part: &Part) -> Result<Vec<Form>, Failure> {
         let (dossier, said) = self.of_part(part);
         dossier.kinds().into_iter().map(|kind| Ok(dossier.form(kind, &said).finalise()?)).collect()
     }
 
     /// Those forms as PDF, CSV and JSON.
-    pub(super) async fn inside(&self, templates: Option<&Path>, part: &Part) -> Result<Files, Failure> {
+    pub(crate) async fn inside(&self, templates: Option<&Path>, part: &Part) -> Result<Files, Failure> {
         let (printer, mut files) = (Printer::find(templates)?, Vec::new());
         for form in self.forms(part)? {
             files.extend(printer.files(&form).await?);
@@ -51,9 +50,10 @@ impl Papers {
     }
 
     /// The letter, and for a disc its label. With an empty field they are drafts, and say so.
-    pub(super) async fn beside(
+    pub(crate) async fn beside(
         &self,
-        assembly: &Assembly<'_>,
+        templates: Option<&Path>,
+        receiver: &str,
         part: &Part,
         made: &Made,
         disc: Option<u64>,
@@ -61,8 +61,8 @@ impl Papers {
         let (dossier, mut said) = self.of_part(part);
         said.insert("digest".to_owned(), made.digest.to_string());
         said.insert("policy_fingerprint".to_owned(), made.policy.to_string());
-        said.entry("receiving_org".to_owned()).or_insert_with(|| assembly.opened.receiver.clone());
-        let (printer, mut files) = (Printer::find(assembly.templates)?, Vec::new());
+        said.entry("receiving_org".to_owned()).or_insert_with(|| receiver.to_owned());
+        let (printer, mut files) = (Printer::find(templates)?, Vec::new());
         for kind in [Kind::TransferLetter].into_iter().chain(disc.map(|_| Kind::DiscLabel)) {
             let draft = dossier.form(kind, &said);
             let form = draft.clone().finalise().unwrap_or(draft);

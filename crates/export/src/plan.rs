@@ -9,6 +9,7 @@ use flate2::read::DeflateDecoder;
 use flate2::write::DeflateEncoder;
 use serde::{Deserialize, Serialize};
 use strongroom_client::copy_out::name;
+use strongroom_client::report::Reporter;
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::units::short_size;
 use strongroom_package::bag::ContentsItem;
@@ -16,8 +17,8 @@ use strongroom_proto::convert::fixed;
 use strongroom_proto::package::{PreviewPackageRequest, PreviewPackageResponse};
 use strongroom_types::{RequestId, limits};
 
-use super::papers::Papers;
-use crate::output::Output;
+use crate::papers::Papers;
+use crate::part::Part;
 
 const ORIGINALS: &str = "data/originals/";
 const DERIVED: &str = "data/derived/";
@@ -33,29 +34,16 @@ const DISCS: [(&str, u64); 4] =
 
 /// See the module.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Plan {
-    pub(super) items: Vec<ContentsItem>,
-    pub(super) cases: Vec<String>,
-    pub(super) papers: Option<Papers>,
-}
-
-/// What goes into one bag.
-#[derive(Debug)]
-pub(super) struct Part {
-    /// Name of its folder.
-    pub(super) name: String,
-    /// From 1.
-    pub(super) number: u32,
-    pub(super) count: u32,
-    pub(super) items: Vec<ContentsItem>,
-    /// With room for everything but the items.
-    pub(super) bytes_max: u64,
+pub(crate) struct Plan {
+    pub(crate) items: Vec<ContentsItem>,
+    pub(crate) cases: Vec<String>,
+    pub(crate) papers: Option<Papers>,
 }
 
 /// What the package would hold. Waits a while for SM3 digests that are under way.
-pub(super) async fn preview(
+pub(crate) async fn preview(
     client: &Client,
-    output: Output,
+    reporter: &dyn Reporter,
     request: RequestId,
 ) -> Result<PreviewPackageResponse, Failure> {
     let mut waited = 0;
@@ -65,14 +53,14 @@ pub(super) async fn preview(
             return Ok(preview);
         }
         if waited == SM3_WAIT_SECONDS {
-            output.talk(
-                output
+            reporter.note(
+                reporter
                     .pick("some items go without their SM3 digest", "部分资料的 SM3 校验值尚未算出，包内不含其校验值"),
             );
             return Ok(preview);
         }
         if waited == 0 {
-            output.talk(output.pick("waiting for SM3 digests", "正在等待 SM3 校验值"));
+            reporter.note(reporter.pick("waiting for SM3 digests", "正在等待 SM3 校验值"));
         }
         tokio::time::sleep(Duration::from_secs(1)).await;
         waited += 1;
@@ -80,7 +68,7 @@ pub(super) async fn preview(
 }
 
 /// The size of a disc, by its name or in decimal units, as discs are sold.
-pub(super) fn disc_bytes(text: &str) -> Result<u64, String> {
+pub fn disc_bytes(text: &str) -> Result<u64, String> {
     let text = text.to_ascii_lowercase();
     let named = DISCS.iter().find(|(name, _)| *name == text).map(|(_, bytes)| *bytes);
     let in_unit = |(unit, bytes): (&str, u64)| text.strip_suffix(unit)?.parse::<u64>().ok()?.checked_mul(bytes);
@@ -91,7 +79,7 @@ pub(super) fn disc_bytes(text: &str) -> Result<u64, String> {
 
 impl Plan {
     /// The plan of the first assembly, or else a new one without papers.
-    pub(super) fn of(preview: &PreviewPackageResponse) -> Result<Self, Failure> {
+    pub(crate) fn of(preview: &PreviewPackageResponse) -> Result<Self, Failure> {
         if !preview.plan.is_empty() {
             return Self::from_bytes(&preview.plan);
         }
@@ -118,7 +106,7 @@ impl Plan {
     }
 
     /// Deflated JSON.
-    pub(super) fn to_bytes(&self) -> Result<Vec<u8>, Failure> {
+    pub(crate) fn to_bytes(&self) -> Result<Vec<u8>, Failure> {
         let mut deflated = DeflateEncoder::new(Vec::new(), Compression::default());
         let written = std::io::Write::write_all(&mut deflated, &strongroom_package::bag::json(self));
         let bytes = written.and_then(|()| deflated.finish()).expect("writing into memory does not fail");
@@ -131,7 +119,7 @@ impl Plan {
     }
 
     /// Somebody else may have written it, so no path in it may lead out of the package.
-    pub(super) fn from_bytes(bytes: &[u8]) -> Result<Self, Failure> {
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Result<Self, Failure> {
         let plan: Self = serde_json::from_reader(BufReader::new(DeflateDecoder::new(bytes).take(JSON_BYTES_MAX)))
             .map_err(|error| Failure::caused_by("could not read the plan of the package", &error))?;
         let is_plain = |name: &str| {
@@ -151,7 +139,7 @@ impl Plan {
     }
 
     /// Fills one disc after another, in the order of the case. No item is ever split.
-    pub(super) fn cut(&self, request: RequestId, disc_bytes: Option<u64>) -> Result<Vec<Part>, Failure> {
+    pub(crate) fn cut(&self, request: RequestId, disc_bytes: Option<u64>) -> Result<Vec<Part>, Failure> {
         let room = disc_bytes.unwrap_or(u64::MAX);
         let mut discs: Vec<(Vec<ContentsItem>, u64)> = Vec::new();
         for item in &self.items {

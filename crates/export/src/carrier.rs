@@ -6,24 +6,20 @@ use std::io::{self, BufRead, BufReader, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use clap::ValueEnum;
-use indicatif::ProgressBar;
 use jiff::Timestamp;
-use serde_json::json;
 use strongroom_client::Failure;
+use strongroom_client::report::{Progress, Reporter};
 use strongroom_i18n::units::short_size;
 use strongroom_types::CHINA;
 use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, ZipWriter};
 
-use crate::output::Output;
-
 const IMAGER: &str = "genisoimage";
 const PIECE_BYTES: usize = 1 << 20;
 
 /// A bag as one file. Nothing is compressed: footage is compressed already.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(super) enum Archive {
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Archive {
     Zip,
     ZipGbk,
     Tar,
@@ -38,7 +34,7 @@ struct Entry {
 
 impl Archive {
     /// Writes it beside the bag, the same bytes for the same bag.
-    pub(super) fn write(self, output: Output, bag: &Path, made_at: Timestamp) -> Result<PathBuf, Failure> {
+    pub(crate) fn write(self, reporter: &dyn Reporter, bag: &Path, made_at: Timestamp) -> Result<PathBuf, Failure> {
         let mut entries = Vec::new();
         for (path, size_bytes) in files(bag)? {
             let name = format!("{}/{path}", name_of(bag));
@@ -50,7 +46,7 @@ impl Archive {
             Self::ZipGbk => "gbk.zip",
             Self::Tar => "tar",
         });
-        let bar = output.bar(&name_of(&path), entries.iter().map(|entry| entry.size_bytes).sum());
+        let bar = reporter.bytes(&name_of(&path), entries.iter().map(|entry| entry.size_bytes).sum());
         write_whole(&path, &|to| {
             let written = match self {
                 Self::Zip | Self::ZipGbk => zip(to, &entries, made_at, &bar),
@@ -63,7 +59,7 @@ impl Archive {
 }
 
 /// A name in the code page of Chinese Windows.
-pub(super) fn gbk(name: &str) -> Result<Vec<u8>, Failure> {
+pub(crate) fn gbk(name: &str) -> Result<Vec<u8>, Failure> {
     match encoding_rs::GBK.encode(name) {
         (bytes, _, false) => Ok(bytes.into_owned()),
         (_, _, true) => {
@@ -73,7 +69,7 @@ pub(super) fn gbk(name: &str) -> Result<Vec<u8>, Failure> {
 }
 
 /// Whether images can be made here.
-pub(super) fn find_imager() -> Result<(), Failure> {
+pub(crate) fn find_imager() -> Result<(), Failure> {
     Command::new(IMAGER).arg("--version").output().map(drop).map_err(|_| {
         Failure::failed("images of discs need the program `genisoimage`")
             .hint("install it: `apt-get install genisoimage`")
@@ -81,9 +77,9 @@ pub(super) fn find_imager() -> Result<(), Failure> {
 }
 
 /// Writes an image of ISO 9660 (with Joliet and Rock Ridge) and UDF beside the bag. The bag is the top of the disc.
-pub(super) fn image(output: Output, bag: &Path, disc_bytes: u64) -> Result<PathBuf, Failure> {
+pub(crate) fn image(reporter: &dyn Reporter, bag: &Path, disc_bytes: u64) -> Result<PathBuf, Failure> {
     let path = bag.with_extension("iso");
-    let bar = output.bar(&name_of(&path), files(bag)?.values().sum());
+    let bar = reporter.bytes(&name_of(&path), files(bag)?.values().sum());
     write_whole(&path, &|to| {
         let size_bytes = run_imager(to, bag, &bar).map_err(Failure::file("write", &path))?;
         if size_bytes > disc_bytes {
@@ -95,8 +91,8 @@ pub(super) fn image(output: Output, bag: &Path, disc_bytes: u64) -> Result<PathB
     Ok(path)
 }
 
-/// Compares a disc with its image. What a drive gives behind the image's end is padding.
-pub(super) fn read_back(output: Output, image: &Path, drive: &Path) -> Result<(), Failure> {
+/// Compares a disc with its image, and answers their size. What a drive gives behind the image's end is padding.
+pub fn read_back(reporter: &dyn Reporter, image: &Path, drive: &Path) -> Result<u64, Failure> {
     let burn_again = |failure: Failure| failure.hint("do not hand this disc out: destroy it, and burn another");
     let file = File::open(image).map_err(Failure::file("read", image))?;
     let size_bytes = file.metadata().map_err(Failure::file("read", image))?.len();
@@ -106,7 +102,7 @@ pub(super) fn read_back(output: Output, image: &Path, drive: &Path) -> Result<()
     let mut disc = File::open(drive).map_err(Failure::file("read", drive))?;
     // The disc is asked, and not what the system remembers of it. Where this fails there is no cache.
     let _ = rustix::fs::fadvise(&disc, 0, None, rustix::fs::Advice::DontNeed);
-    let (mut file, bar) = (BufReader::with_capacity(PIECE_BYTES, file), output.bar(&name_of(drive), size_bytes));
+    let (mut file, bar) = (BufReader::with_capacity(PIECE_BYTES, file), reporter.bytes(&name_of(drive), size_bytes));
     let mut burnt = Vec::with_capacity(PIECE_BYTES);
     loop {
         let wanted = file.fill_buf().map_err(Failure::file("read", image))?;
@@ -127,14 +123,11 @@ pub(super) fn read_back(output: Output, image: &Path, drive: &Path) -> Result<()
         file.consume(count);
         bar.inc(count as u64);
     }
-    bar.finish_and_clear();
-    output.show(&json!({ "identical": true, "size_bytes": size_bytes }), |page| {
-        page.line(output.pick("the disc is identical to its image", "光盘与镜像完全一致"));
-    })
+    Ok(size_bytes)
 }
 
 /// Every file under a folder with its size, by its path from there. Links are not followed.
-pub(super) fn files(top: &Path) -> Result<BTreeMap<String, u64>, Failure> {
+pub(crate) fn files(top: &Path) -> Result<BTreeMap<String, u64>, Failure> {
     let (mut found, mut folders) = (BTreeMap::new(), vec![String::new()]);
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(top.join(&folder)).map_err(Failure::file("read", top))? {
@@ -164,7 +157,7 @@ fn write_whole(path: &Path, write: &dyn Fn(&mut Sink) -> Result<(), Failure>) ->
         .map_err(Failure::file("write", path))
 }
 
-fn zip(to: &mut Sink, entries: &[Entry], made_at: Timestamp, bar: &ProgressBar) -> io::Result<()> {
+fn zip(to: &mut Sink, entries: &[Entry], made_at: Timestamp, bar: &Progress) -> io::Result<()> {
     let day = CHINA.to_datetime(made_at);
     let day = zip::DateTime::from_date_and_time(
         day.year().unsigned_abs(),
@@ -186,7 +179,7 @@ fn zip(to: &mut Sink, entries: &[Entry], made_at: Timestamp, bar: &ProgressBar) 
     Ok(())
 }
 
-fn tar(to: &mut Sink, entries: &[Entry], made_at: Timestamp, bar: &ProgressBar) -> io::Result<()> {
+fn tar(to: &mut Sink, entries: &[Entry], made_at: Timestamp, bar: &Progress) -> io::Result<()> {
     let mut tar = tar::Builder::new(to);
     for entry in entries {
         let mut header = tar::Header::new_gnu();
@@ -201,12 +194,12 @@ fn tar(to: &mut Sink, entries: &[Entry], made_at: Timestamp, bar: &ProgressBar) 
     tar.finish()
 }
 
-fn read(entry: &Entry, bar: &ProgressBar) -> io::Result<impl Read> {
+fn read(entry: &Entry, bar: &Progress) -> io::Result<impl Read> {
     Ok(BufReader::with_capacity(PIECE_BYTES, bar.wrap_read(File::open(&entry.path)?)))
 }
 
 /// A file of 4 GiB or more has its right size in UDF only, which is what systems read first.
-fn run_imager(to: &mut Sink, bag: &Path, bar: &ProgressBar) -> io::Result<u64> {
+fn run_imager(to: &mut Sink, bag: &Path, bar: &Progress) -> io::Result<u64> {
     let mut child = Command::new(IMAGER)
         .args(["-quiet", "-input-charset", "utf-8", "-udf", "-allow-limited-size", "-r", "-J", "-joliet-long"])
         .args(["-V", &name_of(bag), "."])

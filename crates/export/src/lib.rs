@@ -1,0 +1,19 @@
+//! Writes what leaves the cluster: bags with their forms and time-stamps, archives, and disc images (`docs/formats.md`).
+//!
+//! It prints nothing, and needs neither the rules nor a database: the caller passes in the reader of records
+//! (`engine::receipt::CustodyRecords`).
+
+mod make;
+
+mod bag;
+mod carrier;
+mod papers;
+mod part;
+mod plan;
+mod stamp;
+
+pub use carrier::{Archive, read_back};
+pub use make::Package;
+pub use part::Made;
+pub use plan::disc_bytes;
+pub use stamp::stamp;

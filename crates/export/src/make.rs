@@ -1,0 +1,256 @@
+//! Makes the package of an approved request.
+//!
+//! ```text
+//!  fields, tools, discs, free space ─ a use is spent ─ the plan is fixed ─ each bag: files, manifests, record, carriers ─ end
+//! ```
+//! Every step can be done again, so a run that broke off is simply repeated.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use strongroom_client::copy_out::outgoing::Outgoing;
+use strongroom_client::report::Reporter;
+use strongroom_client::{Client, Failure};
+use strongroom_i18n::units::short_size;
+use strongroom_package::check::BagRecords;
+use strongroom_proto::package::OpenPackageRequest;
+use strongroom_types::{Reason, RequestId, SessionId};
+
+use crate::bag::Assembly;
+use crate::carrier::{self, Archive};
+use crate::papers::Papers;
+use crate::part::{Made, Part};
+use crate::plan::{self, Plan};
+use crate::stamp;
+
+/// Which package to make, and on what.
+#[derive(Debug)]
+pub struct Package {
+    /// The approved request.
+    pub request: RequestId,
+    /// Folder to write to.
+    pub to: PathBuf,
+    /// Bytes of a disc, where it is cut into discs.
+    pub disc: Option<u64>,
+    /// Archives to write beside each bag.
+    pub archives: Vec<Archive>,
+    /// Whether the forms are left out.
+    pub no_forms: bool,
+    /// Folder with the agency's own templates of forms.
+    pub templates: Option<PathBuf>,
+}
+
+impl Package {
+    /// One folder without forms, which needs no other program.
+    pub const fn plain(request: RequestId, to: PathBuf) -> Self {
+        Self { request, to, disc: None, archives: Vec::new(), no_forms: true, templates: None }
+    }
+
+    /// Makes every bag of the package. `policy` is the one that this machine trusts, `said` the fields that no record fills.
+    pub async fn make(
+        &self,
+        client: &Client,
+        reporter: &dyn Reporter,
+        records: &impl BagRecords,
+        policy: Option<&str>,
+        said: BTreeMap<String, String>,
+    ) -> Result<Vec<Made>, Failure> {
+        self.refuse_complete()?;
+        let preview = plan::preview(client, reporter, self.request).await?;
+        let is_first = preview.plan.is_empty();
+        let mut plan = Plan::of(&preview)?;
+        if is_first && !self.no_forms {
+            plan.papers = Some(Papers::read(client, self.request, said.clone()).await?);
+        } else if !is_first {
+            reporter.note(reporter.pick(
+                "this package was begun before: names, forms and histories stay as they were then",
+                "该证据材料包此前已制作过：文件名、文书和记录均以首次制作时为准",
+            ));
+        }
+        if plan.papers.is_none() && !self.no_forms {
+            reporter.note(reporter.pick(
+                "this package was begun without forms and gets none: forms take a new request",
+                "该证据材料包首次制作时不含文书，本次也不含；如需文书，须另行申请",
+            ));
+        }
+        let registered = match &plan.papers {
+            Some(papers) => papers.registered(&said),
+            None => said.clone(),
+        };
+        plan.to_bytes()?;
+        self.check_tools(&plan)?;
+        let parts = plan.cut(self.request, self.disc)?;
+        let mut outgoing = Outgoing::open(client, self.request, &self.to)?;
+        self.check_space(&parts)?;
+
+        let mut may_begin_again = true;
+        loop {
+            let session = outgoing.begin(&registered).await?;
+            let attempt = async {
+                if is_first && !self.no_forms {
+                    // Only now does the register say who hands out, and when.
+                    let papers = Papers::read(client, self.request, said.clone()).await?;
+                    plan.cut(self.request, self.disc)?.iter().try_for_each(|part| papers.forms(part).map(drop))?;
+                    plan.papers = Some(papers);
+                }
+                let opened = client.ask(opening(session, &plan)?).await?;
+                let plan = Plan::from_bytes(&opened.plan)?;
+                let (request, templates) = (self.request, self.templates.as_deref());
+                let outgoing = &outgoing;
+                self.assemble(&Assembly {
+                    client,
+                    reporter,
+                    records,
+                    outgoing,
+                    request,
+                    session,
+                    opened,
+                    plan,
+                    templates,
+                    policy,
+                })
+                .await
+            };
+            let outcome = Box::pin(attempt).await;
+            match outcome {
+                // A session lasts a day.
+                Err(failure) if may_begin_again && failure.reason() == Some(Reason::GrantEnded) => {
+                    may_begin_again = false;
+                    outgoing.give_up(session).await?;
+                }
+                Err(failure) => {
+                    return Err(failure.hint("run the same command again: it goes on, and spends no second use"));
+                }
+                Ok(made) => {
+                    outgoing.finish(session).await?;
+                    return Ok(made);
+                }
+            }
+        }
+    }
+
+    async fn assemble(&self, assembly: &Assembly<'_, impl BagRecords>) -> Result<Vec<Made>, Failure> {
+        let &Assembly { reporter, templates, ref opened, ref plan, .. } = assembly;
+        let mut all = Vec::new();
+        for part in plan.cut(self.request, self.disc)? {
+            let mut made = assembly.write(&part, self.to.join(&part.name)).await?;
+            if !opened.time_authority_url.is_empty() {
+                let certificate = opened.time_authority_certificate.as_bytes();
+                if let Err(failure) = stamp::stamp(&made.folder, &opened.time_authority_url, certificate).await {
+                    let without = reporter.pick("the package has no time-stamp: ", "证据材料包未加盖时间戳：");
+                    reporter.note(&format!("{without}{}", reporter.lang().say(failure.message())));
+                }
+            }
+            if let Some(papers) = &plan.papers {
+                for (name, pdf) in papers.beside(templates, &opened.receiver, &part, &made, self.disc).await? {
+                    let path = self.to.join(name);
+                    Outgoing::put(&path, &pdf)?;
+                    made.beside.push(path);
+                }
+            }
+            for archive in &self.archives {
+                made.beside.push(archive.write(reporter, &made.folder, assembly.made_at())?);
+            }
+            if let Some(disc_bytes) = self.disc {
+                made.beside.push(carrier::image(reporter, &made.folder, disc_bytes)?);
+            }
+            all.push(made);
+        }
+        Ok(all)
+    }
+
+    /// Typing the command once too often must not spend a use.
+    pub fn refuse_complete(&self) -> Result<(), Failure> {
+        let request = self.request.to_string();
+        let is_there = self.own_entries().next().is_some();
+        if is_there && !Outgoing::is_under_way(&self.to) {
+            let message = format!("{} holds the package of {request} already", self.to.display());
+            return Err(Failure::usage(message).hint("choose an empty folder"));
+        }
+        Ok(())
+    }
+
+    /// What the folder holds of this request.
+    fn own_entries(&self) -> impl Iterator<Item = PathBuf> {
+        let request = self.request.to_string();
+        let is_own = move |entry: &fs::DirEntry| {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            name.strip_prefix(&request).is_some_and(|rest| !rest.starts_with(|next: char| next.is_ascii_digit()))
+        };
+        fs::read_dir(&self.to).into_iter().flatten().flatten().filter(is_own).map(|entry| entry.path())
+    }
+
+    fn check_tools(&self, plan: &Plan) -> Result<(), Failure> {
+        if plan.papers.is_some() {
+            strongroom_forms::Printer::find(self.templates.as_deref())?;
+        }
+        if self.archives.contains(&Archive::ZipGbk) {
+            plan.items.iter().try_for_each(|item| carrier::gbk(&item.path).map(drop))?;
+        }
+        if self.disc.is_some() { carrier::find_imager() } else { Ok(()) }
+    }
+
+    /// What an earlier run wrote is credited. A finished carrier is written again beside itself, so the largest needs room.
+    fn still_needed(&self, total_bytes: u64) -> Result<u64, Failure> {
+        let (mut written, mut largest) = (0_u64, 0_u64);
+        for path in self.own_entries() {
+            if path.is_dir() {
+                written += carrier::files(&path)?.values().sum::<u64>();
+            } else {
+                let size_bytes = fs::metadata(&path).map_err(Failure::file("read", &path))?.len();
+                written += size_bytes;
+                if path.extension().is_none_or(|ending| ending != "part") {
+                    largest = largest.max(size_bytes);
+                }
+            }
+        }
+        Ok(total_bytes.saturating_sub(written).max(largest))
+    }
+
+    fn check_space(&self, parts: &[Part]) -> Result<(), Failure> {
+        let carriers = self.archives.len() as u64 + u64::from(self.disc.is_some());
+        let needed = self.still_needed(parts.iter().map(|part| part.bytes_max).sum::<u64>() * (1 + carriers))?;
+        let to = self.to.display();
+        let space = rustix::fs::statvfs(&self.to).map_err(|error| Failure::file("read", &self.to)(error.into()))?;
+        let free = space.f_bavail.saturating_mul(space.f_frsize);
+        // Some network file systems say 0 of everything.
+        if space.f_blocks > 0 && free < needed {
+            let message = format!("the package needs {}, and {to} has {} free", short_size(needed), short_size(free));
+            return Err(Failure::failed(message).hint("make room or choose another folder: this run has spent no use"));
+        }
+        let is_large = |bytes: u64| bytes > u64::from(u32::MAX);
+        let has_large = |part: &Part| {
+            (carriers > 0 && is_large(part.bytes_max)) || part.items.iter().any(|item| is_large(item.size_bytes))
+        };
+        if parts.iter().any(has_large) && is_fat(&self.to) {
+            return Err(Failure::failed(format!("{to} is on FAT32, which takes no file of 4 GiB"))
+                .hint("make room or choose another folder: this run has spent no use"));
+        }
+        Ok(())
+    }
+}
+
+fn opening(session: SessionId, plan: &Plan) -> Result<OpenPackageRequest, Failure> {
+    Ok(OpenPackageRequest { session_id: session.into(), plan: plan.to_bytes()?.into(), ..Default::default() })
+}
+
+fn is_fat(folder: &Path) -> bool {
+    rustix::fs::statfs(folder).is_ok_and(|found| found.f_type == libc::MSDOS_SUPER_MAGIC)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Package, RequestId, fs};
+
+    #[test]
+    fn carriers_of_an_earlier_run_are_credited() {
+        let to = tempfile::tempdir().unwrap();
+        for name in ["REQ-1_1-3.iso", "REQ-1_2-3.iso", "REQ-1_3-3.iso.part", "REQ-10.iso"] {
+            fs::write(to.path().join(name), [0_u8; 100]).unwrap();
+        }
+        let make = Package::plain(RequestId(1), to.path().to_owned());
+        assert_eq!(make.still_needed(1000).ok(), Some(700));
+        assert_eq!(make.still_needed(310).ok(), Some(100));
+    }
+}
