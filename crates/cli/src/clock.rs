@@ -1,15 +1,17 @@
-//! This machine's clocks and randomness, for the edge: from here on, both are passed along.
+//! The wall clock, for commands that need no more of this machine than the time.
 
-use strongroom_client::Failure;
-use strongroom_engine::System;
+use std::time::SystemTime;
+
+use strongroom_client::card::unix_millis;
 use strongroom_types::UnixMillis;
 
-/// The clocks and the random source.
-pub(crate) fn system() -> Result<System, Failure> {
-    strongroom_node::clock::system().map_err(|error| Failure::caused_by("could not use this machine's clock", &error))
+/// Now.
+#[allow(clippy::disallowed_methods, reason = "a command is the edge, where the time comes in")]
+pub(crate) fn now() -> UnixMillis {
+    unix_millis(SystemTime::now())
 }
 
-/// Now, by the wall clock.
-pub(crate) fn now() -> Result<UnixMillis, Failure> {
-    Ok(system()?.clock.wall())
+/// An instant that was given, or now.
+pub(crate) fn at(given: Option<UnixMillis>) -> i64 {
+    given.unwrap_or_else(now).0
 }

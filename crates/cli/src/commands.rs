@@ -59,7 +59,6 @@ use strongroom_client::Failure;
 use crate::session::Globals;
 
 pub(crate) use cluster::RENEW_BEFORE_MS;
-pub(crate) use pki::{file_stem, load_authority, write_new};
 
 /// What can be asked for.
 #[derive(Debug, Subcommand)]

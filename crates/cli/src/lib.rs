@@ -4,14 +4,15 @@
 
 mod clock;
 mod commands;
+mod compared;
 mod conditions;
-mod founding;
 mod items;
 mod lang;
 mod local;
 mod lookup;
 mod output;
 mod parse;
+mod passphrase;
 mod proofs;
 mod session;
 mod shown;

@@ -205,7 +205,7 @@ impl Globals {
         let settings = ClientSettings { met_trial, changed, confirm, nodes, ..settings };
         let client = Client::connect_with(&context, identity, settings)?;
         let output = self.output();
-        let (end, now) = (client.certificate().facts().not_after, crate::clock::now()?);
+        let (end, now) = (client.certificate().facts().not_after, crate::clock::now());
         if output.format == Format::Text && end > now && end.since_ms(now) < RENEW_BEFORE_MS {
             output.talk(match output.lang {
                 Lang::En => format!("your certificate ends at {end}: have it renewed in time, with the same key, by `strongroom pki renew`"),

@@ -36,6 +36,7 @@ const FLOORS: &[(&str, Floor)] = &[
     ("strongroom-export", Floor::At(7)),
     ("strongroom-station", Floor::At(8)),
     ("strongroom-console", Floor::At(8)),
+    ("strongroom-bootstrap", Floor::At(8)),
     ("strongroom-cli", Floor::At(10)),
     ("strongroom", Floor::At(11)),
     ("strongroom-testkit", Floor::Side),

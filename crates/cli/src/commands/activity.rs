@@ -11,7 +11,7 @@ use strongroom_custody::field::exemption::ConsentOffice;
 use strongroom_proto::activity::{self, ListActivitiesRequest, ShowActivityRequest};
 use strongroom_types::{ActivityId, ItemId, PrincipalId, UnitId, UnixMillis};
 
-use crate::commands::device::at;
+use crate::clock::at;
 use crate::session::{Globals, Usual};
 use crate::shown::{done, or_empty};
 
@@ -350,7 +350,7 @@ impl Activity {
                 let request = activity::SetMomentRequest {
                     activity_id: activity.to_string(),
                     moment: what,
-                    at_unix_ms: at(when)?,
+                    at_unix_ms: at(when),
                     reason,
                     ..Default::default()
                 };
@@ -360,7 +360,7 @@ impl Activity {
                 let request = activity::SetMomentRequest {
                     activity_id: activity.to_string(),
                     moment: Moment::ReturnedToUnit.name().to_owned(),
-                    at_unix_ms: at(when)?,
+                    at_unix_ms: at(when),
                     delay: delay.unwrap_or_default(),
                     reason,
                     ..Default::default()
@@ -422,7 +422,7 @@ impl Open {
             kind: self.kind,
             officers: officers(self.officers),
             place: self.place,
-            started_unix_ms: at(self.started)?,
+            started_unix_ms: at(self.started),
             matter: self.matter,
             party: self.party,
             document: self.document.map(|name| document(name, start, end)),
@@ -484,7 +484,7 @@ impl Exempt {
             legal_basis: self.legal_basis,
             consented_by: self.consented_by,
             consent_office: self.office,
-            consented_unix_ms: at(self.consented)?,
+            consented_unix_ms: at(self.consented),
             work_record_item_id: self.work_record.map(Into::into).unwrap_or_default(),
             reported_to: self.reported_to,
             ..Default::default()

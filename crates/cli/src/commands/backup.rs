@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::Subcommand;
 use indicatif::ProgressBar;
 use serde_json::{Value, json};
+use strongroom_bootstrap::home::{Home, of_node, read_seed};
 use strongroom_client::Failure;
 use strongroom_client::backup::{BackupError, Backups, Stored, size_bytes};
 use strongroom_client::failure::chain;
@@ -19,8 +20,6 @@ use strongroom_node::offline::backup::Source;
 use strongroom_proto::backup::{BackupHead, ForgetFolderRequest, ListFoldersRequest};
 use strongroom_types::{NodeId, UnixMillis};
 
-use crate::commands::cluster::restore::of_node;
-use crate::founding::home::{Home, read_seed};
 use crate::session::{Globals, Usual};
 use crate::signals;
 

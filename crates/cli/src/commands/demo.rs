@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
+use strongroom_bootstrap::clock;
 use strongroom_client::{Client, Context, CopiedOut, Failure, IngestOptions, IngestedItem, Original, Station, delete};
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_export::Package;
@@ -34,7 +35,7 @@ use crate::local::process::{self, Signal};
 use crate::local::{console, health, samples, tamper};
 use crate::output::{Output, may_colour};
 use crate::session::{Globals, Usual};
-use crate::{clock, signals};
+use crate::signals;
 
 const NODES: u64 = 6;
 const DISTRICTS: u64 = 3;

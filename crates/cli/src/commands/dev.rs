@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
+use strongroom_bootstrap::clock;
 use strongroom_client::{Client, Failure};
 use strongroom_profile::Profile;
 use strongroom_proto::cluster::ShowStatusResponse;
 use strongroom_types::ErasureScheme;
 
-use crate::clock;
 use crate::commands::profile;
 use crate::local::create::{self, Plan};
 use crate::local::folder::{DevFolder, NodeFolder};

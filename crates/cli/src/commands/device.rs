@@ -9,7 +9,7 @@ use strongroom_profile::equipment::DeviceType;
 use strongroom_proto::{admin, device};
 use strongroom_types::{DeviceId, PrincipalId, UnitId, UnixMillis};
 
-use crate::clock;
+use crate::clock::at;
 use crate::session::{Globals, Usual};
 use crate::shown::{self, or_empty};
 
@@ -364,7 +364,7 @@ impl Device {
             Self::ReportLoss { device, noticed, circumstances } => {
                 let request = device::ReportLossRequest {
                     device_id: device.to_string(),
-                    noticed_unix_ms: at(noticed)?,
+                    noticed_unix_ms: at(noticed),
                     circumstances,
                     ..Default::default()
                 };
@@ -373,7 +373,7 @@ impl Device {
             Self::ReportFault { device, found, fault, reported_to } => {
                 let request = device::ReportFaultRequest {
                     device_id: device.to_string(),
-                    found_unix_ms: at(found)?,
+                    found_unix_ms: at(found),
                     fault,
                     reported_to,
                     ..Default::default()
@@ -447,8 +447,3 @@ const DEVICE: [&str; 17] = [
     "owing",
     "collected=collected_at",
 ];
-
-/// An instant that was given, or now.
-pub(super) fn at(given: Option<UnixMillis>) -> Result<i64, Failure> {
-    Ok(given.map_or_else(clock::now, Ok)?.0)
-}

@@ -5,12 +5,11 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::{Value, json};
+use strongroom_bootstrap::home::{Home, of_node};
 use strongroom_client::Failure;
 use strongroom_node::offline::fsck::{self, Report};
 use strongroom_types::ItemId;
 
-use crate::commands::cluster::restore::of_node;
-use crate::founding::home::Home;
 use crate::session::Globals;
 
 /// Items that the text names; JSON names all.

@@ -5,11 +5,11 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use strongroom_bootstrap::welcome::{self, Welcome};
 use strongroom_client::Failure;
 use strongroom_types::PrincipalId;
 
-use crate::founding::compared::Compared;
-use crate::founding::welcome::{self, Welcome};
+use crate::compared::Compared;
 use crate::output::Output;
 use crate::session::{Globals, own_folder};
 

@@ -1,6 +1,7 @@
 //! `strongroom node`: a machine becomes a node, and the node itself. Everything that it does then is in the `node` crate.
 
 mod disks;
+mod service;
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -9,6 +10,10 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use strongroom_bootstrap::clock;
+use strongroom_bootstrap::home::{HOME, Home, Place, make_folder, of_node, put_away, read_request, write_over};
+use strongroom_bootstrap::letter::Letter;
+use strongroom_bootstrap::restore::RestoreFile;
 use strongroom_client::Failure;
 use strongroom_custody::organisation::restore::{RestoreOrder, RestorePlan};
 use strongroom_engine::Genesis;
@@ -23,16 +28,12 @@ use strongroom_shardstore::DiskTrust;
 use strongroom_types::DistrictName;
 use strongroom_types::rows::encode;
 
-use crate::commands::cluster::restore::{of_node, shown};
+use crate::commands::cluster::restore::shown;
 use crate::commands::identity::same_cluster;
 use crate::commands::on_one_thread;
-use crate::founding::compared::Compared;
-use crate::founding::home::{Home, Place, make_folder, put_away, read_request, write_over};
-use crate::founding::letter::Letter;
-use crate::founding::restore::RestoreFile;
-use crate::founding::service;
+use crate::compared::Compared;
 use crate::session::Globals;
-use crate::{clock, signals};
+use crate::signals;
 
 /// A signed order begins a cluster anew within this time.
 const ORDER_MS: i64 = 7 * 24 * 3600 * 1000;
@@ -40,8 +41,6 @@ const ORDER_MS: i64 = 7 * 24 * 3600 * 1000;
 /// Threads that a node has at least: one that waits for a disk must not stop the others.
 const THREADS_LEAST: usize = 2;
 
-/// Where a node's folder is, if nobody says it: the home of the service's user.
-pub(crate) const HOME: &str = "/var/lib/strongroom";
 /// Ports after that of clients: nodes call the next, Prometheus the one after it.
 const PORTS: u16 = 3;
 

@@ -12,17 +12,16 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
 use serde_json::json;
+use strongroom_bootstrap::authority::{file_stem, load_authority};
+use strongroom_bootstrap::clock::{self, now};
+use strongroom_bootstrap::home::{HOME, Home, make_folder};
+use strongroom_bootstrap::letter::Letter;
 use strongroom_client::Failure;
 use strongroom_net::pki::{self, Authority, AuthorityKind, IssuedBy};
 use strongroom_types::rows::encode;
 use strongroom_types::{ClusterId, NodeId};
 
-use crate::clock::{self, now};
-use crate::commands::node::HOME;
-use crate::commands::{file_stem, load_authority};
-use crate::founding::home::{Home, make_folder};
-use crate::founding::letter::Letter;
-use crate::founding::passphrase::Passphrase;
+use crate::passphrase::Passphrase;
 use crate::session::Globals;
 
 #[derive(Debug, Args)]
@@ -91,7 +90,7 @@ impl New {
     fn authority(&self, globals: &Globals, cluster: ClusterId) -> Result<Authority, Failure> {
         let file = |extension| self.to.join(file_stem(AuthorityKind::Peer)).with_extension(extension);
         if file("key").exists() {
-            return load_authority(&self.to, AuthorityKind::Peer, &self.passphrase, globals.output());
+            return load_authority(&self.to, AuthorityKind::Peer, &self.passphrase.on_demand(globals.output()));
         }
         let authority = Authority::create(AuthorityKind::Peer, cluster, now()?)?;
         let key = authority.key_pem().locked(self.passphrase.choose(globals.output())?, clock::system()?.draw())?;

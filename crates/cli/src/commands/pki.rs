@@ -4,23 +4,22 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use strongroom_bootstrap::admission::RenewalKey;
+use strongroom_bootstrap::authority::{file_stem, load_authority, write_new};
+use strongroom_bootstrap::clock::{self, now};
+use strongroom_bootstrap::home::read_request;
+use strongroom_bootstrap::welcome::{self, Welcome};
 use strongroom_client::Failure;
 use strongroom_client::file_name::check_name;
 use strongroom_engine::Genesis;
 use strongroom_net::pki::{
-    self, Authority, AuthorityKind, CertificateFacts, CertificateUse, Issued, IssuedBy, PrivateKeyPem, Renewal,
-    SERVER_DAYS, Validity,
+    self, Authority, AuthorityKind, CertificateFacts, CertificateUse, Issued, IssuedBy, Renewal, SERVER_DAYS, Validity,
 };
 use strongroom_types::{ClusterId, NodeId};
-use zeroize::Zeroizing;
 
-use crate::clock::{self, now};
-use crate::founding::admission::RenewalKey;
-use crate::founding::compared::Compared;
-use crate::founding::home::read_request;
-use crate::founding::passphrase::Passphrase;
-use crate::founding::welcome::{self, Welcome};
+use crate::compared::Compared;
 use crate::output::Output;
+use crate::passphrase::Passphrase;
 use crate::session::Globals;
 
 /// What can be done with keys and certificates.
@@ -203,7 +202,7 @@ impl Pki {
             Self::IssueRenewal { request, authorities, to, compared, passphrase } => {
                 let (request, output) = (read_request(&request)?, globals.output());
                 compared.check(globals, "fingerprint", &request.fingerprint(), machines(output))?;
-                let clients = load_authority(&authorities, AuthorityKind::Client, &passphrase, output)?;
+                let clients = load_authority(&authorities, AuthorityKind::Client, &passphrase.on_demand(output))?;
                 let renewal = RenewalKey(Renewal::create(&clients, now()?)?.expose().to_owned());
                 renewal.write(&to, &request, std::slice::from_ref(&request.client_address))?;
                 let json = json!({ "address": request.client_address, "file": to.display().to_string() });
@@ -215,7 +214,8 @@ impl Pki {
             }
             Self::Sign { request, authorities, to, life, compared, passphrase } => {
                 let asked = asked(globals, &request, &compared)?;
-                let authority = load_authority(&authorities, AuthorityKind::Client, &passphrase, globals.output())?;
+                let authority =
+                    load_authority(&authorities, AuthorityKind::Client, &passphrase.on_demand(globals.output()))?;
                 let certificate = authority.certify(
                     &asked.key,
                     CertificateUse::Client,
@@ -229,16 +229,16 @@ impl Pki {
                 welcome(globals, &authorities, &to, &asked.name, &certificate)?;
                 show(globals, &path, &pki::inspect(certificate.as_bytes())?)
             }
-            Self::Renew { file, authorities, life, passphrase } => {
-                renew(globals, &file, life, |kind| load_authority(&authorities, kind, &passphrase, globals.output()))
-            }
+            Self::Renew { file, authorities, life, passphrase } => renew(globals, &file, life, |kind| {
+                load_authority(&authorities, kind, &passphrase.on_demand(globals.output()))
+            }),
         }
     }
 }
 
 impl Issue {
     fn authority(&self, globals: &Globals, kind: AuthorityKind) -> Result<Authority, Failure> {
-        load_authority(&self.authorities, kind, &self.passphrase, globals.output())
+        load_authority(&self.authorities, kind, &self.passphrase.on_demand(globals.output()))
     }
 
     fn write(&self, globals: &Globals, name: &str, issued: &Issued) -> Result<(), Failure> {
@@ -320,53 +320,8 @@ fn renew(
     show(globals, file, &pki::inspect(renewed.as_bytes())?)
 }
 
-/// An authority from its two files in `folder`; where its key is locked, somebody is asked for the passphrase.
-pub(crate) fn load_authority(
-    folder: &Path,
-    kind: AuthorityKind,
-    passphrase: &Passphrase,
-    output: Output,
-) -> Result<Authority, Failure> {
-    let read = |extension: &str| {
-        let path = folder.join(format!("{}.{extension}", file_stem(kind)));
-        std::fs::read_to_string(&path).map_err(Failure::file("read", &path))
-    };
-    let (certificate, key) = (read("pem")?, Zeroizing::new(read("key")?));
-    if !PrivateKeyPem::is_locked(&key) {
-        return Ok(Authority::load(&certificate, &key)?);
-    }
-    let opened = PrivateKeyPem::unlock(&key, passphrase.recall(output)?);
-    Ok(Authority::load(&certificate, opened?.expose())?)
-}
-
-/// The name of an authority's files, without their extension.
-pub(crate) const fn file_stem(kind: AuthorityKind) -> &'static str {
-    match kind {
-        AuthorityKind::Client => "client-ca",
-        AuthorityKind::Peer => "peer-ca",
-    }
-}
-
 fn create_folder(path: &Path) -> Result<(), Failure> {
     std::fs::create_dir_all(path).map_err(Failure::file("create", path))
-}
-
-/// Writes certificate and key, and never over a key that is there: it may be the only one.
-pub(crate) fn write_new(
-    folder: &Path,
-    name: &str,
-    certificate_pem: &str,
-    key_pem: &PrivateKeyPem,
-) -> Result<PathBuf, Failure> {
-    check_name(name)?;
-    let (certificate, key) = (folder.join(format!("{name}.pem")), folder.join(format!("{name}.key")));
-    if key.exists() {
-        return Err(Failure::failed(format!("{} is there already", key.display()))
-            .hint("choose another folder, or renew the certificate with `strongroom pki renew`"));
-    }
-    pki::write_private(&key, key_pem)?;
-    pki::write_public(&certificate, certificate_pem)?;
-    Ok(certificate)
 }
 
 fn show(globals: &Globals, file: &Path, facts: &CertificateFacts) -> Result<(), Failure> {
@@ -404,24 +359,5 @@ const fn usage(usage: CertificateUse) -> &'static str {
         CertificateUse::Server => "server",
         CertificateUse::Peer => "peer",
         CertificateUse::Other => "other",
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_key_is_never_overwritten() {
-        let folder = tempfile::tempdir().expect("a folder");
-        let authority =
-            Authority::create(AuthorityKind::Client, ClusterId::new([1; 16]), now().expect("a clock")).expect("made");
-        let issued = authority.issue_client("legal", Validity::days_from(now().expect("a clock"), 1)).expect("issued");
-        let write = || write_new(folder.path(), "legal", &issued.certificate_pem, &issued.key_pem);
-        write().expect("writes");
-        assert!(write().expect_err("a key is there").told(strongroom_i18n::Lang::En).contains("is there already"));
-        for name in ["", "../x", ".hidden"] {
-            assert_eq!(write_new(folder.path(), name, "", &issued.key_pem).expect_err(name).exit_code(), 2);
-        }
     }
 }

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use strongroom_bootstrap::shares::key_of;
 use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
-use strongroom_codec::{recovery, shares};
 use strongroom_engine::Genesis;
 use zeroize::Zeroizing;
 
@@ -82,20 +82,6 @@ impl Recovery {
             });
         })
     }
-}
-
-/// The key that these pages give.
-pub(super) fn key_of(files: &[PathBuf]) -> Result<KeyEncryptionKey, Failure> {
-    let read = |path: &PathBuf| {
-        let page = Zeroizing::new(std::fs::read_to_string(path).map_err(Failure::file("read", path))?);
-        recovery::read_page(&page).map_err(|error| {
-            Failure::caused_by(format!("could not use {}", path.display()), &error).hint(
-                "groups are what stands between dashes, and SRSHARE1 is the first: compare that place with the paper",
-            )
-        })
-    };
-    let shares = files.iter().map(read).collect::<Result<Vec<_>, _>>()?;
-    shares::combine(&shares).map_err(|error| Failure::failed(error.to_string()))
 }
 
 /// Refuses the key of another cluster.

@@ -20,6 +20,7 @@ use strongroom_proto::secret::{
 };
 use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, RemovalId, UnixMillis};
 
+use crate::clock::at;
 use crate::commands::copy_out::Bars;
 use crate::output::Output;
 use crate::session::{Globals, Usual};
@@ -370,7 +371,7 @@ impl Copies {
     async fn run(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
         let removal_id = self.removal.to_string();
         if let (Some(copy), Some(note)) = (self.destroyed, self.note) {
-            let (removal_id, destroyed_unix_ms) = (removal_id.clone(), super::device::at(self.on)?);
+            let (removal_id, destroyed_unix_ms) = (removal_id.clone(), at(self.on));
             client.ask(DestroyCopyRequest { removal_id, copy, destroyed_unix_ms, note, ..Default::default() }).await?;
         }
         let copies = client.ask(ShowRemovalRequest { removal_id }).await?.copies;

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use clap::Subcommand;
 use serde_json::json;
+use strongroom_bootstrap::clock;
 use strongroom_client::Failure;
 use strongroom_ledger::KeyName;
 use strongroom_verify::witness::{Folder, read_policy};
@@ -15,7 +16,7 @@ use zeroize::Zeroizing;
 
 use crate::output::Output;
 use crate::session::Globals;
-use crate::{clock, signals};
+use crate::signals;
 
 /// What the keeper of a witness can do.
 #[derive(Debug, Subcommand)]

@@ -28,7 +28,7 @@ pub(crate) fn in_codes(line: &[OsString], error: &Error) -> Option<Vec<OsString>
             .collect(),
     };
     let named = || OFFICES.iter().find(|(words, code)| *words == said && known.iter().any(|known| known == code));
-    let today = || crate::clock::now().map(|now| now.to_string()).unwrap_or_default();
+    let today = || crate::clock::now().to_string();
     let code = moment(&said, today).or_else(|| named().map(|(_, code)| (*code).to_owned()));
     let code = code.or_else(|| chinese::code(&known, &said));
     let code = code.or_else(|| office(&said).filter(|_| argument.starts_with("--role")).map(str::to_owned))?;

@@ -9,6 +9,9 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use strongroom_bootstrap::authority::{load_authority, write_new};
+use strongroom_bootstrap::clock;
+use strongroom_bootstrap::home::{make_folder, write_over};
 use strongroom_client::{Client, Failure, IdentityFiles};
 use strongroom_net::pki::AuthorityKind;
 use strongroom_proto::admin::{ListPrincipalsRequest, RegisterPrincipalRequest};
@@ -21,11 +24,8 @@ use tokio::time::{sleep, timeout};
 use super::folder::DevFolder;
 use super::process::{self, Process};
 use super::{node, ports};
-use crate::clock;
-use crate::commands::{load_authority, write_new};
-use crate::founding::home::{make_folder, write_over};
-use crate::founding::passphrase::Passphrase;
 use crate::output::Output;
+use crate::passphrase::Passphrase;
 
 const NAMES: [&str; 2] = ["console", "console-2"];
 const PORT_FILE: &str = "port";
@@ -87,7 +87,8 @@ async fn register(cluster: &DevFolder, name: &str, output: Output) -> Result<(),
     let file = |ending: &str| Path::new("identities").join(format!("{name}.{ending}"));
     let (root, certificate) = (cluster.root(), cluster.root().join(file("pem")));
     if !certificate.exists() {
-        let authority = load_authority(&root.join("pki"), AuthorityKind::Client, &Passphrase::default(), output)?;
+        let authority =
+            load_authority(&root.join("pki"), AuthorityKind::Client, &Passphrase::default().on_demand(output))?;
         let issued = authority.issue_client(name, authority.whole_life(clock::now()?))?;
         write_new(&root.join("identities"), name, &issued.certificate_pem, &issued.key_pem)?;
     }

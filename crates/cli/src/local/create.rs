@@ -6,6 +6,10 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use strongroom_bootstrap::authority::{file_stem, write_new};
+use strongroom_bootstrap::cluster::{Founder, Terms};
+use strongroom_bootstrap::home::{make_folder, write_over};
+use strongroom_bootstrap::plan;
 use strongroom_client::{ContextFile, Failure, IdentityFiles};
 use strongroom_custody::organisation::register::{AddDevice, RegisterPrincipal};
 use strongroom_engine::System;
@@ -18,10 +22,6 @@ use strongroom_types::{DistrictName, ErasureScheme, Role, UnitId};
 use super::folder::{DevFile, DevFolder};
 use super::node::{self, Machine, PORTS};
 use super::ports;
-use crate::commands::{file_stem, write_new};
-use crate::founding::cluster::{Founder, Terms};
-use crate::founding::home::{make_folder, write_over};
-use crate::founding::plan;
 
 /// The built-in profile.
 const DEFAULT_PROFILE: &str = include_str!("../../../../profiles/dev.toml");
@@ -209,7 +209,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let root = folder.path().join("cluster");
         let plan = Plan::new(6, 3, scheme("4+2"), default_profiles()).expect("a plan");
-        let system = crate::clock::system().expect("a system");
+        let system = strongroom_bootstrap::clock::system().expect("a system");
         create(&root, &plan, &system).expect("made");
 
         let cluster = DevFolder::open(&root).expect("complete");

@@ -5,6 +5,9 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use strongroom_bootstrap::admission::{Admitting, VoterKeys};
+use strongroom_bootstrap::authority::load_authority;
+use strongroom_bootstrap::home::{Home, Place, write_over};
 use strongroom_client::{Client, ClientSettings, Context, ContextFile, Failure};
 use strongroom_engine::{Genesis, NodeRequest, System};
 use strongroom_net::pki::AuthorityKind;
@@ -14,11 +17,8 @@ use strongroom_types::{DistrictName, NodeId, RecordSeq};
 
 use super::folder::{DevFolder, DevNode};
 use super::ports;
-use crate::commands::load_authority;
-use crate::founding::admission::{Admitting, VoterKeys};
-use crate::founding::home::{Home, Place, write_over};
-use crate::founding::passphrase::Passphrase;
 use crate::output::Output;
+use crate::passphrase::Passphrase;
 
 /// Client, peer and metrics.
 pub(super) const PORTS: usize = 3;
@@ -125,9 +125,9 @@ pub(crate) fn join(
     let path = root.join("genesis.cbor");
     let bytes = fs::read(&path).map_err(Failure::file("read", &path))?;
     let genesis = Genesis::from_bytes(&bytes).map_err(Failure::failed)?;
-    let authority = |kind| load_authority(&root.join("pki"), kind, &Passphrase::default(), output);
+    let authority = |kind| load_authority(&root.join("pki"), kind, &Passphrase::default().on_demand(output));
     let (clients, peers) = (authority(AuthorityKind::Client)?, authority(AuthorityKind::Peer)?);
-    let now = crate::clock::now()?;
+    let now = strongroom_bootstrap::clock::now()?;
     let keys = if can_vote { Some(keys_of_a_voter(cluster)?) } else { None };
     let admission =
         Admitting { clients: &clients, peers: &peers, genesis: &genesis, now }.admit(&machine.request, node, keys)?;
@@ -184,7 +184,7 @@ mod tests {
     fn a_node_is_added_to_the_files_of_a_cluster() {
         let folder = tempfile::tempdir().expect("a folder");
         let root = folder.path().join("cluster");
-        let system = crate::clock::system().expect("a system");
+        let system = strongroom_bootstrap::clock::system().expect("a system");
         let output = Output { format: Format::Text, lang: Lang::En };
         let scheme = "2+1".parse().expect("a scheme");
         let plan = Plan::new(3, 3, scheme, create::default_profiles()).expect("a plan");

@@ -59,7 +59,7 @@ mod tests {
 
     #[test]
     fn ports_differ_and_can_be_listened_on() {
-        let ports = free(9, &crate::clock::system().expect("a system")).expect("nine ports");
+        let ports = free(9, &strongroom_bootstrap::clock::system().expect("a system")).expect("nine ports");
         let mut distinct = ports.clone();
         distinct.sort_unstable();
         distinct.dedup();

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use strongroom_bootstrap::clock;
 use strongroom_client::{Client, Context, Failure};
 use strongroom_proto::activity::{Activity, Officer, OpenActivityRequest, SetMomentRequest};
 use strongroom_proto::admin::{AddDeviceRequest, Device};
@@ -16,7 +17,6 @@ use strongroom_types::UnixMillis;
 use super::create::UNIT;
 use super::folder::DevFolder;
 use super::footage::{self, SMALL_SECONDS};
-use crate::clock;
 
 const HOUR_MS: i64 = 3_600_000;
 const CLIP_MS: i64 = 1000 * SMALL_SECONDS;

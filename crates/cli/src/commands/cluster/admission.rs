@@ -5,6 +5,10 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use serde_json::json;
+use strongroom_bootstrap::admission::Admitting;
+use strongroom_bootstrap::authority::load_authority;
+use strongroom_bootstrap::clock::now;
+use strongroom_bootstrap::home::read_request;
 use strongroom_client::{Client, Failure};
 use strongroom_engine::node_request::Hosts;
 use strongroom_engine::{Genesis, NodeRequest};
@@ -13,12 +17,8 @@ use strongroom_net::pki::AuthorityKind;
 use strongroom_proto::cluster::{ListAdmissionsRequest, ProposeNodeRequest, WithdrawNodeRequest};
 use strongroom_types::{NodeId, RecordSeq, spoken};
 
-use crate::clock::now;
-use crate::commands::load_authority;
-use crate::founding::admission::Admitting;
-use crate::founding::compared::Compared;
-use crate::founding::home::read_request;
-use crate::founding::passphrase::Passphrase;
+use crate::compared::Compared;
+use crate::passphrase::Passphrase;
 use crate::session::Globals;
 use crate::shown;
 
@@ -128,7 +128,7 @@ impl Admission {
             "名称无误，且指纹与该机器管理员在电话中读出的一致吗？[y 一致 / N 不一致]",
         );
         compared.check(globals, "fingerprint", &asked.fingerprint(), question)?;
-        let authority = |kind| load_authority(&from.join("authorities"), kind, &passphrase, output);
+        let authority = |kind| load_authority(&from.join("authorities"), kind, &passphrase.on_demand(output));
         let (clients, peers) = (authority(AuthorityKind::Client)?, authority(AuthorityKind::Peer)?);
         let admitting = Admitting { clients: &clients, peers: &peers, genesis: &genesis, now: now()? };
         let to = to.unwrap_or_else(|| format!("{node}.admission").into());

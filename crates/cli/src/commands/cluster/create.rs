@@ -7,6 +7,12 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::{Value, json};
+use strongroom_bootstrap::authority::file_stem;
+use strongroom_bootstrap::cluster::{Founded, Founder, Terms};
+use strongroom_bootstrap::home::{make_folder, read_request, write_over};
+use strongroom_bootstrap::shares::share_page;
+use strongroom_bootstrap::welcome::{self, Welcome};
+use strongroom_bootstrap::{clock, plan};
 use strongroom_client::Failure;
 use strongroom_custody::organisation::register::RegisterPrincipal;
 use strongroom_custody::registers::signature;
@@ -17,14 +23,9 @@ use strongroom_profile::Profile;
 use strongroom_topology::Promise;
 use strongroom_types::{ErasureScheme, NodeId, PrincipalId, Role};
 
-use crate::clock;
-use crate::commands::{file_stem, profile};
-use crate::founding::cluster::{Founded, Founder, SHARES, SHARES_NEEDED, Terms};
-use crate::founding::home::{make_folder, read_request, write_over};
-use crate::founding::passphrase::Passphrase;
-use crate::founding::plan;
-use crate::founding::welcome::{self, Welcome};
+use crate::commands::profile;
 use crate::output::Output;
+use crate::passphrase::Passphrase;
 use crate::session::Globals;
 
 /// What a cluster is made of.
@@ -365,20 +366,6 @@ fn write_authority(folder: &Path, authority: &Authority, passphrase: &str, syste
     let stem = file_stem(authority.kind());
     pki::write_private(&folder.join(format!("{stem}.key")), &authority.key_pem().locked(passphrase, system.draw())?)?;
     Ok(pki::write_public(&folder.join(format!("{stem}.pem")), authority.certificate_pem())?)
-}
-
-/// A recovery share as it is printed.
-pub(super) fn share_page(lang: Lang, index: u8, text: &str) -> String {
-    match lang {
-        Lang::En => format!(
-            "Recovery share {index} of {SHARES}. Any {SHARES_NEEDED} of them open all footage of this cluster.\n\
-             Print it, put it into a sealed envelope in a safe of its own, and delete the file.\n\n{text}\n"
-        ),
-        Lang::Zh => format!(
-            "恢复份额 {index}/{SHARES}。任意 {SHARES_NEEDED} 份即可解开本集群的全部音像资料。\n\
-             请打印后装入密封信封，分别存放于不同的保险柜，并删除本文件。\n\n{text}\n"
-        ),
-    }
 }
 
 fn next_steps(lang: Lang) -> [&'static str; 5] {

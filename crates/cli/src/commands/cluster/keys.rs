@@ -6,6 +6,11 @@ use std::path::{Path, PathBuf};
 
 use clap::Subcommand;
 use serde_json::json;
+use strongroom_bootstrap::admission::NextKeys;
+use strongroom_bootstrap::clock;
+use strongroom_bootstrap::cluster::{SHARES, SHARES_NEEDED};
+use strongroom_bootstrap::home::{make_folder, read_request};
+use strongroom_bootstrap::shares::{key_of, share_page};
 use strongroom_client::Failure;
 use strongroom_codec::shares;
 use strongroom_codec::wrap::KeyEncryptionKey;
@@ -16,15 +21,10 @@ use strongroom_proto::cluster::{ProposeKeysRequest, ShowKeysRequest, WithdrawKey
 use strongroom_types::RecordSeq;
 use zeroize::Zeroizing;
 
-use super::create::share_page;
 use crate::commands::pki::machines;
-use crate::commands::recovery;
-use crate::founding::admission::NextKeys;
-use crate::founding::cluster::{SHARES, SHARES_NEEDED};
-use crate::founding::compared::Compared;
-use crate::founding::home::{make_folder, read_request};
+use crate::compared::Compared;
 use crate::session::{Globals, Usual};
-use crate::{clock, shown};
+use crate::shown;
 
 /// What can be done with the keys that voters share.
 #[derive(Debug, Subcommand)]
@@ -89,7 +89,7 @@ impl Keys {
         match self {
             Self::Draw { to } => draw(globals, &to),
             Self::Seal { shares, request, to, compared } => {
-                let (kek, request) = (recovery::key_of(&shares)?, read_request(&request)?);
+                let (kek, request) = (key_of(&shares)?, read_request(&request)?);
                 compared.check(globals, "fingerprint", &request.fingerprint(), machines(globals.output()))?;
                 NextKeys::write(&to, &request, &kek)?;
                 show(

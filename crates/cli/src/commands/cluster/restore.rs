@@ -5,6 +5,10 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
 use serde_json::json;
+use strongroom_bootstrap::clock;
+use strongroom_bootstrap::home::{HOME, Home, of_node, read_seed};
+use strongroom_bootstrap::letter::Letter;
+use strongroom_bootstrap::restore::RestoreFile;
 use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::base::context::Signature;
@@ -17,11 +21,6 @@ use strongroom_node::offline::{self, Planning, Survey, Wanted};
 use strongroom_types::NodeId;
 use zeroize::Zeroizing;
 
-use crate::clock;
-use crate::commands::node::HOME;
-use crate::founding::home::{Home, read_seed};
-use crate::founding::letter::Letter;
-use crate::founding::restore::RestoreFile;
 use crate::session::{Globals, Usual};
 
 /// What can be done once most voters are lost.
@@ -159,11 +158,6 @@ pub(crate) fn shown(survey: &Survey) -> serde_json::Value {
         "entry": survey.metadata.map(|held| format!("{}-{}", held.end.term, held.end.index)),
         "trouble": survey.trouble,
     })
-}
-
-/// An error of a node that does not run.
-pub(crate) fn of_node(error: impl std::fmt::Display) -> Failure {
-    Failure::failed(format!("{error:#}"))
 }
 
 fn sign(globals: &Globals, path: &Path) -> Result<(), Failure> {

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use serde_json::json;
+use strongroom_bootstrap::clock;
 use strongroom_client::Failure;
 use strongroom_engine::Genesis;
 use strongroom_node::config::RawDisk;
@@ -14,7 +15,6 @@ use strongroom_node::{Config, RawConfig};
 use strongroom_shardstore::{Disk, DiskMarker};
 use strongroom_types::DiskId;
 
-use crate::clock;
 use crate::session::Globals;
 
 /// A node closes a disk within this time after the cluster has removed it.

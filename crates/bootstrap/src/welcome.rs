@@ -24,46 +24,46 @@ const POLICY: &str = "policy.tlog-policy";
 const IDENTITIES: &str = "identities";
 
 /// What people compare of a key.
-pub(crate) fn fingerprint(key: &[u8]) -> String {
+pub fn fingerprint(key: &[u8]) -> String {
     spoken::fingerprint(DOMAIN, key)
 }
 
 /// The contents of a person's letter.
 #[derive(Clone, minicbor::Encode, minicbor::Decode)]
-pub(crate) struct Welcome {
+pub struct Welcome {
     /// As the cluster knows them.
     #[n(0)]
-    pub(crate) name: String,
+    pub name: String,
     #[n(1)]
-    pub(crate) certificate: String,
+    pub certificate: String,
     #[n(2)]
-    pub(crate) place: Cluster,
+    pub place: Cluster,
 }
 
 /// Where a cluster is, and what it is judged by.
 #[derive(Clone, minicbor::Encode, minicbor::Decode)]
-pub(crate) struct Cluster {
+pub struct Cluster {
     #[n(0)]
-    pub(crate) cluster: ClusterId,
+    pub cluster: ClusterId,
     #[n(1)]
-    pub(crate) endpoints: Vec<String>,
+    pub endpoints: Vec<String>,
     /// Certificate of the client authority.
     #[n(2)]
-    pub(crate) client_ca: String,
+    pub client_ca: String,
     /// That of the genesis file. Later voters are proved by receipts themselves.
     #[n(3)]
-    pub(crate) policy: String,
+    pub policy: String,
     /// Digest of the genesis file. This and the next one are needed for the fingerprint alone.
     #[cbor(n(4), with = "minicbor::bytes", default)]
-    pub(crate) genesis: [u8; 32],
+    pub genesis: [u8; 32],
     /// Keys of the authorities of nodes.
     #[n(5)]
-    pub(crate) peers: Option<KeyHash>,
+    pub peers: Option<KeyHash>,
 }
 
 impl Cluster {
     /// Where the nodes are as a context has it, and what the cluster began with.
-    pub(crate) fn of(context: &Context, genesis: &Genesis, peer_ca: &str) -> Result<Self, Failure> {
+    pub fn of(context: &Context, genesis: &Genesis, peer_ca: &str) -> Result<Self, Failure> {
         let read = |path: &Path| std::fs::read_to_string(path).map_err(Failure::file("read", path));
         Ok(Self {
             cluster: context.cluster,
@@ -76,7 +76,7 @@ impl Cluster {
     }
 
     /// What people compare before they believe any of it.
-    pub(crate) fn fingerprint(&self) -> Result<String, Failure> {
+    pub fn fingerprint(&self) -> Result<String, Failure> {
         let policy = Policy::parse_canonical(&self.policy)
             .map_err(|error| Failure::caused_by("could not read the policy", &error))?;
         let trusted = Trusted {
@@ -90,7 +90,7 @@ impl Cluster {
     }
 
     /// Writes a context into `folder`, with the identities that lie there.
-    pub(crate) fn write_context(&self, folder: &Path, first: Option<&str>) -> Result<PathBuf, Failure> {
+    pub fn write_context(&self, folder: &Path, first: Option<&str>) -> Result<PathBuf, Failure> {
         write_over(&folder.join(AUTHORITY), self.client_ca.as_bytes())?;
         write_over(&folder.join(POLICY), self.policy.as_bytes())?;
         let files = |name: &str| {
@@ -117,13 +117,13 @@ impl Cluster {
 }
 
 /// A new person's key and request.
-pub(crate) struct Drawn {
-    pub(crate) request: PathBuf,
-    pub(crate) fingerprint: String,
+pub struct Drawn {
+    pub request: PathBuf,
+    pub fingerprint: String,
 }
 
 /// Draws a person's key, where there is none of this name, and writes the request for its certificate.
-pub(crate) fn begin(folder: &Path, name: &str) -> Result<Drawn, Failure> {
+pub fn begin(folder: &Path, name: &str) -> Result<Drawn, Failure> {
     let identities = folder.join(IDENTITIES);
     make_folder(&identities)?;
     let path = identities.join(format!("{name}.key"));
@@ -140,11 +140,11 @@ pub(crate) fn begin(folder: &Path, name: &str) -> Result<Drawn, Failure> {
 }
 
 impl Welcome {
-    pub(crate) fn write(&self, path: &Path, told: &[String]) -> Result<(), Failure> {
+    pub fn write(&self, path: &Path, told: &[String]) -> Result<(), Failure> {
         Letter::Welcome.write(path, told, &encode(self))
     }
 
-    pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
+    pub fn read(path: &Path) -> Result<Self, Failure> {
         let contents = Letter::Welcome.read(path)?;
         minicbor::decode(&contents)
             .map_err(|error| Failure::caused_by(format!("could not use {}", path.display()), &error))
@@ -152,11 +152,7 @@ impl Welcome {
 
     /// Puts certificate and context beside the key, and answers the context file. Where the folder knows no cluster yet, `compare`
     /// is asked before anything is kept; one that it knows is not changed.
-    pub(crate) fn accept(
-        &self,
-        folder: &Path,
-        compare: impl FnOnce(&str) -> Result<(), Failure>,
-    ) -> Result<PathBuf, Failure> {
+    pub fn accept(&self, folder: &Path, compare: impl FnOnce(&str) -> Result<(), Failure>) -> Result<PathBuf, Failure> {
         let identities = folder.join(IDENTITIES);
         let key = self.key_for(&identities)?;
         let path = folder.join(CONTEXT);

@@ -6,7 +6,7 @@ use strongroom_topology::Promise;
 use strongroom_types::{DistrictName, ErasureScheme};
 
 /// The strongest promise that nodes in these districts can keep, with the scheme or a narrower one of the same parity.
-pub(crate) fn promise(districts: &[DistrictName], scheme: ErasureScheme) -> Option<Promise> {
+pub fn promise(districts: &[DistrictName], scheme: ErasureScheme) -> Option<Promise> {
     let needed = scheme.parity() + 1;
     let counts = by_district(districts);
     let spread: usize = counts.values().map(|nodes| nodes.len().min(needed - 1)).sum();
@@ -20,12 +20,12 @@ pub(crate) fn promise(districts: &[DistrictName], scheme: ErasureScheme) -> Opti
 }
 
 /// How many vote where nobody says it: one in a small cluster, three in any other.
-pub(crate) const fn usual_voters(nodes: usize) -> usize {
+pub const fn usual_voters(nodes: usize) -> usize {
     if nodes < 3 { 1 } else { 3 }
 }
 
 /// Positions of the nodes that vote: one of each district after the other.
-pub(crate) fn voters(districts: &[DistrictName], count: usize) -> Vec<usize> {
+pub fn voters(districts: &[DistrictName], count: usize) -> Vec<usize> {
     let mut first_of = Vec::<(usize, Vec<usize>)>::new();
     for nodes in by_district(districts).into_values() {
         first_of.push((nodes[0], nodes));
@@ -39,7 +39,7 @@ pub(crate) fn voters(districts: &[DistrictName], count: usize) -> Vec<usize> {
 }
 
 /// The district whose loss would stop all writes, because half of the voters or more stand in it.
-pub(crate) fn decisive_district<'a>(districts: &'a [DistrictName], voters: &[usize]) -> Option<&'a DistrictName> {
+pub fn decisive_district<'a>(districts: &'a [DistrictName], voters: &[usize]) -> Option<&'a DistrictName> {
     let of_voters: Vec<_> = voters.iter().map(|voter| &districts[*voter]).collect();
     let count = |district| of_voters.iter().filter(|other| **other == district).count();
     of_voters.iter().copied().find(|district| 2 * count(*district) >= of_voters.len() && of_voters.len() > 1)

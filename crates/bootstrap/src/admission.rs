@@ -19,51 +19,51 @@ use super::letter::Letter;
 
 /// What a node joins with.
 #[derive(minicbor::Encode, minicbor::Decode)]
-pub(crate) struct Admission {
+pub struct Admission {
     #[n(0)]
-    pub(crate) node: NodeId,
+    pub node: NodeId,
     /// The cluster's genesis file.
     #[n(1)]
-    pub(crate) genesis: ByteVec,
+    pub genesis: ByteVec,
     #[n(2)]
-    pub(crate) client_ca: String,
+    pub client_ca: String,
     #[n(3)]
-    pub(crate) peer_ca: String,
+    pub peer_ca: String,
     #[n(4)]
-    pub(crate) server_certificate: String,
+    pub server_certificate: String,
     #[n(5)]
-    pub(crate) peer_certificate: String,
+    pub peer_certificate: String,
     /// What voters hold, and whoever may take a voter's place.
     #[n(6)]
-    pub(crate) voter_keys: Option<VoterKeys>,
+    pub voter_keys: Option<VoterKeys>,
     /// What the cluster registered of it; none where the genesis file says it.
     #[n(7)]
-    pub(crate) registration: Option<Registration>,
+    pub registration: Option<Registration>,
 }
 
 /// The secrets that all voters share.
 #[derive(Clone, minicbor::Encode, minicbor::Decode, ZeroizeOnDrop)]
-pub(crate) struct VoterKeys {
+pub struct VoterKeys {
     #[cbor(n(0), with = "minicbor::bytes")]
-    pub(crate) key_encryption_key: [u8; 32],
+    pub key_encryption_key: [u8; 32],
     #[cbor(n(1), with = "minicbor::bytes")]
-    pub(crate) log_seed: [u8; 32],
+    pub log_seed: [u8; 32],
     /// What voters renew nodes' certificates with: certificate and key, in PEM.
     #[n(2)]
-    pub(crate) renewal: Option<String>,
+    pub renewal: Option<String>,
     /// Key-encryption keys that came with rotations.
     #[n(3)]
     #[cbor(default)]
-    pub(crate) later: Vec<[u8; 32]>,
+    pub later: Vec<[u8; 32]>,
 }
 
 /// The key-encryption key of a rotation, on its way to one voter.
 #[derive(minicbor::Encode, minicbor::Decode, ZeroizeOnDrop)]
-pub(crate) struct NextKeys(#[cbor(n(0), with = "minicbor::bytes")] [u8; 32]);
+pub struct NextKeys(#[cbor(n(0), with = "minicbor::bytes")] [u8; 32]);
 
 /// What voters renew certificates with, alone: certificate and key, in PEM.
 #[derive(minicbor::Encode, minicbor::Decode, ZeroizeOnDrop)]
-pub(crate) struct RenewalKey(#[n(0)] pub(crate) String);
+pub struct RenewalKey(#[n(0)] pub String);
 
 /// The letter: who it is for, for all to read, and the rest for that node alone.
 #[derive(minicbor::Encode, minicbor::Decode)]
@@ -134,23 +134,23 @@ fn read_sealed<T: for<'b> minicbor::Decode<'b, ()>>(
 }
 
 /// Who admits nodes: both authorities, and the cluster that they are of.
-pub(crate) struct Admitting<'a> {
-    pub(crate) clients: &'a Authority,
-    pub(crate) peers: &'a Authority,
-    pub(crate) genesis: &'a Genesis,
-    pub(crate) now: UnixMillis,
+pub struct Admitting<'a> {
+    pub clients: &'a Authority,
+    pub peers: &'a Authority,
+    pub genesis: &'a Genesis,
+    pub now: UnixMillis,
 }
 
 impl Admitting<'_> {
     /// The admission of the machine that asks, as this node.
-    pub(crate) fn admit(
+    pub fn admit(
         &self,
         request: &NodeRequest,
         node: NodeId,
         voter_keys: Option<VoterKeys>,
     ) -> Result<Admission, Failure> {
-        let origin = self.genesis.create.cluster.origin.parse().map_err(super::cluster::key_failure)?;
-        let registration = request.registration(node, &origin).map_err(super::cluster::key_failure)?;
+        let origin = self.genesis.create.cluster.origin.parse().map_err(key_failure)?;
+        let registration = request.registration(node, &origin).map_err(key_failure)?;
         let is_first = self.genesis.nodes.contains(&registration);
         Ok(Admission {
             node,
@@ -173,48 +173,48 @@ impl Admitting<'_> {
 
 impl Admission {
     /// What people compare before a machine joins with it.
-    pub(crate) fn fingerprint(&self, genesis: &Genesis) -> Result<String, Failure> {
+    pub fn fingerprint(&self, genesis: &Genesis) -> Result<String, Failure> {
         let keys = |pem: &str| pki::keys_of_authorities(pem.as_bytes());
         Ok(genesis.trusted(keys(&self.client_ca)?, keys(&self.peer_ca)?).fingerprint())
     }
 
     /// Writes it for the node that asked.
-    pub(crate) fn write(&self, path: &Path, request: &NodeRequest, told: &[String]) -> Result<(), Failure> {
+    pub fn write(&self, path: &Path, request: &NodeRequest, told: &[String]) -> Result<(), Failure> {
         write_sealed(Letter::Admission, path, request, told, self)
     }
 
     /// Reads it with the key of the node that made `request`.
-    pub(crate) fn read(path: &Path, request: &NodeRequest, key: &ReceiverKey) -> Result<Self, Failure> {
+    pub fn read(path: &Path, request: &NodeRequest, key: &ReceiverKey) -> Result<Self, Failure> {
         read_sealed(Letter::Admission, path, request, key)
     }
 }
 
 impl VoterKeys {
     /// Writes them for another node, which may take a voter's place then.
-    pub(crate) fn write(&self, path: &Path, request: &NodeRequest, told: &[String]) -> Result<(), Failure> {
+    pub fn write(&self, path: &Path, request: &NodeRequest, told: &[String]) -> Result<(), Failure> {
         write_sealed(Letter::VoterKeys, path, request, told, self)
     }
 
     /// Reads them with the key of the node that made `request`.
-    pub(crate) fn read(path: &Path, request: &NodeRequest, key: &ReceiverKey) -> Result<Self, Failure> {
+    pub fn read(path: &Path, request: &NodeRequest, key: &ReceiverKey) -> Result<Self, Failure> {
         read_sealed(Letter::VoterKeys, path, request, key)
     }
 }
 
 impl NextKeys {
     /// Writes a key for one voter, from which the others get it.
-    pub(crate) fn write(path: &Path, request: &NodeRequest, kek: &KeyEncryptionKey) -> Result<(), Failure> {
+    pub fn write(path: &Path, request: &NodeRequest, kek: &KeyEncryptionKey) -> Result<(), Failure> {
         let contents = envelope(request, Some(key_ring::public(kek)), &Self(*kek.expose()))?;
         Letter::NextKeys.write(path, std::slice::from_ref(&request.client_address), &contents)
     }
 
     /// Reads it with the key of the node that made `request`.
-    pub(crate) fn read(path: &Path, request: &NodeRequest, key: &ReceiverKey) -> Result<KeyEncryptionKey, Failure> {
+    pub fn read(path: &Path, request: &NodeRequest, key: &ReceiverKey) -> Result<KeyEncryptionKey, Failure> {
         read_sealed(Letter::NextKeys, path, request, key).map(|next: Self| KeyEncryptionKey::from_bytes(next.0))
     }
 
     /// What anybody can read of it.
-    pub(crate) fn public(path: &Path) -> Result<NewKeys, Failure> {
+    pub fn public(path: &Path) -> Result<NewKeys, Failure> {
         let envelope = minicbor::decode::<Envelope>(&Letter::NextKeys.read(path)?).ok();
         let keys = envelope.and_then(|envelope| minicbor::decode::<Receiver>(&envelope.open).ok()?.keys);
         keys.ok_or_else(|| Failure::failed(format!("{} was changed or cut on its way", path.display())))
@@ -223,12 +223,12 @@ impl NextKeys {
 
 impl RenewalKey {
     /// Writes it for one voter, which shares it with the others.
-    pub(crate) fn write(&self, path: &Path, request: &NodeRequest, told: &[String]) -> Result<(), Failure> {
+    pub fn write(&self, path: &Path, request: &NodeRequest, told: &[String]) -> Result<(), Failure> {
         write_sealed(Letter::RenewalKey, path, request, told, self)
     }
 
     /// Reads it with the key of the node that made `request`.
-    pub(crate) fn read(path: &Path, request: &NodeRequest, key: &ReceiverKey) -> Result<Self, Failure> {
+    pub fn read(path: &Path, request: &NodeRequest, key: &ReceiverKey) -> Result<Self, Failure> {
         read_sealed(Letter::RenewalKey, path, request, key)
     }
 }
@@ -244,4 +244,8 @@ fn for_another(path: &Path, receiver: &Receiver, request: &NodeRequest) -> Failu
     }
     Failure::failed(format!("{path} is for the machine at {address}, and this one is {own}"))
         .hint(format!("take the file that is for {own}; this one belongs on the machine at {address}"))
+}
+
+pub(crate) fn key_failure(error: strongroom_ledger::key::KeyError) -> Failure {
+    Failure::caused_by("could not make a key of the ledger", &error)
 }

@@ -18,11 +18,11 @@ use super::letter::Letter;
 
 /// An order with what its machines need.
 #[derive(Clone, Debug, minicbor::Encode, minicbor::Decode)]
-pub(crate) struct RestoreFile {
+pub struct RestoreFile {
     #[n(0)]
-    pub(crate) cluster: ClusterId,
+    pub cluster: ClusterId,
     #[n(1)]
-    pub(crate) order: RestoreOrder,
+    pub order: RestoreOrder,
     #[n(2)]
     keys: Vec<SealedKey>,
 }
@@ -38,7 +38,7 @@ struct SealedKey {
 
 impl RestoreFile {
     /// An order that nobody has signed yet, with the key for those who are to vote.
-    pub(crate) fn new(
+    pub fn new(
         cluster: ClusterId,
         order: RestoreOrder,
         kek: &KeyEncryptionKey,
@@ -54,7 +54,7 @@ impl RestoreFile {
         Ok(Self { cluster, order, keys })
     }
 
-    pub(crate) fn read(path: &Path) -> Result<Self, Failure> {
+    pub fn read(path: &Path) -> Result<Self, Failure> {
         let contents = Letter::RestoreOrder.read(path)?;
         minicbor::decode(&contents).map_err(|error| {
             Failure::caused_by(format!("could not use {}", path.display()), &error)
@@ -63,14 +63,14 @@ impl RestoreFile {
     }
 
     /// Writes it, with lines for people above it.
-    pub(crate) fn write(&self, path: &Path) -> Result<(), Failure> {
+    pub fn write(&self, path: &Path) -> Result<(), Failure> {
         let plan = &self.order.plan;
         let told = [format!("{} {}", plan.node, plan.reason)];
         Letter::RestoreOrder.write(path, &told, &encode(self))
     }
 
     /// The key for this machine, where it is to vote.
-    pub(crate) fn key_of(&self, node: NodeId, receiver: &ReceiverKey) -> Result<Option<KeyEncryptionKey>, Failure> {
+    pub fn key_of(&self, node: NodeId, receiver: &ReceiverKey) -> Result<Option<KeyEncryptionKey>, Failure> {
         let Some(key) = self.keys.iter().find(|key| key.node == node) else { return Ok(None) };
         let text = receiver
             .open(&key.sealed, &encode(&self.order.plan))
@@ -81,12 +81,12 @@ impl RestoreFile {
     }
 
     /// Who signed, where that is enough; or what is missing.
-    pub(crate) fn signers(&self) -> Result<Vec<PrincipalId>, String> {
+    pub fn signers(&self) -> Result<Vec<PrincipalId>, String> {
         self.order.signers(self.cluster, &self.people()?)
     }
 
     /// Takes a signature, in place of an earlier one by the same person; refuses that of somebody who may not decide it.
-    pub(crate) fn sign(&mut self, signature: Signature) -> Result<(), String> {
+    pub fn sign(&mut self, signature: Signature) -> Result<(), String> {
         self.order.check_signature(self.cluster, &self.people()?, &signature)?;
         self.order.signatures.retain(|signed| signed.public_key != signature.public_key);
         self.order.signatures.push(signature);

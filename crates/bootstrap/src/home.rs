@@ -30,8 +30,11 @@ use strongroom_types::rows::encode;
 use strongroom_types::{DiskId, DistrictName, NodeId};
 use zeroize::Zeroizing;
 
-use super::admission::{Admission, NextKeys, RenewalKey, VoterKeys};
-use super::letter::Letter;
+use crate::admission::{Admission, NextKeys, RenewalKey, VoterKeys, key_failure};
+use crate::letter::Letter;
+
+/// Where a node's folder is, if nobody says it: the home of the service's user.
+pub const HOME: &str = "/var/lib/strongroom";
 
 const REQUEST: &str = "node.request";
 const REGISTRATION: &str = "registration.cbor";
@@ -46,44 +49,44 @@ const RENEWAL: &str = "keys/renewal.pem";
 
 /// Where a node stands, and what it is made of.
 #[derive(Clone, Debug)]
-pub(crate) struct Place {
-    pub(crate) district: DistrictName,
+pub struct Place {
+    pub district: DistrictName,
     /// Where clients reach it, as `HOST:PORT`.
-    pub(crate) client_address: String,
+    pub client_address: String,
     /// Where other nodes do.
-    pub(crate) peer_address: String,
+    pub peer_address: String,
     /// Further names by which clients reach it.
-    pub(crate) names: Vec<String>,
-    pub(crate) listen: RawListen,
+    pub names: Vec<String>,
+    pub listen: RawListen,
     /// Folders of its disks, as the configuration names them.
-    pub(crate) disks: Vec<PathBuf>,
+    pub disks: Vec<PathBuf>,
 }
 
 /// A node's folder.
 #[derive(Clone, Debug)]
-pub(crate) struct Home(PathBuf);
+pub struct Home(PathBuf);
 
 impl Home {
-    pub(crate) fn at(path: impl Into<PathBuf>) -> Self {
+    pub fn at(path: impl Into<PathBuf>) -> Self {
         Self(path.into())
     }
 
-    pub(crate) fn path(&self) -> &Path {
+    pub fn path(&self) -> &Path {
         &self.0
     }
 
     /// The node's configuration.
-    pub(crate) fn config(&self) -> PathBuf {
+    pub fn config(&self) -> PathBuf {
         self.0.join("node.toml")
     }
 
     /// Where its request is.
-    pub(crate) fn request_file(&self) -> PathBuf {
+    pub fn request_file(&self) -> PathBuf {
         self.0.join(REQUEST)
     }
 
     /// Draws the keys that are missing, and writes the configuration and the request, which it answers.
-    pub(crate) fn prepare(&self, place: &Place, told: &[String], system: &System) -> Result<NodeRequest, Failure> {
+    pub fn prepare(&self, place: &Place, told: &[String], system: &System) -> Result<NodeRequest, Failure> {
         make_folder(&self.0)?;
         self.refuse_joined()?;
         for folder in ["tls", "keys", "data"] {
@@ -117,7 +120,7 @@ impl Home {
     }
 
     /// Draws new keys beside the present ones, which stay in use, and writes a request for them. Said again, it is the same request.
-    pub(crate) fn draw_new_keys(&self, system: &System) -> Result<(PathBuf, NodeRequest), Failure> {
+    pub fn draw_new_keys(&self, system: &System) -> Result<(PathBuf, NodeRequest), Failure> {
         let (next, present) = (self.next(), self.request()?);
         if !self.has_joined() {
             return Err(Failure::failed(format!("{} has not joined its cluster yet", self.0.display()))
@@ -146,7 +149,7 @@ impl Home {
     }
 
     /// The admission that a file holds: for the node's new keys where it has drawn any, and for its present ones otherwise.
-    pub(crate) fn admission(&self, file: &Path) -> Result<(Admission, bool), Failure> {
+    pub fn admission(&self, file: &Path) -> Result<(Admission, bool), Failure> {
         let next = self.next();
         let renews = next.request_file().exists();
         let of = if renews { &next } else { self };
@@ -154,7 +157,7 @@ impl Home {
     }
 
     /// Puts new keys in the place of the present ones, with what certifies them. Taken again after an interruption, it goes on.
-    pub(crate) fn take_new_keys(&self, admission: &Admission) -> Result<(), Failure> {
+    pub fn take_new_keys(&self, admission: &Admission) -> Result<(), Failure> {
         let path = self.config();
         let mut config = RawConfig::read(&path).map_err(|error| Failure::caused_by("could not read", &error))?;
         let genesis = self.0.join("genesis.cbor");
@@ -185,13 +188,13 @@ impl Home {
     }
 
     /// The configuration that this node runs with.
-    pub(crate) fn load(&self) -> Result<Config, Failure> {
+    pub fn load(&self) -> Result<Config, Failure> {
         self.refuse_other_user()?;
         Config::load(&self.config()).map_err(|error| Failure::caused_by("could not read the configuration", &error))
     }
 
     /// The request that this machine has written.
-    pub(crate) fn request(&self) -> Result<NodeRequest, Failure> {
+    pub fn request(&self) -> Result<NodeRequest, Failure> {
         let path = self.request_file();
         if !path.exists() {
             return Err(Failure::failed(format!("{} holds no node yet", self.0.display()))
@@ -201,7 +204,7 @@ impl Home {
     }
 
     /// Puts in place what the admission brings, and formats the disks. Taken again, it changes nothing.
-    pub(crate) fn join(&self, admission: &Admission) -> Result<(), Failure> {
+    pub fn join(&self, admission: &Admission) -> Result<(), Failure> {
         let mut config = RawConfig::read(&self.config())
             .map_err(|error| Failure::caused_by("could not read what `strongroom node init` wrote", &error))?;
         let genesis = Genesis::from_bytes(&admission.genesis).map_err(Failure::failed)?;
@@ -236,7 +239,7 @@ impl Home {
 
     /// Takes the keys that a file holds: a voter's, so that this node may take a voter's place once it was started again, or what voters
     /// renew certificates with.
-    pub(crate) fn take_keys(&self, file: &Path) -> Result<(), Failure> {
+    pub fn take_keys(&self, file: &Path) -> Result<(), Failure> {
         let path = self.config();
         let mut config = RawConfig::read(&path).map_err(|error| Failure::caused_by("could not read", &error))?;
         let (request, key) = (self.request()?, self.receiver_key()?);
@@ -249,13 +252,13 @@ impl Home {
     }
 
     /// Takes the key of a rotation, beside those that this voter has.
-    pub(crate) fn take_next_keys(&self, file: &Path) -> Result<(), Failure> {
+    pub fn take_next_keys(&self, file: &Path) -> Result<(), Failure> {
         self.voter_keys()?;
         Ok(key_files::put(&self.load()?.keys.guard, &NextKeys::read(file, &self.request()?, &self.receiver_key()?)?)?)
     }
 
     /// Lets this node vote with keys that it was given, once it is started again.
-    pub(crate) fn keep_secrets(&self, kek: &[u8; 32], log_seed: &[u8; 32]) -> Result<(), Failure> {
+    pub fn keep_secrets(&self, kek: &[u8; 32], log_seed: &[u8; 32]) -> Result<(), Failure> {
         let path = self.config();
         let mut config = RawConfig::read(&path).map_err(|error| Failure::caused_by("could not read", &error))?;
         self.write_secrets(kek, log_seed, &mut config)?;
@@ -275,12 +278,12 @@ impl Home {
 
     /// Puts the metadata of this node away, so that it begins without. Nothing is deleted. Broken off anywhere, the node does not start
     /// until it is said again: metadata without its guard does not open, nor a guard without what it stands for.
-    pub(crate) fn set_aside(&self, config: &Config, name: &str) -> Result<(), Failure> {
+    pub fn set_aside(&self, config: &Config, name: &str) -> Result<(), Failure> {
         [&config.meta_dir, &config.keys.guard].into_iter().try_for_each(|path| put_away(path, name))
     }
 
     /// Refuses to work in the folder of another user: what root writes there, the service cannot read.
-    pub(crate) fn refuse_other_user(&self) -> Result<(), Failure> {
+    pub fn refuse_other_user(&self) -> Result<(), Failure> {
         let owner = |path: &Path| fs::metadata(path).ok().map(|found| found.uid());
         if owner(Path::new("/proc/self")) != Some(0) || owner(&self.0).is_none_or(|owner| owner == 0) {
             return Ok(());
@@ -303,7 +306,7 @@ impl Home {
     }
 
     /// The keys that this node shares with the other voters.
-    pub(crate) fn voter_keys(&self) -> Result<VoterKeys, Failure> {
+    pub fn voter_keys(&self) -> Result<VoterKeys, Failure> {
         let config = Config::load(&self.config()).map_err(|error| Failure::caused_by("could not read", &error))?;
         let later = key_files::read(&config).map_err(|error| Failure::failed(format!("{error:#}")))?;
         let paths = config.keys.voter.ok_or_else(|| {
@@ -334,7 +337,7 @@ impl Home {
     }
 
     /// Whether the node has its number.
-    pub(crate) fn has_joined(&self) -> bool {
+    pub fn has_joined(&self) -> bool {
         RawConfig::read(&self.config()).is_ok_and(|config| config.node_id != 0)
     }
 
@@ -415,13 +418,13 @@ impl Home {
         }
         let seed = read_seed(&path)?;
         // Its name is that of the node, and comes with the admission.
-        let name = "unnamed".parse().map_err(super::cluster::key_failure)?;
-        let key = CosignerKey::from_seed(name, seed).map_err(super::cluster::key_failure)?;
+        let name = "unnamed".parse().map_err(key_failure)?;
+        let key = CosignerKey::from_seed(name, seed).map_err(key_failure)?;
         Ok(*key.verifier().public())
     }
 
     /// The key that admissions are sealed for, drawn where there is none.
-    pub(crate) fn receiver_key(&self) -> Result<ReceiverKey, Failure> {
+    pub fn receiver_key(&self) -> Result<ReceiverKey, Failure> {
         let path = self.0.join("keys/sealing.key");
         if !path.exists() {
             let key = ReceiverKey::create().map_err(|error| Failure::caused_by("could not draw a key", &error))?;
@@ -434,7 +437,7 @@ impl Home {
 }
 
 /// Gives a file or folder a name that nothing has, which says before what it was put away. One that is not there is fine.
-pub(crate) fn put_away(path: &Path, before: &str) -> Result<(), Failure> {
+pub fn put_away(path: &Path, before: &str) -> Result<(), Failure> {
     if !path.exists() {
         return Ok(());
     }
@@ -447,7 +450,7 @@ pub(crate) fn put_away(path: &Path, before: &str) -> Result<(), Failure> {
 }
 
 /// Reads the request of a node.
-pub(crate) fn read_request(path: &Path) -> Result<NodeRequest, Failure> {
+pub fn read_request(path: &Path) -> Result<NodeRequest, Failure> {
     let contents = Letter::NodeRequest.read(path)?;
     NodeRequest::from_bytes(&contents)
         .map_err(|error| Failure::failed(format!("could not use {}: {error}", path.display())))
@@ -485,12 +488,12 @@ fn configuration(place: &Place) -> RawConfig {
 }
 
 /// Only its owner may look inside: there are keys below.
-pub(crate) fn make_folder(path: &Path) -> Result<(), Failure> {
+pub fn make_folder(path: &Path) -> Result<(), Failure> {
     fs::DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(Failure::file("create", path))
 }
 
 /// Writes a file that its owner alone may read, whole or not at all. The same again does not touch it.
-pub(crate) fn write_over(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
+pub fn write_over(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
     if fs::read(path).is_ok_and(|found| found == bytes) {
         return Ok(());
     }
@@ -502,7 +505,7 @@ pub(crate) fn write_over(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
 }
 
 /// Reads a secret of 32 bytes.
-pub(crate) fn read_seed(path: &Path) -> Result<Zeroizing<[u8; 32]>, Failure> {
+pub fn read_seed(path: &Path) -> Result<Zeroizing<[u8; 32]>, Failure> {
     let text = Zeroizing::new(fs::read_to_string(path).map_err(Failure::file("read", path))?);
     let mut seed = Zeroizing::new([0; 32]);
     hex::decode_to_slice(text.trim(), &mut *seed).map_err(|_| {
@@ -516,4 +519,9 @@ pub(crate) fn write_seed(path: &Path, seed: &[u8; 32]) -> Result<(), Failure> {
     let mut text = Zeroizing::new(hex::encode(seed));
     text.push('\n');
     write_over(path, text.as_bytes())
+}
+
+/// An error of a node that does not run.
+pub fn of_node(error: impl std::fmt::Display) -> Failure {
+    Failure::failed(format!("{error:#}"))
 }

@@ -15,48 +15,48 @@ use strongroom_types::rows::encode;
 use strongroom_types::{ClusterId, ErasureScheme, NodeId, UnixMillis};
 use zeroize::Zeroizing;
 
-use super::admission::{Admission, Admitting, VoterKeys};
+use crate::admission::{Admission, Admitting, VoterKeys, key_failure};
 
 /// So many recovery shares give the key-encryption key.
-pub(crate) const SHARES_NEEDED: u8 = 2;
+pub const SHARES_NEEDED: u8 = 2;
 /// Of so many.
-pub(crate) const SHARES: u8 = 3;
+pub const SHARES: u8 = 3;
 
 /// Everything that is drawn for a cluster.
-pub(crate) struct Founder {
-    pub(crate) cluster: ClusterId,
-    pub(crate) clients: Authority,
-    pub(crate) peers: Authority,
-    pub(crate) now: UnixMillis,
+pub struct Founder {
+    pub cluster: ClusterId,
+    pub clients: Authority,
+    pub peers: Authority,
+    pub now: UnixMillis,
     origin: KeyName,
     keys: VoterKeys,
 }
 
 /// What is decided about it.
-pub(crate) struct Terms {
+pub struct Terms {
     /// Whether all its keys lie in one place: nothing in it is evidence then.
-    pub(crate) trial: bool,
-    pub(crate) scheme: ErasureScheme,
-    pub(crate) promise: Promise,
+    pub trial: bool,
+    pub scheme: ErasureScheme,
+    pub promise: Promise,
     /// Each agency's, which gets the unit `U1` and so on.
-    pub(crate) profiles: Vec<(Profile, String)>,
-    pub(crate) devices: Vec<AddDevice>,
-    pub(crate) people: Vec<RegisterPrincipal>,
+    pub profiles: Vec<(Profile, String)>,
+    pub devices: Vec<AddDevice>,
+    pub people: Vec<RegisterPrincipal>,
     /// Positions among the requests.
-    pub(crate) voters: Vec<usize>,
+    pub voters: Vec<usize>,
 }
 
 /// A cluster that its nodes can begin.
-pub(crate) struct Founded {
-    pub(crate) genesis: Genesis,
-    pub(crate) policy: Policy,
+pub struct Founded {
+    pub genesis: Genesis,
+    pub policy: Policy,
     /// In the order of the requests.
-    pub(crate) admissions: Vec<Admission>,
+    pub admissions: Vec<Admission>,
 }
 
 impl Founder {
     /// Draws keys and authorities. The name stands in receipts and policies.
-    pub(crate) fn draw(name: &str, system: &System) -> Result<Self, Failure> {
+    pub fn draw(name: &str, system: &System) -> Result<Self, Failure> {
         let (now, cluster) = (system.clock.wall(), ClusterId::new(system.draw()));
         let clients = Authority::create(AuthorityKind::Client, cluster, now)?;
         let renewal = Some(Renewal::create(&clients, now)?.expose().to_owned());
@@ -71,7 +71,7 @@ impl Founder {
     }
 
     /// Makes the genesis file, and the admission of each machine that asks. Nodes are counted in this order.
-    pub(crate) fn found(&self, terms: Terms, requests: &[NodeRequest]) -> Result<Founded, Failure> {
+    pub fn found(&self, terms: Terms, requests: &[NodeRequest]) -> Result<Founded, Failure> {
         let id = |position: usize| NodeId(u64::try_from(position + 1).expect("a count of nodes"));
         let nodes =
             requests.iter().enumerate().map(|(position, request)| request.registration(id(position), &self.origin));
@@ -108,14 +108,14 @@ impl Founder {
     }
 
     /// The key-encryption key in parts: [`SHARES_NEEDED`] of them give it back.
-    pub(crate) fn recovery_shares(&self, system: &System) -> Result<Vec<(u8, Zeroizing<String>)>, Failure> {
+    pub fn recovery_shares(&self, system: &System) -> Result<Vec<(u8, Zeroizing<String>)>, Failure> {
         let shares = shares::split(&self.key_encryption_key(), SHARES_NEEDED, SHARES, |bytes| (system.random)(bytes))
             .map_err(|error| Failure::caused_by("could not make the recovery shares", &error))?;
         Ok(shares.iter().map(|share| (share.index(), share.to_text())).collect())
     }
 
     /// What people compare who join it.
-    pub(crate) fn fingerprint(&self, genesis: &Genesis) -> Result<String, Failure> {
+    pub fn fingerprint(&self, genesis: &Genesis) -> Result<String, Failure> {
         let keys = |authority: &Authority| pki::keys_of_authorities(authority.certificate_pem().as_bytes());
         Ok(genesis.trusted(keys(&self.clients)?, keys(&self.peers)?).fingerprint())
     }
@@ -139,8 +139,4 @@ fn first_unit(number: usize, profile: &Profile) -> AddUnit {
         full_name: profile.agency.clone(),
         profile: profile.name.clone(),
     }
-}
-
-pub(crate) fn key_failure(error: strongroom_ledger::key::KeyError) -> Failure {
-    Failure::caused_by("could not make a key of the ledger", &error)
 }

@@ -7,13 +7,13 @@
 //! ```
 //! `dev up` takes the same way within one folder.
 
-pub(crate) mod admission;
-pub(crate) mod cluster;
-pub(crate) mod compared;
-pub(crate) mod home;
-pub(crate) mod letter;
-pub(crate) mod passphrase;
-pub(crate) mod plan;
-pub(crate) mod restore;
-pub(crate) mod service;
-pub(crate) mod welcome;
+pub mod admission;
+pub mod authority;
+pub mod clock;
+pub mod cluster;
+pub mod home;
+pub mod letter;
+pub mod plan;
+pub mod restore;
+pub mod shares;
+pub mod welcome;

@@ -55,12 +55,17 @@ impl Passphrase {
     }
 
     /// The one that was chosen before.
-    pub(crate) fn recall(&self, output: Output) -> Result<&str, Failure> {
+    fn recall(&self, output: Output) -> Result<&str, Failure> {
         if let Some(known) = self.known.0.get() {
             return Ok(known);
         }
         let given = self.given(output, output.pick("passphrase of the authorities' keys", "证书颁发机构密钥的口令"))?;
         Ok(self.known.0.get_or_init(|| given))
+    }
+
+    /// Recalls it when a locked key needs it.
+    pub(crate) fn on_demand(&self, output: Output) -> impl Fn() -> Result<Zeroizing<String>, Failure> + Sync {
+        move || Ok(Zeroizing::new(self.recall(output)?.to_owned()))
     }
 
     fn given(&self, output: Output, question: &str) -> Result<Zeroizing<String>, Failure> {

@@ -5,11 +5,11 @@ use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::time::Duration;
 
+use strongroom_bootstrap::home::Home;
 use strongroom_client::Failure;
 use strongroom_node::Config;
 use tokio::time::{Instant, sleep};
 
-use super::home::Home;
 use crate::local::folder::{DevNode, NodeFolder};
 use crate::local::process;
 use crate::output::Output;

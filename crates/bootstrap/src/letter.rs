@@ -10,7 +10,7 @@ use strongroom_net::pki;
 
 /// What a letter is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Letter {
+pub enum Letter {
     /// A machine asks to become a node.
     NodeRequest,
     /// What a node joins with.
@@ -84,12 +84,12 @@ impl Letter {
     }
 
     /// Whether a file is one of this kind.
-    pub(crate) fn is_in(self, path: &Path) -> bool {
+    pub fn is_in(self, path: &Path) -> bool {
         std::fs::read_to_string(path).is_ok_and(|text| text.lines().any(|line| line.trim() == self.mark()))
     }
 
     /// Writes one, with lines for people above it.
-    pub(crate) fn write(self, path: &Path, told: &[String], contents: &[u8]) -> Result<(), Failure> {
+    pub fn write(self, path: &Path, told: &[String], contents: &[u8]) -> Result<(), Failure> {
         let mut text = String::new();
         for line in told.iter().flat_map(|line| line.lines()) {
             let _ = writeln!(text, "# {line}");
@@ -103,7 +103,7 @@ impl Letter {
     }
 
     /// Reads one of this kind.
-    pub(crate) fn read(self, path: &Path) -> Result<Vec<u8>, Failure> {
+    pub fn read(self, path: &Path) -> Result<Vec<u8>, Failure> {
         let text = std::fs::read_to_string(path).map_err(|error| {
             let is_denied = error.kind() == std::io::ErrorKind::PermissionDenied;
             let failure = Failure::file("read", path)(error);

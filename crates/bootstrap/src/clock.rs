@@ -1,0 +1,15 @@
+//! This machine's clocks and randomness, for the edge: from here on, both are passed along.
+
+use strongroom_client::Failure;
+use strongroom_engine::System;
+use strongroom_types::UnixMillis;
+
+/// The clocks and the random source.
+pub fn system() -> Result<System, Failure> {
+    strongroom_node::clock::system().map_err(|error| Failure::caused_by("could not use this machine's clock", &error))
+}
+
+/// Now, by the wall clock.
+pub fn now() -> Result<UnixMillis, Failure> {
+    Ok(system()?.clock.wall())
+}
