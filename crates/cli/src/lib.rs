@@ -8,7 +8,6 @@ mod compared;
 mod conditions;
 mod items;
 mod lang;
-mod local;
 mod lookup;
 mod output;
 mod parse;

@@ -37,6 +37,7 @@ const FLOORS: &[(&str, Floor)] = &[
     ("strongroom-station", Floor::At(8)),
     ("strongroom-console", Floor::At(8)),
     ("strongroom-bootstrap", Floor::At(8)),
+    ("strongroom-devcluster", Floor::At(9)),
     ("strongroom-cli", Floor::At(10)),
     ("strongroom", Floor::At(11)),
     ("strongroom-testkit", Floor::Side),

@@ -14,6 +14,11 @@ use std::time::Duration;
 use clap::Args;
 use strongroom_bootstrap::clock;
 use strongroom_client::{Client, Context, CopiedOut, Failure, IngestOptions, IngestedItem, Original, Station, delete};
+use strongroom_devcluster::create::{self, Plan};
+use strongroom_devcluster::folder::DevFolder;
+use strongroom_devcluster::footage::{self, Recording};
+use strongroom_devcluster::process::{self, Signal};
+use strongroom_devcluster::{console, health, samples, start, tamper};
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_export::Package;
 use strongroom_i18n::units::short_size;
@@ -27,13 +32,8 @@ use strongroom_verify::package::check_folder;
 use strongroom_verify::receipts;
 use tokio::time::{Instant, sleep};
 
-use crate::commands::dev;
-use crate::local::create::{self, Plan};
-use crate::local::folder::DevFolder;
-use crate::local::footage::{self, Recording};
-use crate::local::process::{self, Signal};
-use crate::local::{console, health, samples, tamper};
 use crate::output::{Output, may_colour};
+use crate::passphrase::Passphrase;
 use crate::session::{Globals, Usual};
 use crate::signals;
 
@@ -158,7 +158,7 @@ impl<'a> Story<'a> {
         let plan = Plan::new(NODES, DISTRICTS, scheme, create::default_profiles())?;
         head(output, 1, "A cluster of six nodes in three districts", "六个节点、三个机房区域的集群")?;
         let cluster = create::create(&stage.cluster(), &plan, &clock::system()?)?;
-        dev::bring_up(&cluster, output).await?;
+        start::bring_up(&cluster, &output).await?;
         for node in cluster.nodes() {
             let voter = if node.node.voter {
                 output.pick("voter", "表决节点")
@@ -424,9 +424,9 @@ impl<'a> Story<'a> {
             "在浏览器中办理：附示例资料、案件和申请",
         )?;
         samples::add(&self.cluster).await?;
-        console::bring_up(&self.cluster, self.output).await?;
+        console::bring_up(&self.cluster, &Passphrase::default().on_demand(self.output)).await?;
         let origin = console::origins(&self.cluster).into_iter().next().unwrap_or_default();
-        self.print(&format!("   {origin}\n   {}\n", console::way_in(self.output)))?;
+        self.print(&format!("   {origin}\n   {}\n", console::way_in(self.output.lang)))?;
         self.say(
             "`head` has requests to sign, `legal` may view footage, `archivist` has a copy to hand out, `ops` sees the machines",
             "局主要负责人有申请待签，法制部门可以查阅资料，档案管理员有副本待提供，系统管理员可以看运行状况",

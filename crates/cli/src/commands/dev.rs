@@ -8,20 +8,20 @@ use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use strongroom_bootstrap::clock;
 use strongroom_client::{Client, Failure};
+use strongroom_devcluster::create::{self, Plan};
+use strongroom_devcluster::folder::{DevFolder, NodeFolder};
+use strongroom_devcluster::process::{self, Signal};
+use strongroom_devcluster::start::{UP_PATIENCE, bring_up};
+use strongroom_devcluster::{console, health, node, samples};
 use strongroom_profile::Profile;
 use strongroom_proto::cluster::ShowStatusResponse;
 use strongroom_types::ErasureScheme;
 
 use crate::commands::profile;
-use crate::local::create::{self, Plan};
-use crate::local::folder::{DevFolder, NodeFolder};
-use crate::local::process::{self, Signal};
-use crate::local::{console, health, node, samples};
 use crate::output::Output;
+use crate::passphrase::Passphrase;
 use crate::session::Globals;
 
-/// A cluster must be in service after this long.
-const UP_PATIENCE: Duration = Duration::from_secs(90);
 /// A node that was told to end gets this long.
 const STOP_PATIENCE: Duration = Duration::from_secs(30);
 /// A killed process is gone after this long, or the machine is in trouble.
@@ -130,7 +130,7 @@ impl Dev {
                     Box::pin(samples::add(&cluster)).await?;
                 }
                 if !no_console {
-                    Box::pin(console::bring_up(&cluster, output)).await?;
+                    Box::pin(console::bring_up(&cluster, &Passphrase::default().on_demand(output))).await?;
                 }
                 show_places(&cluster, output)
             }
@@ -153,7 +153,7 @@ async fn up(dir: &Path, shape: &Shape, output: Output) -> Result<DevFolder, Fail
         let plan = Plan::new(shape.nodes, shape.districts, shape.scheme, profiles(&shape.profiles)?)?;
         create::create(dir, &plan, &clock::system()?)?
     };
-    bring_up(&cluster, output).await?;
+    bring_up(&cluster, &output).await?;
     Ok(cluster)
 }
 
@@ -162,23 +162,6 @@ fn profiles(files: &[PathBuf]) -> Result<Vec<(Profile, String)>, Failure> {
         return Ok(create::default_profiles());
     }
     files.iter().map(|file| profile::checked(file).map(|(text, profile)| (profile, text))).collect()
-}
-
-/// Starts what does not run and waits until all is in service. What this started and could not bring up, it ends.
-pub(super) async fn bring_up(cluster: &DevFolder, output: Output) -> Result<(), Failure> {
-    let down: Vec<_> = cluster.nodes().filter(|node| process::running(node).is_none()).collect();
-    let names: Vec<_> = cluster.nodes().map(|node| node.node.name.clone()).collect();
-    let count = format!("{} {}", down.len(), output.pick("node processes", "个节点进程"));
-    output.talk(output.lang.pair(output.pick("starting", "正在启动"), count));
-    let started = down.iter().try_for_each(|node| process::start(node).map(|_| ()));
-    let outcome = match started {
-        Ok(()) => health::wait(cluster, &names, UP_PATIENCE).await,
-        Err(failure) => Err(failure),
-    };
-    if outcome.is_err() {
-        process::kill_now(down.into_iter());
-    }
-    outcome
 }
 
 async fn start_again(which: &Which, output: Output) -> Result<(), Failure> {
@@ -203,7 +186,7 @@ async fn add_node(dir: &Path, new: node::NewNode, output: Output) -> Result<(), 
     let mut cluster = DevFolder::open(dir)?;
     let machine = node::prepare(&cluster, &new, &clock::system()?)?;
     let admitted = node::admit(&cluster.context()?, &machine).await?;
-    let name = node::join(&mut cluster, machine, admitted, new.can_vote, output)?;
+    let name = node::join(&mut cluster, machine, admitted, new.can_vote, &Passphrase::default().on_demand(output))?;
     process::start(&cluster.node(&name)?)?;
     health::wait(&cluster, slice::from_ref(&name), UP_PATIENCE).await?;
     let node = cluster.node(&name)?;
@@ -281,7 +264,7 @@ fn show_places(cluster: &DevFolder, output: Output) -> Result<(), Failure> {
         page.line("");
         if let Some(origin) = console::origins(cluster).first() {
             page.line(output.lang.pair(output.pick("web console", "网页控制台"), origin));
-            page.line(console::way_in(output));
+            page.line(console::way_in(output.lang));
             page.line("");
         }
         page.line(format!("export STRONGROOM_CONTEXT={context}"));

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use strongroom_bootstrap::home::Home;
 use strongroom_client::Failure;
+use strongroom_devcluster::folder::{DevNode, NodeFolder};
+use strongroom_devcluster::process;
 use strongroom_node::Config;
 use tokio::time::{Instant, sleep};
 
-use crate::local::folder::{DevNode, NodeFolder};
-use crate::local::process;
 use crate::output::Output;
 
 const LOOK_PERIOD: Duration = Duration::from_millis(250);

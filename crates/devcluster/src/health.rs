@@ -15,7 +15,7 @@ const LOOK_PERIOD: Duration = Duration::from_millis(100);
 const LOOK_DEADLINE: Duration = Duration::from_secs(2);
 
 /// Waits until every node that runs answers, knows a leader, and sees the named ones healthy.
-pub(crate) async fn wait(cluster: &DevFolder, names: &[String], patience: Duration) -> Result<(), Failure> {
+pub async fn wait(cluster: &DevFolder, names: &[String], patience: Duration) -> Result<(), Failure> {
     let context = cluster.context()?;
     let deadline = Instant::now() + patience;
     for observer in cluster.nodes() {
@@ -41,7 +41,7 @@ pub(crate) async fn wait(cluster: &DevFolder, names: &[String], patience: Durati
 }
 
 /// Waits until the named nodes have opened their data.
-pub(crate) async fn wait_opened(cluster: &DevFolder, names: &[String], patience: Duration) -> Result<(), Failure> {
+pub async fn wait_opened(cluster: &DevFolder, names: &[String], patience: Duration) -> Result<(), Failure> {
     let deadline = Instant::now() + patience;
     for name in names {
         let node = cluster.node(name)?;
@@ -74,7 +74,7 @@ fn ensure_running(cluster: &DevFolder, names: &[String]) -> Result<(), Failure> 
 }
 
 /// The cluster as any node that runs sees it; none where none answers.
-pub(crate) async fn status(cluster: &DevFolder) -> Result<Option<ShowStatusResponse>, Failure> {
+pub async fn status(cluster: &DevFolder) -> Result<Option<ShowStatusResponse>, Failure> {
     let context = cluster.context()?;
     for node in cluster.nodes().filter(|node| process::running(node).is_some()) {
         if let Ok(status) = look_at(&context, &node.node.client)?.show_status().await {

@@ -7,7 +7,7 @@ use std::process::Command;
 
 /// A signal for a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Signal {
+pub enum Signal {
     /// Ends in order.
     Terminate,
     /// Ends at once, as power loss would.

@@ -16,19 +16,19 @@ const KIND_SHARD: u8 = 1;
 
 /// A byte that was changed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Tampered {
+pub struct Tampered {
     /// The segment.
-    pub(crate) path: PathBuf,
+    pub path: PathBuf,
     /// Where in it.
-    pub(crate) offset: u64,
+    pub offset: u64,
     /// As it was.
-    pub(crate) before: u8,
+    pub before: u8,
     /// As it is.
-    pub(crate) after: u8,
+    pub after: u8,
 }
 
 /// Flips one bit in the middle of the item's shard in `slot` on this disk, if the disk holds one.
-pub(crate) fn flip(disk: &Path, item: ItemId, slot: u8) -> io::Result<Option<Tampered>> {
+pub fn flip(disk: &Path, item: ItemId, slot: u8) -> io::Result<Option<Tampered>> {
     let mut segments = Vec::new();
     for entry in fs::read_dir(disk.join("segments"))? {
         segments.push(entry?.path());

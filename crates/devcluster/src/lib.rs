@@ -3,15 +3,16 @@
 //! What it starts it can stop again from another process: pids are in the folder, and no process is ever signalled
 //! that does not carry this folder's configuration file on its command line. It never looks for processes by name.
 
-pub(crate) mod console;
-pub(crate) mod create;
-pub(crate) mod folder;
-pub(crate) mod footage;
-pub(crate) mod health;
-pub(crate) mod node;
-pub(crate) mod ports;
-pub(crate) mod process;
-pub(crate) mod samples;
-pub(crate) mod tamper;
+pub mod console;
+pub mod create;
+pub mod folder;
+pub mod footage;
+pub mod health;
+pub mod node;
+pub mod ports;
+pub mod process;
+pub mod samples;
+pub mod start;
+pub mod tamper;
 
 mod sys;

@@ -17,19 +17,19 @@ const RANDOM_BYTES: usize = 3 << 20;
 
 /// A file that looks like a recording.
 #[derive(Clone, Debug)]
-pub(crate) struct Recording {
+pub struct Recording {
     /// The file.
-    pub(crate) path: PathBuf,
+    pub path: PathBuf,
     /// When it begins.
-    pub(crate) start: UnixMillis,
+    pub start: UnixMillis,
     /// When it ends.
-    pub(crate) end: UnixMillis,
+    pub end: UnixMillis,
     /// Whether it is video.
-    pub(crate) is_video: bool,
+    pub is_video: bool,
 }
 
 /// Makes the recording number `number` in `folder`; it ends about now.
-pub(crate) fn make(folder: &Path, number: u32, system: &System) -> Result<Recording, Failure> {
+pub fn make(folder: &Path, number: u32, system: &System) -> Result<Recording, Failure> {
     fs::create_dir_all(folder).map_err(Failure::file("create", folder))?;
     let end = system.clock.wall();
     let start = end.plus_ms(-1000 * i64::from(SECONDS));
@@ -47,7 +47,7 @@ pub(crate) fn make(folder: &Path, number: u32, system: &System) -> Result<Record
 }
 
 /// A film that fits into one call.
-pub(crate) fn small(system: &System) -> Vec<u8> {
+pub fn small(system: &System) -> Vec<u8> {
     let filmed = || {
         let file = tempfile::NamedTempFile::new().ok()?;
         let words = format!(

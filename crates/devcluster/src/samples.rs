@@ -33,7 +33,7 @@ const WEEK: [(i64, &str, &str, &str); 6] = [
 ];
 
 /// Puts them into a cluster that has none yet.
-pub(crate) async fn add(cluster: &DevFolder) -> Result<(), Failure> {
+pub async fn add(cluster: &DevFolder) -> Result<(), Failure> {
     let (context, system) = (cluster.context()?, clock::system()?);
     let film = Bytes::from(footage::small(&system));
     let custodian = Client::connect(&context, Some("custodian"))?;

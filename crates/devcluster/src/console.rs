@@ -9,10 +9,11 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use strongroom_bootstrap::authority::{load_authority, write_new};
+use strongroom_bootstrap::authority::{AskPassphrase, load_authority, write_new};
 use strongroom_bootstrap::clock;
 use strongroom_bootstrap::home::{make_folder, write_over};
 use strongroom_client::{Client, Failure, IdentityFiles};
+use strongroom_i18n::Lang;
 use strongroom_net::pki::AuthorityKind;
 use strongroom_proto::admin::{ListPrincipalsRequest, RegisterPrincipalRequest};
 use strongroom_proto::identity::{Console, SetConsolesRequest, ShowConsolesRequest};
@@ -21,11 +22,9 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
-use super::folder::DevFolder;
-use super::process::{self, Process};
-use super::{node, ports};
-use crate::output::Output;
-use crate::passphrase::Passphrase;
+use crate::folder::DevFolder;
+use crate::process::{self, Process};
+use crate::{node, ports};
 
 const NAMES: [&str; 2] = ["console", "console-2"];
 const PORT_FILE: &str = "port";
@@ -33,7 +32,7 @@ const UP_PATIENCE: Duration = Duration::from_secs(60);
 const LOOK_PERIOD: Duration = Duration::from_millis(50);
 
 /// One console's folder.
-pub(crate) struct ConsoleFolder {
+pub struct ConsoleFolder {
     name: &'static str,
     path: PathBuf,
     context: PathBuf,
@@ -41,7 +40,7 @@ pub(crate) struct ConsoleFolder {
 }
 
 /// The consoles that were made, whether they run or not.
-pub(crate) fn all(cluster: &DevFolder) -> impl Iterator<Item = ConsoleFolder> {
+pub fn all(cluster: &DevFolder) -> impl Iterator<Item = ConsoleFolder> {
     NAMES.into_iter().filter_map(|name| {
         let path = folder(cluster, name);
         let port = fs::read_to_string(path.join(PORT_FILE)).ok()?.trim().parse().ok()?;
@@ -50,24 +49,24 @@ pub(crate) fn all(cluster: &DevFolder) -> impl Iterator<Item = ConsoleFolder> {
 }
 
 /// The addresses of those that run.
-pub(crate) fn origins(cluster: &DevFolder) -> Vec<String> {
+pub fn origins(cluster: &DevFolder) -> Vec<String> {
     all(cluster).filter(|console| process::running(console).is_some()).map(|console| console.origin()).collect()
 }
 
 /// How a visitor gets in.
-pub(crate) fn way_in(output: Output) -> &'static str {
-    output.pick(
+pub fn way_in(lang: Lang) -> &'static str {
+    lang.pick(
         "open it in a browser on this machine and choose who you are: a trial needs no passkey",
         "请在本机浏览器中打开并选择身份：试验集群不需要通行密钥",
     )
 }
 
 /// Makes and starts the consoles of a cluster that is in service, and returns when they answer.
-pub(crate) async fn bring_up(cluster: &DevFolder, output: Output) -> Result<(), Failure> {
+pub async fn bring_up(cluster: &DevFolder, passphrase: &AskPassphrase<'_>) -> Result<(), Failure> {
     for (name, port) in NAMES.into_iter().zip(ports::free(NAMES.len(), &clock::system()?)?) {
         let folder = folder(cluster, name);
         if !folder.join(PORT_FILE).exists() {
-            register(cluster, name, output).await?;
+            register(cluster, name, passphrase).await?;
             make_folder(&folder)?;
             write_over(&folder.join(PORT_FILE), format!("{port}\n").as_bytes())?;
         }
@@ -83,12 +82,11 @@ pub(crate) async fn bring_up(cluster: &DevFolder, output: Output) -> Result<(), 
     Ok(())
 }
 
-async fn register(cluster: &DevFolder, name: &str, output: Output) -> Result<(), Failure> {
+async fn register(cluster: &DevFolder, name: &str, passphrase: &AskPassphrase<'_>) -> Result<(), Failure> {
     let file = |ending: &str| Path::new("identities").join(format!("{name}.{ending}"));
     let (root, certificate) = (cluster.root(), cluster.root().join(file("pem")));
     if !certificate.exists() {
-        let authority =
-            load_authority(&root.join("pki"), AuthorityKind::Client, &Passphrase::default().on_demand(output))?;
+        let authority = load_authority(&root.join("pki"), AuthorityKind::Client, passphrase)?;
         let issued = authority.issue_client(name, authority.whole_life(clock::now()?))?;
         write_new(&root.join("identities"), name, &issued.certificate_pem, &issued.key_pem)?;
     }

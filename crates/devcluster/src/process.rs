@@ -9,10 +9,10 @@ use std::time::Duration;
 use strongroom_client::Failure;
 use tokio::time::{Instant, sleep};
 
-use super::folder::NodeFolder;
-use super::sys;
+use crate::folder::NodeFolder;
+use crate::sys;
 
-pub(crate) use super::sys::Signal;
+pub use crate::sys::Signal;
 
 const LOOK_PERIOD: Duration = Duration::from_millis(20);
 /// No process takes longer to load its program.
@@ -20,7 +20,7 @@ const EXEC_TIMEOUT: Duration = Duration::from_secs(30);
 const PID_FILE: &str = "pid";
 
 /// A node or a console.
-pub(crate) trait Process {
+pub trait Process {
     fn name(&self) -> &str;
     /// Where it runs, and where its process id is kept.
     fn folder(&self) -> &Path;
@@ -49,13 +49,13 @@ impl Process for NodeFolder<'_> {
 }
 
 /// Its process id, if it runs.
-pub(crate) fn running(process: &dyn Process) -> Option<u32> {
+pub fn running(process: &dyn Process) -> Option<u32> {
     let pid = fs::read_to_string(process.folder().join(PID_FILE)).ok()?.trim().parse().ok()?;
     is_ours(pid, &process.arguments()).then_some(pid)
 }
 
 /// Starts it, unless it runs. It outlives this process.
-pub(crate) fn start(process: &dyn Process) -> Result<u32, Failure> {
+pub fn start(process: &dyn Process) -> Result<u32, Failure> {
     if let Some(pid) = running(process) {
         return Ok(pid);
     }
@@ -76,7 +76,7 @@ pub(crate) fn start(process: &dyn Process) -> Result<u32, Failure> {
 }
 
 /// Signals it and waits until it is gone. Answers whether it ran.
-pub(crate) async fn end(process: &dyn Process, signal: Signal, patience: Duration) -> Result<bool, Failure> {
+pub async fn end(process: &dyn Process, signal: Signal, patience: Duration) -> Result<bool, Failure> {
     let Some(pid) = running(process) else { return Ok(false) };
     self::signal(process, pid, signal)?;
     let deadline = Instant::now() + patience;
@@ -92,7 +92,7 @@ pub(crate) async fn end(process: &dyn Process, signal: Signal, patience: Duratio
 }
 
 /// Ends all of them at once, without waiting long: for cleaning up on the way out.
-pub(crate) fn kill_now(processes: impl Iterator<Item = impl Process>) {
+pub fn kill_now(processes: impl Iterator<Item = impl Process>) {
     let pids: Vec<u32> = processes
         .filter_map(|process| {
             let pid = running(&process)?;
@@ -108,7 +108,7 @@ pub(crate) fn kill_now(processes: impl Iterator<Item = impl Process>) {
 }
 
 /// Signals its process.
-pub(crate) fn signal(process: &dyn Process, pid: u32, which: Signal) -> Result<(), Failure> {
+pub fn signal(process: &dyn Process, pid: u32, which: Signal) -> Result<(), Failure> {
     sys::send(pid, which)
         .map_err(|error| Failure::caused_by(format!("could not signal {} (process {pid})", process.name()), &error))
 }

@@ -16,50 +16,50 @@ const DEV_FILE: &str = "dev.toml";
 /// `dev.toml`. Written last: where it is, the cluster was made completely.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub(crate) struct DevFile {
+pub struct DevFile {
     /// The cluster's id.
-    pub(crate) cluster: String,
+    pub cluster: String,
     /// The widest scheme.
-    pub(crate) scheme: String,
+    pub scheme: String,
     /// The nodes, in order.
     #[serde(rename = "node")]
-    pub(crate) nodes: Vec<DevNode>,
+    pub nodes: Vec<DevNode>,
 }
 
 /// A node of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub(crate) struct DevNode {
+pub struct DevNode {
     /// Such as `n1`.
-    pub(crate) name: String,
+    pub name: String,
     /// Where it stands.
-    pub(crate) district: String,
+    pub district: String,
     /// Whether it began as a voter.
-    pub(crate) voter: bool,
+    pub voter: bool,
     /// Port for clients.
-    pub(crate) client: String,
+    pub client: String,
     /// Port for peers.
-    pub(crate) peer: String,
+    pub peer: String,
     /// Port for Prometheus.
-    pub(crate) metrics: String,
+    pub metrics: String,
 }
 
 /// A local cluster, by its folder.
 #[derive(Clone, Debug)]
-pub(crate) struct DevFolder {
+pub struct DevFolder {
     root: PathBuf,
     /// What the folder's `dev.toml` says.
-    pub(crate) file: DevFile,
+    pub file: DevFile,
 }
 
 impl DevFolder {
     /// Whether there is a complete cluster in `root`.
-    pub(crate) fn exists(root: &Path) -> bool {
+    pub fn exists(root: &Path) -> bool {
         root.join(DEV_FILE).exists()
     }
 
     /// The cluster in `root`.
-    pub(crate) fn open(root: &Path) -> Result<Self, Failure> {
+    pub fn open(root: &Path) -> Result<Self, Failure> {
         let path = root.join(DEV_FILE);
         let hint = "`strongroom dev up --dir D` makes one";
         let text = std::fs::read_to_string(&path)
@@ -80,32 +80,32 @@ impl DevFolder {
     }
 
     /// The folder.
-    pub(crate) fn root(&self) -> &Path {
+    pub fn root(&self) -> &Path {
         &self.root
     }
 
     /// The context file.
-    pub(crate) fn context_file(&self) -> PathBuf {
+    pub fn context_file(&self) -> PathBuf {
         self.root.join("context.toml")
     }
 
     /// The policy file.
-    pub(crate) fn policy_file(&self) -> PathBuf {
+    pub fn policy_file(&self) -> PathBuf {
         self.root.join("policy.tlog-policy")
     }
 
     /// The context.
-    pub(crate) fn context(&self) -> Result<Context, Failure> {
+    pub fn context(&self) -> Result<Context, Failure> {
         Ok(Context::load(&self.context_file())?)
     }
 
     /// The nodes, in order.
-    pub(crate) fn nodes(&self) -> impl Iterator<Item = NodeFolder<'_>> {
+    pub fn nodes(&self) -> impl Iterator<Item = NodeFolder<'_>> {
         self.file.nodes.iter().map(|node| NodeFolder { path: self.root.join("nodes").join(&node.name), node })
     }
 
     /// The node of this name.
-    pub(crate) fn node(&self, name: &str) -> Result<NodeFolder<'_>, Failure> {
+    pub fn node(&self, name: &str) -> Result<NodeFolder<'_>, Failure> {
         self.nodes().find(|node| node.node.name == name).ok_or_else(|| {
             let known: Vec<_> = self.file.nodes.iter().map(|node| node.name.as_str()).collect();
             Failure::usage(format!("there is no node {name:?}: there are {}", known.join(", ")))
@@ -115,31 +115,31 @@ impl DevFolder {
 
 /// One node's folder.
 #[derive(Clone, Debug)]
-pub(crate) struct NodeFolder<'a> {
+pub struct NodeFolder<'a> {
     /// The folder.
-    pub(crate) path: PathBuf,
+    pub path: PathBuf,
     /// What `dev.toml` says of it.
-    pub(crate) node: &'a DevNode,
+    pub node: &'a DevNode,
 }
 
 impl NodeFolder<'_> {
     /// Its configuration.
-    pub(crate) fn config(&self) -> PathBuf {
+    pub fn config(&self) -> PathBuf {
         self.path.join("node.toml")
     }
 
     /// What it says on stdout and stderr.
-    pub(crate) fn log(&self) -> PathBuf {
+    pub fn log(&self) -> PathBuf {
         self.path.join("node.log")
     }
 
     /// Its disk.
-    pub(crate) fn disk(&self) -> PathBuf {
+    pub fn disk(&self) -> PathBuf {
         self.path.join("disk0")
     }
 
     /// The end of its log, for a message.
-    pub(crate) fn log_tail(&self) -> String {
+    pub fn log_tail(&self) -> String {
         let text = std::fs::read(self.log()).unwrap_or_default();
         let text = String::from_utf8_lossy(&text);
         let lines: Vec<_> = text.lines().collect();

@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use strongroom_bootstrap::admission::{Admitting, VoterKeys};
-use strongroom_bootstrap::authority::load_authority;
+use strongroom_bootstrap::authority::{AskPassphrase, load_authority};
 use strongroom_bootstrap::home::{Home, Place, write_over};
 use strongroom_client::{Client, ClientSettings, Context, ContextFile, Failure};
 use strongroom_engine::{Genesis, NodeRequest, System};
@@ -15,26 +15,24 @@ use strongroom_node::config::RawListen;
 use strongroom_proto::cluster::{Admission, ListAdmissionsRequest, ProposeNodeRequest};
 use strongroom_types::{DistrictName, NodeId, RecordSeq};
 
-use super::folder::{DevFolder, DevNode};
-use super::ports;
-use crate::output::Output;
-use crate::passphrase::Passphrase;
+use crate::folder::{DevFolder, DevNode};
+use crate::ports;
 
 /// Client, peer and metrics.
-pub(super) const PORTS: usize = 3;
+pub(crate) const PORTS: usize = 3;
 /// Folder of a node that has no number yet.
 const JOINING: &str = "joining";
 
 /// A machine that was prepared as a node.
-pub(crate) struct Machine {
-    pub(super) dev: DevNode,
-    pub(super) home: Home,
-    pub(super) request: NodeRequest,
+pub struct Machine {
+    pub(crate) dev: DevNode,
+    pub(crate) home: Home,
+    pub(crate) request: NodeRequest,
 }
 
 impl Machine {
     /// Draws keys and writes the node's folder; `ports` are three.
-    pub(super) fn prepare(
+    pub(crate) fn prepare(
         folder: PathBuf,
         name: String,
         district: &DistrictName,
@@ -70,15 +68,15 @@ impl Machine {
 }
 
 /// A node to add.
-pub(crate) struct NewNode {
+pub struct NewNode {
     /// District that it stands in; the one with the fewest nodes where none is named.
-    pub(crate) district: Option<String>,
+    pub district: Option<String>,
     /// Whether it holds a voter's keys ready, so that it can take a voter's place.
-    pub(crate) can_vote: bool,
+    pub can_vote: bool,
 }
 
 /// Prepares one more machine. One that was prepared before and did not join keeps its keys.
-pub(crate) fn prepare(cluster: &DevFolder, new: &NewNode, system: &System) -> Result<Machine, Failure> {
+pub fn prepare(cluster: &DevFolder, new: &NewNode, system: &System) -> Result<Machine, Failure> {
     let districts: Vec<_> = cluster.file.nodes.iter().map(|node| node.district.clone()).collect();
     let district = new.district.clone().unwrap_or_else(|| fewest(&districts));
     let district =
@@ -92,7 +90,7 @@ pub(crate) fn prepare(cluster: &DevFolder, new: &NewNode, system: &System) -> Re
 }
 
 /// Has the machine proposed by ops and approved by security, as far as that is not done, and answers its number.
-pub(crate) async fn admit(context: &Context, machine: &Machine) -> Result<NodeId, Failure> {
+pub async fn admit(context: &Context, machine: &Machine) -> Result<NodeId, Failure> {
     let client = |who| Client::connect_with(context, Some(who), ClientSettings::default());
     let (ops, security) = (client("ops")?, client("security")?);
     let request = machine.request.to_bytes();
@@ -114,18 +112,18 @@ pub(crate) async fn admit(context: &Context, machine: &Machine) -> Result<NodeId
 
 /// Joins the machine as this node, and notes it in the cluster's files. It stores shards and holds a copy of the metadata; it
 /// does not vote.
-pub(crate) fn join(
+pub fn join(
     cluster: &mut DevFolder,
     machine: Machine,
     node: NodeId,
     can_vote: bool,
-    output: Output,
+    passphrase: &AskPassphrase<'_>,
 ) -> Result<String, Failure> {
     let root = cluster.root().to_owned();
     let path = root.join("genesis.cbor");
     let bytes = fs::read(&path).map_err(Failure::file("read", &path))?;
     let genesis = Genesis::from_bytes(&bytes).map_err(Failure::failed)?;
-    let authority = |kind| load_authority(&root.join("pki"), kind, &Passphrase::default().on_demand(output));
+    let authority = |kind| load_authority(&root.join("pki"), kind, passphrase);
     let (clients, peers) = (authority(AuthorityKind::Client)?, authority(AuthorityKind::Peer)?);
     let now = strongroom_bootstrap::clock::now()?;
     let keys = if can_vote { Some(keys_of_a_voter(cluster)?) } else { None };
@@ -146,12 +144,12 @@ pub(crate) fn join(
     Ok(name)
 }
 
-pub(super) fn read_context(path: &Path) -> Result<ContextFile, Failure> {
+pub(crate) fn read_context(path: &Path) -> Result<ContextFile, Failure> {
     let text = fs::read_to_string(path).map_err(Failure::file("read", path))?;
     toml::from_str(&text).map_err(|error| Failure::failed(format!("could not understand {}: {error}", path.display())))
 }
 
-pub(super) fn write_context(path: &Path, context: &ContextFile) -> Result<(), Failure> {
+pub(crate) fn write_context(path: &Path, context: &ContextFile) -> Result<(), Failure> {
     write_over(path, toml::to_string(context).expect("names and paths have a TOML form").as_bytes())
 }
 
@@ -175,17 +173,15 @@ fn fewest(districts: &[String]) -> String {
 mod tests {
     use strongroom_node::Config;
 
-    use super::super::create::{self, Plan};
     use super::*;
-    use crate::output::Format;
-    use strongroom_i18n::Lang;
+    use crate::create::{self, Plan};
 
     #[test]
     fn a_node_is_added_to_the_files_of_a_cluster() {
         let folder = tempfile::tempdir().expect("a folder");
         let root = folder.path().join("cluster");
         let system = strongroom_bootstrap::clock::system().expect("a system");
-        let output = Output { format: Format::Text, lang: Lang::En };
+        let passphrase = || Err(Failure::failed("the keys of a trial cluster are not locked"));
         let scheme = "2+1".parse().expect("a scheme");
         let plan = Plan::new(3, 3, scheme, create::default_profiles()).expect("a plan");
         let mut cluster = create::create(&root, &plan, &system).expect("made");
@@ -194,9 +190,9 @@ mod tests {
         let first = prepare(&cluster, &new(None, false), &system).expect("prepared").request;
         let machine = prepare(&cluster, &new(None, false), &system).expect("prepared again");
         assert_eq!(machine.request.peer_key, first.peer_key, "an attempt that was broken off goes on");
-        assert_eq!(join(&mut cluster, machine, NodeId(4), false, output).expect("added"), "n4");
+        assert_eq!(join(&mut cluster, machine, NodeId(4), false, &passphrase).expect("added"), "n4");
         let machine = prepare(&cluster, &new(Some("d9"), true), &system).expect("prepared");
-        assert_eq!(join(&mut cluster, machine, NodeId(7), true, output).expect("added"), "n7");
+        assert_eq!(join(&mut cluster, machine, NodeId(7), true, &passphrase).expect("added"), "n7");
 
         let cluster = DevFolder::open(&root).expect("complete");
         let districts: Vec<_> = cluster.file.nodes.iter().map(|node| node.district.as_str()).collect();

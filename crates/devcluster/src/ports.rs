@@ -14,7 +14,7 @@ const LOWEST: u16 = 10_240;
 const RANGE_FILE: &str = "/proc/sys/net/ipv4/ip_local_port_range";
 
 /// This many different ports that are free now.
-pub(crate) fn free(count: usize, system: &System) -> Result<Vec<u16>, Failure> {
+pub fn free(count: usize, system: &System) -> Result<Vec<u16>, Failure> {
     let above = std::fs::read_to_string(RANGE_FILE).ok().and_then(|text| lowest_outgoing(&text)).unwrap_or(32_768);
     let above = above.max(LOWEST + 1000);
     let span = above - LOWEST;

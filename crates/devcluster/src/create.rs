@@ -24,15 +24,15 @@ use super::node::{self, Machine, PORTS};
 use super::ports;
 
 /// The built-in profile.
-const DEFAULT_PROFILE: &str = include_str!("../../../../profiles/dev.toml");
+const DEFAULT_PROFILE: &str = include_str!("../../../profiles/dev.toml");
 /// The unit that every local cluster begins with.
-pub(crate) const UNIT: &str = "U1";
+pub const UNIT: &str = "U1";
 /// Its device.
-pub(crate) const DEVICE: &str = "D1";
+pub const DEVICE: &str = "D1";
 
 /// What to make.
 #[derive(Clone, Debug)]
-pub(crate) struct Plan {
+pub struct Plan {
     /// District of each node.
     districts: Vec<DistrictName>,
     scheme: ErasureScheme,
@@ -44,7 +44,7 @@ impl Plan {
     /// A plan that can keep its promise.
     ///
     /// Each profile gets a unit of its own, `U1` and on; the first is where the device and the station are.
-    pub(crate) fn new(
+    pub fn new(
         nodes: u64,
         districts: u64,
         scheme: ErasureScheme,
@@ -72,7 +72,7 @@ impl Plan {
 }
 
 /// Makes the cluster in `root`, which is absent or empty.
-pub(crate) fn create(root: &Path, plan: &Plan, system: &System) -> Result<DevFolder, Failure> {
+pub fn create(root: &Path, plan: &Plan, system: &System) -> Result<DevFolder, Failure> {
     make_folder(root)?;
     if fs::read_dir(root).map_err(Failure::file("read", root))?.next().is_some() {
         return Err(Failure::failed(format!("{} is not empty, and holds no complete cluster", root.display()))
@@ -175,7 +175,7 @@ fn write_context(root: &Path, founder: &Founder, endpoints: Vec<String>) -> Resu
 }
 
 /// The profile of a cluster that is given none.
-pub(crate) fn default_profiles() -> Vec<(Profile, String)> {
+pub fn default_profiles() -> Vec<(Profile, String)> {
     let profile = Profile::from_toml(DEFAULT_PROFILE).expect("the built-in profile is checked by a test");
     vec![(profile, DEFAULT_PROFILE.to_owned())]
 }

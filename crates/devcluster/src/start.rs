@@ -1,0 +1,29 @@
+//! Starts the nodes of a cluster, and waits until they are in service.
+
+use std::time::Duration;
+
+use strongroom_client::Failure;
+use strongroom_client::report::Reporter;
+
+use crate::folder::DevFolder;
+use crate::{health, process};
+
+/// A cluster must be in service after this long.
+pub const UP_PATIENCE: Duration = Duration::from_secs(90);
+
+/// Starts what does not run and waits until all is in service. What this started and could not bring up, it ends.
+pub async fn bring_up(cluster: &DevFolder, reporter: &dyn Reporter) -> Result<(), Failure> {
+    let down: Vec<_> = cluster.nodes().filter(|node| process::running(node).is_none()).collect();
+    let names: Vec<_> = cluster.nodes().map(|node| node.node.name.clone()).collect();
+    let count = format!("{} {}", down.len(), reporter.pick("node processes", "个节点进程"));
+    reporter.note(&reporter.lang().pair(reporter.pick("starting", "正在启动"), count));
+    let started = down.iter().try_for_each(|node| process::start(node).map(|_| ()));
+    let outcome = match started {
+        Ok(()) => health::wait(cluster, &names, UP_PATIENCE).await,
+        Err(failure) => Err(failure),
+    };
+    if outcome.is_err() {
+        process::kill_now(down.into_iter());
+    }
+    outcome
+}
