@@ -7,9 +7,7 @@ mod identity;
 mod node;
 mod package;
 mod pages;
-mod peer_authority;
 mod pki;
-mod plans;
 mod recovery;
 
 mod activity;
@@ -45,20 +43,17 @@ mod backup;
 mod cluster;
 mod fsck;
 mod ledger;
-mod machines;
 mod stamp;
 mod verify;
 mod witness;
 
-use std::pin::Pin;
 use std::process::ExitCode;
 
 use clap::Subcommand;
 use strongroom_client::Failure;
 
+use crate::runtime::{on_one_thread, on_threads};
 use crate::session::Globals;
-
-pub(crate) use cluster::RENEW_BEFORE_MS;
 
 /// What can be asked for.
 #[derive(Debug, Subcommand)]
@@ -236,22 +231,4 @@ impl Command {
         }?;
         Ok(ExitCode::SUCCESS)
     }
-}
-
-/// For commands that ask and show.
-fn on_one_thread<'a>(work: impl Future<Output = Outcome> + 'a) -> Outcome {
-    run(&mut tokio::runtime::Builder::new_current_thread(), Box::pin(work))
-}
-
-/// For commands that move footage: encryption of one connection and hashing of another share no thread.
-fn on_threads<'a>(work: impl Future<Output = Outcome> + 'a) -> Outcome {
-    run(tokio::runtime::Builder::new_multi_thread().worker_threads(2), Box::pin(work))
-}
-
-type Outcome = Result<(), Failure>;
-
-/// Boxed, so that the runtime is compiled once and not for each command.
-fn run(runtime: &mut tokio::runtime::Builder, work: Pin<Box<dyn Future<Output = Outcome> + '_>>) -> Outcome {
-    let runtime = runtime.enable_all().build();
-    runtime.map_err(|error| Failure::caused_by("could not start", &error))?.block_on(work)
 }

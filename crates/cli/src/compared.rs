@@ -5,6 +5,7 @@ use std::io::{self, IsTerminal as _};
 use clap::Args;
 use strongroom_client::Failure;
 
+use crate::output::Output;
 use crate::session::Globals;
 
 /// The fingerprint that a script compares in place of a person.
@@ -44,4 +45,20 @@ impl Compared {
                 .hint("nothing was kept or signed: where the digits differ, ring up whoever the file is from")
         })
     }
+}
+
+/// Asked before a person or a machine believes a cluster.
+pub(crate) const fn same_cluster(output: Output) -> &'static str {
+    output.pick(
+        "is that the cluster fingerprint that its founder, or `strongroom cluster status` of somebody else, shows? [y/N]",
+        "与集群创建人（或其他人的 `strongroom cluster status`）所示的集群指纹一致吗？[y 一致 / N 不一致]",
+    )
+}
+
+/// Asked before a machine gets what is sealed for it.
+pub(crate) const fn machines(output: Output) -> &'static str {
+    output.pick(
+        "is that the fingerprint that its administrator reads out by phone? [y/N]",
+        "与该机器管理员在电话中读出的指纹一致吗？[y 一致 / N 不一致]",
+    )
 }

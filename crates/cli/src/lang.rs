@@ -13,5 +13,5 @@ mod tests;
 use strongroom_i18n::chinese;
 
 pub(crate) use help::in_chinese;
-pub(crate) use typed::{in_codes, put};
+pub(crate) use typed::in_codes;
 pub(crate) use usage::told as usage_told;

@@ -2,21 +2,29 @@
 //!
 //! Exit 0 done · 1 failed · 2 usage · 3 refused by policy. A panic is reported and ends the process (ADR 0001).
 
+mod act;
+mod backups;
 mod clock;
 mod commands;
 mod compared;
 mod conditions;
+mod copied;
 mod items;
 mod lang;
 mod lookup;
 mod output;
 mod parse;
 mod passphrase;
+mod peer_authority;
+mod profile_file;
 mod proofs;
+mod runtime;
+mod scans;
 mod session;
 mod shown;
 mod signals;
 mod station;
+mod survey;
 
 use std::ffi::OsString;
 use std::io::Write as _;

@@ -9,7 +9,6 @@ use clap::{Error, Parser};
 use strongroom_client::{Client, Failure};
 use strongroom_proto::catalog::{Item, ListItemsRequest};
 
-use crate::lang;
 use crate::session::{Globals, Usual, apart};
 use crate::shown::time;
 
@@ -44,7 +43,7 @@ pub(crate) fn in_full(line: &[OsString], error: &Error) -> Result<Option<Vec<OsS
     let found = ask(line, name).unwrap_or_default();
     match found.as_slice() {
         [] => Ok(None),
-        [item] => Ok(lang::put(line, &argument, &said, &format!("{}{rest}", hex::encode(&item.item_id)))),
+        [item] => Ok(put(line, &argument, &said, &format!("{}{rest}", hex::encode(&item.item_id)))),
         several => {
             let told = |item: &Item| {
                 format!("{} ({} {})", hex::encode(&item.item_id), item.device_id, time(item.recorded_start_unix_ms))
@@ -98,4 +97,25 @@ async fn called(client: &Client, name: &str) -> Option<Vec<Item>> {
         }
     }
     Some(Vec::new())
+}
+
+/// The command line with `code` where `argument` has `said`.
+pub(crate) fn put(line: &[OsString], argument: &str, said: &str, code: &str) -> Option<Vec<OsString>> {
+    let code = OsString::from(code);
+    let option = argument.split([' ', '=']).next().filter(|name| name.starts_with("--"));
+    let mut line = line.to_vec();
+    let at = match option {
+        Some(name) => {
+            let joined = OsString::from(format!("{name}={said}"));
+            if let Some(at) = line.iter().position(|word| *word == joined) {
+                line[at] = OsString::from(name);
+                line.insert(at + 1, code);
+                return Some(line);
+            }
+            (1..line.len()).find(|at| line[at - 1] == *name && line[*at] == *said)?
+        }
+        None => line.iter().position(|word| *word == *said)?,
+    };
+    line[at] = code;
+    Some(line)
 }

@@ -13,14 +13,15 @@ use strongroom_i18n::offices::office;
 use strongroom_i18n::{Lang, agency, signing};
 use strongroom_proto::admin::{AgencyWords, ListWordsRequest};
 use strongroom_proto::catalog::{Item, ShowItemRequest};
-use strongroom_types::{ItemId, Reason, Refusal};
+use strongroom_types::{ItemId, Reason, Refusal, UnixMillis};
 
-use crate::commands::RENEW_BEFORE_MS;
 use crate::output::{Format, Output};
-use crate::shown::time;
 
 /// Where help shows them: apart from what a command has of its own.
 const COMMON: &str = "Common options";
+
+/// So long before its end somebody's certificate is worth a word.
+const RENEW_BEFORE_MS: i64 = 30 * 24 * 3600 * 1000;
 
 /// Options of every command.
 #[derive(Clone, Debug, Args)]
@@ -292,7 +293,7 @@ fn words_of(context: &Context, identity: Option<&str>) -> Option<Vec<AgencyWords
 /// The footage that somebody is about to decide on: with which device it was recorded, when, and as which file.
 fn footage(context: &Context, identity: Option<&str>, items: &[ItemId], lang: Lang) -> Vec<String> {
     let told = |item: Item| {
-        let start = lang.value("when", &time(item.recorded_start_unix_ms));
+        let start = lang.value("when", &UnixMillis(item.recorded_start_unix_ms).to_string());
         let name = if item.display_name.is_empty() { item.file_name } else { item.display_name };
         format!("· {} {start} {name}", item.device_id)
     };

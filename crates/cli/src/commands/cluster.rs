@@ -3,14 +3,17 @@
 mod admission;
 mod create;
 mod keys;
+mod machines;
 mod outsiders;
-pub(crate) mod restore;
+mod plans;
+mod restore;
+mod risks;
 mod strays;
 
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{Args, Subcommand};
+use clap::Subcommand;
 use serde_json::{Value, json};
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::units::{length, length_text, short_size};
@@ -22,11 +25,12 @@ use strongroom_proto::cluster::{
 };
 use strongroom_types::{DiskId, NodeId, RecordSeq, limits};
 
-use crate::commands::machines::{Machine, health, show_risks};
 use crate::output::Output;
 use crate::session::{Globals, Usual};
 use crate::shown;
 use admission::Admission;
+use machines::{Machine, Pause, health};
+use risks::show_risks;
 
 /// What can be asked about the machines.
 #[derive(Debug, Subcommand)]
@@ -121,17 +125,6 @@ pub(crate) enum Scrub {
     Pause(Pause),
 }
 
-/// A pause that ends by itself.
-#[derive(Debug, Args)]
-pub(crate) struct Pause {
-    /// For how long, such as 8h
-    #[arg(long = "for", value_name = "LENGTH", value_parser = length)]
-    pub(crate) rest_ms: i64,
-    /// Why
-    #[arg(long, value_name = "TEXT")]
-    pub(crate) reason: String,
-}
-
 /// What can be done with voters.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Voter {
@@ -190,8 +183,6 @@ pub(crate) enum Voter {
 }
 
 const DAY_MS: i64 = 24 * 3600 * 1000;
-/// So long before its end somebody's certificate is worth a word.
-pub(crate) const RENEW_BEFORE_MS: i64 = 30 * DAY_MS;
 /// After this, the status is shown without the end of the repair.
 const REPAIR_PATIENCE: Duration = Duration::from_secs(5);
 

@@ -17,9 +17,9 @@ use strongroom_profile::Profile;
 use strongroom_proto::cluster::ShowStatusResponse;
 use strongroom_types::ErasureScheme;
 
-use crate::commands::profile;
 use crate::output::Output;
 use crate::passphrase::Passphrase;
+use crate::profile_file;
 use crate::session::Globals;
 
 /// A node that was told to end gets this long.
@@ -161,7 +161,7 @@ fn profiles(files: &[PathBuf]) -> Result<Vec<(Profile, String)>, Failure> {
     if files.is_empty() {
         return Ok(create::default_profiles());
     }
-    files.iter().map(|file| profile::checked(file).map(|(text, profile)| (profile, text))).collect()
+    files.iter().map(|file| profile_file::checked(file).map(|(text, profile)| (profile, text))).collect()
 }
 
 async fn start_again(which: &Which, output: Output) -> Result<(), Failure> {

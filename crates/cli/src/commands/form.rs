@@ -12,11 +12,10 @@ use strongroom_proto::case::BindCaseRequest;
 use strongroom_proto::convert;
 use strongroom_types::{CaseId, UnitId, UnixMillis};
 
-use crate::commands::ingest;
 use crate::output::Output;
-use crate::parse;
 use crate::session::{Globals, Usual};
 use crate::station::StationFolder;
+use crate::{parse, scans};
 
 /// What is done with forms.
 #[derive(Debug, Subcommand)]
@@ -129,7 +128,7 @@ impl Attach {
         let facts = strongroom_forms::read(&client, kind, &about).await?;
         let content = format!("{} {} 签字件", facts.form(kind, &Values::new()).title(), about.subject);
         let (unit, labels) = (convert::parsed("unit", &facts.unit)?, [("content".to_owned(), content.clone())].into());
-        let item = ingest::paper(globals, &client, self.state.station()?, &self.scan, unit, labels).await?;
+        let item = scans::paper(globals, &client, self.state.station()?, &self.scan, unit, labels).await?;
         // Told first: the item is there, even if the case refuses it.
         globals.output().thing(&json!({ "item": item.to_string(), "content": content }), &["item", "content"])?;
         if let Some(case) = self.case {

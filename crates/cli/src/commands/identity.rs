@@ -9,8 +9,7 @@ use strongroom_bootstrap::welcome::{self, Welcome};
 use strongroom_client::Failure;
 use strongroom_types::PrincipalId;
 
-use crate::compared::Compared;
-use crate::output::Output;
+use crate::compared::{Compared, same_cluster};
 use crate::session::{Globals, own_folder};
 
 /// What people do for their own access.
@@ -107,12 +106,4 @@ impl Identity {
             }
         }
     }
-}
-
-/// Asked before a person or a machine believes a cluster.
-pub(crate) const fn same_cluster(output: Output) -> &'static str {
-    output.pick(
-        "is that the cluster fingerprint that its founder, or `strongroom cluster status` of somebody else, shows? [y/N]",
-        "与集群创建人（或其他人的 `strongroom cluster status`）所示的集群指纹一致吗？[y 一致 / N 不一致]",
-    )
 }

@@ -1,5 +1,6 @@
 //! `strongroom ingest`: originals into the cluster, each with its verified receipt.
 
+mod options;
 mod told;
 
 use std::collections::BTreeMap;
@@ -10,24 +11,24 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use clap::Args;
 use futures::StreamExt as _;
 use indicatif::ProgressBar;
-use strongroom_client::card::{self, Found, times_of, unix_millis};
+use strongroom_client::card::{self, Found, times_of};
 use strongroom_client::{
-    Client, Failure, IngestError, IngestOptions, IngestProgress, IngestedItem, Original, ReceiptPlace, Station,
-    VerifyReceipt, file_name, mp4,
+    Client, Failure, IngestError, IngestOptions, IngestProgress, IngestedItem, Original, ReceiptPlace, VerifyReceipt,
+    file_name, mp4,
 };
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_i18n::units::short_size;
-use strongroom_types::{ActivityId, DeviceId, ItemId, MediaType, Reason, UnitId, UnixMillis};
+use strongroom_types::Reason;
 use strongroom_verify::receipts;
 use tokio::time::{Instant, interval_at};
 
 use crate::output::Output;
-use crate::parse;
 use crate::session::{Globals, Usual};
-use crate::station::StationFolder;
+use told::Outcome;
+
+pub(crate) use options::Ingest;
 
 /// Originals on their way at once. Photos mostly wait for the cluster; films share what the card and the link give.
 const AT_ONCE: usize = 8;
@@ -35,61 +36,6 @@ const AT_ONCE: usize = 8;
 const TELL_PERIOD: Duration = Duration::from_secs(10);
 /// While the cluster is waited for, that is said this often.
 const TELL_WAITING_PERIOD: Duration = Duration::from_secs(60);
-
-/// Originals to upload: files, or folders with everything in them. Done twice, it is done once.
-#[derive(Debug, Args)]
-pub(crate) struct Ingest {
-    /// Files and folders, such as a camera's card
-    #[arg(required = true, value_name = "PATH")]
-    paths: Vec<PathBuf>,
-    /// Register number of the recording device
-    #[arg(long)]
-    device: DeviceId,
-    /// Unit that recorded
-    #[arg(long)]
-    unit: UnitId,
-    /// Start of the recording by the device's clock: 2026-03-01T09:30:00+08:00, or "2026/03/01 09:30" in Beijing time.
-    /// Without it, as the file says
-    #[arg(long, value_name = "TIME", value_parser = parse::moment)]
-    recorded_start: Option<UnixMillis>,
-    /// End of the recording by the device's clock. Without it, when the device last wrote to the file
-    #[arg(long, value_name = "TIME", value_parser = parse::moment)]
-    recorded_end: Option<UnixMillis>,
-    /// Enforcement activity
-    #[arg(long)]
-    activity: Option<ActivityId>,
-    /// Label; say it again for each
-    #[arg(long = "label", value_parser = parse::pair, value_name = "NAME=VALUE")]
-    labels: Vec<(String, String)>,
-    /// What the files are: `video`, `audio`, `photo` or `document`. Without it the ending of each name tells, where it is
-    /// a known one
-    #[arg(long)]
-    media_type: Option<MediaType>,
-    /// The device's own signature or digest of each file lies beside it under this ending: `--device-proof gb35114=.sig`
-    #[arg(long, value_parser = parse::pair, value_name = "SCHEME=ENDING")]
-    device_proof: Option<(String, String)>,
-    /// Also compute SHA-256 here and have the cluster compare it
-    #[arg(long)]
-    announce_sha256: bool,
-    /// Folder for the receipts. Without it each lies beside its file; those of a camera's card, and of folders that take
-    /// none, lie in `receipts` of the state folder
-    #[arg(long, value_name = "DIR")]
-    receipts: Option<PathBuf>,
-    /// Read files that are in the cluster to the end again, although they look as they did
-    #[arg(long)]
-    reread: bool,
-    /// An outage of the cluster is waited for this long, such as 10m; without it for twelve hours
-    #[arg(long, value_name = "LENGTH", env = "STRONGROOM_PATIENCE", value_parser = parse::patience)]
-    patience: Option<Duration>,
-    #[command(flatten)]
-    state: StationFolder,
-}
-
-/// A file, and what became of it.
-struct Outcome {
-    file: PathBuf,
-    ended: Result<IngestedItem, Failure>,
-}
 
 /// What every file of a run goes by.
 struct Run<'a> {
@@ -103,35 +49,6 @@ struct Run<'a> {
     waiting_told_at: Mutex<Option<Instant>>,
     /// Whether that came to its end.
     waited_in_vain: AtomicBool,
-}
-
-/// Brings in a paper that was scanned at a desk, and answers with its item.
-pub(super) async fn paper(
-    globals: &Globals,
-    client: &Client,
-    station: Station,
-    scan: &Path,
-    unit: UnitId,
-    labels: BTreeMap<String, String>,
-) -> Result<ItemId, Failure> {
-    let verify = receipts::verifier(CustodyRecords, receipts::policy_of(&globals.context()?)?);
-    let options = IngestOptions { receipt: ReceiptPlace::Nowhere, ..IngestOptions::new(Arc::new(station)) };
-    let at = std::fs::metadata(scan).and_then(|metadata| metadata.modified()).map_err(Failure::file("read", scan))?;
-    let (file_name, file_name_bytes) = file_name::of(scan);
-    let original = Original {
-        device: DeviceId::DESK.parse().expect("it is a name"),
-        unit,
-        file_name,
-        file_name_bytes,
-        recorded_start: unix_millis(at),
-        recorded_end: unix_millis(at),
-        activity: None,
-        labels,
-        media_type: Some(MediaType::Document),
-        device_proof: None,
-        derived: None,
-    };
-    Ok(client.ingest_file(scan, &original, &options, &verify, |_| {}).await?.item)
 }
 
 impl Ingest {

@@ -8,7 +8,7 @@ use strongroom_proto::mandate::{
 };
 use strongroom_types::{PrincipalId, ProfileName, Role, UnitId, UnixMillis};
 
-use crate::commands::request::Act;
+use crate::act::Act;
 use crate::parse;
 use crate::session::{Globals, Usual};
 use crate::shown::{self, done, or_empty};

@@ -28,12 +28,11 @@ use strongroom_shardstore::DiskTrust;
 use strongroom_types::DistrictName;
 use strongroom_types::rows::encode;
 
-use crate::commands::cluster::restore::shown;
-use crate::commands::identity::same_cluster;
-use crate::commands::on_one_thread;
-use crate::compared::Compared;
+use crate::compared::{Compared, same_cluster};
+use crate::runtime::on_one_thread;
 use crate::session::Globals;
-use crate::signals;
+use crate::survey::shown;
+use crate::{backups, signals};
 
 /// A signed order begins a cluster anew within this time.
 const ORDER_MS: i64 = 7 * 24 * 3600 * 1000;
@@ -108,7 +107,7 @@ pub(crate) enum Node {
     /// Takes this node one step towards a new authority of nodes; all nodes take a step before any takes the next
     ///
     /// Example: strongroom node peer-authority trust n1.authority
-    PeerAuthority(super::peer_authority::Take),
+    PeerAuthority(crate::peer_authority::Take),
     /// Verifies a backup and puts it on a node that does not run, for a cluster that has lost its metadata
     ///
     /// The node's own metadata stays as it is. `strongroom cluster restore plan` takes whichever is newer.
@@ -247,7 +246,7 @@ impl Node {
                 on_one_thread(join(globals, &admission, &Home::at(to), no_start, &compared))
             }
             Self::LoadBackup { path, key_encryption_key, home } => {
-                super::backup::load(globals, &path, &key_encryption_key, &Home::at(home))
+                backups::load(globals, &path, &key_encryption_key, &Home::at(home))
             }
             Self::Survey { to, home } => survey(globals, &to, &Home::at(home)),
             Self::Restore { order, set_aside, home } => restore(globals, &order, &Home::at(home), set_aside),

@@ -17,8 +17,7 @@ use strongroom_net::pki::{
 };
 use strongroom_types::{ClusterId, NodeId};
 
-use crate::compared::Compared;
-use crate::output::Output;
+use crate::compared::{Compared, machines};
 use crate::passphrase::Passphrase;
 use crate::session::Globals;
 
@@ -41,7 +40,7 @@ pub(crate) enum Pki {
     /// Nodes keep their keys, and the key of the old authority is not needed. Said again with the same folder, it is the same authority.
     ///
     /// Example: strongroom pki new-peer-authority n1.pem n2.pem n3.pem --to next
-    NewPeerAuthority(super::peer_authority::New),
+    NewPeerAuthority(crate::peer_authority::New),
     /// Issues a certificate to a person, station or service
     IssueClient {
         /// Name in the certificate
@@ -246,14 +245,6 @@ impl Issue {
         let path = write_new(&self.to, name, &issued.certificate_pem, &issued.key_pem)?;
         show(globals, &path, &pki::inspect(issued.certificate_pem.as_bytes())?)
     }
-}
-
-/// Asked before a machine gets what is sealed for it.
-pub(super) const fn machines(output: Output) -> &'static str {
-    output.pick(
-        "is that the fingerprint that its administrator reads out by phone? [y/N]",
-        "与该机器管理员在电话中读出的指纹一致吗？[y 一致 / N 不一致]",
-    )
 }
 
 /// Somebody who asks for a certificate, and whose fingerprint was compared.

@@ -1,6 +1,6 @@
 //! `strongroom profile`: an agency's regulation as data. `check` needs no cluster.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::Subcommand;
 use serde_json::{Value, json};
@@ -9,7 +9,6 @@ use strongroom_i18n::json;
 use strongroom_profile as profile;
 use strongroom_profile::acts::{self, RequestAct};
 use strongroom_profile::explain::{self, Explained, Left};
-use strongroom_profile::reader;
 use strongroom_proto::admin::{ListProfilesRequest, ShowProfileRequest};
 use strongroom_proto::profile::{
     ApproveProfileRequest, ListProposalsRequest, PreviewProfileRequest, Proposal, ProposeProfileRequest,
@@ -18,6 +17,7 @@ use strongroom_proto::profile::{
 use strongroom_types::ProfileName;
 
 use crate::output::{Format, Output};
+use crate::profile_file::checked;
 use crate::session::{Globals, Usual};
 use crate::shown;
 
@@ -119,22 +119,6 @@ impl Profile {
                 let record_seq = globals.client(Usual::Security)?.ask(request).await?.record_seq;
                 shown::done(globals, "profile", name, record_seq)
             }
-        }
-    }
-}
-
-/// The file and what it says. Every mistake is told as `file:line:column`, where editors jump to.
-pub(crate) fn checked(file: &Path) -> Result<(String, profile::Profile), Failure> {
-    let text = std::fs::read_to_string(file).map_err(Failure::file("read", file))?;
-    match profile::Profile::from_toml(&text) {
-        Ok(profile) => Ok((text, profile)),
-        Err(mistakes) => {
-            let line = |mistake: &reader::Mistake| {
-                let place = if mistake.place.is_empty() { String::new() } else { format!("{}: ", mistake.place) };
-                format!("{}:{}:{}: {place}{}", file.display(), mistake.line, mistake.column, mistake.what)
-            };
-            let told = mistakes.0.iter().map(line).collect::<Vec<_>>().join("\n");
-            Err(Failure::failed(told).hint("mend the profile: docs/profiles.md says what each key takes"))
         }
     }
 }

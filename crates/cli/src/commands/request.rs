@@ -3,20 +3,19 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use clap::Subcommand;
 use clap::builder::PossibleValuesParser;
-use clap::{Subcommand, ValueEnum};
-use strongroom_client::{Client, Failure};
+use strongroom_client::Failure;
 use strongroom_custody::request::Standing;
-use strongroom_proto::catalog::ShowItemRequest;
 use strongroom_proto::request::{
-    self, AttestPaperRequest, ConfirmOralApprovalRequest, EnterOralApprovalRequest, FilePaperRequest,
-    ListRequestsRequest, RejectRequestRequest, RevokeRequestRequest, ShowRequestRequest, SubmitRequestRequest,
-    WithdrawRequestRequest,
+    AttestPaperRequest, ConfirmOralApprovalRequest, EnterOralApprovalRequest, FilePaperRequest, ListRequestsRequest,
+    RejectRequestRequest, RevokeRequestRequest, ShowRequestRequest, SubmitRequestRequest, WithdrawRequestRequest,
 };
 use strongroom_types::{ItemId, PrincipalId, RequestId, UnitId, UnixMillis};
 
-use crate::commands::ingest;
+use crate::act::Act;
 use crate::parse;
+use crate::scans::{self, unit_of};
 use crate::session::{Globals, Usual};
 use crate::shown::{self, ids};
 use crate::station::StationFolder;
@@ -157,38 +156,6 @@ pub(crate) enum Request {
     },
 }
 
-/// One of the five acts.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Act {
-    /// 查阅
-    View,
-    /// 复制调取
-    Copy,
-    /// 移送
-    Transfer,
-    /// 对外提供
-    Provide,
-    /// 公开
-    Publish,
-}
-
-impl Act {
-    /// Its name on the command line and in a mandate.
-    pub(crate) fn name(self) -> String {
-        self.to_possible_value().expect("every act has a name").get_name().to_owned()
-    }
-
-    pub(crate) const fn wire(self) -> request::Act {
-        match self {
-            Self::View => request::Act::View,
-            Self::Copy => request::Act::Copy,
-            Self::Transfer => request::Act::Transfer,
-            Self::Provide => request::Act::Provide,
-            Self::Publish => request::Act::Publish,
-        }
-    }
-}
-
 impl Request {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let client = globals.client(Usual::Legal)?;
@@ -215,7 +182,7 @@ impl Request {
                     (Some(form), _) => form,
                     (None, Some(scan)) => {
                         let unit = unit_of(&client, request).await?;
-                        ingest::paper(globals, &client, state.station()?, &scan, unit, [].into()).await?
+                        scans::paper(globals, &client, state.station()?, &scan, unit, [].into()).await?
                     }
                     (None, None) => return Err(Failure::usage("name the scan of the signed form")),
                 };
@@ -271,14 +238,6 @@ impl Request {
         };
         shown::request(globals, request)
     }
-}
-
-/// The unit whose footage is asked for: papers of the request are kept with it.
-pub(super) async fn unit_of(client: &Client, request: RequestId) -> Result<UnitId, Failure> {
-    let request = client.ask(ShowRequestRequest { request_id: request.to_string() }).await?.request;
-    let item_id = request.and_then(|request| request.item_ids.into_iter().next()).unwrap_or_default();
-    let item = client.ask(ShowItemRequest { item_id }).await?.item.unwrap_or_default();
-    item.unit_id.parse().map_err(|error| Failure::caused_by("could not read the unit of the request", &error))
 }
 
 /// The form's fields; the reason has an option of its own because every form has it.

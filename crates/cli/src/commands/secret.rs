@@ -21,7 +21,7 @@ use strongroom_proto::secret::{
 use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, RemovalId, UnixMillis};
 
 use crate::clock::at;
-use crate::commands::copy_out::Bars;
+use crate::copied::{self, Bars};
 use crate::output::Output;
 use crate::session::{Globals, Usual};
 use crate::shown::{self, ids, or_empty};
@@ -479,11 +479,11 @@ async fn hand_over(globals: &Globals, client: &Client, removal: RemovalId, to: &
         "begun": handed.begun.0,
         "ended": handed.ended.0,
         "statement": handed.statement.display().to_string(),
-        "items": handed.items.iter().map(super::copy_out::item_json).collect::<Vec<_>>(),
+        "items": handed.items.iter().map(copied::item_json).collect::<Vec<_>>(),
     });
     globals.output().show(&json, |page| {
         page.thing(&json, &["removal", "statement", "record=ended"]);
-        page.things(&json["items"], &super::copy_out::ITEMS);
+        page.things(&json["items"], &copied::ITEMS);
     })
 }
 

@@ -10,6 +10,7 @@ use strongroom_types::{MediaType, Role, UnixMillis};
 
 use super::chinese;
 use super::usage::values;
+use crate::lookup::put;
 
 /// The command line with a code in place of the word that it was refused for; none where that is no word for one thing alone.
 pub(crate) fn in_codes(line: &[OsString], error: &Error) -> Option<Vec<OsString>> {
@@ -33,27 +34,6 @@ pub(crate) fn in_codes(line: &[OsString], error: &Error) -> Option<Vec<OsString>
     let code = code.or_else(|| chinese::code(&known, &said));
     let code = code.or_else(|| office(&said).filter(|_| argument.starts_with("--role")).map(str::to_owned))?;
     put(line, &argument, &said, &code)
-}
-
-/// The command line with `code` where `argument` has `said`.
-pub(crate) fn put(line: &[OsString], argument: &str, said: &str, code: &str) -> Option<Vec<OsString>> {
-    let code = OsString::from(code);
-    let option = argument.split([' ', '=']).next().filter(|name| name.starts_with("--"));
-    let mut line = line.to_vec();
-    let at = match option {
-        Some(name) => {
-            let joined = OsString::from(format!("{name}={said}"));
-            if let Some(at) = line.iter().position(|word| *word == joined) {
-                line[at] = OsString::from(name);
-                line.insert(at + 1, code);
-                return Some(line);
-            }
-            (1..line.len()).find(|at| line[at - 1] == *name && line[*at] == *said)?
-        }
-        None => line.iter().position(|word| *word == *said)?,
-    };
-    line[at] = code;
-    Some(line)
 }
 
 /// A time as it is told in Chinese, such as `2026年12月16日9时30分`, `12月16日` or `2026-12-16 24时`, a month such as `2026年12月`, or a

@@ -23,9 +23,9 @@ use strongroom_profile::Profile;
 use strongroom_topology::Promise;
 use strongroom_types::{ErasureScheme, NodeId, PrincipalId, Role};
 
-use crate::commands::profile;
 use crate::output::Output;
 use crate::passphrase::Passphrase;
+use crate::profile_file;
 use crate::session::Globals;
 
 /// What a cluster is made of.
@@ -141,7 +141,7 @@ impl Create {
         }
         let mut profiles = Vec::<(Profile, String)>::new();
         for file in &self.profiles {
-            let (text, profile) = profile::checked(file)?;
+            let (text, profile) = profile_file::checked(file)?;
             if profiles.iter().any(|(known, _)| known.name == profile.name) {
                 return Err(Failure::usage(format!("profile {} is given twice", profile.name)));
             }

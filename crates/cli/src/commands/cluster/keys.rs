@@ -21,8 +21,7 @@ use strongroom_proto::cluster::{ProposeKeysRequest, ShowKeysRequest, WithdrawKey
 use strongroom_types::RecordSeq;
 use zeroize::Zeroizing;
 
-use crate::commands::pki::machines;
-use crate::compared::Compared;
+use crate::compared::{Compared, machines};
 use crate::session::{Globals, Usual};
 use crate::shown;
 

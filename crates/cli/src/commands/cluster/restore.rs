@@ -17,11 +17,12 @@ use strongroom_net::pki::OwnKey;
 use strongroom_net::sealed::{self, ReceiverKey};
 use strongroom_net::tls::CertificateFiles;
 use strongroom_node::Config;
-use strongroom_node::offline::{self, Planning, Survey, Wanted};
+use strongroom_node::offline::{self, Planning, Wanted};
 use strongroom_types::NodeId;
 use zeroize::Zeroizing;
 
 use crate::session::{Globals, Usual};
+use crate::survey::shown;
 
 /// What can be done once most voters are lost.
 #[derive(Debug, Subcommand)]
@@ -148,16 +149,6 @@ fn write_key(path: &Path, kek: &[u8; 32], receiver: &[u8; 32]) -> Result<(), Fai
     let sealed = sealed::seal(receiver, kek, KEY_FOR_PLAN)
         .map_err(|error| Failure::caused_by("could not seal the key", &error))?;
     Letter::RestoreKey.write(path, &[], &sealed)
-}
-
-/// A machine that was looked at.
-pub(crate) fn shown(survey: &Survey) -> serde_json::Value {
-    json!({
-        "node": survey.node.to_string(),
-        "records": survey.metadata.map(|held| held.records),
-        "entry": survey.metadata.map(|held| format!("{}-{}", held.end.term, held.end.index)),
-        "trouble": survey.trouble,
-    })
 }
 
 fn sign(globals: &Globals, path: &Path) -> Result<(), Failure> {

@@ -9,8 +9,14 @@ use strongroom_client::{Failure, IngestedItem, SealedAs, file_name};
 use strongroom_i18n::Lang;
 use strongroom_i18n::units::short_size;
 
-use super::{Ingest, Outcome};
+use super::options::Ingest;
 use crate::output::Output;
+
+/// A file, and what became of it.
+pub(super) struct Outcome {
+    pub(super) file: PathBuf,
+    pub(super) ended: Result<IngestedItem, Failure>,
+}
 
 /// Names that are said of many; of the others their number.
 const NAMES_SHOWN: usize = 5;

@@ -19,10 +19,9 @@ use strongroom_proto::package::{ListPackagesRequest, ReceivePackageRequest};
 use strongroom_types::{ItemId, Refusal, Sha256Digest};
 use strongroom_verify::package::check_folder;
 
-use crate::commands::{ingest, request};
 use crate::session::{Globals, Usual};
-use crate::shown;
 use crate::station::StationFolder;
+use crate::{scans, shown};
 
 /// What to sign for.
 #[derive(Debug, Args)]
@@ -117,8 +116,8 @@ impl Receive {
     async fn store_scan(&self, globals: &Globals, client: &Client, digest: Sha256Digest) -> Result<ItemId, Failure> {
         let listed = client.list(ListPackagesRequest { digest: digest.into(), ..Default::default() }, 1).await?;
         let package = listed.rows.first().ok_or_else(|| Refusal::not_found(format!("package {digest}")))?;
-        let unit = request::unit_of(client, convert::parsed("request_id", &package.request_id)?).await?;
-        ingest::paper(globals, client, self.state.station()?, &self.file, unit, [].into()).await
+        let unit = scans::unit_of(client, convert::parsed("request_id", &package.request_id)?).await?;
+        scans::paper(globals, client, self.state.station()?, &self.file, unit, [].into()).await
     }
 }
 

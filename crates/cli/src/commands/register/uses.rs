@@ -7,7 +7,7 @@ use strongroom_i18n::json;
 use strongroom_proto::report::{ListUsesRequest, Use};
 use strongroom_types::{UnitId, UnixMillis};
 
-use crate::commands::request::Act;
+use crate::act::Act;
 use crate::parse;
 use crate::session::{Globals, Usual};
 use crate::shown::{or_empty, tell_of_more};

@@ -5,18 +5,17 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
+use serde_json::json;
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::table::Page;
-use strongroom_i18n::units::{length_text, short_size};
+use strongroom_i18n::units::{length, length_text, short_size};
 use strongroom_i18n::{Lang, json};
 use strongroom_proto::cluster::{
-    ChangeMachineRequest, ClassRisk, PlanMachineRequest, PlanMachineResponse, PlanStopRequest, ShowRepairRequest,
+    ChangeMachineRequest, PlanMachineRequest, PlanMachineResponse, PlanStopRequest, ShowRepairRequest,
 };
 use strongroom_types::{DiskId, NodeId};
 
-use crate::commands::cluster::Pause;
-use crate::commands::plans::{self, Plan};
+use super::plans::{self, Plan};
+use super::risks::{show_plan, show_risks, without_place};
 use crate::output::Output;
 use crate::parse::patience;
 use crate::session::Globals;
@@ -178,21 +177,6 @@ async fn spread(globals: &Globals, client: &Client, step: Option<Spread>) -> Res
     globals.output().thing(&json!({ "record": record }), &["record"])
 }
 
-/// How full disks are now, and how full they are to be.
-fn fullness(output: Output, planned: &PlanMachineResponse) -> String {
-    let percent = |permille: u64| format!("{}.{} %", permille / 10, permille % 10);
-    let [fullest, emptiest] = [planned.fullest_permille, planned.emptiest_permille].map(percent);
-    let [fullest_then, emptiest_then] = [planned.fullest_then_permille, planned.emptiest_then_permille].map(percent);
-    match output.lang {
-        Lang::En => format!(
-            "The fullest disk carries {fullest} of its size and the emptiest {emptiest}; afterwards {fullest_then} and {emptiest_then}."
-        ),
-        Lang::Zh => {
-            format!("目前最满的磁盘已用 {fullest}，最空的 {emptiest}；完成后分别为 {fullest_then} 和 {emptiest_then}。")
-        }
-    }
-}
-
 impl Which {
     async fn change(self, globals: &Globals, client: &Client, change: &str, lost_in_ms: u64) -> Result<(), Failure> {
         let (node_id, disk_id) = (self.node.0, self.disk.map(Into::into).unwrap_or_default());
@@ -220,21 +204,6 @@ impl Which {
     }
 }
 
-/// Slots that would have to go, and cannot.
-fn without_place(output: Output, volumes: u64) -> String {
-    match output.lang {
-        Lang::En => format!(
-            "Careful: there is no place for slots of {volumes} volumes. A place is a node that answers, has no slot of that volume, \
-             is in a district where the promise is kept, and has a disk with room for the slot and an eighth more. \
-             Until there is one the slots stay where they are, and their node cannot be removed."
-        ),
-        Lang::Zh => format!(
-            "请注意：{volumes} 个卷的槽位没有可去之处，接收节点须能应答、未存放同一卷的槽位、所在机房区域符合存储等级的承诺，\
-             且有一块磁盘的可用空间比槽位大八分之一。在此之前槽位留在原处，其节点不能移除。"
-        ),
-    }
-}
-
 /// What a change comes to, in a sentence.
 fn told(output: Output, planned: &PlanMachineResponse) -> String {
     let (volumes, size) = (planned.moving_volumes, short_size(planned.moving_bytes));
@@ -243,54 +212,6 @@ fn told(output: Output, planned: &PlanMachineResponse) -> String {
         Lang::En => format!("{size} of {volumes} volumes move elsewhere; that takes about {lasts}"),
         Lang::Zh => format!("{volumes} 个卷的 {size} 将迁往别处，约需 {}", output.lang.value("lasts", &lasts)),
     }
-}
-
-pub(crate) fn show_plan(globals: &Globals, planned: &PlanMachineResponse) -> Result<(), Failure> {
-    let mut json = json::of(planned);
-    json["possible"] = planned.reason.is_empty().into();
-    let output = globals.output();
-    output.show(&json, |page| {
-        if !planned.reason.is_empty() {
-            page.line(shown::refused(output.lang, [&planned.reason, &planned.rule, &planned.message, &planned.remedy]));
-            return;
-        }
-        page.thing(&json, &["volumes that move=moving_volumes", "size=moving_bytes", "lasts=lasts_ms"]);
-        if planned.fullest_permille > 0 {
-            page.line(fullness(output, planned));
-        }
-        if planned.stuck_volumes > 0 {
-            page.line(without_place(output, planned.stuck_volumes));
-        }
-        show_risks(page, &planned.risks);
-        if planned.risks_afterwards != planned.risks {
-            page.line("");
-            page.line(output.pick("Afterwards:", "完成后："));
-            show_risks(page, &planned.risks_afterwards);
-        }
-    })
-}
-
-/// What the volumes of each class survive.
-pub(crate) fn show_risks(page: &mut Page, risks: &[ClassRisk]) {
-    let told = |risk: &ClassRisk| {
-        let mut told = json::of(risk);
-        told["spares"] = by_spares(risk.unreadable_volumes, &risk.volumes_by_spares).join(", ").into();
-        let mut items = by_spares(risk.unreadable_items, &risk.weakened_items_by_spares);
-        items.extend(risk.more_items.then(|| "more not counted".to_owned()));
-        told["items"] = items.join(", ").into();
-        told
-    };
-    let risks: Value = risks.iter().map(told).collect();
-    page.things(
-        &risks,
-        &["storage class=class_name", "new scheme", "volumes by spares=spares", "weakened items=items"],
-    );
-}
-
-fn by_spares(unreadable: u64, counts: &[u64]) -> Vec<String> {
-    let unreadable = (unreadable > 0).then(|| format!("unreadable: {unreadable}"));
-    let counts = counts.iter().enumerate().filter(|(_, count)| **count > 0);
-    unreadable.into_iter().chain(counts.map(|(spares, count)| format!("{count} with {spares} to spare"))).collect()
 }
 
 async fn repair(globals: &Globals, client: &Client) -> Result<(), Failure> {
@@ -366,4 +287,15 @@ pub(crate) fn health(output: Output, concerns: &[String]) -> String {
         (Lang::En, false) => format!("needs attention: {}", said.join("; ")),
         (Lang::Zh, false) => format!("需要处理：{}", said.join("；")),
     }
+}
+
+/// A pause that ends by itself.
+#[derive(Debug, Args)]
+pub(crate) struct Pause {
+    /// For how long, such as 8h
+    #[arg(long = "for", value_name = "LENGTH", value_parser = length)]
+    pub(crate) rest_ms: i64,
+    /// Why
+    #[arg(long, value_name = "TEXT")]
+    pub(crate) reason: String,
 }

@@ -13,7 +13,7 @@ use strongroom_proto::cluster::{
 };
 use strongroom_types::{DiskId, DistrictName, NodeId};
 
-use crate::commands::machines::show_plan;
+use super::risks::show_plan;
 use crate::parse::pair;
 use crate::session::Globals;
 

@@ -68,7 +68,7 @@ struct Carried {
 }
 
 impl New {
-    pub(super) fn run(self, globals: &Globals) -> Result<(), Failure> {
+    pub(crate) fn run(self, globals: &Globals) -> Result<(), Failure> {
         let nodes = self.certificates.iter().map(|path| Present::read(path)).collect::<Result<Vec<_>, _>>()?;
         let authority = self.authority(globals, nodes.first().expect("one file is required").cluster)?;
         let issuer = pki::key_hash_of_certificate(authority.certificate_pem().as_bytes())?.short();
@@ -103,7 +103,7 @@ impl New {
 }
 
 impl Take {
-    pub(super) fn run(self, globals: &Globals) -> Result<(), Failure> {
+    pub(crate) fn run(self, globals: &Globals) -> Result<(), Failure> {
         let config = Home::at(&self.home).load()?;
         let tls = &config.tls;
         let Carried { authority, certificate } = minicbor::decode(&Letter::PeerAuthority.read(&self.file)?)

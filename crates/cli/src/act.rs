@@ -1,0 +1,36 @@
+//! The acts that people ask for, as values of an option.
+
+use clap::ValueEnum;
+use strongroom_proto::request;
+
+/// One of the five acts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Act {
+    /// 查阅
+    View,
+    /// 复制调取
+    Copy,
+    /// 移送
+    Transfer,
+    /// 对外提供
+    Provide,
+    /// 公开
+    Publish,
+}
+
+impl Act {
+    /// Its name on the command line and in a mandate.
+    pub(crate) fn name(self) -> String {
+        self.to_possible_value().expect("every act has a name").get_name().to_owned()
+    }
+
+    pub(crate) const fn wire(self) -> request::Act {
+        match self {
+            Self::View => request::Act::View,
+            Self::Copy => request::Act::Copy,
+            Self::Transfer => request::Act::Transfer,
+            Self::Provide => request::Act::Provide,
+            Self::Publish => request::Act::Publish,
+        }
+    }
+}

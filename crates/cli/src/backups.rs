@@ -1,0 +1,87 @@
+//! Finds a backup in a folder, opens it with its key, and loads it onto a node.
+
+use std::io::{self, Read};
+use std::path::Path;
+
+use indicatif::ProgressBar;
+use serde_json::{Value, json};
+use strongroom_bootstrap::home::{Home, of_node, read_seed};
+use strongroom_client::Failure;
+use strongroom_client::backup::{BackupError, Backups, Stored, size_bytes};
+use strongroom_codec::backup::BackupKey;
+use strongroom_codec::wrap::KeyEncryptionKey;
+use strongroom_node::offline::backup::Source;
+use strongroom_proto::backup::BackupHead;
+use strongroom_types::UnixMillis;
+
+use crate::session::Globals;
+
+/// What was copied out of another cluster lies in folders of its own.
+const DEPTH: usize = 2;
+
+/// `strongroom node load-backup`.
+pub(crate) fn load(globals: &Globals, path: &Path, key: &Path, home: &Home) -> Result<(), Failure> {
+    let (output, config, backups) = (globals.output(), home.load()?, around(path)?);
+    let hint = "`strongroom backup check` says which backups are complete; name the file of one of them";
+    // It may be the newest, and nobody is to go back further than they know.
+    if let Some(file) = backups.damaged().first().filter(|_| path.is_dir()) {
+        return Err(Failure::from(BackupError::Damaged(file.clone())).hint(hint));
+    }
+    let stored = chosen(&backups, path)?;
+    stored
+        .head
+        .parts
+        .iter()
+        .try_for_each(|part| backups.verify_part(&part.name))
+        .map_err(|error| Failure::from(error).hint(hint))?;
+    let bar = output.bar("", size_bytes(&stored.head));
+    let records = source(&backups, stored, key, &bar)?.load(&config).map_err(of_node)?;
+    bar.finish_and_clear();
+    let mut json = shown(&stored.head);
+    (json["node"], json["records"]) = (config.node.to_string().into(), records.into());
+    output.show(&json, |page| {
+        page.thing(&json, &["node", "taken at", "records"]);
+        page.tell(
+            "it lies beside the node's own metadata until two people have decided; next: `strongroom node survey`",
+        );
+    })
+}
+
+/// The backups in a folder, or beside a file.
+pub(crate) fn around(path: &Path) -> Result<Backups, Failure> {
+    Ok(Backups::read(&if path.is_file() { path.with_file_name(".") } else { path.to_owned() }, DEPTH)?)
+}
+
+/// The newest backup of a folder, or the one that a file is.
+pub(crate) fn chosen<'a>(backups: &'a Backups, path: &Path) -> Result<&'a Stored, Failure> {
+    let found = backups.all().iter().rfind(|stored| path.is_dir() || stored.path.file_name() == path.file_name());
+    found.ok_or_else(|| Failure::failed(format!("{} holds no complete backup", path.display())))
+}
+
+pub(crate) type Parts<'a> = Box<dyn Fn(&[u8; 32]) -> io::Result<Box<dyn Read>> + 'a>;
+
+pub(crate) fn source<'a>(
+    backups: &'a Backups,
+    stored: &Stored,
+    key: &Path,
+    bar: &'a ProgressBar,
+) -> Result<Source<Parts<'a>>, Failure> {
+    let key = BackupKey::of(&KeyEncryptionKey::from_bytes(*read_seed(key)?));
+    let wanted = hex::encode(&stored.head.key_id);
+    if wanted != key.kek().to_string() {
+        return Err(Failure::failed(format!("the backup opens with key {wanted}, and this is key {}", key.kek()))
+            .hint("take the recovery shares that were in use when it was written"));
+    }
+    let part: Parts<'a> =
+        Box::new(|name| Ok(Box::new(bar.wrap_read(backups.open_part(name).map_err(io::Error::other)?))));
+    Ok(Source { key, contents: stored.head.contents.to_vec(), part })
+}
+
+pub(crate) fn shown(head: &BackupHead) -> Value {
+    json!({
+        "taken_at": UnixMillis(head.taken_at_unix_ms).to_string(),
+        "record": head.record_seq,
+        "key": hex::encode(&head.key_id),
+        "size_bytes": size_bytes(head),
+    })
+}

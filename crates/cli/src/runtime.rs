@@ -1,0 +1,23 @@
+//! The runtime that a command gets.
+
+use std::pin::Pin;
+
+use strongroom_client::Failure;
+
+/// For commands that ask and show.
+pub(crate) fn on_one_thread<'a>(work: impl Future<Output = Outcome> + 'a) -> Outcome {
+    run(&mut tokio::runtime::Builder::new_current_thread(), Box::pin(work))
+}
+
+/// For commands that move footage: encryption of one connection and hashing of another share no thread.
+pub(crate) fn on_threads<'a>(work: impl Future<Output = Outcome> + 'a) -> Outcome {
+    run(tokio::runtime::Builder::new_multi_thread().worker_threads(2), Box::pin(work))
+}
+
+type Outcome = Result<(), Failure>;
+
+/// Boxed, so that the runtime is compiled once and not for each command.
+fn run(runtime: &mut tokio::runtime::Builder, work: Pin<Box<dyn Future<Output = Outcome> + '_>>) -> Outcome {
+    let runtime = runtime.enable_all().build();
+    runtime.map_err(|error| Failure::caused_by("could not start", &error))?.block_on(work)
+}

@@ -1,0 +1,52 @@
+//! Papers that were scanned at a desk, such as signed forms and receipts.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+
+use strongroom_client::card::unix_millis;
+use strongroom_client::{Client, Failure, IngestOptions, Original, ReceiptPlace, Station, file_name};
+use strongroom_engine::receipt::CustodyRecords;
+use strongroom_proto::catalog::ShowItemRequest;
+use strongroom_proto::request::ShowRequestRequest;
+use strongroom_types::{DeviceId, ItemId, MediaType, RequestId, UnitId};
+use strongroom_verify::receipts;
+
+use crate::session::Globals;
+
+/// Brings in a paper that was scanned at a desk, and answers with its item.
+pub(crate) async fn paper(
+    globals: &Globals,
+    client: &Client,
+    station: Station,
+    scan: &Path,
+    unit: UnitId,
+    labels: BTreeMap<String, String>,
+) -> Result<ItemId, Failure> {
+    let verify = receipts::verifier(CustodyRecords, receipts::policy_of(&globals.context()?)?);
+    let options = IngestOptions { receipt: ReceiptPlace::Nowhere, ..IngestOptions::new(Arc::new(station)) };
+    let at = std::fs::metadata(scan).and_then(|metadata| metadata.modified()).map_err(Failure::file("read", scan))?;
+    let (file_name, file_name_bytes) = file_name::of(scan);
+    let original = Original {
+        device: DeviceId::DESK.parse().expect("it is a name"),
+        unit,
+        file_name,
+        file_name_bytes,
+        recorded_start: unix_millis(at),
+        recorded_end: unix_millis(at),
+        activity: None,
+        labels,
+        media_type: Some(MediaType::Document),
+        device_proof: None,
+        derived: None,
+    };
+    Ok(client.ingest_file(scan, &original, &options, &verify, |_| {}).await?.item)
+}
+
+/// The unit whose footage is asked for: papers of the request are kept with it.
+pub(crate) async fn unit_of(client: &Client, request: RequestId) -> Result<UnitId, Failure> {
+    let request = client.ask(ShowRequestRequest { request_id: request.to_string() }).await?.request;
+    let item_id = request.and_then(|request| request.item_ids.into_iter().next()).unwrap_or_default();
+    let item = client.ask(ShowItemRequest { item_id }).await?.item.unwrap_or_default();
+    item.unit_id.parse().map_err(|error| Failure::caused_by("could not read the unit of the request", &error))
+}
