@@ -12,9 +12,8 @@ use strongroom_codec::backup::BackupKey;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_node::offline::backup::Source;
 use strongroom_proto::backup::BackupHead;
+use strongroom_terminal::session::Globals;
 use strongroom_types::UnixMillis;
-
-use crate::session::Globals;
 
 /// What was copied out of another cluster lies in folders of its own.
 const DEPTH: usize = 2;

@@ -51,9 +51,8 @@ use std::process::ExitCode;
 
 use clap::Subcommand;
 use strongroom_client::Failure;
-
-use crate::runtime::{on_one_thread, on_threads};
-use crate::session::Globals;
+use strongroom_terminal::runtime::{on_one_thread, on_threads};
+use strongroom_terminal::session::Globals;
 
 /// What can be asked for.
 #[derive(Debug, Subcommand)]

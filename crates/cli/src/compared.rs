@@ -4,9 +4,8 @@ use std::io::{self, IsTerminal as _};
 
 use clap::Args;
 use strongroom_client::Failure;
-
-use crate::output::Output;
-use crate::session::Globals;
+use strongroom_terminal::output::Output;
+use strongroom_terminal::session::Globals;
 
 /// The fingerprint that a script compares in place of a person.
 #[derive(Debug, Default, Args)]

@@ -3,10 +3,9 @@
 use std::collections::BTreeMap;
 
 use clap::Args;
+use strongroom_terminal::parse;
+use strongroom_terminal::shown::or_empty;
 use strongroom_types::{ActivityId, DeviceId, UnitId};
-
-use crate::parse;
-use crate::shown::or_empty;
 
 /// Conditions of a command line; none of them means everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]

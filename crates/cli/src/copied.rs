@@ -3,8 +3,7 @@
 use indicatif::ProgressBar;
 use serde_json::{Value, json};
 use strongroom_client::{CopiedItem, CopyOutProgress};
-
-use crate::output::Output;
+use strongroom_terminal::output::Output;
 
 /// Columns of what was written.
 pub(crate) const ITEMS: [&str; 3] = ["item", "size=size_bytes", "file=path"];

@@ -4,25 +4,16 @@
 
 mod act;
 mod backups;
-mod clock;
 mod commands;
 mod compared;
 mod conditions;
 mod copied;
 mod items;
 mod lang;
-mod lookup;
-mod output;
-mod parse;
 mod passphrase;
 mod peer_authority;
-mod profile_file;
 mod proofs;
-mod runtime;
 mod scans;
-mod session;
-mod shown;
-mod signals;
 mod station;
 mod survey;
 
@@ -33,9 +24,9 @@ use std::process::ExitCode;
 use clap::error::ErrorKind;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser};
 use strongroom_i18n::Lang;
+use strongroom_terminal::session::Globals;
 
 use commands::Command;
-use session::Globals;
 
 /// Keeps law-enforcement footage as evidence: sealed, retained, handed out only with approval, provable to outsiders.
 #[derive(Debug, Parser)]

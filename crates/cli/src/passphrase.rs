@@ -7,9 +7,8 @@ use std::sync::OnceLock;
 use clap::Args;
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 use strongroom_client::Failure;
+use strongroom_terminal::output::Output;
 use zeroize::Zeroizing;
-
-use crate::output::Output;
 
 /// A shorter one can be guessed by whoever copies the file.
 const CHARS_LEAST: usize = 12;

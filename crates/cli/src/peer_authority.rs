@@ -18,11 +18,11 @@ use strongroom_bootstrap::home::{HOME, Home, make_folder};
 use strongroom_bootstrap::letter::Letter;
 use strongroom_client::Failure;
 use strongroom_net::pki::{self, Authority, AuthorityKind, IssuedBy};
+use strongroom_terminal::session::Globals;
 use strongroom_types::rows::encode;
 use strongroom_types::{ClusterId, NodeId};
 
 use crate::passphrase::Passphrase;
-use crate::session::Globals;
 
 #[derive(Debug, Args)]
 pub(crate) struct New {

@@ -9,10 +9,9 @@ use strongroom_client::{Client, Failure, IngestOptions, Original, ReceiptPlace, 
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_proto::catalog::ShowItemRequest;
 use strongroom_proto::request::ShowRequestRequest;
+use strongroom_terminal::session::Globals;
 use strongroom_types::{DeviceId, ItemId, MediaType, RequestId, UnitId};
 use strongroom_verify::receipts;
-
-use crate::session::Globals;
 
 /// Brings in a paper that was scanned at a desk, and answers with its item.
 pub(crate) async fn paper(

@@ -34,6 +34,7 @@ const FLOORS: &[(&str, Floor)] = &[
     ("strongroom-verify", Floor::At(6)),
     ("strongroom-node", Floor::At(7)),
     ("strongroom-export", Floor::At(7)),
+    ("strongroom-terminal", Floor::At(7)),
     ("strongroom-station", Floor::At(8)),
     ("strongroom-console", Floor::At(8)),
     ("strongroom-bootstrap", Floor::At(8)),

@@ -9,11 +9,10 @@ use strongroom_client::{Client, Failure};
 use strongroom_custody::field::activity::row::Moment;
 use strongroom_custody::field::exemption::ConsentOffice;
 use strongroom_proto::activity::{self, ListActivitiesRequest, ShowActivityRequest};
+use strongroom_terminal::clock::at;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::{done, or_empty};
 use strongroom_types::{ActivityId, ItemId, PrincipalId, UnitId, UnixMillis};
-
-use crate::clock::at;
-use crate::session::{Globals, Usual};
-use crate::shown::{done, or_empty};
 
 /// What can be done with activities.
 #[derive(Debug, Subcommand)]
@@ -314,7 +313,7 @@ impl Activity {
             Self::Show { activity } => return shown::show(globals, &report(&client, &activity).await?),
             Self::List(list) => {
                 let (request, limit) = list.request();
-                return crate::shown::list(globals, &client, request, limit, &shown::LIST).await;
+                return strongroom_terminal::shown::list(globals, &client, request, limit, &shown::LIST).await;
             }
             Self::Gaps { activity: Some(activity), .. } => {
                 return shown::gaps(globals, &[report(&client, &activity).await?], true);
@@ -331,7 +330,7 @@ impl Activity {
             }
             Self::Late { month, unit, limit } => {
                 let request = activity::ListLateRequest { unit_id: or_empty(unit), month, ..Default::default() };
-                return crate::shown::list(globals, &client, request, limit, &shown::late(globals)).await;
+                return strongroom_terminal::shown::list(globals, &client, request, limit, &shown::late(globals)).await;
             }
             Self::Open(open) => (open.activity.clone(), client.ask(open.request()?).await?.record_seq),
             Self::Phase { activity, name, place, started, ended } => {
@@ -513,7 +512,7 @@ async fn reports(
     limit: usize,
 ) -> Result<Vec<Value>, Failure> {
     let listed = client.list(request, limit).await?;
-    crate::shown::tell_of_more(globals, listed.is_cut);
+    strongroom_terminal::shown::tell_of_more(globals, listed.is_cut);
     Ok(listed.rows.iter().map(shown::report).collect())
 }
 

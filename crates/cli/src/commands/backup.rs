@@ -14,11 +14,11 @@ use strongroom_client::failure::chain;
 use strongroom_i18n::json;
 use strongroom_i18n::units::length;
 use strongroom_proto::backup::{ForgetFolderRequest, ListFoldersRequest};
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::signals;
 use strongroom_types::NodeId;
 
 use crate::backups::{around, chosen, shown, source};
-use crate::session::{Globals, Usual};
-use crate::signals;
 
 /// What can be done with backups.
 #[derive(Debug, Subcommand)]

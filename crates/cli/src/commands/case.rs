@@ -10,11 +10,11 @@ use strongroom_proto::case::{
     ListTransfersRequest, OfferCaseRequest, OpenCaseRequest, Outcome as WireOutcome, RenumberCaseRequest,
     ReopenCaseRequest, ShowCaseRequest,
 };
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::{self, ids, or_empty};
 use strongroom_types::{ActivityId, CaseId, ItemId, UnitId, UnixMillis, limits};
 
 use crate::items::Items;
-use crate::session::{Globals, Usual};
-use crate::shown::{self, ids, or_empty};
 
 /// What can be done with cases.
 #[derive(Debug, Subcommand)]

@@ -23,11 +23,11 @@ use strongroom_proto::cluster::{
     ListVoterChangesRequest, NodeStatus, Outage, PlanVoterRequest, PlanVoterResponse, ProposeVoterRequest,
     ShowClockRequest, ShowClockResponse, ShowRepairRequest, SteerScrubRequest, WithdrawVoterRequest,
 };
+use strongroom_terminal::output::Output;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown;
 use strongroom_types::{DiskId, NodeId, RecordSeq, limits};
 
-use crate::output::Output;
-use crate::session::{Globals, Usual};
-use crate::shown;
 use admission::Admission;
 use machines::{Machine, Pause, health};
 use risks::show_risks;

@@ -10,11 +10,10 @@ use strongroom_console::{ConsoleError, Settings};
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_net::tls::CertificateFiles;
 use strongroom_node::logging::{self, LogFormat};
+use strongroom_terminal::session::Globals;
+use strongroom_terminal::signals;
 use strongroom_verify::receipts;
 use tokio::net::TcpListener;
-
-use crate::session::Globals;
-use crate::signals;
 
 /// What can be done with a console.
 #[derive(Debug, Subcommand)]

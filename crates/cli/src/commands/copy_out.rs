@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use clap::Args;
 use serde_json::json;
 use strongroom_client::Failure;
+use strongroom_terminal::parse;
+use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::RequestId;
 
 use crate::copied::{Bars, ITEMS, item_json};
-use crate::parse;
-use crate::session::{Globals, Usual};
 
 /// What to copy out. Run again after it broke off, it goes on and spends no second use.
 #[derive(Debug, Args)]

@@ -13,10 +13,9 @@ use strongroom_proto::correction::{
     Outages, PlanOutagesRequest, PlanOutagesResponse, ProposeCorrectionRequest, RightOutage, ShowCorrectionRequest,
     WithdrawCorrectionRequest,
 };
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::{parse, shown};
 use strongroom_types::{CaseId, CorrectionId, ItemId, UnixMillis};
-
-use crate::session::{Globals, Usual};
-use crate::{parse, shown};
 
 /// What can be done with corrections.
 #[derive(Debug, Subcommand)]

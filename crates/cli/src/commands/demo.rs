@@ -26,16 +26,16 @@ use strongroom_ledger::TreeHead;
 use strongroom_proto::catalog::{ListItemRecordsRequest, Record};
 use strongroom_proto::ledger::ListRecordsRequest;
 use strongroom_proto::request::{Act, SubmitRequestRequest};
+use strongroom_terminal::output::{Output, may_colour};
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::signals;
 use strongroom_types::{ErasureScheme, ItemId, MediaType, Reason, RequestId};
 use strongroom_verify::auditor::Auditor;
 use strongroom_verify::package::check_folder;
 use strongroom_verify::receipts;
 use tokio::time::{Instant, sleep};
 
-use crate::output::{Output, may_colour};
 use crate::passphrase::Passphrase;
-use crate::session::{Globals, Usual};
-use crate::signals;
 
 const NODES: u64 = 6;
 const DISTRICTS: u64 = 3;

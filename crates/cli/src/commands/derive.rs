@@ -19,12 +19,12 @@ use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_proto::convert;
 use strongroom_proto::ingest::Derivation;
 use strongroom_proto::request::ShowRequestRequest;
+use strongroom_terminal::output::Output;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::signals;
 use strongroom_types::{DeviceId, ItemId, Reason, RequestId, UnixMillis};
 use strongroom_verify::receipts;
 
-use crate::output::Output;
-use crate::session::{Globals, Usual};
-use crate::signals;
 use crate::station::StationFolder;
 
 /// What can be made of an original.

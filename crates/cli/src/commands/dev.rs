@@ -15,12 +15,12 @@ use strongroom_devcluster::start::{UP_PATIENCE, bring_up};
 use strongroom_devcluster::{console, health, node, samples};
 use strongroom_profile::Profile;
 use strongroom_proto::cluster::ShowStatusResponse;
+use strongroom_terminal::output::Output;
+use strongroom_terminal::profile_file;
+use strongroom_terminal::session::Globals;
 use strongroom_types::ErasureScheme;
 
-use crate::output::Output;
 use crate::passphrase::Passphrase;
-use crate::profile_file;
-use crate::session::Globals;
 
 /// A node that was told to end gets this long.
 const STOP_PATIENCE: Duration = Duration::from_secs(30);

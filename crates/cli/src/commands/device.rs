@@ -7,11 +7,10 @@ use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_profile::equipment::DeviceType;
 use strongroom_proto::{admin, device};
+use strongroom_terminal::clock::at;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::{self, or_empty};
 use strongroom_types::{DeviceId, PrincipalId, UnitId, UnixMillis};
-
-use crate::clock::at;
-use crate::session::{Globals, Usual};
-use crate::shown::{self, or_empty};
 
 /// What can be done with devices.
 #[derive(Debug, Subcommand)]

@@ -14,11 +14,11 @@ use strongroom_proto::disposal::{
     CloseLostRequest, ExecuteDisposalRequest, FetchCertificateRequest, ListDisposalsRequest, PlanDisposalRequest,
     ProposeDisposalRequest, ProposedItem, ShowDisposalRequest, SignDisposalRequest, WithdrawDisposalRequest,
 };
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::{self, or_empty, tell_of_more};
 use strongroom_types::{BatchId, DiskId, ItemId, NodeId, PrincipalId, limits};
 
 use crate::items;
-use crate::session::{Globals, Usual};
-use crate::shown::{self, or_empty, tell_of_more};
 
 /// What can be done with batches.
 #[derive(Debug, Subcommand)]

@@ -15,12 +15,12 @@ use strongroom_package::{DrawVerdict, Trust};
 use strongroom_proto::inspection::{
     DrawQuery, FetchDrawProofRequest, ListDrawsRequest, PreviewDrawRequest, RecordDrawRequest, ShowDrawRequest,
 };
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::{parse, shown};
 use strongroom_types::{DrawId, NodeId, UnixMillis};
 use strongroom_verify::receipts;
 
 use crate::conditions::{Conditions, WireConditions};
-use crate::session::{Globals, Usual};
-use crate::{parse, shown};
 
 /// How the name of a proof ends.
 const PROOF: &str = "draw";

@@ -10,12 +10,13 @@ use strongroom_client::Failure;
 use strongroom_forms::{About, Kind, Printer, Source, TEMPLATES, Values};
 use strongroom_proto::case::BindCaseRequest;
 use strongroom_proto::convert;
+use strongroom_terminal::output::Output;
+use strongroom_terminal::parse;
+use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::{CaseId, UnitId, UnixMillis};
 
-use crate::output::Output;
-use crate::session::{Globals, Usual};
+use crate::scans;
 use crate::station::StationFolder;
-use crate::{parse, scans};
 
 /// What is done with forms.
 #[derive(Debug, Subcommand)]

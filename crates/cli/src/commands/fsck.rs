@@ -8,9 +8,8 @@ use serde_json::{Value, json};
 use strongroom_bootstrap::home::{Home, of_node};
 use strongroom_client::Failure;
 use strongroom_node::offline::fsck::{self, Report};
+use strongroom_terminal::session::Globals;
 use strongroom_types::ItemId;
-
-use crate::session::Globals;
 
 /// Items that the text names; JSON names all.
 const NAMED_MAX: usize = 20;

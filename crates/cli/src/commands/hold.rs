@@ -6,12 +6,12 @@ use strongroom_i18n::json;
 use strongroom_proto::hold::{
     Counts, ListHoldsRequest, PlaceHoldRequest, PreviewHoldRequest, Query, ReleaseHoldRequest, Scope, ShowHoldRequest,
 };
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::{parse, shown};
 use strongroom_types::{CaseId, HoldId, UnixMillis, limits};
 
 use crate::conditions::{Conditions, WireConditions};
 use crate::items::Items;
-use crate::session::{Globals, Usual};
-use crate::{parse, shown};
 
 /// What can be done with holds.
 #[derive(Debug, Subcommand)]

@@ -7,10 +7,10 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 use strongroom_bootstrap::welcome::{self, Welcome};
 use strongroom_client::Failure;
+use strongroom_terminal::session::{Globals, own_folder};
 use strongroom_types::PrincipalId;
 
 use crate::compared::{Compared, same_cluster};
-use crate::session::{Globals, own_folder};
 
 /// What people do for their own access.
 #[derive(Debug, Subcommand)]

@@ -4,10 +4,9 @@ use clap::{Args, Subcommand};
 use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::inbox::{AskHelpRequest, CloseHelpRequest, ListInboxRequest};
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown;
 use strongroom_types::PrincipalId;
-
-use crate::session::{Globals, Usual};
-use crate::shown;
 
 #[derive(Debug, Args)]
 pub(crate) struct Inbox {

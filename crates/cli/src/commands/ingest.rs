@@ -20,12 +20,12 @@ use strongroom_client::{
 };
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_i18n::units::short_size;
+use strongroom_terminal::output::Output;
+use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::Reason;
 use strongroom_verify::receipts;
 use tokio::time::{Instant, interval_at};
 
-use crate::output::Output;
-use crate::session::{Globals, Usual};
 use told::Outcome;
 
 pub(crate) use options::Ingest;

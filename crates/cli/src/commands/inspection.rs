@@ -8,12 +8,12 @@ use strongroom_proto::inspection::{
     AnswerRectificationRequest, HeadResult, InspectionRef, ListTargetsRequest, RecordResultRequest, Rectification,
     ResultEntry, ShowSheetRequest, ShowSheetResponse, Target, TargetItemsRequest,
 };
+use strongroom_terminal::parse;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::{self, ids};
 use strongroom_types::{ItemId, PrincipalId, UnixMillis};
 
 use crate::items::Items;
-use crate::parse;
-use crate::session::{Globals, Usual};
-use crate::shown::{self, ids};
 
 /// What can be done with targeted inspections.
 #[derive(Debug, Subcommand)]
@@ -78,7 +78,7 @@ pub(crate) struct Entered {
     #[arg(long, value_name = "ITEM")]
     item: ItemId,
     /// A head of the text with what was found: `CODE=met` or `CODE=not met`, and a note after a colon; say it for each head
-    #[arg(long = "head", value_name = "CODE=FOUND", value_parser = crate::parse::pair)]
+    #[arg(long = "head", value_name = "CODE=FOUND", value_parser = strongroom_terminal::parse::pair)]
     heads: Vec<(String, String)>,
     /// What is wrong; needed where a head is not met
     #[arg(long, default_value = "", value_name = "TEXT")]
@@ -229,7 +229,7 @@ fn show_sheet(globals: &Globals, name: &str, sheet: &ShowSheetResponse) -> Resul
     let json = sheet_json(name, sheet);
     let heads = ["item", "found", "problem", "measure", "responsible", "due", "state", "report period", "record"];
     match output.format {
-        crate::output::Format::Text => output.show(&json, |page| {
+        strongroom_terminal::output::Format::Text => output.show(&json, |page| {
             page.facts(&[
                 ("inspection", name.to_owned()),
                 ("inspector", sheet.inspector.clone()),
@@ -242,7 +242,9 @@ fn show_sheet(globals: &Globals, name: &str, sheet: &ShowSheetResponse) -> Resul
                 missing => format!("{missing} {}", output.pick("items have no result yet", "件尚无结果")),
             });
         }),
-        crate::output::Format::Json | crate::output::Format::Csv => output.list(&json, &heads, &rows),
+        strongroom_terminal::output::Format::Json | strongroom_terminal::output::Format::Csv => {
+            output.list(&json, &heads, &rows)
+        }
     }
 }
 

@@ -13,12 +13,11 @@ use strongroom_proto::catalog::{
     ListItemRecordsRequest, ListItemsRequest, ReleaseQuarantineRequest, RestrictItemRequest, ShowItemRequest,
     TriggerItemRequest, UnrestrictItemRequest,
 };
+use strongroom_terminal::output::Format;
+use strongroom_terminal::parse;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::{self, or_empty};
 use strongroom_types::{ActivityId, DeviceId, ItemId, UnitId, UnixMillis};
-
-use crate::output::Format;
-use crate::parse;
-use crate::session::{Globals, Usual};
-use crate::shown::{self, or_empty};
 
 /// What can be done with items.
 #[derive(Debug, Subcommand)]

@@ -12,11 +12,10 @@ use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_ledger::SignedCheckpoint;
 use strongroom_proto::ledger::{FetchPolicyRequest, LedgerRecord, ListRecordsRequest, ProveConsistencyRequest};
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown;
 use strongroom_types::RecordSeq;
 use strongroom_verify::auditor::{Auditor, check_record, parse_policy};
-
-use crate::session::{Globals, Usual};
-use crate::shown;
 
 /// What can be asked of the ledger.
 #[derive(Debug, Subcommand)]

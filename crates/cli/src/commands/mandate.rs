@@ -6,12 +6,12 @@ use strongroom_proto::mandate::{
     AppointDeputyRequest, ConfirmAppointmentRequest, DelegateRightRequest, ListMandatesRequest, RevokeMandateRequest,
     Scope,
 };
+use strongroom_terminal::parse;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::{self, done, or_empty};
 use strongroom_types::{PrincipalId, ProfileName, Role, UnitId, UnixMillis};
 
 use crate::act::Act;
-use crate::parse;
-use crate::session::{Globals, Usual};
-use crate::shown::{self, done, or_empty};
 
 /// What can be done with mandates.
 #[derive(Debug, Subcommand)]

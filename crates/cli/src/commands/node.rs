@@ -25,14 +25,15 @@ use strongroom_node::config::RawListen;
 use strongroom_node::logging::{self, LogFormat};
 use strongroom_node::offline::{self, Standing};
 use strongroom_shardstore::DiskTrust;
+use strongroom_terminal::runtime::on_one_thread;
+use strongroom_terminal::session::Globals;
+use strongroom_terminal::signals;
 use strongroom_types::DistrictName;
 use strongroom_types::rows::encode;
 
+use crate::backups;
 use crate::compared::{Compared, same_cluster};
-use crate::runtime::on_one_thread;
-use crate::session::Globals;
 use crate::survey::shown;
-use crate::{backups, signals};
 
 /// A signed order begins a cluster anew within this time.
 const ORDER_MS: i64 = 7 * 24 * 3600 * 1000;

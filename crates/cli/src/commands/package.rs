@@ -11,10 +11,9 @@ use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::package as wire;
 use strongroom_proto::package::ListPackagesRequest;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown;
 use strongroom_types::{CaseId, ItemId};
-
-use crate::session::{Globals, Usual};
-use crate::shown;
 
 /// What can be done with packages.
 #[derive(Debug, Subcommand)]

@@ -10,10 +10,9 @@ use strongroom_proto::identity::{
     ConfirmPasskeyRequest, Console, InvitePasskeyRequest, ListPasskeysRequest, RegisterPasskeyRequest,
     RevokePasskeyRequest, SetConsolesRequest, ShowConsolesRequest,
 };
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::{done, or_empty};
 use strongroom_types::PrincipalId;
-
-use crate::session::{Globals, Usual};
-use crate::shown::{done, or_empty};
 
 /// What can be done with passkeys.
 #[derive(Debug, Subcommand)]

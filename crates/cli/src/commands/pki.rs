@@ -15,11 +15,11 @@ use strongroom_engine::Genesis;
 use strongroom_net::pki::{
     self, Authority, AuthorityKind, CertificateFacts, CertificateUse, Issued, IssuedBy, Renewal, SERVER_DAYS, Validity,
 };
+use strongroom_terminal::session::Globals;
 use strongroom_types::{ClusterId, NodeId};
 
 use crate::compared::{Compared, machines};
 use crate::passphrase::Passphrase;
-use crate::session::Globals;
 
 /// What can be done with keys and certificates.
 #[derive(Debug, Subcommand)]

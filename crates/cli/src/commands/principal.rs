@@ -11,11 +11,10 @@ use strongroom_proto::admin::{
 };
 use strongroom_proto::identity::{DisownAssentRequest, ListAssentsRequest, ListPeopleRequest, WhoAmIRequest};
 use strongroom_proto::organisation::{LeavePrincipalRequest, ListTasksRequest, StayPrincipalRequest};
+use strongroom_terminal::output::Format;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::{done, list, or_empty};
 use strongroom_types::{PrincipalId, Role, UnitId, UnixMillis};
-
-use crate::output::Format;
-use crate::session::{Globals, Usual};
-use crate::shown::{done, list, or_empty};
 
 /// What can be done with principals.
 #[derive(Debug, Subcommand)]

@@ -14,12 +14,11 @@ use strongroom_proto::profile::{
     ApproveProfileRequest, ListProposalsRequest, PreviewProfileRequest, Proposal, ProposeProfileRequest,
     WithdrawProfileRequest,
 };
+use strongroom_terminal::output::{Format, Output};
+use strongroom_terminal::profile_file::checked;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown;
 use strongroom_types::ProfileName;
-
-use crate::output::{Format, Output};
-use crate::profile_file::checked;
-use crate::session::{Globals, Usual};
-use crate::shown;
 
 /// What can be done with profiles.
 #[derive(Debug, Subcommand)]

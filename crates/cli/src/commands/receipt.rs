@@ -6,11 +6,10 @@ use clap::Subcommand;
 use strongroom_client::Failure;
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_proto::ingest::FetchReceiptRequest;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown;
 use strongroom_types::ItemId;
 use strongroom_verify::receipts;
-
-use crate::session::{Globals, Usual};
-use crate::shown;
 
 /// What can be done with receipts.
 #[derive(Debug, Subcommand)]

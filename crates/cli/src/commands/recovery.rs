@@ -9,9 +9,8 @@ use strongroom_bootstrap::shares::key_of;
 use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_engine::Genesis;
+use strongroom_terminal::session::Globals;
 use zeroize::Zeroizing;
-
-use crate::session::Globals;
 
 /// What can be done with recovery shares.
 #[derive(Debug, Subcommand)]

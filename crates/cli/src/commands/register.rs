@@ -10,10 +10,9 @@ use strongroom_proto::activity::{
     AcknowledgeNoticeRequest, Interruption, ListExemptionsRequest, ListInterruptionsRequest, ListNoticesRequest, Notice,
 };
 use strongroom_proto::catalog::Prompt;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::{self, or_empty};
 use strongroom_types::UnitId;
-
-use crate::session::{Globals, Usual};
-use crate::shown::{self, or_empty};
 
 /// Registers.
 #[derive(Debug, Subcommand)]

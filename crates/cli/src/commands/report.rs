@@ -9,11 +9,10 @@ use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_profile::figures::Figure;
 use strongroom_proto::report::{Counted, ListFiguresRequest};
+use strongroom_terminal::parse;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::or_empty;
 use strongroom_types::{UnitId, UnixMillis};
-
-use crate::parse;
-use crate::session::{Globals, Usual};
-use crate::shown::or_empty;
 
 /// What can be reported.
 #[derive(Debug, Subcommand)]

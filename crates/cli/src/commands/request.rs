@@ -11,13 +11,13 @@ use strongroom_proto::request::{
     AttestPaperRequest, ConfirmOralApprovalRequest, EnterOralApprovalRequest, FilePaperRequest, ListRequestsRequest,
     RejectRequestRequest, RevokeRequestRequest, ShowRequestRequest, SubmitRequestRequest, WithdrawRequestRequest,
 };
+use strongroom_terminal::parse;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::{self, ids};
 use strongroom_types::{ItemId, PrincipalId, RequestId, UnitId, UnixMillis};
 
 use crate::act::Act;
-use crate::parse;
 use crate::scans::{self, unit_of};
-use crate::session::{Globals, Usual};
-use crate::shown::{self, ids};
 use crate::station::StationFolder;
 
 /// What can be done with requests.

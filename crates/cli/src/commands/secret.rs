@@ -18,13 +18,13 @@ use strongroom_proto::secret::{
     PlanRemovalRequest, ProposeRemovalRequest, RemovalForm, SealDeviceRequest, ShowRemovalRequest, ToldCopy,
     WithdrawRemovalRequest,
 };
+use strongroom_terminal::clock::at;
+use strongroom_terminal::output::Output;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::{self, ids, or_empty};
 use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, RemovalId, UnixMillis};
 
-use crate::clock::at;
 use crate::copied::{self, Bars};
-use crate::output::Output;
-use crate::session::{Globals, Usual};
-use crate::shown::{self, ids, or_empty};
 
 /// What can be done about state secrets.
 #[derive(Debug, Subcommand)]

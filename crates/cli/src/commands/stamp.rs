@@ -5,9 +5,9 @@ use std::path::PathBuf;
 
 use clap::Args;
 use strongroom_client::Failure;
+use strongroom_terminal::session::Globals;
 
 use crate::proofs::stamp_json;
-use crate::session::Globals;
 
 /// What to stamp, and where.
 #[derive(Debug, Args)]

@@ -7,12 +7,11 @@ use strongroom_proto::inspection::EnterConsequenceRequest;
 use strongroom_proto::inspection::enter_consequence_request::About;
 use strongroom_proto::report::list_trail_request::Subject;
 use strongroom_proto::report::{ListTrailRequest, TrailStep};
+use strongroom_terminal::output::Format;
+use strongroom_terminal::parse;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::{self, tell_of_more};
 use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, UnixMillis};
-
-use crate::output::Format;
-use crate::parse;
-use crate::session::{Globals, Usual};
-use crate::shown::{self, tell_of_more};
 
 /// What a trail can follow.
 #[derive(Debug, Subcommand)]

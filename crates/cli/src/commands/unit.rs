@@ -8,11 +8,10 @@ use strongroom_proto::organisation::moved::What;
 use strongroom_proto::organisation::unit_change::Change;
 use strongroom_proto::organisation::{self, Abolish, Merge, Moved, Rename, Split, UnitChange, WaitingUnitChange};
 use strongroom_proto::{admin, device};
+use strongroom_terminal::parse;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::{done, or_empty, some};
 use strongroom_types::{CaseId, DeviceId, PrincipalId, ProfileName, UnitId, UnixMillis};
-
-use crate::parse;
-use crate::session::{Globals, Usual};
-use crate::shown::{done, or_empty, some};
 
 /// What can be done with units.
 #[derive(Debug, Subcommand)]

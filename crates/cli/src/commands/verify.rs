@@ -14,14 +14,14 @@ use strongroom_i18n::Lang;
 use strongroom_i18n::table::Page;
 use strongroom_i18n::units::size;
 use strongroom_package::{CertificateVerdict, ReceiptVerdict, RemovalVerdict, Trust};
+use strongroom_terminal::output::Output;
+use strongroom_terminal::session::Globals;
 use strongroom_types::{ItemDigest, ItemId, PrincipalId, RecordSeq, Sha256Digest, UnixMillis};
 use strongroom_verify::package::plain;
 use strongroom_verify::paths::{Certified, Checked, Found, Verification};
 use strongroom_verify::receipts;
 
-use crate::output::Output;
 use crate::proofs::cosigned_json;
-use crate::session::Globals;
 use crate::station::StationFolder;
 
 /// How many findings of one package are printed. JSON has all.
@@ -243,7 +243,7 @@ fn certificate_facts(page: &mut Page, verdict: &CertificateVerdict) {
     }
 }
 
-fn removal_facts(page: &mut Page, output: crate::output::Output, verdict: &RemovalVerdict) {
+fn removal_facts(page: &mut Page, output: strongroom_terminal::output::Output, verdict: &RemovalVerdict) {
     let execution = &verdict.execution;
     page.facts(&[
         ("removal", verdict.removal.to_string()),
@@ -263,7 +263,7 @@ fn removal_facts(page: &mut Page, output: crate::output::Output, verdict: &Remov
     }
     for item in &verdict.items {
         for one in &item.obligations {
-            let until = one.until_unix_ms.map_or_else(|| "never".to_owned(), crate::shown::time);
+            let until = one.until_unix_ms.map_or_else(|| "never".to_owned(), strongroom_terminal::shown::time);
             let words = output.pick(&one.text_en, &one.text_zh);
             page.line(format!("  {} {}: {words} ({until}, #{})", item.item, one.by, one.record));
         }

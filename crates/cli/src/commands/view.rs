@@ -10,11 +10,10 @@ use serde_json::json;
 use strongroom_client::Failure;
 use strongroom_client::player::Server;
 use strongroom_proto::access::BeginViewRequest;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::or_empty;
+use strongroom_terminal::{parse, signals};
 use strongroom_types::{IdempotencyKey, ItemId, RequestId, SessionId};
-
-use crate::session::{Globals, Usual};
-use crate::shown::or_empty;
-use crate::{parse, signals};
 
 /// What to view.
 ///

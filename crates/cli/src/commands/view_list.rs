@@ -4,11 +4,10 @@ use clap::Subcommand;
 use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::request::{self, CloseViewListRequest, GiveViewListRequest, ListViewListsRequest};
+use strongroom_terminal::parse;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::{self, done, ids, or_empty};
 use strongroom_types::{ItemId, PrincipalId, UnixMillis};
-
-use crate::parse;
-use crate::session::{Globals, Usual};
-use crate::shown::{self, done, ids, or_empty};
 
 /// What can be done with such lists.
 #[derive(Debug, Subcommand)]

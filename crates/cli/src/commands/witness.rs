@@ -10,13 +10,12 @@ use serde_json::json;
 use strongroom_bootstrap::clock;
 use strongroom_client::Failure;
 use strongroom_ledger::KeyName;
+use strongroom_terminal::output::Output;
+use strongroom_terminal::session::Globals;
+use strongroom_terminal::signals;
 use strongroom_verify::witness::{Folder, read_policy};
 use tokio::net::TcpListener;
 use zeroize::Zeroizing;
-
-use crate::output::Output;
-use crate::session::Globals;
-use crate::signals;
 
 /// What the keeper of a witness can do.
 #[derive(Debug, Subcommand)]

@@ -108,7 +108,7 @@ const SPEAKING: &[&str] = &[
     "ledger",
 ];
 /// Crates that fail with a `Failure`, or show things under heads. All of them speak, and their error types are shown.
-const WITH_FAILURES: &[&str] = &["i18n", "client", "cli", "verify", "export", "bootstrap", "devcluster"];
+const WITH_FAILURES: &[&str] = &["i18n", "client", "cli", "verify", "export", "bootstrap", "devcluster", "terminal"];
 /// Of these also what their error types say.
 const ERRORS_SHOWN: [&str; 4] = ["types", "forms", "package", "net"];
 

@@ -6,11 +6,11 @@ use std::ffi::OsString;
 use clap::Error;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use strongroom_i18n::offices::{OFFICES, office};
+use strongroom_terminal::lookup::put;
 use strongroom_types::{MediaType, Role, UnixMillis};
 
 use super::chinese;
 use super::usage::values;
-use crate::lookup::put;
 
 /// The command line with a code in place of the word that it was refused for; none where that is no word for one thing alone.
 pub(crate) fn in_codes(line: &[OsString], error: &Error) -> Option<Vec<OsString>> {
@@ -29,7 +29,7 @@ pub(crate) fn in_codes(line: &[OsString], error: &Error) -> Option<Vec<OsString>
             .collect(),
     };
     let named = || OFFICES.iter().find(|(words, code)| *words == said && known.iter().any(|known| known == code));
-    let today = || crate::clock::now().to_string();
+    let today = || strongroom_terminal::clock::now().to_string();
     let code = moment(&said, today).or_else(|| named().map(|(_, code)| (*code).to_owned()));
     let code = code.or_else(|| chinese::code(&known, &said));
     let code = code.or_else(|| office(&said).filter(|_| argument.starts_with("--role")).map(str::to_owned))?;

@@ -4,9 +4,8 @@ use serde_json::{Value, json};
 use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::activity::ActivityReport;
-
-use crate::session::Globals;
-use crate::shown::prompts;
+use strongroom_terminal::session::Globals;
+use strongroom_terminal::shown::prompts;
 
 /// Columns of a list of activities.
 pub(super) const LIST: [&str; 10] = [

@@ -15,12 +15,12 @@ use strongroom_engine::{Genesis, NodeRequest};
 use strongroom_i18n::json;
 use strongroom_net::pki::AuthorityKind;
 use strongroom_proto::cluster::{ListAdmissionsRequest, ProposeNodeRequest, WithdrawNodeRequest};
+use strongroom_terminal::session::Globals;
+use strongroom_terminal::shown;
 use strongroom_types::{NodeId, RecordSeq, spoken};
 
 use crate::compared::Compared;
 use crate::passphrase::Passphrase;
-use crate::session::Globals;
-use crate::shown;
 
 /// What can be done about machines that were proposed as nodes.
 #[derive(Debug, Subcommand)]

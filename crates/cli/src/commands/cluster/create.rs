@@ -20,13 +20,13 @@ use strongroom_engine::{NodeRequest, System};
 use strongroom_i18n::Lang;
 use strongroom_net::pki::{self, Authority, CertificateUse};
 use strongroom_profile::Profile;
+use strongroom_terminal::output::Output;
+use strongroom_terminal::profile_file;
+use strongroom_terminal::session::Globals;
 use strongroom_topology::Promise;
 use strongroom_types::{ErasureScheme, NodeId, PrincipalId, Role};
 
-use crate::output::Output;
 use crate::passphrase::Passphrase;
-use crate::profile_file;
-use crate::session::Globals;
 
 /// What a cluster is made of.
 #[derive(Debug, Args)]

@@ -18,12 +18,12 @@ use strongroom_engine::key_ring;
 use strongroom_i18n::json;
 use strongroom_net::pki;
 use strongroom_proto::cluster::{ProposeKeysRequest, ShowKeysRequest, WithdrawKeysRequest};
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown;
 use strongroom_types::RecordSeq;
 use zeroize::Zeroizing;
 
 use crate::compared::{Compared, machines};
-use crate::session::{Globals, Usual};
-use crate::shown;
 
 /// What can be done with the keys that voters share.
 #[derive(Debug, Subcommand)]

@@ -12,14 +12,14 @@ use strongroom_i18n::{Lang, json};
 use strongroom_proto::cluster::{
     ChangeMachineRequest, PlanMachineRequest, PlanMachineResponse, PlanStopRequest, ShowRepairRequest,
 };
+use strongroom_terminal::output::Output;
+use strongroom_terminal::parse::patience;
+use strongroom_terminal::session::Globals;
+use strongroom_terminal::shown;
 use strongroom_types::{DiskId, NodeId};
 
 use super::plans::{self, Plan};
 use super::risks::{show_plan, show_risks, without_place};
-use crate::output::Output;
-use crate::parse::patience;
-use crate::session::Globals;
-use crate::shown;
 
 /// Between two looks whether nodes can be stopped.
 const LOOK_PERIOD: Duration = Duration::from_secs(1);

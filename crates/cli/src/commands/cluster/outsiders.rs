@@ -10,10 +10,9 @@ use strongroom_i18n::json;
 use strongroom_proto::ledger::{
     ListTimeStampsRequest, ListWitnessesRequest, SetTimeAuthorityRequest, SetWitnessRequest,
 };
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown;
 use strongroom_types::{Refusal, UnixMillis};
-
-use crate::session::{Globals, Usual};
-use crate::shown;
 
 /// What can be done about witnesses.
 #[derive(Debug, Subcommand)]

@@ -11,11 +11,11 @@ use strongroom_node::config::ByteSize;
 use strongroom_proto::cluster::{
     ApplyPlanRequest, NodeStatus, PlanMachineRequest, PlannedChange, PlannedClass, PlannedNodes,
 };
+use strongroom_terminal::parse::pair;
+use strongroom_terminal::session::Globals;
 use strongroom_types::{DiskId, DistrictName, NodeId};
 
 use super::risks::show_plan;
-use crate::parse::pair;
-use crate::session::Globals;
 
 /// What is planned together. Each may be said again.
 #[derive(Debug, Args)]

@@ -18,10 +18,10 @@ use strongroom_net::sealed::{self, ReceiverKey};
 use strongroom_net::tls::CertificateFiles;
 use strongroom_node::Config;
 use strongroom_node::offline::{self, Planning, Wanted};
+use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::NodeId;
 use zeroize::Zeroizing;
 
-use crate::session::{Globals, Usual};
 use crate::survey::shown;
 
 /// What can be done once most voters are lost.

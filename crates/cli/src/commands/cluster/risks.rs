@@ -5,10 +5,9 @@ use strongroom_client::Failure;
 use strongroom_i18n::table::Page;
 use strongroom_i18n::{Lang, json};
 use strongroom_proto::cluster::{ClassRisk, PlanMachineResponse};
-
-use crate::output::Output;
-use crate::session::Globals;
-use crate::shown;
+use strongroom_terminal::output::Output;
+use strongroom_terminal::session::Globals;
+use strongroom_terminal::shown;
 
 pub(crate) fn show_plan(globals: &Globals, planned: &PlanMachineResponse) -> Result<(), Failure> {
     let mut json = json::of(planned);

@@ -5,10 +5,9 @@ use serde_json::json;
 use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::backup::{AdoptStraysRequest, DisposeStraysRequest, ListStraysRequest, ListStraysResponse};
+use strongroom_terminal::output::Output;
+use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::NodeId;
-
-use crate::output::Output;
-use crate::session::{Globals, Usual};
 
 /// What can be decided about strays.
 #[derive(Debug, Subcommand)]

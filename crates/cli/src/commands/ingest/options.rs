@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use strongroom_terminal::parse;
 use strongroom_types::{ActivityId, DeviceId, MediaType, UnitId, UnixMillis};
 
-use crate::parse;
 use crate::station::StationFolder;
 
 /// Originals to upload: files, or folders with everything in them. Done twice, it is done once.

@@ -8,9 +8,9 @@ use strongroom_client::card::Why;
 use strongroom_client::{Failure, IngestedItem, SealedAs, file_name};
 use strongroom_i18n::Lang;
 use strongroom_i18n::units::short_size;
+use strongroom_terminal::output::Output;
 
 use super::options::Ingest;
-use crate::output::Output;
 
 /// A file, and what became of it.
 pub(super) struct Outcome {

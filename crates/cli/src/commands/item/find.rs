@@ -4,11 +4,10 @@ use clap::Args;
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::json;
 use strongroom_proto::search::{CountItemsRequest, ListDueRequest, ListUploadsRequest, SearchItemsRequest};
+use strongroom_terminal::parse;
+use strongroom_terminal::session::Globals;
+use strongroom_terminal::shown::{self, or_empty};
 use strongroom_types::{CaseId, DeviceId, UnitId, UnixMillis};
-
-use crate::parse;
-use crate::session::Globals;
-use crate::shown::{self, or_empty};
 
 #[derive(Debug, Args)]
 pub(crate) struct Find {

@@ -4,10 +4,9 @@ use clap::Subcommand;
 use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::ledger::{ListDigestsRequest, ListRecordsRequest, RetentionDigest};
+use strongroom_terminal::session::Globals;
+use strongroom_terminal::shown;
 use strongroom_verify::auditor::{Auditor, check_record};
-
-use crate::session::Globals;
-use crate::shown;
 
 /// Which digests.
 #[derive(Debug, Subcommand)]

@@ -16,9 +16,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 use strongroom_client::Failure;
 use strongroom_proto::ledger::{ListRecordsRequest, ListRetainedRequest};
+use strongroom_terminal::session::Globals;
 use strongroom_verify::auditor::{Auditor, check_record};
-
-use crate::session::Globals;
 
 /// Records and rows that are asked for at once.
 const PAGE: u32 = 500;

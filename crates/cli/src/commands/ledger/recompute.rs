@@ -16,14 +16,14 @@ use strongroom_custody::audit::replay::{Compared, Replay, RowDifference};
 use strongroom_custody::audit::retained;
 use strongroom_ledger::{Frontier, Policy, SignedCheckpoint, TreeHead};
 use strongroom_proto::ledger::LedgerRecord;
+use strongroom_terminal::session::Globals;
+use strongroom_terminal::shown::or_empty;
 use strongroom_types::RecordSeq;
 use strongroom_types::rows::TableId;
 use strongroom_verify::auditor::check_record;
 use strongroom_verify::receipts;
 
 use super::export::{HeadLine, RecordLine, RowsLine};
-use crate::session::Globals;
-use crate::shown::or_empty;
 
 /// What to recompute from.
 #[derive(Debug, Args)]

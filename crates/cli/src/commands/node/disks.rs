@@ -13,9 +13,8 @@ use strongroom_engine::Genesis;
 use strongroom_node::config::RawDisk;
 use strongroom_node::{Config, RawConfig};
 use strongroom_shardstore::{Disk, DiskMarker};
+use strongroom_terminal::session::Globals;
 use strongroom_types::DiskId;
-
-use crate::session::Globals;
 
 /// A node closes a disk within this time after the cluster has removed it.
 const NOTICED: Duration = Duration::from_secs(5);

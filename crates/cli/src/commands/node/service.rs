@@ -10,9 +10,8 @@ use strongroom_client::Failure;
 use strongroom_devcluster::folder::{DevNode, NodeFolder};
 use strongroom_devcluster::process;
 use strongroom_node::Config;
+use strongroom_terminal::output::Output;
 use tokio::time::{Instant, sleep};
-
-use crate::output::Output;
 
 const LOOK_PERIOD: Duration = Duration::from_millis(250);
 const LOOK_DEADLINE: Duration = Duration::from_secs(2);

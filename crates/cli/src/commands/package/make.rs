@@ -7,11 +7,10 @@ use serde_json::json;
 use strongroom_client::Failure;
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_export::{Archive, Made, Package, disc_bytes};
+use strongroom_terminal::parse;
+use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::RequestId;
 use strongroom_verify::receipts;
-
-use crate::parse;
-use crate::session::{Globals, Usual};
 
 /// Which package to make, and on what.
 #[derive(Debug, Args)]

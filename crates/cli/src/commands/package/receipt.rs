@@ -16,12 +16,13 @@ use strongroom_net::pki::{self, StatementKey};
 use strongroom_package::bag;
 use strongroom_proto::convert;
 use strongroom_proto::package::{ListPackagesRequest, ReceivePackageRequest};
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown;
 use strongroom_types::{ItemId, Refusal, Sha256Digest};
 use strongroom_verify::package::check_folder;
 
-use crate::session::{Globals, Usual};
+use crate::scans;
 use crate::station::StationFolder;
-use crate::{scans, shown};
 
 /// What to sign for.
 #[derive(Debug, Args)]

@@ -5,12 +5,12 @@ use serde_json::Value;
 use strongroom_client::Failure;
 use strongroom_i18n::json;
 use strongroom_proto::report::{ListUsesRequest, Use};
+use strongroom_terminal::parse;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::{or_empty, tell_of_more};
 use strongroom_types::{UnitId, UnixMillis};
 
 use crate::act::Act;
-use crate::parse;
-use crate::session::{Globals, Usual};
-use crate::shown::{or_empty, tell_of_more};
 
 /// Which uses to list.
 #[derive(Debug, Args)]

@@ -3,10 +3,10 @@
 use serde_json::{Value, json};
 use strongroom_i18n::table::Page;
 use strongroom_package::check::Report;
+use strongroom_terminal::output::Output;
 use strongroom_verify::package::plain;
 use strongroom_verify::receipts;
 
-use crate::output::Output;
 use crate::proofs::{cosigned_json, stamp_json};
 
 pub(super) fn show(page: &mut Page, output: Output, report: &Report) {

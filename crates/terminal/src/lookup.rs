@@ -28,7 +28,7 @@ struct Early {
 ///
 /// # Errors
 /// [`Failure`] with all of them where it names several.
-pub(crate) fn in_full(line: &[OsString], error: &Error) -> Result<Option<Vec<OsString>>, Failure> {
+pub fn in_full(line: &[OsString], error: &Error) -> Result<Option<Vec<OsString>>, Failure> {
     let wants_item = error.source().is_some_and(|source| source.to_string().contains("ItemId takes"));
     if error.kind() != ErrorKind::ValueValidation || !wants_item {
         return Ok(None);
@@ -100,7 +100,7 @@ async fn called(client: &Client, name: &str) -> Option<Vec<Item>> {
 }
 
 /// The command line with `code` where `argument` has `said`.
-pub(crate) fn put(line: &[OsString], argument: &str, said: &str, code: &str) -> Option<Vec<OsString>> {
+pub fn put(line: &[OsString], argument: &str, said: &str, code: &str) -> Option<Vec<OsString>> {
     let code = OsString::from(code);
     let option = argument.split([' ', '=']).next().filter(|name| name.starts_with("--"));
     let mut line = line.to_vec();

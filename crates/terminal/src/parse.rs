@@ -8,7 +8,7 @@ use strongroom_i18n::units::length;
 use strongroom_types::UnixMillis;
 
 /// Fields of a form, each given once.
-pub(crate) fn once(fields: impl IntoIterator<Item = (String, String)>) -> Result<BTreeMap<String, String>, Failure> {
+pub fn once(fields: impl IntoIterator<Item = (String, String)>) -> Result<BTreeMap<String, String>, Failure> {
     let mut form = BTreeMap::new();
     for (name, value) in fields {
         if form.insert(name.clone(), value).is_some() {
@@ -19,7 +19,7 @@ pub(crate) fn once(fields: impl IntoIterator<Item = (String, String)>) -> Result
 }
 
 /// `name=value`, as labels and fields are given; a Chinese keyboard has another `=`.
-pub(crate) fn pair(text: &str) -> Result<(String, String), String> {
+pub fn pair(text: &str) -> Result<(String, String), String> {
     match text.split_once(['=', '＝']) {
         Some((name, value)) if !name.trim().is_empty() => Ok((name.trim().to_owned(), value.to_owned())),
         Some(_) | None => Err("write NAME=VALUE".to_owned()),
@@ -27,7 +27,7 @@ pub(crate) fn pair(text: &str) -> Result<(String, String), String> {
 }
 
 /// An instant that has its time of day: a day alone would silently be its midnight.
-pub(crate) fn moment(text: &str) -> Result<UnixMillis, String> {
+pub fn moment(text: &str) -> Result<UnixMillis, String> {
     if !text.contains(':') {
         return Err(format!("{text:?} has no time of day: write 2026-03-01T09:30:00, or \"2026/03/01 09:30\""));
     }
@@ -35,14 +35,14 @@ pub(crate) fn moment(text: &str) -> Result<UnixMillis, String> {
 }
 
 /// The end of a time: a day without a time of day is in it, to its last moment.
-pub(crate) fn end(text: &str) -> Result<UnixMillis, String> {
+pub fn end(text: &str) -> Result<UnixMillis, String> {
     let end = text.parse::<UnixMillis>().map_err(|error| error.to_string())?;
     let has_time = text.trim().contains([':', 'T', ' ']);
     Ok(if has_time { end } else { end.plus_ms(24 * 3_600_000) })
 }
 
 /// A month such as `2026-12`: its first instant in Beijing, and the first one of the next.
-pub(crate) fn month(text: &str) -> Result<(UnixMillis, UnixMillis), String> {
+pub fn month(text: &str) -> Result<(UnixMillis, UnixMillis), String> {
     let told = || format!("{text:?} is no month: write 2026-12");
     let is_month = text.len() == 7 && text.as_bytes()[4] == b'-';
     let from: UnixMillis = format!("{text}-01").parse().ok().filter(|_| is_month).ok_or_else(told)?;
@@ -50,13 +50,13 @@ pub(crate) fn month(text: &str) -> Result<(UnixMillis, UnixMillis), String> {
 }
 
 /// How long something is waited for: a length of time that is not negative.
-pub(crate) fn patience(text: &str) -> Result<Duration, String> {
+pub fn patience(text: &str) -> Result<Duration, String> {
     let ms = u64::try_from(length(text)?).map_err(|_| "nothing is waited for less than 0s".to_owned())?;
     Ok(Duration::from_millis(ms))
 }
 
 /// `RECORD=LENGTH`, as the right length of an outage is given.
-pub(crate) fn outage(text: &str) -> Result<(u64, i64), String> {
+pub fn outage(text: &str) -> Result<(u64, i64), String> {
     let (record, right) = pair(text).map_err(|_| "write RECORD=LENGTH, such as 41=0s".to_owned())?;
     let record = record.parse().map_err(|_| format!("{record:?} is not the number of a record"))?;
     Ok((record, length(&right)?))

@@ -25,37 +25,37 @@ const RENEW_BEFORE_MS: i64 = 30 * 24 * 3600 * 1000;
 
 /// Options of every command.
 #[derive(Clone, Debug, Args)]
-pub(crate) struct Globals {
+pub struct Globals {
     /// Context file: which cluster, where, and as whom
     #[arg(long, global = true, help_heading = COMMON, env = "STRONGROOM_CONTEXT", value_name = "FILE")]
-    pub(crate) context: Option<PathBuf>,
+    pub context: Option<PathBuf>,
     /// Identity of the context to act as
     #[arg(long = "as", global = true, help_heading = COMMON, value_name = "NAME")]
-    pub(crate) identity: Option<String>,
+    pub identity: Option<String>,
     /// Form of the data on stdout
     #[arg(long, global = true, help_heading = COMMON, value_enum, default_value_t, value_name = "FORM")]
-    pub(crate) output: Format,
+    pub output: Format,
     /// Language of messages; by default that of LANG
     #[arg(long, global = true, help_heading = COMMON, value_parser = LangName::parser(), value_name = "LANG")]
-    pub(crate) lang: Option<Lang>,
+    pub lang: Option<Lang>,
     /// Sign decisions without being asked at the terminal
     #[arg(long, global = true, help_heading = COMMON)]
-    pub(crate) yes: bool,
+    pub yes: bool,
     /// Set where a cluster answered that it is only a trial.
     #[arg(skip)]
-    pub(crate) met_trial: Arc<AtomicBool>,
+    pub met_trial: Arc<AtomicBool>,
     /// Set where something was changed.
     #[arg(skip)]
-    pub(crate) changed: Arc<AtomicBool>,
+    pub changed: Arc<AtomicBool>,
     /// Who acted, where nobody was named.
     #[arg(skip)]
-    pub(crate) acted: Arc<OnceLock<String>>,
+    pub acted: Arc<OnceLock<String>>,
     /// Where clients reach the nodes, as the cluster answered.
     #[arg(skip)]
-    pub(crate) nodes: Arc<Mutex<MetNodes>>,
+    pub nodes: Arc<Mutex<MetNodes>>,
     /// Whether the context is one's own, and not one that was named.
     #[arg(skip)]
-    pub(crate) has_own_context: bool,
+    pub has_own_context: bool,
 }
 
 /// The values of `--lang`.
@@ -80,7 +80,7 @@ impl LangName {
 const OWN_CONTEXT: &str = "context.toml";
 
 /// Where somebody's own keys and context are.
-pub(crate) fn own_folder() -> Option<PathBuf> {
+pub fn own_folder() -> Option<PathBuf> {
     let path = |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
     let config = path("XDG_CONFIG_HOME").or_else(|| Some(path("HOME")?.join(".config")))?;
     Some(config.join("strongroom"))
@@ -88,7 +88,7 @@ pub(crate) fn own_folder() -> Option<PathBuf> {
 
 /// What an identity is needed for, where none is named: the role that usually does it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Usual {
+pub enum Usual {
     /// Sends originals.
     Station,
     /// Reads the catalogue and asks for footage.
@@ -130,7 +130,7 @@ impl Usual {
 
 impl Globals {
     /// Says, where it is so, that what was shown is no evidence.
-    pub(crate) fn tell_of_trial(&self) {
+    pub fn tell_of_trial(&self) {
         if self.met_trial.load(Ordering::Relaxed) {
             let output = self.output();
             output.talk(output.pick(
@@ -141,7 +141,7 @@ impl Globals {
     }
 
     /// Says who acted, where nobody was named and something was changed.
-    pub(crate) fn tell_who_acted(&self) {
+    pub fn tell_who_acted(&self) {
         let output = self.output();
         let Some(who) = self.acted.get().filter(|_| self.changed.load(Ordering::Relaxed)) else { return };
         if output.format == Format::Text {
@@ -153,7 +153,7 @@ impl Globals {
     }
 
     /// Notes in one's own context where further nodes are: they come and go, and one of them is enough to find the others.
-    pub(crate) fn remember_nodes(&self) {
+    pub fn remember_nodes(&self) {
         let nodes = self.nodes.lock().unwrap_or_else(PoisonError::into_inner);
         let (Some(path), true, false) = (&self.context, self.has_own_context, nodes.named.is_empty()) else { return };
         // Where it cannot be noted, the next command finds them again.
@@ -161,13 +161,13 @@ impl Globals {
     }
 
     /// How to show things.
-    pub(crate) fn output(&self) -> Output {
+    pub fn output(&self) -> Output {
         let lang = self.lang.unwrap_or_else(|| Lang::of_environment(|name| std::env::var(name).ok()));
         Output { format: self.output, lang }
     }
 
     /// Takes one's own context, where there is one and none is named.
-    pub(crate) fn or_own_context(mut self) -> Self {
+    pub fn or_own_context(mut self) -> Self {
         if self.context.is_none() {
             self.context = own_folder().map(|folder| folder.join(OWN_CONTEXT)).filter(|path| path.exists());
             self.has_own_context = self.context.is_some();
@@ -176,7 +176,7 @@ impl Globals {
     }
 
     /// The context.
-    pub(crate) fn context(&self) -> Result<Context, Failure> {
+    pub fn context(&self) -> Result<Context, Failure> {
         let path = self.context.as_deref().ok_or_else(|| {
             Failure::usage("no cluster is named").hint(
                 "`strongroom identity accept` puts yours in its place; or say --context FILE, or set STRONGROOM_CONTEXT; \
@@ -187,7 +187,7 @@ impl Globals {
     }
 
     /// A client with the identity that was named, or else with the one that usually does this.
-    pub(crate) fn client(&self, usual: Usual) -> Result<Client, Failure> {
+    pub fn client(&self, usual: Usual) -> Result<Client, Failure> {
         self.client_with(usual, ClientSettings::default())
     }
 
@@ -260,7 +260,7 @@ impl Globals {
     }
 
     /// Asks somebody who sits at a terminal; a script is not asked.
-    pub(crate) fn agree(&self, question: &str) -> Result<(), Failure> {
+    pub fn agree(&self, question: &str) -> Result<(), Failure> {
         if self.yes || !io::stdin().is_terminal() {
             return Ok(());
         }
@@ -274,7 +274,7 @@ impl Globals {
     }
 
     /// The identity to act as; none leaves it to the context's default.
-    pub(crate) fn identity_in<'a>(&'a self, context: &Context, usual: Usual) -> Option<&'a str> {
+    pub fn identity_in<'a>(&'a self, context: &Context, usual: Usual) -> Option<&'a str> {
         let has = |name: &str| context.identity_names().any(|known| known == name);
         match self.identity.as_deref() {
             // Whoever has an office alone is known by it too.

@@ -18,18 +18,18 @@ use strongroom_types::UnixMillis;
 use crate::session::Globals;
 
 /// An instant as RFC 3339 in Beijing time.
-pub(crate) fn time(unix_ms: i64) -> String {
+pub fn time(unix_ms: i64) -> String {
     UnixMillis(unix_ms).to_string()
 }
 
 /// Shows what was changed, and the record of it.
-pub(crate) fn done(globals: &Globals, what: &'static str, name: impl ToString, record_seq: u64) -> Result<(), Failure> {
+pub fn done(globals: &Globals, what: &'static str, name: impl ToString, record_seq: u64) -> Result<(), Failure> {
     let field = what.rsplit_once('.').map_or(what, |(_, field)| field);
     globals.output().thing(&json!({ field: name.to_string(), "record": record_seq }), &[what, "record"])
 }
 
 /// The first `limit` rows of a list with these columns. If there are more, a message says so.
-pub(crate) async fn list<Q>(
+pub async fn list<Q>(
     globals: &Globals,
     client: &Client,
     request: Q,
@@ -43,7 +43,7 @@ where
 }
 
 /// Like [`list`], of rows that `told` has more to say of.
-pub(crate) async fn list_as<Q: Paged>(
+pub async fn list_as<Q: Paged>(
     globals: &Globals,
     client: &Client,
     request: Q,
@@ -57,7 +57,7 @@ pub(crate) async fn list_as<Q: Paged>(
 }
 
 /// Says that a list is not whole.
-pub(crate) fn tell_of_more(globals: &Globals, is_cut: bool) {
+pub fn tell_of_more(globals: &Globals, is_cut: bool) {
     if is_cut {
         let output = globals.output();
         output.talk(
@@ -67,7 +67,7 @@ pub(crate) fn tell_of_more(globals: &Globals, is_cut: bool) {
 }
 
 /// What the rules would answer: reason, rule, message and remedy.
-pub(crate) fn refused(lang: Lang, [reason, rule, message, remedy]: [&str; 4]) -> String {
+pub fn refused(lang: Lang, [reason, rule, message, remedy]: [&str; 4]) -> String {
     let (reason, message, remedy) = (lang.say(reason), lang.say(message), lang.say(remedy));
     match lang {
         Lang::En if rule.is_empty() => format!("{reason}: {message}; {remedy}"),
@@ -78,7 +78,7 @@ pub(crate) fn refused(lang: Lang, [reason, rule, message, remedy]: [&str; 4]) ->
 }
 
 /// A catalogue entry.
-pub(crate) fn item(globals: &Globals, item: &Item) -> Result<(), Failure> {
+pub fn item(globals: &Globals, item: &Item) -> Result<(), Failure> {
     let facts = [
         "item",
         "removed",
@@ -126,7 +126,7 @@ pub(crate) fn item(globals: &Globals, item: &Item) -> Result<(), Failure> {
 }
 
 /// Long-term triggers that somebody has to decide about, with the commands that do.
-pub(crate) fn prompts(page: &mut Page, thing: &Value) {
+pub fn prompts(page: &mut Page, thing: &Value) {
     page.things(&thing["prompts"], &["trigger", "circumstance=words", "article", "rule"]);
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     for prompt in thing["prompts"].as_array().into_iter().flatten() {
@@ -140,7 +140,7 @@ pub(crate) fn prompts(page: &mut Page, thing: &Value) {
 }
 
 /// Columns of a list of items.
-pub(crate) const ITEMS: [&str; 8] = [
+pub const ITEMS: [&str; 8] = [
     "item",
     "recorded start",
     "sealed at",
@@ -152,7 +152,7 @@ pub(crate) const ITEMS: [&str; 8] = [
 ];
 
 /// A request with its steps.
-pub(crate) fn request(globals: &Globals, request: Option<Request>) -> Result<(), Failure> {
+pub fn request(globals: &Globals, request: Option<Request>) -> Result<(), Failure> {
     let request = json::of(&request.unwrap_or_default());
     globals.output().show(&request, |page| {
         page.thing(
@@ -180,22 +180,22 @@ pub(crate) fn request(globals: &Globals, request: Option<Request>) -> Result<(),
 }
 
 /// Ids of items as messages carry them.
-pub(crate) fn ids<T: Copy + Into<Bytes>>(items: &[T]) -> Vec<Bytes> {
+pub fn ids<T: Copy + Into<Bytes>>(items: &[T]) -> Vec<Bytes> {
     items.iter().map(|item| (*item).into()).collect()
 }
 
 /// An option as messages carry it: empty if it was not given.
-pub(crate) fn or_empty(said: Option<impl ToString>) -> String {
+pub fn or_empty(said: Option<impl ToString>) -> String {
     said.map(|said| said.to_string()).unwrap_or_default()
 }
 
 /// A text, or nothing where it is empty.
-pub(crate) fn some(text: &str) -> Option<&str> {
+pub fn some(text: &str) -> Option<&str> {
     Some(text).filter(|text| !text.is_empty())
 }
 
 /// Items with what the rules say of each, where it is only planned that they go.
-pub(crate) fn planned<T: Message + Name>(items: &[T]) -> Vec<Value> {
+pub fn planned<T: Message + Name>(items: &[T]) -> Vec<Value> {
     let one = |item: &T| {
         let mut planned = json::of(item);
         planned["eligible"] = planned["verdict"]["reason"].is_null().into();
@@ -205,11 +205,11 @@ pub(crate) fn planned<T: Message + Name>(items: &[T]) -> Vec<Value> {
 }
 
 /// Columns of what is planned.
-pub(crate) const PLANNED: [&str; 5] =
+pub const PLANNED: [&str; 5] =
     ["item", "may go=eligible", "verdict=verdict.reason", "rule=verdict.rule", "verdict.why=verdict.message"];
 
 /// What each disk and each replica of the metadata has done about an erasure. A replica erases keys.
-pub(crate) fn parts(page: &mut Page, parts: &Value) {
+pub fn parts(page: &mut Page, parts: &Value) {
     let told = |part: &Value| {
         let mut told = part.clone();
         if told["disk"].is_null() {
@@ -222,7 +222,7 @@ pub(crate) fn parts(page: &mut Page, parts: &Value) {
 }
 
 /// Writes a file that the cluster made, never over another one, and says where it is and how to check it.
-pub(crate) fn written(
+pub fn written(
     globals: &Globals,
     what: (&'static str, impl ToString),
     kind: &'static str,

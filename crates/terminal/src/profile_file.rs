@@ -6,7 +6,7 @@ use strongroom_client::Failure;
 use strongroom_profile::{Profile, reader};
 
 /// The file and what it says. Every mistake is told as `file:line:column`, where editors jump to.
-pub(crate) fn checked(file: &Path) -> Result<(String, Profile), Failure> {
+pub fn checked(file: &Path) -> Result<(String, Profile), Failure> {
     let text = std::fs::read_to_string(file).map_err(Failure::file("read", file))?;
     match Profile::from_toml(&text) {
         Ok(profile) => Ok((text, profile)),

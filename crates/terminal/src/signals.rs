@@ -4,7 +4,7 @@ use strongroom_client::Failure;
 use tokio::signal::unix::{SignalKind, signal};
 
 /// Returns when this process is told to end.
-pub(crate) async fn told_to_end() {
+pub async fn told_to_end() {
     tokio::select! {
         _ = tokio::signal::ctrl_c() => {}
         () = told(SignalKind::terminate()) => {}
@@ -12,7 +12,7 @@ pub(crate) async fn told_to_end() {
 }
 
 /// Returns also when its terminal is closed: for a command that has to clean up.
-pub(crate) async fn told_to_end_or_left() {
+pub async fn told_to_end_or_left() {
     tokio::select! {
         () = told_to_end() => {}
         () = told(SignalKind::hangup()) => {}
@@ -20,7 +20,7 @@ pub(crate) async fn told_to_end_or_left() {
 }
 
 /// Drops `work` when this process is told to end, so that it cleans up. It begins only once that would be heard.
-pub(crate) async fn unless_ended<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+pub async fn unless_ended<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     tokio::select! {
         biased;
         () = told_to_end_or_left() => Err(Failure::failed("it was interrupted")),

@@ -5,12 +5,12 @@ use std::pin::Pin;
 use strongroom_client::Failure;
 
 /// For commands that ask and show.
-pub(crate) fn on_one_thread<'a>(work: impl Future<Output = Outcome> + 'a) -> Outcome {
+pub fn on_one_thread<'a>(work: impl Future<Output = Outcome> + 'a) -> Outcome {
     run(&mut tokio::runtime::Builder::new_current_thread(), Box::pin(work))
 }
 
 /// For commands that move footage: encryption of one connection and hashing of another share no thread.
-pub(crate) fn on_threads<'a>(work: impl Future<Output = Outcome> + 'a) -> Outcome {
+pub fn on_threads<'a>(work: impl Future<Output = Outcome> + 'a) -> Outcome {
     run(tokio::runtime::Builder::new_multi_thread().worker_threads(2), Box::pin(work))
 }
 

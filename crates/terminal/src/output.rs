@@ -12,7 +12,7 @@ use strongroom_i18n::table::{self, Page};
 
 /// The form of data on stdout.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Format {
+pub enum Format {
     /// For people; may change.
     #[default]
     Text,
@@ -24,16 +24,16 @@ pub(crate) enum Format {
 
 /// How a command shows what it has to show.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Output {
+pub struct Output {
     /// The form of data.
-    pub(crate) format: Format,
+    pub format: Format,
     /// The language of talk and heads.
-    pub(crate) lang: Lang,
+    pub lang: Lang,
 }
 
 impl Output {
     /// Prints `json`, or what `text` makes, whichever was asked for.
-    pub(crate) fn show(self, json: &Value, text: impl FnOnce(&mut Page)) -> Result<(), Failure> {
+    pub fn show(self, json: &Value, text: impl FnOnce(&mut Page)) -> Result<(), Failure> {
         match self.format {
             Format::Json => {
                 self.print(&(serde_json::to_string_pretty(json).expect("a JSON value has a text form") + "\n"))
@@ -44,12 +44,12 @@ impl Output {
     }
 
     /// Prints a thing: as JSON, or the named of its fields as [`json::shown`] reads them.
-    pub(crate) fn thing(self, thing: &Value, facts: &[&'static str]) -> Result<(), Failure> {
+    pub fn thing(self, thing: &Value, facts: &[&'static str]) -> Result<(), Failure> {
         self.show(thing, |page| page.thing(thing, facts))
     }
 
     /// Prints things as a list: as JSON, as a table with these columns, or as CSV.
-    pub(crate) fn things(self, things: &[Value], columns: &[&'static str]) -> Result<(), Failure> {
+    pub fn things(self, things: &[Value], columns: &[&'static str]) -> Result<(), Failure> {
         // JSON stays English.
         let lang = if self.format == Format::Json { Lang::En } else { self.lang };
         let (heads, rows) = table::cells(lang, things, columns);
@@ -57,7 +57,7 @@ impl Output {
     }
 
     /// Prints a list: as JSON, as a table under heads, or as CSV under the same heads.
-    pub(crate) fn list(self, json: &Value, heads: &[&'static str], rows: &[Vec<String>]) -> Result<(), Failure> {
+    pub fn list(self, json: &Value, heads: &[&'static str], rows: &[Vec<String>]) -> Result<(), Failure> {
         match self.format {
             Format::Json | Format::Text => self.show(json, |page| page.table(heads, rows)),
             Format::Csv => self.print(&table::csv(self.lang, heads, rows)),
@@ -65,7 +65,7 @@ impl Output {
     }
 
     /// Prints data as it is.
-    pub(crate) fn print(self, text: &str) -> Result<(), Failure> {
+    pub fn print(self, text: &str) -> Result<(), Failure> {
         self.print_bytes(text.as_bytes())
     }
 
@@ -76,22 +76,22 @@ impl Output {
     }
 
     /// Writes a message to stderr. If stderr is closed, that is not a failure.
-    pub(crate) fn talk(self, text: impl AsRef<str>) {
+    pub fn talk(self, text: impl AsRef<str>) {
         let _ = writeln!(io::stderr().lock(), "{}", text.as_ref());
     }
 
     /// Writes facts and tables that are talk to stderr: what is about to be done, and not what was asked for.
-    pub(crate) fn talk_page(self, text: impl FnOnce(&mut Page)) {
+    pub fn talk_page(self, text: impl FnOnce(&mut Page)) {
         self.talk(Page::render(self.lang, text));
     }
 
     /// The text of this command's language.
-    pub(crate) const fn pick<'a>(self, en: &'a str, zh: &'a str) -> &'a str {
+    pub const fn pick<'a>(self, en: &'a str, zh: &'a str) -> &'a str {
         self.lang.pick(en, zh)
     }
 
     /// A bar over bytes, on stderr; invisible where that is no terminal.
-    pub(crate) fn bar(self, name: &str, total_bytes: u64) -> ProgressBar {
+    pub fn bar(self, name: &str, total_bytes: u64) -> ProgressBar {
         let bar = ProgressBar::with_draw_target(Some(total_bytes), ProgressDrawTarget::stderr());
         let style = ProgressStyle::with_template("{msg} {bar:24} {bytes}/{total_bytes} {bytes_per_sec} {eta}")
             .unwrap_or_else(|_| ProgressStyle::default_bar());
@@ -101,7 +101,7 @@ impl Output {
     }
 
     /// A bar over things that are counted, named by a word of the glossary, on stderr; invisible where that is no terminal.
-    pub(crate) fn counter(self, name: &'static str, total: u64) -> ProgressBar {
+    pub fn counter(self, name: &'static str, total: u64) -> ProgressBar {
         let bar = ProgressBar::with_draw_target(Some(total), ProgressDrawTarget::stderr());
         bar.set_style(ProgressStyle::with_template(COUNTER).unwrap_or_else(|_| ProgressStyle::default_bar()));
         bar.set_message(self.lang.word(name));
@@ -136,6 +136,6 @@ fn progress(bar: ProgressBar) -> Progress {
 const COUNTER: &str = "{msg} {bar:24} {pos}/{len} {eta}";
 
 /// Whether stdout may be coloured.
-pub(crate) fn may_colour() -> bool {
+pub fn may_colour() -> bool {
     io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty())
 }

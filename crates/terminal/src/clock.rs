@@ -7,11 +7,11 @@ use strongroom_types::UnixMillis;
 
 /// Now.
 #[allow(clippy::disallowed_methods, reason = "a command is the edge, where the time comes in")]
-pub(crate) fn now() -> UnixMillis {
+pub fn now() -> UnixMillis {
     unix_millis(SystemTime::now())
 }
 
 /// An instant that was given, or now.
-pub(crate) fn at(given: Option<UnixMillis>) -> i64 {
+pub fn at(given: Option<UnixMillis>) -> i64 {
     given.unwrap_or_else(now).0
 }
