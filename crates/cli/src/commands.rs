@@ -1,15 +1,5 @@
 //! The commands, one file each, and the runtime that each of them gets.
 
-mod console;
-mod demo;
-mod dev;
-mod identity;
-mod node;
-mod package;
-mod pages;
-mod pki;
-mod recovery;
-
 mod activity;
 mod device;
 mod passkey;
@@ -33,21 +23,16 @@ mod ingest;
 mod inspection;
 mod item;
 mod mandate;
+mod package;
 mod receipt;
 mod request;
 mod secret;
 mod view;
 mod view_list;
 
-mod backup;
-mod cluster;
-mod fsck;
 mod ledger;
 mod stamp;
 mod verify;
-mod witness;
-
-use std::process::ExitCode;
 
 use clap::Subcommand;
 use strongroom_client::Failure;
@@ -56,27 +41,8 @@ use strongroom_terminal::session::Globals;
 
 /// What can be asked for.
 #[derive(Debug, Subcommand)]
-pub(crate) enum Command {
-    /// Tells the whole story on this machine in under a minute: ingest, refusals, copies, lost nodes, proofs
-    Demo(demo::Demo),
-    /// Makes and runs a cluster of node processes on this machine
-    #[command(subcommand)]
-    Dev(dev::Dev),
-    /// Runs a storage node
-    #[command(subcommand)]
-    Node(node::Node),
-    /// The web console 证据库房, for people who use no terminal
-    #[command(subcommand)]
-    Console(console::Console),
-    /// Keys and certificates
-    #[command(subcommand)]
-    Pki(pki::Pki),
-    /// Recovery shares: the key-encryption key put together again
-    #[command(subcommand)]
-    Recovery(recovery::Recovery),
-    /// Your own key, drawn where you sit
-    #[command(subcommand)]
-    Identity(identity::Identity),
+#[allow(private_interfaces, reason = "callers only parse it and run it")]
+pub enum Command {
     /// People, stations and services
     #[command(subcommand)]
     Principal(principal::Principal),
@@ -164,33 +130,12 @@ pub(crate) enum Command {
     /// The ledger, for auditors
     #[command(subcommand)]
     Ledger(ledger::Ledger),
-    /// The machines, for operators
-    #[command(subcommand)]
-    Cluster(cluster::Cluster),
-    /// Backups of metadata and ledger
-    #[command(subcommand)]
-    Backup(backup::Backup),
-    /// A witness 见证方, for another agency's machine: it cosigns the ledger as long as that only grows
-    #[command(subcommand)]
-    Witness(witness::Witness),
-    /// Checks disks, nodes or a whole cluster that do not run; needs no key, and repairs nothing
-    ///
-    /// Example: strongroom fsck /var/lib/strongroom
-    Fsck(fsck::Fsck),
-    #[command(hide = true)]
-    Pages(pages::Pages),
 }
 
 impl Command {
-    pub(crate) fn run(self, globals: &Globals) -> Result<ExitCode, Failure> {
+    /// Runs the command.
+    pub fn run(self, globals: &Globals) -> Result<(), Failure> {
         match self {
-            Self::Demo(command) => on_threads(command.run(globals)),
-            Self::Dev(command) => on_one_thread(command.run(globals)),
-            Self::Node(command) => command.run(globals),
-            Self::Console(command) => on_threads(command.run(globals)),
-            Self::Pki(command) => command.run(globals),
-            Self::Recovery(command) => command.run(globals),
-            Self::Identity(command) => command.run(globals),
             Self::Principal(command) => on_one_thread(command.run(globals)),
             Self::Passkey(command) => on_one_thread(command.run(globals)),
             Self::Unit(command) => on_one_thread(command.run(globals)),
@@ -222,12 +167,6 @@ impl Command {
             Self::Verify(command) => command.run(globals),
             Self::Stamp(command) => on_one_thread(command.run(globals)),
             Self::Ledger(command) => on_one_thread(command.run(globals)),
-            Self::Cluster(command) => on_one_thread(command.run(globals)),
-            Self::Backup(command) => on_threads(command.run(globals)),
-            Self::Witness(command) => on_one_thread(command.run(globals)),
-            Self::Fsck(command) => command.run(globals),
-            Self::Pages(command) => command.run(),
-        }?;
-        Ok(ExitCode::SUCCESS)
+        }
     }
 }

@@ -1,11 +1,46 @@
-//! `strongroom`: the one binary. It sets up the process and runs the command line.
+//! `strongroom`: one binary; `strongroom <noun> <verb>`. Data on stdout, talk on stderr.
+//!
+//! Exit 0 done · 1 failed · 2 usage · 3 refused by policy. A panic is reported and ends the process (ADR 0001).
 
+mod arguments;
+mod lang;
 mod memory;
+mod pages;
 
+use std::io::Write as _;
 use std::process::ExitCode;
+
+use arguments::Arguments;
 
 fn main() -> ExitCode {
     memory::copy_fast();
     memory::keep_freed();
-    strongroom_cli::main()
+    abort_on_panic();
+    let Arguments { globals, command } = arguments::parse();
+    let globals = globals.or_own_context();
+    let done = command.run(&globals);
+    globals.tell_who_acted();
+    globals.tell_of_trial();
+    globals.remember_nodes();
+    match done {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(failure) => {
+            let told = failure.told(globals.output().lang);
+            // If stderr is closed, the message is lost.
+            let _ = std::io::stderr().lock().write_all(told.as_bytes());
+            ExitCode::from(failure.exit_code())
+        }
+    }
+}
+
+/// A broken invariant stops the process at once, whatever thread it is seen on. Where the rules panic at one command,
+/// that command is refused, by every replica alike (ADR 0023).
+fn abort_on_panic() {
+    let report = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |panic| {
+        report(panic);
+        if !strongroom_engine::confined::is_confined() {
+            std::process::abort();
+        }
+    }));
 }

@@ -73,7 +73,7 @@ mod tests {
     use clap::Parser as _;
 
     use super::*;
-    use crate::Arguments;
+    use crate::arguments::Arguments;
 
     fn coded(line: &str) -> Option<String> {
         let mut words: Vec<OsString> = line.split_whitespace().map(OsString::from).collect();

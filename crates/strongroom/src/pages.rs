@@ -3,11 +3,11 @@
 use std::fs;
 use std::path::PathBuf;
 
-use clap::{Args, CommandFactory};
+use clap::{Args, Command};
 use clap_complete::Shell;
 use strongroom_client::Failure;
 
-use crate::{Arguments, lang};
+use crate::lang;
 
 /// Writes manual pages and completions below a folder
 #[derive(Debug, Args)]
@@ -18,15 +18,15 @@ pub(crate) struct Pages {
 }
 
 impl Pages {
-    pub(crate) fn run(self) -> Result<(), Failure> {
+    pub(crate) fn run(self, command: fn() -> Command) -> Result<(), Failure> {
         let [english, chinese, completions] =
             ["man/man1", "man/zh_CN/man1", "completions"].map(|name| self.to.join(name));
         let write = || {
             [&english, &chinese, &completions].into_iter().try_for_each(fs::create_dir_all)?;
-            clap_mangen::generate_to(Arguments::command(), &english)?;
-            clap_mangen::generate_to(lang::in_chinese(Arguments::command()), &chinese)?;
+            clap_mangen::generate_to(command(), &english)?;
+            clap_mangen::generate_to(lang::in_chinese(command()), &chinese)?;
             for shell in [Shell::Bash, Shell::Zsh, Shell::Fish] {
-                clap_complete::generate_to(shell, &mut Arguments::command(), "strongroom", &completions)?;
+                clap_complete::generate_to(shell, &mut command(), "strongroom", &completions)?;
             }
             Ok::<_, std::io::Error>(())
         };

@@ -88,7 +88,7 @@ fn compare(said: &BTreeSet<String>, table: &BTreeSet<String>, name: &str) {
 
 #[test]
 fn all_help_has_its_chinese() {
-    compare(&help(&crate::Arguments::command()), &help::Texts::read().english(), "help.txt");
+    compare(&help(&crate::arguments::Arguments::command()), &help::Texts::read().english(), "help.txt");
 }
 
 /// Crates whose messages reach people. Messages of other crates are only for the logs of nodes.
@@ -108,7 +108,8 @@ const SPEAKING: &[&str] = &[
     "ledger",
 ];
 /// Crates that fail with a `Failure`, or show things under heads. All of them speak, and their error types are shown.
-const WITH_FAILURES: &[&str] = &["i18n", "client", "cli", "verify", "export", "bootstrap", "devcluster", "terminal"];
+const WITH_FAILURES: &[&str] =
+    &["i18n", "client", "cli", "verify", "export", "bootstrap", "devcluster", "terminal", "admin", "strongroom"];
 /// Of these also what their error types say.
 const ERRORS_SHOWN: [&str; 4] = ["types", "forms", "package", "net"];
 

@@ -1,0 +1,90 @@
+//! The commands, one file each, and the runtime that each of them gets.
+
+mod backup;
+mod cluster;
+mod console;
+mod demo;
+mod dev;
+mod fsck;
+mod identity;
+mod node;
+mod pki;
+mod recovery;
+mod witness;
+
+use clap::Subcommand;
+use strongroom_client::Failure;
+use strongroom_terminal::runtime::{on_one_thread, on_threads};
+use strongroom_terminal::session::Globals;
+
+/// Commands that make clusters, nodes and keys; help lists them first.
+#[derive(Debug, Subcommand)]
+#[allow(private_interfaces, reason = "callers only parse it and run it")]
+pub enum Setup {
+    /// Tells the whole story on this machine in under a minute: ingest, refusals, copies, lost nodes, proofs
+    Demo(demo::Demo),
+    /// Makes and runs a cluster of node processes on this machine
+    #[command(subcommand)]
+    Dev(dev::Dev),
+    /// Runs a storage node
+    #[command(subcommand)]
+    Node(node::Node),
+    /// The web console 证据库房, for people who use no terminal
+    #[command(subcommand)]
+    Console(console::Console),
+    /// Keys and certificates
+    #[command(subcommand)]
+    Pki(pki::Pki),
+    /// Recovery shares: the key-encryption key put together again
+    #[command(subcommand)]
+    Recovery(recovery::Recovery),
+    /// Your own key, drawn where you sit
+    #[command(subcommand)]
+    Identity(identity::Identity),
+}
+
+impl Setup {
+    /// Runs the command.
+    pub fn run(self, globals: &Globals) -> Result<(), Failure> {
+        match self {
+            Self::Demo(command) => on_threads(command.run(globals)),
+            Self::Dev(command) => on_one_thread(command.run(globals)),
+            Self::Node(command) => command.run(globals),
+            Self::Console(command) => on_threads(command.run(globals)),
+            Self::Pki(command) => command.run(globals),
+            Self::Recovery(command) => command.run(globals),
+            Self::Identity(command) => command.run(globals),
+        }
+    }
+}
+
+/// Commands that look after a cluster; help lists them last.
+#[derive(Debug, Subcommand)]
+#[allow(private_interfaces, reason = "callers only parse it and run it")]
+pub enum Maintenance {
+    /// The machines, for operators
+    #[command(subcommand)]
+    Cluster(cluster::Cluster),
+    /// Backups of metadata and ledger
+    #[command(subcommand)]
+    Backup(backup::Backup),
+    /// A witness 见证方, for another agency's machine: it cosigns the ledger as long as that only grows
+    #[command(subcommand)]
+    Witness(witness::Witness),
+    /// Checks disks, nodes or a whole cluster that do not run; needs no key, and repairs nothing
+    ///
+    /// Example: strongroom fsck /var/lib/strongroom
+    Fsck(fsck::Fsck),
+}
+
+impl Maintenance {
+    /// Runs the command.
+    pub fn run(self, globals: &Globals) -> Result<(), Failure> {
+        match self {
+            Self::Cluster(command) => on_one_thread(command.run(globals)),
+            Self::Backup(command) => on_threads(command.run(globals)),
+            Self::Witness(command) => on_one_thread(command.run(globals)),
+            Self::Fsck(command) => command.run(globals),
+        }
+    }
+}

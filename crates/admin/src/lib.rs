@@ -1,0 +1,11 @@
+//! The commands of those who set up and run machines. They are apart from `cli` because they need `node` or `console`.
+
+mod commands;
+
+mod backups;
+mod compared;
+mod passphrase;
+mod peer_authority;
+mod survey;
+
+pub use commands::{Maintenance, Setup};
