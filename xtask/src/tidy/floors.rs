@@ -1,5 +1,7 @@
 //! The floors of ARCHITECTURE.md against `cargo metadata`: arrows between crates only go down, never sideways.
 
+use std::collections::BTreeSet;
+
 use anyhow::{Context, Result};
 use serde_json::Value;
 
@@ -47,6 +49,23 @@ const FLOORS: &[(&str, Floor)] = &[
     ("xtask", Floor::Side),
 ];
 
+/// Crates for the side of clients: they build without the rules and without a database.
+const CLIENT_SIDE: [&str; 7] = [
+    "strongroom-i18n",
+    "strongroom-client",
+    "strongroom-forms",
+    "strongroom-verify",
+    "strongroom-export",
+    "strongroom-terminal",
+    "strongroom-console",
+];
+
+/// What the first may not depend on, directly or through other crates, though it stands lower.
+fn kept_apart() -> impl Iterator<Item = (&'static str, &'static str)> {
+    let clients = CLIENT_SIDE.into_iter().flat_map(|name| [(name, "strongroom-custody"), (name, "rocksdb")]);
+    clients.chain([("strongroom-cli", "strongroom-node")])
+}
+
 pub(super) fn check(metadata: &Value) -> Result<Vec<Finding>> {
     let mut findings = Vec::new();
     for package in metadata["packages"].as_array().context("cargo metadata lists packages")? {
@@ -64,7 +83,25 @@ pub(super) fn check(metadata: &Value) -> Result<Vec<Finding>> {
             }
         }
     }
+    for (from, to) in kept_apart() {
+        if let Some(way) = way(metadata, from, to, &mut BTreeSet::new()) {
+            findings.push(Finding::new(from, 0, format!("may not depend on {to}: {way}")));
+        }
+    }
     Ok(findings)
+}
+
+/// A chain of dependencies from one crate to another, without those of tests.
+fn way<'a>(metadata: &'a Value, from: &'a str, to: &str, seen: &mut BTreeSet<&'a str>) -> Option<String> {
+    if from == to {
+        return Some(to.to_owned());
+    }
+    let package = metadata["packages"].as_array()?.iter().find(|package| package["name"] == from)?;
+    let rest = package["dependencies"].as_array()?.iter().filter(|used| used["kind"] != "dev").find_map(|used| {
+        let name = used["name"].as_str().filter(|name| seen.insert(name))?;
+        way(metadata, name, to, seen)
+    })?;
+    Some(format!("{from} → {rest}"))
 }
 
 fn check_arrow(from: (&str, Floor), to: (&str, Floor), for_tests: bool) -> Option<Finding> {
@@ -108,6 +145,26 @@ mod tests {
         ] {
             assert_eq!(found(package, uses, kind.clone()), expected, "{package} uses {uses} ({kind})");
         }
+    }
+
+    #[test]
+    fn clients_reach_neither_the_rules_nor_rocksdb_through_other_crates() {
+        for (client, below, uses, kind, expected) in [
+            ("strongroom-client", "strongroom-net", "strongroom-custody", Value::Null, 1),
+            ("strongroom-console", "strongroom-shardstore", "rocksdb", Value::Null, 1),
+            ("strongroom-forms", "strongroom-net", "rocksdb", Value::from("build"), 1),
+            ("strongroom-i18n", "strongroom-proto", "rocksdb", Value::Null, 1),
+            ("strongroom-client", "strongroom-net", "strongroom-custody", Value::from("dev"), 0),
+            ("strongroom-client", "strongroom-net", "strongroom-types", Value::Null, 0),
+            ("strongroom-node", "strongroom-shardstore", "rocksdb", Value::Null, 0),
+        ] {
+            let metadata = serde_json::json!({ "packages": [
+                { "name": client, "dependencies": [{ "name": below, "kind": null, "path": "/somewhere" }] },
+                { "name": below, "dependencies": [{ "name": uses, "kind": kind, "path": "/somewhere" }] },
+            ]});
+            assert_eq!(check(&metadata).expect("reads").len(), expected, "{client}, {below}, {uses} ({kind})");
+        }
+        assert_eq!(found("strongroom-cli", "strongroom-node", Value::Null), 1);
     }
 
     #[test]
