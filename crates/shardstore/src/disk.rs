@@ -38,6 +38,8 @@ use crate::{
 const ROOM_UNIT: usize = 4096;
 /// Between two looks whether a disk that is released is still read.
 const RELEASE_LOOK: Duration = Duration::from_millis(50);
+/// How long a disk that is dropped waits for its writer.
+const DROP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A disk of this node, as it is configured.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -541,8 +543,15 @@ impl Disk {
 }
 
 impl Drop for Disk {
+    /// Waits for a writer that [`Disk::shutdown`] has not ended. That thread would otherwise close the index while the
+    /// process exits, and RocksDB aborts when it finds its globals destroyed. A disk that hangs is left behind.
     fn drop(&mut self) {
         self.close();
+        let Some(writer) = self.writer.get_mut().unwrap_or_else(PoisonError::into_inner).take() else { return };
+        let deadline = std::time::Instant::now() + DROP_TIMEOUT;
+        while !writer.is_finished() && std::time::Instant::now() < deadline {
+            thread::sleep(Duration::from_millis(1));
+        }
     }
 }
 

@@ -222,6 +222,16 @@ async fn closing_writes_what_waits_and_refuses_the_rest() {
     assert_holds(&disk, &(1..=5).map(|n| shard(n, 8000)).collect::<Vec<_>>()).await;
 }
 
+/// A writer that outlived its disk would close the index while the process exits.
+#[tokio::test]
+async fn a_disk_that_is_dropped_has_closed_its_files() {
+    let lab = Lab::new();
+    for number in 1..=10 {
+        let disk = lab.try_open().expect("the disk before it has let go of the folder");
+        disk.put(shard(number, 100)).await.expect("stored");
+    }
+}
+
 #[tokio::test]
 async fn a_disk_whose_index_is_damaged_says_that_it_has_failed() {
     for first in ["list", "scrub"] {
