@@ -17,10 +17,14 @@ pub(super) struct Literal {
 
 /// Every string of a crate, without those of its tests.
 pub(super) fn literals(name: &str) -> Vec<Literal> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(name).join("src");
-    let mut files = files(&root);
+    let mut files = files(&folder_of(name));
     files.sort();
     files.iter().flat_map(|file| literals_of(file)).collect()
+}
+
+/// The folder with a crate's sources.
+pub(super) fn folder_of(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(name).join("src")
 }
 
 fn files(folder: &Path) -> Vec<PathBuf> {
@@ -35,7 +39,8 @@ fn files(folder: &Path) -> Vec<PathBuf> {
     paths.flat_map(inside).collect()
 }
 
-fn literals_of(file: &Path) -> Vec<Literal> {
+/// Every string of one file, without those of its tests.
+pub(super) fn literals_of(file: &Path) -> Vec<Literal> {
     let code = fs::read_to_string(file).expect("a source");
     let code = code.split("\n#[cfg(test)]\nmod ").next().unwrap_or_default();
     let (mut found, mut within, mut at, mut line) = (Vec::new(), Vec::new(), 0, 1);

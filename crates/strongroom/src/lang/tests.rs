@@ -220,8 +220,7 @@ fn all_words_of_states_and_kinds_have_their_chinese() {
             && literal.text.chars().all(|letter| letter.is_ascii_lowercase() || " -_.".contains(letter))
     };
     let of = |(name, file): &(&str, &str)| {
-        let end = format!("/{name}/src/{file}:");
-        sources::literals(name).into_iter().filter(move |literal| literal.place.contains(&end)).filter(is_word)
+        sources::literals_of(&sources::folder_of(name).join(file)).into_iter().filter(is_word)
     };
     let words: BTreeMap<_, _> = ENUMS.iter().flat_map(of).map(|literal| (literal.text, literal.place)).collect();
     assert!(words.len() > 250, "the sources are read wrongly: {} words", words.len());
