@@ -14,6 +14,9 @@ const FOLDERS: [&str; 13] = [
     "xtask",
 ];
 
+/// Files that tools write for one checkout.
+const UNTRACKED: [&str; 2] = [".git", ".cargo/local.toml"];
+
 /// A text file.
 #[derive(Clone, Debug)]
 pub struct SourceFile {
@@ -57,6 +60,7 @@ impl Repository {
         for folder in FOLDERS {
             collect(&root.join(folder), &mut paths)?;
         }
+        paths.retain(|path| !UNTRACKED.iter().any(|untracked| path.ends_with(untracked)));
         paths.sort();
         let mut files = Vec::new();
         for path in paths {
