@@ -1,6 +1,6 @@
 #!/bin/bash
 # The life of a cluster, as its administrators would live it, on machines that share nothing but files which are carried by hand
-# (town.sh). It is founded by the words of the README, takes footage, loses a district, heals, drains a node, admits another, renews
+# (town.sh). It is installed as docs/operate/install.md says, takes footage, loses a district, heals, drains a node, admits another, renews
 # every certificate, is upgraded, backed up, destroyed and restored. In the end every receipt verifies and all footage comes out as it
 # went in.
 #
@@ -50,7 +50,7 @@ found() {
     readme 8 zhao
     head -c 5M /dev/urandom > "$town/station/clip.mp4"
     readme 9 station
-    say "six machines are a cluster, by the words of the README"
+    say "six machines are a cluster, by the words of the install page"
     for who in legal approver archivist; do
         readme 3 "$who"
         carry "$who" "$who.request" founder
@@ -158,14 +158,14 @@ check_everything() {
 # readme STEP WHO, with their own name and district. The Chinese one has the same commands.
 readme() {
     local words
-    words=$(block README.md "## A real cluster, by hand" "$1")
-    [ "$words" = "$(block README.zh-CN.md "## 手工创建真实集群" "$1")" ] || fail "the READMEs differ in step $1"
+    words=$(block docs/operate/install.md "## Bootstrap" "$1")
+    [ "$words" = "$(block docs/operate/install.zh-CN.md "## 创建集群" "$1")" ] || fail "the two languages differ in step $1"
     if [ "$2" != founder ]; then words=$(sed -E "s/\b(n1|wang)\b/$2/g; s/\bd1\b/${district[$2]:-}/" <<< "$words"); fi
     typed "$2" "$words"
 }
 
 runbook() {
-    typed "$2" "$(block docs/operations.md "### All metadata is gone" "$1")"
+    typed "$2" "$(block docs/operate/restore.md "### All metadata is gone" "$1")"
     # The file system of a stick knows no owners.
     chmod -R a+rwX "$town/stick"
 }

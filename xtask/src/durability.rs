@@ -1,7 +1,7 @@
-//! How seldom a cluster loses footage: `cargo xtask durability`, the table of `docs/durability.md`.
+//! How seldom a cluster loses footage: `cargo xtask durability`, the table of `docs/operate/durability.md`.
 //!
 //! A volume is a Markov chain. Its state says, for each district, how many of its shards are missing, and whether the district is gone.
-//! Shards go with their disk or node, or with the district; they are made anew one after the other, on nodes of other
+//! Shards go with their disk or node, or with the district; they are rebuilt one after the other, on nodes of other
 //! districts for as long as their own is gone. Where more are missing than there is parity, the volume is lost, and a whole
 //! one begins: how often that happens in a year is what is looked for.
 
@@ -10,7 +10,7 @@ use std::fmt::Write as _;
 
 const HOURS_OF_A_YEAR: f64 = 8766.0;
 
-/// What is taken for given. `docs/durability.md` says where each figure comes from.
+/// What is taken for given. `docs/operate/durability.md` says where each figure comes from.
 #[derive(Clone, Copy, Debug)]
 pub struct Assumed {
     /// Disks that fail in a year, of one.
@@ -19,7 +19,7 @@ pub struct Assumed {
     pub nodes_lost: f64,
     /// Districts that are lost with everything in them in a year, of one.
     pub districts_lost: f64,
-    /// From a loss until its shards are made anew elsewhere.
+    /// From a loss until its shards are rebuilt elsewhere.
     pub repair_hours: f64,
     /// From the loss of a district until there are machines in its place.
     pub rebuild_hours: f64,
@@ -27,7 +27,7 @@ pub struct Assumed {
     pub spare_nodes: bool,
 }
 
-/// The figures of `docs/durability.md`.
+/// The figures of `docs/operate/durability.md`.
 pub const USUAL: Assumed = Assumed {
     disks_lost: 0.02,
     nodes_lost: 0.005,

@@ -1,5 +1,5 @@
 //! Most voters of a real cluster are lost, or all of them, and it begins anew (semantics C3). The commands are those of
-//! `docs/operations.md`, word for word: they are read from the page, and run on every machine that the page names.
+//! `docs/operate/restore.md`, word for word: they are read from the page, and run on every machine that the page names.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,7 +14,7 @@ use strongroom_testkit::{Cluster, Shape, bytes, damage, wait_for};
 
 use crate::BINARY;
 
-const PAGE: &str = include_str!("../../../../docs/operations.md");
+const PAGE: &str = include_str!("../../../../docs/operate/restore.md");
 
 /// One step of a runbook: where it is to be done, and the commands.
 struct Step {
