@@ -1,13 +1,14 @@
-//! Repository chores: `cargo xtask tidy`, `cargo xtask requirements`, `cargo xtask durability`.
+//! Repository chores: `cargo xtask tidy`, `cargo xtask requirements`, `cargo xtask api`, `cargo xtask durability`.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "a command line talks to its terminal")]
 
 use std::process::ExitCode;
 
 use anyhow::Result;
-use xtask::{Repository, durability, requirements, tidy};
+use xtask::{Repository, api, durability, requirements, tidy};
 
-const USAGE: &str = "usage: cargo xtask tidy\n       cargo xtask requirements > docs/requirements.md\n       \
-                     cargo xtask durability HOURS    how seldom footage is lost, where a lost disk is made anew in so many hours";
+const USAGE: &str = "usage: cargo xtask tidy\n       cargo xtask requirements > docs/reference/rules.md\n       \
+                     cargo xtask api > docs/reference/api.md\n       \
+                     cargo xtask durability HOURS    how seldom footage is lost, where a lost disk is rebuilt in so many hours";
 
 fn main() -> Result<ExitCode> {
     let words: Vec<String> = std::env::args().skip(1).collect();
@@ -15,6 +16,10 @@ fn main() -> Result<ExitCode> {
         ["tidy"] => run_tidy(),
         ["requirements"] => {
             print!("{}", requirements::page(&Repository::here()?.files));
+            Ok(ExitCode::SUCCESS)
+        }
+        ["api"] => {
+            print!("{}", api::page(&Repository::here()?.files));
             Ok(ExitCode::SUCCESS)
         }
         ["durability", hours] => {

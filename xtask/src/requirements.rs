@@ -1,4 +1,4 @@
-//! Which test covers which requirement: `docs/requirements.md`, made from the tests and from `docs/requirements.txt`.
+//! Generates `docs/reference/rules.md`, and checks that a test covers each requirement of `docs/requirements.txt`.
 //!
 //! The list names every requirement, and says of one without a test why it waits or why nothing can be tested:
 //!
@@ -11,20 +11,36 @@
 //! A test covers a requirement that it names: in its own name (`r_000_21a_…`, `g6_…`), in its documentation, or in its
 //! body, where the id of a refusal is compared. A script in `tests/` covers those that it names.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    fmt::Write as _,
-};
+use std::{collections::BTreeSet, fmt::Write as _};
 
 use crate::{SourceFile, tidy::Finding};
 
 /// The list that people write.
 pub const LIST: &str = "docs/requirements.txt";
 /// The page that is made.
-pub const PAGE: &str = "docs/requirements.md";
+pub const PAGE: &str = "docs/reference/rules.md";
 
-/// How many tests a row names before it only counts.
-const NAMED: usize = 4;
+const GENERAL_RULES: &str = "crates/types/src/rule.rs";
+const REASONS: &str = "crates/types/src/reason.rs";
+
+const HEAD: &str = "\
+# Rules and refusal reasons
+
+<!-- Generated: cargo run -p xtask -- requirements > docs/reference/rules.md -->
+
+A refusal names a reason and, where one decided, a rule: a general rule or an article of the agency's regulation.
+
+## General rules
+
+`G` rules follow from several regulations together. `B` and `C` rules are Strongroom's own, where no regulation decides.
+
+";
+const ARTICLES: &str = "
+## Articles
+
+An id is `R-<regulation>-<article>`; the profiles in [`profiles/`](../../profiles) quote the words. Kinds: S enforced by
+storage, F approval, D data and forms, R reports, C a checklist for people. A test names every unmarked article.
+";
 
 #[derive(Debug)]
 struct Requirement<'a> {
@@ -38,7 +54,6 @@ struct Requirement<'a> {
 /// A test, and the words in which it may name a requirement.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Test<'a> {
-    place: String,
     pub(crate) name: &'a str,
     text: String,
 }
@@ -46,42 +61,55 @@ pub(crate) struct Test<'a> {
 /// The page, as it must be.
 #[must_use]
 pub fn page(files: &[SourceFile]) -> String {
-    let (requirements, _) = read(files);
-    let covered = covered(files, &requirements);
-    let of = |requirement: &Requirement<'_>| covered.get(requirement.id).map_or(0, BTreeSet::len);
-    let tested = requirements.iter().filter(|requirement| of(requirement) > 0).count();
-    let mut page = format!(
-        "# Requirements and their tests\n\nMade by `cargo run -p xtask -- requirements` from the tests and from \
-         `{}`; do not edit. {tested} of {} requirements are named by at least one test. `G…` is what follows from the \
-         five texts together, `R-<regulation>-<article>` one article. Kinds: S the storage enforces, F approval, D data \
-         and forms, R reports, C checklists for people.\n",
-        LIST.trim_start_matches("docs/"),
-        requirements.len(),
-    );
+    let text_of = |path: &str| files.iter().find(|file| file.path == path).map_or("", |file| file.text.as_str());
+    let mut page = HEAD.to_owned();
+    for (id, words) in general_rules(text_of(GENERAL_RULES)) {
+        let _ = writeln!(page, "- **{id}**: {words}");
+    }
+    page.push_str("\n## Refusal reasons\n\n");
+    for (name, meaning) in reasons(text_of(REASONS)) {
+        let _ = writeln!(page, "- `{name}`: {meaning}");
+    }
+    page.push_str(ARTICLES);
     let mut group = "";
-    for requirement in &requirements {
-        if group_of(requirement.id) != group {
-            group = group_of(requirement.id);
-            let _ = write!(page, "\n## {group}\n\n| Id | Kind | What it asks | Tests |\n| --- | --- | --- | --- |\n");
+    for Requirement { id, kind, asks, untested, .. } in read(files).0.iter().filter(|each| each.id.starts_with('R')) {
+        if group_of(id) != group {
+            group = group_of(id);
+            let _ = write!(page, "\n### {group}\n\n");
         }
-        let tests = covered.get(requirement.id).map(named).unwrap_or_default();
-        let cell = if tests.is_empty() { requirement.untested.unwrap_or_default() } else { tests.as_str() };
-        let _ = writeln!(page, "| {} | {} | {} | {cell} |", requirement.id, requirement.kind, requirement.asks);
+        let note = match untested.and_then(|why| why.split_once(": ")) {
+            Some(("later", _)) => ". *Not built.*".to_owned(),
+            Some((_, why)) => format!(". *Not tested: {why}.*"),
+            None => String::new(),
+        };
+        let _ = writeln!(page, "- {id} ({kind}): {asks}{note}");
     }
     page
 }
 
-fn named(tests: &BTreeSet<String>) -> String {
-    let mut cell = tests.iter().take(NAMED).cloned().collect::<Vec<_>>().join(", ");
-    if tests.len() > NAMED {
-        let _ = write!(cell, " and {} more", tests.len() - NAMED);
+/// Id and English words of each general rule, from the table of (id, Chinese, English) in its source.
+fn general_rules(source: &str) -> Vec<(&str, String)> {
+    let table = source.split_once("const WORDS").and_then(|(_, rest)| rest.split("\n];").next()).unwrap_or_default();
+    let literals: Vec<&str> = table.split('"').skip(1).step_by(2).collect();
+    let joined = |literal: &str| literal.split("\\\n").map(str::trim_start).collect();
+    literals.chunks_exact(3).map(|rule| (rule[0], joined(rule[2]))).collect()
+}
+
+/// Name and documentation of each line of `reasons!`.
+fn reasons(source: &str) -> Vec<(&str, String)> {
+    let (mut reasons, mut meaning) = (Vec::new(), Vec::new());
+    for line in source.lines().skip_while(|line| *line != "reasons! {").take_while(|line| *line != "}") {
+        if let Some(words) = line.trim_start().strip_prefix("/// ") {
+            meaning.push(words);
+        } else if let Some(name) = line.split('"').nth(1).filter(|_| !meaning.is_empty()) {
+            reasons.push((name, std::mem::take(&mut meaning).join(" ")));
+        }
     }
-    cell
+    reasons
 }
 
 fn group_of(id: &str) -> &'static str {
     match id.get(2..5) {
-        _ if id.starts_with('G') => "What follows from the texts together",
         Some("000") => "000 Qidong 启东",
         Some("001") => "001 Civil air defence 市人防办",
         Some("002") => "002 12th Division 十二师",
@@ -96,7 +124,7 @@ pub(crate) fn check(files: &[SourceFile]) -> Vec<Finding> {
     let (requirements, mut findings) = read(files);
     let covered = covered(files, &requirements);
     for requirement in &requirements {
-        let what = match (covered.contains_key(requirement.id), requirement.untested) {
+        let what = match (covered.contains(requirement.id), requirement.untested) {
             (false, None) => "no test names it: write one, or say why it has none",
             (true, Some(_)) => "a test names it by now: say no more why it has none",
             _ => continue,
@@ -104,7 +132,7 @@ pub(crate) fn check(files: &[SourceFile]) -> Vec<Finding> {
         findings.push(Finding::new(LIST, requirement.line, format!("{}: {what}", requirement.id)));
     }
     if files.iter().find(|file| file.path == PAGE).is_none_or(|file| file.text != page(files)) {
-        findings.push(Finding::new(PAGE, 0, "not what the tests say: cargo run -p xtask -- requirements"));
+        findings.push(Finding::new(PAGE, 0, format!("out of date: cargo run -p xtask -- requirements > {PAGE}")));
     }
     findings
 }
@@ -153,16 +181,16 @@ fn is_id(id: &str) -> bool {
     }
 }
 
-/// The tests that name each requirement.
-fn covered<'a>(files: &[SourceFile], requirements: &[Requirement<'a>]) -> BTreeMap<&'a str, BTreeSet<String>> {
-    let mut covered: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+/// The requirements that a test names.
+fn covered<'a>(files: &[SourceFile], requirements: &[Requirement<'a>]) -> BTreeSet<&'a str> {
+    let mut covered = BTreeSet::new();
     for test in files.iter().flat_map(tests_of) {
         let words: BTreeSet<&str> = test.text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-').collect();
         for requirement in requirements {
             let snake = requirement.id.to_lowercase().replace('-', "_");
             let in_name = format!("_{}_", test.name).contains(&format!("_{snake}_"));
             if in_name || words.contains(requirement.id) {
-                covered.entry(requirement.id).or_default().insert(format!("{} `{}`", test.place, test.name));
+                covered.insert(requirement.id);
             }
         }
     }
@@ -172,16 +200,9 @@ fn covered<'a>(files: &[SourceFile], requirements: &[Requirement<'a>]) -> BTreeM
 /// The tests of a file: functions under a `#[test]` in Rust as `rustfmt` writes it, or a whole script.
 pub(crate) fn tests_of(file: &SourceFile) -> Vec<Test<'_>> {
     if file.path.starts_with("tests/") && !file.path.ends_with(".md") {
-        return vec![Test {
-            place: "tests".to_owned(),
-            name: file.path.trim_start_matches("tests/"),
-            text: file.text.clone(),
-        }];
+        return vec![Test { name: file.path.trim_start_matches("tests/"), text: file.text.clone() }];
     }
-    let Some(package) = file.path.strip_prefix("crates/").and_then(|path| path.split('/').next()) else {
-        return Vec::new();
-    };
-    if !file.path.ends_with(".rs") {
+    if !file.path.starts_with("crates/") || !file.path.ends_with(".rs") {
         return Vec::new();
     }
     let lines: Vec<&str> = file.text.lines().collect();
@@ -192,7 +213,7 @@ pub(crate) fn tests_of(file: &SourceFile) -> Vec<Test<'_>> {
         let Some(name) = lines[at..].iter().take(5).find_map(|line| name_of(line)) else { continue };
         let close = format!("{}}}", &line[..line.len() - line.trim_start().len()]);
         let end = lines[at..].iter().position(|line| *line == close).map_or(lines.len(), |length| at + length);
-        tests.push(Test { place: package.to_owned(), name, text: lines[start..end].join("\n") });
+        tests.push(Test { name, text: lines[start..end].join("\n") });
     }
     tests
 }
@@ -246,18 +267,9 @@ mod tests {
         let files = files(list);
         let (requirements, findings) = read(&files);
         assert!(findings.is_empty(), "{findings:?}");
-        let covered: Vec<(&str, String)> =
-            covered(&files, &requirements).iter().map(|(id, tests)| (*id, named(tests))).collect();
-        let first = "a `r_000_21a_keeps_six_months`".to_owned();
         assert_eq!(
-            covered,
-            [
-                ("G6", first.clone()),
-                ("R-000-19", "tests `regulations/000.sh`".to_owned()),
-                ("R-000-2", first.clone()),
-                ("R-000-21a", first),
-                ("R-003-6c", "a `a_name_without_an_id`".to_owned()),
-            ],
+            Vec::from_iter(covered(&files, &requirements)),
+            ["G6", "R-000-19", "R-000-2", "R-000-21a", "R-003-6c"],
             "R-000-7 is in no test, R-000-20 only begins like one that is"
         );
     }
@@ -280,6 +292,19 @@ mod tests {
         files.push(SourceFile::new(PAGE, &page(&files)));
         assert!(check(&files).is_empty(), "the page that was made is the right one");
         files[0].text = CODE.replace("G6", "G7");
-        assert_eq!(check(&files).len(), 2, "a test that is gone leaves the page wrong and a requirement bare");
+        assert_eq!(check(&files).len(), 1, "a test that is gone leaves a requirement bare");
+        files.push(SourceFile::new(REASONS, "reasons! {\n    /// New.\n    1 New \"NEW\" Fix \"新\";\n}"));
+        assert_eq!(check(&files).len(), 2, "a new reason leaves the page out of date");
+    }
+
+    #[test]
+    fn the_page_defines_general_rules_reasons_and_articles() {
+        let mut files = files("G6 | S | case term\nR-000-5 | DS | live upload | later: segments\n");
+        files.push(SourceFile::new(GENERAL_RULES, "const WORDS = &[\n(\"B9\", \"分立\", \"kept \\\n  apart\"),\n];"));
+        files.push(SourceFile::new(REASONS, "reasons! {\n    /// One\n    /// two.\n    1 A \"AN_ID\" Fix \"甲\";\n}"));
+        let page = page(&files);
+        for line in ["- **B9**: kept apart", "- `AN_ID`: One two.", "- R-000-5 (DS): live upload. *Not built.*"] {
+            assert!(page.lines().any(|each| each == line), "{line} in {page}");
+        }
     }
 }

@@ -1,17 +1,16 @@
-//! What the compiler does not check: the floors, the module openings, the indexes, the leftovers, the wire style,
-//! what can delete, which requirement no test names, which key of a profile nothing reads, and whether the tests are there
-//! that others' failures became.
+//! What the compiler does not check: the floors, the module openings, the links, the leftovers, the wire style,
+//! what can delete, which requirement no test names, which key of a profile nothing reads, whether generated pages
+//! are current, and whether the tests that pages name exist.
 //!
 //! A *finding* fails the build; a *remark* is a signal for the reviewer. Each check is a pure function from text to
 //! findings, and each has a test in which a bad sample is found.
 
-mod adr;
 mod deletes;
 mod dependencies;
-mod failures;
 mod floors;
 mod leftovers;
 mod modules;
+mod named_tests;
 mod profiles;
 mod proto;
 mod rooms;
@@ -21,7 +20,7 @@ use std::fmt;
 
 use anyhow::Result;
 
-use crate::{Repository, requirements};
+use crate::{Repository, api, requirements};
 
 /// Something to mend, and where.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -66,7 +65,6 @@ pub fn run(repository: &Repository) -> Result<Report> {
     let files = &repository.files;
     let mut findings = floors::check(&repository.metadata)?;
     findings.extend(modules::check(files));
-    findings.extend(adr::check(files));
     findings.extend(deletes::check(files));
     findings.extend(leftovers::check(files));
     findings.extend(proto::check(files));
@@ -74,7 +72,8 @@ pub fn run(repository: &Repository) -> Result<Report> {
     findings.extend(rooms::check(files));
     findings.extend(dependencies::check(files)?);
     findings.extend(requirements::check(files));
-    findings.extend(failures::check(files));
+    findings.extend(api::check(files));
+    findings.extend(named_tests::check(files));
     findings.sort();
     Ok(Report { findings, remarks: size::remarks(files) })
 }

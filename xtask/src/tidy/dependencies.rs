@@ -1,4 +1,4 @@
-//! Every library that we lean on has a line in `docs/dependencies.md`, and every line a library.
+//! Every library that we lean on has a line in `docs/dev/dependencies.md`, and every line a library.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use super::Finding;
 use crate::SourceFile;
 
 const MANIFEST: &str = "Cargo.toml";
-const LIST: &str = "docs/dependencies.md";
+const LIST: &str = "docs/dev/dependencies.md";
 
 pub(super) fn check(files: &[SourceFile]) -> Result<Vec<Finding>> {
     let manifest = files.iter().find(|file| file.path == MANIFEST).context("the workspace has a manifest")?;

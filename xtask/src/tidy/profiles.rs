@@ -56,7 +56,7 @@ pub(super) fn check(files: &[SourceFile]) -> Vec<Finding> {
         let (of, name) = (value.of, value.name);
         let what = format!(
             "no rule, register or answer reads {of}::{name}: let it take effect, or take its key out of the profiles and of \
-             docs/profiles.md (whoever reads it also names {of}, what holds it or what gives it)"
+             docs/use/profiles.md (whoever reads it also names {of}, what holds it or what gives it)"
         );
         Finding::new(value.place.0, value.place.1, what)
     };
