@@ -20,6 +20,7 @@ mod draws;
 mod faults;
 mod founding;
 mod growing;
+mod guide;
 mod keys;
 mod language;
 mod leaving;
