@@ -1,4 +1,5 @@
-# Alerts for Prometheus, as docs/operations.md explains them. Scrape every node's metrics port as the job `strongroom`.
+# Alerts for Prometheus, as docs/operate/monitoring.md explains them. Scrape every node's metrics port as the job
+# `strongroom`.
 groups:
   - name: strongroom
     rules:
@@ -63,4 +64,4 @@ groups:
       - alert: StrongroomFaults
         expr: increase(strongroom_refusals_total{reason=~"INTERNAL|CORRUPT|SHARDS_MISSING|PROMISE_UNMET|DISK_UNAVAILABLE|ROLLBACK_SUSPECTED"}[10m]) > 0
         labels: {severity: critical}
-        annotations: {summary: "{{ $labels.instance }} refuses with {{ $labels.reason }}", what_to_do: "docs/operations.md, what to do when"}
+        annotations: {summary: "{{ $labels.instance }} refuses with {{ $labels.reason }}", what_to_do: "docs/operate/troubleshooting.md"}

@@ -23,9 +23,8 @@ install -D -m 755 "$binary" "$tree/usr/bin/strongroom"
 strip --strip-debug "$tree/usr/bin/strongroom"
 install -D -m 644 -t "$tree/usr/lib/systemd/system" "$here"/*.service
 sed -i 's,/usr/local/bin/,/usr/bin/,' "$tree"/usr/lib/systemd/system/*.service
-for page in operations console profiles glossary; do
-    install -D -m 644 "$here/../docs/$page.md" "$tree/usr/share/doc/strongroom/$page.md"
-done
+# The manual keeps its paths, because pages link to each other and messages name them.
+(cd "$here/.." && find ./*.md deploy docs \( -name '*.md' -o -name '*.png' \) -exec install -D -m 644 {} "$tree/usr/share/doc/strongroom/{}" \;)
 install -D -m 644 -t "$tree/usr/share/strongroom/profiles" "$here"/../profiles/*.toml
 install -D -m 644 "$here/../LICENSE" "$tree/usr/share/doc/strongroom/copyright"
 "$binary" pages --to "$tree/usr/share"

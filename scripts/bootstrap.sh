@@ -155,7 +155,7 @@ has_typst_prebuilt() {
 if needs forms && ! has_typst_prebuilt; then
     pkg-config --exists openssl 2>/dev/null || require pkg-config libssl-dev
     if ! scripts/tools.sh typst >/dev/null; then
-        say "could not install Typst. STRONGROOM_TYPST names one that you have: see docs/forms.md"
+        say "could not install Typst. STRONGROOM_TYPST names one that you have: see docs/use/forms.md"
         exit 1
     fi
 fi
