@@ -2,7 +2,7 @@
 //! Maps become ordered ones: the same message has the same bytes in every process, so that it can be digested.
 //!
 //! Services come out as tonic's own generator writes them, but for one thing: how a message is sent and answered stands
-//! in `src/rpc.rs` and is compiled once, not for every call (`docs/adr/0028-calls-compiled-once.md`).
+//! in `src/rpc.rs` and is compiled once, not for every call (`docs/dev/design/data-path.md`).
 
 use std::{
     collections::{HashMap, HashSet},

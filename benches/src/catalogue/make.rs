@@ -31,8 +31,8 @@ use crate::{
     say,
 };
 
-/// Tables whose rows are of one item or one record (`docs/formats.md`): commands about other items do not read them. A table
-/// that is missing here only costs memory.
+/// Tables whose rows are of one item or one record (`docs/formats/rows.md`): commands about other items do not read
+/// them. A table that is missing here only costs memory.
 const OF_ONE_ITEM: [u8; 17] = [8, 9, 10, 16, 22, 23, 51, 59, 74, 151, 152, 153, 230, 231, 233, 234, 237];
 /// But the hashes of the ledger are read again, when the subtree beside them is complete.
 const LEDGER_HASHES: TableId = TableId(151);

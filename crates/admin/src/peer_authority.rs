@@ -5,7 +5,8 @@
 //!  trusts    old      old, new   old, new   new
 //!  shows     old      old        new        new
 //! ```
-//! It takes no two people: a certificate alone opens nothing, and every node keeps the key that it is registered with (ADR 0037).
+//! It takes no two people: a certificate alone opens nothing, and every node keeps the key that it is registered with
+//! (`docs/dev/design/identity.md`).
 
 use std::fs;
 use std::path::{Path, PathBuf};

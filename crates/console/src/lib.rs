@@ -1,7 +1,7 @@
 //! The web console 证据库房: pages made on the server, for people who never type a command.
 //!
 //! It is a client like any other. It stores nothing, and whatever it does for a person is a gRPC call that the cluster judges
-//! as that person's (`docs/adr/0047-the-console.md`). A request goes this way:
+//! as that person's (`docs/dev/design/applications.md`). A request goes this way:
 //!
 //! ```text
 //! server ─► guard: host, origin, form key ─► login: who? ─► route: a role for it? ─► screen ─► layout

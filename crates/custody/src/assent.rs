@@ -1,6 +1,6 @@
 //! Signatures that deciders give themselves, for decisions that end retention, open footage, or say who may do either.
 //! The node that passes a command on also says who sent it, and it could lie. So for these commands it must show the
-//! decider's own signature (ADR 0020).
+//! decider's own signature (`docs/dev/design/identity.md`).
 
 use strongroom_types::{
     Assent, MandateTerms, MistakeTerms, RemovalId,

@@ -1,4 +1,4 @@
-//! Disposal 销毁: the only delete (semantics C4). A batch is proposed, waits, is approved by two offices, executed,
+//! Disposal 销毁: the only delete (rule C4). A batch is proposed, waits, is approved by two offices, executed,
 //! and closed by two supervisors 监销人 when every disk has erased and every replica has lost the keys.
 //!
 //! ```text
@@ -269,7 +269,7 @@ pub fn refuse_kept(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow, now:
     retention::refuse_kept(rows, id, item, &retention::kept(rows, id, item)?, now)
 }
 
-/// The time by which expiry is judged (semantics C2), where the clock can be trusted.
+/// The time by which expiry is judged (rule C2), where the clock can be trusted.
 ///
 /// # Errors
 /// [`Stop`] with `CLOCK_UNTRUSTED`.

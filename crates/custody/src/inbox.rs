@@ -1,4 +1,4 @@
-//! The inbox 待办: what waits for somebody (ADR 0046).
+//! The inbox 待办: what waits for somebody (`docs/dev/design/applications.md`).
 //!
 //! Nothing is stored, and no rule is written a second time. For each open matter the command of its next step is *tried* in the person's
 //! name, on rows that are thrown away. If the rules would grant it, it is their turn. Work that is no single command, such as missing

@@ -1,4 +1,4 @@
-//! Requests 调取使用申请 and their chains of approval (semantics C5): requester, approver and executor are different people.
+//! Requests 调取使用申请 and their chains of approval (rule C5): requester, approver and executor are different people.
 //!
 //! ```text
 //!             ┌── approve, or a paper attested, or an oral approval: one of the chain ──┐

@@ -1,4 +1,4 @@
-//! Finds items among millions, by words, pinyin, unit, time, device and case (ADR 0046).
+//! Finds items among millions, by words, pinyin, unit, time, device and case (`docs/dev/design/applications.md`).
 //!
 //! Whether an item fits is decided by its [`Card`] alone. The other tables only say which cards need not be read. A search does a
 //! bounded amount of work; when that is spent, it says where to go on.

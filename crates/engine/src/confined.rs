@@ -3,7 +3,7 @@
 //! Every replica asks the same rules about the same command and the same rows. If they panic on one replica, they panic
 //! on all, and again at each start, because the entry is in the log for good. So every replica refuses the command
 //! instead. Reading stored rows can fail on one replica alone, so it is not confined (`Outside`): a panic there ends
-//! the process like any broken invariant, and so does a lack of memory (ADR 0001, ADR 0023).
+//! the process like any broken invariant, and so does a lack of memory (`docs/dev/design/consensus.md`).
 
 use std::{
     any::Any,

@@ -85,7 +85,7 @@ pub struct Idempotency {
     /// Digest of the request as the caller made it.
     #[n(1)]
     pub request: CommandDigest,
-    /// The caller's signature over what they decide, where they decide something (ADR 0020).
+    /// The caller's signature over what they decide, where they decide something.
     #[n(2)]
     pub assent: Option<Signature>,
 }

@@ -1,4 +1,5 @@
-//! The proofs in a package. They are the same each time they are asked for, because their checkpoint is kept (ADR 0048).
+//! The proofs in a package. They are the same each time they are asked for, because their checkpoint is kept
+//! (`docs/dev/design/applications.md`).
 
 use strongroom_custody::{Actor, Record, item::RECORDS_BY_ITEM, request::package};
 use strongroom_ledger::tree;

@@ -1,4 +1,4 @@
-//! Clock readings as voters sign them, and which of them a tick counts (semantics C2).
+//! Clock readings as voters sign them, and which of them a tick counts (rule C2).
 //!
 //! Every replica verifies the signatures itself, against the keys that its own rows name: a leader can hold readings
 //! back, but cannot make them up. A reading that does not verify, or is not a voter's, is ignored.

@@ -1,4 +1,5 @@
-//! Updates that a registered node gives of itself: its present address, its labels, its new disks (ADR 0022).
+//! Updates that a registered node gives of itself: its present address, its labels, its new disks
+//! (`docs/dev/design/consensus.md`).
 //!
 //! The node signs them with the clock key that it is registered with, and every replica verifies this. So the leader,
 //! or a node that passes an update on, can hold it back but cannot change it. Each update of a node has a number, and

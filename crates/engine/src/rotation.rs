@@ -1,4 +1,4 @@
-//! The steps of a rotation of keys after its approval (ADR 0043).
+//! The steps of a rotation of keys after its approval (`docs/dev/design/identity.md`).
 //!
 //! ```text
 //!  leader: next ─▶ each voter: confirm, by working it out itself ─▶ most sign ─▶ every replica: now

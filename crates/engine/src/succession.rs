@@ -1,6 +1,6 @@
 //! How a node that was away learns who votes now. A voter shows it each replacement since the genesis, with a proof
-//! that the voters before it signed (ADR 0021). No other node has to be there for that, and the voter's word alone
-//! counts for nothing.
+//! that the voters before it signed (`docs/dev/design/consensus.md`). No other node has to be there for that, and the
+//! voter's word alone counts for nothing.
 
 use strongroom_custody::organisation::voters;
 use strongroom_ledger::{

@@ -1,5 +1,6 @@
-//! What outsiders have signed of the ledger: cosignatures of witnesses, and time-stamps (ADR 0051). Every replica verifies them
-//! before it keeps them. They come seconds after the voters' checkpoint, and no receipt waits for them.
+//! What outsiders have signed of the ledger: cosignatures of witnesses, and time-stamps (`docs/dev/design/ledger.md`).
+//! Every replica verifies them before it keeps them. They come seconds after the voters' checkpoint, and no receipt
+//! waits for them.
 
 use std::{collections::BTreeMap, time::Duration};
 

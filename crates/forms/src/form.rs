@@ -1,4 +1,4 @@
-//! A filled form. Its JSON is what a template reads (`docs/forms.md`).
+//! A filled form. Its JSON is what a template reads (`docs/use/forms.md`).
 
 use std::collections::BTreeMap;
 

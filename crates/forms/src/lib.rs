@@ -1,4 +1,5 @@
-//! The papers that the regulations name 文书表格, filled from records (`docs/forms.md`, ADR 0049).
+//! The papers that the regulations name 文书表格, filled from records (`docs/use/forms.md`,
+//! `docs/dev/design/applications.md`).
 //!
 //! ```text
 //!  calls of a client ─► Facts ─┬─► Form ─► finalise ─► JSON ─► template ─► PDF

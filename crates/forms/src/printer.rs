@@ -1,4 +1,4 @@
-//! PDF, made by the program Typst (ADR 0049).
+//! PDF, made by the program Typst (`docs/dev/design/applications.md`).
 //!
 //! A template runs in a process of its own, with a time limit and without our environment. It can read one new folder,
 //! which holds the templates and the form as `form.json`. Nothing of a form is ever put into a template's text.

@@ -1,4 +1,4 @@
-//! A backup is a snapshot that most voters signed, encrypted file by file (ADR 0042).
+//! A backup is a snapshot that most voters signed, encrypted file by file (`docs/dev/design/restore.md`).
 //!
 //! Tables of the database never change once they are written, so most parts of a backup are those of the one before it. Whoever
 //! loads one treats it as a snapshot from another node: signatures first, then every file, then the sum of all rows.

@@ -2,7 +2,7 @@
 //!
 //! The sum of all rows is kept up to date (`custody::audit::set_hash`, 2 KiB). The digest is BLAKE3 of what the state
 //! knows of itself: that sum, the last entry, and the voters. It is a commitment: it is not feasible to find other
-//! rows, or other voters, with the same digest (ADR 0029).
+//! rows, or other voters, with the same digest (`docs/dev/design/consensus.md`).
 
 use std::collections::VecDeque;
 

@@ -3,7 +3,7 @@
 //! openraft believes every voter. It follows any term that a voter names, until there is none left. It takes entries
 //! that no node can apply, and then stops at every start. And if a leader has other entries than the committed ones,
 //! openraft takes them for the same. Messages that no sound voter sends are refused here. To Raft, a refused message is
-//! a lost one, and losing messages is always safe (ADR 0024).
+//! a lost one, and losing messages is always safe (`docs/dev/design/consensus.md`).
 
 use std::{
     sync::{Arc, Mutex, PoisonError},

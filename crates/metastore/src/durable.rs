@@ -48,7 +48,7 @@ pub enum FormatError {
     File(#[from] FileError),
 }
 
-/// Version of everything that this crate stores, and of the rows in it (ADR 0033).
+/// Version of everything that this crate stores, and of the rows in it.
 pub(crate) const DATA_VERSION: u32 = 3;
 
 const FORMAT_FILE: &str = "FORMAT";
@@ -180,7 +180,7 @@ mod tests {
         let folder = dir.path().join("state");
         claim_folder(&folder, "state").unwrap();
         claim_folder(&folder, "state").unwrap();
-        // Earlier versions lack indexes that decisions rely on (ADR 0033).
+        // Earlier versions lack indexes that decisions rely on.
         for other in ["strongroom state 2", "strongroom state 4"] {
             fs::write(folder.join("FORMAT"), format!("{other}\n")).unwrap();
             let refused = claim_folder(&folder, "state").unwrap_err();

@@ -43,7 +43,7 @@ const WHAT: &str = "the rollback guard";
 /// What to do with a node whose metadata is lost or behind. The node cannot know whether the others still have theirs.
 pub(crate) const WHEN_LOST: &str = "delete nothing yet. If the cluster serves without this node, move its metadata away and let it rejoin under a new id. \
     If the other nodes have lost theirs too, keep keys and disks, and restore: `strongroom node load-backup`, \
-    as docs/operations.md says under \"All metadata is gone\"";
+    as docs/operate/restore.md says under \"All metadata is gone\"";
 
 /// Why the guard lets a node not open.
 #[derive(Debug, thiserror::Error)]

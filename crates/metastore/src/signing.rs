@@ -1,4 +1,4 @@
-//! A node installs a snapshot only if most voters have signed the state that it holds (ADR 0029).
+//! A node installs a snapshot only if most voters have signed the state that it holds (`docs/dev/design/consensus.md`).
 //!
 //! ```text
 //!  snapshot written ──▶ each voter: had I the same after that entry? signs ──▶ a majority: kept beside it, may be sent,

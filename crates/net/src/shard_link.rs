@@ -9,7 +9,7 @@
 //!
 //! A caller offers the protocol `ALPN_SHARDS` in its handshake; certificates, authority and key are those of the calls
 //! between nodes. The caller keeps connections that were used lately and opens more while calls are under way. One that is
-//! given up half-way is closed, so an answer never meets the wrong call. `docs/adr/0030-shards-beside-grpc.md` has what
+//! given up half-way is closed, so an answer never meets the wrong call. `docs/dev/design/data-path.md` has what
 //! this saves.
 
 use std::io;

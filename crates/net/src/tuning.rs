@@ -1,6 +1,6 @@
 //! HTTP/2 settings for footage: small windows and large messages on a LAN, larger windows where round trips are long.
 //!
-//! Measured (`docs/`, roofline): 1 MiB stream windows, 2 MiB connection windows, 1 MiB frames and 1 MiB messages cost
+//! Measured: 1 MiB stream windows, 2 MiB connection windows, 1 MiB frames and 1 MiB messages cost
 //! the least; larger windows cost more. Over a WAN the window must cover bandwidth × round trip, so it is a setting.
 
 use std::io;

@@ -1,4 +1,5 @@
-//! What nodes show clients ends soon, and voters renew it: the authority's key lies in a safe (ADR 0037).
+//! What nodes show clients ends soon, and voters renew it: the authority's key lies in a safe
+//! (`docs/dev/design/identity.md`).
 
 use std::path::Path;
 

@@ -1,4 +1,5 @@
-//! What a voter does for the others in a rotation of keys (ADR 0043). It goes by a linearizable read of its own.
+//! What a voter does for the others in a rotation of keys (`docs/dev/design/identity.md`). It goes by a linearizable
+//! read of its own.
 
 use strongroom_codec::wrap;
 use strongroom_custody::organisation::rotation::KeyStep;

@@ -1,4 +1,4 @@
-//! The ledger for anybody who can reach `listen.tiles`, in the layout of C2SP tlog-tiles (`docs/witnesses.md`).
+//! The ledger for anybody who can reach `listen.tiles`, in the layout of C2SP tlog-tiles (`docs/operate/witnesses.md`).
 //!
 //! It serves hashes, leaves and signatures. A leaf holds a position, a time and a salted commitment. No record and no salt is read here.
 

@@ -1,6 +1,7 @@
 //! What travels in every package to check it: `核验.html`, a guide, and the script of the procedure by hand.
 //!
-//! The page is the same for every package, so a copy from a trusted source checks any of them (ADR 0050).
+//! The page is the same for every package, so a copy from a trusted source checks any of them
+//! (`docs/dev/design/applications.md`).
 
 /// The page's name.
 pub const PAGE: &str = "核验.html";

@@ -110,7 +110,7 @@ named! {
     }
 }
 
-/// A standing view: roles that may view without a request, and what they may view (semantics C5).
+/// A standing view: roles that may view without a request, and what they may view (rule C5).
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct StandingView {
     #[n(0)]

@@ -3,7 +3,7 @@
 //!
 //! Beside it stand the names that the rules share with clients: acts, steps of an inbox, figures, fields of a request.
 //!
-//! `docs/profiles.md` says field by field how an agency writes one.
+//! `docs/use/profiles.md` says field by field how an agency writes one.
 
 pub mod acts;
 pub mod chain;

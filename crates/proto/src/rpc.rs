@@ -1,7 +1,7 @@
 //! How messages travel: encoded and decoded for each type, sent and answered by code that is compiled once for all calls.
 //!
 //! tonic's generator has all of gRPC compiled for every call, which took most of the time of building a node
-//! (`docs/adr/0028-calls-compiled-once.md`). Nothing is copied for it: a message is written straight into the buffer that is
+//! (`docs/dev/design/data-path.md`). Nothing is copied for it: a message is written straight into the buffer that is
 //! sent, and the bytes of a received one are shared.
 
 use std::{

@@ -1,7 +1,7 @@
 //! Segment files: one writer that appends whole blocks, many readers with a bounded set of descriptors.
 //!
 //! Writing goes past the page cache (`O_DIRECT`): payloads of whole blocks that lie at a block boundary of memory from where
-//! they are, everything else from one aligned buffer. Measured on the machine of `roofline.md`
+//! they are, everything else from one aligned buffer. Measured on two cores and a virtual disk
 //! while it was busy, 1 MiB payloads, a sync per 1 / 4 / 8 / 24 records: 272 / 557 / 1088 / 759 MiB/s for 0.2 to
 //! 0.5 CPU-s per GiB, the copy included; buffered writes gave 112 / 204 / 487 / 496 MiB/s for 0.8 to 3.3. Allocating
 //! segments ahead (`fallocate`) made no difference beyond the noise, so it is not done: a file's length is then the

@@ -1,6 +1,7 @@
 //! `strongroom`: one binary; `strongroom <noun> <verb>`. Data on stdout, talk on stderr.
 //!
-//! Exit 0 done · 1 failed · 2 usage · 3 refused by policy. A panic is reported and ends the process (ADR 0001).
+//! Exit 0 done · 1 failed · 2 usage · 3 refused by policy. A panic is reported and ends the process
+//! (`docs/dev/design/consensus.md`).
 
 mod arguments;
 mod lang;
@@ -34,7 +35,7 @@ fn main() -> ExitCode {
 }
 
 /// A broken invariant stops the process at once, whatever thread it is seen on. Where the rules panic at one command,
-/// that command is refused, by every replica alike (ADR 0023).
+/// that command is refused, by every replica alike.
 fn abort_on_panic() {
     let report = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {

@@ -16,7 +16,7 @@ pub fn checked(file: &Path) -> Result<(String, Profile), Failure> {
                 format!("{}:{}:{}: {place}{}", file.display(), mistake.line, mistake.column, mistake.what)
             };
             let told = mistakes.0.iter().map(line).collect::<Vec<_>>().join("\n");
-            Err(Failure::failed(told).hint("mend the profile: docs/profiles.md says what each key takes"))
+            Err(Failure::failed(told).hint("mend the profile: docs/use/profiles.md says what each key takes"))
         }
     }
 }

@@ -1,7 +1,7 @@
 /*
  * A disk that forgets: preloaded into a process, it keeps a journal of how to take back every change below one folder
  * that was not synced, and makes writes and syncs fail or wait on demand. `powercut.rs` plays the journal backwards
- * after the process was killed. docs/adr/0008-power-cuts-by-undo.md says why it is made this way.
+ * after the process was killed. docs/dev/fault-testing.md says why it is made this way.
  *
  * What it promises. The journal holds what undoes a change before the change is made, so that a kill between the two
  * loses nothing: undoing what never happened changes nothing. A commit is journalled after a sync was answered by

@@ -1,5 +1,5 @@
-//! Assents 签署: the text that a person signs to decide something, with the key of their certificate (ADR 0020). The
-//! node that passes a decision on can neither make an assent nor change one.
+//! Assents 签署: the text that a person signs to decide something, with the key of their certificate
+//! (`docs/dev/design/identity.md`). The node that passes a decision on can neither make an assent nor change one.
 //!
 //! An assent is plain text, so that a program in any language can show it and sign it:
 //!

@@ -2,7 +2,7 @@
 
 /// Whether AES-GCM is faster with `ring` than with aws-lc: on processors whose wide AES instructions come without AVX-512,
 /// such as the third generation of AMD's EPYC. There ring has 5 to 7 GB/s and aws-lc 3; with AVX-512 aws-lc has 9 and ring 5.5
-/// (`docs/adr/0031-aes-by-processor.md`). Both give the same bytes.
+/// (`docs/dev/design/data-path.md`). Both give the same bytes.
 #[must_use]
 pub fn ring_is_faster() -> bool {
     #[cfg(target_arch = "x86_64")]

@@ -137,7 +137,7 @@ pub(crate) struct Life {
 }
 
 impl Life {
-    /// The rows say who may call, so the end of a certificate adds nothing. Only what nodes show clients has to end soon (ADR 0037).
+    /// The rows say who may call, so the end of a certificate adds nothing. Only what nodes show clients has to end soon.
     fn of(self, usage: CertificateUse, authority: &Authority) -> Result<Validity, Failure> {
         let now = now()?;
         Ok(match (self.days, usage) {

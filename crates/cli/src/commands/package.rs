@@ -1,4 +1,4 @@
-//! `strongroom package`: what leaves the cluster, and the receipt that comes back (`docs/packages.md`).
+//! `strongroom package`: what leaves the cluster, and the receipt that comes back (`docs/use/packages.md`).
 
 mod make;
 mod receipt;

@@ -1,4 +1,4 @@
-//! The retention digest (semantics C3): once an hour a record commits to every row that decides how long anything is kept.
+//! The retention digest (rule C3): once an hour a record commits to every row that decides how long anything is kept.
 //!
 //! [`crate::apply()`] keeps the sum ([`SetHash`]) as rows change, in the entry that changes them, so that the hourly record
 //! costs the same for ten items and for a million. The sum is a row itself: it goes with snapshots, and every replica has

@@ -1,4 +1,4 @@
-//! The compliance clock T (semantics C2): committed, monotonic, and only good for deciding expiry.
+//! The compliance clock T (rule C2): committed, monotonic, and only good for deciding expiry.
 //!
 //! T follows what a majority of voters measured with their time since boot, which cannot be set, and never runs ahead
 //! of the wall clocks of a majority. If no majority measures for a while, T does not catch up: everything is kept that
@@ -129,7 +129,7 @@ pub fn read(rows: &(impl Rows + ?Sized)) -> Result<ClockRow, RowError> {
     Ok(CLOCK.read(rows, &())?.unwrap_or_default())
 }
 
-/// Whether expiry may be decided by this clock (semantics C2): T and the wall clocks must be within a day of each
+/// Whether expiry may be decided by this clock (rule C2): T and the wall clocks must be within a day of each
 /// other, apart from the outages that are recorded and corrected.
 ///
 /// # Errors

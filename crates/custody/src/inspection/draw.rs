@@ -1,4 +1,4 @@
-//! Draws 抽样 for spot checks (semantics C7): a random choice that nobody can steer and everybody can recompute.
+//! Draws 抽样 for spot checks (rule C7): a random choice that nobody can steer and everybody can recompute.
 //!
 //! First the draw is recorded: what is inspected, how much of it, and by whom. The items to select from are counted in
 //! bounded steps ([`count`]) and fixed in that record. Then each voter commits to a random share. Only when the

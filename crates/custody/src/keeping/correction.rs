@@ -1,5 +1,5 @@
 //! Corrections 更正: how a mistake about the keeping of an item, or an outage that a wrong clock recorded, is made good
-//! without editing anything (semantics C1, C2).
+//! without editing anything (rules C1, C2).
 //!
 //! One of two offices proposes, the other approves, and for seven days of the compliance clock either can withdraw.
 //! Both values stay: the corrected row names its correction, and the correction says what it was about. Everything else

@@ -1,4 +1,4 @@
-//! Outages of the compliance clock, and how one that a wrong clock recorded is put right (semantics C2).
+//! Outages of the compliance clock, and how one that a wrong clock recorded is put right (rule C2).
 //!
 //! A tick records an outage if the wall clocks of a majority say that more time passed than the voters measured. If
 //! those wall clocks were wrong, the outage is wrong too. When they are right again, the sum of outages stays wrong,

@@ -1,4 +1,4 @@
-//! Why an item is kept and until when (semantics C1): the longest of everything that applies (G3).
+//! Why an item is kept and until when (rule C1): the longest of everything that applies (G3).
 //!
 //! Everything that keeps an item is looked up when it is asked, from the rows that decide it: there is no second copy
 //! that could be older than a hold.

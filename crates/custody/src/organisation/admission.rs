@@ -1,4 +1,4 @@
-//! A machine becomes a node of a running cluster 节点准入 (semantics C3): ops propose its request, security approves it by the
+//! A machine becomes a node of a running cluster 节点准入 (rule C3): ops propose its request, security approves it by the
 //! fingerprint that its keeper reads out. A certificate alone opens nothing.
 //!
 //! ```text

@@ -1,4 +1,4 @@
-//! What nodes show clients is renewed by voters, each time with a record (semantics C3). `engine::machine` refuses it for a node that
+//! What nodes show clients is renewed by voters, each time with a record (rule C3). `engine::machine` refuses it for a node that
 //! is not registered, or was removed.
 
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! Where a decision may be signed (ADR 0045).
+//! Where a decision may be signed (`docs/dev/design/identity.md`).
 //!
 //! A passkey shows no text, so a console that lies can show one thing and have another signed. It cannot choose the origin
 //! that the browser writes into the signature. So the two steps that end retention, change a profile or give somebody a passkey, are taken

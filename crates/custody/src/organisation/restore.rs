@@ -1,4 +1,4 @@
-//! The cluster begins anew 恢复 with what one node holds, after most of its voters were lost (semantics C3).
+//! The cluster begins anew 恢复 with what one node holds, after most of its voters were lost (rule C3).
 //!
 //! ```text
 //!  plan: whose state, which voters, what is missing ─▶ two people sign it ─▶ first entry of the new group: the discontinuity

@@ -1,4 +1,5 @@
-//! The keys that voters share are replaced 密钥轮换: the key-encryption key, and with it the log's key (ADR 0043).
+//! The keys that voters share are replaced 密钥轮换: the key-encryption key, and with it the log's key
+//! (`docs/dev/design/identity.md`).
 //!
 //! ```text
 //!  propose(ops) ─▶ waits ─approve(security)─▶ approved ─most voters hold it─▶ wrapping ─batch by batch─▶ finished

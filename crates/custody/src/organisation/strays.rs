@@ -1,4 +1,4 @@
-//! Strays 无主分片: shards that are newer than the metadata with which a cluster began anew (semantics C3).
+//! Strays 无主分片: shards that are newer than the metadata with which a cluster began anew (rule C3).
 //!
 //! ```text
 //!  each disk is looked through once ─┬─ a slot that had moved there ── two people ─▶ adopted: the volume names that disk

@@ -1,4 +1,4 @@
-//! A voter 表决节点 is replaced (semantics C2, C3): one loses its vote, a node in service gets it, by two people. In the same way
+//! A voter 表决节点 is replaced (rules C2, C3): one loses its vote, a node in service gets it, by two people. In the same way
 //! three voters become five, or five three.
 //!
 //! ```text

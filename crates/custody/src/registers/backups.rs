@@ -1,7 +1,7 @@
 //! The register of backups 备份: which folders hold copies of the metadata, and for how long.
 //!
 //! A backup holds the wrapped keys of all items, also of those that are disposed of later. So a folder is registered before the
-//! first byte goes there, and every disposal and removal names the folders that there are (semantics C4).
+//! first byte goes there, and every disposal and removal names the folders that there are (rule C4).
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,5 @@
-//! Where the web consoles are: the host name that passkeys are made for, and the console behind each origin (ADR 0045).
+//! Where the web consoles are: the host name that passkeys are made for, and the console behind each origin
+//! (`docs/dev/design/identity.md`).
 
 use std::collections::{BTreeMap, BTreeSet};
 

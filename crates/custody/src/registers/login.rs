@@ -1,4 +1,4 @@
-//! Logins: a console calls for a person whose passkey has signed that it may (ADR 0045).
+//! Logins: a console calls for a person whose passkey has signed that it may (`docs/dev/design/identity.md`).
 //!
 //! The rules know a caller by a key. The key of a login is a digest of the console's key and the token, so the token is
 //! worth nothing with another certificate. It is the digest of no public key, so nothing can be signed with it.

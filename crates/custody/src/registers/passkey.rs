@@ -1,4 +1,4 @@
-//! The register of passkeys 通行密钥, and the check of what one has signed against it (ADR 0045).
+//! The register of passkeys 通行密钥, and the check of what one has signed against it (`docs/dev/design/identity.md`).
 
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;

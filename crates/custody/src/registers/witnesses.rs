@@ -1,4 +1,4 @@
-//! The register of witnesses 见证方: where each is asked, and what it answered last (ADR 0051).
+//! The register of witnesses 见证方: where each is asked, and what it answered last (`docs/dev/design/ledger.md`).
 //!
 //! The policy says whose cosignatures count. So adding or removing a witness is a step to another policy, as replacing a voter is.
 

@@ -1,4 +1,4 @@
-//! Whether enough people are there: whoever asks, approves and hands out are different people (semantics C5), and who holds
+//! Whether enough people are there: whoever asks, approves and hands out are different people (rule C5), and who holds
 //! several roles takes one step only. Whoever asks is told that at once, and not after the head has signed.
 
 use std::collections::BTreeSet;

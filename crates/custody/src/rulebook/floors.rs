@@ -13,7 +13,7 @@ use strongroom_types::{
 /// The versions of each profile with their floors.
 pub const PROFILE_VERSIONS: Table<ProfileName, VersionsRow> = Table::new(40, "profile_versions");
 
-/// Retention as it stands (semantics C1).
+/// Retention as it stands (rule C1).
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Retention {
     /// The later of the voters' wall clock and the compliance clock at the seal ([`crate::base::clock::ClockRow::start`]).

@@ -1,4 +1,5 @@
-//! Decisions carry the signature of whoever takes them: without it nothing is decided, and none counts twice (ADR 0020).
+//! Decisions carry the signature of whoever takes them: without it nothing is decided, and none counts twice
+//! (`docs/dev/design/identity.md`).
 
 use std::collections::BTreeSet;
 

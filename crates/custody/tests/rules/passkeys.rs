@@ -1,5 +1,5 @@
-//! Passkeys, logins and the rule of two consoles (ADR 0045), with real signatures. The fixture has the offline audit follow
-//! every record, so each signature here is verified twice.
+//! Passkeys, logins and the rule of two consoles (`docs/dev/design/identity.md`), with real signatures. The fixture has
+//! the offline audit follow every record, so each signature here is verified twice.
 
 use sha2::{Digest as _, Sha256};
 use strongroom_custody::{

@@ -103,7 +103,7 @@ fn change_topology(
 }
 
 /// Why a node may not give this command, although it has a certificate. Once there are voters, only two people can
-/// change them (ADR 0019), and take in a further node. A node signs its own address, labels and disks (ADR 0022), because a command shows only who
+/// change them, and take in a further node. A node signs its own address, labels and disks, because a command shows only who
 /// is said to have given it. What becomes of nodes and disks is decided by operators, and a slot moves as it was planned, on
 /// the word of the node that has its shards then.
 fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Result<Option<Refusal>, RowError> {

@@ -1,4 +1,4 @@
-//! Most voters are lost, and the cluster begins anew with what one node holds (semantics C3).
+//! Most voters are lost, and the cluster begins anew with what one node holds (rule C3).
 
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::{

@@ -1,4 +1,5 @@
-//! Witnesses enter and leave the policy, and what nodes say of them, of time-stamps and of SM3 is checked (ADR 0051).
+//! Witnesses enter and leave the policy, and what nodes say of them, of time-stamps and of SM3 is checked
+//! (`docs/dev/design/ledger.md`).
 
 use strongroom_custody::{
     item::sm3::{self, NoteSm3},

@@ -1,8 +1,9 @@
 //! Renews what nodes show clients, without the authority, whose key lies in a safe.
 //!
 //! Clients know nodes by their certificates alone, so those end soon, and voters make the next ones, each for a new key. Nodes and
-//! people are known by their registered keys, and their certificates need no end (ADR 0037). The key here is good for nodes' certificates
-//! for clients and for nothing else: whoever calls with another one that it signed is turned away.
+//! people are known by their registered keys, and their certificates need no end (`docs/dev/design/identity.md`). The
+//! key here is good for nodes' certificates for clients and for nothing else: whoever calls with another one that it
+//! signed is turned away.
 
 use rcgen::{
     BasicConstraints, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,

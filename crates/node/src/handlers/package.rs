@@ -92,7 +92,7 @@ fn preview(look: &Look<'_>, id: RequestId) -> Result<PreviewPackageResponse, Sto
     })
 }
 
-/// What travels with an item (semantics C6).
+/// What travels with an item (rule C6).
 fn about(rows: &dyn Rows, item: ItemId, row: &ItemRow) -> Result<BTreeMap<String, String>, Stop> {
     let (said, times) = (&row.description, activity::times(rows, item)?);
     let mut about = vec![

@@ -69,10 +69,10 @@ fn trouble(key: &str, WitnessRow { url, standing, seen, seq }: &WitnessRow) -> O
             "witness {name} does not know the present keys of this cluster: give its keeper the policy for `strongroom witness trust`"
         ),
         Standing::RolledBack => format!(
-            "the ledger was rolled back: witness {name} had cosigned {seen} records when it had only {had}. Tell the security officer and the auditor (`docs/witnesses.md`)"
+            "the ledger was rolled back: witness {name} had cosigned {seen} records when it had only {had}. Tell the security officer and the auditor (`docs/operate/witnesses.md`)"
         ),
         Standing::Forked => format!(
-            "the ledger has forked: its first {seen} records are not those that witness {name} cosigned. Tell the security officer and the auditor (`docs/witnesses.md`)"
+            "the ledger has forked: its first {seen} records are not those that witness {name} cosigned. Tell the security officer and the auditor (`docs/operate/witnesses.md`)"
         ),
     })
 }

@@ -1,4 +1,4 @@
-//! The leader ticks the compliance clock with what a majority of voters read and signed (semantics C2).
+//! The leader ticks the compliance clock with what a majority of voters read and signed (rule C2).
 
 use std::{
     sync::Arc,

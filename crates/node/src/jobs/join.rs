@@ -1,5 +1,5 @@
 //! A node that is not in the genesis file asks to be taken in, and a known one tells of new addresses and disks. The
-//! node signs these messages, because the node that passes them on is not trusted (ADR 0022).
+//! node signs these messages, because the node that passes them on is not trusted (`docs/dev/design/consensus.md`).
 
 use std::{sync::Arc, time::Duration};
 

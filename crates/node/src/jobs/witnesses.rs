@@ -1,4 +1,5 @@
-//! The leader shows the newest checkpoint to the witnesses, and publishes it again with their cosignatures (ADR 0051).
+//! The leader shows the newest checkpoint to the witnesses, and publishes it again with their cosignatures
+//! (`docs/dev/design/ledger.md`).
 //!
 //! A refusal is not signed, so anybody on the way could make one up. It is recorded and shown, and it stops nothing.
 

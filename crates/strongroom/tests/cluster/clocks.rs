@@ -1,4 +1,4 @@
-//! A real cluster whose clocks are attacked (semantics C2): wall clocks that are ten years off on one node and on all, that
+//! A real cluster whose clocks are attacked (rule C2): wall clocks that are ten years off on one node and on all, that
 //! jump by hours, machines that start again and again, a majority that is away for 90 days. Nothing becomes eligible early,
 //! compliance time never goes back and never runs ahead, outages only add, what cannot be explained freezes disposal
 //! and nothing else, and what was recorded by wrong clocks is corrected by two offices.

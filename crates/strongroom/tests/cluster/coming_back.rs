@@ -1,4 +1,4 @@
-//! Most voters of a real cluster are lost, or all of them, and it begins anew (semantics C3). The commands are those of
+//! Most voters of a real cluster are lost, or all of them, and it begins anew (rule C3). The commands are those of
 //! `docs/operate/restore.md`, word for word: they are read from the page, and run on every machine that the page names.
 
 use std::collections::BTreeMap;

@@ -1,5 +1,5 @@
-//! A short slice of the crash points on the real binary. docs/fault-rounds.md says what a point is and how to play all
-//! of them.
+//! A short slice of the crash points on the real binary. docs/dev/fault-testing.md says what a point is and how to play
+//! all of them.
 
 use std::path::Path;
 

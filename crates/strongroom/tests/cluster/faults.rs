@@ -1,5 +1,5 @@
-//! A short slice of the fault rounds on the real binary, and the proof that they would notice. docs/fault-rounds.md
-//! says what a round is and how to play more of them.
+//! A short slice of the fault rounds on the real binary, and the proof that they would notice.
+//! docs/dev/fault-testing.md says what a round is and how to play more of them.
 
 use std::path::Path;
 

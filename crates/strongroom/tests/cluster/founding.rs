@@ -1,6 +1,6 @@
 //! A cluster is founded as administrators found one: six machines in three districts that share nothing but the files that
 //! people carry, each with an address of its own. Nobody is asked anything, because there is no terminal; everything else is
-//! as in docs/operations.md.
+//! as in docs/operate/install.md.
 
 mod console;
 

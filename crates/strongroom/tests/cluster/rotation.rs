@@ -1,4 +1,4 @@
-//! Keys and the authority of nodes are replaced in a cluster of real processes, as `docs/operations.md` says it.
+//! Keys and the authority of nodes are replaced in a cluster of real processes, as `docs/operate/keys.md` says it.
 
 use std::fs;
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! A voter of a real cluster is killed, wiped and replaced by a spare node (semantics C2, C3): nothing becomes eligible early,
+//! A voter of a real cluster is killed, wiped and replaced by a spare node (rules C2, C3): nothing becomes eligible early,
 //! compliance time goes on, disposal works with permits of the voters of now, and receipts from before and after verify. And the
 //! same where two things meet: another voter is away, the one that leads is replaced, the change is broken off, a voter of
 //! later is wiped.

@@ -1,6 +1,6 @@
 //! Plays crash points: `crash-points BINARY --seed S [--of voters|stations] [--from POINT] [--count N]`, all of them without
-//! a count; or `--only TOLD`, as it is told, once for each, and `--times N`. docs/fault-rounds.md says what a point is.
-//! Exits 1 at the first that fails and names the folder that it kept.
+//! a count; or `--only TOLD`, as it is told, once for each, and `--times N`. docs/dev/fault-testing.md says what a
+//! point is. Exits 1 at the first that fails and names the folder that it kept.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "a command line talks to its terminal")]
 
 use std::path::PathBuf;

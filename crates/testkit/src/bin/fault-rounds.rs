@@ -1,5 +1,5 @@
 //! Plays fault rounds: `fault-rounds BINARY --seed S [--of repairs|healing] (--rounds N | --from A --to B)`.
-//! docs/fault-rounds.md says what they are. Exits 1 at the first that fails and names the folder that it kept.
+//! docs/dev/fault-testing.md says what they are. Exits 1 at the first that fails and names the folder that it kept.
 #![allow(clippy::print_stdout, clippy::print_stderr, reason = "a command line talks to its terminal")]
 
 use std::path::PathBuf;

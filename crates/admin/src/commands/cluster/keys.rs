@@ -1,5 +1,6 @@
-//! `strongroom cluster keys`: the keys that voters share are replaced (ADR 0043). A new key exists first as recovery shares, and
-//! reaches a voter only out of them: so nothing is ever wrapped by a key that the shares do not give.
+//! `strongroom cluster keys`: the keys that voters share are replaced (`docs/dev/design/identity.md`). A new key exists
+//! first as recovery shares, and reaches a voter only out of them: so nothing is ever wrapped by a key that the shares
+//! do not give.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,5 @@
-//! A console of a cluster that is no trial, set up as docs/console.md says and started as its unit for systemd does.
+//! A console of a cluster that is no trial, set up as docs/operate/console.md says and started as its unit for systemd
+//! does.
 
 use std::fs;
 use std::io::{self, Read as _, Write as _};

@@ -1,5 +1,5 @@
-//! What outsiders sign and see of a real cluster: witnesses, tiles, time-stamps and SM3 (`docs/witnesses.md`). The cluster is then
-//! rolled back with all its disks, grows another history, and is restored from a backup.
+//! What outsiders sign and see of a real cluster: witnesses, tiles, time-stamps and SM3 (`docs/operate/witnesses.md`).
+//! The cluster is then rolled back with all its disks, grows another history, and is restored from a backup.
 #![allow(clippy::unwrap_used, reason = "these are steps of one test")]
 
 use std::fs;
@@ -210,7 +210,7 @@ fn tiles(cluster: &Cluster) -> String {
     log.rsplit_once("tiles are served at ").unwrap().1.split_whitespace().next().unwrap().to_owned()
 }
 
-/// "All metadata is gone" of `docs/operations.md`.
+/// "All metadata is gone" of `docs/operate/restore.md`.
 fn restore(cluster: &Cluster) {
     cluster.on("stop", &NODES);
     shell(
