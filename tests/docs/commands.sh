@@ -18,7 +18,7 @@ cat <<'PAGE'
 `strongroom COMMAND --help` and the manual pages describe each subcommand and option. [Basics](../use/basics.md) has the common options.
 
 PAGE
-subcommands | while read -r command summary; do
+subcommands | LC_ALL=C sort | while read -r command summary; do
     names=$(subcommands "$command" | sed "s/ .*//; s/.*/\`&\`/" | paste -s -d ' ')
     echo "- **$command**: $summary.${names:+ ${names// /, }}"
 done
