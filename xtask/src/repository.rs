@@ -45,6 +45,8 @@ impl SourceFile {
 pub struct Repository {
     /// All text files, by path.
     pub files: Vec<SourceFile>,
+    /// The paths of all files, also of those that are not text.
+    pub paths: Vec<String>,
     /// What `cargo metadata` says of the workspace's own packages.
     pub metadata: serde_json::Value,
 }
@@ -62,16 +64,17 @@ impl Repository {
         }
         paths.retain(|path| !UNTRACKED.iter().any(|untracked| path.ends_with(untracked)));
         paths.sort();
-        let mut files = Vec::new();
+        let (mut files, mut names) = (Vec::new(), Vec::new());
         for path in paths {
+            let name = path.strip_prefix(root).context("below the root")?.to_string_lossy().replace('\\', "/");
             let bytes = fs::read(&path).with_context(|| format!("could not read {}", path.display()))?;
             // What is not text (an image in the documentation) is none of ours.
             if let Ok(text) = String::from_utf8(bytes) {
-                let path = path.strip_prefix(root).context("below the root")?;
-                files.push(SourceFile { path: path.to_string_lossy().replace('\\', "/"), text });
+                files.push(SourceFile { path: name.clone(), text });
             }
+            names.push(name);
         }
-        Ok(Self { files, metadata: metadata(root)? })
+        Ok(Self { files, paths: names, metadata: metadata(root)? })
     }
 }
 

@@ -9,6 +9,7 @@ mod deletes;
 mod dependencies;
 mod floors;
 mod leftovers;
+mod links;
 mod modules;
 mod named_tests;
 mod profiles;
@@ -67,6 +68,7 @@ pub fn run(repository: &Repository) -> Result<Report> {
     findings.extend(modules::check(files));
     findings.extend(deletes::check(files));
     findings.extend(leftovers::check(files));
+    findings.extend(links::check(files, &repository.paths));
     findings.extend(proto::check(files));
     findings.extend(profiles::check(files));
     findings.extend(rooms::check(files));
