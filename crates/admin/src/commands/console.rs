@@ -59,6 +59,7 @@ impl Console {
         let listener = listener.map_err(|error| Failure::failed(format!("could not listen on {listen}: {error}")))?;
         let served = Box::pin(strongroom_console::run(settings, context, listener, signals::told_to_end())).await;
         served.map_err(|error| match error {
+            ConsoleError::Timing(refusal) => refusal.into(),
             ConsoleError::Origin(origin) => Failure::usage(format!("browsers offer no passkeys at {origin}"))
                 .hint("use `https://NAME` with a certificate, or `http://localhost:PORT` without"),
             ConsoleError::NotLoopback => Failure::usage("this console may listen on a loopback address only")
