@@ -179,8 +179,8 @@ impl<R: BagRecords> Assembly<'_, R> {
         let proof = BagProof::parse_canonical(&self.client.ask(asked).await?.proof).map_err(unproved)?;
         proof.verify(self.records).map_err(unproved)?;
         let is_in_chain = |text: &str| proof.policies().any(|policy| policy.to_string() == text);
-        let holds = self.records.bag(&proof.evidence.record).is_ok_and(|facts| facts.digest == digest)
-            && is_in_chain(&self.opened.policy);
+        let recorded = self.records.bag(&proof.evidence.record).map_err(unproved)?;
+        let holds = recorded.digest == digest && is_in_chain(&self.opened.policy);
         if !holds {
             return Err(Failure::failed(UNPROVED));
         }
