@@ -549,7 +549,10 @@ impl Drop for Disk {
         self.close();
         let Some(writer) = self.writer.get_mut().unwrap_or_else(PoisonError::into_inner).take() else { return };
         let deadline = std::time::Instant::now() + DROP_TIMEOUT;
-        while !writer.is_finished() && std::time::Instant::now() < deadline {
+        while !writer.is_finished() {
+            if std::time::Instant::now() > deadline {
+                return tracing::warn!(disk = %self.shared.disk, "the writer of a closed disk does not end");
+            }
             thread::sleep(Duration::from_millis(1));
         }
     }
