@@ -63,7 +63,7 @@ console: ## every screen of the console in Chromium, in both languages and at 20
 lives: bootstrap ## random lives of a cluster against the reference model: make lives LIVES=0..500
 	$(SHIPPED) LIVES=$(or $(LIVES),0..10000) cargo test $(ALL) --release --test rules -- no_life_of
 
-flips: ## random bits of real packages, each named by `verify` and by the page: make flips FLIPS=500 SEED=7
+flips: bootstrap ## random bits of real packages, each named by `verify` and by the page: make flips FLIPS=500 SEED=7
 	@scripts/bootstrap.sh --test
 	$(SHIPPED) FLIPS=$(or $(FLIPS),10000) SEED=$(SEED) cargo test $(ALL) --release --test cluster -- any_flipped_bit
 

@@ -11,6 +11,10 @@ if echo "$headers" | grep -q 'NEEDED.*librocksdb'; then
     echo "deb: $binary links RocksDB dynamically, so it is a development build and runs on no other machine: use make deb" >&2
     exit 1
 fi
+if ! nm "$binary" | grep -q jent_entropy_init; then
+    echo "deb: $binary lacks aws-lc's jitter entropy, so it was built with the settings for development: use make deb" >&2
+    exit 1
+fi
 typst=$("$here/../scripts/tools.sh" typst)
 typst_licences=$("$here/../scripts/tools.sh" typst-licences)
 version=$("$binary" --version | cut -d ' ' -f 2)
