@@ -20,12 +20,14 @@ pub mod uplink;
 
 mod data;
 mod history;
+mod ports;
 mod random;
 mod wait;
 
 pub use cluster::{Cluster, Shape};
 pub use data::bytes;
 pub use network::{Link, Network};
+pub use ports::free_ports;
 pub use powercut::Loss;
 pub use random::Random;
 pub use shim::Shim;

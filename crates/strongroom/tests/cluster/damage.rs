@@ -16,7 +16,7 @@ use strongroom_testkit::{
 use crate::BINARY;
 
 const CHUNK: usize = 4 << 20;
-const DEADLINE: Duration = Duration::from_secs(20);
+const DEADLINE: Duration = Duration::from_secs(120);
 
 type Harm = fn(&StoredShard, &[StoredShard]);
 

@@ -13,6 +13,7 @@ use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 
 use serde_json::Value;
+use strongroom_testkit::free_ports;
 use strongroom_testkit::{bytes, wait_for};
 
 use crate::BINARY;
@@ -149,15 +150,6 @@ impl Town {
     }
 }
 
-/// Three ports in a row that are free at this address, below those that the system gives to outgoing connections.
-fn free_ports(address: IpAddr, seed: u16) -> u16 {
-    let first = 12_000 + (u16::try_from(std::process::id() % 1000).expect("small") * 15 + seed * 300) % 18_000;
-    (first..first + 2000)
-        .step_by(3)
-        .find(|port| (0..3).all(|step| TcpListener::bind((address, port + step)).is_ok()))
-        .expect("three free ports")
-}
-
 fn machine(number: u8) -> Machine {
     let name = ["n1", "n2", "n3", "n4", "n5", "n6", "n7"][usize::from(number) - 1];
     let own = IpAddr::from(Ipv4Addr::new(127, 0, 1, number));
@@ -168,7 +160,7 @@ fn machine(number: u8) -> Machine {
         3 if has_ipv6 => ("::1".to_owned(), Ipv6Addr::LOCALHOST.into()),
         _ => (own.to_string(), own),
     };
-    Machine { name, host, listen, port: free_ports(listen, number.into()) }
+    Machine { name, host, listen, port: free_ports(listen) }
 }
 
 #[track_caller]

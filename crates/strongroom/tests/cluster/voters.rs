@@ -4,10 +4,10 @@
 //! later is wiped.
 
 use std::fs;
-use std::net::TcpListener;
 use std::process::Command;
 
 use serde_json::Value;
+use strongroom_testkit::free_ports;
 use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
 
 use crate::BINARY;
@@ -373,10 +373,8 @@ fn nodes_that_all_moved_find_each_other_and_tell_the_cluster() {
     let names = cluster.names();
     let all: Vec<_> = names.iter().map(String::as_str).collect();
     cluster.on("stop", &all);
-    // Held until each has its own: two could be given the same.
-    let held: Vec<_> = names.iter().map(|_| TcpListener::bind("127.0.0.1:0").expect("binds")).collect();
-    let moved: Vec<_> = held.iter().map(|port| port.local_addr().expect("an address").to_string()).collect();
-    drop(held);
+    let first = free_ports([127, 0, 0, 1].into());
+    let moved: Vec<_> = (first..first + 3).map(|port| format!("127.0.0.1:{port}")).collect();
     let entries: Vec<_> = names.iter().zip(&moved).map(|(name, address)| format!("{name} = {address:?}\n")).collect();
     let configure = |own: usize, entries: &str| {
         let path = cluster.file(&format!("nodes/{}/node.toml", names[own]));

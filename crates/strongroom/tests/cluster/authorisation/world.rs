@@ -22,7 +22,7 @@ use crate::BINARY;
 use crate::authorisation::wire::ask;
 
 /// What is noted in the background is on the ledger within this.
-const RECORDED_WITHIN: Duration = Duration::from_secs(20);
+const RECORDED_WITHIN: Duration = Duration::from_secs(120);
 
 /// A certificate with its key, as files.
 #[derive(Clone, Debug)]

@@ -10,12 +10,13 @@ use std::sync::Arc;
 
 use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 use strongroom_client::{Client, Context};
+use strongroom_testkit::free_ports;
 use strongroom_testkit::passkey;
 use strongroom_testkit::wait_for;
 use tokio::net::TcpSocket;
 use tokio::runtime::Runtime;
 
-use crate::founding::{PATIENCE, Town, free_ports, register};
+use crate::founding::{PATIENCE, Town, register};
 
 const HOST: &str = "a.jlzx.example";
 const UNIT: &str = include_str!("../../../../../deploy/strongroom-console.service");
@@ -89,7 +90,7 @@ impl Console {
         let trust = trust.with_safe_default_protocol_versions().expect("TLS").with_root_certificates(roots);
 
         let machine = Ipv4Addr::new(127, 0, 1, 8).into();
-        let address = SocketAddr::new(machine, free_ports(machine, 8));
+        let address = SocketAddr::new(machine, free_ports(machine));
         let origin = format!("https://{HOST}:{}", address.port());
         let line = UNIT.lines().find(|line| line.starts_with("ExecStart=")).expect("a command");
         let line = line.replace("${ORIGIN}", &origin).replace("${LISTEN}", &address.to_string());

@@ -72,6 +72,7 @@ async fn readers_who_stand_still_hold_little_take_nothing_from_others_and_are_en
         assert!(taken == content, "at another node");
     };
     within(STALL_PATIENCE, "others read", futures::future::join(slow, elsewhere)).await;
+    assert_eq!(refused(read(&archivist, &session, &id, 0).await), Reason::Overloaded, "they read beside the stalled");
     let (file, client) = crate::overload::start_ingest(&cluster, "meanwhile", &bytes(9 * MIB, 41));
     comes_back(&cluster, &crate::overload::finish(client), &file, "meanwhile-copy");
 
