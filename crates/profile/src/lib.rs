@@ -10,6 +10,7 @@ pub mod chain;
 pub mod equipment;
 pub mod explain;
 pub mod parts;
+pub mod quotations;
 pub mod read;
 pub mod reader;
 pub mod topic;

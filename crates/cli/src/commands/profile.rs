@@ -1,5 +1,7 @@
 //! `strongroom profile`: an agency's regulation as data. `check` needs no cluster.
 
+mod text;
+
 use std::path::PathBuf;
 
 use clap::Subcommand;
@@ -9,6 +11,7 @@ use strongroom_i18n::json;
 use strongroom_profile as profile;
 use strongroom_profile::acts::{self, RequestAct};
 use strongroom_profile::explain::{self, Explained, Left};
+use strongroom_profile::quotations::{self, Quotation};
 use strongroom_proto::admin::{ListProfilesRequest, ShowProfileRequest};
 use strongroom_proto::profile::{
     ApproveProfileRequest, ListProposalsRequest, PreviewProfileRequest, Proposal, ProposeProfileRequest,
@@ -45,6 +48,9 @@ pub(crate) enum Profile {
     Check {
         /// The file
         file: PathBuf,
+        /// The regulation as plain text, in which every quotation of the profile must stand
+        #[arg(long, value_name = "FILE")]
+        text: Option<PathBuf>,
     },
     /// Counts what a version would do to stored items, by unit; writes nothing
     Preview {
@@ -87,7 +93,13 @@ impl Profile {
                     page.line(shown.toml.trim_end());
                 })
             }
-            Self::Check { file } => show_checked(globals.output(), &checked(&file)?.1),
+            Self::Check { file, text } => {
+                let (_, profile) = checked(&file)?;
+                let text = text.as_deref().map(text::read).transpose()?;
+                let quotations = text.map(|text| quotations::compare(&profile, &text));
+                show_checked(globals.output(), &profile, quotations.as_deref())?;
+                text::verdict(&quotations.unwrap_or_default())
+            }
             Self::Preview { file } => {
                 let (text, _) = checked(&file)?;
                 let request = PreviewProfileRequest { toml: text };
@@ -198,9 +210,13 @@ fn proposal_json(proposal: &Proposal) -> Value {
     json::of(&Proposal { toml: String::new(), ..proposal.clone() })
 }
 
-fn show_checked(output: Output, profile: &profile::Profile) -> Result<(), Failure> {
+fn show_checked(output: Output, profile: &profile::Profile, quotations: Option<&[Quotation]>) -> Result<(), Failure> {
     let (explained, left) = (explain::explained(profile), explain::left_open(profile));
-    output.show(&checked_json(profile, &explained, &left), |page| {
+    let mut json = checked_json(profile, &explained, &left);
+    if let Some(quotations) = quotations {
+        json["quotations"] = text::json(quotations);
+    }
+    output.show(&json, |page| {
         page.facts(&[("profile", profile.name.to_string()), ("agency", profile.agency.clone())]);
         page.line("");
         for Explained { place, zh, en, source } in &explained {
@@ -215,6 +231,15 @@ fn show_checked(output: Output, profile: &profile::Profile) -> Result<(), Failur
                 Some(source) => page.line(format!("    {}", cited(output, source))),
                 None => page.line(format!("    {}", output.pick("the file does not mention it", "文件未提及"))),
             }
+        }
+        let Some(quotations) = quotations else { return };
+        let found = quotations.iter().filter(|one| one.missing.is_none()).count();
+        page.line("");
+        let head = output.pick("quotations found in the text", "原文中找到的引文");
+        page.line(output.lang.pair(head, format!("{found}/{}", quotations.len())));
+        for (place, missing) in quotations.iter().filter_map(|one| Some((&one.place, one.missing.as_ref()?))) {
+            page.line(output.lang.pair(place, output.pick("not in the text", "原文中没有")));
+            page.line(format!("    {missing}"));
         }
     })
 }

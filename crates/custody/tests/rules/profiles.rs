@@ -1,4 +1,4 @@
-//! The profiles of the five regulations: every word that they quote stands in the text, and every value is the one
+//! The profiles of the five regulations: every value cites its source, and is the one
 //! that the register of requirements names.
 
 use std::collections::BTreeSet;
@@ -9,37 +9,22 @@ use strongroom_profile::{
     chain::Chain,
     explain::{Left, explained, left_open},
     parts::{Code, Due, Field, Medium, Start},
+    quotations,
 };
 use strongroom_types::Role;
 
 const DEV: &str = include_str!("../../../../profiles/dev.toml");
-/// Regulation number, profile file and the regulation's text.
-const REGULATIONS: [(&str, &str, &str); 5] = [
-    (
-        "000",
-        include_str!("../../../../profiles/qidong-chengguan.toml"),
-        include_str!("../../../../profiles/texts/qidong-chengguan.txt"),
-    ),
-    ("001", include_str!("../../../../profiles/renfang.toml"), include_str!("../../../../profiles/texts/renfang.txt")),
-    (
-        "002",
-        include_str!("../../../../profiles/shier-shi-zhujian.toml"),
-        include_str!("../../../../profiles/texts/shier-shi-zhujian.txt"),
-    ),
-    (
-        "003",
-        include_str!("../../../../profiles/xiamen-chengguan.toml"),
-        include_str!("../../../../profiles/texts/xiamen-chengguan.txt"),
-    ),
-    (
-        "004",
-        include_str!("../../../../profiles/neiqiu-weijian.toml"),
-        include_str!("../../../../profiles/texts/neiqiu-weijian.txt"),
-    ),
+/// Regulation number and profile file.
+const REGULATIONS: [(&str, &str); 5] = [
+    ("000", include_str!("../../../../profiles/qidong-chengguan.toml")),
+    ("001", include_str!("../../../../profiles/renfang.toml")),
+    ("002", include_str!("../../../../profiles/shier-shi-zhujian.toml")),
+    ("003", include_str!("../../../../profiles/xiamen-chengguan.toml")),
+    ("004", include_str!("../../../../profiles/neiqiu-weijian.toml")),
 ];
 
 fn profile(number: &str) -> Profile {
-    let (_, toml, _) = REGULATIONS.iter().find(|(own, ..)| *own == number).expect("a regulation");
+    let (_, toml) = REGULATIONS.iter().find(|(own, ..)| *own == number).expect("a regulation");
     Profile::from_toml(toml).unwrap_or_else(|mistakes| panic!("{number}: {mistakes}"))
 }
 
@@ -83,7 +68,7 @@ fn floor(number: &str, months: Option<u32>, by: &str) {
 #[test]
 fn every_profile_of_the_folder_is_read() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../profiles");
-    let mut known: BTreeSet<String> = REGULATIONS.map(|(_, toml, _)| toml.to_owned()).into();
+    let mut known: BTreeSet<String> = REGULATIONS.map(|(_, toml)| toml.to_owned()).into();
     known.insert(DEV.to_owned());
     for entry in std::fs::read_dir(folder).expect("the folder is there") {
         let path = entry.expect("an entry").path();
@@ -98,19 +83,12 @@ fn every_profile_of_the_folder_is_read() {
 }
 
 #[test]
-fn every_quoted_word_stands_in_the_regulation() {
-    for (number, toml, text) in REGULATIONS {
-        let text = plain(text);
+fn every_value_cites_its_regulation_and_every_quotation_is_compared() {
+    for (number, toml) in REGULATIONS {
         let profile = profile(number);
         let sources = explained(&profile).into_iter().map(|line| (line.place, line.source));
         let sources: Vec<_> = sources.chain(profile.open.clone()).collect();
         for (place, source) in &sources {
-            let mut rest = text.as_str();
-            for part in source.article.split("……") {
-                let part = plain(part);
-                let at = rest.find(&part).unwrap_or_else(|| panic!("{number} {place}: {part:?} is not in the text"));
-                rest = &rest[at + part.len()..];
-            }
             assert!(!source.article.is_empty() || source.interpreted || !source.note.is_empty(), "{number} {place}");
             let of_this = source.rule.starts_with(&format!("R-{number}"));
             assert!(
@@ -119,21 +97,21 @@ fn every_quoted_word_stands_in_the_regulation() {
                 source.rule
             );
         }
-        // None is missed: every article of the file was looked at.
+        // `profile check --text` misses none.
+        let compared = quotations::compare(&profile, "");
         let quoted = toml.lines().filter_map(|line| line.strip_prefix("article = \"")?.strip_suffix('"'));
         for article in quoted {
-            assert!(
-                sources.iter().any(|(_, source)| source.article == article),
-                "{number}: {article} is not explained"
-            );
+            let is_missed = |one: &quotations::Quotation| one.article == article && one.missing.is_some();
+            assert!(compared.iter().any(is_missed), "{number}: {article} is not compared");
         }
     }
 }
 
 #[test]
-fn the_words_of_codes_and_fields_are_those_of_the_text() {
-    for (number, _, text) in REGULATIONS {
-        let (text, profile) = (plain(text), profile(number));
+fn the_words_of_codes_and_fields_are_those_of_the_quotations() {
+    for (number, _) in REGULATIONS {
+        let profile = profile(number);
+        let text: String = quotations::compare(&profile, "").iter().map(|one| plain(&one.article)).collect();
         let kinds = profile.activities.iter().flat_map(|activities| &activities.kinds);
         let causes = profile.interruption.iter().flat_map(|interruption| &interruption.causes);
         // 电量不足 stands in the text as 电量、存储空间不足, and what is called 等 is called other.

@@ -182,3 +182,34 @@ fn mistakes_are_told_by_line(cluster: &Cluster) {
         assert_eq!(text(&checked, "name"), name);
     }
 }
+
+#[test]
+fn quotations_are_compared_with_a_text_however_it_was_saved() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (profile, file) =
+        (Path::new(env!("CARGO_MANIFEST_DIR")).join("../../profiles/renfang.toml"), folder.path().join("a"));
+    let check = |bytes: &[u8], options: &[&str]| {
+        std::fs::write(&file, bytes).expect("writes");
+        let mut command = std::process::Command::new(BINARY);
+        let output = command.args(["profile", "check"]).arg(&profile).arg("--text").arg(&file).args(options).output();
+        let output = output.expect("runs");
+        (output.status.code(), String::from_utf8([output.stdout, output.stderr].concat()).expect("UTF-8"))
+    };
+    let toml = std::fs::read_to_string(&profile).expect("reads");
+    let quoted = toml.lines().filter_map(|line| line.strip_prefix("article = \"")?.strip_suffix('"'));
+    let text = quoted.collect::<Vec<_>>().join("\r\n").replace("……", "其他文字").replace('，', "，\r\n\u{3000}");
+    let utf16: Vec<_> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
+    for bytes in [text.as_bytes(), format!("\u{feff}{text}").as_bytes(), &utf16, &encoding_rs::GB18030.encode(&text).0]
+    {
+        let (code, said) = check(bytes, &["--output", "json"]);
+        assert_eq!(code, Some(0), "{said}");
+        let shown: serde_json::Value = serde_json::from_str(&said).expect("JSON");
+        assert!(shown["quotations"].as_array().expect("quotations").len() > 10, "{said}");
+    }
+    let (code, said) = check(text.replace("保存", "删除").as_bytes(), &["--lang", "zh"]);
+    assert!(code == Some(1) && said.contains("floor：原文中没有") && said.contains("原文中缺少"), "{said}");
+    for document in [&b"PK\x03\x04\x14\0"[..], b"%PDF-1.7", &[b'a'; (4 << 20) + 1]] {
+        let (code, said) = check(document, &["--lang", "en"]);
+        assert!(code == Some(1) && said.contains("is not plain text"), "{said}");
+    }
+}
