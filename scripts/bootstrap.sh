@@ -129,6 +129,13 @@ if [ -n "${CARGO_TARGET_DIR:-}" ] && [ ! -e target ] && [ ! -L target ]; then
     ln -s "$CARGO_TARGET_DIR" target
 fi
 
+# Cargo judges our crates by the times of their files, so it would take what another checkout has built for this one's.
+if [ -n "${CARGO_TARGET_DIR:-}" ] && [ "$(cat "$CARGO_TARGET_DIR/checkout" 2>/dev/null)" != "$(pwd -P)" ]; then
+    mkdir -p "$CARGO_TARGET_DIR"
+    rm -rf "$CARGO_TARGET_DIR"/{debug,release}/.fingerprint/{strongroom,xtask}-*
+    pwd -P >"$CARGO_TARGET_DIR/checkout"
+fi
+
 # Where conda-forge lets it down, rocksdb.sh compiles after all.
 if ! rocksdb=$(scripts/rocksdb.sh dev) && { has clang++ || ! { require clang && rocksdb=$(scripts/rocksdb.sh dev); }; }; then
     say "could not provide RocksDB: scripts/rocksdb.sh dev failed, and says why above. Mend that and try again,"
