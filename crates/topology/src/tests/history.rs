@@ -86,13 +86,24 @@ fn command(rows: &MemoryRows, step: &Step) -> Option<Command> {
     })
 }
 
-fn check_invariants(rows: &MemoryRows, promise: Promise) {
+/// Whether the slots on disks that have not failed still keep the promise.
+fn survivors_keep(rows: &MemoryRows, promise: Promise, volume: VolumeId) -> bool {
+    let volumes = read::volumes(rows, None, 1000).expect("reads");
+    let volume = volumes.iter().find(|row| row.id == volume).expect("a volume");
+    let disks: Vec<_> = read::nodes(rows).expect("reads").into_iter().flat_map(|node| node.disks).collect();
+    let is_alive = |slot: &Slot| disks.iter().any(|disk| disk.id == slot.disk && disk.state != DiskState::Failed);
+    let alive: Vec<_> = volume.slots.iter().map(is_alive).collect();
+    meets(promise, volume.scheme, &read::slot_places(rows, volume).expect("reads"), &alive)
+}
+
+/// `rescued` are the volumes whose last move found the promise broken already: such a move may go to any other node.
+fn check_invariants(rows: &MemoryRows, promise: Promise, rescued: &[VolumeId]) {
     let nodes = read::nodes(rows).expect("reads");
     let volumes = read::volumes(rows, None, 1000).expect("reads");
     let open: Vec<VolumeRow> = volumes.iter().filter(|volume| volume.is_open()).cloned().collect();
     assert_eq!(read::open_volumes(rows, &class_name()).expect("reads"), open, "the index is the truth");
     for volume in &volumes {
-        check_volume(rows, promise, volume);
+        check_volume(rows, if rescued.contains(&volume.id) { Promise::SurviveNode } else { promise }, volume);
     }
     let in_service = |slot: &Slot| {
         let node = nodes.iter().find(|node| node.id == slot.node).expect("registered");
@@ -156,12 +167,19 @@ proptest! {
         let mut rows = cluster(&[], promise, widest);
         let class = read::class(&rows, &class_name()).expect("reads").expect("defined");
         let register = first.iter().map(|(place, disks)| Step::Register { place: *place, disks: *disks });
+        let mut rescued = Vec::new();
         for step in register.chain(steps) {
             if matches!(step, Step::Register { .. }) && read::nodes(&rows).expect("reads").len() >= 12 {
                 continue;
             }
             let Some(command) = command(&rows, &step) else { continue };
+            let moved = if let Command::MoveSlot(asked) = &command { Some(asked.volume) } else { None };
+            let broken = moved.filter(|volume| !survivors_keep(&rows, promise, *volume));
             let outcome = run(&mut rows, &command);
+            if outcome.is_ok() {
+                rescued.retain(|volume| Some(*volume) != moved);
+                rescued.extend(broken);
+            }
             if let Command::EnsureVolume { avoid, .. } = &command {
                 let expected = widest_by_trying(&rows, &class, avoid);
                 match outcome {
@@ -180,7 +198,7 @@ proptest! {
                     Ok(other) => prop_assert!(false, "not volumes: {:?}", other),
                 }
             }
-            check_invariants(&rows, promise);
+            check_invariants(&rows, promise, &rescued);
         }
     }
 
