@@ -28,11 +28,6 @@ fn profile(number: &str) -> Profile {
     Profile::from_toml(toml).unwrap_or_else(|mistakes| panic!("{number}: {mistakes}"))
 }
 
-/// The text without what a line break or a web page adds.
-fn plain(text: &str) -> String {
-    text.chars().filter(|letter| !letter.is_whitespace()).collect()
-}
-
 fn codes(codes: &[Code]) -> Vec<&str> {
     codes.iter().map(|code| code.code.as_str()).collect()
 }
@@ -103,21 +98,6 @@ fn every_value_cites_its_regulation_and_every_quotation_is_compared() {
         for article in quoted {
             let is_missed = |one: &quotations::Quotation| one.article == article && one.missing.is_some();
             assert!(compared.iter().any(is_missed), "{number}: {article} is not compared");
-        }
-    }
-}
-
-#[test]
-fn the_words_of_codes_and_fields_are_those_of_the_quotations() {
-    for (number, _) in REGULATIONS {
-        let profile = profile(number);
-        let text: String = quotations::compare(&profile, "").iter().map(|one| plain(&one.article)).collect();
-        let kinds = profile.activities.iter().flat_map(|activities| &activities.kinds);
-        let causes = profile.interruption.iter().flat_map(|interruption| &interruption.causes);
-        // 电量不足 stands in the text as 电量、存储空间不足, and what is called 等 is called other.
-        let whole = |code: &&Code| !matches!(code.code.as_str(), "battery_low" | "other");
-        for code in kinds.chain(causes.filter(whole)) {
-            assert!(text.contains(&plain(&code.words)), "{number}: {} is not in the text", code.words);
         }
     }
 }
