@@ -2,6 +2,8 @@
 //! and what is refused on the way.
 
 mod people;
+#[path = "../../types/tests/recording/mod.rs"]
+mod recording;
 #[path = "disposal/rotating.rs"]
 mod rotating;
 
@@ -181,6 +183,7 @@ impl World {
         let fresh = format!("draw-{}-{}", self.wall.0, self.draws);
         let idempotency = people::signing(&self.rows, &actor, &command, None, &fresh);
         let envelope = Envelope { command, actor, wall: self.wall, seed: [self.draws; 32], idempotency };
+        recording::note(&self.rows, recording::Rules::Machine, || strongroom_types::rows::encode(&envelope));
         match Machine.apply(&mut self.rows, &envelope).expect("rows can be read") {
             Outcome::Done(answer) => Ok(answer),
             Outcome::Refused(refusal) => Err(refusal),

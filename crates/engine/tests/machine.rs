@@ -3,6 +3,8 @@
 #[path = "../../types/tests/absurd/mod.rs"]
 mod absurd;
 mod people;
+#[path = "../../types/tests/recording/mod.rs"]
+mod recording;
 #[path = "machine/restoring.rs"]
 mod restoring;
 #[path = "machine/witnessing.rs"]
@@ -233,6 +235,7 @@ impl Cluster {
     /// Applies in the stored form, as a replica does.
     fn apply(&mut self, actor: &Actor, command: Command, idempotency: Option<Idempotency>) -> Outcome {
         let stored = encode(&self.envelope(actor, command, idempotency));
+        recording::note(&self.rows, recording::Rules::Machine, || stored.clone());
         self.check_absurd_siblings(&stored);
         let outcome = Machine.apply_bytes(&mut self.rows, &stored).expect("reads");
         minicbor::decode(&outcome).expect("an outcome")
@@ -243,6 +246,7 @@ impl Cluster {
         for turn in 0..8 {
             let absurd = absurd::with_absurd_part(stored, u64::from(self.draws) * 8 + turn);
             let Ok(envelope) = minicbor::decode::<Envelope>(&absurd) else { continue };
+            recording::note(&self.rows, recording::Rules::Machine, || absurd.clone());
             let told = || format!("{envelope:?}").chars().take(2000).collect::<String>();
             let outcome = Machine.apply(&mut Overlay::new(&self.rows), &envelope);
             let outcome = outcome.unwrap_or_else(|error| panic!("{error} would stop every replica, by {}", told()));

@@ -17,6 +17,8 @@ use crate::{
 
 #[path = "../../../types/tests/absurd/mod.rs"]
 mod part;
+#[path = "../../../types/tests/recording/mod.rs"]
+mod recording;
 
 /// How many absurd versions of each command of each test are tried.
 const EACH: u64 = 3;
@@ -37,13 +39,21 @@ const NAMES: [&str; 12] = [
 
 /// Tries versions of a command that somebody can give, each with one absurd part.
 pub(crate) fn check_siblings(rows: &MemoryRows, context: &Context, command: &Command) {
+    note(rows, context, command);
     let form = encode(command);
     for turn in 0..EACH {
         let seed = context.next_seq.0.wrapping_mul(EACH).wrapping_add(turn);
         if let Some(absurd) = decoded(&part::with_absurd_part(&form, seed)) {
+            note(rows, context, &absurd);
             answered(&mut Overlay::new(rows), context, &absurd);
         }
     }
+}
+
+fn note(rows: &MemoryRows, context: &Context, command: &Command) {
+    let signed = context.signed.as_ref().map(|signed| (&signed.key, &signed.signature));
+    let stored = || encode(&(&context.actor, context.wall, context.next_seq, signed, command));
+    recording::note(rows, recording::Rules::Custody, stored);
 }
 
 fn decoded(form: &[u8]) -> Option<Command> {

@@ -119,6 +119,7 @@ fn a_login_does_not_come_back_with_restored_rows() {
         &LoginRow { console, console_key: key, passkey: key, at: START, is_closed: false },
     );
     let order = signed(plan(&cluster), &[Role::Ops, Role::Security]);
+    recording::note(&cluster.rows, recording::Rules::Machine, || encode(&restore::command(&order)));
     Machine.apply(&mut cluster.rows, &restore::command(&order)).expect("reads").into_result().expect("granted");
     assert_eq!(LOGINS.read(&cluster.rows, &key).expect("reads"), None);
 }
