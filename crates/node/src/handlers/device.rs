@@ -26,10 +26,10 @@ use strongroom_proto::{
         AnswerOfferRequest, ClearPersonRequest, ConfirmFaultRequest, CorrectEntryRequest, DeviceEntry, DeviceState,
         DockDeviceRequest, HandOverDeviceRequest, IssueDeviceRequest, KeeperTerm as WireTerm, ListDeviceStatesRequest,
         ListDeviceStatesResponse, ListEntriesRequest, ListEntriesResponse, ListKeepersRequest, ListKeepersResponse,
-        ListProvisionsRequest, ListProvisionsResponse, ListTiesRequest, ListTiesResponse, NameKeeperRequest,
-        Provision as WireProvision, ReportFaultRequest, ReportLossRequest, RestoreDeviceRequest, ReturnDeviceRequest,
-        SendToRepairRequest, ShowDeviceRequest, ShowDeviceResponse, Tie as WireTie,
-        device_service_server::DeviceService,
+        ListProvisionsRequest, ListProvisionsResponse, ListTiesRequest, ListTiesResponse, ListUncollectedRequest,
+        ListUncollectedResponse, NameKeeperRequest, Provision as WireProvision, ReportFaultRequest, ReportLossRequest,
+        RestoreDeviceRequest, ReturnDeviceRequest, SendToRepairRequest, ShowDeviceRequest, ShowDeviceResponse,
+        Tie as WireTie, device_service_server::DeviceService,
     },
 };
 use strongroom_types::{DeviceId, PrincipalId, Refusal, UnitId, UnixMillis, rows::Key};
@@ -123,6 +123,7 @@ service! { DeviceService, caller, asked;
     show_device(ShowDeviceRequest) => caller.look(Act::DeviceLedger, device_id(&asked.device_id)?, show).await?;
     list_entries(ListEntriesRequest) => caller.look(Act::DeviceLedger, asked, entries).await?;
     list_device_states(ListDeviceStatesRequest) => caller.look(Act::DeviceLedger, asked, states).await?;
+    list_uncollected(ListUncollectedRequest) => caller.look(Act::DeviceLedger, asked, uncollected).await?;
     list_ties(ListTiesRequest) => {
         caller.look(Act::DeviceLedger, convert::parsed("principal_id", &asked.principal_id)?, ties).await?
     };
@@ -183,6 +184,20 @@ fn states(look: &Look<'_>, asked: ListDeviceStatesRequest) -> Result<ListDeviceS
         Ok(custody.map(|custody| state(&row, custody)))
     })?;
     Ok(ListDeviceStatesResponse { devices, next_page_token })
+}
+
+/// Every page at once: this call has no pages, and its callers take the answer for whole.
+fn uncollected(look: &Look<'_>, asked: ListUncollectedRequest) -> Result<ListUncollectedResponse, Stop> {
+    let mut asked = ListDeviceStatesRequest { unit_id: asked.unit_id, uncollected: true, ..Default::default() };
+    let mut devices = Vec::new();
+    loop {
+        let page = states(look, asked.clone())?;
+        devices.extend(page.devices);
+        if page.next_page_token.is_empty() {
+            return Ok(ListUncollectedResponse { devices });
+        }
+        asked.page_token = page.next_page_token;
+    }
 }
 
 /// Beside what the texts ask for.

@@ -637,6 +637,9 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
             device_id: NO_DEVICE.to_owned(),
             ..Default::default()
         }),
+        row("/strongroom.device.v1.DeviceService/ListUncollected", Act::DeviceLedger, |_| {
+            device::ListUncollectedRequest::default()
+        }),
         row("/strongroom.device.v1.DeviceService/ListDeviceStates", Act::DeviceLedger, |_| {
             device::ListDeviceStatesRequest::default()
         }),
