@@ -1,6 +1,7 @@
 //! Activities and their registers: what is decided stands in `custody::field::activity` and `custody::field::interruption`, what an
 //! activity comes to in `custody::field::report`.
 
+mod renamed;
 mod shown;
 
 use strongroom_custody::{
@@ -58,7 +59,7 @@ const REPORT_ROWS: usize = 6;
 service! { ActivityService, caller, asked;
     open_activity(OpenActivityRequest) records Box::new(opening(asked)?);
     add_phase(AddPhaseRequest) records phase(asked)?;
-    set_moment(SetMomentRequest) records moment(asked)?;
+    set_moment(SetMomentRequest) records renamed::delay(&caller, moment(asked)?).await?;
     correct_activity(CorrectActivityRequest) records correction(asked)?;
     attach_item(AttachItemRequest) records AttachItem {
         activity: activity_id(&asked.activity_id)?,
