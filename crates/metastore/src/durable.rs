@@ -49,7 +49,7 @@ pub enum FormatError {
 }
 
 /// Version of everything that this crate stores, and of the rows in it.
-pub(crate) const DATA_VERSION: u32 = 3;
+pub const DATA_VERSION: u32 = 3;
 
 const FORMAT_FILE: &str = "FORMAT";
 

@@ -56,7 +56,7 @@ pub use applier::{Applier, EntryPosition, Members};
 pub use config::{FatalHook, FreeBytes, MetastoreConfig, RaftTiming, abort_process};
 pub use digest::StateDigest;
 pub use doubt::Doubt;
-pub use durable::{FileError, FormatError};
+pub use durable::{DATA_VERSION, FileError, FormatError};
 pub use encoding::EncodingError;
 pub use group::KnownGroup;
 pub use guard::{CosignError, GuardError};

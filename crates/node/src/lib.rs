@@ -48,6 +48,7 @@ pub mod clock;
 pub mod key_files;
 pub mod offline;
 pub mod remote_shards;
+pub mod version;
 
 pub use check::check;
 pub use config::{Config, ConfigError, RawConfig};

@@ -256,6 +256,8 @@ impl Node {
             state_digest: digest.map_or_else(Bytes::new, |digest| Bytes::copy_from_slice(&digest)),
             digest_index,
             version: env!("CARGO_PKG_VERSION").to_owned(),
+            commit: crate::version::commit().to_owned(),
+            data_version: Some(strongroom_metastore::DATA_VERSION),
             have_voted: Vec::new(),
             voters: None,
             follows_caller: false,

@@ -7,6 +7,7 @@ use clap::error::ErrorKind;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use strongroom_client::Failure;
 use strongroom_i18n::Lang;
+use strongroom_node::version;
 use strongroom_terminal::lookup;
 use strongroom_terminal::session::Globals;
 
@@ -14,7 +15,7 @@ use crate::{lang, pages};
 
 /// Keeps law-enforcement footage as evidence: sealed, retained, handed out only with approval, provable to outsiders.
 #[derive(Debug, Parser)]
-#[command(name = "strongroom", version, arg_required_else_help = true, propagate_version = true)]
+#[command(name = "strongroom", version = version::line(), arg_required_else_help = true, propagate_version = true)]
 pub(crate) struct Arguments {
     #[command(flatten)]
     pub(crate) globals: Globals,

@@ -17,6 +17,7 @@ fn main() -> ExitCode {
     memory::copy_fast();
     memory::keep_freed();
     abort_on_panic();
+    strongroom_node::version::set_commit(env!("STRONGROOM_COMMIT"));
     let Arguments { globals, command } = arguments::parse();
     let globals = globals.or_own_context();
     let done = command.run(&globals);

@@ -373,6 +373,8 @@ async fn show_status(globals: &Globals, client: &Client) -> Result<(), Failure> 
                 "trial",
                 "leader",
                 "term",
+                "rules version",
+                "rules held back by",
                 "items",
                 "ledger=ledger_size",
                 "checkpoint=checkpoint_size",
@@ -389,6 +391,7 @@ async fn show_status(globals: &Globals, client: &Client) -> Result<(), Failure> 
         let columns =
             ["node=name", "district", "state", "raft role", "applied=applied_index", "bad shards", "disks", "address"];
         page.things(&json["nodes"], &columns);
+        page.things(&json["nodes"], &["node=name", "version", "commit", "data version", "rules version"]);
         show_risks(page, &status.risks);
         let idle = status.nodes.iter().flat_map(idle_disks).collect();
         page.things(&idle, &["disk", "node", "state", "disk.reason=why"]);

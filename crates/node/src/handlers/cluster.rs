@@ -23,7 +23,7 @@ use strongroom_custody::{
 use strongroom_engine::{
     NodeRequest,
     machine::{self, CHECKPOINT},
-    policies,
+    policies, rules,
 };
 use strongroom_ledger::{Policy, tree};
 use strongroom_metastore::MetastoreMetrics;
@@ -192,9 +192,13 @@ pub(super) fn status(look: &Look<'_>, _: ShowStatusRequest) -> Result<ShowStatus
     let nodes = read::nodes(rows)?;
     let (risks, repair_queue) = (machines::risks(rows, &machines::out_now(node, &nodes))?, faults::queued(rows)?);
     let shown = nodes.iter().filter(|row| row.state != NodeState::Removed);
+    let shown = shown.map(|row| node_status(node, rows, row, &raft)).collect::<Result<Vec<_>, _>>()?;
+    let rules_version = rules::version(rows)?;
     Ok(ShowStatusResponse {
         cluster_id: cluster.cluster.into(),
-        nodes: shown.map(|row| node_status(node, rows, row, &raft)).collect::<Result<_, _>>()?,
+        rules_version: Some(rules_version),
+        rules_held_back_by: crate::version::holding_back(rules_version, &shown),
+        nodes: shown,
         volumes: newest_volumes(rows)?.iter().map(|row| volume_status(node, rows, row)).collect::<Result<_, _>>()?,
         leader: text(raft.leader),
         term: raft.term,
@@ -237,6 +241,9 @@ fn node_status(node: &Node, rows: &dyn Rows, row: &NodeRow, raft: &MetastoreMetr
         applied_index: answer.as_ref().map_or(0, |answer| answer.applied_index),
         metadata_free_bytes: answer.as_ref().map_or(0, |answer| answer.metadata_free_bytes),
         certificates_end_unix_ms: answer.as_ref().map_or(0, |answer| answer.certificates_end_unix_ms),
+        commit: text(answer.as_ref().map(|answer| &answer.commit)),
+        data_version: answer.as_ref().and_then(|answer| answer.data_version),
+        rules_version: Some(rules::known(rows, row.id)?),
         version: text(answer.map(|answer| answer.version)),
         bad_shards: faults::bad_on_node(rows, row.id)?,
     })

@@ -510,7 +510,8 @@ fn mixed_releases(node: &Node, nodes: &[NodeRow]) -> Option<String> {
     let mut releases = BTreeMap::<_, Vec<_>>::new();
     for row in nodes.iter().filter(|row| row.state != NodeState::Removed) {
         let Some(answer) = node.beats.fresh(row.id, node.boottime_ms()) else { continue };
-        releases.entry(answer.version).or_default().push(row.id.to_string());
+        let release = format!("{} {}", answer.version, answer.commit).trim_end().to_owned();
+        releases.entry(release).or_default().push(row.id.to_string());
     }
     let told: Vec<_> = releases.iter().map(|(release, nodes)| format!("{release} ({})", nodes.join(" "))).collect();
     (told.len() > 1).then(|| format!("nodes run several releases: {}", told.join(", ")))

@@ -37,6 +37,7 @@ mod registers;
 mod regulations;
 mod rotation;
 mod upgrades;
+mod versions;
 mod voters;
 
 const BINARY: &str = env!("CARGO_BIN_EXE_strongroom");

@@ -1,0 +1,36 @@
+//! Which program this is, and which nodes keep a cluster at older rules.
+//!
+//! The binary hands its commit in when it starts, so that a new commit compiles no library again.
+
+use std::sync::OnceLock;
+
+use strongroom_engine::rules;
+use strongroom_metastore::DATA_VERSION;
+use strongroom_proto::cluster::NodeStatus;
+
+static COMMIT: OnceLock<&str> = OnceLock::new();
+
+/// Names the commit that the program was built from. The first call counts.
+pub fn set_commit(commit: &'static str) {
+    COMMIT.get_or_init(|| commit);
+}
+
+pub(crate) fn commit() -> &'static str {
+    COMMIT.get().unwrap_or(&"unknown")
+}
+
+/// What `--version` prints after the program's name. Scripts read it, so it is the same in every language.
+pub fn line() -> &'static str {
+    static LINE: OnceLock<String> = OnceLock::new();
+    LINE.get_or_init(|| {
+        let (version, commit, rules) = (env!("CARGO_PKG_VERSION"), commit(), rules::NEWEST);
+        format!("{version} (commit {commit}, data version {DATA_VERSION}, rules version {rules})")
+    })
+}
+
+/// The nodes that know no rules after `version`, if another node does.
+#[must_use]
+pub fn holding_back(version: u32, nodes: &[NodeStatus]) -> Vec<String> {
+    let (newer, older): (Vec<_>, Vec<_>) = nodes.iter().partition(|node| node.rules_version > Some(version));
+    if newer.is_empty() { Vec::new() } else { older.into_iter().map(|node| node.name.clone()).collect() }
+}
