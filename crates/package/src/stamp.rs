@@ -4,13 +4,17 @@
 //! stamp, so a stamp outlives them. Whether one was revoked cannot be known offline and is not asked. Signatures are
 //! RSA, ECDSA or Ed25519; SM2 is not known.
 
+mod algorithms;
+
 use std::time::Duration;
 
 use aws_lc_rs::digest;
 use rustls_pki_types::{CertificateDer, UnixTime, pem::PemObject};
 use strongroom_types::{Sha256Digest, UnixMillis};
-use webpki::{ALL_VERIFICATION_ALGS, EndEntityCert, KeyUsage};
+use webpki::{EndEntityCert, KeyUsage};
 use x509_parser::asn1_rs::{Any, FromDer};
+
+use algorithms::ALGORITHMS;
 
 /// The content type of a request over HTTP.
 pub const QUERY_TYPE: &str = "application/timestamp-query";
@@ -72,7 +76,7 @@ impl Authority {
         let usage = KeyUsage::required_if_present(TIME_STAMPING);
         self.0.iter().any(|own| own[..] == signer[..])
             || EndEntityCert::try_from(signer).is_ok_and(|signer| {
-                signer.verify_for_usage(ALL_VERIFICATION_ALGS, &roots, others, time, usage, None, None).is_ok()
+                signer.verify_for_usage(ALGORITHMS, &roots, others, time, usage, None, None).is_ok()
             })
     }
 }
@@ -168,7 +172,7 @@ impl<'a> Token<'a> {
         // The attributes are signed as a SET. The name of the algorithm is not signed, so every sound one is tried.
         let message = [&[SET], &signed[1..]].concat();
         let key = EndEntityCert::try_from(signer).map_err(|_| StampError::Certificate)?;
-        let holds = ALL_VERIFICATION_ALGS.iter().any(|by| key.verify_signature(*by, &message, signature).is_ok());
+        let holds = ALGORITHMS.iter().any(|by| key.verify_signature(*by, &message, signature).is_ok());
         require(holds, StampError::Signature)?;
         Ok(signer)
     }
