@@ -1,0 +1,115 @@
+//! What `apply` asks of the toolchain and of libraries gives the same answers as in every release.
+//!
+//! Replicas of two builds would otherwise come to different rows. `docs/dev/releases.md` says where each table is used.
+
+use std::fmt::Write as _;
+
+use strongroom_types::UnixMillis;
+use toml::de::DeTable;
+
+#[track_caller]
+fn assert_unchanged(table: &str, answers: &str, released: &str) {
+    assert!(!answers.is_empty());
+    assert_eq!(
+        &blake3::hash(answers.as_bytes()).to_hex()[..16],
+        released,
+        "an update has changed {table}, which `apply` depends on. Undo the update, or keep the old behaviour for the \
+         released rules and give the new one a new rules version. Do not just replace this digest."
+    );
+}
+
+fn every_char() -> impl Iterator<Item = char> {
+    '\0'..=char::MAX
+}
+
+fn those(are: impl Fn(char) -> bool) -> String {
+    every_char().filter(|letter| are(*letter)).collect()
+}
+
+#[test]
+fn the_same_characters_are_white_space() {
+    let trimmed = those(|letter| letter.encode_utf8(&mut [0; 4]).trim().is_empty());
+    assert_unchanged("Unicode's white space", &(those(char::is_whitespace) + &trimmed), "90c1d71f0b5f81b4");
+}
+
+#[test]
+fn the_same_characters_are_controls() {
+    assert_unchanged("Unicode's control characters", &those(char::is_control), "f15524a858e63aa1");
+}
+
+#[test]
+fn the_same_characters_are_letters_or_digits() {
+    assert_unchanged("Unicode's letters and digits", &those(char::is_alphanumeric), "ec3576bc3f6cee91");
+}
+
+#[test]
+fn every_character_has_the_same_upper_case() {
+    assert_unchanged("Unicode's upper case", &those(|_| true).to_uppercase(), "0f6be5e707a2bdae");
+}
+
+/// Recorded refusals quote what was typed with `{:?}`, which escapes what Unicode has not assigned yet.
+#[test]
+fn every_character_is_quoted_the_same() {
+    assert_unchanged("the escapes of `{:?}`", &format!("{:?}", those(|_| true)), "4981c5f934ac0920");
+}
+
+#[test]
+fn instants_are_written_and_months_are_added_the_same() {
+    const DAY_MS: i64 = 86_400_000;
+    // Every day from 1970 to 2106 at another time, and both sides of the ends of the calendar.
+    let days = (0..50_000).map(|day| day * (DAY_MS + 1_001));
+    let ends = [-377_705_023_201_000, 253_402_207_200_000].into_iter().flat_map(|end| [end - 1, end, end + 1_000]);
+    let mut answers = String::new();
+    for at in days.chain(ends).chain([i64::MIN, -1, i64::MAX]).map(UnixMillis) {
+        let floors = [1, 6, 1_200].map(|months| at.plus_months_rounded_up(months).0);
+        writeln!(answers, "{at} {floors:?}").expect("a string grows");
+    }
+    assert_unchanged("jiff's calendar", &answers, "a92503124e4c94ba");
+}
+
+/// Where TOML 1.0 and 1.1 differ, and where parsers do.
+const TOML: [&str; 24] = [
+    "a = { b = 1, }",
+    "a = {\nb = 1\n}",
+    "a = \"\\e\"",
+    "a = \"\\x41\"",
+    "a = \"\\uD800\"",
+    "a = \"\\U0001F600\"",
+    "a = 09:30",
+    "a = 2026-03-01 09:30Z",
+    "a = 2026-02-30",
+    "a = \"\"\"\r\nb\\\r\n  c\r\nd\"\"\"\"",
+    "a = '''\nb\r\n'''''",
+    "\u{feff}a = 1",
+    "a = 1\rb = 2",
+    "a = 01",
+    "a = +1_000",
+    "a = 0x_1",
+    "a = 0xFF",
+    "a = 9223372036854775808",
+    "a = [1, 'b', ]",
+    "a = 1\na = 2",
+    "a.b = 1\n[a]",
+    "[a.b]\n[a]\nc = 1",
+    "a = []\n[[a]]",
+    "b = 1\n\"\" = 2\na = 3",
+];
+
+#[test]
+fn the_same_texts_are_toml_and_say_the_same() {
+    let is_toml = |text: &str| DeTable::parse_recoverable(text).1.is_empty();
+    let mut answers = String::new();
+    let nested = [60, 100].map(|depth| format!("a = {}{}", "[".repeat(depth), "]".repeat(depth)));
+    for text in TOML.into_iter().chain(nested.iter().map(String::as_str)) {
+        let values = text.parse::<toml::Table>().ok().map(|table| serde_json::to_string(&table).expect("is JSON"));
+        writeln!(answers, "{} {values:?}", is_toml(text)).expect("a string grows");
+    }
+    answers += &those(|letter| is_toml(&format!("{letter} = 1")));
+    // Beyond ASCII, one text shows that every character may stand in a string or a comment.
+    let beyond = those(|letter| !letter.is_ascii());
+    for content in ('\0'..='\x7f').map(String::from).chain([beyond]) {
+        let texts = [format!("a = \"{content}\""), format!("a = '{content}'"), format!("#{content}")];
+        writeln!(answers, "{:?}", texts.map(|text| is_toml(&text))).expect("a string grows");
+    }
+    assert_unchanged("the TOML that a profile may be written in", &answers, "f2f7cfda93f813a4");
+}
