@@ -377,7 +377,9 @@ pub fn words() -> impl Iterator<Item = String> {
     values.into_iter()
 }
 
-fn name(field: &FieldDescriptor) -> String {
+/// The key of a field in JSON, with a point if it lies within a part. Empty if its fields stand in its place.
+#[must_use]
+pub fn name(field: &FieldDescriptor) -> String {
     let full = field.full_name().trim_start_matches("strongroom.");
     if let Some((_, name)) = NAMES.iter().find(|(wire, _)| *wire == full) {
         return (*name).to_owned();

@@ -7,6 +7,8 @@ mod arguments;
 mod lang;
 mod memory;
 mod pages;
+#[cfg(test)]
+mod tests;
 
 use std::io::Write as _;
 use std::process::ExitCode;

@@ -21,6 +21,7 @@ mod faults;
 mod founding;
 mod growing;
 mod guide;
+mod interface;
 mod keys;
 mod language;
 mod leaving;
