@@ -351,7 +351,7 @@ impl Visit {
 
     async fn profile_named(&self, name: &str) -> Result<Profile, Stop> {
         let shown = self.ask(ShowProfileRequest { name: name.to_owned() }).await?;
-        Profile::from_toml(&shown.toml).map_err(|mistakes| self.mistake(mistakes.to_string()))
+        Profile::from_stored(&shown.toml).map_err(|mistakes| self.mistake(mistakes.to_string()))
     }
 
     fn give_key(&self, key: &mut String) -> Result<(), Stop> {

@@ -138,7 +138,7 @@ impl<'a> Reader<'a> {
         if !self.profiles.contains_key(&name) {
             let toml = self.ask(ShowProfileRequest { name: name.clone() }).await?.toml;
             let profile =
-                Profile::from_toml(&toml).map_err(|wrong| ClientError::Protocol { detail: wrong.to_string() })?;
+                Profile::from_stored(&toml).map_err(|wrong| ClientError::Protocol { detail: wrong.to_string() })?;
             self.words.extend(words::of(&profile));
             self.profiles.insert(name.clone(), Arc::new(profile));
         }

@@ -29,8 +29,8 @@ const LAYOUT_FIELDS: [&str; 4] = ["year", "month", "day", "case"];
 /// What the text leaves open, by place.
 type Open = BTreeMap<String, Source>;
 
-pub(crate) fn profile(text: &str) -> Result<Profile, Mistakes> {
-    let book = Book::new(text);
+pub(crate) fn profile(book: Book<'_>) -> Result<Profile, Mistakes> {
+    let text = book.text;
     if text.len() > TEXT_BYTES_MAX {
         book.note(&(0..0), "", format!("a profile takes at most {TEXT_BYTES_MAX} bytes, this one has {}", text.len()));
         return book.close(None).map(|read: Option<Profile>| read.expect("a text that is too long was refused"));

@@ -63,13 +63,19 @@ pub(crate) type Spelt<'a> = Spanned<DeValue<'a>>;
 
 /// The text with the mistakes found in it so far.
 pub(crate) struct Book<'a> {
-    text: &'a str,
+    pub(super) text: &'a str,
+    /// Whether the keys in [`GONE`] are no mistakes.
+    is_stored: bool,
     mistakes: RefCell<Vec<(usize, Mistake)>>,
 }
 
 impl<'a> Book<'a> {
     pub(super) const fn new(text: &'a str) -> Self {
-        Self { text, mistakes: RefCell::new(Vec::new()) }
+        Self { text, is_stored: false, mistakes: RefCell::new(Vec::new()) }
+    }
+
+    pub(super) fn of_stored(text: &'a str) -> Self {
+        Self { is_stored: true, ..Self::new(text) }
     }
 
     pub(super) fn note(&self, at: &Span, place: &str, what: impl Into<String>) {
@@ -499,7 +505,7 @@ impl<'a> Section<'a> {
         let asked = self.asked.borrow();
         for (name, _) in self.table.iter() {
             let key = name.get_ref().as_ref();
-            if asked.contains(&key) {
+            if asked.contains(&key) || self.book.is_stored && self.is_gone(key) {
                 continue;
             }
             let mut known: Vec<_> = asked.clone();

@@ -219,7 +219,7 @@ async fn waiting(v: &Visit) -> Result<Proposal, Stop> {
 }
 
 fn parsed(v: &Visit, toml: &str) -> Result<Profile, Stop> {
-    Profile::from_toml(toml).map_err(|mistakes| v.mistake(mistakes.to_string()))
+    Profile::from_stored(toml).map_err(|mistakes| v.mistake(mistakes.to_string()))
 }
 
 fn version(v: &Visit, one: &Proposal) -> String {
