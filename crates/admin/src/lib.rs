@@ -4,6 +4,7 @@ mod commands;
 
 mod backups;
 mod compared;
+mod migration;
 mod passphrase;
 mod peer_authority;
 mod survey;

@@ -8,3 +8,4 @@ pub mod replay;
 pub mod retained;
 pub mod set_hash;
 pub mod trail;
+pub mod version_1;

@@ -32,6 +32,8 @@ pub mod organisation;
 
 pub mod audit;
 
+pub mod migration;
+
 pub mod tick;
 
 pub mod command;

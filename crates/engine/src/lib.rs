@@ -23,6 +23,7 @@ mod late;
 pub mod machine;
 pub mod memory;
 pub mod mend;
+pub mod migration;
 pub mod moves;
 pub mod node_request;
 pub mod packages;

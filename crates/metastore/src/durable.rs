@@ -37,6 +37,12 @@ pub enum FormatError {
         /// The header that we read and write.
         expected: String,
     },
+    /// Of the first release.
+    #[error("{} has data version 1: stop all nodes, and run `strongroom node migrate` with their folders", path.display())]
+    Version1 {
+        /// The folder.
+        path: PathBuf,
+    },
     /// Something is there, but no header.
     #[error("{} is not empty and has no FORMAT file", path.display())]
     Missing {
@@ -60,6 +66,7 @@ pub(crate) fn claim_folder(folder: &Path, kind: &str) -> Result<(), FormatError>
     let header = folder.join(FORMAT_FILE);
     match fs::read_to_string(&header) {
         Ok(found) if found.trim_end() == expected => Ok(()),
+        Ok(_) if is_of_version_1(folder, kind) => Err(FormatError::Version1 { path: folder.to_owned() }),
         Ok(found) => Err(FormatError::Unknown {
             path: folder.to_owned(),
             found: found.trim_end().chars().take(80).collect(),
@@ -73,6 +80,11 @@ pub(crate) fn claim_folder(folder: &Path, kind: &str) -> Result<(), FormatError>
         }
         Err(source) => Err(FileError { act: "read", path: header, source }.into()),
     }
+}
+
+/// Whether a folder of `kind` says that it has data version 1.
+pub(crate) fn is_of_version_1(folder: &Path, kind: &str) -> bool {
+    fs::read_to_string(folder.join(FORMAT_FILE)).is_ok_and(|found| found.trim_end() == format!("strongroom {kind} 1"))
 }
 
 /// Puts `bytes` under `path`, all of them or none, and durable when this returns.

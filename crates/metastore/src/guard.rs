@@ -254,6 +254,12 @@ fn slot(row: &GuardRow) -> Vec<u8> {
     copy.repeat(SLOT_COPIES)
 }
 
+/// The checkpoint that a node cosigned last. Its guard is not written.
+pub(crate) fn read_cosigned(path: &Path, node: NodeId) -> Result<Option<(u64, [u8; 32])>, GuardError> {
+    let bytes = durable::read_file(path)?.ok_or_else(|| GuardError::Missing { node, path: path.to_owned() })?;
+    Ok(newest(&bytes)?.cosigned.map(|cosigned| (cosigned.size, cosigned.root)))
+}
+
 /// The newest row of all copies in `bytes` that decode.
 fn newest(bytes: &[u8]) -> Result<GuardRow, EncodingError> {
     let mut refused = EncodingError { what: WHAT, detail: "it is empty".to_owned() };

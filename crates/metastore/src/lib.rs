@@ -34,6 +34,7 @@ mod live;
 pub mod load;
 mod log_store;
 mod metastore;
+pub mod migration;
 mod network;
 pub mod offline;
 mod proposer;

@@ -143,6 +143,17 @@ impl Live {
         Ok(read_applied(&db)?.0)
     }
 
+    /// Opens a database of any version for reading alone. Its sum counts only if today's version wrote it.
+    pub(crate) fn open_to_read(path: &Path) -> Result<(Self, Applied), StoreError> {
+        let db = open_checkpoint(path)?;
+        let (applied, _) = read_applied(&db)?;
+        Ok((Self { db, folder: LiveFolder { path: path.to_owned(), replaced: AtomicBool::new(false) } }, applied))
+    }
+
+    pub(crate) fn path(&self) -> &Path {
+        &self.folder.path
+    }
+
     /// How far this database is. What an older release wrote has no sum that counts: it is made anew once, from all rows.
     pub(crate) fn applied(&self) -> Result<Applied, StoreError> {
         let (mut applied, has_sum) = read_applied(&self.db)?;

@@ -225,6 +225,32 @@ impl LogStore {
     }
 }
 
+/// All that a log of data version 1 holds.
+pub(crate) struct WholeLog {
+    pub(crate) vote: Option<Vote>,
+    pub(crate) purged: Option<LogId>,
+    pub(crate) entries: Vec<Entry>,
+}
+
+impl WholeLog {
+    /// Reads the log of `node` as that version does, and changes nothing in it.
+    pub(crate) fn read(folder: &Path, node: NodeId) -> Result<Self, StoreError> {
+        let options = database_options(DBRecoveryMode::TolerateCorruptedTailRecords);
+        let db = DB::open_cf_with_opts_for_read_only(&options, folder.join("db"), columns(), false);
+        let db = db.tried("open the log")?;
+        if let Some(found) = read_meta::<u64>(&db, KEY_NODE)?.filter(|found| *found != node.0) {
+            return Err(StoreError::OtherNode { found, expected: node.0 });
+        }
+        let rows = db.iterator_cf(db.cf_handle(LOG).ok_or(StoreError::ColumnFamily(LOG))?, IteratorMode::Start);
+        let entries = rows.map(|row| row.tried("read the log").and_then(|(key, form)| decode_entry(&key, &form)));
+        Ok(Self {
+            vote: read_meta::<VoteRow>(&db, KEY_VOTE)?.map(Into::into),
+            purged: read_meta::<LogIdRow>(&db, KEY_PURGED)?.map(Into::into),
+            entries: entries.collect::<Result<_, _>>()?,
+        })
+    }
+}
+
 impl RaftLogReader<TypeConfig> for LogStore {
     async fn try_get_log_entries<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
@@ -424,8 +450,7 @@ impl Log {
     }
 
     fn read_meta<T: for<'b> minicbor::Decode<'b, ()>>(&self, key: &[u8]) -> Result<Option<T>, StoreError> {
-        let bytes = self.db.get_cf(self.cf(META)?, key).tried("read the log's meta row")?;
-        Ok(bytes.map(|bytes| encoding::from_bytes("a meta row of the log", &bytes)).transpose()?)
+        read_meta(&self.db, key)
     }
 
     fn write_synced(
@@ -473,9 +498,13 @@ fn open_database(path: &Path) -> Result<DB, StoreError> {
 
 /// The number of the last synced write that a database holds.
 fn writes_in(db: &DB) -> Result<u64, StoreError> {
+    Ok(read_meta(db, KEY_WRITES)?.unwrap_or(0))
+}
+
+fn read_meta<T: for<'b> minicbor::Decode<'b, ()>>(db: &DB, key: &[u8]) -> Result<Option<T>, StoreError> {
     let meta = db.cf_handle(META).ok_or(StoreError::ColumnFamily(META))?;
-    let Some(form) = db.get_cf(meta, KEY_WRITES).tried("read the log's meta row")? else { return Ok(0) };
-    Ok(encoding::from_bytes("a meta row of the log", &form)?)
+    let bytes = db.get_cf(meta, key).tried("read the log's meta row")?;
+    Ok(bytes.map(|bytes| encoding::from_bytes("a meta row of the log", &bytes)).transpose()?)
 }
 
 fn decode_entry(key: &[u8], form: &[u8]) -> Result<Entry, StoreError> {

@@ -41,7 +41,7 @@ pub struct LogEnd {
 }
 
 impl LogEnd {
-    const fn of(id: LogId) -> Self {
+    pub(crate) const fn of(id: LogId) -> Self {
         Self { term: id.leader_id.term, index: id.index }
     }
 }

@@ -360,6 +360,13 @@ pub(crate) fn open_live_folder(folder: &Path) -> Result<PathBuf, StoreError> {
     Ok(path)
 }
 
+/// The folder that the pointer names. Nothing is changed.
+pub(crate) fn live_folder(folder: &Path) -> Result<PathBuf, StoreError> {
+    let pointer = folder.join(POINTER_FILE);
+    let number = durable::read_file(&pointer)?.and_then(|name| live_number(String::from_utf8_lossy(&name).trim_end()));
+    Ok(folder.join(live_name(number.ok_or(StoreError::Pointer { path: pointer })?)))
+}
+
 fn live_name(number: u64) -> String {
     format!("live-{number:08}")
 }

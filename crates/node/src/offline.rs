@@ -7,6 +7,7 @@
 
 pub mod backup;
 pub mod fsck;
+pub mod migration;
 
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 

@@ -15,7 +15,7 @@ use strongroom_custody::organisation::restore::RestoreOrder;
 use strongroom_engine::{Catalog, Engine, Genesis, Shards, policies, rules};
 use strongroom_ledger::{CosignerKey, KeyName, LogKey, Policy, VerifierKey};
 use strongroom_metastore::{
-    Metastore, MetastoreConfig,
+    FormatError, Metastore, MetastoreConfig,
     catalog::{MachineApplier, RaftCatalog, VoterSecrets},
     signers::ClusterSigners,
 };
@@ -47,7 +47,7 @@ use crate::{
     measured::MeasuredShards,
     metrics,
     node::{History, Node, Settled},
-    peer, refusals,
+    offline, peer, refusals,
     refusals::Refusals,
     renewal::Renewing,
     room::{Door, Room, VotersRoom},
@@ -260,6 +260,8 @@ fn timing(is_trial: bool, speed: Option<std::ffi::OsString>) -> anyhow::Result<T
 }
 
 async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
+    // Before anything is written: the old release has to find all as it left it.
+    ensure!(!offline::migration::is_due(config), FormatError::Version1 { path: config.meta_dir.clone() });
     let system = clock::system().context("could not read this machine's clocks")?;
     let genesis = read_genesis(&config.genesis)?;
     let registration = config.registration.as_deref().map(read_registration).transpose()?;

@@ -133,6 +133,23 @@ pub(crate) fn forget_slot(rows: &mut dyn Rows, volume: VolumeId, slot: ShardInde
     Ok(())
 }
 
+/// Gives the queue of data version 1 its order of urgency. Only a migration calls it.
+///
+/// # Errors
+/// [`RowError`] where the rows cannot be read.
+pub fn index_queue(rows: &mut dyn Rows) -> Result<(), RowError> {
+    let queued = read::all(&REPAIRS, rows, &())?;
+    if let Some(since) = queued.iter().map(|row| row.first_seen).min() {
+        REPAIRING_SINCE.write(rows, &(), &since);
+    }
+    for row in queued {
+        if let Some(volume) = VOLUMES.read(rows, &row.volume)? {
+            requeue(rows, &volume, (row.item, row.chunk), |_| ())?;
+        }
+    }
+    Ok(())
+}
+
 /// What the keys of a slot's bad shards begin with.
 struct InSlot {
     volume: VolumeId,

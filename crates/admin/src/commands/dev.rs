@@ -20,6 +20,7 @@ use strongroom_terminal::profile_file;
 use strongroom_terminal::session::Globals;
 use strongroom_types::ErasureScheme;
 
+use crate::migration;
 use crate::passphrase::Passphrase;
 
 /// A node that was told to end gets this long.
@@ -148,7 +149,9 @@ impl Dev {
 
 async fn up(dir: &Path, shape: &Shape, output: Output) -> Result<DevFolder, Failure> {
     let cluster = if DevFolder::exists(dir) {
-        DevFolder::open(dir)?
+        let cluster = DevFolder::open(dir)?;
+        migration::where_due(cluster.nodes().map(|node| node.config()), output)?;
+        cluster
     } else {
         let plan = Plan::new(shape.nodes, shape.districts, shape.scheme, profiles(&shape.profiles)?)?;
         create::create(dir, &plan, &clock::system()?)?

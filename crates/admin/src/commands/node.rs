@@ -153,6 +153,12 @@ pub(crate) enum Node {
         #[arg(long, value_name = "DIR", env = "STRONGROOM_HOME", default_value = HOME)]
         home: PathBuf,
     },
+    /// Migrates a stopped cluster of data version 1: says its plan, writes new metadata beside the old, and keeps the old
+    ///
+    /// Footage and keys stay as they are. After an interruption say the same again.
+    ///
+    /// Example: strongroom node migrate trial/nodes/n1 trial/nodes/n2 trial/nodes/n3
+    Migrate(crate::migration::Migrate),
     /// Runs a node until it is told to end (SIGTERM) or cannot be trusted any more
     Run {
         /// Its configuration
@@ -251,6 +257,7 @@ impl Node {
             }
             Self::Survey { to, home } => survey(globals, &to, &Home::at(home)),
             Self::Restore { order, set_aside, home } => restore(globals, &order, &Home::at(home), set_aside),
+            Self::Migrate(migrate) => migrate.run(globals.output()),
             Self::Run { config, log_json } => run(&config, if log_json { LogFormat::Json } else { LogFormat::Text }),
             Self::CheckConfig { file } => check(globals, &file),
             Self::AddDisk { folder, config } => disks::add(globals, &folder, &config),

@@ -21,6 +21,7 @@ use crate::{
             KeptFate, KeptHold, KeptHoldState, KeptItem, KeptLabel, KeptProfile, KeptTombstone, KeptTransfer, KeptUnit,
             PROFILE_VERSIONS, PROFILES, QUERY_HOLDS, TOMBSTONES, UNITS,
         },
+        version_1::Version,
     },
     base::{
         check,
@@ -42,6 +43,7 @@ use crate::{
 pub struct Replay {
     rows: MemoryRows,
     sum: Sum,
+    version: Version,
     passkeys: Passkeys,
     /// The batch that was executed last, and how many records of items that dropped out of it are still to come.
     dropping: Option<(BatchId, u64)>,
@@ -150,6 +152,7 @@ impl Replay {
             return Ok(None);
         }
         self.passkeys.follow(record).map_err(failed)?;
+        self.version.follow(seq, record);
         if record.act == Act::LedgerDigest {
             return self.compare(&said).map(Some).map_err(failed);
         }
@@ -169,6 +172,17 @@ impl Replay {
     #[must_use]
     pub const fn sum(&self) -> &Sum {
         &self.sum
+    }
+
+    /// The first digest that agrees only as one of data version 1, where no migration has followed it. At the end of a ledger
+    /// this is a difference: a later version must not leave those rows out.
+    #[must_use]
+    pub fn unmigrated(&self) -> Option<RecordSeq> {
+        self.version.first().map(|(_, since)| since)
+    }
+
+    pub(crate) const fn rows(&self) -> &MemoryRows {
+        &self.rows
     }
 
     /// The first row behind `after` and up to `last` that differs from what was found there; `found` is in order of the
@@ -213,13 +227,14 @@ impl Replay {
     }
 
     fn compare(&self, said: &Said<'_>) -> Result<Compared, String> {
+        let sum = self.version.first().map_or(&self.sum, |(sum, _)| sum);
         Ok(Compared {
             seq: said.seq,
             t: said.t,
             recorded: said.digest(Fact::Digest)?,
             recorded_rows: said.number(Fact::Count)?,
-            replayed: self.sum.hash.digest(),
-            replayed_rows: self.sum.rows,
+            replayed: sum.hash.digest(),
+            replayed_rows: sum.rows,
         })
     }
 
@@ -236,7 +251,9 @@ impl Replay {
 
     fn change(&mut self, table: TableId, key: &[u8], new: Option<Vec<u8>>) -> Result<(), String> {
         let old = self.rows.read(table, key).map_err(|error| error.to_string())?;
-        self.sum.change(table, key, old.as_deref(), new.as_deref());
+        let change = |sum: &mut Sum| sum.change(table, key, old.as_deref(), new.as_deref());
+        self.version.change(&self.sum, table, change);
+        change(&mut self.sum);
         match new {
             Some(new) => self.rows.write(table, key, new),
             None => self.rows.remove(table, key),

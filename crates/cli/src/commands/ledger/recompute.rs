@@ -118,6 +118,13 @@ fn recompute(records: &Path, rows: Option<&Path>, policy: Option<&str>) -> Resul
             audit.head.size, audit.next
         )));
     }
+    if let Some(seq) = audit.replay.unmigrated() {
+        return Err(Failure::failed(format!(
+            "the digest of record #{} leaves out attached items and papers, as data version 1 did, and no migration follows it",
+            seq.0
+        ))
+        .hint("if the cluster has data version 1, migrate it and export again; otherwise its rows were changed"));
+    }
     Ok(Found {
         records: audit.next,
         rows: audit.replay.sum().rows,

@@ -1,0 +1,93 @@
+//! From the rows of data version 1 to those of today, with a record.
+//!
+//! The result depends on the rows alone. So a node that is migrated later, or after a power cut, gets the same.
+
+use sha2::{Digest, Sha256};
+use strongroom_custody::{
+    Record,
+    audit::{
+        replay::{Replay, ReplayError},
+        version_1,
+    },
+    base::clock,
+    ingest::upload,
+    migration,
+};
+use strongroom_ledger::tree::{self, AppendError};
+use strongroom_topology::{self as topology, AbsentShards};
+use strongroom_types::{
+    NodeId, RecordSeq, UnixMillis,
+    rows::{RowError, Rows},
+};
+
+use crate::machine::{Command, Envelope};
+
+/// What a migration came to.
+#[derive(Clone, Copy, Debug)]
+pub struct Migrated {
+    /// Its record, which is the last one.
+    pub record: RecordSeq,
+    /// Whether the rows that decide retention are what the records come to.
+    pub recomputes: bool,
+}
+
+/// Why rows were not migrated.
+#[derive(Debug, thiserror::Error)]
+pub enum MigrationError {
+    #[error("could not read record #{0}")]
+    Record(u64),
+    #[error(transparent)]
+    Replay(#[from] ReplayError),
+    #[error(transparent)]
+    Append(#[from] AppendError),
+    #[error(transparent)]
+    Rows(#[from] RowError),
+}
+
+/// Migrates the rows as they stood after the entry `log_index`, which `leader` wrote.
+///
+/// # Errors
+/// [`MigrationError`] where a row or record cannot be read.
+pub fn migrate(rows: &mut dyn Rows, leader: NodeId, log_index: u64) -> Result<Migrated, MigrationError> {
+    let (head, clock, mut replay) = (tree::head(rows)?, clock::read(rows)?, Replay::default());
+    // Of the salts, which only those know who may read the records.
+    let mut seed = Sha256::new_with_prefix(b"strongroom migration\n");
+    for seq in (0..head.size).map(RecordSeq) {
+        let (leaf, stored) =
+            tree::leaf(rows, seq)?.zip(tree::record(rows, seq)?).ok_or(MigrationError::Record(seq.0))?;
+        let record = Record::from_bytes(&stored.record).map_err(|_| MigrationError::Record(seq.0))?;
+        seed.update(stored.salt.as_bytes());
+        replay.follow(seq, leaf.clock, &record)?;
+        migration::carry_delay(rows, seq, &record)?;
+    }
+    let recomputes = migration::index_retention(rows, &replay)?;
+    migration::index_items(rows)?;
+    topology::faults::index_queue(rows)?;
+    queue_absent(rows, leader, clock.now())?;
+    let record = version_1::record(leader, clock.now(), log_index);
+    let leaf = tree::append_record(rows, clock.t, &seed.finalize().into(), record.to_bytes())?;
+    Ok(Migrated { record: leaf.seq, recomputes })
+}
+
+/// Whether a command of version 1 is one that nobody waits for, and that the cluster gives again by itself.
+#[must_use]
+pub fn is_housekeeping(command: &[u8]) -> bool {
+    let envelope = minicbor::decode::<Envelope>(command);
+    envelope.is_ok_and(|envelope| matches!(envelope.command, Command::Tick(_) | Command::PublishCheckpoint(_)))
+}
+
+/// Version 1 noted which shards a chunk counted without, and never repaired them.
+fn queue_absent(rows: &mut dyn Rows, reporter: NodeId, seen_at: UnixMillis) -> Result<(), RowError> {
+    for (item, step) in migration::manifest_steps(rows)? {
+        if upload::stored_bytes(rows, item)?.is_none() {
+            continue;
+        }
+        for run in step.runs.iter().filter(|run| !run.absent.is_empty()) {
+            let shards = run.absent.iter().map(|absent| (absent.chunk, absent.slot)).collect();
+            let absent = AbsentShards { item, volume: run.volume, shards, reporter, seen_at };
+            // Refused only where there is no such volume, and then nothing of it can be repaired.
+            let _ = topology::apply(rows, &topology::Command::NoteAbsentShards(absent))?;
+        }
+    }
+    Ok(())
+}

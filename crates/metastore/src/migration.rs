@@ -1,0 +1,174 @@
+//! The metadata of data version 1, and new metadata that is made of it.
+//!
+//! The old folder is only read, and none of its entries is applied: today's rules would decide them otherwise. The new one is a
+//! state with its snapshot and an empty log, as a loaded backup is. It stands at an entry of its own, which no old node has, so
+//! that such a node can neither follow a new one nor be elected by it.
+
+use std::{collections::BTreeMap, ops::RangeInclusive, path::Path, sync::Arc};
+
+use bytes::Bytes;
+use openraft::CommittedLeaderId;
+use strongroom_custody::organisation::restore::TERMS_LEFT_OUT;
+use strongroom_types::{
+    NodeId,
+    rows::{Overlay, Rows, TableId},
+};
+
+use crate::{
+    applier::Members,
+    catalog::MachineApplier,
+    config::MetastoreConfig,
+    durable, guard,
+    live::{Applied, Change, Live, StateView},
+    log_store::{LogStore, WholeLog},
+    metastore::{Folders, OpenError},
+    offline::LogEnd,
+    raft::{LogId, Payload},
+    state_machine,
+    store_error::StoreError,
+};
+
+/// Names the [`Changes`] that a folder was made with. Written last.
+const MARK_FILE: &str = "MIGRATED";
+
+/// The replica of a node that does not run, in data version 1.
+pub struct OldReplica {
+    node: NodeId,
+    state: StateView,
+    applied: Applied,
+    log: WholeLog,
+    cosigned: Option<(u64, [u8; 32])>,
+}
+
+/// What a migration changes of the rows.
+pub struct Changes(BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>);
+
+impl Changes {
+    /// The same for the same changes.
+    #[must_use]
+    pub fn name(&self) -> String {
+        let changes: Vec<_> = self.0.iter().map(|((table, key), value)| (table.0, key, value)).collect();
+        blake3::hash(&crate::encoding::to_bytes(&changes)).to_string()
+    }
+}
+
+impl OldReplica {
+    /// Opens it for reading.
+    ///
+    /// # Errors
+    /// [`OpenError`], also where the node runs.
+    pub fn open(config: &MetastoreConfig) -> Result<Self, OpenError> {
+        LogStore::check_free(&config.dir.join("raft-log"))?;
+        let log = WholeLog::read(&config.dir.join("raft-log"), config.node)?;
+        let (live, applied) = Live::open_to_read(&state_machine::live_folder(&config.dir.join("state"))?)?;
+        let cosigned = guard::read_cosigned(&config.guard_file, config.node)?;
+        Ok(Self { node: config.node, state: StateView { live: live.into() }, applied, log, cosigned })
+    }
+
+    /// The last entry in its state.
+    #[must_use]
+    pub fn applied(&self) -> Option<LogEnd> {
+        self.applied.last.map(LogEnd::of)
+    }
+
+    /// The last entry of its log.
+    #[must_use]
+    pub fn end(&self) -> Option<LogEnd> {
+        let last = self.log.entries.last().map(|entry| entry.log_id);
+        last.max(self.log.purged).max(self.applied.last).map(LogEnd::of)
+    }
+
+    /// The group, as its state has it.
+    #[must_use]
+    pub fn members(&self) -> Members {
+        Members::from(self.applied.membership.membership())
+    }
+
+    /// Size and root of the checkpoint that it cosigned last.
+    #[must_use]
+    pub const fn cosigned(&self) -> Option<(u64, [u8; 32])> {
+        self.cosigned
+    }
+
+    /// The commands in its log at these indexes; none where some are purged, or an entry changes the members.
+    #[must_use]
+    pub fn commands(&self, indexes: RangeInclusive<u64>) -> Option<Vec<Bytes>> {
+        if self.log.purged.is_some_and(|purged| purged.index >= *indexes.start()) {
+            return None;
+        }
+        let mut commands = Vec::new();
+        for entry in self.log.entries.iter().filter(|entry| indexes.contains(&entry.log_id.index)) {
+            match &entry.payload {
+                Payload::Blank => {}
+                Payload::Normal(batch) => commands.extend(batch.commands.iter().map(|command| command.0.clone())),
+                Payload::Membership(_) => return None,
+            }
+        }
+        Some(commands)
+    }
+
+    /// Tries changes out on its rows, in memory. `change` is told which node wrote the last entry.
+    ///
+    /// # Errors
+    /// Those of `change`.
+    pub fn try_out<T, E>(&self, change: impl FnOnce(&mut dyn Rows, NodeId) -> Result<T, E>) -> Result<(T, Changes), E> {
+        let rows = self.state.rows();
+        let mut overlay = Overlay::new(&*rows);
+        let found = change(&mut overlay, self.last_leader())?;
+        Ok((found, Changes(overlay.into_changes())))
+    }
+
+    /// Writes this state with `changes` into `folder`, as the metadata of the node that has `own`. Whatever is in the folder goes.
+    ///
+    /// # Errors
+    /// [`OpenError`]; the folder is then of no use.
+    pub fn write(&self, changes: &Changes, own: &Self, folder: &Path) -> Result<(), OpenError> {
+        durable::remove_folder(folder).map_err(StoreError::from)?;
+        // The node's own guard stays as it is, so that the old folder opens until the new one has run.
+        let config = MetastoreConfig::new(folder, own.node, folder.join("guard-when-migrated.cbor"));
+        let (_, state, log) = Folders::new(&config).open(own.node, Arc::new(MachineApplier))?;
+        let live = state.view().live;
+        let last = self.write_state(changes, &live)?;
+        state.snapshots().build(&live)?;
+        log.begin_after(last)?;
+        if let Some(vote) = own.log.vote.filter(|vote| vote.leader_id.term >= last.leader_id.term) {
+            log.begin_anew(vote, &[])?;
+        }
+        drop((live, state, log));
+        Ok(durable::replace_file(&folder.join(MARK_FILE), changes.name().as_bytes()).map_err(StoreError::from)?)
+    }
+
+    fn write_state(&self, Changes(changes): &Changes, to: &Live) -> Result<LogId, StoreError> {
+        let term = self.applied().map_or(0, |applied| applied.term) + TERMS_LEFT_OUT;
+        let last = LogId::new(CommittedLeaderId::new(term, self.last_leader().0), self.applied.index() + 1);
+        let mut sum = to.copy_rows(self.state.live.path())?;
+        let (rows, mut all) = (self.state.rows(), Vec::new());
+        for ((table, key), new) in changes {
+            let old = rows.read(*table, key).map_err(|source| StoreError::Apply { index: last.index, source })?;
+            old.iter().for_each(|old| sum.subtract(*table, key, old));
+            new.iter().for_each(|new| sum.add(*table, key, new));
+            all.push(Change { table: *table, key: key.clone(), old, new: new.clone() });
+        }
+        to.write(&all, &Applied { last: Some(last), membership: self.applied.membership.clone(), sum })?;
+        to.flush()?;
+        Ok(last)
+    }
+
+    fn last_leader(&self) -> NodeId {
+        self.applied.last.map_or(self.node, |last| NodeId(last.leader_id.node_id))
+    }
+}
+
+/// Whether a folder holds metadata of data version 1.
+#[must_use]
+pub fn is_old(folder: &Path) -> bool {
+    durable::is_of_version_1(&folder.join("raft-log"), "raft-log")
+}
+
+/// The [name](Changes::name) of the changes that a migration made this folder with; none where it made none, or did not finish.
+///
+/// # Errors
+/// [`StoreError`] where the folder cannot be read.
+pub fn mark(folder: &Path) -> Result<Option<String>, StoreError> {
+    Ok(durable::read_file(&folder.join(MARK_FILE))?.map(|mark| String::from_utf8_lossy(&mark).into_owned()))
+}

@@ -1,0 +1,221 @@
+//! A cluster of data version 1 gets today's metadata, while none of its nodes runs.
+//!
+//! ```text
+//!  the newest state of all nodes ─▶ data/meta-migrating, on each node      then on each:  data/meta ─▶ data/meta-version-1
+//!                                                                                         data/meta-migrating ─▶ data/meta
+//! ```
+//! Every node gets the same state, wherever its own had stopped. A run reads only the old folders, which stay as they are. So
+//! after a power cut the next run comes to the same, and does what is left.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs::File,
+    path::PathBuf,
+};
+
+use anyhow::{Context, bail, ensure};
+use strongroom_engine::migration::{self as rules, Migrated};
+use strongroom_ledger::{TreeHead, tree};
+use strongroom_metastore::{
+    MetastoreConfig, OpenError, StoreError,
+    migration::{self, Changes, OldReplica},
+    offline::LogEnd,
+};
+use strongroom_shardstore::Disk;
+use strongroom_types::{NodeId, TreeHash, rows::Rows};
+
+use super::backup::move_durably;
+use crate::{Config, run};
+
+/// What a migration will do. While this lives, no other one begins on its nodes.
+pub struct Plan {
+    /// The node whose state all get.
+    pub source: NodeId,
+    /// The last entry in that state.
+    pub log_index: u64,
+    /// Entries behind it, which are left out: ticks, checkpoints, and what was never committed.
+    pub dropped: u64,
+    pub migrated: Migrated,
+    /// Members of the cluster that were not named.
+    pub unnamed: Vec<NodeId>,
+    nodes: BTreeMap<NodeId, OldNode>,
+    changes: Changes,
+}
+
+/// A node that is to be migrated.
+pub struct Step {
+    pub node: NodeId,
+    /// The last entry in its own state.
+    pub log_index: u64,
+    /// Where its old metadata stays.
+    pub kept: PathBuf,
+}
+
+struct OldNode {
+    config: Config,
+    replica: OldReplica,
+    /// What it was migrated with, if it was.
+    mark: Option<String>,
+    _lock: File,
+}
+
+/// Whether a node has metadata of version 1, or its migration broke off between the two moves.
+#[must_use]
+pub fn is_due(config: &Config) -> bool {
+    migration::is_old(&config.meta_dir) || !config.meta_dir.exists() && draft(config).exists()
+}
+
+/// Plans the migration of the nodes that need it; none where none does. Nothing is changed.
+///
+/// # Errors
+/// Where a node runs, most voters are missing, or something that may have been acknowledged is in no state.
+pub fn plan(configs: Vec<Config>) -> anyhow::Result<Option<Plan>> {
+    if !configs.iter().any(is_due) {
+        return Ok(None);
+    }
+    let nodes = open_all(configs)?;
+    let newest = |by: fn(&OldReplica) -> Option<LogEnd>| {
+        let found = nodes.values().rev().filter_map(|node| Some((by(&node.replica)?, node)));
+        found.max_by_key(|(end, _)| *end).ok_or_else(|| unapplied("no node has applied its log"))
+    };
+    let ((applied, source), (end, longest)) = (newest(OldReplica::applied)?, newest(OldReplica::end)?);
+    let members = source.replica.members();
+    let mut committed_max = u64::MAX;
+    for voters in &members.sets {
+        committed_max = committed_max.min(reach_of_majority(&nodes, voters)?);
+    }
+    // Whatever was committed is in the newest log of any majority. What is beyond a majority's reach, nobody was answered for.
+    let undecided = longest.replica.commands(applied.index + 1..=committed_max);
+    if !undecided.is_some_and(|commands| commands.iter().all(|command| rules::is_housekeeping(command))) {
+        return Err(unapplied(&format!("the log of {} has entries that no node has applied", longest.config.node)));
+    }
+    let (migrated, changes) = source.replica.try_out(|rows, leader| {
+        nodes.values().filter(|node| node.mark.is_none()).try_for_each(|node| node.check_verified(rows))?;
+        anyhow::Ok(rules::migrate(rows, leader, applied.index)?)
+    })?;
+    let name = changes.name();
+    if let Some(other) = nodes.values().find(|node| node.mark.as_ref().is_some_and(|mark| *mark != name)) {
+        bail!(
+            "{} was migrated from another state or by another release: see \"Data version 1\" in docs/operate/upgrade.md",
+            other.config.node
+        );
+    }
+    let unnamed = members.voters.union(&members.learners).copied().filter(|node| !nodes.contains_key(node)).collect();
+    let (source, log_index, dropped) = (source.config.node, applied.index, end.index.saturating_sub(applied.index));
+    Ok(Some(Plan { source, log_index, dropped, migrated, unnamed, nodes, changes }))
+}
+
+impl Plan {
+    /// The nodes that are not migrated yet.
+    pub fn steps(&self) -> impl Iterator<Item = Step> {
+        self.left().map(|node| Step {
+            node: node.config.node,
+            log_index: node.replica.applied().map_or(0, |applied| applied.index),
+            kept: kept(&node.config),
+        })
+    }
+
+    /// Migrates them.
+    ///
+    /// # Errors
+    /// Where a folder cannot be written or moved. Planning again goes on from there.
+    pub fn carry_out(self) -> anyhow::Result<()> {
+        let source = &self.nodes[&self.source].replica;
+        for node in self.left() {
+            // Once the old folder was moved, the draft is complete, and must stay: it keeps the node from starting empty.
+            let is_written = !node.config.meta_dir.exists();
+            if !is_written || migration::mark(&draft(&node.config))? != Some(self.changes.name()) {
+                let written = source.write(&self.changes, &node.replica, &draft(&node.config));
+                written.with_context(|| format!("could not write {}", draft(&node.config).display()))?;
+            }
+        }
+        let configs: Vec<_> = self.left().map(|node| &node.config).collect();
+        for config in configs {
+            if config.meta_dir.exists() {
+                move_durably(&config.meta_dir, &kept(config))?;
+            }
+            move_durably(&draft(config), &config.meta_dir)?;
+        }
+        Ok(())
+    }
+
+    fn left(&self) -> impl Iterator<Item = &OldNode> {
+        self.nodes.values().filter(|node| node.mark.is_none())
+    }
+}
+
+/// The last index that the logs of most voters may reach. One that is not named may have anything.
+fn reach_of_majority(nodes: &BTreeMap<NodeId, OldNode>, voters: &BTreeSet<NodeId>) -> anyhow::Result<u64> {
+    let named = voters.iter().filter_map(|voter| nodes.get(voter));
+    let mut ends: Vec<_> = named.map(|node| node.replica.end().map_or(0, |end| end.index)).collect();
+    let (named, all) = (ends.len(), voters.len());
+    ensure!(
+        named > all / 2,
+        "only {named} of {all} voters are named with their old metadata: name the folders of all nodes"
+    );
+    ends.sort_unstable();
+    Ok(ends[(all - 1) / 2])
+}
+
+/// Those of the nodes that have old metadata, in its place or kept.
+fn open_all(configs: Vec<Config>) -> anyhow::Result<BTreeMap<NodeId, OldNode>> {
+    let (mut nodes, mut cluster) = (BTreeMap::new(), None);
+    for config in configs {
+        let (node, genesis) = (config.node, run::read_genesis(&config.genesis)?.digest());
+        let (first, its_genesis) = *cluster.get_or_insert((node, genesis));
+        ensure!(genesis == its_genesis, "{node} is of another cluster than {first}");
+        ensure!(!nodes.contains_key(&node), "{node} is named twice");
+        nodes.extend(OldNode::open(config)?.map(|old| (node, old)));
+    }
+    Ok(nodes)
+}
+
+impl OldNode {
+    fn open(config: Config) -> anyhow::Result<Option<Self>> {
+        let (node, kept, mark) = (config.node, kept(&config), migration::mark(&config.meta_dir)?);
+        let folder = match (migration::is_old(&config.meta_dir), migration::is_old(&kept)) {
+            (false, false) => return Ok(None),
+            (true, false) => &config.meta_dir,
+            (false, true) if mark.is_some() || !config.meta_dir.exists() => &kept,
+            (_, true) => bail!(
+                "{} and {} are both there: move away the one that is not the metadata of {node}",
+                config.meta_dir.display(),
+                kept.display()
+            ),
+        };
+        let lock = File::open(folder.with_file_name("."))?;
+        lock.try_lock().with_context(|| format!("another process migrates {node}"))?;
+        let replica = match OldReplica::open(&MetastoreConfig::new(folder, node, &config.keys.guard)) {
+            Err(OpenError::Store(StoreError::InUse)) => bail!("{node} runs: stop it first"),
+            opened => opened.with_context(|| format!("could not read {}", folder.display()))?,
+        };
+        Ok(Some(Self { config, replica, mark, _lock: lock }))
+    }
+
+    /// Refuses a ledger that does not continue what this node has cosigned, or its disks have verified.
+    fn check_verified(&self, rows: &dyn Rows) -> anyhow::Result<()> {
+        let cosigned = self.replica.cosigned().map(|(size, root)| TreeHead { size, root: TreeHash::new(root) });
+        let trusts = self.config.disks.iter().filter_map(|disk| Disk::read_trust(&disk.path).ok().flatten());
+        for head in trusts.map(|trust| trust.newest).chain(cosigned).filter(|head| head.size > 0) {
+            if head.size > tree::size(rows)? || tree::root(rows, head.size)? != head.root {
+                return Err(unapplied(&format!("{} has verified records that are in no state", self.config.node)));
+            }
+        }
+        Ok(())
+    }
+}
+
+fn unapplied(what: &str) -> anyhow::Error {
+    anyhow::anyhow!(
+        "{what}. Only the release that wrote the log can apply it: start the cluster with that release, let it come to rest, stop it \
+         in order, and migrate again"
+    )
+}
+
+fn draft(config: &Config) -> PathBuf {
+    config.meta_dir.with_file_name("meta-migrating")
+}
+
+fn kept(config: &Config) -> PathBuf {
+    config.meta_dir.with_file_name("meta-version-1")
+}
