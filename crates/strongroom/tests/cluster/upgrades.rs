@@ -9,7 +9,7 @@ use strongroom_testkit::{Cluster, Shape, bytes};
 use crate::BINARY;
 
 /// Ends the station with the test, however that ends.
-struct Ends<'a>(&'a AtomicBool);
+pub(crate) struct Ends<'a>(pub(crate) &'a AtomicBool);
 
 impl Drop for Ends<'_> {
     fn drop(&mut self) {

@@ -1,0 +1,312 @@
+//! What a release has stored, every later one opens. `tests/releases` has a stopped trial cluster that each release's own binary
+//! made, and `make.py` there says what is in it. These archives are never made anew.
+//!
+//! Their authorities end in December 2046. Ports, certificates and boot ids are set anew for each run.
+
+mod migration;
+mod rolling;
+
+use std::collections::BTreeMap;
+use std::ffi::OsStr;
+use std::fs;
+use std::net::Ipv4Addr;
+use std::ops::Bound;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+use strongroom_client::{Client, Context};
+use strongroom_metastore::MetastoreConfig;
+use strongroom_metastore::catalog::MachineApplier;
+use strongroom_metastore::offline::Replica;
+use strongroom_node::Config;
+use strongroom_profile::Profile;
+use strongroom_testkit::passkey::{self, Algorithm, Passkey};
+use strongroom_testkit::{Cluster, Shape, boots, bytes, free_ports, wait_for};
+use strongroom_types::rows::{Rows, TableId};
+use tempfile::TempDir;
+
+use crate::BINARY;
+use crate::console::visitor::Visitor;
+use crate::console::world::block_on;
+
+const RELEASES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/releases");
+const NODES: [&str; 4] = ["n1", "n2", "n3", "n4"];
+const KEPT: [&str; 6] = ["held", "evidence", "attached", "form", "statement", "late"];
+
+#[test]
+fn a_cluster_of_ce1cbef_is_migrated_and_goes_on() {
+    let stored = Stored::up(unpack("ce1cbef"));
+    let records = stored.say("ledger records --limit 1000");
+    let migrations = all(&records).iter().filter(|record| record.to_string().contains("data version 1 to 3"));
+    assert_eq!(migrations.count(), 1, "{records:#}");
+    stored.reads();
+    stored.goes_on();
+
+    // That release had no consoles and no backups.
+    let places = stored.say("dev up --dir cluster");
+    let legal = Visitor::new(places["consoles"][0].as_str().expect("an address"), None);
+    legal.submit(&legal.get("/login"), "/login/trial", &[("who", "legal")]).ok();
+    legal.get("/profile/dev").ok().says("演示执法局");
+    stored.say("backup write backups");
+    stored.backup_loads();
+    stored.is_whole();
+}
+
+#[test]
+fn a_cluster_of_9df72f9_goes_on() {
+    let stored = Stored::up(unpack("9df72f9"));
+    stored.reads();
+    stored.say("verify out/package/REQ-4 --policy cluster/policy.tlog-policy");
+    assert_eq!(all(&stored.say("--as legal package list")).len(), 1);
+    stored.backup_loads();
+    stored.passkey_logs_in();
+    stored.goes_on();
+    assert_eq!(stored.recomputes()["passkey_signatures"], 3, "the offer, the login of then, and that of now");
+    stored.is_whole();
+}
+
+/// The cluster of an archive, run by today's binary.
+struct Stored {
+    cluster: Cluster,
+    /// The item of each original, by its name.
+    items: Value,
+}
+
+impl Stored {
+    fn up(folder: TempDir) -> Self {
+        let items = serde_json::from_slice(&fs::read(folder.path().join("items.json")).expect("reads")).expect("JSON");
+        let shape = Shape { nodes: NODES.len(), districts: 4, scheme: "2+2", ..Shape::default() };
+        // Another boot explains the years since, whatever this machine's boot id is.
+        for node in NODES {
+            let file = folder.path().join(format!("cluster/nodes/{node}/boot-id"));
+            fs::write(file, "00000001-0000-4000-8000-000000000000\n").expect("writes");
+        }
+        let mut preload = boots::library(&folder.path().join("shim")).into_os_string();
+        preload.extend([":".into(), std::env::var_os("LD_PRELOAD").unwrap_or_default()]);
+        let stored =
+            Self { cluster: Cluster::up_in(folder, BINARY, shape, vec![("LD_PRELOAD".into(), preload)]), items };
+        // Until the first tick the cluster goes by the time at which it was stopped, and takes no decision that was signed today.
+        stored.wait_for_tick();
+        stored
+    }
+
+    fn reads(&self) {
+        let listed = self.say("item list --device D1");
+        assert_eq!(all(&listed).len(), KEPT.len(), "{listed:#}");
+        assert_eq!(column(&self.say("--as legal hold list"), "hold"), ["H1", "H2"]);
+        assert_eq!(column(&self.say("--as legal case items C1"), "item"), [self.item("evidence")]);
+        for (request, item) in [("REQ-1", "held"), ("REQ-2", "evidence"), ("REQ-3", "attached")] {
+            self.says(&format!("--as legal request show {request}"), self.item(item));
+        }
+        // It lapses 30 days after it was stored.
+        self.says("--as legal request show REQ-2", "request.file-paper");
+        self.says("--as recorder activity show A1", "remote");
+        self.says("--as legal item find gate", self.item("late"));
+        assert_eq!(self.say("disposal show DSP-1")["state"], "closed");
+        let said = self.cluster.refused(3, &["item", "show", self.item("gone")]);
+        assert!(said.contains("disposed of"), "{said}");
+        for kept in ["held", "evidence"] {
+            assert!(!self.may_go(kept), "a hold keeps {kept}");
+        }
+
+        for name in KEPT {
+            let verdict = &self.say(&format!("verify files/{name}"))[0];
+            assert_eq!((&verdict["verified"], &verdict["item"]), (&json!(true), &self.items[name]), "{verdict:#}");
+            let copy = self.cluster.copy_out(self.item(name), &format!("copy-{name}"));
+            assert!(fs::read(copy).expect("reads") == self.file(&format!("files/{name}")), "{name} differs");
+        }
+        self.say("verify out/copy out/DSP-1.certificate");
+        self.say("draw verify out/DRAW-1.draw");
+        self.say("ledger checkpoint --since out/checkpoint");
+        for file in fs::read_dir(self.cluster.path("profiles")).expect("reads") {
+            let text = fs::read_to_string(file.expect("reads").path()).expect("reads");
+            Profile::from_stored(&text).expect("a profile of that release");
+        }
+        self.recomputes();
+    }
+
+    fn goes_on(&self) {
+        // Without its receipt, only the cluster can know it again.
+        let again = self.cluster.path("again/evidence");
+        fs::create_dir(self.cluster.path("again")).expect("a folder");
+        fs::write(&again, self.file("files/evidence")).expect("writes");
+        assert_eq!(self.cluster.ingest(&again)["item"], self.item("evidence"));
+
+        let (file, new) = self.cluster.ingest_bytes("after", &bytes(90_000, 9));
+        let new = new["item"].as_str().expect("an item");
+        assert!(fs::read(self.cluster.copy_out(new, "copy-after")).expect("reads") == fs::read(file).expect("reads"));
+
+        self.say("cluster advance-clock --days 400 --reason 演练");
+        let of_activity = || ["attached", "statement"].map(|name| self.may_go(name));
+        assert_eq!(of_activity(), [true, true]);
+        assert!(!self.may_go("form"), "a form stays as long as what it is about");
+        self.say(&format!("--as legal hold place H3 --authority 法院 --reason 诉讼 --activity A1 --item {new}"));
+        assert_eq!(of_activity(), [false, false], "a hold reaches what was attached then");
+        // It records a digest, since days have passed.
+        self.wait_for_tick();
+        self.recomputes();
+    }
+
+    fn backup_loads(&self) {
+        let line = "backup check backups --key-encryption-key cluster/nodes/n1/keys/kek --genesis cluster/genesis.cbor";
+        self.say(line);
+    }
+
+    fn passkey_logs_in(&self) {
+        let mut key = Passkey::new(Algorithm::EdDsa);
+        (key.pkcs8, key.credential) = (self.file("passkey/key.der"), self.file("passkey/credential"));
+        let origin = String::from_utf8(self.file("passkey/origin")).expect("UTF-8");
+        let context = Context::load(&self.cluster.file("context.toml")).expect("a context");
+        block_on(async {
+            passkey::log_in(&Client::connect(&context, Some("console")).expect("a client"), &origin, &key).await
+        });
+    }
+
+    fn recomputes(&self) -> Value {
+        self.say("ledger rows --to rows.jsonl");
+        self.say("ledger export --to records.jsonl");
+        self.say("ledger recompute records.jsonl --rows rows.jsonl")
+    }
+
+    /// The archive has a damaged shard, and lacks those of a node that was down.
+    fn is_whole(&self) {
+        self.cluster.wait_until_mended();
+        self.say("dev down --dir cluster");
+        let report = self.say("fsck cluster/nodes/n1 cluster/nodes/n2 cluster/nodes/n3 cluster/nodes/n4");
+        assert_eq!((all(&report["disks"]).len(), &report["damaged_items"]), (NODES.len(), &json!([])), "{report:#}");
+        replicas_agree(&self.cluster);
+    }
+
+    fn may_go(&self, name: &str) -> bool {
+        let line = format!("--as archivist disposal propose --item {} --basis 到期 --dry-run", self.item(name));
+        self.say(&line)[0]["eligible"].as_bool().expect("a verdict")
+    }
+
+    fn wait_for_tick(&self) {
+        let wall = || self.say("cluster clock")["wall"].clone();
+        let before = wall();
+        wait_for("a tick of the clock", || wall() != before);
+    }
+
+    #[track_caller]
+    fn say(&self, line: &str) -> Value {
+        say(BINARY.as_ref(), &self.cluster.path(""), line)
+    }
+
+    #[track_caller]
+    fn says(&self, line: &str, words: &str) {
+        let said = self.say(line);
+        assert!(said.to_string().contains(words), "{line} does not say {words}: {said:#}");
+    }
+
+    fn item(&self, name: &str) -> &str {
+        self.items[name].as_str().expect("an item")
+    }
+
+    fn file(&self, name: &str) -> Vec<u8> {
+        fs::read(self.cluster.path(name)).expect("reads")
+    }
+}
+
+/// The archive of a release, with ports of its own and certificates that are valid today.
+fn unpack(commit: &str) -> TempDir {
+    let folder = extract(commit);
+    move_to_free_ports(&folder.path().join("cluster"));
+    renew_certificates(folder.path());
+    folder
+}
+
+fn extract(commit: &str) -> TempDir {
+    let folder = tempfile::tempdir().expect("a folder");
+    let mut tar = Command::new("tar");
+    tar.arg("xzf").arg(format!("{RELEASES}/{commit}.tar.gz")).arg("-C").arg(folder.path());
+    assert!(tar.status().expect("tar runs").success());
+    folder
+}
+
+fn move_to_free_ports(cluster: &Path) {
+    let dev: toml::Table = fs::read_to_string(cluster.join("dev.toml")).expect("reads").parse().expect("TOML");
+    let (mut moved, mut peers) = (Vec::new(), "\n[peer-addresses]\n".to_owned());
+    for (name, node) in NODES.iter().zip(dev["node"].as_array().expect("nodes")) {
+        let first = free_ports(Ipv4Addr::LOCALHOST.into());
+        for (port, kind) in (first..).zip(["client", "peer", "metrics"]) {
+            moved.push((node[kind].as_str().expect("an address"), format!("127.0.0.1:{port}")));
+        }
+        peers += &format!("{name} = \"127.0.0.1:{}\"\n", first + 1);
+    }
+    let rewrite = |file: PathBuf, more: &str| {
+        let text = fs::read_to_string(&file).expect("reads");
+        fs::write(file, moved.iter().fold(text, |text, (old, new)| text.replace(old, new)) + more).expect("writes");
+    };
+    rewrite(cluster.join("dev.toml"), "");
+    rewrite(cluster.join("context.toml"), "");
+    NODES.iter().for_each(|name| rewrite(cluster.join(format!("nodes/{name}/node.toml")), &peers));
+}
+
+fn renew_certificates(root: &Path) {
+    let of_nodes = NODES.iter().flat_map(|name| ["server", "peer"].map(|kind| format!("nodes/{name}/tls/{kind}.pem")));
+    let identities = fs::read_dir(root.join("cluster/identities")).expect("reads");
+    let identities = identities.map(|file| format!("identities/{}", file.expect("reads").file_name().display()));
+    for file in of_nodes.chain(identities.filter(|file| Path::new(file).extension() == Some(OsStr::new("pem")))) {
+        say(BINARY.as_ref(), root, &format!("pki renew cluster/{file} --authorities cluster/pki"));
+    }
+}
+
+/// A binary with the words of `line`, in the folder that holds `cluster`.
+fn command(binary: &Path, root: &Path, line: &str) -> Command {
+    let mut command = Command::new(binary);
+    command.args(line.split(' ')).args(["--output", "json"]).current_dir(root);
+    command.env("STRONGROOM_CONTEXT", "cluster/context.toml").env("STRONGROOM_STATE", "station-state").env("LANG", "C");
+    command
+}
+
+/// What a command that must succeed prints; null where it prints nothing.
+#[track_caller]
+fn say(binary: &Path, root: &Path, line: &str) -> Value {
+    let done = command(binary, root, line).output().expect("runs");
+    let said = [&done.stdout, &done.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    assert!(done.status.success(), "{} {line}: {}{}", binary.display(), said[0], said[1]);
+    if done.stdout.is_empty() { Value::Null } else { serde_json::from_slice(&done.stdout).expect("JSON") }
+}
+
+fn all(list: &Value) -> &[Value] {
+    list.as_array().expect("a list")
+}
+
+fn column<'a>(list: &'a Value, name: &str) -> Vec<&'a str> {
+    all(list).iter().map(|row| row[name].as_str().expect("a text")).collect()
+}
+
+/// The replicas of a stopped cluster have the same rows after the same entry, and no node has ever found otherwise.
+fn replicas_agree(cluster: &Cluster) {
+    let mut by_entry = BTreeMap::new();
+    for name in cluster.names() {
+        let home = cluster.file(&format!("nodes/{name}"));
+        let log = fs::read_to_string(home.join("node.log")).expect("reads");
+        assert!(!log.contains("replicas differ") && !log.contains("differ from those of most voters"), "{name}: {log}");
+        let replica = open(&home);
+        let rows = rows_at_end(&replica);
+        assert!(*by_entry.entry(replica.end()).or_insert(rows) == rows, "the rows of {name} differ");
+    }
+    assert!(by_entry.len() < cluster.names().len(), "no two nodes stopped at one entry");
+}
+
+/// The metadata of a node that does not run, checked against its guard.
+fn open(home: &Path) -> Replica {
+    let config = Config::load(&home.join("node.toml")).expect("a configuration");
+    let settings = MetastoreConfig::new(&config.meta_dir, config.node, &config.keys.guard);
+    let applier = Arc::new(MachineApplier);
+    Replica::open(&settings, applier).expect("it opens").expect("there is metadata")
+}
+
+/// A digest of all rows, once the whole log is applied.
+fn rows_at_end(replica: &Replica) -> blake3::Hash {
+    let digest = |rows: &mut dyn Rows| {
+        let scan = |table| rows.scan(TableId(table), &[], Bound::Unbounded, usize::MAX);
+        let tables: Vec<_> = (0..=u8::MAX).map(|table| scan(table).expect("reads")).collect();
+        blake3::hash(&minicbor::to_vec(tables).expect("encodes"))
+    };
+    replica.at_end(digest).expect("its log applies")
+}

@@ -1,0 +1,215 @@
+//! `node migrate` on the cluster that ce1cbef made: what it refuses, a node that comes later, and power cuts.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::ops::Bound;
+use std::os::unix::process::ExitStatusExt as _;
+use std::path::{Path, PathBuf};
+
+use serde_json::json;
+use strongroom_custody::audit::retained::{ACTIVITIES_BY_ITEM, ACTIVITIES_BY_PAPER, ITEMS_BY_PAPER};
+use strongroom_custody::inspection::draw::DRAWS_BY_ITEM;
+use strongroom_custody::item::{manifest::VOLUME_ITEMS, recording::RECORDINGS};
+use strongroom_engine::rules;
+use strongroom_metastore::offline::LogEnd;
+use strongroom_node::Config;
+use strongroom_node::offline::migration::is_due;
+use strongroom_testkit::powercut::Undone;
+use strongroom_testkit::shim::{Moment, Rule};
+use strongroom_testkit::{Loss, Random, Shim};
+use strongroom_types::rows::TableId;
+
+use super::{KEPT, NODES, Stored, all, column, command, extract, open, rows_at_end, say, unpack};
+use crate::BINARY;
+
+/// Points that `make test` plays. `MIGRATION_CUTS` names another number, and `make soak` plays all.
+const CUTS: usize = 16;
+/// The node whose state is taken, and one that is behind. More would repeat the same writes.
+const CUT_NODES: [&str; 2] = ["n2", "n3"];
+
+#[test]
+fn a_plan_or_a_refusal_changes_nothing() {
+    let folder = unpack("ce1cbef");
+    let root = folder.path();
+    let before = files(root);
+    refused(root, "node run --config cluster/nodes/n1/node.toml", "strongroom node migrate");
+    refused(root, &migrate(&["n1", "n4"]), "only 1 of 3 voters");
+    refused(root, &migrate(&["n1", "n2", "n1"]), "n1 is named twice");
+    let other = extract("9df72f9");
+    let stranger = other.path().join("cluster/nodes/n3");
+    refused(root, &format!("{} {}", migrate(&["n1", "n2"]), stranger.display()), "is of another cluster");
+    let plan = say(BINARY.as_ref(), root, &format!("{} --dry-run", migrate(&NODES)));
+    assert_eq!((column(&plan["nodes"], "node"), &plan["recomputes"]), (NODES.to_vec(), &json!(true)));
+    let stood: Vec<_> = all(&plan["nodes"]).iter().map(|node| node["log_index"].as_u64()).collect();
+    assert!(stood[2] < stood[3] && stood[3] < plan["log_index"].as_u64(), "they had stopped apart: {plan:#}");
+    assert!(plan["dropped"].as_u64() > Some(0), "the leader stopped last, with an entry that only it has: {plan:#}");
+    assert!(files(root) == before, "something was written");
+
+    // As if n1 had been killed with n3: its log has what no state has.
+    let state = |node: &str| root.join(format!("cluster/nodes/{node}/data/meta/state"));
+    fs::remove_dir_all(state("n1")).expect("removes");
+    std::os::unix::fs::symlink(state("n3"), state("n1")).expect("links");
+    refused(root, &migrate(&["n1", "n3"]), "the log of n1 has entries that no node has applied");
+}
+
+#[test]
+fn a_migration_adds_the_rows_that_version_1_lacks() {
+    let folder = extract("ce1cbef");
+    say(BINARY.as_ref(), folder.path(), &migrate(&NODES));
+    let expected = [
+        (ACTIVITIES_BY_ITEM.id, 1),
+        (ITEMS_BY_PAPER.id, 1),
+        (ACTIVITIES_BY_PAPER.id, 1),
+        (VOLUME_ITEMS.id, KEPT.len()),
+        (RECORDINGS.id, KEPT.len()),
+        (DRAWS_BY_ITEM.id, 3),
+        // Repairs by disk: the shard that a reader found damaged, and the one that n3 missed.
+        (TableId(181), 2),
+    ];
+    let found = open(&folder.path().join("cluster/nodes/n3")).at_end(|rows| {
+        let count = |table| rows.scan(table, &[], Bound::Unbounded, usize::MAX).expect("reads").len();
+        (expected.map(|(table, _)| (table, count(table))), rules::version(&*rows).expect("reads"))
+    });
+    assert_eq!(found.expect("reads"), (expected, 1));
+}
+
+#[test]
+fn a_ledger_that_lacks_what_a_node_has_verified_is_not_migrated() {
+    let folder = extract("ce1cbef");
+    let (root, other) = (folder.path(), extract("9df72f9"));
+    let guard = "cluster/nodes/n2/keys/guard.cbor";
+    fs::copy(other.path().join(guard), root.join(guard)).expect("copies");
+    refused(root, &migrate(&NODES), "n2 has verified records that are in no state");
+}
+
+#[test]
+fn a_node_that_was_left_out_is_migrated_while_the_others_run() {
+    let folder = unpack("ce1cbef");
+    let root = folder.path().to_owned();
+    let say = |line: &str| say(BINARY.as_ref(), &root, line);
+    assert_eq!(say(&migrate(&NODES[..3]))["unnamed"], json!(["n4"]));
+    // The cluster is known to the value that ends it only once all of its nodes run.
+    let started = command(BINARY.as_ref(), &root, "dev start n1 n2 n3 --dir cluster").output().expect("runs");
+    let stored = Stored::up(folder);
+    assert!(started.status.success(), "{}", String::from_utf8_lossy(&started.stderr));
+    let at_n4 = stored.cluster.context_of(&["n4"]);
+    stored.say(&format!(
+        "--context {} --as legal hold place H3 --authority 法院 --reason 诉讼 --case C1",
+        at_n4.display()
+    ));
+    assert_eq!(say(&migrate(&NODES))["nodes"], json!([]));
+    stored.is_whole();
+}
+
+#[test]
+fn a_migration_survives_a_power_cut_at_any_write_or_sync() {
+    let (trial, mut random) = (Trial::new(), Random::new(1));
+    trial.shim.set_rules(&[Rule::Trace]);
+    assert!(!trial.is_killed());
+    let changes = u32::try_from(trial.shim.take_trace("cluster").len()).expect("few");
+    assert!(changes > 100, "a migration changes hardly anything: {changes}");
+    // What it has answered for needs no second run.
+    trial.shim.cut("cluster", Loss::All, &mut random);
+    let expected = trial.state();
+
+    let fates = [(Moment::Before, Loss::All), (Moment::After, Loss::Some), (Moment::After, Loss::Torn)];
+    let mut points: Vec<_> = (1..=changes).flat_map(|number| fates.map(|fate| (number, fate))).collect();
+    // Two moves and their syncs come last for each node, and are always played.
+    let mut chosen = points.split_off(points.len() - 4 * CUT_NODES.len() * fates.len());
+    let count = std::env::var("MIGRATION_CUTS").map_or(CUTS, |count| count.parse().expect("a number"));
+    chosen.extend((0..count.min(points.len())).map(|_| points.swap_remove(random.position(points.len()))));
+    let (mut reached, mut undone) = (0, 0);
+    for (number, (moment, loss)) in &chosen {
+        eprintln!("{moment:?} change {number} of {changes}, {loss:?}");
+        trial.reset();
+        trial.shim.set_rules(&[Rule::Kill { number: *number, moment: *moment, path: "/cluster/" }]);
+        reached += usize::from(trial.is_killed());
+        undone += usize::from(trial.shim.cut("cluster", *loss, &mut random) != Undone::default());
+        for home in trial.homes() {
+            let config = Config::load(&home.join("node.toml")).expect("a configuration");
+            assert!(is_due(&config) || config.meta_dir.join("MIGRATED").exists(), "{} would start", config.node);
+        }
+        say(BINARY.as_ref(), trial.folder.path(), &migrate(&CUT_NODES));
+        assert_eq!(trial.state(), expected);
+    }
+    let told = format!("of {} points, {reached} were reached, and {undone} lost something", chosen.len());
+    assert!(reached * 10 > chosen.len() * 9 && undone * 10 > chosen.len(), "{told}");
+    eprintln!("{told}");
+}
+
+/// The stored cluster under the shim, with one power supply for all nodes.
+struct Trial {
+    folder: tempfile::TempDir,
+    shim: Shim,
+    _own: tempfile::TempDir,
+    /// The old metadata of each node.
+    old: Vec<Files>,
+}
+
+type Files = BTreeMap<PathBuf, Vec<u8>>;
+
+impl Trial {
+    fn new() -> Self {
+        let (folder, own) = (extract("ce1cbef"), tempfile::tempdir().expect("a folder"));
+        let old = CUT_NODES.map(|node| files(&folder.path().join(format!("cluster/nodes/{node}/data/meta")))).into();
+        Self { shim: Shim::new(own.path(), folder.path()), folder, _own: own, old }
+    }
+
+    /// Leaves the nodes with their old metadata alone.
+    fn reset(&self) {
+        for data in self.homes().map(|home| home.join("data")) {
+            fs::remove_dir_all(data.join("meta")).expect("removes");
+            fs::rename(data.join("meta-version-1"), data.join("meta")).expect("moves");
+        }
+    }
+
+    /// Migrates, unless the shim ends that.
+    fn is_killed(&self) -> bool {
+        let mut command = command(BINARY.as_ref(), self.folder.path(), &migrate(&CUT_NODES));
+        let done = command.envs(self.shim.environment(None)).output().expect("runs");
+        assert!(done.status.success() || done.status.signal() == Some(9), "{done:?}");
+        !done.status.success()
+    }
+
+    /// The last entry and the rows, which all nodes must share. Their old metadata must be kept, byte for byte.
+    fn state(&self) -> (Option<LogEnd>, blake3::Hash) {
+        let of_node = |(home, old): (PathBuf, &Files)| {
+            assert!(files(&home.join("data/meta-version-1")) == *old, "the old metadata in {} changed", home.display());
+            let replica = open(&home);
+            assert!(replica.has_its_digest().expect("reads"));
+            (replica.end(), rows_at_end(&replica))
+        };
+        let states: Vec<_> = self.homes().zip(&self.old).map(of_node).collect();
+        assert!(states.iter().all(|state| *state == states[0]), "{states:?}");
+        states[0]
+    }
+
+    fn homes(&self) -> impl Iterator<Item = PathBuf> {
+        CUT_NODES.iter().map(|node| self.folder.path().join("cluster/nodes").join(node))
+    }
+}
+
+fn migrate(nodes: &[&str]) -> String {
+    nodes.iter().fold("node migrate".to_owned(), |line, node| line + " cluster/nodes/" + node)
+}
+
+#[track_caller]
+fn refused(root: &Path, line: &str, words: &str) {
+    let done = command(BINARY.as_ref(), root, line).output().expect("runs");
+    let said = String::from_utf8_lossy(&done.stderr);
+    assert!(done.status.code() == Some(1) && said.contains(words), "{line}: {}: {said}", done.status);
+}
+
+/// Every file below a folder, by its path from there.
+fn files(folder: &Path) -> Files {
+    let mut found = Files::new();
+    for entry in fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry")) {
+        let name = PathBuf::from(entry.file_name());
+        if entry.path().is_dir() {
+            found.extend(files(&entry.path()).into_iter().map(|(path, bytes)| (name.join(path), bytes)));
+        } else {
+            found.insert(name, fs::read(entry.path()).expect("reads"));
+        }
+    }
+    found
+}

@@ -1,0 +1,208 @@
+//! A cluster that the last release started gets today's binary node by node, while clients of both work and are refused.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::thread::{self, ScopedJoinHandle};
+
+use serde_json::Value;
+use strongroom_engine::rules;
+use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
+use strongroom_types::Reason;
+
+use super::{RELEASES, all, command, open, replicas_agree, say};
+use crate::BINARY;
+use crate::upgrades::Ends;
+
+const RELEASE: &str = "9df72f9";
+/// The rules that it knows.
+const ITS_RULES: u32 = 1;
+
+/// Each is refused however often it is said. `HELD` and `FREE` stand for items.
+const REFUSED: [&str; 14] = [
+    "--as station hold place H2 --authority 法院 --reason 诉讼 --item FREE",
+    "--as archivist copy-out REQ-1 --to refused",
+    "--as archivist copy-out REQ-2 --to rejected",
+    "--as legal request approve REQ-1",
+    "--as approver request approve REQ-2",
+    "--as legal request submit --act publish --item FREE --reason 公开",
+    "--as legal request submit --act copy --item FREE",
+    "--as archivist disposal propose --item FREE --basis 到期",
+    "--as archivist disposal propose --item HELD --basis 到期",
+    "--as legal disposal approve DSP-9",
+    "--as legal case open C1 --unit U1 --title 重复",
+    "--as legal case reopen C1 --reason 复议",
+    "--as legal hold release H1 --reason 结案",
+    "--as legal item extend FREE --until 2020-01-01T00:00:00 --reason 复议",
+];
+
+#[test]
+#[ignore = "builds the last release: make upgrade"]
+fn a_cluster_of_the_last_release_is_upgraded_node_by_node() {
+    let world = World::up();
+    let (old, new) = (world.old.as_path(), Path::new(BINARY));
+    let refusals = world.refusals();
+    let reasons: BTreeSet<_> = refusals.iter().map(|(_, (_, reason))| reason.name()).collect();
+    assert!(reasons.len() >= 8, "only {reasons:?}");
+
+    let (done, rounds) = (AtomicBool::new(false), [const { AtomicUsize::new(0) }; 3]);
+    let written = thread::scope(|scope| {
+        let shift = Ends(&done);
+        let rounds_of = |worker: usize| {
+            let (done, count) = (&done, &rounds[worker]);
+            (0..).take_while(move |number| {
+                count.store(*number, Ordering::Relaxed);
+                !done.load(Ordering::Relaxed)
+            })
+        };
+        let stations = [(0, old), (1, new)].map(|(worker, binary)| {
+            let (world, rounds) = (&world, rounds_of(worker));
+            scope.spawn(move || rounds.map(|number| world.ingest(binary, number * 2 + worker)).collect::<Vec<_>>())
+        });
+        let (refused, turns) = (&refusals, rounds_of(2));
+        let world = &world;
+        let office = scope.spawn(move || {
+            for number in turns {
+                for (position, (line, expected)) in refused.iter().enumerate() {
+                    assert_eq!(world.refusal([old, new][(number + position) % 2], line), *expected, "{line}");
+                }
+            }
+        });
+        // So that every mix of releases has had an upload from each station, and every refusal.
+        let work = || {
+            let before = rounds.each_ref().map(|count| count.load(Ordering::Relaxed));
+            wait_for("a whole round of work", || {
+                assert!(!office.is_finished() && !stations.iter().any(ScopedJoinHandle::is_finished), "a call failed");
+                rounds.iter().zip(before).all(|(count, before)| count.load(Ordering::Relaxed) > before + 1)
+            });
+        };
+        world.upgrade(&work);
+        drop(shift);
+        office.join().expect("every refusal stayed the same");
+        stations.map(|station| station.join().expect("no upload failed")).concat()
+    });
+    eprintln!("{} uploads, {} rounds of {reasons:?}", written.len(), rounds[2].load(Ordering::Relaxed));
+
+    world.cluster.wait_until_mended();
+    world.old_client_works(&written);
+    world.say(new, "dev down --dir cluster");
+    replicas_agree(&world.cluster);
+    for node in world.cluster.names() {
+        assert_eq!(world.rules_of(&node), rules::NEWEST, "{node}");
+    }
+}
+
+struct World {
+    /// Its own commands are those of the old binary.
+    cluster: Cluster,
+    old: PathBuf,
+}
+
+impl World {
+    fn up() -> Self {
+        let built = Command::new(format!("{RELEASES}/build.sh")).arg(RELEASE).output().expect("runs");
+        assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
+        let old = PathBuf::from(String::from_utf8(built.stdout).expect("UTF-8").trim_end());
+        Self { cluster: Cluster::up(&old, Shape::default()), old }
+    }
+
+    /// The commands that are refused, each with what the old cluster answers.
+    fn refusals(&self) -> Vec<(String, (Option<i32>, Reason))> {
+        let [held, free] = [1_000_000, 1_000_001].map(|number| self.ingest(&self.old, number).1);
+        let with_items = |line: &str| line.replace("HELD", &held).replace("FREE", &free);
+        for line in [
+            "--as legal hold place H1 --authority 法院 --reason 诉讼 --item HELD",
+            "--as legal hold release H1 --reason 结案",
+            "--as legal case open C1 --unit U1 --title 占道经营",
+            "--as legal request submit --act copy --item FREE --reason 复议",
+            "--as legal request submit --act copy --item FREE --reason 诉讼",
+            "--as approver request reject REQ-2 --reason 无关",
+            "ledger checkpoint --to before.checkpoint",
+        ] {
+            self.say(&self.old, &with_items(line));
+        }
+        REFUSED.map(with_items).map(|line| (line.clone(), self.refusal(&self.old, &line))).into()
+    }
+
+    /// The leader comes second, so that each release leads the other, and a voter last.
+    fn upgrade(&self, work: &dyn Fn()) {
+        let (old, new) = (self.old.as_path(), Path::new(BINARY));
+        let (leader, others) = self.cluster.leader_and_others();
+        let [first, last, learners @ ..] = others.as_slice() else { panic!("too few nodes: {others:?}") };
+        let restart = |node: &str, end: &str, binary: &Path| {
+            self.say(old, &format!("cluster ok-to-stop {node} --wait 5m"));
+            self.say(old, &format!("dev {end} {node} --dir cluster"));
+            let version = (end == "stop").then(|| self.rules_of(node));
+            self.say(binary, &format!("dev start {node} --dir cluster"));
+            work();
+            version
+        };
+        work();
+        for node in [first, &leader].into_iter().chain(learners) {
+            restart(node, "stop", new);
+        }
+        // Whichever upgraded voter leads, if one does.
+        let leads = self.cluster.leader_and_others().0;
+        restart(if leads == *last { first } else { &leads }, "kill", new);
+        assert_eq!(restart(first, "stop", old), Some(ITS_RULES), "a node can go back");
+        restart(first, "stop", new);
+        assert_eq!(restart(last, "stop", new), Some(ITS_RULES), "until the last one is upgraded");
+        wait_for("the newest rules", || restart(&learners[0], "stop", new) == Some(rules::NEWEST));
+    }
+
+    fn old_client_works(&self, written: &[(String, String)]) {
+        let say = |line: &str| self.say(&self.old, line);
+        assert_eq!(say("cluster status")["items"], written.len() + 2);
+        for (file, item) in [written.first(), written.last()].into_iter().flatten() {
+            say(&format!("verify {file}"));
+            let copy = self.cluster.copy_out(item, &format!("copy-{file}"));
+            assert!(fs::read(copy).expect("reads") == fs::read(self.cluster.path(file)).expect("reads"), "{file}");
+            say(&format!("verify copy-{file}"));
+        }
+        let free = say("--as legal request show REQ-1")["items"][0].as_str().expect("an item").to_owned();
+        for line in ["item list", "--as legal hold list", "--as legal case list", "--as legal request list"] {
+            assert!(!all(&say(line)).is_empty(), "{line}");
+        }
+        assert!(all(&say(&format!("item history {free}"))).len() > REFUSED.len(), "refusals are in its history");
+        say("ledger checkpoint --since before.checkpoint");
+        say("ledger rows --to rows.jsonl");
+        say("ledger export --to records.jsonl");
+        let recompute = "ledger recompute records.jsonl --rows rows.jsonl";
+        let records = say(recompute)["records"].as_u64().expect("a number");
+        assert_eq!(self.say(BINARY.as_ref(), recompute)["records"], records);
+        assert_eq!(all(&say(&format!("ledger records --limit {records}"))).len() as u64, records);
+        say(&format!("ledger prove {}", records - 1));
+        say("backup write backups");
+    }
+
+    /// Answers the file and its item.
+    fn ingest(&self, binary: &Path, number: usize) -> (String, String) {
+        let file = format!("clip-{number}");
+        fs::write(self.cluster.path(&file), bytes(300_000, number as u64)).expect("writes");
+        let times = "--recorded-start 2026-03-01T09:30:00 --recorded-end 2026-03-01T09:31:00";
+        let sealed = self.say(binary, &format!("ingest {file} --device D1 --unit U1 {times}"));
+        (file, sealed[0]["item"].as_str().expect("an item").to_owned())
+    }
+
+    /// The exit code and the reason.
+    fn refusal(&self, binary: &Path, line: &str) -> (Option<i32>, Reason) {
+        let done = command(binary, &self.cluster.path(""), line).output().expect("runs");
+        let said = String::from_utf8_lossy(&done.stderr);
+        let mut words = said.split(|letter: char| !letter.is_ascii_uppercase() && letter != '_');
+        let reason = words.find_map(|word| Reason::ALL.iter().find(|reason| reason.name() == word));
+        (done.status.code(), *reason.unwrap_or_else(|| panic!("{line} names no reason: {said}")))
+    }
+
+    /// The version that a stopped node decides by.
+    fn rules_of(&self, node: &str) -> u32 {
+        let replica = open(&self.cluster.file(&format!("nodes/{node}")));
+        replica.at_end(|rows| rules::version(&*rows)).expect("its log applies").expect("reads")
+    }
+
+    #[track_caller]
+    fn say(&self, binary: &Path, line: &str) -> Value {
+        say(binary, &self.cluster.path(""), line)
+    }
+}

@@ -1,0 +1,234 @@
+#!/usr/bin/env python3
+"""Has a release's own binary make a trial cluster, and keeps it as tests/releases/COMMIT.tar.gz.
+
+    tests/releases/make.py COMMIT
+
+Run it once for each release. It overwrites no archive, because the tests have to open what was stored then.
+
+    cluster/         four nodes that stopped at different entries; the voter n3 was killed
+    files/           originals with their receipts
+    profiles/        the profiles of the release
+    items.json       the item of each original
+    out/             a copy-out, a certificate of disposal, a checkpoint, a proof of a draw, a package
+    backups/, passkey/, station-state/    where the release had them
+"""
+
+import base64
+import hashlib
+import html
+import http.cookiejar
+import json
+import os
+import random
+import re
+import shlex
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.parse
+import urllib.request
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+COMMIT = sys.argv[1]
+BINARY = subprocess.check_output([HERE / "build.sh", COMMIT], text=True).strip()
+TIMES = "--recorded-start 2026-03-01T09:30:00+08:00 --recorded-end 2026-03-01T09:31:00+08:00"
+ITEMS = {}
+
+
+def run(line):
+    words = [BINARY, *shlex.split(line.format(**ITEMS)), "--output", "json"]
+    return subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+
+
+def say(line):
+    done = run(line)
+    if done.returncode:
+        sys.exit(f"{line}: {done.stderr}")
+    return json.loads(done.stdout or "null")
+
+
+def until(line):
+    for _ in range(240):
+        if run(line).returncode == 0:
+            return
+        time.sleep(0.5)
+    say(line)
+
+
+def has(command):
+    return run(f"{command} --help").returncode == 0
+
+
+def ingest(name, size):
+    Path("files", name).write_bytes(random.Random(name).randbytes(size))
+    ITEMS[name] = say(f"ingest files/{name} --device D1 --unit U1 --label place=gate {TIMES}")[0]["item"]
+
+
+def let_pass(days):
+    say(f"cluster advance-clock --days {days} --reason 演练")
+
+
+def keep():
+    for name, size in [("gone", 3000), ("held", 90_000), ("evidence", 5000), ("attached", 4000)]:
+        ingest(name, size)
+    ingest("form", 500)
+    ingest("statement", 600)
+    say("--as legal hold place H1 --authority 市法院 --reason 诉讼 --item {held}")
+    say("--as legal case open C1 --unit U1 --title 占道经营")
+    say("--as legal case bind C1 --item {evidence}")
+    activity = "--as recorder activity"
+    start = "--started 2026-03-01T09:00:00+08:00"
+    say(f"{activity} open A1 --unit U1 --kind 现场检查 --officer 王某:F001 --place 北门 --party 身份不明 {start}")
+    say(f"{activity} attach A1 {{attached}}")
+    consent = "--legal-basis 第十六条 --consented-by 李某"
+    say(f"{activity} exempt A1 --cause force_majeure --text 暴雨 {consent} --work-record {{statement}}")
+    say(f"{activity} return A1 --delay remote")
+
+
+def dispose():
+    assert run("--as archivist disposal propose --item {gone} --basis 到期").returncode == 3
+    let_pass(200)
+    say("--as archivist disposal propose --item {gone} --basis 到期")
+    let_pass(8)
+    say("--as legal disposal approve DSP-1")
+    say("--as head disposal approve DSP-1")
+    say("--as custodian disposal execute DSP-1 --supervisor inspector --supervisor unit-head")
+    until("--as inspector disposal sign DSP-1")
+    say("--as unit-head disposal sign DSP-1")
+    until("disposal certificate DSP-1 --to out/DSP-1.certificate")
+
+
+def damage(name):
+    """Changes the last byte of an item's first shard, so that the next read queues a repair."""
+    pattern = rb"SRrecord\x00\x01\x01\x00.{4}" + re.escape(bytes.fromhex(ITEMS[name]))
+    for path in Path("cluster/nodes").glob("*/disk0/segments/*.seg"):
+        with path.open("r+b") as segment:
+            header = re.search(pattern, segment.read(), re.S)
+            if header:
+                segment.seek(header.start() + 112)
+                blocks = (192 + int.from_bytes(segment.read(4)) + 4095) // 4096
+                last = header.start() + blocks * 4096 - 1
+                os.pwrite(segment.fileno(), bytes([os.pread(segment.fileno(), 1, last)[0] ^ 1]), last)
+                return
+    sys.exit(f"{name} has no shard")
+
+
+def hand_out():
+    damage("held")
+    for item in ["held", "evidence", "attached"]:
+        say(f"--as unit-head request submit --act copy --item {{{item}}} --reason 复议")
+    say("--as approver request approve REQ-1")
+    say("--as archivist copy-out REQ-1 --to out/copy")
+    say("--as legal request file-paper REQ-2 --form {form} --approver approver")
+    say("--as inspector draw record --from 2026-01-01T00:00:00 --to 2026-04-01T00:00:00 --ratio 50")
+    until("--as inspector draw export DRAW-1 --to out/DRAW-1.draw")
+    if has("package"):
+        say("--as legal request submit --act copy --item {evidence} --reason 移送")
+        say("--as approver request approve REQ-4")
+        say("--as archivist package make REQ-4 --no-forms --to out/package")
+
+
+class Browser:
+    """Sends the console's forms, and signs them with an Ed25519 passkey."""
+
+    def __init__(self, origin):
+        self.origin = origin
+        self.opener = urllib.request.build_opener(
+            urllib.request.ProxyHandler({}), urllib.request.HTTPCookieProcessor(http.cookiejar.CookieJar())
+        )
+        self.opener.addheaders = [("Origin", origin)]
+
+    def open(self, path, body=None):
+        with self.opener.open(self.origin + path, body) as answer:
+            self.page = answer.read().decode()
+
+    def submit(self, which, values):
+        form = next(form for form in re.findall(r"<form .*?</form>", self.page, re.S) if which in form)
+        inputs = [dict(re.findall(r'([\w-]+)="([^"]*)"', tag)) for tag in re.findall(r"<input [^>]*>", form)]
+        fields = {one["name"]: html.unescape(one.get("value", "")) for one in inputs if "name" in one}
+        action = html.unescape(re.search(r'action="([^"]*)"', form)[1])
+        self.open(action, urllib.parse.urlencode(fields | values).encode())
+
+    def shown(self, name):
+        return html.unescape(re.search(f'id="{name}"[^>]*>([^<]*)', self.page)[1])
+
+    def sign(self):
+        digest = hashlib.sha256(self.shown("assent").encode()).digest()
+        challenge = base64.urlsafe_b64encode(digest).decode().rstrip("=")
+        client = {"type": "webauthn.get", "challenge": challenge, "origin": self.origin, "crossOrigin": False}
+        client = json.dumps(client, separators=(",", ":")).encode()
+        authenticator = hashlib.sha256(b"localhost").digest() + bytes([5, 0, 0, 0, 0])
+        Path("signed").write_bytes(authenticator + hashlib.sha256(client).digest())
+        signed = {
+            "_credential_id": Path("passkey/credential").read_bytes(),
+            "_authenticator_data": authenticator,
+            "_client_data": client,
+            "_signature": openssl("pkeyutl -sign -rawin -inkey passkey/key.der -keyform DER -in signed"),
+        }
+        self.submit("_assent_key", {name: value.hex() for name, value in signed.items()})
+
+
+def openssl(line):
+    return subprocess.check_output(["openssl", *line.split()])
+
+
+def enrol(origin):
+    Path("passkey").mkdir()
+    openssl("genpkey -algorithm ed25519 -outform DER -out passkey/key.der")
+    public, credential = openssl("pkey -inform DER -in passkey/key.der -pubout -outform DER"), os.urandom(32)
+    Path("passkey/credential").write_bytes(credential)
+    Path("passkey/origin").write_text(origin)
+    browser = Browser(origin)
+    browser.open("/enrol")
+    browser.submit('"/enrol"', {"code": say("passkey invite legal")["invitation"], "name": "USB"})
+    browser.submit("data-make", {"_public_key": public.hex(), "_new_credential": credential.hex()})
+    browser.sign()
+    check = shlex.quote(browser.shown("check-code"))
+    say(f"passkey register legal {check}")
+    say(f"--as head passkey confirm legal {check}")
+    browser.open("/login")
+    browser.sign()
+
+
+def stop_apart():
+    say("ledger checkpoint --to out/checkpoint")
+    say("dev kill n3 --dir cluster")
+    ingest("late", 70_000)
+    say("dev stop n4 --dir cluster")
+    say("--as legal hold place H2 --authority 市检察院 --reason 监督 --case C1")
+
+
+def main():
+    archive = HERE / f"{COMMIT}.tar.gz"
+    if archive.exists():
+        sys.exit(f"{archive} is there, and stays as it is")
+    profiles = subprocess.check_output(["git", "-C", HERE.parent.parent, "archive", COMMIT, ":(glob)profiles/*.toml"])
+    with tempfile.TemporaryDirectory() as folder:
+        os.chdir(folder)
+        os.environ |= {"STRONGROOM_CONTEXT": "cluster/context.toml", "STRONGROOM_STATE": "station-state", "LANG": "C"}
+        Path("files").mkdir()
+        Path("out").mkdir()
+        subprocess.run(["tar", "x"], input=profiles, check=True)
+        profile = Path("profiles/dev.toml").read_text()
+        Path("profile.toml").write_text(profile.replace("[acts.copy]\n", "[acts.copy]\npaper = true\n"))
+        try:
+            places = say("dev up --dir cluster --nodes 4 --districts 4 --scheme 2+2 --profile profile.toml")
+            keep()
+            dispose()
+            hand_out()
+            if has("passkey"):
+                enrol(places["consoles"][0])
+            if has("backup"):
+                say("backup write backups")
+            stop_apart()
+        finally:
+            run("dev down --dir cluster")
+        Path("items.json").write_text(json.dumps(ITEMS, indent=2))
+        left_out = [f"--exclude={name}" for name in ["reserve", "node.log", "console.log", "LOG", "pid", "signed"]]
+        owner = ["--owner=0", "--group=0", "--numeric-owner"]
+        subprocess.run(["tar", "czf", archive, "--sparse", *owner, *left_out, *sorted(os.listdir())], check=True)
+
+
+main()
