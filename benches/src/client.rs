@@ -16,7 +16,7 @@ use strongroom_client::{Client, Context, IngestOptions, Original, ReceiptFacts, 
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_package::verify_receipt;
 use strongroom_proto::catalog::LabelItemRequest;
-use strongroom_types::{ItemId, RequestId, UnixMillis};
+use strongroom_types::{ItemId, Message, RequestId, ToMessage, UnixMillis};
 use tokio::task::JoinSet;
 
 use crate::{one_worker, sys};
@@ -147,11 +147,11 @@ pub(crate) fn original(file: &Path) -> Result<Original> {
 
 pub(crate) fn verifier(
     context: &Context,
-) -> Result<impl Fn(&[u8]) -> Result<ReceiptFacts, String> + Send + Sync + 'static> {
+) -> Result<impl Fn(&[u8]) -> Result<ReceiptFacts, Message> + Send + Sync + 'static> {
     let policy = std::fs::read_to_string(context.policy.as_deref().context("the context names a policy")?)?;
     Ok(move |receipt: &[u8]| {
         let verdict =
-            verify_receipt(receipt, None, Some(&policy), &CustodyRecords).map_err(|error| error.to_string())?;
+            verify_receipt(receipt, None, Some(&policy), &CustodyRecords).map_err(|error| error.to_message())?;
         let facts = verdict.facts;
         Ok(ReceiptFacts {
             cluster: facts.cluster,

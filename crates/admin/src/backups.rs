@@ -13,7 +13,7 @@ use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_node::offline::backup::Source;
 use strongroom_proto::backup::BackupHead;
 use strongroom_terminal::session::Globals;
-use strongroom_types::UnixMillis;
+use strongroom_types::{UnixMillis, msg};
 
 /// What was copied out of another cluster lies in folders of its own.
 const DEPTH: usize = 2;
@@ -21,7 +21,7 @@ const DEPTH: usize = 2;
 /// `strongroom node load-backup`.
 pub(crate) fn load(globals: &Globals, path: &Path, key: &Path, home: &Home) -> Result<(), Failure> {
     let (output, config, backups) = (globals.output(), home.load()?, around(path)?);
-    let hint = "`strongroom backup check` says which backups are complete; name the file of one of them";
+    let hint = msg!("hint-name-complete-backup");
     // It may be the newest, and nobody is to go back further than they know.
     if let Some(file) = backups.damaged().first().filter(|_| path.is_dir()) {
         return Err(Failure::from(BackupError::Damaged(file.clone())).hint(hint));
@@ -40,9 +40,7 @@ pub(crate) fn load(globals: &Globals, path: &Path, key: &Path, home: &Home) -> R
     (json["node"], json["records"]) = (config.node.to_string().into(), records.into());
     output.show(&json, |page| {
         page.thing(&json, &["node", "taken at", "records"]);
-        page.tell(
-            "it lies beside the node's own metadata until two people have decided; next: `strongroom node survey`",
-        );
+        page.tell(msg!("hint-survey-after-backup-staged"));
     })
 }
 
@@ -54,7 +52,7 @@ pub(crate) fn around(path: &Path) -> Result<Backups, Failure> {
 /// The newest backup of a folder, or the one that a file is.
 pub(crate) fn chosen<'a>(backups: &'a Backups, path: &Path) -> Result<&'a Stored, Failure> {
     let found = backups.all().iter().rfind(|stored| path.is_dir() || stored.path.file_name() == path.file_name());
-    found.ok_or_else(|| Failure::failed(format!("{} holds no complete backup", path.display())))
+    found.ok_or_else(|| Failure::failed(msg!("backup-none-complete", path = path.display())))
 }
 
 pub(crate) type Parts<'a> = Box<dyn Fn(&[u8; 32]) -> io::Result<Box<dyn Read>> + 'a>;
@@ -68,8 +66,8 @@ pub(crate) fn source<'a>(
     let key = BackupKey::of(&KeyEncryptionKey::from_bytes(*read_seed(key)?));
     let wanted = hex::encode(&stored.head.key_id);
     if wanted != key.kek().to_string() {
-        return Err(Failure::failed(format!("the backup opens with key {wanted}, and this is key {}", key.kek()))
-            .hint("take the recovery shares that were in use when it was written"));
+        return Err(Failure::failed(msg!("backup-key-mismatch", expected_key = wanted, given_key = key.kek()))
+            .hint(msg!("hint-use-shares-of-backup")));
     }
     let part: Parts<'a> =
         Box::new(|name| Ok(Box::new(bar.wrap_read(backups.open_part(name).map_err(io::Error::other)?))));

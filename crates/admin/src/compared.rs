@@ -6,6 +6,7 @@ use clap::Args;
 use strongroom_client::Failure;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::Globals;
+use strongroom_types::msg;
 
 /// The fingerprint that a script compares in place of a person.
 #[derive(Debug, Default, Args)]
@@ -31,33 +32,25 @@ impl Compared {
             if digits(given) == digits(shown) {
                 return Ok(());
             }
-            return Err(Failure::failed(format!("the fingerprint is {shown}, and not {given}"))
-                .hint("nothing was kept or signed: ring up whoever the file is from, since another may have been put in its place"));
+            return Err(Failure::failed(msg!("fingerprint-mismatch", actual = shown, given))
+                .hint(msg!("hint-call-sender-about-mismatch")));
         }
         output.talk(output.lang.pair(output.lang.word(head), shown));
         if globals.yes || !io::stdin().is_terminal() {
-            return Err(Failure::usage("nobody has compared the fingerprint")
-                .hint("say --fingerprint with the digits that you were told; --yes compares nothing"));
+            return Err(Failure::usage(msg!("fingerprint-not-compared")).hint(msg!("hint-pass-fingerprint")));
         }
-        globals.agree(question).map_err(|_| {
-            Failure::failed("the fingerprint was not confirmed")
-                .hint("nothing was kept or signed: where the digits differ, ring up whoever the file is from")
-        })
+        globals
+            .agree(question)
+            .map_err(|_| Failure::failed(msg!("fingerprint-not-confirmed")).hint(msg!("hint-call-sender-if-different")))
     }
 }
 
 /// Asked before a person or a machine believes a cluster.
-pub(crate) const fn same_cluster(output: Output) -> &'static str {
-    output.pick(
-        "is that the cluster fingerprint that its founder, or `strongroom cluster status` of somebody else, shows? [y/N]",
-        "与集群创建人（或其他人的 `strongroom cluster status`）所示的集群指纹一致吗？[y 一致 / N 不一致]",
-    )
+pub(crate) fn same_cluster(output: Output) -> String {
+    output.say(&msg!("confirm-cluster-fingerprint"))
 }
 
 /// Asked before a machine gets what is sealed for it.
-pub(crate) const fn machines(output: Output) -> &'static str {
-    output.pick(
-        "is that the fingerprint that its administrator reads out by phone? [y/N]",
-        "与该机器管理员在电话中读出的指纹一致吗？[y 一致 / N 不一致]",
-    )
+pub(crate) fn machines(output: Output) -> String {
+    output.say(&msg!("confirm-machine-fingerprint"))
 }

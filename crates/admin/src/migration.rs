@@ -9,6 +9,7 @@ use strongroom_client::Failure;
 use strongroom_node::Config;
 use strongroom_node::offline::migration::{self, Plan};
 use strongroom_terminal::output::Output;
+use strongroom_types::msg;
 
 #[derive(Debug, Args)]
 pub(crate) struct Migrate {
@@ -26,7 +27,7 @@ impl Migrate {
         let plan = migration::plan(configs).map_err(of_node)?;
         let json = plan.as_ref().map_or_else(|| json!({ "nodes": [] }), shown);
         match plan {
-            None => output.talk_page(|page| page.tell("none of these nodes has data version 1")),
+            None => output.talk_page(|page| page.tell(msg!("migration-not-needed"))),
             Some(plan) if self.dry_run => tell(&plan, output),
             Some(plan) => carry_out(plan, output)?,
         }
@@ -45,9 +46,7 @@ fn carry_out(plan: Plan, output: Output) -> Result<(), Failure> {
     tell(&plan, output);
     plan.carry_out().map_err(of_node)?;
     output.talk_page(|page| {
-        page.tell(
-            "migrated. Delete the old metadata once the cluster works: it holds keys, and no disposal reaches it",
-        );
+        page.tell(msg!("migration-done"));
     });
     Ok(())
 }
@@ -55,22 +54,20 @@ fn carry_out(plan: Plan, output: Output) -> Result<(), Failure> {
 fn tell(plan: &Plan, output: Output) {
     let Plan { source, log_index, dropped, migrated, .. } = plan;
     output.talk_page(|page| {
-        page.tell(format!("data version 1 becomes 3: each node gets the state of {source} after entry {log_index}"));
-        page.tell(format!("the indexes that it lacks are added, and record #{} says so", migrated.record.0));
+        page.tell(msg!("migration-plan-source", source, index = log_index));
+        page.tell(msg!("migration-plan-indexes", record = migrated.record.0));
         if *dropped > 0 {
-            page.tell(format!("later entries that nobody was answered for are left out: {dropped}"));
+            page.tell(msg!("migration-plan-dropped", count = dropped));
         }
         for step in plan.steps() {
             let kept = step.kept.display();
-            page.tell(format!("{} stands at entry {}; its old metadata stays in {kept}", step.node, step.log_index));
+            page.tell(msg!("migration-plan-node", node = step.node, index = step.log_index, path = kept));
         }
         for node in &plan.unnamed {
-            page.tell(format!("{node} is not named, and does not start until it is migrated too"));
+            page.tell(msg!("migration-plan-node-unnamed", node));
         }
         if !migrated.recomputes {
-            page.tell(
-                "careful: the rows are not what the records come to; `strongroom ledger recompute` will say where",
-            );
+            page.tell(msg!("migration-rows-differ"));
         }
     });
 }

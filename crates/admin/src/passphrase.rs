@@ -8,6 +8,7 @@ use clap::Args;
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 use strongroom_client::Failure;
 use strongroom_terminal::output::Output;
+use strongroom_types::{msg, with_causes};
 use zeroize::Zeroizing;
 
 /// A shorter one can be guessed by whoever copies the file.
@@ -37,17 +38,17 @@ impl std::fmt::Debug for Known {
 impl Passphrase {
     /// A new one.
     pub(crate) fn choose(&self, output: Output) -> Result<&str, Failure> {
-        let chosen =
-            self.given(output, output.pick("new passphrase for the authorities' keys", "为证书颁发机构密钥设置口令"))?;
+        let chosen = self.given(output, &output.say(&msg!("label-new-ca-passphrase")))?;
         if chosen.chars().count() < CHARS_LEAST {
-            return Err(Failure::usage(format!("the passphrase has fewer than {CHARS_LEAST} characters"))
-                .hint("take five words that have nothing to do with each other"));
+            return Err(Failure::usage(msg!("passphrase-too-short", min = CHARS_LEAST))
+                .hint(msg!("hint-use-five-unrelated-words")));
         }
         if self.passphrase_file.is_none() {
-            let again = ask(output, output.pick("the same again", "请再输入一次"))?;
+            let again = ask(output, &output.say(&msg!("label-repeat-passphrase")))?;
             if *again != *chosen {
-                return Err(Failure::usage("the two passphrases differ")
-                    .hint("nothing was written: say the same command again"));
+                return Err(
+                    Failure::usage(msg!("passphrase-confirmation-mismatch")).hint(msg!("hint-retry-passphrase"))
+                );
             }
         }
         Ok(self.known.0.get_or_init(|| chosen))
@@ -58,7 +59,7 @@ impl Passphrase {
         if let Some(known) = self.known.0.get() {
             return Ok(known);
         }
-        let given = self.given(output, output.pick("passphrase of the authorities' keys", "证书颁发机构密钥的口令"))?;
+        let given = self.given(output, &output.say(&msg!("label-ca-passphrase")))?;
         Ok(self.known.0.get_or_init(|| given))
     }
 
@@ -78,11 +79,10 @@ impl Passphrase {
 fn ask(output: Output, question: &str) -> Result<Zeroizing<String>, Failure> {
     let input = io::stdin();
     if !input.is_terminal() {
-        return Err(Failure::usage("a passphrase is needed, and there is no terminal to ask at")
-            .hint("say --passphrase-file FILE"));
+        return Err(Failure::usage(msg!("passphrase-needs-terminal")).hint(msg!("hint-pass-passphrase-file")));
     }
     output.talk(format!("{question}:"));
-    let failed = |error: io::Error| Failure::caused_by("could not ask for the passphrase", &error);
+    let failed = |error: io::Error| Failure::caused_by(msg!("passphrase-prompt-failed"), with_causes!(error));
     let shown = tcgetattr(&input).map_err(|error| failed(error.into()))?;
     let mut hidden = shown.clone();
     hidden.local_modes.remove(LocalModes::ECHO);

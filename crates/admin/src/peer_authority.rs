@@ -21,7 +21,7 @@ use strongroom_client::Failure;
 use strongroom_net::pki::{self, Authority, AuthorityKind, IssuedBy};
 use strongroom_terminal::session::Globals;
 use strongroom_types::rows::encode;
-use strongroom_types::{ClusterId, NodeId};
+use strongroom_types::{ClusterId, NodeId, msg, with_causes};
 
 use crate::passphrase::Passphrase;
 
@@ -107,14 +107,20 @@ impl Take {
     pub(crate) fn run(self, globals: &Globals) -> Result<(), Failure> {
         let config = Home::at(&self.home).load()?;
         let tls = &config.tls;
-        let Carried { authority, certificate } = minicbor::decode(&Letter::PeerAuthority.read(&self.file)?)
-            .map_err(|error| Failure::caused_by(format!("could not use {}", self.file.display()), &error))?;
+        let Carried { authority, certificate } =
+            minicbor::decode(&Letter::PeerAuthority.read(&self.file)?).map_err(|error| {
+                Failure::caused_by(msg!("file-unusable", path = self.file.display()), with_causes!(error))
+            })?;
         let is_own = Present::of(&certificate) == Some(Present::read(&tls.peer_certificate)?);
         let issuer = match pki::issuers_among(&authority, &certificate)?.as_slice() {
             [(issuer, true)] if is_own => *issuer,
             _ => {
-                return Err(Failure::failed(format!("{} is not for {}", self.file.display(), config.node))
-                    .hint("nothing was changed: take the file that was made of the present certificate of this node"));
+                return Err(Failure::failed(msg!(
+                    "peer-authority-wrong-node",
+                    path = self.file.display(),
+                    node = config.node
+                ))
+                .hint(msg!("hint-use-current-certificate-file")));
             }
         };
         let trusted = read(&tls.peer_ca)?;
@@ -130,7 +136,7 @@ impl Take {
         let json = json!({ "node": config.node.to_string(), "issuer": issuer.short() });
         globals.output().show(&json, |page| {
             page.thing(&json, &["node", "issuer"]);
-            page.tell("start the node again; `strongroom cluster keys list` shows when all nodes have taken this step");
+            page.tell(msg!("hint-restart-for-peer-authority"));
         })
     }
 }
@@ -164,8 +170,5 @@ fn read(path: &Path) -> Result<String, Failure> {
 }
 
 fn of_no_node(path: &Path) -> Failure {
-    Failure::failed(format!(
-        "{} is not the certificate that a node of this cluster shows to other nodes",
-        path.display()
-    ))
+    Failure::failed(msg!("peer-certificate-not-of-cluster", path = path.display()))
 }

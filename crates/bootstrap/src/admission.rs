@@ -12,7 +12,7 @@ use strongroom_net::pki::{self, Authority, CertificateUse, SERVER_DAYS, Validity
 use strongroom_net::sealed::{self, ReceiverKey};
 use strongroom_topology::Registration;
 use strongroom_types::rows::encode;
-use strongroom_types::{NodeId, UnixMillis};
+use strongroom_types::{NodeId, UnixMillis, msg, with_causes};
 use zeroize::{ZeroizeOnDrop, Zeroizing};
 
 use super::letter::Letter;
@@ -105,8 +105,9 @@ fn envelope(
 ) -> Result<Vec<u8>, Failure> {
     let open = encode(&Receiver { address: request.client_address.clone(), request: request.fingerprint(), keys });
     let text = Zeroizing::new(encode(contents));
-    let sealed = sealed::seal(&request.sealing_key, &text, &open)
-        .map_err(|error| Failure::caused_by(format!("could not seal for {}", request.client_address), &error))?;
+    let sealed = sealed::seal(&request.sealing_key, &text, &open).map_err(|error| {
+        Failure::caused_by(msg!("seal-for-recipient-failed", recipient = request.client_address), with_causes!(error))
+    })?;
     Ok(encode(&Envelope { open: open.into(), sealed: sealed.into() }))
 }
 
@@ -117,10 +118,8 @@ fn read_sealed<T: for<'b> minicbor::Decode<'b, ()>>(
     request: &NodeRequest,
     key: &ReceiverKey,
 ) -> Result<T, Failure> {
-    let damaged = || {
-        Failure::failed(format!("{} was changed or cut on its way", path.display()))
-            .hint("have it sent again, as a file and not as copied text")
-    };
+    let damaged =
+        || Failure::failed(msg!("file-damaged-in-transit", path = path.display())).hint(msg!("hint-resend-as-file"));
     let envelope: Envelope = minicbor::decode(&letter.read(path)?).map_err(|_| damaged())?;
     let receiver: Receiver = minicbor::decode(&envelope.open).map_err(|_| damaged())?;
     if receiver.request != request.fingerprint() {
@@ -128,8 +127,8 @@ fn read_sealed<T: for<'b> minicbor::Decode<'b, ()>>(
     }
     let text = key.open(&envelope.sealed, &envelope.open).map_err(|_| damaged())?;
     minicbor::decode(&text).map_err(|error| {
-        Failure::caused_by(format!("could not use {}", path.display()), &error)
-            .hint("install the program's version that the cluster was created with")
+        Failure::caused_by(msg!("file-unusable", path = path.display()), with_causes!(error))
+            .hint(msg!("hint-install-cluster-version"))
     })
 }
 
@@ -217,7 +216,7 @@ impl NextKeys {
     pub fn public(path: &Path) -> Result<NewKeys, Failure> {
         let envelope = minicbor::decode::<Envelope>(&Letter::NextKeys.read(path)?).ok();
         let keys = envelope.and_then(|envelope| minicbor::decode::<Receiver>(&envelope.open).ok()?.keys);
-        keys.ok_or_else(|| Failure::failed(format!("{} was changed or cut on its way", path.display())))
+        keys.ok_or_else(|| Failure::failed(msg!("file-damaged-in-transit", path = path.display())))
     }
 }
 
@@ -237,15 +236,16 @@ impl RenewalKey {
 fn for_another(path: &Path, receiver: &Receiver, request: &NodeRequest) -> Failure {
     let (path, address, own) = (path.display(), &receiver.address, &request.client_address);
     if address == own {
-        return Failure::failed(format!(
-            "{path} answers an older request of this machine: its keys, disks or names were others then"
-        ))
-        .hint("bring back what was there then, or send the request of now and have the answer made anew");
+        return Failure::failed(msg!("admission-answers-older-request", path))
+            .hint(msg!("hint-revert-or-resend-request"));
     }
-    Failure::failed(format!("{path} is for the machine at {address}, and this one is {own}"))
-        .hint(format!("take the file that is for {own}; this one belongs on the machine at {address}"))
+    Failure::failed(msg!("admission-wrong-machine", path, address, own_address = own)).hint(msg!(
+        "hint-use-own-admission-file",
+        own_address = own,
+        address
+    ))
 }
 
 pub(crate) fn key_failure(error: strongroom_ledger::key::KeyError) -> Failure {
-    Failure::caused_by("could not make a key of the ledger", &error)
+    Failure::caused_by(msg!("ledger-key-generation-failed"), with_causes!(error))
 }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use strongroom_client::Failure;
 use strongroom_client::file_name::check_name;
 use strongroom_net::pki::{self, Authority, AuthorityKind, PrivateKeyPem};
+use strongroom_types::msg;
 use zeroize::Zeroizing;
 
 /// Gives the passphrase of a key that is locked.
@@ -46,8 +47,9 @@ pub fn write_new(
     check_name(name)?;
     let (certificate, key) = (folder.join(format!("{name}.pem")), folder.join(format!("{name}.key")));
     if key.exists() {
-        return Err(Failure::failed(format!("{} is there already", key.display()))
-            .hint("choose another folder, or renew the certificate with `strongroom pki renew`"));
+        return Err(
+            Failure::failed(msg!("path-already-exists", path = key.display())).hint(msg!("hint-other-folder-or-renew"))
+        );
     }
     pki::write_private(&key, key_pem)?;
     pki::write_public(&certificate, certificate_pem)?;

@@ -2,11 +2,12 @@
 
 use strongroom_client::Failure;
 use strongroom_engine::System;
-use strongroom_types::UnixMillis;
+use strongroom_types::{UnixMillis, msg, with_causes};
 
 /// The clocks and the random source.
 pub fn system() -> Result<System, Failure> {
-    strongroom_node::clock::system().map_err(|error| Failure::caused_by("could not use this machine's clock", &error))
+    strongroom_node::clock::system()
+        .map_err(|error| Failure::caused_by(msg!("local-clock-unusable"), with_causes!(error)))
 }
 
 /// Now, by the wall clock.

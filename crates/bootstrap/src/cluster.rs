@@ -12,7 +12,7 @@ use strongroom_net::pki::{self, Authority, AuthorityKind, Renewal};
 use strongroom_profile::Profile;
 use strongroom_topology::{ClassRow, Promise};
 use strongroom_types::rows::encode;
-use strongroom_types::{ClusterId, ErasureScheme, NodeId, UnixMillis};
+use strongroom_types::{ClusterId, ErasureScheme, NodeId, UnixMillis, msg, with_causes};
 use zeroize::Zeroizing;
 
 use crate::admission::{Admission, Admitting, VoterKeys, key_failure};
@@ -109,8 +109,9 @@ impl Founder {
 
     /// The key-encryption key in parts: [`SHARES_NEEDED`] of them give it back.
     pub fn recovery_shares(&self, system: &System) -> Result<Vec<(u8, Zeroizing<String>)>, Failure> {
-        let shares = shares::split(&self.key_encryption_key(), SHARES_NEEDED, SHARES, |bytes| (system.random)(bytes))
-            .map_err(|error| Failure::caused_by("could not make the recovery shares", &error))?;
+        let shares =
+            shares::split(&self.key_encryption_key(), SHARES_NEEDED, SHARES, |bytes| (system.random)(bytes))
+                .map_err(|error| Failure::caused_by(msg!("recovery-shares-creation-failed"), with_causes!(error)))?;
         Ok(shares.iter().map(|share| (share.index(), share.to_text())).collect())
     }
 
@@ -128,7 +129,7 @@ impl Founder {
         let log = LogKey::from_seed(self.origin.clone(), Zeroizing::new(self.keys.log_seed)).map_err(key_failure)?;
         let voters = voters.map(str::parse::<VerifierKey>).collect::<Result<_, _>>().map_err(key_failure)?;
         Policy::new(log.verifier().clone(), voters, Vec::new(), OutsideRule::Optional)
-            .map_err(|error| Failure::caused_by("could not make the policy", &error))
+            .map_err(|error| Failure::caused_by(msg!("trust-policy-creation-failed"), with_causes!(error)))
     }
 }
 

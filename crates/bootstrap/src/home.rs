@@ -27,7 +27,7 @@ use strongroom_node::offline::backup::move_durably;
 use strongroom_node::{Config, RawConfig, key_files};
 use strongroom_shardstore::{Disk, DiskMarker, MarkerError};
 use strongroom_types::rows::encode;
-use strongroom_types::{DiskId, DistrictName, NodeId};
+use strongroom_types::{DiskId, DistrictName, NodeId, msg, with_causes};
 use zeroize::Zeroizing;
 
 use crate::admission::{Admission, NextKeys, RenewalKey, VoterKeys, key_failure};
@@ -123,8 +123,8 @@ impl Home {
     pub fn draw_new_keys(&self, system: &System) -> Result<(PathBuf, NodeRequest), Failure> {
         let (next, present) = (self.next(), self.request()?);
         if !self.has_joined() {
-            return Err(Failure::failed(format!("{} has not joined its cluster yet", self.0.display()))
-                .hint("its keys are new: `strongroom node init` wrote a request for them"));
+            return Err(Failure::failed(msg!("node-not-joined", path = self.0.display()))
+                .hint(msg!("hint-node-keys-already-new")));
         }
         // What an interruption left of keys that are in use, or that nobody was told of.
         if next.0.exists() && !next.request_file().exists() {
@@ -159,14 +159,14 @@ impl Home {
     /// Puts new keys in the place of the present ones, with what certifies them. Taken again after an interruption, it goes on.
     pub fn take_new_keys(&self, admission: &Admission) -> Result<(), Failure> {
         let path = self.config();
-        let mut config = RawConfig::read(&path).map_err(|error| Failure::caused_by("could not read", &error))?;
+        let mut config = RawConfig::read(&path)
+            .map_err(|error| Failure::caused_by(msg!("node-config-read-failed"), with_causes!(error)))?;
         let genesis = self.0.join("genesis.cbor");
         let same = fs::read(&genesis).map_err(Failure::file("read", &genesis))? == *admission.genesis;
         let registration = admission.registration.as_ref().filter(|_| same && config.node_id == admission.node.0);
         let registration = registration.ok_or_else(|| {
-            Failure::failed(format!("the admission is not for new keys of {}", NodeId(config.node_id))).hint(
-                "have it written for the request that `strongroom node new-keys` names, with the number of this node",
-            )
+            Failure::failed(msg!("admission-not-for-new-keys", node = NodeId(config.node_id)))
+                .hint(msg!("hint-admit-new-keys-request"))
         })?;
         let next = self.next();
         for name in NEW_KEYS {
@@ -190,15 +190,16 @@ impl Home {
     /// The configuration that this node runs with.
     pub fn load(&self) -> Result<Config, Failure> {
         self.refuse_other_user()?;
-        Config::load(&self.config()).map_err(|error| Failure::caused_by("could not read the configuration", &error))
+        Config::load(&self.config())
+            .map_err(|error| Failure::caused_by(msg!("node-config-unreadable"), with_causes!(error)))
     }
 
     /// The request that this machine has written.
     pub fn request(&self) -> Result<NodeRequest, Failure> {
         let path = self.request_file();
         if !path.exists() {
-            return Err(Failure::failed(format!("{} holds no node yet", self.0.display()))
-                .hint("`strongroom node init` begins one; where it wrote to another folder, say --to DIR here too"));
+            return Err(Failure::failed(msg!("node-folder-uninitialized", path = self.0.display()))
+                .hint(msg!("hint-init-node-first")));
         }
         read_request(&path)
     }
@@ -206,7 +207,7 @@ impl Home {
     /// Puts in place what the admission brings, and formats the disks. Taken again, it changes nothing.
     pub fn join(&self, admission: &Admission) -> Result<(), Failure> {
         let mut config = RawConfig::read(&self.config())
-            .map_err(|error| Failure::caused_by("could not read what `strongroom node init` wrote", &error))?;
+            .map_err(|error| Failure::caused_by(msg!("node-init-files-unreadable"), with_causes!(error)))?;
         let genesis = Genesis::from_bytes(&admission.genesis).map_err(Failure::failed)?;
         if config.node_id != 0 {
             return self.is_joined_by(NodeId(config.node_id), admission);
@@ -241,7 +242,8 @@ impl Home {
     /// renew certificates with.
     pub fn take_keys(&self, file: &Path) -> Result<(), Failure> {
         let path = self.config();
-        let mut config = RawConfig::read(&path).map_err(|error| Failure::caused_by("could not read", &error))?;
+        let mut config = RawConfig::read(&path)
+            .map_err(|error| Failure::caused_by(msg!("node-config-read-failed"), with_causes!(error)))?;
         let (request, key) = (self.request()?, self.receiver_key()?);
         if Letter::RenewalKey.is_in(file) {
             self.keep_renewal(&RenewalKey::read(file, &request, &key)?.0, &mut config)?;
@@ -260,7 +262,8 @@ impl Home {
     /// Lets this node vote with keys that it was given, once it is started again.
     pub fn keep_secrets(&self, kek: &[u8; 32], log_seed: &[u8; 32]) -> Result<(), Failure> {
         let path = self.config();
-        let mut config = RawConfig::read(&path).map_err(|error| Failure::caused_by("could not read", &error))?;
+        let mut config = RawConfig::read(&path)
+            .map_err(|error| Failure::caused_by(msg!("node-config-read-failed"), with_causes!(error)))?;
         self.write_secrets(kek, log_seed, &mut config)?;
         write_over(&path, config.to_toml().as_bytes())
     }
@@ -288,8 +291,8 @@ impl Home {
         if owner(Path::new("/proc/self")) != Some(0) || owner(&self.0).is_none_or(|owner| owner == 0) {
             return Ok(());
         }
-        Err(Failure::usage(format!("{} belongs to another user", self.0.display()))
-            .hint("run it as the user of the service: `sudo -u strongroom strongroom …`"))
+        Err(Failure::usage(msg!("node-folder-wrong-owner", path = self.0.display()))
+            .hint(msg!("hint-run-as-service-user")))
     }
 
     fn keep_keys(&self, keys: &VoterKeys, config: &mut RawConfig) -> Result<(), Failure> {
@@ -307,11 +310,11 @@ impl Home {
 
     /// The keys that this node shares with the other voters.
     pub fn voter_keys(&self) -> Result<VoterKeys, Failure> {
-        let config = Config::load(&self.config()).map_err(|error| Failure::caused_by("could not read", &error))?;
-        let later = key_files::read(&config).map_err(|error| Failure::failed(format!("{error:#}")))?;
+        let config = Config::load(&self.config())
+            .map_err(|error| Failure::caused_by(msg!("node-config-read-failed"), with_causes!(error)))?;
+        let later = key_files::read(&config).map_err(of_node)?;
         let paths = config.keys.voter.ok_or_else(|| {
-            Failure::failed(format!("{} holds no voter's keys", config.node))
-                .hint("say it on a voter: `strongroom cluster status` names them")
+            Failure::failed(msg!("node-lacks-voter-keys", node = config.node)).hint(msg!("hint-run-on-voter"))
         })?;
         let read = |path: &PathBuf| fs::read_to_string(path).map_err(Failure::file("read", path));
         Ok(VoterKeys {
@@ -329,11 +332,8 @@ impl Home {
         if node == admission.node && genesis == *admission.genesis {
             return Ok(());
         }
-        Err(Failure::failed(format!(
-            "this machine is {node} already, and the admission is for {} or of another cluster",
-            admission.node
-        ))
-        .hint("a node keeps its number and its cluster: for another node take another folder, --to DIR"))
+        Err(Failure::failed(msg!("admission-for-another-node", node, admitted_node = admission.node))
+            .hint(msg!("hint-node-identity-is-fixed")))
     }
 
     /// Whether the node has its number.
@@ -346,15 +346,13 @@ impl Home {
         if !path.exists() {
             return Ok(());
         }
-        let config = RawConfig::read(&path).map_err(|error| Failure::caused_by("could not read", &error))?;
+        let config = RawConfig::read(&path)
+            .map_err(|error| Failure::caused_by(msg!("node-config-read-failed"), with_causes!(error)))?;
         if config.node_id == 0 {
             return Ok(());
         }
         let (node, home) = (NodeId(config.node_id), self.0.display());
-        Err(Failure::failed(format!(
-            "{home} is the folder of {node}, which has joined its cluster: nothing was changed"
-        ))
-        .hint("for another node on this machine say another --to DIR"))
+        Err(Failure::failed(msg!("node-already-joined", path = home, node)).hint(msg!("hint-other-folder-for-node")))
     }
 
     /// The disk that a folder will be. Asked again for the same folder, it is the same disk.
@@ -364,10 +362,11 @@ impl Home {
         let whole = self.0.join(path);
         match Disk::check_free(&whole) {
             // By this node, which was interrupted when it joined.
-            Err(MarkerError::AlreadyFormatted { .. }) if Disk::read_marker(&whole).is_ok_and(|found| found.disk == disk) => {}
+            Err(MarkerError::AlreadyFormatted { .. })
+                if Disk::read_marker(&whole).is_ok_and(|found| found.disk == disk) => {}
             outcome => outcome.map_err(|error| {
-                let hint = "a disk begins empty: name an empty folder of its file system, or look what is in it and move it away";
-                Failure::caused_by(format!("could not take {} as a disk", whole.display()), &error).hint(hint)
+                let hint = msg!("hint-name-empty-disk-folder");
+                Failure::caused_by(msg!("disk-folder-unusable", path = whole.display()), with_causes!(error)).hint(hint)
             })?,
         }
         Ok(disk)
@@ -392,8 +391,8 @@ impl Home {
                 Ok(())
             }
             outcome => outcome.map_err(|error| {
-                Failure::caused_by(format!("could not format {}", path.display()), &error)
-                    .hint("a disk begins empty: look what is in it, move it away, and say the same again")
+                Failure::caused_by(msg!("disk-format-failed", path = path.display()), with_causes!(error))
+                    .hint(msg!("hint-empty-disk-and-rerun"))
             }),
         }
     }
@@ -427,12 +426,13 @@ impl Home {
     pub fn receiver_key(&self) -> Result<ReceiverKey, Failure> {
         let path = self.0.join("keys/sealing.key");
         if !path.exists() {
-            let key = ReceiverKey::create().map_err(|error| Failure::caused_by("could not draw a key", &error))?;
+            let key = ReceiverKey::create()
+                .map_err(|error| Failure::caused_by(msg!("node-key-generation-failed"), with_causes!(error)))?;
             write_over(&path, key.to_text().as_bytes())?;
         }
         let text = Zeroizing::new(fs::read_to_string(&path).map_err(Failure::file("read", &path))?);
         ReceiverKey::from_text(&text)
-            .ok_or_else(|| Failure::failed(format!("{} is no key for admissions", path.display())))
+            .ok_or_else(|| Failure::failed(msg!("admission-key-invalid", path = path.display())))
     }
 }
 
@@ -446,14 +446,14 @@ pub fn put_away(path: &Path, before: &str) -> Result<(), Failure> {
     while Path::new(&aside).exists() {
         aside.push("+");
     }
-    move_durably(path, Path::new(&aside)).map_err(|error| Failure::failed(format!("{error:#}")))
+    move_durably(path, Path::new(&aside)).map_err(of_node)
 }
 
 /// Reads the request of a node.
 pub fn read_request(path: &Path) -> Result<NodeRequest, Failure> {
     let contents = Letter::NodeRequest.read(path)?;
     NodeRequest::from_bytes(&contents)
-        .map_err(|error| Failure::failed(format!("could not use {}: {error}", path.display())))
+        .map_err(|error| Failure::failed(msg!("file-unusable-with-error", path = path.display(), error)))
 }
 
 /// What the node runs with, but for its number, which it gets when it joins.
@@ -508,9 +508,8 @@ pub fn write_over(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
 pub fn read_seed(path: &Path) -> Result<Zeroizing<[u8; 32]>, Failure> {
     let text = Zeroizing::new(fs::read_to_string(path).map_err(Failure::file("read", path))?);
     let mut seed = Zeroizing::new([0; 32]);
-    hex::decode_to_slice(text.trim(), &mut *seed).map_err(|_| {
-        Failure::failed(format!("could not use {}: a key file holds 64 hexadecimal digits", path.display()))
-    })?;
+    hex::decode_to_slice(text.trim(), &mut *seed)
+        .map_err(|_| Failure::failed(msg!("key-file-not-hex", path = path.display())))?;
     Ok(seed)
 }
 
@@ -522,6 +521,6 @@ pub(crate) fn write_seed(path: &Path, seed: &[u8; 32]) -> Result<(), Failure> {
 }
 
 /// An error of a node that does not run.
-pub fn of_node(error: impl std::fmt::Display) -> Failure {
-    Failure::failed(format!("{error:#}"))
+pub fn of_node(error: impl Into<anyhow::Error>) -> Failure {
+    Failure::failed(strongroom_node::message_of(&error.into()))
 }

@@ -7,6 +7,7 @@ use std::path::Path;
 use sha2::{Digest, Sha256};
 use strongroom_client::Failure;
 use strongroom_net::pki;
+use strongroom_types::{Message, msg};
 
 /// What a letter is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,18 +69,18 @@ impl Letter {
         }
     }
 
-    const fn what(self) -> &'static str {
+    fn what(self) -> Message {
         match self {
-            Self::NodeRequest => "the request of a node, which `strongroom node init` writes",
-            Self::Admission => "the admission of a node, which `strongroom cluster create` writes",
-            Self::Welcome => "the welcome of a person, which `strongroom cluster create` writes",
-            Self::VoterKeys => "a voter's keys for another node, which `strongroom node share-keys` writes",
-            Self::NextKeys => "new keys for a voter, which `strongroom cluster keys seal` writes",
-            Self::PeerAuthority => "a new authority for a node, which `strongroom pki new-peer-authority` writes",
-            Self::RenewalKey => "a renewal key for a voter, which `strongroom pki issue-renewal` writes",
-            Self::Survey => "the survey of a machine, which `strongroom node survey` writes",
-            Self::RestoreOrder => "the order of a restore, which `strongroom cluster restore plan` writes",
-            Self::RestoreKey => "the key for the plan of a restore, which `strongroom cluster restore plan` writes",
+            Self::NodeRequest => msg!("the-node-request-file"),
+            Self::Admission => msg!("the-node-admission-file"),
+            Self::Welcome => msg!("the-welcome-file"),
+            Self::VoterKeys => msg!("the-shared-voter-keys-file"),
+            Self::NextKeys => msg!("the-new-voter-keys-file"),
+            Self::PeerAuthority => msg!("the-peer-authority-file"),
+            Self::RenewalKey => msg!("the-renewal-key-file"),
+            Self::Survey => msg!("the-node-survey-file"),
+            Self::RestoreOrder => msg!("the-restore-order-file"),
+            Self::RestoreKey => msg!("the-restore-plan-key-file"),
         }
     }
 
@@ -107,28 +108,23 @@ impl Letter {
         let text = std::fs::read_to_string(path).map_err(|error| {
             let is_denied = error.kind() == std::io::ErrorKind::PermissionDenied;
             let failure = Failure::file("read", path)(error);
-            if is_denied {
-                failure.hint("this user may not read it there: copy it into the folder of the node")
-            } else {
-                failure
-            }
+            if is_denied { failure.hint(msg!("hint-copy-into-node-folder")) } else { failure }
         })?;
         let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
         let mut lines = lines.peekable();
         let found = lines.next_if(|line| line.starts_with("STRONGROOM "));
         let kind = found.and_then(|mark| Self::ALL.into_iter().find(|kind| kind.mark() == mark));
         if kind != Some(self) {
-            let found = kind.map_or("something else", Self::what);
-            let message = format!("{} is another kind of file: {found}", path.display());
-            return Err(Failure::usage(message).hint(format!("needed here: {}", self.what())));
+            let found = kind.map_or(msg!("the-unknown-file-kind"), Self::what);
+            let message = msg!("file-kind-mismatch", path = path.display(), kind = found);
+            return Err(Failure::usage(message).hint(msg!("hint-file-kind-needed", kind = self.what())));
         }
         let whole = hex::decode(lines.collect::<String>()).ok().and_then(|mut bytes| {
             let sum = bytes.split_off(bytes.len().checked_sub(SUM_BYTES)?);
             (sum == check_sum(&bytes)).then_some(bytes)
         });
         whole.ok_or_else(|| {
-            Failure::failed(format!("{} was changed or cut on its way", path.display()))
-                .hint("have it sent again, as a file and not as copied text")
+            Failure::failed(msg!("file-damaged-in-transit", path = path.display())).hint(msg!("hint-resend-as-file"))
         })
     }
 }

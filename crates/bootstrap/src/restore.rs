@@ -11,7 +11,7 @@ use strongroom_custody::base::context::Signature;
 use strongroom_custody::organisation::restore::RestoreOrder;
 use strongroom_net::sealed::{self, ReceiverKey};
 use strongroom_types::rows::encode;
-use strongroom_types::{ClusterId, NodeId, PrincipalId};
+use strongroom_types::{ClusterId, Message, NodeId, PrincipalId, argument, msg, with_causes};
 use zeroize::Zeroizing;
 
 use super::letter::Letter;
@@ -46,8 +46,9 @@ impl RestoreFile {
     ) -> Result<Self, Failure> {
         let open = encode(&order.plan);
         let seal = |(node, key): &(NodeId, [u8; 32])| {
-            let sealed = sealed::seal(key, kek.expose(), &open)
-                .map_err(|error| Failure::caused_by(format!("could not seal for {node}"), &error))?;
+            let sealed = sealed::seal(key, kek.expose(), &open).map_err(|error| {
+                Failure::caused_by(msg!("seal-for-recipient-failed", recipient = node), with_causes!(error))
+            })?;
             Ok(SealedKey { node: *node, sealed: sealed.into() })
         };
         let keys = voters.iter().map(seal).collect::<Result<_, Failure>>()?;
@@ -57,8 +58,8 @@ impl RestoreFile {
     pub fn read(path: &Path) -> Result<Self, Failure> {
         let contents = Letter::RestoreOrder.read(path)?;
         minicbor::decode(&contents).map_err(|error| {
-            Failure::caused_by(format!("could not use {}", path.display()), &error)
-                .hint("install the program's version that the plan was made with")
+            Failure::caused_by(msg!("file-unusable", path = path.display()), with_causes!(error))
+                .hint(msg!("hint-install-plan-version"))
         })
     }
 
@@ -74,20 +75,20 @@ impl RestoreFile {
         let Some(key) = self.keys.iter().find(|key| key.node == node) else { return Ok(None) };
         let text = receiver
             .open(&key.sealed, &encode(&self.order.plan))
-            .map_err(|error| Failure::caused_by("could not open the key in the order", &error))?;
+            .map_err(|error| Failure::caused_by(msg!("restore-order-key-unreadable"), with_causes!(error)))?;
         let bytes =
-            Zeroizing::new(<[u8; 32]>::try_from(text.as_slice()).map_err(|error| Failure::failed(error.to_string()))?);
+            Zeroizing::new(<[u8; 32]>::try_from(text.as_slice()).map_err(|error| Failure::failed(argument!(error)))?);
         Ok(Some(KeyEncryptionKey::from_bytes(*bytes)))
     }
 
     /// Who signed, where that is enough; or what is missing.
-    pub fn signers(&self) -> Result<Vec<PrincipalId>, String> {
-        self.order.signers(self.cluster, &self.people()?)
+    pub fn signers(&self) -> Result<Vec<PrincipalId>, Message> {
+        self.order.signers(self.cluster, &self.people().map_err(Message::prose)?)
     }
 
     /// Takes a signature, in place of an earlier one by the same person; refuses that of somebody who may not decide it.
-    pub fn sign(&mut self, signature: Signature) -> Result<(), String> {
-        self.order.check_signature(self.cluster, &self.people()?, &signature)?;
+    pub fn sign(&mut self, signature: Signature) -> Result<(), Message> {
+        self.order.check_signature(self.cluster, &self.people().map_err(Message::prose)?, &signature)?;
         self.order.signatures.retain(|signed| signed.public_key != signature.public_key);
         self.order.signatures.push(signature);
         Ok(())

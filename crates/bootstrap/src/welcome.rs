@@ -10,7 +10,7 @@ use strongroom_engine::genesis::Trusted;
 use strongroom_ledger::Policy;
 use strongroom_net::pki::{self, OwnKey};
 use strongroom_types::rows::encode;
-use strongroom_types::{ClusterId, KeyHash, spoken};
+use strongroom_types::{ClusterId, KeyHash, msg, spoken, with_causes};
 use zeroize::Zeroizing;
 
 use super::home::{make_folder, write_over};
@@ -78,7 +78,7 @@ impl Cluster {
     /// What people compare before they believe any of it.
     pub fn fingerprint(&self) -> Result<String, Failure> {
         let policy = Policy::parse_canonical(&self.policy)
-            .map_err(|error| Failure::caused_by("could not read the policy", &error))?;
+            .map_err(|error| Failure::caused_by(msg!("welcome-policy-unreadable"), with_causes!(error)))?;
         let trusted = Trusted {
             cluster: self.cluster,
             genesis: self.genesis,
@@ -147,7 +147,7 @@ impl Welcome {
     pub fn read(path: &Path) -> Result<Self, Failure> {
         let contents = Letter::Welcome.read(path)?;
         minicbor::decode(&contents)
-            .map_err(|error| Failure::caused_by(format!("could not use {}", path.display()), &error))
+            .map_err(|error| Failure::caused_by(msg!("file-unusable", path = path.display()), with_causes!(error)))
     }
 
     /// Puts certificate and context beside the key, and answers the context file. Where the folder knows no cluster yet, `compare`
@@ -158,8 +158,8 @@ impl Welcome {
         let path = folder.join(CONTEXT);
         let known = if path.exists() { Some(Context::load(&path)?) } else { None };
         if let Some(other) = known.as_ref().filter(|context| context.cluster != self.place.cluster) {
-            return Err(Failure::failed(format!("{} is of another cluster, {}", path.display(), other.cluster))
-                .hint("say another --to DIR, for `strongroom identity new` as well"));
+            return Err(Failure::failed(msg!("welcome-wrong-cluster", path = path.display(), cluster = other.cluster))
+                .hint(msg!("hint-other-folder-for-identity")));
         }
         if known.is_none() {
             compare(&self.place.fingerprint()?)?;
@@ -184,8 +184,7 @@ impl Welcome {
                 }
             }
         }
-        Err(Failure::failed(format!("the key of {} is not in {}", self.name, identities.display())).hint(
-            "accept it where `strongroom identity new` was said, as the same user; where it wrote to another folder, say --to DIR here too",
-        ))
+        Err(Failure::failed(msg!("welcome-key-not-found", person = self.name, path = identities.display()))
+            .hint(msg!("hint-accept-where-identity-created")))
     }
 }

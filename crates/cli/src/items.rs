@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use strongroom_client::Failure;
-use strongroom_types::ItemId;
+use strongroom_types::{ItemId, msg};
 
 /// Items of a command line.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
@@ -28,7 +28,7 @@ impl Items {
     pub(crate) fn read(self) -> Result<Vec<ItemId>, Failure> {
         let items = self.read_if_any()?;
         if items.is_empty() {
-            return Err(Failure::usage("no item is named").hint("say --item ITEM or --items-from FILE"));
+            return Err(Failure::usage(msg!("item-not-given")).hint(msg!("hint-pass-item-flag")));
         }
         Ok(items)
     }
@@ -39,7 +39,9 @@ impl Items {
         if let Some(path) = self.items_from {
             for (number, line) in lines(&path)? {
                 let item = line.parse();
-                items.push(item.map_err(|error| Failure::usage(format!("{}:{number}: {error}", path.display())))?);
+                items.push(item.map_err(|error| {
+                    Failure::usage(msg!("item-list-line-invalid", path = path.display(), line = number, error))
+                })?);
             }
         }
         let mut seen = std::collections::HashSet::new();

@@ -10,7 +10,7 @@ use strongroom_engine::receipt::CustodyRecords;
 use strongroom_proto::catalog::ShowItemRequest;
 use strongroom_proto::request::ShowRequestRequest;
 use strongroom_terminal::session::Globals;
-use strongroom_types::{DeviceId, ItemId, MediaType, RequestId, UnitId};
+use strongroom_types::{DeviceId, ItemId, MediaType, RequestId, UnitId, msg, with_causes};
 use strongroom_verify::receipts;
 
 /// Brings in a paper that was scanned at a desk, and answers with its item.
@@ -47,5 +47,5 @@ pub(crate) async fn unit_of(client: &Client, request: RequestId) -> Result<UnitI
     let request = client.ask(ShowRequestRequest { request_id: request.to_string() }).await?.request;
     let item_id = request.and_then(|request| request.item_ids.into_iter().next()).unwrap_or_default();
     let item = client.ask(ShowItemRequest { item_id }).await?.item.unwrap_or_default();
-    item.unit_id.parse().map_err(|error| Failure::caused_by("could not read the unit of the request", &error))
+    item.unit_id.parse().map_err(|error| Failure::caused_by(msg!("request-unit-unreadable"), with_causes!(error)))
 }

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use strongroom_client::{Failure, Station};
+use strongroom_types::msg;
 
 /// Where a station keeps what it remembers.
 #[derive(Clone, Debug, Args)]
@@ -17,8 +18,8 @@ impl StationFolder {
     /// The station.
     pub(crate) fn station(&self) -> Result<Station, Failure> {
         let folder = self.state.clone().or_else(|| Station::usual_folder(|name| std::env::var_os(name)));
-        folder.map(Station::new).ok_or_else(|| {
-            Failure::usage("there is no folder for the station's state").hint("say --state DIR, or set HOME")
-        })
+        folder
+            .map(Station::new)
+            .ok_or_else(|| Failure::usage(msg!("station-state-folder-missing")).hint(msg!("hint-pass-state-folder")))
     }
 }

@@ -15,6 +15,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use strongroom_proto::backup::{BackupHead, FinishBackupRequest, TakeBackupRequest};
 use strongroom_proto::rpc;
+use strongroom_types::{Message, ToMessage, msg};
 use tonic::{Request, Status};
 
 use crate::call::{Attempts, Client, Endpoint};
@@ -38,21 +39,21 @@ pub struct Written {
 }
 
 /// Why a backup was not written or read.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error, ToMessage)]
 pub enum BackupError {
     #[error(transparent)]
     Client(#[from] ClientError),
-    #[error("could not {doing} {path}")]
+    #[message("path-operation-failed", action = Message::term(doing), path)]
     File { doing: &'static str, path: PathBuf, source: io::Error },
-    #[error("{0} holds other files than backups of this cluster: name an empty folder")]
+    #[message("backup-folder-has-foreign-files", path = _0)]
     Foreign(PathBuf),
-    #[error("another backup is being written to {0}")]
+    #[message("backup-folder-locked", path = _0)]
     Busy(PathBuf),
-    #[error("{0} is damaged")]
+    #[message("backup-file-damaged", path = _0)]
     Damaged(PathBuf),
-    #[error("the new backup is complete, and no old one was deleted, because {0} is damaged: delete that file")]
+    #[message("backup-pruning-skipped", path = _0)]
     Undeleted(PathBuf),
-    #[error("part {0} is missing")]
+    #[message("backup-part-missing", part = _0)]
     Missing(String),
 }
 
@@ -118,7 +119,7 @@ impl Client {
 impl Run<'_> {
     /// Has one node take a backup, and stores its parts.
     async fn fetch(&mut self, client: &Client, endpoint: &Endpoint) -> Result<BackupHead, Broken> {
-        let wrong = || BackupError::from(ClientError::protocol("its backup is not as it announced"));
+        let wrong = || BackupError::from(ClientError::protocol(msg!("backup-differs-from-manifest")));
         let early = || Status::unavailable("the stream ended before everything was received");
         let call = rpc::listen(endpoint.channel.clone(), Request::new(self.request.clone()));
         let mut stream = in_time(call).await?.into_inner();

@@ -12,7 +12,7 @@ use strongroom_net::tuning::NetTuning;
 use strongroom_proto::cluster::{ShowStatusRequest, ShowStatusResponse};
 use strongroom_proto::rpc::{self, Call, Paged};
 use strongroom_proto::{ASSENT_HEADER, LOGIN_HEADER, NODES_HEADER, TRIAL_HEADER, convert, status};
-use strongroom_types::{Assent, ClusterId, IdempotencyKey, Refusal, UnixMillis, limits};
+use strongroom_types::{Assent, ClusterId, IdempotencyKey, Message, Refusal, UnixMillis, limits, msg};
 use tokio::time::Instant;
 use tonic::codegen::BoxFuture;
 use tonic::metadata::{Binary, MetadataMap, MetadataValue};
@@ -312,7 +312,7 @@ impl Client {
     pub async fn show_status(&self) -> Result<ShowStatusResponse, ClientError> {
         let status = self.ask(ShowStatusRequest {}).await?;
         if status.cluster_id.as_ref() != self.cluster().as_bytes() {
-            return Err(ClientError::protocol("it belongs to another cluster than the context names"));
+            return Err(ClientError::protocol(msg!("node-cluster-differs-from-context")));
         }
         Ok(status)
     }
@@ -431,7 +431,7 @@ impl Client {
             Verdict::Elsewhere => ClientError::Unreachable {
                 endpoint: endpoint.address.clone(),
                 waited: attempts.waited(),
-                detail: status.message().to_owned(),
+                detail: status::to_refusal(status).message,
             },
             Verdict::NotTrusted(detail) => ClientError::NotTrusted { endpoint: endpoint.address.clone(), detail },
             Verdict::Later | Verdict::Final => ClientError::Refused(status::to_refusal(status)),
@@ -470,7 +470,7 @@ enum Verdict {
     /// The answer will not change.
     Final,
     /// A certificate is not good.
-    NotTrusted(String),
+    NotTrusted(Message),
     /// The node did not answer; another one may.
     Elsewhere,
     /// The cluster asks to try again.
@@ -480,7 +480,7 @@ enum Verdict {
 impl Verdict {
     fn of(status: &Status) -> Self {
         if let Some(detail) = tls_fault(status) {
-            return Self::NotTrusted(detail);
+            return Self::NotTrusted(Message::prose(detail));
         }
         // A node that answers `UNAVAILABLE` with a reason of ours is there.
         let local = std::error::Error::source(status).is_some() || status.details().is_empty();
@@ -582,7 +582,7 @@ mod tests {
 
     #[test]
     fn an_answer_is_told_from_a_failed_connection() {
-        let refused = |reason| status::from_refusal(&Refusal::new(reason, "", "x", ""));
+        let refused = |reason| status::from_refusal(&Refusal::new(reason, "", Message::prose("x"), Message::none()));
         for (status, expected) in [
             (refused(Reason::HoldActive), Verdict::Final),
             (refused(Reason::NotFound), Verdict::Final),

@@ -8,13 +8,13 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
-use strongroom_types::{ClusterId, limits};
+use strongroom_types::{ClusterId, Message, ToMessage, argument, limits, msg};
 
 /// Why a context cannot be used.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error, ToMessage)]
 pub enum ContextError {
     /// The file could not be read.
-    #[error("could not read the context file {path}")]
+    #[message("context-file-unreadable", path)]
     Read {
         /// The file.
         path: PathBuf,
@@ -23,7 +23,7 @@ pub enum ContextError {
         source: std::io::Error,
     },
     /// The file could not be written.
-    #[error("could not write the context file {path}")]
+    #[message("context-file-unwritable", path)]
     Write {
         /// The file.
         path: PathBuf,
@@ -32,21 +32,21 @@ pub enum ContextError {
         source: std::io::Error,
     },
     /// It is not what a context file is.
-    #[error("could not understand the context file {path}: {detail}")]
+    #[message("context-file-invalid", path, detail)]
     Malformed {
         /// The file.
         path: PathBuf,
         /// What is wrong, with its line.
-        detail: String,
+        detail: Message,
     },
     /// No identity was asked for and the file has no default.
-    #[error("the context names no default identity: say --as NAME, one of {known}", known = known.join(", "))]
+    #[message("context-no-default-identity", identities = known.join(", "))]
     NoDefault {
         /// The names that it has.
         known: Vec<String>,
     },
     /// An identity that the file does not have.
-    #[error("the context has no identity {name:?}: it has {known}", known = known.join(", "))]
+    #[message("context-identity-unknown", name = Message::quoted(name), identities = known.join(", "))]
     UnknownIdentity {
         /// As asked.
         name: String,
@@ -174,7 +174,7 @@ impl Context {
         let text =
             std::fs::read_to_string(path).map_err(|source| ContextError::Read { path: path.to_owned(), source })?;
         let mut file: ContextFile = toml::from_str(&text)
-            .map_err(|error| ContextError::Malformed { path: path.to_owned(), detail: error.to_string() })?;
+            .map_err(|error| ContextError::Malformed { path: path.to_owned(), detail: argument!(error) })?;
         let endpoints = joined(&file.endpoints, answered, named);
         if file.endpoints == endpoints {
             return Ok(());
@@ -190,26 +190,29 @@ impl Context {
     /// # Errors
     /// [`ContextError::Malformed`] where it makes no sense.
     pub fn parse(text: &str, path: &Path) -> Result<Self, ContextError> {
-        let malformed = |detail: String| ContextError::Malformed { path: path.to_owned(), detail };
-        let file: ContextFile = toml::from_str(text).map_err(|error| malformed(error.to_string()))?;
+        let malformed = |detail: Message| ContextError::Malformed { path: path.to_owned(), detail };
+        let file: ContextFile = toml::from_str(text).map_err(|error| malformed(Message::prose(error)))?;
         Self::resolve(file, path).map_err(malformed)
     }
 
-    fn resolve(file: ContextFile, path: &Path) -> Result<Self, String> {
+    fn resolve(file: ContextFile, path: &Path) -> Result<Self, Message> {
         let folder = path.parent().unwrap_or_else(|| Path::new(""));
         if file.endpoints.is_empty() {
-            return Err("endpoints is empty: name the client port of at least one node".to_owned());
+            return Err(msg!("context-endpoints-empty"));
         }
         if let Some(name) = &file.default_identity
             && !file.identities.contains_key(name)
         {
-            return Err(format!("default-identity {name:?} is not among the identities"));
+            return Err(msg!("context-default-identity-unknown", name = Message::quoted(name)));
         }
         let identities = file.identities.into_iter().map(|(name, files)| {
             (name, IdentityFiles { certificate: folder.join(files.certificate), key: folder.join(files.key) })
         });
         Ok(Self {
-            cluster: file.cluster.parse().map_err(|error| format!("cluster: {error}"))?,
+            cluster: file
+                .cluster
+                .parse()
+                .map_err(|error: strongroom_types::id::IdError| msg!("field-invalid", field = "cluster", error))?,
             endpoints: file.endpoints,
             authority: folder.join(file.ca),
             policy: file.policy.map(|policy| folder.join(policy)),

@@ -26,7 +26,8 @@ use strongroom_proto::access::{BeginCopyOutRequest, BeginCopyOutResponse, EndSes
 use strongroom_proto::convert::fixed;
 use strongroom_proto::secret::ShowRemovalRequest;
 use strongroom_types::{
-    IdempotencyKey, ItemDigest, ItemId, Reason, RecordSeq, Refusal, RemovalId, RequestId, SessionId, Sha256Digest,
+    IdempotencyKey, ItemDigest, ItemId, Message, Reason, RecordSeq, Refusal, RemovalId, RequestId, SessionId,
+    Sha256Digest, ToMessage, msg,
 };
 use tokio::sync::mpsc;
 
@@ -106,13 +107,13 @@ pub struct HandedOver {
 }
 
 /// Why a copy-out did not end.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error, ToMessage)]
 pub enum CopyOutError {
     /// The cluster refused or could not be reached.
     #[error(transparent)]
     Client(#[from] ClientError),
     /// A file could not be read or written.
-    #[error("could not {doing} {path}")]
+    #[message("path-operation-failed", action = Message::term(doing), path)]
     File {
         /// What was tried.
         doing: &'static str,
@@ -123,34 +124,34 @@ pub enum CopyOutError {
         source: io::Error,
     },
     /// The folder holds another copy-out, or this one, complete.
-    #[error("{folder} holds a copy-out of {found} already: choose an empty folder")]
+    #[message("copy-out-folder-taken", path = folder, request = found)]
     FolderTaken {
         folder: PathBuf,
         /// Which request.
-        found: String,
+        found: Message,
     },
     /// Another copy-out is under way there.
-    #[error("another copy-out is writing into {folder}: wait for its end, or choose another folder")]
+    #[message("copy-out-folder-locked", path = folder)]
     FolderBusy { folder: PathBuf },
     /// A file with the final name is there, and it is not the granted item. It is left alone.
-    #[error("{path} is there already and is not item {item}: {detail}")]
+    #[message("copy-out-file-conflict", path, item, detail)]
     InTheWay {
         /// The file.
         path: PathBuf,
         /// The item that should be there.
         item: ItemId,
         /// How it differs.
-        detail: String,
+        detail: Message,
     },
     /// The bytes that came, twice, are not the granted original. Nothing was left under its name.
-    #[error("item {item} came with other bytes than were sealed: {detail}")]
+    #[message("copy-out-content-mismatch", item, detail)]
     WrongBytes {
         item: ItemId,
         /// How they differ.
-        detail: String,
+        detail: Message,
     },
     /// Nothing moved for too long.
-    #[error("made no progress for {waited:?} at {done_bytes} of {total_bytes} bytes of item {item}, last: {detail}")]
+    #[message("copy-out-stalled", duration = waited, done_bytes, total_bytes, item, detail)]
     Stalled {
         item: ItemId,
         /// How long.
@@ -160,7 +161,7 @@ pub enum CopyOutError {
         /// Bytes of the item.
         total_bytes: u64,
         /// What went wrong last.
-        detail: String,
+        detail: Message,
     },
 }
 
@@ -355,21 +356,21 @@ impl State {
         if matches!(locked.try_lock(), Err(TryLockError::WouldBlock)) {
             return Err(CopyOutError::FolderBusy { folder: folder.to_owned() });
         }
-        let taken = |found: String| CopyOutError::FolderTaken { folder: folder.to_owned(), found };
+        let taken = |found: Message| CopyOutError::FolderTaken { folder: folder.to_owned(), found };
         let (cluster, request) = (client.cluster().to_string(), granted_by.to_owned());
         if let Some(bytes) = file::read_durable(&path).map_err(CopyOutError::file("read", &path))? {
-            let malformed = |detail: String| {
-                CopyOutError::file("understand", &path)(io::Error::new(io::ErrorKind::InvalidData, detail))
+            let malformed = |detail: Message| {
+                CopyOutError::file("understand", &path)(io::Error::new(io::ErrorKind::InvalidData, detail.into_error()))
             };
-            let stored: Stored = serde_json::from_slice(&bytes).map_err(|error| malformed(error.to_string()))?;
+            let stored: Stored = serde_json::from_slice(&bytes).map_err(|error| malformed(Message::prose(error)))?;
             if stored.cluster != cluster || stored.request != request {
-                return Err(taken(stored.request));
+                return Err(taken(Message::text(stored.request)));
             }
-            let key = stored.key.parse().map_err(|_| malformed("the key is none".to_owned()))?;
+            let key = stored.key.parse().map_err(|_| malformed(msg!("copy-out-key-invalid")))?;
             return Ok(Self { _folder: locked, path, cluster, request, key, names: stored.names });
         }
         if folder.join(paper::REQUEST_FILE).exists() || folder.join(paper::SUMS_FILE).exists() {
-            return Err(taken("a request".to_owned()));
+            return Err(taken(msg!("the-unspecified-request")));
         }
         let state = Self { _folder: locked, path, cluster, request, key: new_key(), names: Vec::new() };
         state.write()?;
@@ -453,7 +454,8 @@ impl Fetch<'_> {
         let writer = tokio::task::spawn_blocking(move || part.write_all(to_write));
         let received = self.receive(here, pieces, progress).await;
         // Whatever came is written, also where receiving failed: the next run goes on from there.
-        let part = writer.await.map_err(|_| ClientError::protocol("the writing thread died"))?.map_err(writing())?;
+        let part =
+            writer.await.map_err(|_| ClientError::protocol(msg!("copy-out-writer-thread-died")))?.map_err(writing())?;
         received?;
         let (wanted, path) = (self.wanted, self.path.to_owned());
         let differs = blocking(move || part.finish(&wanted, &path)).await?.map_err(writing())?;
@@ -514,7 +516,7 @@ fn keep_receipt(path: &Path, receipt: &Bytes) -> Result<Option<PathBuf>, CopyOut
 }
 
 async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, ClientError> {
-    tokio::task::spawn_blocking(work).await.map_err(|_| ClientError::protocol("a file thread died"))
+    tokio::task::spawn_blocking(work).await.map_err(|_| ClientError::protocol(msg!("file-thread-died")))
 }
 
 fn wrong_answer(refusal: Refusal) -> ClientError {

@@ -16,7 +16,7 @@ use strongroom_proto::{
 };
 use strongroom_types::{
     Assent, BatchId, ItemId, KeyHash, MandateTerms, MistakeTerms, NodeId, PrincipalId, RecordSeq, Refusal, RemovalId,
-    RequestId, Role, Sha256Digest, UnixMillis,
+    RequestId, Role, Sha256Digest, UnixMillis, msg,
 };
 
 use crate::call::Client;
@@ -142,7 +142,7 @@ decisions! {
         Some(disposal::close_lost_request::Lost::ReplicaNodeId(node)) => {
             Assent::lose_replica(NodeId(*node), &asked.reason)
         }
-        None => return Err(Refusal::invalid("neither a disk nor a replica is named")),
+        None => return Err(Refusal::invalid(msg!("lost-target-not-given"))),
     };
     hold::ReleaseHoldRequest: |asked| Assent::release_hold(&parsed("hold_id", &asked.hold_id)?, &asked.reason);
     identity::SetConsolesRequest: |asked| Assent::set_consoles(
@@ -200,7 +200,7 @@ decisions! {
 }
 
 fn key_of(certificate: &[u8]) -> Result<KeyHash, Refusal> {
-    key_hash_of_certificate(certificate).map_err(|error| Refusal::invalid(format!("certificate: {error}")))
+    key_hash_of_certificate(certificate).map_err(|error| Refusal::invalid(msg!("certificate-field-invalid", error)))
 }
 
 fn people(names: &[String]) -> Result<Vec<PrincipalId>, Refusal> {
@@ -276,7 +276,7 @@ impl Client {
         let shown = self.ask(request::ShowRequestRequest { request_id: request_id.clone() }).await?.request;
         shown
             .filter(|shown| shown.request_id == request_id)
-            .ok_or_else(|| ClientError::protocol("it answered with another request or with none"))
+            .ok_or_else(|| ClientError::protocol(msg!("node-answered-wrong-request")))
     }
 
     /// Approves a batch of disposals: the items that it shows now, each with its basis. Another list is not what was approved.
@@ -328,7 +328,7 @@ impl Client {
         let listed = self.ask(cluster::ListAdmissionsRequest {}).await?.admissions;
         let found = listed.into_iter().find(|admission| admission.record_seq == proposal.0);
         let found = found
-            .ok_or_else(|| ClientError::Refused(Refusal::not_found(format!("node that record {proposal} proposed"))))?;
+            .ok_or_else(|| ClientError::Refused(Refusal::not_found(msg!("the-proposed-node", record = proposal))))?;
         let node = parsed("node", &found.node).map_err(ClientError::Refused)?;
         let assent = Assent::approve_node(proposal, node, &found.request);
         let approve = cluster::ApproveNodeRequest { proposal_record_seq: proposal.0, ..Default::default() };
@@ -355,8 +355,8 @@ impl Client {
     pub async fn approve_voter(&self, proposal: RecordSeq) -> Result<cluster::ApproveVoterResponse, ClientError> {
         let listed = self.ask(cluster::ListVoterChangesRequest {}).await?.changes;
         let change = listed.into_iter().find(|change| change.record_seq == proposal.0);
-        let change =
-            change.ok_or_else(|| ClientError::Refused(Refusal::not_found(format!("replacement {proposal}"))))?;
+        let change = change
+            .ok_or_else(|| ClientError::Refused(Refusal::not_found(msg!("the-replacement-proposal", proposal))))?;
         let wanted: Vec<_> = change.voter_node_ids.iter().copied().map(NodeId).collect();
         let assent = match wanted.is_empty() {
             true => Assent::approve_voter(proposal, NodeId(change.old_node_id), NodeId(change.new_node_id)),

@@ -5,7 +5,7 @@ use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
 use strongroom_net::tuning::NetTuning;
 use strongroom_proto::catalog::{ShowItemRequest, ShowItemResponse};
 use strongroom_proto::status;
-use strongroom_types::ItemId;
+use strongroom_types::{ItemId, Message, argument, msg, with_causes};
 
 use crate::{Context, Failure};
 
@@ -18,30 +18,30 @@ const DELETE_ITEM: &str = "/strongroom.catalog.v1.CatalogService/DeleteItem";
 /// Where it could not even be asked.
 pub async fn attempt(context: &Context, identity: Option<&str>, item: ItemId) -> Result<Failure, Failure> {
     let (_, files) = context.identity(identity)?;
-    let unusable = |error: tls::TlsError| Failure::usage(crate::failure::chain(&error));
+    let unusable = |error: tls::TlsError| Failure::usage(with_causes!(error));
     let certificate = CertificateFiles::open(&files.certificate, &files.key).map_err(unusable)?;
     let authority = TrustedAuthority::from_file(&context.authority).map_err(unusable)?;
     let config = tls::client(certificate, &authority, TlsTime::system()).map_err(unusable)?;
     let channels = Channels::new(config, NetTuning::LAN);
-    let mut last = Failure::failed("no node was asked");
+    let mut last = Failure::failed(msg!("delete-no-node-asked"));
     for endpoint in &context.endpoints {
         let channel = match &context.server_name {
             Some(name) => channels.channel_named(endpoint, name),
             None => channels.channel(endpoint),
         }
-        .map_err(|error| Failure::usage(error.to_string()))?;
+        .map_err(|error| Failure::usage(argument!(error)))?;
         let mut grpc = tonic::client::Grpc::new(channel);
         if let Err(error) = grpc.ready().await {
-            last = Failure::caused_by(format!("could not reach {endpoint}"), &error);
+            last = Failure::caused_by(msg!("delete-endpoint-unreachable", endpoint), with_causes!(error));
             continue;
         }
         let request = ShowItemRequest { item_id: item.into() };
         let codec = tonic_prost::ProstCodec::<ShowItemRequest, ShowItemResponse>::default();
         let path = http::uri::PathAndQuery::from_static(DELETE_ITEM);
         match grpc.unary(tonic::Request::new(request), path, codec).await {
-            Ok(_) => return Ok(Failure::failed("the node answered a call that must not exist")),
+            Ok(_) => return Ok(Failure::failed(msg!("delete-call-answered"))),
             Err(status) if strongroom_net::channel::is_connection_failure(&status) => {
-                last = Failure::failed(format!("could not reach {endpoint}: {}", status.message()));
+                last = Failure::failed(msg!("delete-call-failed", endpoint, error = Message::prose(status.message())));
             }
             Err(status) => return Ok(status::to_refusal(&status).into()),
         }

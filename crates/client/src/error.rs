@@ -4,38 +4,38 @@ use std::time::Duration;
 
 use strongroom_net::channel::AddressError;
 use strongroom_net::tls::TlsError;
-use strongroom_types::{ErrorKind, Reason, Refusal};
+use strongroom_types::{ErrorKind, Message, Reason, Refusal, ToMessage};
 
 use crate::context::ContextError;
 
 /// Why a call was not answered with what was asked for.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error, ToMessage)]
 pub enum ClientError {
     /// The cluster refused: reason, rule and remedy are in the refusal.
     #[error(transparent)]
     Refused(#[from] Refusal),
     /// No node could be reached until patience ended.
-    #[error("could not reach any node for {waited:?}, last {endpoint}: {detail}")]
+    #[message("cluster-unreachable", duration = waited, endpoint, detail)]
     Unreachable {
         /// The endpoint tried last.
         endpoint: String,
         /// How long was tried.
         waited: Duration,
         /// What went wrong last.
-        detail: String,
+        detail: Message,
     },
     /// One of the two certificates is not good: trying again does not help.
-    #[error("could not trust, or was not trusted by, {endpoint}: {detail}")]
+    #[message("endpoint-authentication-failed", endpoint, detail)]
     NotTrusted {
         endpoint: String,
         /// What TLS said.
-        detail: String,
+        detail: Message,
     },
     /// The node answered something that it must not.
-    #[error("the node answered wrongly: {detail}")]
+    #[message("node-response-invalid", detail)]
     Protocol {
         /// What was wrong with the answer.
-        detail: String,
+        detail: Message,
     },
     /// The context cannot be used.
     #[error(transparent)]
@@ -108,8 +108,8 @@ impl ClientError {
         }
     }
 
-    pub(crate) fn protocol(detail: impl Into<String>) -> Self {
-        Self::Protocol { detail: detail.into() }
+    pub(crate) fn protocol(detail: Message) -> Self {
+        Self::Protocol { detail }
     }
 
     /// Whether the cluster may still answer: no node could be reached, or it asks to try again.
@@ -139,7 +139,7 @@ mod tests {
             (Reason::NoLeader, 1),
             (Reason::Corrupt, 1),
         ] {
-            let error = ClientError::Refused(Refusal::new(reason, "", "x", ""));
+            let error = ClientError::Refused(Refusal::new(reason, "", Message::prose("x"), Message::none()));
             assert_eq!(error.exit_kind().code(), code, "{reason}");
         }
     }

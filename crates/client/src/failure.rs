@@ -7,7 +7,7 @@ use std::path::Path;
 
 use strongroom_i18n::Lang;
 use strongroom_net::pki::PkiError;
-use strongroom_types::{ErrorKind, Reason, Refusal, rule};
+use strongroom_types::{ErrorKind, Joint, Message, Reason, Refusal, msg, rule, with_causes};
 
 use crate::backup::BackupError;
 use crate::{ClientError, ContextError, CopyOutError, ExitKind, IngestError};
@@ -16,7 +16,7 @@ use crate::{ClientError, ContextError, CopyOutError, ExitKind, IngestError};
 #[derive(Clone, Debug)]
 pub struct Failure {
     kind: Kind,
-    message: String,
+    message: Message,
     /// Stable reason, where the cluster refused.
     reason: Option<Reason>,
     /// Rule or article, where one decided.
@@ -24,7 +24,7 @@ pub struct Failure {
     /// What the article says, where the rule is one.
     article: String,
     /// What or who can mend it.
-    hint: String,
+    hint: Message,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,39 +36,41 @@ enum Kind {
 
 impl Failure {
     /// It could not be done: exit 1.
-    pub fn failed(message: impl Into<String>) -> Self {
+    pub fn failed(message: Message) -> Self {
         Self::of(ExitKind::Failed, message)
     }
 
     /// It was asked for wrongly: exit 2.
-    pub fn usage(message: impl Into<String>) -> Self {
+    pub fn usage(message: Message) -> Self {
         Self::of(ExitKind::Usage, message)
     }
 
-    fn of(kind: ExitKind, message: impl Into<String>) -> Self {
+    fn of(kind: ExitKind, message: Message) -> Self {
         Self {
             kind: Kind::Ended(kind),
-            message: message.into(),
+            message,
             reason: None,
             rule: String::new(),
             article: String::new(),
-            hint: String::new(),
+            hint: Message::none(),
         }
     }
 
-    /// An error with everything that caused it: exit 1.
-    pub fn caused_by(what: impl Into<String>, error: &dyn Error) -> Self {
-        Self::failed(format!("{}: {}", what.into(), chain(error)))
+    /// What could not be done, and its cause, which `with_causes!` makes of an error: exit 1.
+    pub fn caused_by(what: Message, cause: Message) -> Self {
+        Self::failed(Joint::Colon.of([what, cause]))
     }
 
     /// A file that could not be read or written.
     pub fn file<'a>(doing: &'a str, path: &'a Path) -> impl FnOnce(io::Error) -> Self + use<'a> {
-        move |error| Self::failed(format!("could not {doing} {}: {error}", path.display()))
+        move |error| {
+            Self::failed(msg!("file-operation-failed", action = Message::term(doing), path = path.display(), error))
+        }
     }
 
     /// The output could not be written.
     pub fn output(error: &io::Error) -> Self {
-        let mut failure = Self::failed(format!("could not write the output: {error}"));
+        let mut failure = Self::failed(msg!("output-write-failed", error));
         if error.kind() == io::ErrorKind::BrokenPipe {
             failure.kind = Kind::NobodyReads;
         }
@@ -77,9 +79,9 @@ impl Failure {
 
     /// The same, saying what can mend it where nothing said so before.
     #[must_use]
-    pub fn hint(mut self, hint: impl Into<String>) -> Self {
+    pub fn hint(mut self, hint: Message) -> Self {
         if self.hint.is_empty() {
-            self.hint = hint.into();
+            self.hint = hint;
         }
         self
     }
@@ -87,19 +89,18 @@ impl Failure {
     /// The first failure of several, which were told already.
     #[must_use]
     pub fn of_several(mut self, failed: usize, of: usize) -> Self {
-        self.message = format!("{failed} of {of} failed; the first: {}", self.message);
+        self.message = msg!("operations-partly-failed", count = failed, total = of, error = self.message);
         self
     }
 
     /// The same, with the first line of its message, at most `most` findings below it, and the count of the rest.
     #[must_use]
-    pub fn shortened(mut self, most: usize, lang: Lang) -> Self {
-        if let Some((end, _)) = self.message.match_indices('\n').nth(most) {
-            let rest = self.message.split_off(end).matches('\n').count();
-            self.message += &match lang {
-                Lang::En => format!("\n… and {rest} more; --output json lists all"),
-                Lang::Zh => format!("\n……另有 {rest} 项；--output json 列出全部"),
-            };
+    pub fn shortened(mut self, most: usize) -> Self {
+        if let Message::List(Joint::Line, lines) = &self.message
+            && lines.len() > most + 1
+        {
+            let rest = msg!("failure-findings-cut", count = lines.len() - most - 1);
+            self.message = Joint::Line.of(lines.iter().take(most + 1).chain([&rest]));
         }
         self
     }
@@ -110,7 +111,7 @@ impl Failure {
     }
 
     /// The message alone.
-    pub fn message(&self) -> &str {
+    pub const fn message(&self) -> &Message {
         &self.message
     }
 
@@ -134,14 +135,16 @@ impl Failure {
             return text;
         }
         let label = match self.kind {
-            Kind::Ended(ExitKind::Refused) => lang.pick("refused", "拒绝"),
-            Kind::Ended(ExitKind::Failed | ExitKind::Usage) | Kind::NobodyReads => lang.pick("error", "错误"),
+            Kind::Ended(ExitKind::Refused) => lang.say(&msg!("label-failure-refused")),
+            Kind::Ended(ExitKind::Failed | ExitKind::Usage) | Kind::NobodyReads => {
+                lang.say(&msg!("label-failure-error"))
+            }
         };
-        let colon = lang.pick(": ", "：");
+        let colon = lang.say(&msg!("label-colon-separator"));
         // Writing to a string does not fail.
         let _ = writeln!(text, "{label}{colon}{}", lang.say(&self.message).trim_start());
         if let Some(reason) = self.reason {
-            let _ = write!(text, "{}{colon}", lang.pick("why", "依据"));
+            let _ = write!(text, "{}{colon}", lang.say(&msg!("label-failure-why")));
             // In Chinese what the reason means in general stands before its name.
             // Whoever checks the agency's text must not look there for a rule of ours.
             let is_general = rule::words(&self.rule).is_some();
@@ -161,7 +164,7 @@ impl Failure {
             let _ = writeln!(text, "{head}{colon}{words}");
         }
         if !self.hint.is_empty() {
-            let _ = writeln!(text, "{}{colon}{}", lang.pick("hint", "提示"), lang.say(&self.hint));
+            let _ = writeln!(text, "{}{colon}{}", lang.say(&msg!("label-failure-hint")), lang.say(&self.hint));
         }
         text
     }
@@ -174,22 +177,8 @@ impl Failure {
         let decides = refuses && !self.rule.starts_with('C');
         let general = || rule::words(&self.rule).filter(|_| decides).map(|(zh, en)| lang.pick(en, zh));
         let words = Some(self.article.as_str()).filter(|article| !article.is_empty()).or_else(general)?;
-        (!self.message.contains(words)).then_some(words)
+        (!self.message.english().contains(words)).then_some(words)
     }
-}
-
-/// An error and what caused it, each once.
-pub fn chain(error: &dyn Error) -> String {
-    let mut text = error.to_string();
-    let mut cause = error.source();
-    while let Some(error) = cause {
-        let said = error.to_string();
-        if !text.contains(&said) {
-            let _ = write!(text, ": {said}");
-        }
-        cause = error.source();
-    }
-    text
 }
 
 impl From<Refusal> for Failure {
@@ -206,12 +195,14 @@ impl From<ClientError> for Failure {
                 Self { kind, message, reason: Some(reason), rule, article, hint: remedy }
             }
             ClientError::Context(error) => error.into(),
-            ClientError::Unreachable { .. } => Self { kind, ..Self::failed(chain(&error)) }
-                .hint("is a node running? `strongroom dev status --dir D` tells for a cluster of this machine"),
-            ClientError::NotTrusted { .. } => Self { kind, ..Self::failed(chain(&error)) }
-                .hint("the context's ca, certificate and key must be those of this cluster, and not expired: `strongroom pki inspect`"),
+            ClientError::Unreachable { .. } => {
+                Self { kind, ..Self::failed(with_causes!(error)) }.hint(msg!("hint-check-node-running"))
+            }
+            ClientError::NotTrusted { .. } => {
+                Self { kind, ..Self::failed(with_causes!(error)) }.hint(msg!("hint-check-context-certificates"))
+            }
             ClientError::Protocol { .. } | ClientError::Tls(_) | ClientError::Address(_) => {
-                Self { kind, ..Self::failed(chain(&error)) }
+                Self { kind, ..Self::failed(with_causes!(error)) }
             }
         }
     }
@@ -219,7 +210,7 @@ impl From<ClientError> for Failure {
 
 impl From<ContextError> for Failure {
     fn from(error: ContextError) -> Self {
-        Self::usage(chain(&error))
+        Self::usage(with_causes!(error))
     }
 }
 
@@ -228,13 +219,11 @@ impl From<IngestError> for Failure {
         let kind = error.exit_kind();
         match error {
             IngestError::Client(error) => error.into(),
-            IngestError::Stalled { .. } => {
-                Self::of(kind, chain(&error)).hint("run the same command again: it goes on where it was")
-            }
+            IngestError::Stalled { .. } => Self::of(kind, with_causes!(error)).hint(msg!("hint-rerun-to-resume")),
             IngestError::File { .. }
             | IngestError::FileChanged { .. }
             | IngestError::DigestMismatch { .. }
-            | IngestError::ReceiptRejected { .. } => Self::of(kind, chain(&error)),
+            | IngestError::ReceiptRejected { .. } => Self::of(kind, with_causes!(error)),
         }
     }
 }
@@ -244,14 +233,12 @@ impl From<CopyOutError> for Failure {
         let kind = error.exit_kind();
         match error {
             CopyOutError::Client(error) => error.into(),
-            CopyOutError::Stalled { .. } => {
-                Self::of(kind, chain(&error)).hint("run the same command again: it goes on where it was")
-            }
+            CopyOutError::Stalled { .. } => Self::of(kind, with_causes!(error)).hint(msg!("hint-rerun-to-resume")),
             CopyOutError::File { .. }
             | CopyOutError::FolderTaken { .. }
             | CopyOutError::FolderBusy { .. }
             | CopyOutError::InTheWay { .. }
-            | CopyOutError::WrongBytes { .. } => Self::of(kind, chain(&error)),
+            | CopyOutError::WrongBytes { .. } => Self::of(kind, with_causes!(error)),
         }
     }
 }
@@ -260,14 +247,14 @@ impl From<BackupError> for Failure {
     fn from(error: BackupError) -> Self {
         match error {
             BackupError::Client(error) => error.into(),
-            other => Self::failed(chain(&other)),
+            other => Self::failed(with_causes!(other)),
         }
     }
 }
 
 impl From<PkiError> for Failure {
     fn from(error: PkiError) -> Self {
-        Self::failed(chain(&error))
+        Self::failed(with_causes!(error))
     }
 }
 
@@ -277,8 +264,12 @@ mod tests {
 
     #[test]
     fn a_refusal_is_told_with_its_rule_and_its_remedy() {
-        let mut refusal =
-            Refusal::new(Reason::ApprovalMissing, "R-003-6c", "request REQ-1 is not approved", "submit another");
+        let mut refusal = Refusal::new(
+            Reason::ApprovalMissing,
+            "R-003-6c",
+            msg!("request-not-approved", request = "REQ-1"),
+            msg!("hint-submit-another-request"),
+        );
         refusal.article = "须经主管领导同意".to_owned();
         let failure = Failure::from(refusal);
         assert_eq!(failure.exit_code(), 3);
@@ -296,25 +287,28 @@ mod tests {
 
     #[test]
     fn a_general_rule_is_told_in_the_language_of_the_reader_and_nothing_is_told_twice() {
-        let failure = Failure::from(Refusal::new(Reason::HoldActive, "G7", "I-1 is long-term", ""));
+        let failure =
+            Failure::from(Refusal::new(Reason::HoldActive, "G7", Message::prose("I-1 is long-term"), Message::none()));
         assert!(failure.told(Lang::En).contains("(general rule G7)\nit says: long-term has no end\n"));
         assert!(failure.told(Lang::Zh).contains("，系统通用规则 G7）\n"));
         assert!(failure.told(Lang::Zh).contains("系统通用规则（不是本机关制度的条文）：长期保存没有终止日期\n"));
-        let elsewhere = Refusal::new(Reason::OutsideUnit, "C5", "this belongs to unit U9", "");
+        let elsewhere =
+            Refusal::new(Reason::OutsideUnit, "C5", Message::prose("this belongs to unit U9"), Message::none());
         assert!(!Failure::from(elsewhere).told(Lang::En).contains("it says"), "a chapter explains no refusal");
-        let unknown = Refusal::new(Reason::NotFound, "G4", "there is no unit U9", "");
+        let unknown = Refusal::new(Reason::NotFound, "G4", Message::prose("there is no unit U9"), Message::none());
         assert!(!Failure::from(unknown).told(Lang::En).contains("it says"), "what is not there is refused by no rule");
-        let mut refusal = Refusal::new(Reason::InvalidArgument, "R-X", "no; the text says: 第一条", "");
+        let mut refusal =
+            Refusal::new(Reason::InvalidArgument, "R-X", Message::prose("no; the text says: 第一条"), Message::none());
         refusal.article = "第一条".to_owned();
         assert!(!Failure::from(refusal).told(Lang::En).contains("it says"));
     }
 
     #[test]
     fn exit_codes_tell_kinds_apart() {
-        assert_eq!(Failure::failed("x").exit_code(), 1);
-        assert_eq!(Failure::usage("x").exit_code(), 2);
-        assert_eq!(Failure::from(Refusal::invalid("x")).exit_code(), 2);
-        assert_eq!(Failure::from(Refusal::not_found("item")).exit_code(), 1);
+        assert_eq!(Failure::failed(Message::text("x")).exit_code(), 1);
+        assert_eq!(Failure::usage(Message::text("x")).exit_code(), 2);
+        assert_eq!(Failure::from(Refusal::invalid(Message::text("x"))).exit_code(), 2);
+        assert_eq!(Failure::from(Refusal::not_found(Message::text("item"))).exit_code(), 1);
     }
 
     #[test]
@@ -326,6 +320,12 @@ mod tests {
 
     #[test]
     fn the_first_hint_stays() {
-        assert!(Failure::failed("x").hint("first").hint("second").told(Lang::En).contains("hint: first\n"));
+        assert!(
+            Failure::failed(Message::text("x"))
+                .hint(Message::text("first"))
+                .hint(Message::text("second"))
+                .told(Lang::En)
+                .contains("hint: first\n")
+        );
     }
 }

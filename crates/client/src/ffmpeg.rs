@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::Item;
-use strongroom_types::UnixMillis;
+use strongroom_types::{UnixMillis, msg, with_causes};
 use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Command;
 
@@ -77,7 +77,7 @@ impl<'a> Film<'a> {
     pub fn check(&self, work: Work) -> Result<(), Failure> {
         match (work, self.length) {
             (Work::Clip(_, last) | Work::Still(last), Some(length)) if last > length => {
-                Err(Failure::usage(format!("the recording ends at {length}, before {last}")))
+                Err(Failure::usage(msg!("recording-position-past-end", length, position = last)))
             }
             _ => Ok(()),
         }
@@ -123,10 +123,7 @@ impl<'a> Film<'a> {
         let had_errors = ended.as_ref().is_ok_and(|ended| !ended.stderr.is_empty());
         succeeded(ended)?;
         if had_errors {
-            reporter.note(reporter.pick(
-                "ffmpeg reported errors, so parts of the original may be missing; the new item's record says so",
-                "ffmpeg 报告了错误，原件的部分内容可能缺失；新资料的记录中已注明",
-            ));
+            reporter.note(&reporter.say(&msg!("ffmpeg-reported-errors")));
         }
         let remark = if had_errors { " (with errors)" } else { "" };
 
@@ -197,14 +194,15 @@ async fn run(
 
 /// What a program wrote, where it did its work.
 fn succeeded(ended: io::Result<std::process::Output>) -> Result<String, Failure> {
-    let ended = ended
-        .map_err(|error| Failure::caused_by("could not run ffmpeg", &error).hint("install it: `apt install ffmpeg`"))?;
+    let ended = ended.map_err(|error| {
+        Failure::caused_by(msg!("ffmpeg-launch-failed"), with_causes!(error)).hint(msg!("hint-install-ffmpeg"))
+    })?;
     if ended.status.success() {
         return Ok(String::from_utf8_lossy(&ended.stdout).into_owned());
     }
     let said = String::from_utf8_lossy(&ended.stderr);
-    Err(Failure::failed(format!("ffmpeg could not do it: {}", said.trim().lines().next_back().unwrap_or_default()))
-        .hint("make it with another program, and bring it in: `strongroom derive import`"))
+    Err(Failure::failed(msg!("ffmpeg-command-failed", error = said.trim().lines().next_back().unwrap_or_default()))
+        .hint(msg!("hint-import-derived-file")))
 }
 
 impl Offset {
@@ -214,7 +212,7 @@ impl Offset {
 }
 
 impl FromStr for Offset {
-    type Err = &'static str;
+    type Err = strongroom_types::message::MessageError;
 
     /// As players show it: seconds, with minutes and hours before them.
     fn from_str(text: &str) -> Result<Self, Self::Err> {
@@ -224,7 +222,7 @@ impl FromStr for Offset {
         let sum = text.splitn(3, [':', '：']).try_fold(Duration::ZERO, add);
         sum.and_then(|sum| u32::try_from(sum.as_millis()).ok())
             .map(Self)
-            .ok_or("write it as a player shows it, such as 1:30 or 1:02:03.5")
+            .ok_or_else(|| msg!("hint-position-syntax").into_error())
     }
 }
 

@@ -5,6 +5,7 @@ use std::path::{Component, Path, PathBuf};
 
 use bytes::Bytes;
 use encoding_rs::GB18030;
+use strongroom_types::{Message, msg};
 
 use crate::Failure;
 
@@ -42,7 +43,7 @@ fn readable(name: &[u8]) -> String {
 /// Refuses what cannot be the name of a file here.
 pub fn check_name(name: &str) -> Result<(), Failure> {
     if name.is_empty() || name.contains(['/', '\0']) || name.starts_with('.') {
-        return Err(Failure::usage(format!("{name:?} cannot be the name of a file")));
+        return Err(Failure::usage(msg!("file-name-invalid", name = Message::quoted(name))));
     }
     Ok(())
 }

@@ -36,8 +36,8 @@ use strongroom_proto::ingest::{
 use strongroom_proto::rpc::Call;
 use strongroom_proto::status::to_refusal;
 use strongroom_types::{
-    ActivityId, ClusterId, DeviceId, IdempotencyKey, ItemDigest, ItemId, MediaType, Reason, RecordSeq, Refusal,
-    Sha256Digest, UnitId, UnixMillis, limits,
+    ActivityId, ClusterId, DeviceId, IdempotencyKey, ItemDigest, ItemId, MediaType, Message, Reason, RecordSeq,
+    Refusal, Sha256Digest, ToMessage, UnitId, UnixMillis, limits, msg,
 };
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -203,7 +203,7 @@ pub struct SealedAs {
 }
 
 /// Verifies a receipt offline and says what it says; the error is told to people as it is.
-pub type VerifyReceipt = dyn Fn(&[u8]) -> Result<ReceiptFacts, String> + Send + Sync;
+pub type VerifyReceipt = dyn Fn(&[u8]) -> Result<ReceiptFacts, Message> + Send + Sync;
 
 /// A file that is in the cluster, by a receipt that was verified.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -236,13 +236,13 @@ pub struct IngestedItem {
 }
 
 /// Why a file was not ingested.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error, ToMessage)]
 pub enum IngestError {
     /// The cluster refused or could not be reached.
     #[error(transparent)]
     Client(#[from] ClientError),
     /// The file, its state or its receipt could not be read or written.
-    #[error("could not {doing} {path}")]
+    #[message("path-operation-failed", action = Message::term(doing), path)]
     File {
         /// What was tried.
         doing: &'static str,
@@ -253,33 +253,33 @@ pub enum IngestError {
         source: io::Error,
     },
     /// Somebody wrote to the file meanwhile. Nothing was sealed.
-    #[error("{path} changed while it was read; nothing was sealed")]
+    #[message("ingest-file-changed", path)]
     FileChanged {
         /// The file.
         path: PathBuf,
     },
     /// The cluster has other bytes than were read here. Nothing was sealed by this client.
-    #[error("the cluster holds other bytes than {path} has: {what} is {theirs} there and {ours} here")]
+    #[message("ingest-content-mismatch", path, property = what, cluster_value = theirs, local_value = ours)]
     DigestMismatch {
         /// The file.
         path: PathBuf,
         /// What differs.
-        what: &'static str,
+        what: Message,
         /// The cluster's.
         theirs: String,
         ours: String,
     },
     /// The receipt does not verify, or is not this file's. The device must not be cleared.
-    #[error("could not accept the receipt of item {item}: {detail}; keep {path}")]
+    #[message("ingest-receipt-rejected", item, detail, path)]
     ReceiptRejected {
         /// The file.
         path: PathBuf,
         item: ItemId,
         /// What is wrong with it.
-        detail: String,
+        detail: Message,
     },
     /// Nothing moved for too long.
-    #[error("made no progress for {waited:?} at {done_bytes} of {total_bytes} bytes, last: {detail}")]
+    #[message("ingest-stalled", duration = waited, done_bytes, total_bytes, detail)]
     Stalled {
         /// How long.
         waited: Duration,
@@ -288,7 +288,7 @@ pub enum IngestError {
         /// Bytes of the file.
         total_bytes: u64,
         /// What went wrong last.
-        detail: String,
+        detail: Message,
     },
 }
 
@@ -497,7 +497,7 @@ impl Ingest<'_> {
             return Ok(Some((facts, receipt)));
         }
         let ReceiptFacts { cluster, item: other, blake3, .. } = facts;
-        Err(rejected(format!("it is of item {other} of cluster {cluster}, with BLAKE3 {blake3}")))
+        Err(rejected(msg!("receipt-for-other-content", item = other, cluster, digest = blake3)))
     }
 
     fn speaks_of(&self, facts: &ReceiptFacts, item: ItemId, blake3: ItemDigest) -> bool {
@@ -584,7 +584,7 @@ impl Ingest<'_> {
             on_card: self.reader.is_on_card(),
         };
         let done = tokio::task::spawn_blocking(move || work(&places));
-        done.await.map_err(|_| ClientError::protocol("a file thread died"))?
+        done.await.map_err(|_| ClientError::protocol(msg!("file-thread-died")))?
     }
 
     async fn run(
@@ -627,7 +627,7 @@ impl Ingest<'_> {
         };
         let sealed = self.ask(progress, request).await?;
         let theirs = fixed::<ItemDigest>("blake3", &sealed.blake3).map_err(wrong_answer)?;
-        self.compare("BLAKE3", &theirs, &digests.blake3)?;
+        self.compare(Message::term("BLAKE3"), &theirs, &digests.blake3)?;
         let item = fixed("item_id", &sealed.item_id).map_err(wrong_answer)?;
         let receipt = Some(sealed.receipt).filter(|receipt| !receipt.is_empty());
         Ok(Stored { item, receipt, was_there: sealed.was_there })
@@ -766,7 +766,7 @@ impl Ingest<'_> {
         let from = match first.and_then(|message| message.part) {
             Some(Told::Accepted(accepted)) => accepted.offset_bytes,
             Some(Told::Progress(_) | Told::Received(_) | Told::Sealed(_)) => {
-                return Err(ClientError::protocol("the upload did not begin with its acceptance").into());
+                return Err(ClientError::protocol(msg!("upload-acceptance-missing")).into());
             }
             None => return Ok(StreamEnd::Broken(ended_early())),
         };
@@ -803,7 +803,7 @@ impl Ingest<'_> {
         sending.stop();
         thread
             .await
-            .map_err(|_| ClientError::protocol("the reading thread died"))?
+            .map_err(|_| ClientError::protocol(msg!("ingest-reader-thread-died")))?
             .map_err(|error| self.read_error(error))?;
         let received = match end? {
             Listened::Broken(status) => return Ok(StreamEnd::Broken(status)),
@@ -811,8 +811,8 @@ impl Ingest<'_> {
         };
         let digests = self.digests()?;
         let theirs = fixed::<ItemDigest>("blake3", &received.blake3).map_err(wrong_answer)?;
-        self.compare("the length", &received.size_bytes, &total)?;
-        self.compare("BLAKE3", &theirs, &digests.blake3)?;
+        self.compare(msg!("the-file-length"), &received.size_bytes, &total)?;
+        self.compare(Message::term("BLAKE3"), &theirs, &digests.blake3)?;
         progress(IngestProgress::Sealing);
         // A node that cannot say now whether it is sealed is asked again by a call of its own.
         let sealed = match tokio::time::timeout(ACCEPT_MAX, answers.message()).await {
@@ -876,7 +876,7 @@ impl Ingest<'_> {
         let rejected = |detail| IngestError::ReceiptRejected { path: self.path.to_owned(), item, detail };
         let facts = (self.verify)(&receipt).map_err(rejected)?;
         if (facts.cluster, facts.item) != (self.client.cluster(), item) {
-            return Err(rejected(format!("it is of item {} of cluster {}", facts.item, facts.cluster)));
+            return Err(rejected(msg!("receipt-for-other-item", item = facts.item, cluster = facts.cluster)));
         }
         self.digests()?.agree_with(&facts).map_err(rejected)?;
         let path = self.put_receipt(&facts, receipt.clone()).await?;
@@ -901,7 +901,7 @@ impl Ingest<'_> {
         let reader = self.reader.clone();
         tokio::task::spawn_blocking(move || work(&reader))
             .await
-            .map_err(|_| ClientError::protocol("the reading thread died"))?
+            .map_err(|_| ClientError::protocol(msg!("ingest-reader-thread-died")))?
             .map_err(|error| self.read_error(error))
     }
 
@@ -920,7 +920,7 @@ impl Ingest<'_> {
 
     fn compare<T: PartialEq + std::fmt::Display>(
         &self,
-        what: &'static str,
+        what: Message,
         theirs: &T,
         ours: &T,
     ) -> Result<(), IngestError> {
@@ -1054,7 +1054,7 @@ async fn listen(
                 }
                 Told::Received(received) => return Ok(Listened::Received(received)),
                 Told::Accepted(_) | Told::Sealed(_) => {
-                    return Err(ClientError::protocol("the upload was accepted twice, or sealed too early").into());
+                    return Err(ClientError::protocol(msg!("upload-response-out-of-order")).into());
                 }
             },
             Ok(Ok(None)) => return Ok(Listened::Broken(ended_early())),
@@ -1107,7 +1107,7 @@ fn ended_early() -> Status {
 }
 
 fn too_much(bytes: u64, total: u64) -> ClientError {
-    ClientError::protocol(format!("it says that it has {bytes} bytes of a file of {total}"))
+    ClientError::protocol(msg!("upload-offset-past-end", received_bytes = bytes, total_bytes = total))
 }
 
 fn wrong_answer(refusal: Refusal) -> ClientError {

@@ -10,7 +10,7 @@ use strongroom_proto::{
     identity::{Assertion, OpenLoginRequest, PlanSigningRequest, PlanSigningResponse, WhoAmIRequest},
     rpc::Call,
 };
-use strongroom_types::{Assent, ErrorKind, IdempotencyKey, Sha256Digest};
+use strongroom_types::{Assent, ErrorKind, IdempotencyKey, Sha256Digest, msg};
 use tonic::metadata::MetadataValue;
 
 use crate::{call::Client, decision::Signable, error::ClientError};
@@ -117,7 +117,7 @@ impl Client {
             };
             let so_far = agreed.get_or_insert_with(|| Agreed { assent: assent.clone(), witnesses: Vec::new() });
             if so_far.assent != assent {
-                return Err(ClientError::protocol("two nodes disagree on what is to be signed"));
+                return Err(ClientError::protocol(msg!("decision-content-nodes-disagree")));
             }
             if so_far.witnesses.iter().all(|other| other.node != witness.node) {
                 so_far.witnesses.push(witness);

@@ -11,7 +11,7 @@ use axum::http::{HeaderMap, HeaderValue, Method, Response, StatusCode, header};
 use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use strongroom_proto::access::GrantedItem;
-use strongroom_types::{ItemId, SessionId};
+use strongroom_types::{ItemId, SessionId, argument, msg, with_causes};
 use tokio::net::TcpListener;
 
 use crate::report::Reporter;
@@ -37,7 +37,7 @@ impl Server {
         let shown = Arc::new(Shown { client, session, item, size_bytes, media_type, reporter });
         let path = format!("/{}", hex::encode(rand::random::<[u8; 16]>()));
         let app = axum::Router::new().route(&path, axum::routing::get(serve)).with_state(shown);
-        let bound = |error| Failure::caused_by("could not listen on loopback", &error);
+        let bound = |error| Failure::caused_by(msg!("player-listen-failed"), with_causes!(error));
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(bound)?;
         let address = format!("http://{}{path}", listener.local_addr().map_err(bound)?);
         Ok(Self { address, listener, app })
@@ -51,7 +51,7 @@ impl Server {
     /// Serves until it is dropped.
     pub async fn run(self) -> Result<(), Failure> {
         let served = axum::serve(self.listener, self.app).await;
-        served.map_err(|error| Failure::caused_by("could not serve the player", &error))
+        served.map_err(|error| Failure::caused_by(msg!("player-serve-failed"), with_causes!(error)))
     }
 }
 
@@ -80,8 +80,8 @@ impl Shown {
 
     /// A player only sees that it ended.
     fn tell(&self, error: &ClientError) {
-        let why = self.reporter.lang().say(&error.to_string());
-        self.reporter.note(&self.reporter.lang().pair(self.reporter.pick("the player gets no more", "播放中断"), why));
+        let why = self.reporter.lang().say(&argument!(error));
+        self.reporter.note(&self.reporter.lang().pair(self.reporter.say(&msg!("playback-interrupted")), why));
     }
 }
 

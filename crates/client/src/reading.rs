@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use strongroom_proto::access::{ReadRequest, ReadResponse};
 use strongroom_proto::rpc;
-use strongroom_types::{ItemId, SessionId};
+use strongroom_types::{ItemId, SessionId, msg};
 use tonic::{Status, Streaming};
 
 use crate::call::{Attempts, Client, Endpoint};
@@ -87,7 +87,7 @@ impl Reading {
     fn take(&mut self, message: ReadResponse) -> Result<Bytes, ClientError> {
         let (at, length) = (self.left.start, message.data.len() as u64);
         if message.offset_bytes != at || length > self.left.end - at {
-            let detail = format!("it sent {length} bytes at {}, asked for those at {at}", message.offset_bytes);
+            let detail = msg!("read-offset-mismatch", length, offset = message.offset_bytes, expected_offset = at);
             return Err(ClientError::protocol(detail));
         }
         self.left.start += length;

@@ -4,6 +4,7 @@ use std::io::{self, Read};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use strongroom_i18n::Lang;
+use strongroom_types::Message;
 
 /// Takes the notes and the progress of an operation.
 pub trait Reporter: Send + Sync {
@@ -20,8 +21,8 @@ pub trait Reporter: Send + Sync {
     fn count(&self, name: &'static str, total: u64) -> Progress;
 
     /// The text of this reporter's language.
-    fn pick<'a>(&self, en: &'a str, zh: &'a str) -> &'a str {
-        self.lang().pick(en, zh)
+    fn say(&self, message: &Message) -> String {
+        self.lang().say(message)
     }
 }
 

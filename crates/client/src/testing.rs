@@ -32,7 +32,7 @@ use strongroom_proto::request::{
     SubmitRequestRequest, SubmitRequestResponse,
 };
 use strongroom_proto::status::from_refusal;
-use strongroom_types::{Clock, ClusterId, Reason, RecordSeq, Refusal, UnixMillis};
+use strongroom_types::{Clock, ClusterId, Message, Reason, RecordSeq, Refusal, UnixMillis};
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
@@ -160,15 +160,15 @@ impl Fake {
 }
 
 /// The fake's own notion of a good receipt.
-pub(crate) fn verify(receipt: &[u8]) -> Result<ReceiptFacts, String> {
-    let facts: serde_json::Value = serde_json::from_slice(receipt).map_err(|error| error.to_string())?;
+pub(crate) fn verify(receipt: &[u8]) -> Result<ReceiptFacts, Message> {
+    let facts: serde_json::Value = serde_json::from_slice(receipt).map_err(Message::prose)?;
     let text = |name: &str| facts[name].as_str().unwrap_or_default();
     Ok(ReceiptFacts {
-        cluster: text("cluster").parse().map_err(|_| "no cluster")?,
-        item: text("item").parse().map_err(|_| "no item")?,
-        size_bytes: facts["size"].as_u64().ok_or("no size")?,
-        blake3: text("blake3").parse().map_err(|_| "no BLAKE3")?,
-        sha256: text("sha256").parse().map_err(|_| "no SHA-256")?,
+        cluster: text("cluster").parse().map_err(|_| Message::text("no cluster"))?,
+        item: text("item").parse().map_err(|_| Message::text("no item"))?,
+        size_bytes: facts["size"].as_u64().ok_or_else(|| Message::text("no size"))?,
+        blake3: text("blake3").parse().map_err(|_| Message::text("no BLAKE3"))?,
+        sha256: text("sha256").parse().map_err(|_| Message::text("no SHA-256"))?,
         sealed_at: NOW,
         record: RecordSeq(7),
         sealed_as: SealedAs {
@@ -185,7 +185,7 @@ pub(crate) fn verify(receipt: &[u8]) -> Result<ReceiptFacts, String> {
 }
 
 fn refuse(reason: Reason) -> Status {
-    from_refusal(&Refusal::new(reason, "", "as the test asked", ""))
+    from_refusal(&Refusal::new(reason, "", Message::prose("as the test asked"), Message::none()))
 }
 
 type Answers<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;

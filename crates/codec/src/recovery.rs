@@ -3,6 +3,7 @@
 //! Whoever has typed a hundred digits does not want to compare them all, so a mistake is named by its place. The groups of a
 //! share are what stands between its dashes; `SRSHARE1` is the first.
 
+use strongroom_types::ToMessage;
 use zeroize::Zeroizing;
 
 use crate::shares::Share;
@@ -16,23 +17,23 @@ const GROUPS_BEFORE_DIGITS: usize = 3;
 const DIGITS: [usize; GROUPS - GROUPS_BEFORE_DIGITS] = [16, 8, 8, 8, 8, 8, 8, 8, 8, 8];
 
 /// What is wrong with a page. Groups and digits are counted from 1.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum PageError {
-    #[error("there is no recovery share in it: one begins with SRSHARE1")]
+    #[message("share-prefix-missing")]
     NoShare,
     /// A dash or a group too many, or one that is missing.
-    #[error("it has {found} groups between dashes, and a recovery share has {GROUPS}")]
+    #[message("share-group-count-wrong", count = found, expected = GROUPS)]
     Groups { found: usize },
-    #[error("group {group} has {found} digits, and needs {needed}")]
+    #[message("share-group-length-wrong", group, count = found, expected = needed)]
     Length { group: usize, found: usize, needed: usize },
-    #[error("in group {group}, digit {digit} is none: there are 0 to 9 and a to f")]
+    #[message("share-digit-not-hex", group, position = digit)]
     NoDigit { group: usize, digit: usize },
     /// With another one in its place the checksum fits.
-    #[error("in group {group}, digit {digit} is wrong")]
+    #[message("share-digit-wrong", group, position = digit)]
     WrongDigit { group: usize, digit: usize },
-    #[error("in group {group}, digit {digit} and the next one have changed places")]
+    #[message("share-digits-transposed", group, position = digit)]
     Swapped { group: usize, digit: usize },
-    #[error("more than one digit is wrong: compare each group with the paper")]
+    #[message("share-multiple-digits-wrong")]
     Several,
 }
 

@@ -15,6 +15,7 @@
 
 use std::{fmt, str::FromStr};
 
+use strongroom_types::ToMessage;
 use zeroize::{Zeroize, ZeroizeOnDrop, Zeroizing};
 
 use crate::wrap::{KekId, KeyEncryptionKey};
@@ -29,12 +30,10 @@ const GROUPS: usize = 2 * KEY_BYTES / GROUP_DIGITS;
 const KEY_BYTES: usize = 32;
 
 /// Numbers of shares that make no sense, or a random source that is none.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum SplitError {
     /// m and n out of bounds.
-    #[error(
-        "could not split into {count} shares of which {threshold} suffice: 1 to n suffice, of at most {SHARES_MAX}"
-    )]
+    #[message("shares-threshold-invalid", count, threshold, max = SHARES_MAX)]
     Numbers {
         /// m.
         threshold: u8,
@@ -42,18 +41,18 @@ pub enum SplitError {
         count: u8,
     },
     /// The random source gave only zeros: each share would be the key itself.
-    #[error("could not split: the random source gives no randomness")]
+    #[message("shares-randomness-unavailable")]
     NotRandom,
 }
 
 /// Text that is not a share.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum ShareTextError {
     /// Another form.
-    #[error("not a recovery share: write {FORM}-MofN-INDEX-KEYID-VALUE-CHECKSUM as it is on the paper")]
+    #[message("share-format-invalid", prefix = FORM)]
     Form,
     /// The right form, with a slip of the pen in it.
-    #[error("recovery share {index} has a mistake in it: its checksum does not fit")]
+    #[message("share-checksum-mismatch", share = index)]
     Checksum {
         /// The index that it names, which may be the mistake.
         index: u8,
@@ -61,13 +60,13 @@ pub enum ShareTextError {
 }
 
 /// Why shares do not give a key.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum CombineError {
     /// No share at all.
-    #[error("could not recover the key: no share was given")]
+    #[message("shares-not-given")]
     None,
     /// Shares of another key or of another splitting.
-    #[error("could not recover the key: share {index} is of another set than share {first}")]
+    #[message("share-from-other-set", share = index, first_share = first)]
     Mixed {
         /// The first share.
         first: u8,
@@ -75,13 +74,13 @@ pub enum CombineError {
         index: u8,
     },
     /// The same share twice.
-    #[error("could not recover the key: share {index} was given twice")]
+    #[message("share-given-twice", share = index)]
     Repeated {
         /// The share.
         index: u8,
     },
     /// Fewer than m.
-    #[error("could not recover the key: {threshold} shares are needed, found {found}")]
+    #[message("shares-too-few", threshold, count = found)]
     TooFew {
         /// m.
         threshold: u8,
@@ -89,13 +88,13 @@ pub enum CombineError {
         found: usize,
     },
     /// Together they give another key: one of them is false, or they come from different splittings of this key.
-    #[error("could not recover the key: these shares do not give key {kek}")]
+    #[message("shares-give-wrong-key", key = kek)]
     WrongKey {
         /// The key they name.
         kek: KekId,
     },
     /// The key is right, but a share beyond the first m does not agree with it.
-    #[error("could not confirm the key: share {index} does not agree with the others")]
+    #[message("share-inconsistent", share = index)]
     Disagrees {
         /// The share.
         index: u8,

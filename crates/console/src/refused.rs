@@ -3,9 +3,9 @@
 use http::{Method, StatusCode};
 use maud::{Markup, html};
 use strongroom_client::ClientError;
-use strongroom_i18n::Lang;
+use strongroom_i18n::{Lang, version_1};
 use strongroom_proto::identity::Person;
-use strongroom_types::{ErrorKind, Reason, Refusal, Role, limits};
+use strongroom_types::{ErrorKind, Message, Reason, Refusal, Role, argument, limits};
 
 use crate::parts::{self, Facts};
 use crate::reply::{self, Answer, Page, Reply};
@@ -23,7 +23,7 @@ const PART_CHARS_MAX: usize = limits::TEXT_BYTES_MAX / 9;
 pub(crate) async fn reply(v: &Visit, error: &ClientError) -> Reply {
     let refusal = error.refusal().cloned().unwrap_or_else(|| {
         let reason = if matches!(error, ClientError::Unreachable { .. }) { Reason::NoLeader } else { Reason::Internal };
-        Refusal::new(reason, "", error.to_string(), "")
+        Refusal::new(reason, "", argument!(error), Message::none())
     });
     let (status, title) = match refusal.reason.kind() {
         _ if refusal.reason == Reason::NotFound => (StatusCode::NOT_FOUND, v.t("没有找到", "Not found")),
@@ -44,7 +44,7 @@ pub(crate) async fn reply(v: &Visit, error: &ClientError) -> Reply {
         let mut notes = v.notes();
         (notes.form.take(), std::mem::take(&mut notes.offers), notes.change_count)
     };
-    let mut roles = roles_in(&refusal.remedy);
+    let mut roles = roles_of(&refusal.remedy);
     // Whoever cannot take the way that is offered is told who can.
     if let Some((address, _)) =
         offers.iter().find(|(address, _)| is_by_rule && roles.is_empty() && !v.may_open(address))
@@ -65,7 +65,7 @@ pub(crate) async fn reply(v: &Visit, error: &ClientError) -> Reply {
     }
     // Where not even the form came about, the item may be one that the person cannot look up.
     if form.is_some() && refusal.reason != Reason::OutsideUnit {
-        for item in v.items_in(&refusal.message).await {
+        for item in v.items_in(&refusal.message.english()).await {
             message = message.replace(&hex::encode(&item.item_id), &parts::item_name(&item));
         }
     }
@@ -157,13 +157,10 @@ pub(crate) fn too_large(v: &Visit) -> Answer {
     page(v, StatusCode::PAYLOAD_TOO_LARGE, v.t("表单没有收全", "The form did not arrive"), body)
 }
 
-/// The roles that a sentence of the cluster names.
-pub(crate) fn roles_in(sentence: &str) -> Vec<Role> {
-    let prose: String = sentence.split('`').step_by(2).collect();
-    let unit_heads = ["unit's head", "head of the unit", "head of unit", "unit head"];
-    let prose = unit_heads.iter().fold(prose, |prose, words| prose.replace(words, "unit-head"));
-    let words: Vec<_> = prose.split(|letter: char| !letter.is_alphanumeric() && letter != '-').collect();
-    Role::ALL.into_iter().filter(|role| words.contains(&role.name())).collect()
+/// The roles that a message of the cluster names.
+pub(crate) fn roles_of(message: &Message) -> Vec<Role> {
+    // A node of rules version 1 sends sentences.
+    if let Message::Prose(english) = message { version_1::recognise(english).roles() } else { message.roles() }
 }
 
 /// The names of some people who have one of these roles for a unit.
@@ -260,8 +257,8 @@ fn heading(v: &Visit, reason: Reason) -> String {
     }
 }
 
-fn sentence(v: &Visit, english: &str) -> Markup {
-    html! { span.lines { (v.say(english)) } }
+fn sentence(v: &Visit, message: &Message) -> Markup {
+    html! { span.lines { (v.say(message)) } }
 }
 
 /// Where the record is not known yet, an auditor finds it by the time and the person's name.

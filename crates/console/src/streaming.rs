@@ -10,7 +10,7 @@ use sha2::{Digest as _, Sha256};
 use strongroom_client::ClientError;
 use strongroom_proto::access::GrantedItem;
 use strongroom_proto::convert;
-use strongroom_types::SessionId;
+use strongroom_types::{SessionId, msg};
 
 use crate::reply::{Reply, Stop};
 use crate::viewings::{Purpose, Viewing};
@@ -58,7 +58,7 @@ pub(crate) async fn read(v: &Visit, viewing: Arc<Viewing>, index: usize, range: 
         if at == granted.size_bytes {
             if digest.take().is_some_and(|digest| digest.finalize()[..] != granted.sha256[..]) {
                 tracing::error!(item_id = %item, "a node sent other bytes than were sealed");
-                return Err(ClientError::Protocol { detail: "SHA-256 differs".to_owned() });
+                return Err(ClientError::Protocol { detail: msg!("stream-digest-mismatch") });
             }
             viewing.sent().insert(index);
         }

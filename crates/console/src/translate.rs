@@ -1,11 +1,15 @@
 //! What the cluster says, in the reader's language: its sentences and codes by the tables that the command line uses, and the
 //! agency's own words, units and people.
 
+use std::collections::BTreeMap;
+
 use strongroom_i18n::Lang;
 use strongroom_profile::words::Of;
 use strongroom_proto::admin::Word;
 use strongroom_proto::identity::Person;
-use strongroom_types::{Role, UnixMillis};
+use strongroom_proto::message::Message as WireMessage;
+use strongroom_proto::typed;
+use strongroom_types::{Message, Role, UnixMillis};
 
 use crate::form::Choices;
 use crate::visit::Visit;
@@ -13,14 +17,24 @@ use crate::words::{self, t};
 use crate::{session, time};
 
 impl Visit {
-    /// A sentence of the cluster, such as what a request still lacks. Commands to type are left out.
-    pub(crate) fn say(&self, english: &str) -> String {
-        short_times(&without_commands(&self.lang.say(english)))
+    /// A message of the cluster, such as what a request still lacks. Commands to type are left out.
+    pub(crate) fn say(&self, message: &Message) -> String {
+        short_times(&without_commands(&self.lang.say(message)))
+    }
+
+    /// Like [`Self::say`], of a pair of fields in an answer.
+    pub(crate) fn tell(&self, english: &str, message: Option<&WireMessage>) -> String {
+        self.say(&typed::read(english, message))
+    }
+
+    /// Like [`Self::tell`], of repeated fields.
+    pub(crate) fn tell_all(&self, english: &[String], messages: &[WireMessage]) -> Vec<String> {
+        typed::read_all(english, messages).iter().map(|message| self.say(message)).collect()
     }
 
     /// The remedy of a refusal, as far as it can be followed in a browser.
-    pub(crate) fn advice(&self, english: &str) -> String {
-        short_times(&for_browsers(&self.lang.say(english)))
+    pub(crate) fn advice(&self, remedy: &Message) -> String {
+        short_times(&for_browsers(&self.lang.say(remedy)))
     }
 
     /// A code under its head in `values.txt`: `value("state", "pending")`, `value("act", "item.seal")`.
@@ -69,8 +83,9 @@ impl Visit {
     }
 
     /// The name and the value of a record's fact.
-    pub(crate) fn fact(&self, name: &str, value: &str) -> (String, String) {
+    pub(crate) fn fact(&self, name: &str, value: &str, messages: &BTreeMap<String, WireMessage>) -> (String, String) {
         let value = match name {
+            _ if let Some(message) = typed::fact(name, value, messages) => short_times(&self.lang.say(&message)),
             "label" => self.word(Of::Label, value),
             "trigger" => self.word(Of::Trigger, value),
             "purpose" => self.word(Of::Purpose, value),

@@ -18,7 +18,7 @@ use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_proto::identity::{ListPeopleRequest, Person};
 use strongroom_proto::inbox::ListInboxRequest;
 use strongroom_proto::rpc::{Call, Paged};
-use strongroom_types::{ItemId, Refusal, UnixMillis};
+use strongroom_types::{ItemId, Message, Refusal, UnixMillis};
 
 use crate::console::Console;
 use crate::reply::{Answer, Page, Reply, Stop};
@@ -381,7 +381,7 @@ impl Visit {
 
     /// A mistake in what was sent, said in the reader's language.
     pub(crate) fn mistake(&self, words: impl Into<String>) -> Stop {
-        Refusal::invalid(words).into()
+        Refusal::invalid(Message::text(words.into())).into()
     }
 
     /// If the rules refuse what follows, the refusal offers this button: the way to ask for what is missing.

@@ -6,4 +6,5 @@ pub mod cluster;
 pub mod context;
 pub(crate) mod meter;
 pub mod record;
+pub mod rules;
 pub mod step;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
-use strongroom_types::{CorrectionId, ItemId, RecordSeq, SessionId, UnixMillis, UploadEpoch, limits};
+use strongroom_types::{CorrectionId, ItemId, RecordSeq, SessionId, ToMessage, UnixMillis, UploadEpoch, limits};
 
 use crate::{
     base::{
@@ -252,7 +252,7 @@ commands! {
         {note => []; Disk = note.disk.as_bytes().as_slice(), Order = &note.order}, erasure::note => Followed;
     77 AttestKeys(Box<AttestKeys>) DisposalAttest [Batch batch], erasure::attest => Recorded;
     78 CloseLost(CloseLost) DisposalCloseLost
-        {lost => []; Finding = lost.keeper.to_string()}, erasure::close_lost => Recorded;
+        {lost => []; Finding = lost.keeper.to_message().frozen()}, erasure::close_lost => Recorded;
     79 SweepDisposed(SweepDisposed) DisposalSweep [], erasure::sweep => Swept;
     86 AdvanceClock(AdvanceClock) ClockAdvance
         {advance => []; AdvancedMs = advance.by_ms.unsigned_abs()}, tick::advance_clock => Recorded;

@@ -19,8 +19,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    BatchId, DiskId, EraseList, EraseTarget, ItemId, NodeId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId,
-    UnixMillis, limits,
+    BatchId, DiskId, EraseList, EraseTarget, ItemId, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, Role,
+    UnitId, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table, encode},
 };
 
@@ -300,14 +300,16 @@ pub fn check_proposed(
 pub(crate) fn refuse_in_batch(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(), Stop> {
     let Some(batch) = DISPOSAL_BY_ITEM.read(rows, &id)? else { return Ok(()) };
     let (what, verb) = match removal::numbered(rows, batch)? {
-        Some(removal) => (format!("removal {}", removal.id), format!("secret withdraw {}", removal.id)),
-        None => (format!("batch {batch}"), format!("disposal withdraw {batch}")),
+        Some(removal) => {
+            (msg!("the-removal", removal = removal.id), msg!("to-withdraw-removal-command", removal = removal.id))
+        }
+        None => (msg!("the-batch", batch), msg!("to-withdraw-batch-command", batch)),
     };
     Err(Refusal::new(
         Reason::InDisposal,
         "C4",
-        format!("item {id} is in {what} already"),
-        format!("withdraw that first: `strongroom {verb}`"),
+        msg!("item-already-in-disposal", item = id, disposal = what),
+        msg!("hint-withdraw-disposal-first", command = verb),
     )
     .into())
 }
@@ -362,12 +364,12 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveDisposal) ->
         BatchState::Proposed => (Role::Legal, BatchState::LegalApproved),
         BatchState::LegalApproved => (Role::Head, BatchState::Approved),
         BatchState::Approved | BatchState::Executed | BatchState::Closed | BatchState::Withdrawn(..) => {
-            return Err(wrong_state(&row, "only a proposed batch is approved").into());
+            return Err(wrong_state(&row, msg!("hint-batch-must-be-proposed")).into());
         }
     };
     if !approver.roles.contains(&role) {
-        let what = format!("approve batch {} now: {} is next", row.id, role.name());
-        return Err(role_refused(&approver, &what, &[role], "C4").into());
+        let what = msg!("to-approve-batch-now", batch = row.id, role = Message::term(role.name()));
+        return Err(role_refused(&approver, what.clone(), &[role], "C4").into());
     }
     check_person(&approver, &row)?;
     let now = now(&*decision.rows)?;
@@ -375,8 +377,8 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveDisposal) ->
         return Err(Refusal::new(
             Reason::CoolingOff,
             "C4",
-            format!("batch {} waits for objections until {}; compliance time is {now}", row.id, row.not_before),
-            "its time cannot be shortened; whoever objects can place a hold or withdraw it",
+            msg!("batch-objection-period-open", batch = row.id, deadline = row.not_before, now),
+            msg!("hint-objection-period-fixed"),
         )
         .into());
     }
@@ -396,7 +398,7 @@ pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawDisposal) 
     let mut row = read(&*decision.rows, command.batch)?;
     let items = about_items(decision, &row)?;
     if !row.is_open() {
-        return Err(wrong_state(&row, "what was executed cannot be taken back").into());
+        return Err(wrong_state(&row, msg!("hint-execution-irreversible")).into());
     }
     within_units(&by, &row)?;
     row.state = BatchState::Withdrawn(by.id, command.reason.clone());
@@ -414,7 +416,7 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteDisposal) ->
     let mut row = read(&*decision.rows, command.batch)?;
     about_items(decision, &row)?;
     if row.state != BatchState::Approved {
-        return Err(wrong_state(&row, "only a batch that legal and head approved is executed").into());
+        return Err(wrong_state(&row, msg!("hint-batch-must-be-approved")).into());
     }
     check_person(&executor, &row)?;
     check_supervisors(decision, (&row.units, &row.proposer), &executor, &command.supervisors)?;
@@ -434,7 +436,8 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteDisposal) ->
     }
     for (id, listed, refusal) in &judged.dropped {
         DISPOSAL_BY_ITEM.remove(decision.rows, id);
-        let dropped = BatchItemRow { fate: ItemFate::Dropped(refusal.clone()), ..listed.clone() };
+        let dropped =
+            BatchItemRow { fate: ItemFate::Dropped(decision.rules.refusal(refusal.clone())), ..listed.clone() };
         DISPOSAL_ITEMS.write(decision.rows, &(row.id, *id), &dropped);
     }
     row.state = BatchState::Executed;
@@ -472,21 +475,20 @@ pub(crate) fn sign(decision: &mut Decision<'_>, command: &SignDisposal) -> Resul
     let supervisor = decision.authorize(Act::DisposalSign)?;
     let mut row = read(&*decision.rows, command.batch)?;
     let (BatchState::Executed, Some(mut execution)) = (row.state.clone(), row.execution.take()) else {
-        return Err(wrong_state(&row, "supervisors sign what was executed").into());
+        return Err(wrong_state(&row, msg!("hint-supervisors-sign-after-execution")).into());
     };
-    check_signing(&format!("batch {}", row.id), &execution, &supervisor)?;
+    check_signing(msg!("the-batch", batch = row.id), &execution, &supervisor)?;
     if execution.disks_pending > 0 || execution.replicas_pending > 0 {
         return Err(Refusal::new(
             Reason::DisposalIncomplete,
             "C4",
-            format!(
-                "batch {} is not gone yet: {} disks have not erased, {} replicas may hold keys",
-                row.id, execution.disks_pending, execution.replicas_pending
+            msg!(
+                "batch-erasure-incomplete",
+                batch = row.id,
+                disks = execution.disks_pending,
+                replicas = execution.replicas_pending
             ),
-            format!(
-                "`strongroom disposal show {}` lists them; two people can close a lost disk: `strongroom disposal close-lost`",
-                row.id
-            ),
+            msg!("hint-show-pending-erasures", batch = row.id),
         )
         .into());
     }
@@ -506,21 +508,21 @@ pub(crate) fn sign(decision: &mut Decision<'_>, command: &SignDisposal) -> Resul
 }
 
 /// Refuses a signature of somebody who does not supervise it, or has signed already.
-pub(crate) fn check_signing(what: &str, execution: &ExecutionRow, supervisor: &PrincipalRow) -> Result<(), Refusal> {
+pub(crate) fn check_signing(what: Message, execution: &ExecutionRow, supervisor: &PrincipalRow) -> Result<(), Refusal> {
     if !execution.supervisors.contains(&supervisor.id) {
         return Err(Refusal::new(
             Reason::RoleNotAllowed,
             "C4",
-            format!("{} does not supervise {what}", supervisor.id),
-            format!("its supervisors are {}", names(&execution.supervisors)),
+            msg!("disposal-signer-not-supervisor", person = supervisor.id, disposal = what),
+            msg!("hint-disposal-supervisors", supervisors = names(&execution.supervisors)),
         ));
     }
     if execution.signatures.iter().any(|signed| signed.by == supervisor.id) {
         return Err(Refusal::new(
             Reason::SamePerson,
             "C4",
-            format!("{} has signed {what} already", supervisor.id),
-            "the other supervisor signs next",
+            msg!("disposal-supervisor-already-signed", person = supervisor.id, disposal = what),
+            msg!("hint-other-supervisor-signs"),
         ));
     }
     Ok(())
@@ -531,7 +533,9 @@ pub(crate) fn check_signing(what: &str, execution: &ExecutionRow, supervisor: &P
 /// # Errors
 /// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), id: BatchId) -> Result<BatchRow, Stop> {
-    DISPOSALS.read(rows, &newest_first(id.0))?.ok_or_else(|| Refusal::not_found(format!("disposal {id}")).into())
+    DISPOSALS
+        .read(rows, &newest_first(id.0))?
+        .ok_or_else(|| Refusal::not_found(msg!("the-disposal", batch = id)).into())
 }
 
 /// Its items, by id.
@@ -581,14 +585,14 @@ fn check_form(command: &ProposeDisposal) -> Result<(), Refusal> {
     check_reason(&command.basis)?;
     let (count, max) = (command.items.len(), limits::DISPOSAL_ITEMS_MAX);
     if count == 0 || count > max {
-        return Err(Refusal::invalid(format!("a batch names 1 to {max} items, not {count}")));
+        return Err(Refusal::invalid(msg!("batch-item-count-invalid", max, count)));
     }
     if let Some(long) = command.items.iter().find(|proposed| proposed.basis.len() > limits::BASIS_BYTES_MAX) {
         let max = limits::BASIS_BYTES_MAX;
-        return Err(Refusal::invalid(format!("the basis of item {} takes at most {max} bytes", long.item)));
+        return Err(Refusal::invalid(msg!("batch-basis-too-long", item = long.item, max)));
     }
     let distinct: BTreeSet<_> = command.items.iter().map(|proposed| proposed.item).collect();
-    if distinct.len() == count { Ok(()) } else { Err(Refusal::invalid("a batch names each item once")) }
+    if distinct.len() == count { Ok(()) } else { Err(Refusal::invalid(msg!("batch-item-duplicate"))) }
 }
 
 /// The items that are still in the batch; a refusal and the record name them.
@@ -601,7 +605,11 @@ fn about_items(decision: &mut Decision<'_>, row: &BatchRow) -> Result<Vec<ItemId
 fn check_person(principal: &PrincipalRow, row: &BatchRow) -> Result<(), Refusal> {
     within_units(principal, row)?;
     for (other, step) in row.people() {
-        different_person(&principal.id, other, &format!("{other} {step} batch {}", row.id))?;
+        different_person(
+            &principal.id,
+            other,
+            msg!("batch-person-already-acted", person = other, step = Message::term(step), batch = row.id),
+        )?;
     }
     Ok(())
 }
@@ -621,21 +629,21 @@ pub(crate) fn check_supervisors(
         return Err(Refusal::new(
             Reason::FieldMissing,
             "C4",
-            format!("a disposal takes {SUPERVISORS_COUNT} supervisors, not {}", supervisors.len()),
-            "name two: `--supervisor NAME --supervisor NAME`",
+            msg!("disposal-supervisor-count", expected = SUPERVISORS_COUNT, count = supervisors.len()),
+            msg!("hint-name-two-supervisors"),
         )
         .into());
     };
-    different_person(first, second, "two supervisors are two people")?;
+    different_person(first, second, msg!("disposal-supervisors-same-person"))?;
     for name in supervisors {
         let known = access::principal(&*decision.rows, name)?.filter(|known| known.revoked_at.is_none());
-        let supervisor = known.ok_or_else(|| Refusal::not_found(format!("principal {name} with access")))?;
+        let supervisor = known.ok_or_else(|| Refusal::not_found(msg!("the-unrevoked-principal", principal = name)))?;
         if !supervisor.roles.iter().any(|role| SUPERVISORS.contains(role)) {
-            return Err(role_refused(&supervisor, "supervise a disposal", SUPERVISORS, "C4").into());
+            return Err(role_refused(&supervisor, msg!("to-supervise-disposal"), SUPERVISORS, "C4").into());
         }
         units.iter().try_for_each(|unit| within_unit(&supervisor, unit))?;
-        different_person(name, &executor.id, "the person who executes a batch cannot supervise it")?;
-        different_person(name, proposer, "the person who proposed a batch cannot supervise it")?;
+        different_person(name, &executor.id, msg!("disposal-executor-is-supervisor"))?;
+        different_person(name, proposer, msg!("disposal-proposer-is-supervisor"))?;
     }
     Ok(())
 }
@@ -695,22 +703,22 @@ fn basis_list(rows: &dyn Rows, id: BatchId) -> Result<ByteVec, RowError> {
 
 fn nothing_left(row: &BatchRow, first: Option<&(ItemId, BatchItemRow, Refusal)>) -> Refusal {
     first.map_or_else(
-        || Refusal::invalid(format!("batch {} has no items", row.id)),
+        || Refusal::invalid(msg!("batch-has-no-items", batch = row.id)),
         |(_, _, refusal)| Refusal {
-            message: format!("no item of batch {} may be disposed of any more: {}", row.id, refusal.message),
+            message: msg!("batch-nothing-disposable", batch = row.id, reason = refusal.message),
             ..refusal.clone()
         },
     )
 }
 
-fn wrong_state(row: &BatchRow, remedy: &str) -> Refusal {
+fn wrong_state(row: &BatchRow, remedy: Message) -> Refusal {
     let state = match &row.state {
-        BatchState::Withdrawn(by, why) => format!("withdrawn by {by}: {why}"),
+        BatchState::Withdrawn(by, why) => msg!("withdrawn-by-person", person = by, reason = why),
         BatchState::Proposed
         | BatchState::LegalApproved
         | BatchState::Approved
         | BatchState::Executed
-        | BatchState::Closed => row.state.name().to_owned(),
+        | BatchState::Closed => Message::term(row.state.name()),
     };
     let reason = match row.state {
         BatchState::Proposed | BatchState::LegalApproved => Reason::ApprovalMissing,
@@ -718,5 +726,5 @@ fn wrong_state(row: &BatchRow, remedy: &str) -> Refusal {
             Reason::WrongState
         }
     };
-    Refusal::new(reason, "C4", format!("batch {} is {state}", row.id), remedy)
+    Refusal::new(reason, "C4", msg!("batch-wrong-state", batch = row.id, state), remedy)
 }

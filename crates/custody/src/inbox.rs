@@ -14,7 +14,7 @@ use std::ops::Bound;
 use strongroom_profile::act::Act;
 use strongroom_profile::inbox::Kind;
 use strongroom_types::{
-    ItemId, PrincipalId, Reason, RecordSeq, Role, UnitId, UnixMillis, limits,
+    ItemId, Message, PrincipalId, Reason, RecordSeq, Role, UnitId, UnixMillis, limits,
     rows::{Key, Overlay, Rows, Table, TableId, prefix_end},
 };
 
@@ -58,6 +58,8 @@ pub struct Entry {
     pub subject: String,
     /// What people wrote of it.
     pub text: String,
+    /// What the cluster says of it, in place of a text.
+    pub concern: Message,
     /// A code that tells it apart within its kind.
     pub detail: String,
     /// Who began it.
@@ -154,6 +156,7 @@ impl Entry {
             kind,
             subject: subject.to_string(),
             text: String::new(),
+            concern: Message::none(),
             detail: String::new(),
             from: None,
             unit: None,

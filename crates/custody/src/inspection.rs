@@ -13,7 +13,8 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::{Source, act::Act, parts::Inspection};
 use strongroom_types::{
-    Cite, DrawId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits,
+    Cite, DrawId, ItemId, Joint, Message, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits,
+    msg,
     rows::{Key, RowError, Rows, Table},
 };
 
@@ -259,14 +260,14 @@ pub fn subject(rows: &(impl Rows + ?Sized), of: InspectionOf) -> Result<Subject,
         InspectionOf::Draw(id) => {
             let row = draw::read(rows, id)?;
             let DrawState::Completed(..) = row.state else {
-                let message = format!("{id} is {}: there is no sample to enter results of", row.state.name());
-                return Err(Refusal::new(Reason::WrongState, "C7", message, "wait until it is drawn").into());
+                let message = msg!("inspection-sample-not-drawn", draw = id, state = Message::term(row.state.name()));
+                return Err(Refusal::new(Reason::WrongState, "C7", message, msg!("hint-wait-for-sample")).into());
             };
             Ok(Subject { items: draw::drawn(rows, &row)?, inspector: row.inspector, unit: row.query.unit })
         }
         InspectionOf::Target(seq) => {
             let row = TARGETS.read(rows, &newest_first(seq.0))?;
-            let row = row.ok_or_else(|| Refusal::not_found(format!("targeted inspection with record {seq}")))?;
+            let row = row.ok_or_else(|| Refusal::not_found(msg!("the-targeted-inspection", record = seq)))?;
             Ok(Subject { items: row.items, inspector: row.inspector, unit: row.unit })
         }
     }
@@ -300,13 +301,13 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordResult) -> Res
         return Err(Refusal::new(
             Reason::NotFound,
             "C7",
-            format!("item {} was neither drawn nor named by {}", command.item, command.of),
-            format!("results are entered of its own items: `strongroom inspection sheet {}`", command.of),
+            msg!("inspection-item-not-included", item = command.item, inspection = command.of),
+            msg!("hint-see-inspection-sheet", inspection = command.of),
         )
         .into());
     }
     let inspection = inspection(&*decision.rows, command.item)?;
-    let (role, rule) = draw::role_in(&who, &inspection, "enter results of an inspection")?;
+    let (role, rule) = draw::role_in(&who, &inspection, msg!("to-enter-inspection-results"))?;
     check_heads(&inspection, rule, command)?;
     check_rectification(decision, command, rule)?;
     let corrects = check_correction(decision, command)?;
@@ -353,22 +354,30 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordResult) -> Res
 pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerRectification) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::InspectionRectify)?;
     let key = (command.of, command.item, command.entry);
-    let unknown = || Refusal::not_found(format!("entry {} of item {} in {}", command.entry, command.item, command.of));
+    let unknown = || {
+        Refusal::not_found(msg!(
+            "the-inspection-entry",
+            entry = command.entry,
+            item = command.item,
+            inspection = command.of
+        ))
+    };
     let mut row = INSPECTION_RESULTS.read(decision.rows, &key)?.ok_or_else(unknown)?;
     let rule = row.cite();
-    check_given("what was done", &command.done, rule)?;
+    check_given(msg!("the-rectification-action"), &command.done, rule)?;
     let Some(asked) = &row.rectification else {
-        let message = format!("entry {} asks for nothing to be put right", command.entry);
-        return Err(Refusal::new(Reason::WrongState, rule, message, "nothing needs to be done").into());
+        let message = msg!("rectification-not-requested", entry = command.entry);
+        return Err(Refusal::new(Reason::WrongState, rule, message, msg!("hint-no-action-needed")).into());
     };
     if let Some(answered) = &row.answered {
-        let message = format!("{} has answered it at {} (record {})", answered.by, answered.at, answered.seq);
-        return Err(Refusal::new(Reason::WrongState, rule, message, "the inspector enters what is found now").into());
+        let message =
+            msg!("rectification-already-answered", person = answered.by, time = answered.at, record = answered.seq);
+        return Err(Refusal::new(Reason::WrongState, rule, message, msg!("hint-inspector-enters-new-finding")).into());
     }
     if asked.responsible != who.id {
         if !who.roles.contains(&Role::UnitHead) {
-            let message = format!("{} does not answer for it: {} does", who.id, asked.responsible);
-            let remedy = format!("{} or the head of the unit: `strongroom inspection rectified`", asked.responsible);
+            let message = msg!("rectification-wrong-person", person = who.id, responsible = asked.responsible);
+            let remedy = msg!("hint-ask-responsible-to-rectify", responsible = asked.responsible);
             return Err(Refusal::new(Reason::NotYourStep, rule, message, remedy).into());
         }
         if let Some(unit) = item::unit_of(&*decision.rows, command.item)? {
@@ -426,50 +435,57 @@ fn check_heads(inspection: &Inspection, rule: &Source, command: &RecordResult) -
     let told = || {
         let heads = inspection.heads.iter().map(|head| format!("{} {}", head.code, head.words));
         let points = inspection.points.iter().map(|point| format!("{} {}", point.code, point.words));
-        heads.chain(points).collect::<Vec<_>>().join("; ")
+        Joint::Semicolon.terms(heads.chain(points))
     };
-    let refuse =
-        |reason, message: String| Err(Refusal::new(reason, rule, message, format!("the heads are: {}", told())));
+    let refuse = |reason, message: Message| {
+        Err(Refusal::new(reason, rule, message, msg!("hint-inspection-criteria", criteria = told())))
+    };
     let is_known = |code: &String| {
         inspection.heads.iter().any(|head| head.code == *code)
             || inspection.points.iter().any(|point| point.code == *code)
     };
     if let Some(unknown) = command.heads.keys().find(|code| !is_known(code)) {
-        return refuse(Reason::InvalidArgument, format!("the text has no head {unknown:?}"));
+        return refuse(
+            Reason::InvalidArgument,
+            msg!("inspection-criterion-unknown", criterion = Message::quoted(unknown)),
+        );
     }
     if let Some(missing) = inspection.heads.iter().find(|head| !command.heads.contains_key(&head.code)) {
-        return refuse(Reason::FieldMissing, format!("nothing is said under {} {}", missing.code, missing.words));
+        return refuse(
+            Reason::FieldMissing,
+            msg!("inspection-criterion-unanswered", code = missing.code, description = missing.words),
+        );
     }
     for head in command.heads.values() {
-        check_text("a note", &head.note)?;
+        check_text(msg!("the-inspection-note"), &head.note)?;
     }
-    check_text("the problem", &command.problem)?;
-    check_text("the period of the report", &command.report_period)?;
+    check_text(msg!("the-inspection-problem"), &command.problem)?;
+    check_text(msg!("the-inspection-report-period"), &command.report_period)?;
     let unmet = command.heads.values().any(|head| !head.met);
     if unmet && command.problem.trim().is_empty() {
         return Err(Refusal::new(
             Reason::FieldMissing,
             rule,
-            "a head is not met, and no problem is named",
-            "say what is wrong: `--problem`",
+            msg!("inspection-problem-missing"),
+            msg!("hint-describe-inspection-problem"),
         ));
     }
     if !unmet && command.rectification.is_some() {
-        return Err(Refusal::invalid("every head is met: there is nothing to put right"));
+        return Err(Refusal::invalid(msg!("rectification-not-needed")));
     }
     Ok(())
 }
 
 fn check_rectification(decision: &Decision<'_>, command: &RecordResult, rule: &Source) -> Result<(), Stop> {
     let Some(asked) = &command.rectification else { return Ok(()) };
-    check_given("the measure", &asked.measure, rule)?;
+    check_given(msg!("the-rectification-measure"), &asked.measure, rule)?;
     if asked.due <= decision.wall {
-        return Err(
-            Refusal::invalid(format!("what is to be put right by {} would be overdue already", asked.due)).into()
-        );
+        return Err(Refusal::invalid(msg!("rectification-deadline-in-past", deadline = asked.due)).into());
     }
     let known = access::principal(&*decision.rows, &asked.responsible)?.filter(|known| known.revoked_at.is_none());
-    known.map(drop).ok_or_else(|| Refusal::not_found(format!("principal {} with access", asked.responsible)).into())
+    known
+        .map(drop)
+        .ok_or_else(|| Refusal::not_found(msg!("the-unrevoked-principal", principal = asked.responsible)).into())
 }
 
 /// A second entry names the newest one and says why: both stay.
@@ -477,22 +493,24 @@ fn check_correction(decision: &Decision<'_>, command: &RecordResult) -> Result<O
     let before = entries(&*decision.rows, command.of, command.item)?;
     if before.len() >= limits::INSPECTION_ENTRIES_MAX {
         let max = limits::INSPECTION_ENTRIES_MAX;
-        return Err(Refusal::invalid(format!("an item has at most {max} entries in one inspection")).into());
+        return Err(Refusal::invalid(msg!("inspection-too-many-entries", max)).into());
     }
     match (before.last(), command.corrects) {
         (None, None) => Ok(None),
         (Some(newest), Some(corrects)) if newest.seq == corrects => {
-            check_given("the reason", &command.reason, "C7")?;
+            check_given(msg!("the-reason"), &command.reason, "C7")?;
             Ok(Some((corrects, command.reason.clone())))
         }
         (Some(newest), _) => Err(Refusal::new(
             Reason::AlreadyExists,
             "C7",
-            format!("item {} has a result already, by record {}", command.item, newest.seq),
-            format!("a further entry corrects it, and both stay: `--corrects {} --reason`", newest.seq),
+            msg!("inspection-result-already-entered", item = command.item, record = newest.seq),
+            msg!("hint-correct-inspection-result", record = newest.seq),
         )
         .into()),
-        (None, Some(_)) => Err(Refusal::not_found(format!("result of item {} to correct", command.item)).into()),
+        (None, Some(_)) => {
+            Err(Refusal::not_found(msg!("the-inspection-result-to-correct", item = command.item)).into())
+        }
     }
 }
 

@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use minicbor::bytes::ByteVec;
 use strongroom_types::{
     ActivityId, DeviceId, ItemDigest, ItemId, MediaType, PrincipalId, Reason, RecordSeq, Refusal, Sha256Digest, UnitId,
-    UnixMillis,
+    UnixMillis, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -156,7 +156,7 @@ pub fn sealed(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<ItemRow, Stop
     }
     Err(match tombstone::tombstone(rows, item)? {
         Some(tombstone) => tombstone.refusal(item),
-        None => Refusal::not_found(format!("sealed item {item}")),
+        None => Refusal::not_found(msg!("the-sealed-item", item)),
     }
     .into())
 }
@@ -183,10 +183,7 @@ pub fn refuse_quarantined(id: ItemId, item: &ItemRow) -> Result<(), Refusal> {
     Err(Refusal::new(
         Reason::Quarantined,
         "C1",
-        format!(
-            "item {id} came from device {}, which is not registered: it is kept in quarantine",
-            item.description.device
-        ),
-        "custodian and unit head release it together, with a reason: `strongroom item release-quarantine`",
+        msg!("item-quarantined-device-unregistered", item = id, device = item.description.device),
+        msg!("hint-release-quarantine"),
     ))
 }

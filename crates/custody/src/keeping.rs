@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use strongroom_profile::{Profile, Source, act::Act, words::check_label_name};
 use strongroom_types::named;
 use strongroom_types::{
-    Cite, CorrectionId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits,
+    Cite, CorrectionId, ItemId, Joint, Message, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -233,14 +233,19 @@ pub fn in_effect(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<KeepingRow
 /// Adds an extension.
 pub(crate) fn extend(decision: &mut Decision<'_>, command: &ExtendItem) -> Result<RecordSeq, Stop> {
     let (by, item, mut row) = subject(decision, Act::ItemExtend, command.item)?;
-    check_given("the reason", &command.reason, "C1")?;
+    check_given(msg!("the-reason"), &command.reason, "C1")?;
     let dated = retention::kept(decision.rows, command.item, &item)?.into_iter().filter_map(|kept| kept.until).max();
     if let Some(latest) = dated.filter(|latest| command.until <= *latest) {
         return Err(Refusal::new(
             Reason::RetentionShortenRefused,
             "G3",
-            format!("item {} is kept until {latest} already: {} is no later", command.item, command.until),
-            "give a later date; a mistaken extension is corrected by two offices: `strongroom correction propose`",
+            msg!(
+                "retention-extension-not-later",
+                item = command.item,
+                current_end = latest,
+                requested_end = command.until
+            ),
+            msg!("hint-give-later-retention-date"),
         )
         .into());
     }
@@ -272,7 +277,7 @@ pub(crate) fn trigger(decision: &mut Decision<'_>, command: &TriggerItem) -> Res
         false => BTreeSet::new(),
     };
     if activities.is_empty() {
-        shared::add_trigger(&mut row.triggers, trigger, format_args!("item {}", command.item))?;
+        shared::add_trigger(&mut row.triggers, trigger, msg!("the-item", item = command.item))?;
         KEEPING.write(decision.rows, &command.item, &row);
     } else {
         let set = shared::set_triggers(decision.rows, activities, &trigger)?;
@@ -290,13 +295,13 @@ pub(crate) fn trigger_facts(trigger: &TriggerRow) -> BTreeMap<Fact, Value> {
 /// none, nobody keeps anything for good by a word of their own. A hold does it, and can be released.
 pub(crate) fn check_trigger(profile: &Profile, code: &str, basis: &str) -> Result<Source, Refusal> {
     check_label_name(code)?;
-    check_given("the basis", basis, "G7")?;
+    check_given(msg!("the-basis"), basis, "G7")?;
     if profile.open.contains_key("long-term") {
         return Err(Refusal::new(
             Reason::InvalidArgument,
             "G7",
-            format!("profile {} names no circumstance that keeps footage for good", profile.name),
-            "hold it while the matter lasts: `strongroom hold place`; or keep it until a date: `strongroom item extend`",
+            msg!("profile-has-no-triggers", profile = profile.name),
+            msg!("hint-hold-or-extend-item"),
         ));
     }
     let Some(long_term) = &profile.long_term else { return Ok(Cite::from("G7").into()) };
@@ -307,8 +312,8 @@ pub(crate) fn check_trigger(profile: &Profile, code: &str, basis: &str) -> Resul
     Err(Refusal::new(
         Reason::InvalidArgument,
         &long_term.source,
-        format!("profile {} knows no long-term trigger {code:?}", profile.name),
-        format!("one of: {}", known.join("; ")),
+        msg!("trigger-unknown", profile = profile.name, trigger = Message::quoted(code)),
+        msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known)),
     ))
 }
 
@@ -316,13 +321,13 @@ pub(crate) fn check_trigger(profile: &Profile, code: &str, basis: &str) -> Resul
 pub(crate) fn restrict(decision: &mut Decision<'_>, command: &RestrictItem) -> Result<RecordSeq, Stop> {
     let act = restrict_act(command);
     let (by, _, mut row) = subject(decision, act, command.item)?;
-    check_given("the reason", &command.reason, "C1")?;
+    check_given(msg!("the-reason"), &command.reason, "C1")?;
     if row.restriction.is_none() && command.kind.is_none() {
         return Err(Refusal::new(
             Reason::WrongState,
             "C1",
-            format!("item {} is not restricted", command.item),
-            "nothing needs to be done",
+            msg!("item-not-restricted", item = command.item),
+            msg!("hint-no-action-needed"),
         )
         .into());
     }
@@ -347,11 +352,11 @@ pub(crate) const fn restrict_act(command: &RestrictItem) -> Act {
 /// Sets a class. Only the legal office lowers one.
 pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> Result<RecordSeq, Stop> {
     let (by, _, mut row) = subject(decision, Act::ItemClassify, command.item)?;
-    check_given("the basis", &command.basis, "G11")?;
+    check_given(msg!("the-basis"), &command.basis, "G11")?;
     let before = in_effect(&*decision.rows, command.item)?.class.map_or(Class::Open, |set| set.class);
     if command.class < before && !by.roles.contains(&strongroom_types::Role::Legal) {
-        let what = format!("lower the class of item {} from {}", command.item, before.name());
-        return Err(access::role_refused(&by, &what, &[strongroom_types::Role::Legal], "G11").into());
+        let what = msg!("to-lower-item-class", item = command.item, class = Message::term(before.name()));
+        return Err(access::role_refused(&by, what.clone(), &[strongroom_types::Role::Legal], "G11").into());
     }
     let facts = BTreeMap::from([
         (Fact::Before, Value::from(before.name())),
@@ -373,8 +378,8 @@ pub fn refuse_restricted(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<()
     Err(Refusal::new(
         Reason::Restricted,
         "C1",
-        format!("item {item} is restricted ({}) by record {}", restriction.kind.name(), restriction.seq),
-        "submit a request: `strongroom request submit`; legal or custodian can end a restriction",
+        msg!("item-restricted", item, kind = Message::term(restriction.kind.name()), record = restriction.seq),
+        msg!("hint-request-restricted-item"),
     )
     .into())
 }
@@ -432,5 +437,5 @@ fn room(count: usize, what: &str) -> Result<(), Refusal> {
     if count < limits::ITEM_MARKS_MAX {
         return Ok(());
     }
-    Err(Refusal::invalid(format!("an item keeps at most {} {what}", limits::ITEM_MARKS_MAX)))
+    Err(Refusal::invalid(msg!("item-too-many-marks", max = limits::ITEM_MARKS_MAX, marks = Message::term(what))))
 }

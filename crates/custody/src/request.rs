@@ -32,7 +32,8 @@ use strongroom_profile::{
 };
 use strongroom_types::named;
 use strongroom_types::{
-    Cite, ItemId, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, RequestId, Role, UnitId, UnixMillis, limits,
+    Cite, ItemId, Joint, Message, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, RequestId, Role, UnitId,
+    UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -208,8 +209,8 @@ pub(crate) fn submit(decision: &mut Decision<'_>, command: &SubmitRequest) -> Re
     let (profile, version) = one_profile(decision, &requester, &command.items)?;
     let rule = rule_of(decision.rows, &profile, version, command.act, &command.fields)?;
     if !requester.roles.iter().any(|role| rule.requesters.contains(role)) {
-        let what = format!("ask for {} under profile {profile}", command.act.name());
-        return Err(role_refused(&requester, &what, &rule.requesters, &rule.source).into());
+        let what = msg!("to-request-act-under-profile", act = Message::term(command.act.name()), profile);
+        return Err(role_refused(&requester, what.clone(), &rule.requesters, &rule.source).into());
     }
     check_fields(&command.fields)?;
     check_filled(command.act, &command.fields, &rule)?;
@@ -258,8 +259,8 @@ pub(crate) fn submit(decision: &mut Decision<'_>, command: &SubmitRequest) -> Re
 fn refuse_unmasked(rows: &dyn Rows, items: &[ItemId]) -> Result<(), Stop> {
     for item in items {
         if sealed(rows, *item)?.description.derived.is_none_or(|derived| derived.method != Method::Masked) {
-            let message = format!("only a masked copy is published, and item {item} is none");
-            let remedy = "ask for a copy of the original (`strongroom request submit --act copy`), mask it, and bring it in: `strongroom derive import --method masked`";
+            let message = msg!("publication-needs-masked-copy", item);
+            let remedy = msg!("hint-make-masked-copy");
             return Err(Refusal::new(Reason::OutsideGrant, "G8", message, remedy).into());
         }
     }
@@ -321,7 +322,7 @@ fn grant_if_complete(
 
 pub(crate) fn reject(decision: &mut Decision<'_>, command: &RejectRequest) -> Result<RequestRow, Stop> {
     let approver = decision.authorize(Act::RequestReject)?;
-    check_given("the reason", &command.reason, "G9")?;
+    check_given(msg!("the-reason"), &command.reason, "G9")?;
     let (mut row, rule) = pending(decision, command.request)?;
     check_deciding(decision, &approver, &row)?;
     let office = office(decision, &approver, &row, &rule)?;
@@ -337,7 +338,7 @@ pub(crate) fn reject(decision: &mut Decision<'_>, command: &RejectRequest) -> Re
 /// The requester takes the request back.
 pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawRequest) -> Result<RequestRow, Stop> {
     let requester = decision.authorize(Act::RequestWithdraw)?;
-    check_given("the reason", &command.reason, "G9")?;
+    check_given(msg!("the-reason"), &command.reason, "G9")?;
     let (mut row, rule) = pending(decision, command.request)?;
     if row.requester != requester.id {
         return Err(not_yours(&requester, "withdraw", &row, &rule, decision.wall).into());
@@ -351,7 +352,7 @@ pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawRequest) -
 /// was given. Legal can also end a grant. Sessions that were begun under it end at their next read.
 pub(crate) fn revoke(decision: &mut Decision<'_>, command: &RevokeRequest) -> Result<RequestRow, Stop> {
     let who = decision.authorize(Act::RequestRevoke)?;
-    check_given("the reason", &command.reason, "G9")?;
+    check_given(msg!("the-reason"), &command.reason, "G9")?;
     let mut row = named(decision, command.request)?;
     let rule = rule_of_row(&*decision.rows, &row)?;
     let granted = match state(&row, &rule) {
@@ -465,7 +466,9 @@ pub fn decide_by(row: &RequestRow, rule: &ActRule) -> UnixMillis {
 /// # Errors
 /// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), id: RequestId) -> Result<RequestRow, Stop> {
-    REQUESTS.read(rows, &newest_first(id.0))?.ok_or_else(|| Refusal::not_found(format!("request {id}")).into())
+    REQUESTS
+        .read(rows, &newest_first(id.0))?
+        .ok_or_else(|| Refusal::not_found(msg!("the-request", request = id)).into())
 }
 
 pub(crate) fn write(rows: &mut dyn Rows, row: &RequestRow) {
@@ -490,11 +493,8 @@ pub fn rule_of(
         Err(NoRule::Purpose(purposes)) => Err(Refusal::new(
             Reason::FieldMissing,
             "C5",
-            format!(
-                "profile {profile} tells purposes of {} apart, and the field {PURPOSE:?} names none of them",
-                act.name()
-            ),
-            format!("say which: `--field {PURPOSE}=…`, one of {}", purposes.join(", ")),
+            msg!("request-purpose-missing", profile, act = Message::term(act.name()), field = Message::quoted(PURPOSE)),
+            msg!("hint-pass-purpose-field", field = Message::term(PURPOSE), purposes = Joint::Comma.terms(purposes)),
         )
         .into()),
     }
@@ -527,7 +527,7 @@ fn profile_at(rows: &(impl Rows + ?Sized), name: &ProfileName, version: u64) -> 
 ///
 /// # Errors
 /// `SAME_PERSON`.
-pub(crate) fn different_person(who: &PrincipalId, other: &PrincipalId, steps: &str) -> Result<(), Refusal> {
+pub(crate) fn different_person(who: &PrincipalId, other: &PrincipalId, steps: Message) -> Result<(), Refusal> {
     access::different_person(who, other, steps).map_err(|refusal| Refusal { rule: "G8".to_owned(), ..refusal })
 }
 
@@ -537,14 +537,14 @@ fn unspecified(profile: &ProfileName, act: RequestAct, source: &Source) -> Refus
     Refusal::new(
         Reason::ActUnspecified,
         cite,
-        format!("profile {profile} names no approver for {}", act.name()),
-        "the agency must name one in its profile; ingest, labels and holds go on",
+        msg!("profile-approver-missing", profile, act = Message::term(act.name())),
+        msg!("hint-name-approver-in-profile"),
     )
 }
 
 /// Approvals that are still missing, in words that name who can give them.
 #[must_use]
-pub fn still_missing(row: &RequestRow, rule: &ActRule) -> Vec<String> {
+pub fn still_missing(row: &RequestRow, rule: &ActRule) -> Vec<Message> {
     rule.approvers.missing(&roles_given(row))
 }
 
@@ -607,23 +607,23 @@ pub(crate) fn is_over(until: UnixMillis, rule: &ActRule, now: UnixMillis) -> boo
 
 /// The next steps that are possible, each with the role or person who can take it.
 #[must_use]
-pub fn next_steps(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Vec<String> {
-    let names = |roles: &[Role]| roles.iter().map(|role| role.name()).collect::<Vec<_>>().join(" or ");
+pub fn next_steps(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Vec<Message> {
+    let names = |roles: &[Role]| Joint::Or.terms(roles);
     match standing(row, rule, now) {
         Standing::Pending => {
             let mut next = still_missing(row, rule);
             if let Some(paper) = &row.paper {
-                next.push(format!("attestation of paper {} by a second person", paper.seq));
+                next.push(msg!("the-paper-attestation", paper = paper.seq));
             }
             let (requester, until) = (&row.requester, decide_by(row, rule));
-            next.push(format!("until it lapses at {until}, {requester} can withdraw it"));
+            next.push(msg!("hint-requester-can-withdraw", time = until, requester));
             next
         }
         Standing::Approved => {
             let mut next: Vec<_> = row.approvals.iter().filter_map(|approval| approval.unconfirmed()).collect();
             let left = rule.uses - row.uses;
-            next.push(format!("{left} of {} uses by {}", rule.uses, names(&rule.executors)));
-            next.push("whoever approved, or legal, can revoke it".to_owned());
+            next.push(msg!("grant-uses-left", remaining = left, max = rule.uses, roles = names(&rule.executors)));
+            next.push(msg!("hint-who-can-revoke-grant"));
             next
         }
         Standing::Rejected
@@ -631,19 +631,26 @@ pub fn next_steps(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Vec<Stri
         | Standing::Spent
         | Standing::Withdrawn
         | Standing::Revoked
-        | Standing::Lapsed => vec!["somebody who still needs it can submit another".to_owned()],
+        | Standing::Lapsed => vec![msg!("hint-resubmit-if-still-needed")],
     }
 }
 
 fn wrong_state(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Refusal {
-    let message = format!("request {} is {}", row.id, standing(row, rule, now).name());
-    Refusal::new(Reason::WrongState, "C5", message, next_steps(row, rule, now).join("; "))
+    let message = msg!("request-wrong-state", request = row.id, state = Message::term(standing(row, rule, now).name()));
+    Refusal::new(Reason::WrongState, "C5", message, Joint::Semicolon.of(next_steps(row, rule, now)))
 }
 
 fn not_yours(who: &PrincipalRow, what: &str, row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Refusal {
     let state = standing(row, rule, now).name();
-    let message = format!("request {} of {} is {state}: {} cannot {what} it", row.id, row.requester, who.id);
-    Refusal::new(Reason::NotYourStep, "C5", message, next_steps(row, rule, now).join("; "))
+    let message = msg!(
+        "request-step-not-permitted",
+        request = row.id,
+        requester = row.requester,
+        state = Message::term(state),
+        person = who.id,
+        action = Message::term(what)
+    );
+    Refusal::new(Reason::NotYourStep, "C5", message, Joint::Semicolon.of(next_steps(row, rule, now)))
 }
 
 /// Facts that every record of a request holds.
@@ -653,12 +660,12 @@ pub(crate) fn facts(row: &RequestRow) -> BTreeMap<Fact, Value> {
 
 fn check_items(items: &[ItemId]) -> Result<(), Refusal> {
     if items.is_empty() || items.len() > limits::REQUEST_ITEMS_MAX {
-        return Err(Refusal::invalid(format!("a request names 1 to {} items", limits::REQUEST_ITEMS_MAX)));
+        return Err(Refusal::invalid(msg!("request-item-count", max = limits::REQUEST_ITEMS_MAX)));
     }
     let mut sorted = items.to_vec();
     sorted.sort_unstable();
     if sorted.windows(2).any(|pair| pair[0] == pair[1]) {
-        return Err(Refusal::invalid("a request names each item once"));
+        return Err(Refusal::invalid(msg!("request-duplicate-item")));
     }
     Ok(())
 }
@@ -676,9 +683,10 @@ fn one_profile(
         refuse_quarantined(*id, &item)?;
         match &found {
             Some(profile) if *profile != item.retention.profile => {
-                return Err(Refusal::invalid(format!(
-                    "items of one request fall under one profile: {profile} and {} differ; submit one request each",
-                    item.retention.profile
+                return Err(Refusal::invalid(msg!(
+                    "request-mixed-profiles",
+                    profile,
+                    other_profile = item.retention.profile
                 ))
                 .into());
             }
@@ -686,7 +694,7 @@ fn one_profile(
             None => found = Some(item.retention.profile.clone()),
         }
     }
-    let profile = found.ok_or_else(|| Refusal::invalid("a request names at least one item"))?;
+    let profile = found.ok_or_else(|| Refusal::invalid(msg!("request-without-items")))?;
     let (version, _) = newest_profile(&*decision.rows, &profile)?;
     Ok((profile, version))
 }
@@ -700,8 +708,12 @@ fn check_recipient(fields: &BTreeMap<String, String>, rule: &ActRule) -> Result<
     Err(Refusal::new(
         Reason::FieldMissing,
         &rule.source,
-        format!("the field {RECIPIENT_KIND:?} names none of the recipients that the rule is for"),
-        format!("say which: `--field {RECIPIENT_KIND}=…`, one of {}", told_recipients(&rule.recipients)),
+        msg!("request-recipient-not-covered", field = Message::quoted(RECIPIENT_KIND)),
+        msg!(
+            "hint-pass-purpose-field",
+            field = Message::term(RECIPIENT_KIND),
+            purposes = told_recipients(&rule.recipients)
+        ),
     ))
 }
 
@@ -727,14 +739,15 @@ fn check_filled(act: RequestAct, fields: &BTreeMap<String, String>, rule: &ActRu
         return Err(refusal);
     }
     let known = if rule.recipients.is_empty() { RecipientKind::ALL.to_vec() } else { rule.recipients.clone() };
-    let kinds = format!("{RECIPIENT_KIND} is one of {}", told_recipients(&known));
-    Err(Refusal { remedy: [refusal.remedy.as_str(), &kinds].join("; "), ..refusal })
+    let kinds =
+        msg!("hint-allowed-recipient-kinds", field = Message::term(RECIPIENT_KIND), kinds = told_recipients(&known));
+    Err(Refusal { remedy: Joint::Semicolon.of([&refusal.remedy, &kinds]), ..refusal })
 }
 
 /// Kinds of recipient, each by its code and its words: either may be typed.
-fn told_recipients(kinds: &[RecipientKind]) -> String {
+fn told_recipients(kinds: &[RecipientKind]) -> Message {
     let told = |kind: &RecipientKind| format!("{} {}", kind.name(), words::recipient(*kind)[0]);
-    kinds.iter().map(told).collect::<Vec<_>>().join(", ")
+    Joint::Comma.terms(kinds.iter().map(told))
 }
 
 fn check_handed_on(act: RequestAct, fields: &BTreeMap<String, String>, rule: &ActRule) -> Result<(), Refusal> {
@@ -745,17 +758,22 @@ fn check_handed_on(act: RequestAct, fields: &BTreeMap<String, String>, rule: &Ac
     if RecipientKind::ALL.iter().any(|known| kind == Some(known.name())) {
         return Ok(());
     }
-    let message = format!("the field {RECIPIENT_KIND:?} names no kind of recipient");
-    Err(Refusal::new(Reason::FieldMissing, "G8", message, format!("one of {}", told_recipients(&RecipientKind::ALL))))
+    let message = msg!("request-recipient-kind-unknown", field = Message::quoted(RECIPIENT_KIND));
+    Err(Refusal::new(
+        Reason::FieldMissing,
+        "G8",
+        message,
+        msg!("hint-all-recipient-kinds", kinds = told_recipients(&RecipientKind::ALL)),
+    ))
 }
 
 fn check_fields(fields: &BTreeMap<String, String>) -> Result<(), Refusal> {
     if fields.len() > limits::LABELS_MAX {
-        return Err(Refusal::invalid(format!("a form takes at most {} fields", limits::LABELS_MAX)));
+        return Err(Refusal::invalid(msg!("request-too-many-fields", max = limits::LABELS_MAX)));
     }
     for (name, text) in fields {
         check_label_name(name)?;
-        check_text(name, text)?;
+        check_text(Message::text(name), text)?;
     }
     Ok(())
 }
@@ -780,9 +798,9 @@ pub(crate) fn pending(decision: &mut Decision<'_>, id: RequestId) -> Result<(Req
 /// Refuses an approver who made the request, who had a part in an earlier approval of it, or whose rights do not reach
 /// all its items.
 pub(crate) fn check_deciding(decision: &Decision<'_>, approver: &PrincipalRow, row: &RequestRow) -> Result<(), Stop> {
-    different_person(&approver.id, &row.requester, "requester and approver differ")?;
+    different_person(&approver.id, &row.requester, msg!("requester-approver-same-person"))?;
     for who in row.approvals.iter().flat_map(ApprovalRow::people) {
-        different_person(&approver.id, who, "two approvals come from two people")?;
+        different_person(&approver.id, who, msg!("approvals-same-person"))?;
     }
     check_units(decision, approver, row)
 }
@@ -834,13 +852,13 @@ pub(crate) fn office(
     if let Some((role, under)) = mandate::serving(&*decision.rows, &approver.id, &asked, &open)? {
         return Ok(Office { role, mandate: Some(under) });
     }
-    let what = format!(
-        "decide request {} ({}): still missing is {}",
-        row.id,
-        row.act.name(),
-        still_missing(row, rule).join(", ")
+    let what = msg!(
+        "to-decide-request",
+        request = row.id,
+        act = Message::term(row.act.name()),
+        missing = Joint::Comma.of(still_missing(row, rule))
     );
-    Err(role_refused(approver, &what, &rule.approvers.roles(), &rule.source).into())
+    Err(role_refused(approver, what.clone(), &rule.approvers.roles(), &rule.source).into())
 }
 
 fn next_id(rows: &mut dyn Rows) -> Result<RequestId, RowError> {

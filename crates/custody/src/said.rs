@@ -8,7 +8,7 @@ use strongroom_profile::{
     fields::{PURPOSE, RECIPIENT, RECIPIENT_KIND},
     words::{self, Of, Word, is_code},
 };
-use strongroom_types::{ActivityId, ItemId, Refusal, UnitId, rows::Rows};
+use strongroom_types::{ActivityId, ItemId, Message, Refusal, UnitId, msg, rows::Rows};
 
 use crate::{
     base::{check::every, cluster::newest_first, step::Stop},
@@ -203,7 +203,7 @@ fn renamed<T: Clone>(
     for (name, value) in named {
         let code = if is_code(name) { name.clone() } else { code(name)? };
         if coded.insert(code, value.clone()).is_some() {
-            return Err(Refusal::invalid(format!("the field {name:?} is given twice")));
+            return Err(Refusal::invalid(msg!("form-field-given-twice", field = Message::quoted(name))));
         }
     }
     Ok(coded)

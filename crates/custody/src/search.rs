@@ -12,7 +12,7 @@ mod word;
 use std::ops::Bound;
 
 use strongroom_types::{
-    CaseId, DeviceId, ItemId, Refusal, UnitId, UnixMillis, limits,
+    CaseId, DeviceId, ItemId, Refusal, UnitId, UnixMillis, limits, msg,
     rows::{Key, RowError, Rows, encode},
 };
 
@@ -390,7 +390,7 @@ fn wanted(query: &Query) -> Result<Vec<Wanted>, Refusal> {
         for typed in text.split(|c: char| c.is_whitespace() || matches!(c, '，' | '、')).filter(|word| !word.is_empty())
         {
             if words.len() == max {
-                return Err(Refusal::invalid(format!("a search takes at most {max} words")));
+                return Err(Refusal::invalid(msg!("search-too-many-words", max)));
             }
             let word = Word::new(typed)?;
             let digits = Some(word.text()).filter(|text| text.len() >= ID_DIGITS_MIN && fields == Field::ALL);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
-use strongroom_types::{Reason, RecordSeq, Refusal, UnixMillis, limits};
+use strongroom_types::{Reason, RecordSeq, Refusal, UnixMillis, limits, msg};
 
 use crate::{
     audit::digest,
@@ -74,14 +74,14 @@ pub(crate) fn advance_clock(decision: &mut Decision<'_>, command: &AdvanceClock)
         return Err(Refusal::new(
             Reason::NotATrial,
             "C2",
-            "nobody sets the clock of a cluster that keeps evidence",
-            "only a cluster whose genesis says `trial = true` can be tried out with other times",
+            msg!("clock-setting-forbidden"),
+            msg!("hint-clock-needs-trial-cluster"),
         )
         .into());
     }
-    check_given("the reason", &command.reason, "C2")?;
+    check_given(msg!("the-reason"), &command.reason, "C2")?;
     if !(1..=limits::CLOCK_ADVANCE_MS_MAX).contains(&command.by_ms) {
-        return Err(Refusal::invalid("a trial clock is set ahead by 1 ms to 100 years, and never back").into());
+        return Err(Refusal::invalid(msg!("trial-clock-advance-invalid")).into());
     }
     let facts = BTreeMap::from([
         (Fact::AdvancedMs, Value::from(command.by_ms.unsigned_abs())),

@@ -17,7 +17,7 @@ use strongroom_i18n::Lang;
 use strongroom_net::pki::AuthorityKind;
 use strongroom_proto::admin::{ListPrincipalsRequest, RegisterPrincipalRequest};
 use strongroom_proto::identity::{Console, SetConsolesRequest, ShowConsolesRequest};
-use strongroom_types::Role;
+use strongroom_types::{Role, msg};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
@@ -54,11 +54,8 @@ pub fn origins(cluster: &DevFolder) -> Vec<String> {
 }
 
 /// How a visitor gets in.
-pub fn way_in(lang: Lang) -> &'static str {
-    lang.pick(
-        "open it in a browser on this machine and choose who you are: a trial needs no passkey",
-        "请在本机浏览器中打开并选择身份：试验集群不需要通行密钥",
-    )
+pub fn way_in(lang: Lang) -> String {
+    lang.say(&msg!("hint-open-trial-console"))
 }
 
 /// Makes and starts the consoles of a cluster that is in service, and returns when they answer.
@@ -75,8 +72,8 @@ pub async fn bring_up(cluster: &DevFolder, passphrase: &AskPassphrase<'_>) -> Re
     for console in all(cluster) {
         process::start(&console)?;
         if !timeout(UP_PATIENCE, console.comes_up()).await.unwrap_or(false) {
-            return Err(Failure::failed(format!("the console at {} did not start", console.origin()))
-                .hint(format!("its log is {}", console.log().display())));
+            return Err(Failure::failed(msg!("dev-console-start-failed", origin = console.origin()))
+                .hint(msg!("hint-see-process-log", path = console.log().display())));
         }
     }
     Ok(())

@@ -17,7 +17,7 @@ use strongroom_net::pki;
 use strongroom_profile::Profile;
 use strongroom_profile::equipment::DeviceType;
 use strongroom_topology::Promise;
-use strongroom_types::{DistrictName, ErasureScheme, Role, UnitId};
+use strongroom_types::{DistrictName, ErasureScheme, Role, UnitId, msg};
 
 use super::folder::{DevFile, DevFolder};
 use super::node::{self, Machine, PORTS};
@@ -52,20 +52,21 @@ impl Plan {
     ) -> Result<Self, Failure> {
         for (position, (profile, _)) in profiles.iter().enumerate() {
             if profiles[..position].iter().any(|(other, _)| other.name == profile.name) {
-                return Err(Failure::usage(format!("profile {} is given twice", profile.name)));
+                return Err(Failure::usage(msg!("profile-given-twice", profile = profile.name)));
             }
         }
         if nodes == 0 || nodes > 64 || districts == 0 || districts > nodes {
-            return Err(Failure::usage(format!(
-                "{nodes} nodes in {districts} districts: there are 1 to 64 nodes, and a node in every district"
-            )));
+            return Err(Failure::usage(msg!("dev-cluster-size-invalid", nodes, districts)));
         }
         let district = |node| format!("d{}", node % districts + 1).parse().expect("a name");
         let districts: Vec<_> = (0..nodes).map(district).collect();
         let promise = plan::promise(&districts, scheme).ok_or_else(|| {
             let least = scheme.parity() + 1;
-            Failure::usage(format!("{nodes} nodes cannot survive the loss of one with scheme {scheme}"))
-                .hint(format!("{scheme} takes at least {least} nodes; 1+1 takes two"))
+            Failure::usage(msg!("scheme-too-few-nodes", count = nodes, scheme)).hint(msg!(
+                "hint-scheme-minimum-nodes",
+                scheme,
+                min = least
+            ))
         })?;
         Ok(Self { districts, scheme, promise, profiles })
     }
@@ -75,8 +76,9 @@ impl Plan {
 pub fn create(root: &Path, plan: &Plan, system: &System) -> Result<DevFolder, Failure> {
     make_folder(root)?;
     if fs::read_dir(root).map_err(Failure::file("read", root))?.next().is_some() {
-        return Err(Failure::failed(format!("{} is not empty, and holds no complete cluster", root.display()))
-            .hint("choose an empty folder"));
+        return Err(
+            Failure::failed(msg!("dev-folder-not-empty", path = root.display())).hint(msg!("hint-choose-empty-folder"))
+        );
     }
     let root = root.canonicalize().map_err(Failure::file("open", root))?;
     let ports = ports::free(plan.districts.len() * PORTS, system)?;

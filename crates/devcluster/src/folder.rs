@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use strongroom_client::{Context, Failure};
+use strongroom_types::{Joint, Message, msg};
 
 const DEV_FILE: &str = "dev.toml";
 
@@ -61,11 +62,11 @@ impl DevFolder {
     /// The cluster in `root`.
     pub fn open(root: &Path) -> Result<Self, Failure> {
         let path = root.join(DEV_FILE);
-        let hint = "`strongroom dev up --dir D` makes one";
+        let hint = msg!("hint-create-dev-cluster");
         let text = std::fs::read_to_string(&path)
             .map_err(|error| Failure::file("read", &path)(error).hint(hint.to_owned()))?;
         let file = toml::from_str(&text)
-            .map_err(|error| Failure::failed(format!("could not understand {}: {error}", path.display())))?;
+            .map_err(|error| Failure::failed(msg!("dev-cluster-file-malformed", path = path.display(), error)))?;
         let root = root.canonicalize().map_err(Failure::file("open", root))?;
         Ok(Self { root, file })
     }
@@ -108,7 +109,7 @@ impl DevFolder {
     pub fn node(&self, name: &str) -> Result<NodeFolder<'_>, Failure> {
         self.nodes().find(|node| node.node.name == name).ok_or_else(|| {
             let known: Vec<_> = self.file.nodes.iter().map(|node| node.name.as_str()).collect();
-            Failure::usage(format!("there is no node {name:?}: there are {}", known.join(", ")))
+            Failure::usage(msg!("dev-node-unknown", node = Message::quoted(name), nodes = Joint::Comma.terms(known)))
         })
     }
 }

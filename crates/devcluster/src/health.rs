@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use strongroom_client::{Client, ClientSettings, Context, Failure};
 use strongroom_proto::cluster::ShowStatusResponse;
+use strongroom_types::{Message, msg, with_causes};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -26,13 +27,18 @@ pub async fn wait(cluster: &DevFolder, names: &[String], patience: Duration) -> 
                     None => break,
                     Some(why) => why,
                 },
-                Err(error) => strongroom_client::failure::chain(&error),
+                Err(error) => with_causes!(error),
             };
             ensure_running(cluster, names)?;
             if Instant::now() > deadline {
                 let name = &observer.node.name;
-                return Err(Failure::failed(format!("{name} saw no service after {patience:?}: {why}"))
-                    .hint(format!("its log is {}", observer.log().display())));
+                return Err(Failure::failed(msg!(
+                    "dev-service-timeout",
+                    node = name,
+                    timeout = patience,
+                    reason = why
+                ))
+                .hint(msg!("hint-see-process-log", path = observer.log().display())));
             }
             sleep(LOOK_PERIOD).await;
         }
@@ -66,8 +72,8 @@ fn ensure_running(cluster: &DevFolder, names: &[String]) -> Result<(), Failure> 
     for name in names {
         let node = cluster.node(name)?;
         if process::running(&node).is_none() {
-            return Err(Failure::failed(format!("{name} ended; the end of its log:{}", node.log_tail()))
-                .hint(format!("all of it is in {}", node.log().display())));
+            return Err(Failure::failed(msg!("node-exited-with-log", node = name, log_tail = node.log_tail()))
+                .hint(msg!("hint-see-full-node-log", path = node.log().display())));
         }
     }
     Ok(())
@@ -85,17 +91,17 @@ pub async fn status(cluster: &DevFolder) -> Result<Option<ShowStatusResponse>, F
 }
 
 /// The first fault of the cluster, as far as one node sees.
-fn fault(status: &ShowStatusResponse, healthy: &[String]) -> Option<String> {
+fn fault(status: &ShowStatusResponse, healthy: &[String]) -> Option<Message> {
     if status.leader.is_empty() {
-        return Some("there is no leader".to_owned());
+        return Some(msg!("cluster-has-no-leader"));
     }
     // Only these: the cluster's folder also has nodes that were removed.
     let (nodes, known) = (healthy.len(), status.nodes.iter().filter(|node| healthy.contains(&node.name)).count());
     if known < nodes {
-        return Some(format!("{known} of {nodes} nodes are registered"));
+        return Some(msg!("dev-nodes-not-all-registered", registered = known, total = nodes));
     }
     let bad = status.nodes.iter().find(|node| node.state != "healthy" && healthy.contains(&node.name));
-    bad.map(|node| format!("{} is {}", node.name, node.state))
+    bad.map(|node| msg!("dev-node-state", node = node.name, state = Message::term(&node.state)))
 }
 
 /// A client of one node alone, with little patience.

@@ -13,7 +13,7 @@ use strongroom_engine::{Genesis, NodeRequest, System};
 use strongroom_net::pki::AuthorityKind;
 use strongroom_node::config::RawListen;
 use strongroom_proto::cluster::{Admission, ListAdmissionsRequest, ProposeNodeRequest};
-use strongroom_types::{DistrictName, NodeId, RecordSeq};
+use strongroom_types::{DistrictName, Joint, Message, NodeId, RecordSeq, argument, msg};
 
 use crate::folder::{DevFolder, DevNode};
 use crate::ports;
@@ -79,8 +79,9 @@ pub struct NewNode {
 pub fn prepare(cluster: &DevFolder, new: &NewNode, system: &System) -> Result<Machine, Failure> {
     let districts: Vec<_> = cluster.file.nodes.iter().map(|node| node.district.clone()).collect();
     let district = new.district.clone().unwrap_or_else(|| fewest(&districts));
-    let district =
-        district.parse::<DistrictName>().map_err(|error| Failure::usage(format!("district {district:?}: {error}")))?;
+    let district = district
+        .parse::<DistrictName>()
+        .map_err(|error| Failure::usage(msg!("dev-district-invalid", district = Message::quoted(district), error)))?;
     let folder = cluster.root().join("nodes").join(JOINING);
     if Home::at(&folder).has_joined() {
         // It was broken off before it had its place, so it was never started.
@@ -102,12 +103,14 @@ pub async fn admit(context: &Context, machine: &Machine) -> Result<NodeId, Failu
     if known().await?.is_none() {
         ops.ask(ProposeNodeRequest { request: request.clone().into(), ..Default::default() }).await?;
     }
-    let proposed =
-        known().await?.ok_or_else(|| Failure::failed("the cluster does not list the node that was proposed"))?;
+    let proposed = known().await?.ok_or_else(|| Failure::failed(msg!("dev-proposed-node-not-listed")))?;
     if proposed.state == "waits" {
         security.approve_node(RecordSeq(proposed.record_seq)).await?;
     }
-    proposed.node.parse().map_err(|error| Failure::failed(format!("{}: {error}", proposed.node)))
+    proposed
+        .node
+        .parse()
+        .map_err(|error| Failure::failed(Joint::Colon.of([argument!(proposed.node), argument!(error)])))
 }
 
 /// Joins the machine as this node, and notes it in the cluster's files. It stores shards and holds a copy of the metadata; it
@@ -146,7 +149,8 @@ pub fn join(
 
 pub(crate) fn read_context(path: &Path) -> Result<ContextFile, Failure> {
     let text = fs::read_to_string(path).map_err(Failure::file("read", path))?;
-    toml::from_str(&text).map_err(|error| Failure::failed(format!("could not understand {}: {error}", path.display())))
+    toml::from_str(&text)
+        .map_err(|error| Failure::failed(msg!("dev-cluster-file-malformed", path = path.display(), error)))
 }
 
 pub(crate) fn write_context(path: &Path, context: &ContextFile) -> Result<(), Failure> {
@@ -155,7 +159,8 @@ pub(crate) fn write_context(path: &Path, context: &ContextFile) -> Result<(), Fa
 
 /// What all voters share.
 fn keys_of_a_voter(cluster: &DevFolder) -> Result<VoterKeys, Failure> {
-    let voter = cluster.nodes().find(|node| node.node.voter).ok_or_else(|| Failure::failed("there is no voter"))?;
+    let voter =
+        cluster.nodes().find(|node| node.node.voter).ok_or_else(|| Failure::failed(msg!("dev-cluster-no-voter")))?;
     Home::at(voter.path).voter_keys()
 }
 
@@ -181,7 +186,7 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let root = folder.path().join("cluster");
         let system = strongroom_bootstrap::clock::system().expect("a system");
-        let passphrase = || Err(Failure::failed("the keys of a trial cluster are not locked"));
+        let passphrase = || Err(Failure::failed(Message::text("the keys of a trial cluster are not locked")));
         let scheme = "2+1".parse().expect("a scheme");
         let plan = Plan::new(3, 3, scheme, create::default_profiles()).expect("a plan");
         let mut cluster = create::create(&root, &plan, &system).expect("made");

@@ -9,6 +9,7 @@ use std::path::Path;
 
 use strongroom_client::Failure;
 use strongroom_engine::System;
+use strongroom_types::msg;
 
 const LOWEST: u16 = 10_240;
 const RANGE_FILE: &str = "/proc/sys/net/ipv4/ip_local_port_range";
@@ -32,7 +33,7 @@ pub fn free(count: usize, system: &System) -> Result<Vec<u16>, Failure> {
         }
     }
     if listening.len() < count {
-        return Err(Failure::failed(format!("found only {} of {count} free ports on 127.0.0.1", listening.len())));
+        return Err(Failure::failed(msg!("dev-free-ports-insufficient", found = listening.len(), needed = count)));
     }
     Ok(listening.into_iter().map(|(port, _)| port).collect())
 }

@@ -7,6 +7,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use strongroom_client::Failure;
+use strongroom_types::{msg, with_causes};
 use tokio::time::{Instant, sleep};
 
 use crate::folder::NodeFolder;
@@ -83,8 +84,8 @@ pub async fn end(process: &dyn Process, signal: Signal, patience: Duration) -> R
     while !is_gone(pid) {
         if Instant::now() > deadline {
             let name = process.name();
-            return Err(Failure::failed(format!("{name} (process {pid}) did not end within {patience:?}"))
-                .hint(format!("`strongroom dev kill {name}` ends it at once")));
+            return Err(Failure::failed(msg!("dev-process-stop-timeout", process = name, pid, timeout = patience))
+                .hint(msg!("hint-kill-dev-process", process = name)));
         }
         sleep(LOOK_PERIOD).await;
     }
@@ -109,13 +110,15 @@ pub fn kill_now(processes: impl Iterator<Item = impl Process>) {
 
 /// Signals its process.
 pub fn signal(process: &dyn Process, pid: u32, which: Signal) -> Result<(), Failure> {
-    sys::send(pid, which)
-        .map_err(|error| Failure::caused_by(format!("could not signal {} (process {pid})", process.name()), &error))
+    sys::send(pid, which).map_err(|error| {
+        Failure::caused_by(msg!("dev-process-signal-failed", process = process.name(), pid), with_causes!(error))
+    })
 }
 
 /// This program. One that was rebuilt meanwhile is started as it is now.
 fn program() -> Result<PathBuf, Failure> {
-    let path = std::env::current_exe().map_err(|error| Failure::caused_by("could not find this program", &error))?;
+    let path = std::env::current_exe()
+        .map_err(|error| Failure::caused_by(msg!("dev-own-executable-not-found"), with_causes!(error)))?;
     let text = path.to_string_lossy();
     Ok(text.strip_suffix(" (deleted)").map_or_else(|| path.clone(), PathBuf::from))
 }

@@ -12,7 +12,7 @@ use strongroom_proto::case::{BindCaseRequest, OpenCaseRequest};
 use strongroom_proto::hold::{PlaceHoldRequest, Scope};
 use strongroom_proto::ingest::{IngestOriginalRequest, OriginalDescription};
 use strongroom_proto::request::{Act, SubmitRequestRequest};
-use strongroom_types::UnixMillis;
+use strongroom_types::{UnixMillis, msg, with_causes};
 
 use super::create::UNIT;
 use super::folder::DevFolder;
@@ -55,7 +55,7 @@ pub async fn add(cluster: &DevFolder) -> Result<(), Failure> {
     legal.ask(PlaceHoldRequest { hold_id, authority, document, reason, scope, ..Default::default() }).await?;
     let approved = request(&legal, Act::Copy, "随案卷移送法制审核", &items[1]).await?;
     let approved =
-        approved.parse().map_err(|error| Failure::caused_by("could not read the request's number", &error))?;
+        approved.parse().map_err(|error| Failure::caused_by(msg!("request-number-unreadable"), with_causes!(error)))?;
     Client::connect(&context, Some("approver"))?.approve_request(approved).await?;
     request(&legal, Act::Copy, "行政复议答复，需提交现场勘验录像", &items[2]).await?;
     request(&Client::connect(&context, Some("inspector"))?, Act::View, "核查当事人对执法态度的投诉", &items[0]).await?;

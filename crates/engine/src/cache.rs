@@ -5,7 +5,7 @@ use std::sync::{Arc, PoisonError, RwLock};
 use strongroom_custody::Actor;
 use strongroom_topology::{self as topology, ClassName, Promise, VolumeRow, read};
 use strongroom_types::{
-    DiskId, DistrictName, NodeId, Reason, Refusal, limits,
+    DiskId, DistrictName, NodeId, Reason, Refusal, limits, msg,
     rows::{Overlay, Rows},
 };
 
@@ -75,7 +75,7 @@ impl Volumes {
         }
         self.ask(&avoided, whole).await?;
         self.known_volume(&avoided, whole, spread).ok_or_else(|| {
-            Refusal::new(Reason::PromiseUnmet, "C4", "no open volume could be found", "try again in a moment")
+            Refusal::new(Reason::PromiseUnmet, "C4", msg!("volume-none-open"), msg!("hint-retry-shortly"))
         })
     }
 
@@ -140,7 +140,7 @@ impl Volumes {
         let rows = self.catalog.read().await?;
         let promise = read::class(&*rows, &class)
             .map_err(|error| broken(&error))?
-            .ok_or_else(|| Refusal::not_found(format!("class {class}")))?
+            .ok_or_else(|| Refusal::not_found(msg!("the-storage-class", class)))?
             .promise;
         let volumes = match answer {
             Answer::Topology(topology::Answer::Volumes(volumes)) => volumes,
@@ -159,7 +159,7 @@ impl Volumes {
         let cluster = strongroom_custody::base::cluster::CLUSTER
             .read(&*rows, &())
             .map_err(|error| broken(&error))?
-            .ok_or_else(|| Refusal::not_found("cluster: it is not created yet"))?;
+            .ok_or_else(|| Refusal::not_found(msg!("the-uncreated-cluster")))?;
         cluster.class.parse().map_err(|error| broken(&error))
     }
 }

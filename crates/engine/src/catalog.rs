@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use strongroom_codec::{seal::ItemKey, wrap::WrappedKey};
 use strongroom_custody::Actor;
-use strongroom_types::{ItemId, Refusal, SessionId, UploadEpoch, rows::Rows};
+use strongroom_types::{ItemId, Refusal, SessionId, UploadEpoch, argument, msg, rows::Rows};
 
 use crate::machine::{Answer, Command, Idempotency};
 
@@ -97,5 +97,5 @@ pub fn refusal_of(stop: strongroom_custody::base::step::Stop) -> Refusal {
 /// A fault of ours, as a caller is told of it.
 #[must_use]
 pub fn broken(error: &dyn std::error::Error) -> Refusal {
-    Refusal::new(strongroom_types::Reason::Internal, "", error.to_string(), "an operator must look at this node's log")
+    Refusal::new(strongroom_types::Reason::Internal, "", argument!(error), msg!("hint-operator-check-node-log"))
 }

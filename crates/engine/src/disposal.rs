@@ -22,7 +22,7 @@ use strongroom_package::{
 use strongroom_profile::act::Act;
 use strongroom_shardstore::{CheckpointProof, PermitProof};
 use strongroom_types::{
-    BatchId, ClusterId, DiskId, ItemId, NodeId, Reason, RecordSeq, Refusal, TreeHash, limits, rows::Rows,
+    BatchId, ClusterId, DiskId, ItemId, Message, NodeId, Reason, RecordSeq, Refusal, TreeHash, limits, msg, rows::Rows,
 };
 
 use crate::{
@@ -81,8 +81,8 @@ pub fn certificate(rows: &dyn Rows, id: BatchId) -> Result<Vec<u8>, Refusal> {
         return Err(Refusal::new(
             Reason::DisposalIncomplete,
             "C4",
-            format!("batch {id} is {}: its certificate comes when it is closed", row.state.name()),
-            "both supervisors sign when every disk has erased: `strongroom disposal sign`",
+            msg!("disposal-certificate-not-ready", batch = id, state = Message::term(row.state.name())),
+            msg!("hint-supervisors-sign-disposal"),
         ));
     };
     let mut seqs = vec![row.seq, execution.step.seq];
@@ -95,7 +95,7 @@ pub fn certificate(rows: &dyn Rows, id: BatchId) -> Result<Vec<u8>, Refusal> {
         basis: row.basis,
     };
     let about = Disposal { batch: id, items: items.into_iter().map(certified).collect() };
-    prove(rows, about, seqs, &format!("batch {id} is closed"))
+    prove(rows, about, seqs, msg!("disposal-batch-closed", batch = id))
 }
 
 /// The records of what disks and replicas did.

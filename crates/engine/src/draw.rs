@@ -10,7 +10,8 @@ use strongroom_package::{
 };
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ClusterId, DrawCommitment, DrawId, DrawSeed, DrawShare, NodeId, PopulationDigest, Reason, Refusal, rows::Rows,
+    ClusterId, DrawCommitment, DrawId, DrawSeed, DrawShare, Message, NodeId, PopulationDigest, Reason, Refusal, msg,
+    rows::Rows,
 };
 
 use crate::{
@@ -30,12 +31,12 @@ pub fn proof(rows: &dyn Rows, id: DrawId) -> Result<Vec<u8>, Refusal> {
         return Err(Refusal::new(
             Reason::WrongState,
             "C7",
-            format!("{id} is {}: there is a proof when it is drawn", row.state.name()),
-            format!("who is waited for: `strongroom draw show {id}`"),
+            msg!("draw-proof-not-ready", draw = id, state = Message::term(row.state.name())),
+            msg!("hint-show-pending-draw", draw = id),
         ));
     };
     let items = draw::population(rows, id).map_err(|error| broken(&error))?;
-    prove(rows, Draw { draw: id, items }, row.records(), &format!("{id} is drawn"))
+    prove(rows, Draw { draw: id, items }, row.records(), msg!("draw-completed", draw = id))
 }
 
 impl Records<Draw> for CustodyRecords {

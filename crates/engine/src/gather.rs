@@ -20,7 +20,7 @@ use strongroom_custody::{
 use strongroom_shardstore::{GetError, PutShard, ShardAddress, ShardHeader, VerifiedShard};
 use strongroom_topology::{FaultKind, VolumeRow, faults, read};
 use strongroom_types::{
-    ChunkIndex, ItemId, PlacementEpoch, Reason, Refusal, ShardIndex, UploadEpoch,
+    ChunkIndex, ItemId, PlacementEpoch, Reason, Refusal, ShardIndex, UploadEpoch, msg,
     rows::{RowError, Rows},
 };
 use tracing::warn;
@@ -341,11 +341,15 @@ impl Engine {
 fn unreadable(chunk: &StoredChunk, found: usize, error: &DecodeError) -> Refusal {
     let StoredChunk { item, index, volume, .. } = chunk;
     warn!(item_id = %item, chunk = index.0, found, %error, "chunk cannot be read");
-    let message = format!(
-        "chunk {index} of item {item} cannot be read now: {found} good shards of volume {} answered, {} are needed ({error})",
-        volume.id,
-        volume.scheme.data()
+    let message = msg!(
+        "chunk-too-few-shards",
+        chunk = index,
+        item,
+        found,
+        volume = volume.id,
+        needed = volume.scheme.data(),
+        error
     );
-    let remedy = "bring nodes of the volume back, or let an operator repair it; no wrong byte was handed out";
+    let remedy = msg!("hint-recover-volume-nodes");
     Refusal::new(Reason::ShardsMissing, "G1", message, remedy)
 }

@@ -10,7 +10,7 @@ use sha2::{Digest, Sha256};
 use strongroom_codec::wrap::KekId;
 use strongroom_custody::organisation::genesis::CreateCluster;
 use strongroom_topology::{self as topology, ClassRow, Registration};
-use strongroom_types::{ClusterId, CommandDigest, KeyHash, NodeId, rows::encode, spoken};
+use strongroom_types::{ClusterId, CommandDigest, KeyHash, Message, NodeId, msg, rows::encode, spoken};
 
 use crate::machine::{Command, Idempotency};
 
@@ -78,8 +78,8 @@ impl Genesis {
     ///
     /// # Errors
     /// The decoder's words where it is no genesis file.
-    pub fn from_bytes(bytes: &[u8]) -> Result<Self, String> {
-        minicbor::decode(bytes).map_err(|error| format!("this is no genesis file: {error}"))
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, Message> {
+        minicbor::decode(bytes).map_err(|error| msg!("genesis-file-malformed", error))
     }
 
     /// SHA-256 of the file.

@@ -28,8 +28,8 @@ use strongroom_custody::{
 };
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ChunkDigest, ChunkIndex, ItemDigest, ItemId, Reason, RecordSeq, Refusal, Sha256Digest, SubtreeValue, UnixMillis,
-    UploadEpoch, limits, rows::encode,
+    ChunkDigest, ChunkIndex, ItemDigest, ItemId, Message, Reason, RecordSeq, Refusal, Sha256Digest, SubtreeValue,
+    UnixMillis, UploadEpoch, limits, msg, rows::encode,
 };
 use tokio::{
     sync::{OwnedSemaphorePermit, oneshot},
@@ -201,10 +201,10 @@ impl Engine {
         idempotency: Idempotency,
     ) -> Result<(Sealed, UploadEnd), Refusal> {
         if data.len() > limits::SMALL_ORIGINAL_BYTES_MAX {
-            return Err(Refusal::invalid(format!(
-                "an original of {} bytes is too large for one call: open an upload for more than {} bytes",
-                data.len(),
-                limits::SMALL_ORIGINAL_BYTES_MAX
+            return Err(Refusal::invalid(msg!(
+                "original-too-large-for-call",
+                size = data.len(),
+                max = limits::SMALL_ORIGINAL_BYTES_MAX
             )));
         }
         if !self.is_new_here(&actor, &idempotency)? {
@@ -276,8 +276,8 @@ impl Engine {
             return Ok(Opened { item, committed_bytes: 0, sealed: true });
         }
         if let Some(Tombstone::Expired(..)) = tombstone(&*rows, item).map_err(|error| broken(&error))? {
-            let message = format!("the upload of item {item} expired");
-            return Err(Refusal::new(Reason::UploadExpired, "", message, "open a new upload and send the file again"));
+            let message = msg!("upload-expired", item);
+            return Err(Refusal::new(Reason::UploadExpired, "", message, msg!("hint-resend-in-new-upload")));
         }
         let row = upload::read_upload(&*rows, item).map_err(refusal_of)?;
         Ok(Opened { item, committed_bytes: row.committed_bytes, sealed: false })
@@ -410,12 +410,12 @@ impl UploadStream {
             return Err(Refusal::new(
                 Reason::OutOfOrder,
                 "",
-                format!("bytes from {offset_bytes} on do not follow {}", self.offset()),
-                "resume and send from where the node says",
+                msg!("upload-offset-mismatch", offset = offset_bytes, expected = self.offset()),
+                msg!("hint-resume-upload-at-offset"),
             ));
         }
         if offset_bytes.saturating_add(data.len() as u64) > limits::ORIGINAL_BYTES_MAX {
-            return Err(Refusal::invalid(format!("an original takes at most {} bytes", limits::ORIGINAL_BYTES_MAX)));
+            return Err(Refusal::invalid(msg!("upload-original-too-large", max = limits::ORIGINAL_BYTES_MAX)));
         }
         let full = self.chunker.push(data);
         let mut full: Vec<_> = self.first.take().into_iter().chain(full).collect();
@@ -639,8 +639,8 @@ impl UploadStream {
         let size_bytes = self.committed_bytes + self.durable.values().map(|chunk| chunk.bytes).sum::<u64>();
         let is_only_chunk = self.taken.0 == 1;
         if is_only_chunk && self.durable.is_empty() {
-            let message = format!("the original ends at {size_bytes} bytes, and an earlier stream sent more of it");
-            return Err(Refusal::new(Reason::OutOfOrder, "", message, "send the same original to its end"));
+            let message = msg!("upload-shorter-than-earlier-stream", size = size_bytes);
+            return Err(Refusal::new(Reason::OutOfOrder, "", message, msg!("hint-send-whole-original")));
         }
         let last = self.durable.values().map(|chunk| chunk.value.settle(is_only_chunk));
         let values: Vec<_> = self.values.iter().copied().chain(last).collect();
@@ -711,8 +711,8 @@ fn check_announced(end: &UploadEnd, announced: Announced) -> Result<(), Refusal>
     Err(Refusal::new(
         Reason::DigestMismatch,
         "G1",
-        format!("what arrived has BLAKE3 {} and SHA-256 {}, which is not what was announced", end.blake3, end.sha256),
-        "send the file again",
+        msg!("upload-digest-mismatch", blake3 = end.blake3, sha256 = end.sha256),
+        msg!("hint-send-file-again"),
     ))
 }
 
@@ -755,7 +755,12 @@ fn sealed(answer: Answer) -> Result<Sealed, Refusal> {
 
 /// An answer that does not belong to its question is a fault of ours.
 pub(crate) fn unexpected(answer: &Answer) -> Refusal {
-    Refusal::new(Reason::Internal, "", format!("the catalog gave an answer of another kind: {answer:?}"), "")
+    Refusal::new(
+        Reason::Internal,
+        "",
+        msg!("catalog-answer-unexpected", answer = format!("{answer:?}")),
+        Message::none(),
+    )
 }
 
 fn empty_digest() -> ItemDigest {

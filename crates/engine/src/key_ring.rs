@@ -8,7 +8,7 @@ use strongroom_codec::{
     wrap::{self, KekId, KeyEncryptionKey, WrappedKey},
 };
 use strongroom_custody::organisation::rotation::{self, KEYS_IN_FORCE, NewKeys};
-use strongroom_types::{ItemId, Reason, Refusal, limits, rows::Rows};
+use strongroom_types::{ItemId, Reason, Refusal, limits, msg, rows::Rows};
 use zeroize::Zeroizing;
 
 use crate::catalog::broken;
@@ -100,8 +100,7 @@ pub fn public(kek: &KeyEncryptionKey) -> NewKeys {
 /// Says that this node lacks a key.
 #[must_use]
 pub fn not_here(keys: &NewKeys) -> Refusal {
-    let message = format!("key-encryption key {} is not here", KekId::new(keys.kek));
-    let remedy =
-        "voters get it from one another; if none has it, its recovery shares give it: `strongroom cluster keys seal`";
+    let message = msg!("key-encryption-key-missing", key = KekId::new(keys.kek));
+    let remedy = msg!("hint-recover-key-encryption-key");
     Refusal::new(Reason::NoLeader, "C3", message, remedy)
 }

@@ -6,7 +6,7 @@
 use strongroom_custody::item::manifest::{AbsentShard, ManifestRun, ManifestStep};
 use strongroom_topology::{self as topology, VolumeRow, read};
 use strongroom_types::{
-    ChunkIndex, Reason, Refusal, ShardIndex,
+    ChunkIndex, Reason, Refusal, ShardIndex, msg,
     rows::{RowError, Rows},
 };
 
@@ -22,8 +22,8 @@ pub(crate) fn step(rows: &dyn Rows, step: &ManifestStep) -> Result<Result<Option
         }
         let run = without(run, &moved);
         if is_short(rows, &run, &volume)? {
-            let message = format!("volume {} went elsewhere while these chunks were on their way", volume.id);
-            let remedy = "send them again: they go to another volume";
+            let message = msg!("volume-moved-during-write", volume = volume.id);
+            let remedy = msg!("hint-send-chunks-again");
             return Ok(Err(Refusal::new(Reason::PromiseUnmet, "C4", message, remedy)));
         }
         late.get_or_insert_with(|| step.clone()).runs[position] = run;

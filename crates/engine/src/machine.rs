@@ -31,7 +31,7 @@ use strongroom_ledger::{
 use strongroom_profile::act::Act;
 use strongroom_topology as topology;
 use strongroom_types::{
-    CommandDigest, IdempotencyKey, KeyHash, Reason, RecordSeq, Refusal, UnixMillis, limits,
+    CommandDigest, IdempotencyKey, KeyHash, Message, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -250,8 +250,8 @@ fn give_up(rows: &mut dyn Rows, envelope: &Envelope, error: &str) -> Result<Outc
     let refusal = Refusal::new(
         Reason::Internal,
         "",
-        format!("the rules broke off at this {}, and nothing of it was done", act.name()),
-        "the fault is in the software: give its makers what every node's log says of this record",
+        msg!("rules-aborted", act = Message::term(act.name())),
+        msg!("hint-report-software-fault"),
     );
     let record = strongroom_custody::apply::refused_act(rows, &context, act, &refusal)?;
     append(rows, &envelope.seed, record.as_slice())?;
@@ -291,7 +291,7 @@ fn decide(rows: &mut dyn Rows, envelope: &Envelope) -> Result<Outcome, RowError>
     match &envelope.command {
         // A tick that was made of readings already could be made of anything.
         Command::Custody(strongroom_custody::Command::Tick(_)) => {
-            refuse(rows, envelope, only_nodes("tick the clock, with readings that voters signed"))
+            refuse(rows, envelope, only_nodes(msg!("to-tick-clock-with-readings")))
         }
         Command::Custody(command) => decide_custody(rows, envelope, command),
         Command::Tick(signed) => match &envelope.actor {
@@ -301,20 +301,20 @@ fn decide(rows: &mut dyn Rows, envelope: &Envelope) -> Result<Outcome, RowError>
                 nodes::raise_rules(rows, envelope)?;
                 Ok(outcome)
             }
-            Actor::Client(_) => refuse(rows, envelope, only_nodes("tick the clock")),
+            Actor::Client(_) => refuse(rows, envelope, only_nodes(msg!("to-tick-clock"))),
         },
         Command::Topology(command) => decide_topology(rows, envelope, command),
         Command::NodeSays(signed) => match &envelope.actor {
             Actor::Node(by) => node_says(rows, envelope, *by, signed),
-            Actor::Client(_) => refuse(rows, envelope, only_nodes("say where a node is")),
+            Actor::Client(_) => refuse(rows, envelope, only_nodes(msg!("to-report-node-address"))),
         },
         Command::KeepCheckpoint(seq) => match &envelope.actor {
             Actor::Node(_) => crate::packages::keep(rows, *seq),
-            Actor::Client(_) => refuse(rows, envelope, only_nodes("publish a checkpoint")),
+            Actor::Client(_) => refuse(rows, envelope, only_nodes(msg!("to-publish-checkpoint"))),
         },
         Command::PublishCheckpoint(note) => match &envelope.actor {
             Actor::Node(_) => publish(rows, note),
-            Actor::Client(_) => refuse(rows, envelope, only_nodes("publish a checkpoint")),
+            Actor::Client(_) => refuse(rows, envelope, only_nodes(msg!("to-publish-checkpoint"))),
         },
     }
 }
@@ -391,8 +391,8 @@ fn signed(
     Ok((signature.passkey.is_some() || signature::is_signed(by, &text, signature)).then(signed))
 }
 
-fn only_nodes(what: &str) -> Refusal {
-    Refusal::new(Reason::RoleNotAllowed, "C5", format!("only nodes {what}"), "")
+fn only_nodes(what: Message) -> Refusal {
+    Refusal::new(Reason::RoleNotAllowed, "C5", msg!("act-reserved-for-nodes", action = what), Message::none())
 }
 
 /// Appends records to the tree and to the index of each item that they name.
@@ -420,14 +420,14 @@ fn append_error(error: AppendError) -> RowError {
 fn publish(rows: &mut dyn Rows, note: &[u8]) -> Result<Outcome, RowError> {
     let known = CHECKPOINT.read(rows, &())?.map_or(0, |row| row.size);
     let Some(policy) = policies::current(rows)? else {
-        return Ok(Outcome::Refused(Refusal::not_found("cluster")));
+        return Ok(Outcome::Refused(Refusal::not_found(Message::term("cluster"))));
     };
     let policy = Policy::parse_canonical(&policy)
         .map_err(|error| RowError::Corrupt { table: "cluster", detail: error.to_string() })?;
     let verified = match policy.verify(note) {
         Ok(verified) => verified,
         Err(error) => {
-            return Ok(Outcome::Refused(Refusal::invalid(format!("the checkpoint does not verify: {error}"))));
+            return Ok(Outcome::Refused(Refusal::invalid(msg!("checkpoint-unverified", error))));
         }
     };
     let TreeHead { size, root } = verified.head();
@@ -441,8 +441,8 @@ fn publish(rows: &mut dyn Rows, note: &[u8]) -> Result<Outcome, RowError> {
         return Ok(Outcome::Refused(Refusal::new(
             Reason::Corrupt,
             "C3",
-            format!("the checkpoint of size {size} is not of this ledger"),
-            "",
+            msg!("checkpoint-of-other-ledger", size),
+            Message::none(),
         )));
     }
     if size > known {
@@ -488,7 +488,7 @@ fn reused(key: &IdempotencyKey) -> Refusal {
     Refusal::new(
         Reason::IdempotencyKeyReused,
         "",
-        format!("idempotency key {key} was used before for another request"),
-        "draw a new key for a new request",
+        msg!("idempotency-key-reused", key),
+        msg!("hint-new-idempotency-key"),
     )
 }

@@ -9,7 +9,7 @@ use strongroom_codec::{
 };
 use strongroom_custody::{Actor, ingest::upload, item::ITEM_KEYS, request::session};
 use strongroom_ledger::{CosignerKey, LogKey, tree};
-use strongroom_types::{ItemId, NodeId, Refusal, SessionId, UploadEpoch, rows::MemoryRows};
+use strongroom_types::{ItemId, NodeId, Refusal, SessionId, UploadEpoch, msg, rows::MemoryRows};
 
 use crate::{
     catalog::{Catalog, Snapshot, broken, refusal_of},
@@ -64,7 +64,7 @@ impl MemoryCatalog {
         let bytes = ITEM_KEYS
             .read(rows, &item)
             .map_err(|error| broken(&error))?
-            .ok_or_else(|| Refusal::not_found(format!("key of item {item}")))?;
+            .ok_or_else(|| Refusal::not_found(msg!("the-item-key", item)))?;
         let wrapped: WrappedKey = minicbor::decode(&bytes).map_err(|error| broken(&error))?;
         wrap::unwrap(&self.kek, item, &wrapped).map_err(|error| broken(&error))
     }

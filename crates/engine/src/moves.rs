@@ -26,7 +26,7 @@ use strongroom_topology::{
     Command, FaultKind, MoveCause, MoveRow, Slot, SlotMove, VolumeRow, away, moves, read, spread,
 };
 use strongroom_types::{
-    ChunkIndex, DiskId, ItemId, PlacementEpoch, Reason, Refusal, ShardIndex, UploadEpoch, VolumeId, limits,
+    ChunkIndex, DiskId, ItemId, PlacementEpoch, Reason, Refusal, ShardIndex, UploadEpoch, VolumeId, limits, msg,
     rows::RowError,
 };
 use tokio::{sync::Semaphore, time::Instant};
@@ -344,7 +344,12 @@ impl Engine {
             return Err(MoveError::Over);
         }
         if row.cause == MoveCause::Spread && !row.moved && spread::waits(&*rows, machine_time(&*rows)?)? {
-            let refusal = Refusal::new(Reason::Overloaded, "", "what only spreads waits", "it goes on by itself");
+            let refusal = Refusal::new(
+                Reason::Overloaded,
+                "",
+                msg!("rebalance-move-deferred"),
+                msg!("hint-rebalance-resumes-automatically"),
+            );
             return Err(refusal.into());
         }
         let volume: VolumeRow = read::volume(&*rows, row.volume)?.ok_or(MoveError::Over)?;

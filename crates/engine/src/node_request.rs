@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, net::IpAddr};
 use sha2::{Digest, Sha256};
 use strongroom_ledger::{KeyName, VerifierKey, key::KeyError, key::KeyKind};
 use strongroom_topology::Registration;
-use strongroom_types::{DiskId, DistrictName, KeyHash, NodeId, limits, rows::encode, spoken};
+use strongroom_types::{DiskId, DistrictName, KeyHash, Message, NodeId, limits, msg, rows::encode, spoken};
 
 /// A machine that asks to become a node.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -99,11 +99,11 @@ impl NodeRequest {
     ///
     /// # Errors
     /// The decoder's words where it is no request, or too long for one.
-    pub fn from_bytes(bytes: &[u8]) -> Result<Self, String> {
+    pub fn from_bytes(bytes: &[u8]) -> Result<Self, Message> {
         if bytes.len() > limits::NODE_REQUEST_BYTES_MAX {
-            return Err(format!("this is no request of a node: it has {} bytes", bytes.len()));
+            return Err(msg!("node-request-size-invalid", size = bytes.len()));
         }
-        minicbor::decode(bytes).map_err(|error| format!("this is no request of a node: {error}"))
+        minicbor::decode(bytes).map_err(|error| msg!("node-request-malformed", error))
     }
 
     /// What people compare.

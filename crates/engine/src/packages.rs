@@ -6,7 +6,7 @@ use strongroom_ledger::tree;
 use strongroom_package::bag::{self, BagProof, History, HistoryRecord};
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ItemId, Reason, RecordSeq, Refusal, RequestId,
+    ItemId, Reason, RecordSeq, Refusal, RequestId, msg,
     rows::{Key, RowError, Rows, Table},
 };
 
@@ -99,7 +99,7 @@ pub(crate) fn keep(rows: &mut dyn Rows, seq: RecordSeq) -> Result<Outcome, RowEr
     }
     let record = tree::record(rows, seq)?.and_then(|stored| receipt::done(&stored.record).ok());
     if !record.is_some_and(|record| matches!(record.act, Act::PackageOpen | Act::PackageRecord)) {
-        return Ok(Outcome::Refused(Refusal::not_found(format!("package {seq}"))));
+        return Ok(Outcome::Refused(Refusal::not_found(msg!("the-package", package = seq))));
     }
     let Some(best) = witnesses::best_checkpoint(rows, seq.0 + 1)? else { return Ok(Outcome::Refused(pending(seq))) };
     KEPT_CHECKPOINTS.write(rows, &seq, &best);
@@ -108,7 +108,7 @@ pub(crate) fn keep(rows: &mut dyn Rows, seq: RecordSeq) -> Result<Outcome, RowEr
 
 fn history_record(rows: &dyn Rows, request: RequestId, seq: RecordSeq, size: u64) -> Result<HistoryRecord, Refusal> {
     let leaf = tree::leaf(rows, seq).map_err(|error| broken(&error))?;
-    let leaf = leaf.ok_or_else(|| Refusal::not_found(format!("leaf {seq}")))?;
+    let leaf = leaf.ok_or_else(|| Refusal::not_found(msg!("the-ledger-leaf", record = seq)))?;
     let masked = HistoryRecord::masked(&leaf, &tree::inclusion_proof(rows, seq, size).map_err(|error| broken(&error))?);
     let Some(stored) = tree::record(rows, seq).map_err(|error| broken(&error))? else { return Ok(masked) };
     let record = Record::from_bytes(&stored.record).map_err(|error| broken(&error))?;
@@ -119,6 +119,6 @@ fn history_record(rows: &dyn Rows, request: RequestId, seq: RecordSeq, size: u64
 }
 
 fn pending(seq: RecordSeq) -> Refusal {
-    let message = format!("record {seq} of the package is not yet cosigned by a majority of the voters");
-    Refusal::new(Reason::ReceiptPending, "C3", message, "ask again in a moment")
+    let message = msg!("package-record-not-cosigned", record = seq);
+    Refusal::new(Reason::ReceiptPending, "C3", message, msg!("hint-ask-again-shortly"))
 }

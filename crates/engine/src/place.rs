@@ -7,7 +7,7 @@ use std::{sync::Arc, time::Duration};
 use strongroom_codec::seal::SealedChunk;
 use strongroom_topology::{self as topology, Slot, VolumeRow, read};
 use strongroom_types::{
-    ChunkIndex, ItemId, PlacementEpoch, Reason, Refusal, UploadEpoch, VolumeId,
+    ChunkIndex, ItemId, Message, PlacementEpoch, Reason, Refusal, UploadEpoch, VolumeId, msg,
     rows::{RowError, Rows},
 };
 
@@ -64,7 +64,9 @@ impl Engine {
                 }
             }
         }
-        Err(last.unwrap_or_else(|| Refusal::new(Reason::PromiseUnmet, "C4", "no volume took the chunk", "try again")))
+        Err(last.unwrap_or_else(|| {
+            Refusal::new(Reason::PromiseUnmet, "C4", msg!("chunk-placement-failed"), msg!("hint-retry-chunk-write"))
+        }))
     }
 
     async fn place_in(
@@ -87,13 +89,14 @@ impl Engine {
         Err(Refusal::new(
             Reason::PromiseUnmet,
             "C4",
-            format!(
-                "{count} of {} shards of a chunk became durable in time in volume {}, which does not keep the promise {}",
-                durable.len(),
-                volume.row.id,
-                volume.promise
+            msg!(
+                "chunk-durability-not-met",
+                count,
+                total = durable.len(),
+                volume = volume.row.id,
+                policy = Message::term(volume.promise)
             ),
-            "try again: a volume that avoids the nodes which did not answer is opened where there is one",
+            msg!("hint-retry-on-other-volume"),
         ))
     }
 }

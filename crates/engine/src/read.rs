@@ -23,7 +23,8 @@ use strongroom_custody::{
 };
 use strongroom_topology::{VolumeRow, read};
 use strongroom_types::{
-    ChunkIndex, ItemId, KeyHash, Reason, RecordSeq, Refusal, SessionId, SubtreeValue, VolumeId, limits, rows::Rows,
+    ChunkIndex, ItemId, KeyHash, Message, Reason, RecordSeq, Refusal, SessionId, SubtreeValue, VolumeId, limits, msg,
+    rows::Rows,
 };
 use tokio::task::JoinSet;
 
@@ -92,7 +93,7 @@ impl Original {
         let ids: BTreeSet<VolumeId> = steps.iter().flat_map(|step| step.runs.iter().map(|run| run.volume)).collect();
         let volume = |id: VolumeId| {
             let volume = read::volume(rows, id).map_err(|error| broken(&error))?;
-            let volume = volume.ok_or_else(|| Refusal::not_found(format!("volume {id}")))?;
+            let volume = volume.ok_or_else(|| Refusal::not_found(msg!("the-volume", volume = id)))?;
             Ok((Arc::new(volume), read::bad_slots_of(rows, id, item).map_err(|error| broken(&error))?))
         };
         let volumes = ids.into_iter().map(volume).collect::<Result<_, Refusal>>()?;
@@ -102,8 +103,8 @@ impl Original {
     /// A chunk, and what it is opened with.
     fn chunk(&self, key: &ItemKey, index: ChunkIndex) -> Result<(StoredChunk, Opening), Refusal> {
         let lost = || {
-            let message = format!("the manifest of item {} has no chunk {index}", self.item);
-            Refusal::new(Reason::Corrupt, "G1", message, "an operator must look")
+            let message = msg!("manifest-chunk-missing", item = self.item, chunk = index);
+            Refusal::new(Reason::Corrupt, "G1", message, msg!("hint-operator-must-investigate"))
         };
         let run = self.steps.iter().flat_map(|step| &step.runs).find(|run| run.holds(index)).ok_or_else(lost)?;
         let volume = self.volumes.iter().find(|(volume, _)| volume.id == run.volume).ok_or_else(lost)?;
@@ -142,7 +143,7 @@ impl Engine {
         let row = custody::request::session::SESSIONS
             .read(&*rows, &session)
             .map_err(|error| broken(&error))?
-            .ok_or_else(|| Refusal::not_found(format!("session {session}")))?;
+            .ok_or_else(|| Refusal::not_found(msg!("the-session", session)))?;
         Ok(Begun { session, seq, items: row.items })
     }
 
@@ -191,9 +192,7 @@ impl Engine {
         let size = ticket.size_bytes();
         let end = if length_bytes == 0 { size } else { offset_bytes.saturating_add(length_bytes) };
         if offset_bytes > size || end > size {
-            return Err(Refusal::invalid(format!(
-                "the range {offset_bytes}..{end} is outside an original of {size} bytes"
-            )));
+            return Err(Refusal::invalid(msg!("read-range-out-of-bounds", start = offset_bytes, end, size)));
         }
         let chunk = limits::CHUNK_BYTES as u64;
         let indices = if offset_bytes == end { 0..0 } else { offset_bytes / chunk..end.div_ceil(chunk) };
@@ -275,7 +274,7 @@ impl Engine {
         let plain_bytes = chunk.plain_bytes;
         let plain = off_the_runtime(plain_bytes, move || opening.open(decoded.sealed, &decoded.tag)).await;
         plain.map_err(|why| {
-            Refusal::new(Reason::Corrupt, "G1", why, "an operator must look: no wrong byte was handed out")
+            Refusal::new(Reason::Corrupt, "G1", Message::prose(why), msg!("hint-operator-investigate-failed-read"))
         })
     }
 }

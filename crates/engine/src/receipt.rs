@@ -6,7 +6,9 @@ use strongroom_package::{
     Evidence, FactsError, Proof, Provable, Receipt, RecordFacts, Records, SealFacts, VoterChangeFacts,
 };
 use strongroom_profile::act::Act;
-use strongroom_types::{ClusterId, ItemDigest, ItemId, Reason, RecordSeq, Refusal, Sha256Digest, rows::Rows};
+use strongroom_types::{
+    ClusterId, ItemDigest, ItemId, Message, Reason, RecordSeq, Refusal, Sha256Digest, msg, rows::Rows,
+};
 
 use crate::{
     catalog::{Snapshot, broken, refusal_of},
@@ -66,12 +68,13 @@ impl RecordFacts for CustodyRecords {
     }
 
     fn voter_change(&self, record: &[u8]) -> Result<VoterChangeFacts, FactsError> {
-        let next_policy = custody::organisation::voters::next_policy(record).map_err(FactsError)?;
+        let next_policy =
+            custody::organisation::voters::next_policy(record).map_err(|why| FactsError(why.english()))?;
         Ok(VoterChangeFacts { next_policy: PolicyFingerprint::new(next_policy) })
     }
 
     fn restored(&self, record: &[u8], before: &Policy) -> Result<bool, FactsError> {
-        let plan = strongroom_shardstore::restore::restored(record, before).map_err(FactsError)?;
+        let plan = strongroom_shardstore::restore::restored(record, before).map_err(|why| FactsError(why.english()))?;
         Ok(plan.is_some())
     }
 }
@@ -116,7 +119,12 @@ pub(crate) fn under(rows: &dyn Rows, seq: RecordSeq, checkpoint: &CheckpointRow)
 ///
 /// # Errors
 /// `RECEIPT_PENDING` if the last record is not cosigned yet, or a fault of ours.
-pub(crate) fn prove<T>(rows: &dyn Rows, about: T, mut records: Vec<RecordSeq>, done: &str) -> Result<Vec<u8>, Refusal>
+pub(crate) fn prove<T>(
+    rows: &dyn Rows,
+    about: T,
+    mut records: Vec<RecordSeq>,
+    done: Message,
+) -> Result<Vec<u8>, Refusal>
 where
     T: Provable,
     CustodyRecords: Records<T>,
@@ -129,8 +137,8 @@ where
         return Err(Refusal::new(
             Reason::ReceiptPending,
             "C3",
-            format!("{done}; its last record is not yet cosigned by a majority of the voters"),
-            "ask again in a moment",
+            msg!("last-record-not-cosigned", outcome = done),
+            msg!("hint-ask-again-shortly"),
         ));
     };
     let proved = records.into_iter().map(|seq| evidence(rows, seq, checkpoint.size, &checkpoint.note));
@@ -144,7 +152,7 @@ where
 /// A fault of ours, or `NOT_FOUND` where the record was erased.
 pub fn evidence(rows: &dyn Rows, seq: RecordSeq, size: u64, note: &[u8]) -> Result<Evidence, Refusal> {
     let (_, policy) = policies::of_checkpoint(rows, size).map_err(|error| broken(&error))?;
-    evidence_under(rows, seq, size, note, policy.ok_or_else(|| Refusal::not_found("cluster"))?)
+    evidence_under(rows, seq, size, note, policy.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?)
 }
 
 /// As [`evidence`], where the policy that the checkpoint satisfies is known.
@@ -160,10 +168,10 @@ pub(crate) fn evidence_under(
 ) -> Result<Evidence, Refusal> {
     let stored = tree::record(rows, seq)
         .map_err(|error| broken(&error))?
-        .ok_or_else(|| Refusal::not_found(format!("record {seq}")))?;
+        .ok_or_else(|| Refusal::not_found(msg!("the-ledger-record", record = seq)))?;
     let leaf = tree::leaf(rows, seq)
         .map_err(|error| broken(&error))?
-        .ok_or_else(|| Refusal::not_found(format!("leaf {seq}")))?;
+        .ok_or_else(|| Refusal::not_found(msg!("the-ledger-leaf", record = seq)))?;
     let inclusion = tree::inclusion_proof(rows, seq, size).map_err(|error| broken(&error))?;
     let signed = SignedCheckpoint::parse_canonical(note).map_err(|error| broken(&error))?;
     Ok(Evidence {
@@ -192,7 +200,7 @@ fn pending(item: ItemId) -> Refusal {
     Refusal::new(
         Reason::ReceiptPending,
         "C3",
-        format!("item {item} is sealed; its checkpoint is not yet cosigned by a majority of the voters"),
-        "ask again in a moment: the seal stands",
+        msg!("seal-checkpoint-not-cosigned", item),
+        msg!("hint-retry-seal-receipt"),
     )
 }

@@ -9,7 +9,7 @@ use minicbor::bytes::ByteVec;
 use strongroom_ledger::VerifierKey;
 use strongroom_topology::{self as topology, DiskRow, DiskState, NodeUpdate, Registration};
 use strongroom_types::{
-    ClusterId, NodeId, Reason, Refusal,
+    ClusterId, NodeId, Reason, Refusal, msg,
     rows::{RowError, Rows, Table, encode},
 };
 
@@ -88,20 +88,22 @@ pub(crate) fn read(rows: &dyn Rows, signed: &[u8]) -> Result<Result<Said, Refusa
         minicbor::decode::<SignedWord>(signed).and_then(|signed| Ok((minicbor::decode::<Word>(&signed.word)?, signed)));
     let (Word { cluster, turn: said, registration, rules }, signed) = match decoded {
         Ok(decoded) => decoded,
-        Err(error) => return Ok(Err(Refusal::invalid(format!("this is no word of a node: {error}")))),
+        Err(error) => return Ok(Err(Refusal::invalid(msg!("node-registration-malformed", error)))),
     };
     let id = registration.id;
-    let Some(row) = topology::read::node(rows, id)? else { return Ok(Err(Refusal::not_found(format!("node {id}")))) };
+    let Some(row) = topology::read::node(rows, id)? else {
+        return Ok(Err(Refusal::not_found(msg!("the-node", node = id))));
+    };
     let is_of = strongroom_custody::base::cluster::CLUSTER.read(rows, &())?.is_some_and(|row| row.cluster == cluster);
     let key = row.clock_vkey.parse::<VerifierKey>();
     if !is_of || !key.is_ok_and(|key| key.verifies_statement(&message(&signed.word), &signed.signature)) {
-        let what = format!("what is said of node {id} is not signed by the key that it is registered with");
-        return Ok(Err(Refusal::new(Reason::RoleNotAllowed, "C3", what, "a node speaks for itself: start it")));
+        let what = msg!("node-update-signature-invalid", node = id);
+        return Ok(Err(Refusal::new(Reason::RoleNotAllowed, "C3", what, msg!("hint-start-node-to-register"))));
     }
     let newest = turn(rows, id)?;
     if said <= newest {
-        let what = format!("node {id} has said something newer of itself");
-        return Ok(Err(Refusal::new(Reason::WrongState, "C3", what, "start the node again, so that it says it again")));
+        let what = msg!("node-update-outdated", node = id);
+        return Ok(Err(Refusal::new(Reason::WrongState, "C3", what, msg!("hint-restart-node-to-register"))));
     }
     if let Err(refusal) = rules::refuse_older(rules::version(rows)?, rules) {
         return Ok(Err(refusal));

@@ -20,7 +20,7 @@ use strongroom_package::{
 };
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ItemId, Reason, RecordSeq, Refusal, RemovalId, RequestId, UnixMillis, limits,
+    ItemId, Joint, Message, Reason, RecordSeq, Refusal, RemovalId, RequestId, UnixMillis, limits, msg,
     rows::{RowError, Rows},
 };
 
@@ -61,7 +61,7 @@ pub fn copies(rows: &dyn Rows, id: RemovalId) -> Result<Vec<CopyAt>, RowError> {
         }
     }
     for row in backups::folders(rows)? {
-        let place = format!("backups in {}", row.said.place);
+        let place = msg!("the-backups-in-place", place = row.said.place).frozen();
         found.push(CopyAt { place, keeper: row.by.to_string(), seq: Some(row.begun.seq) });
     }
     Ok(found)
@@ -73,17 +73,20 @@ fn told_by(rows: &dyn Rows, record: &Record, seq: RecordSeq, own: RemovalId) -> 
         return Ok(None);
     }
     let who = record.stamp.principal.as_ref().map(ToString::to_string).unwrap_or_default();
-    let copy = |place: String, keeper: String| Ok(Some(CopyAt { place, keeper, seq: Some(seq) }));
+    let copy = |place: Message, keeper: String| Ok(Some(CopyAt { place: place.frozen(), keeper, seq: Some(seq) }));
     match record.act {
         Act::ItemSeal => {
             let device = record.text(Fact::Device).unwrap_or_default();
-            copy(format!("spool of station {who} and memory of device {device}"), who)
+            copy(msg!("the-copy-at-station", station = who, device), who)
         }
         Act::CopyOutBegin => {
             let removal = record.text(Fact::Removal).and_then(|id| id.parse::<RemovalId>().ok());
             if let Some(other) = removal.filter(|id| *id != own) {
                 let text = |fact| record.text(fact).unwrap_or_default().to_owned();
-                return copy(format!("carrier {} of {other}", text(Fact::Carrier)), text(Fact::Authority));
+                return copy(
+                    msg!("the-copy-on-carrier", carrier = text(Fact::Carrier), removal = other),
+                    text(Fact::Authority),
+                );
             }
             let Some(request) = record.text(Fact::Request).and_then(|id| id.parse::<RequestId>().ok()) else {
                 return Ok(None);
@@ -93,8 +96,11 @@ fn told_by(rows: &dyn Rows, record: &Record, seq: RecordSeq, own: RemovalId) -> 
                 names.iter().find_map(|name| row.fields.get(*name)).filter(|text| !text.trim().is_empty()).cloned()
             };
             let to = named(&["receiving_org", "viewer_org", "receiver"]);
-            let disc = named(&["disc_no"]).map(|disc| format!(", disc {disc}")).unwrap_or_default();
-            let place = format!("copied out by {who} under {request} ({}){disc}", row.act.name());
+            let act = Message::term(row.act.name());
+            let place = match named(&["disc_no"]) {
+                Some(disc) => msg!("the-copy-on-disc", person = who, request, act, disc),
+                None => msg!("the-copy-handed-out", person = who, request, act),
+            };
             copy(place, to.unwrap_or_else(|| row.requester.to_string()))
         }
         _ => Ok(None),
@@ -116,8 +122,8 @@ pub fn certificate(rows: &dyn Rows, id: RemovalId) -> Result<Vec<u8>, Refusal> {
         return Err(Refusal::new(
             Reason::DisposalIncomplete,
             "B10",
-            format!("removal {id} is {}: its certificate comes when it is closed", row.state.name()),
-            format!("missing: {}", row.still_missing().join(", ")),
+            msg!("removal-certificate-not-ready", removal = id, state = Message::term(row.state.name())),
+            msg!("hint-missing-approvals", missing = Joint::Comma.of(row.still_missing())),
         ));
     };
     let mut seqs = vec![row.seq, execution.step.seq, signed.step.seq];
@@ -130,7 +136,7 @@ pub fn certificate(rows: &dyn Rows, id: RemovalId) -> Result<Vec<u8>, Refusal> {
         .into_iter()
         .map(|(item, row)| RemovedItem { item, obligations: row.obligations.into_iter().map(certified).collect() });
     let about = Removal { removal: id, items: items.collect() };
-    prove(rows, about, seqs, &format!("removal {id} is closed"))
+    prove(rows, about, seqs, msg!("removal-closed", removal = id))
 }
 
 fn certified(one: Obligation) -> CertifiedObligation {

@@ -16,7 +16,7 @@ use strongroom_profile::act::Act;
 use strongroom_shardstore::restore::check_order;
 use strongroom_topology as topology;
 use strongroom_types::{
-    NodeId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnixMillis, limits,
+    Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnixMillis, argument, limits, msg,
     rows::{Overlay, RowError, Rows, encode},
 };
 use zeroize::Zeroizing;
@@ -54,11 +54,11 @@ pub fn policy_of(rows: &dyn Rows, log: VerifierKey, voters: &[NodeId]) -> Result
     let mut keys = Vec::new();
     for voter in voters {
         let key = policies::cosigner_of(rows, *voter).map_err(|error| broken(&error))?;
-        keys.push(key.ok_or_else(|| Refusal::not_found(format!("node {voter}")))?);
+        keys.push(key.ok_or_else(|| Refusal::not_found(msg!("the-node", node = voter)))?);
     }
     let (_, before) = policies::of_checkpoint(rows, u64::MAX).map_err(|error| broken(&error))?;
     let witnesses = before.map(|policy| policy.outside().to_vec()).unwrap_or_default();
-    Policy::new(log, keys, witnesses, OutsideRule::Optional).map_err(|error| Refusal::invalid(error.to_string()))
+    Policy::new(log, keys, witnesses, OutsideRule::Optional).map_err(|error| Refusal::invalid(argument!(error)))
 }
 
 /// The registrations of everybody who may decide that the cluster begins anew, proved under the policy of now.
@@ -67,7 +67,7 @@ pub fn policy_of(rows: &dyn Rows, log: VerifierKey, voters: &[NodeId]) -> Result
 /// `WRONG_STATE` where the voters of now have cosigned no checkpoint yet, or a fault of ours.
 pub fn people(rows: &dyn Rows) -> Result<Vec<ShownRecord>, Refusal> {
     let read = |error: RowError| broken(&error);
-    let wrong = || Refusal::new(Reason::WrongState, "C3", "the voters of now have cosigned no checkpoint", "");
+    let wrong = || Refusal::new(Reason::WrongState, "C3", msg!("current-voters-without-checkpoint"), Message::none());
     let checkpoint = CHECKPOINT.read(rows, &()).map_err(read)?.ok_or_else(wrong)?;
     let (_, policy) = policies::of_checkpoint(rows, checkpoint.size).map_err(read)?;
     let policy = policy.ok_or_else(wrong)?;
@@ -161,23 +161,23 @@ pub(crate) fn now(rows: &dyn Rows, order: &RestoreOrder) -> Result<RestoreNow, R
 /// Why an order is not of this state, or would lead nobody to the voters that it names.
 fn impossible(rows: &dyn Rows, order: &RestoreOrder) -> Result<Option<Refusal>, RowError> {
     let plan = &order.plan;
-    let remedy = "make the plan anew, and have two people sign it: `strongroom cluster restore plan`";
-    let wrong = |what: String| Ok(Some(Refusal::new(Reason::WrongState, "C3", what, remedy)));
+    let remedy = msg!("hint-redo-restore-plan");
+    let wrong = |what: Message| Ok(Some(Refusal::new(Reason::WrongState, "C3", what, remedy)));
     let head = tree::head(rows)?;
     if (head.size, head.root) != (plan.size, plan.root) {
-        return wrong(format!("the plan is of another state: this ledger has {} records", head.size));
+        return wrong(msg!("restore-plan-state-mismatch", ledger_size = head.size));
     }
     let before = policies::current(rows)?.and_then(|text| Policy::parse_canonical(&text).ok());
-    let Some(before) = before else { return wrong("there is no cluster".to_owned()) };
+    let Some(before) = before else { return wrong(msg!("restore-cluster-absent")) };
     if let Err(why) = check_order(order, &before) {
         return wrong(why);
     }
     let next = match Policy::parse_canonical(&plan.policy) {
         Ok(next) => next,
-        Err(error) => return wrong(error.to_string()),
+        Err(error) => return wrong(argument!(error)),
     };
     if next.origin() != before.origin() || next.outside() != before.outside() || !is_of(rows, &next, plan)? {
-        return wrong("its policy does not name the voters to come".to_owned());
+        return wrong(msg!("restore-policy-voters-mismatch"));
     }
     let voters = topology::Command::SetVoters { voters: plan.voters.clone() };
     Ok(topology::apply(&mut Overlay::new(rows), &voters)?.err())

@@ -14,7 +14,7 @@ use strongroom_custody::{
 use strongroom_ledger::{Policy, VerifierKey};
 use strongroom_topology::read;
 use strongroom_types::{
-    ItemId, NodeId, Reason, Refusal,
+    ItemId, Message, NodeId, Reason, Refusal, argument, msg,
     rows::{RowError, Rows, encode},
 };
 
@@ -90,8 +90,8 @@ pub fn is_signed(policy: &Policy, step: &KeyStep, signatures: &[ByteVec]) -> boo
 pub(crate) fn now(rows: &dyn Rows, told: &StepKeys) -> Result<Result<KeysNow, Refusal>, RowError> {
     let policy = policies::current(rows)?.and_then(|text| Policy::parse_canonical(&text).ok());
     let Some(policy) = policy.filter(|policy| is_signed(policy, &told.step, &told.signatures)) else {
-        let message = "most voters have not signed this step of a rotation of keys";
-        return Ok(Err(Refusal::new(Reason::RoleNotAllowed, "C3", message, "")));
+        let message = msg!("key-rotation-majority-missing");
+        return Ok(Err(Refusal::new(Reason::RoleNotAllowed, "C3", message, Message::none())));
     };
     // One change of the policy at a time.
     if policies::unsettled(rows)?.is_some() {
@@ -104,7 +104,7 @@ pub(crate) fn now(rows: &dyn Rows, told: &StepKeys) -> Result<Result<KeysNow, Re
                 policy_digest: *next.fingerprint().as_bytes(),
                 wrapped: Vec::new(),
             }),
-            Err(error) => Err(Refusal::invalid(error.to_string())),
+            Err(error) => Err(Refusal::invalid(argument!(error))),
         }),
         KeyWork::Rewrap(batch) => {
             let (kek, mut wrapped) = (KekId::new(told.step.keys.kek), Vec::new());
@@ -122,7 +122,7 @@ pub(crate) fn now(rows: &dyn Rows, told: &StepKeys) -> Result<Result<KeysNow, Re
 pub(crate) fn outdated(rows: &dyn Rows, wrapped: &[u8]) -> Result<Option<Refusal>, RowError> {
     let is_old = rotation::in_force(rows)?.is_some_and(|keys| wrapped_by(wrapped) != Some(KekId::new(keys.kek)));
     Ok(is_old.then(|| {
-        Refusal::new(Reason::NoLeader, "C3", "the key-encryption key has just been replaced", "try again in a moment")
+        Refusal::new(Reason::NoLeader, "C3", msg!("key-encryption-key-just-replaced"), msg!("hint-retry-shortly"))
     }))
 }
 
@@ -143,8 +143,8 @@ fn due(rows: &dyn Rows, ring: &KeyRing, through: Option<ItemId>) -> Result<Optio
 fn change(rows: &dyn Rows, ring: &KeyRing, keys: &NewKeys) -> Result<KeyWork, Refusal> {
     let new = ring.find(keys).ok_or_else(|| not_here(keys))?;
     if ring.history(rows)?.iter().any(|old| old.id() == new.id()) {
-        let remedy = "withdraw them, and draw new ones: `strongroom cluster keys draw`";
-        return Err(Refusal::new(Reason::WrongState, "C3", "the cluster has had these keys before", remedy));
+        let remedy = msg!("hint-generate-new-cluster-keys");
+        return Err(Refusal::new(Reason::WrongState, "C3", msg!("cluster-keys-reused"), remedy));
     }
     Ok(KeyWork::Change(encode(&wrap::wrap_kek(&new, &ring.in_force(rows)?)).into()))
 }
@@ -184,5 +184,5 @@ fn wrapped_by(row: &[u8]) -> Option<KekId> {
 }
 
 fn not_due() -> Refusal {
-    Refusal::new(Reason::OutOfOrder, "C3", "this is not the step of the rotation of keys that is due", "")
+    Refusal::new(Reason::OutOfOrder, "C3", msg!("key-rotation-step-not-due"), Message::none())
 }

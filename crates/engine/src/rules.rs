@@ -2,28 +2,27 @@
 //! entry of the log on: the tick at which every node that is not removed has said that its program knows it. Until then a newer
 //! program decides as the older ones do, and any of them can go back to its older release.
 //!
-//! Whoever changes what an entry comes to, or adds a command, raises [`NEWEST`], asks [`version`] where the rules part, and proposes
+//! Whoever changes what an entry comes to, or adds a command, raises [`Rules::NEWEST`], asks [`Rules`] where the rules part, and proposes
 //! the new command only from then on.
 
+use strongroom_custody::base::rules::{Rules, VERSION};
 use strongroom_topology::{NodeState, read};
 use strongroom_types::{
-    NodeId, Reason, Refusal,
+    NodeId, Reason, Refusal, msg,
     rows::{RowError, Rows, Table},
 };
 
 /// The newest version that this program knows.
-pub const NEWEST: u32 = 1;
+pub const NEWEST: u32 = Rules::NEWEST.0;
 /// The newest version that the program of each node knows, as that says itself. Absent: 1.
 const KNOWN: Table<NodeId, u32> = Table::new(214, "known_rules");
-/// The version that counts. Absent: 1.
-const VERSION: Table<(), u32> = Table::new(215, "rules_version");
 
 /// The version by which the cluster decides now.
 ///
 /// # Errors
 /// [`RowError`] where the row cannot be read.
 pub fn version(rows: &(impl Rows + ?Sized)) -> Result<u32, RowError> {
-    Ok(VERSION.read(rows, &())?.unwrap_or(1))
+    Ok(Rules::read(rows)?.0)
 }
 
 /// Refuses a program that knows less than the cluster decides by: it would come to other rows.
@@ -34,9 +33,8 @@ pub fn refuse_older(version: u32, known: u32) -> Result<(), Refusal> {
     if known >= version {
         return Ok(());
     }
-    let message =
-        format!("this program knows the rules up to version {known}, and the cluster decides by version {version}");
-    Err(Refusal::new(Reason::WrongState, "", message, "install the release that the other nodes run"))
+    let message = msg!("rules-version-unsupported", supported = known, version);
+    Err(Refusal::new(Reason::WrongState, "", message, msg!("hint-install-matching-release")))
 }
 
 /// Stops a program that knows less than the cluster decides by, before it does anything: a newer one goes on from there.
@@ -45,7 +43,7 @@ pub fn refuse_older(version: u32, known: u32) -> Result<(), Refusal> {
 /// [`RowError`] with both versions, or where the row cannot be read.
 pub fn refuse_unknown(rows: &(impl Rows + ?Sized)) -> Result<(), RowError> {
     let refused = refuse_older(version(rows)?, NEWEST);
-    refused.map_err(|refusal| RowError::Store(format!("{}: {}", refusal.message, refusal.remedy)))
+    refused.map_err(|refusal| RowError::Store(format!("{refusal}: {}", refusal.remedy.english())))
 }
 
 /// The newest version that a node's program knows, as it said last.

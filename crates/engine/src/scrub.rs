@@ -27,7 +27,8 @@ use strongroom_topology::{
     Command, FaultKind, ScrubCounts, ScrubPlace, ScrubReport, ScrubRow, VolumeRow, moves, read, scrubs,
 };
 use strongroom_types::{
-    ChunkIndex, DiskId, ItemId, PlacementEpoch, Reason, Refusal, ShardIndex, UnixMillis, UploadEpoch, VolumeId, limits,
+    ChunkIndex, DiskId, ItemId, PlacementEpoch, Reason, Refusal, ShardIndex, UnixMillis, UploadEpoch, VolumeId,
+    argument, limits, msg,
     rows::{RowError, Rows},
 };
 use tokio::time::Instant;
@@ -211,7 +212,8 @@ impl Scrubber {
         let (mut listed, mut from) = (Vec::new(), after.map(last_address_of));
         loop {
             let page = self.keeper.list(self.disk, from, STEP_SHARDS).await;
-            let page = page.map_err(|error| Refusal::new(error.reason(), "", error.to_string(), "look at the disk"))?;
+            let page =
+                page.map_err(|error| Refusal::new(error.reason(), "", argument!(error), msg!("hint-inspect-disk")))?;
             let is_last = page.len() < STEP_SHARDS;
             from = page.last().map(|shard| shard.address);
             listed.extend(page.into_iter().map(|shard| shard.address));
@@ -442,7 +444,7 @@ impl Engine {
             Err(
                 error
                 @ (GetError::UnknownDisk { .. } | GetError::DiskUnavailable { .. } | GetError::Unavailable { .. }),
-            ) => return Err(Refusal::new(error.reason(), "", error.to_string(), "look at the disk")),
+            ) => return Err(Refusal::new(error.reason(), "", argument!(error), msg!("hint-inspect-disk"))),
         };
         let is_queued = self.queue_for_repair(BadShard { address, node: self.node, disk, fault }).await?;
         if is_queued {

@@ -11,7 +11,7 @@ use strongroom_custody::{
 use strongroom_shardstore::{DiskKeeper, GetError, ShardAddress};
 use strongroom_topology::read;
 use strongroom_types::{
-    DiskId, ItemId, Refusal, StraySlot, limits,
+    DiskId, ItemId, Refusal, StraySlot, argument, limits, msg,
     rows::{RowError, Rows},
 };
 
@@ -41,7 +41,8 @@ impl Engine {
         let (mut found, mut after) = (Found::default(), None);
         loop {
             let page = keeper.list(disk, after, limits::PAGE_ROWS_MAX).await;
-            let page = page.map_err(|error| Refusal::new(error.reason(), "", error.to_string(), "look at the disk"))?;
+            let page =
+                page.map_err(|error| Refusal::new(error.reason(), "", argument!(error), msg!("hint-inspect-disk")))?;
             let Some(last) = page.last() else { break };
             after = Some(last.address);
             let rows = self.catalog.read().await?;

@@ -8,7 +8,7 @@ use strongroom_ledger::{
 };
 use strongroom_package::{Evidence, EvidenceError};
 use strongroom_shardstore::restore::restored;
-use strongroom_types::{RecordSeq, Refusal, rows::Rows};
+use strongroom_types::{RecordSeq, Refusal, msg, rows::Rows};
 
 use crate::{
     catalog::broken,
@@ -86,7 +86,7 @@ fn shown(rows: &dyn Rows, step: &PolicyChangeRow) -> Result<Succession, Refusal>
     let stored = tree::record(rows, step.seq).map_err(|error| broken(&error))?;
     let leaf = tree::leaf(rows, step.seq).map_err(|error| broken(&error))?;
     let (Some(stored), Some(leaf)) = (stored, leaf) else {
-        return Err(Refusal::not_found(format!("record {}", step.seq)));
+        return Err(Refusal::not_found(msg!("the-ledger-record", record = step.seq)));
     };
     let (salt, leaf) = (*stored.salt.as_bytes(), leaf.to_bytes());
     Ok(Succession { record: stored.record, salt, leaf, proof: String::new(), next })
@@ -104,10 +104,12 @@ pub fn follow(first: Policy, shown: Vec<Succession>) -> Result<Policy, Successio
         if before.replace(seq) >= Some(seq) {
             return Err(SuccessionError::Order(seq));
         }
-        if voters::next_policy(&record).map_err(SuccessionError::Record)? != *next.fingerprint().as_bytes() {
+        if voters::next_policy(&record).map_err(|why| SuccessionError::Record(why.english()))?
+            != *next.fingerprint().as_bytes()
+        {
             return Err(SuccessionError::OtherNext(next.fingerprint()));
         }
-        match restored(&record, &policy).map_err(SuccessionError::Record)? {
+        match restored(&record, &policy).map_err(|why| SuccessionError::Record(why.english()))? {
             Some(plan) if plan.size == seq.0 => {}
             Some(_) => return Err(SuccessionError::Order(seq)),
             None => {

@@ -17,7 +17,7 @@ use strongroom_ledger::{Policy, VerifiedCheckpoint, VerifierKey, tree};
 use strongroom_package::stamp::{self, Authority};
 use strongroom_topology::read;
 use strongroom_types::{
-    Reason, Refusal, Sha256Digest, UnixMillis,
+    Message, Reason, Refusal, Sha256Digest, UnixMillis, argument, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -95,7 +95,7 @@ pub(crate) fn filled_in(rows: &dyn Rows, actor: &Actor, command: &Command) -> Re
         (command, actor)
         && !read::voters(rows)?.contains(node)
     {
-        return Err(Refusal::new(Reason::RoleNotAllowed, "C5", format!("node {node} does not vote"), "").into());
+        return Err(Refusal::new(Reason::RoleNotAllowed, "C5", msg!("node-not-voter", node), Message::none()).into());
     }
     Ok(match command {
         Command::SetWitness(told) => {
@@ -108,12 +108,15 @@ pub(crate) fn filled_in(rows: &dyn Rows, actor: &Actor, command: &Command) -> Re
         }
         Command::NoteWitness(NoteWitness { key, standing: Standing::Gone, .. }) => {
             if settled_policy(rows)?.outside().iter().any(|listed| listed.to_string() == *key) {
-                return Err(Refusal::new(Reason::WrongState, "C3", "the policy still names this witness", "").into());
+                return Err(
+                    Refusal::new(Reason::WrongState, "C3", msg!("witness-still-in-policy"), Message::none()).into()
+                );
             }
             None
         }
         Command::SetTimeAuthority(told) => {
-            let impossible = Authority::from_pem(told.certificate.as_bytes()).err().map(invalid);
+            let impossible =
+                Authority::from_pem(told.certificate.as_bytes()).err().map(|error| Refusal::invalid(argument!(error)));
             Some(Box::new(SetTimeAuthority { impossible, ..(**told).clone() }).into())
         }
         Command::StampCheckpoint(told) => Some(verified_stamp(rows, told)?.into()),
@@ -127,10 +130,10 @@ pub(crate) fn filled_in(rows: &dyn Rows, actor: &Actor, command: &Command) -> Re
 /// `RECEIPT_PENDING` while one is.
 pub fn settled_policy(rows: &dyn Rows) -> Result<Policy, Stop> {
     if policies::unsettled(rows)?.is_some() {
-        let message = "the voters have not cosigned the last change of the policy yet";
-        return Err(Refusal::new(Reason::ReceiptPending, "C3", message, "ask again in a moment").into());
+        let message = msg!("policy-change-not-cosigned");
+        return Err(Refusal::new(Reason::ReceiptPending, "C3", message, msg!("hint-ask-again-shortly")).into());
     }
-    Ok(policies::parsed(&policies::current(rows)?.ok_or_else(|| Refusal::not_found("cluster"))?)?)
+    Ok(policies::parsed(&policies::current(rows)?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?)?)
 }
 
 /// A time-stamp with its size and time, where the cluster's authority gave it for a checkpoint of this ledger.
@@ -138,17 +141,21 @@ pub fn settled_policy(rows: &dyn Rows) -> Result<Policy, Stop> {
 /// # Errors
 /// `INVALID_ARGUMENT` with what is wrong.
 pub fn verified_stamp(rows: &dyn Rows, told: &StampCheckpoint) -> Result<StampCheckpoint, Stop> {
-    let authority = time_stamps::authority(rows)?.ok_or_else(|| Refusal::not_found("time-stamp authority"))?;
-    let authority = Authority::from_pem(authority.certificate.as_bytes()).map_err(invalid)?;
-    let head = settled_policy(rows)?.verify(&told.checkpoint).map_err(invalid)?.head();
+    let authority =
+        time_stamps::authority(rows)?.ok_or_else(|| Refusal::not_found(msg!("the-time-stamp-authority")))?;
+    let authority =
+        Authority::from_pem(authority.certificate.as_bytes()).map_err(|error| Refusal::invalid(argument!(error)))?;
+    let head =
+        settled_policy(rows)?.verify(&told.checkpoint).map_err(|error| Refusal::invalid(argument!(error)))?.head();
     let digest = Sha256Digest::new(Sha256::digest(told.checkpoint.as_slice()).into());
-    let stamp = stamp::verify(&told.reply, &digest, None, Some(&authority)).map_err(invalid)?;
+    let stamp = stamp::verify(&told.reply, &digest, None, Some(&authority))
+        .map_err(|error| Refusal::invalid(argument!(error)))?;
     match tree::root(rows, head.size) {
         Err(tree::TreeError::Rows(error)) => Err(error.into()),
         Ok(root) if root == head.root && stamp.is_trusted => {
             Ok(StampCheckpoint { size: head.size, time: stamp.time, ..told.clone() })
         }
-        Ok(_) | Err(_) => Err(Refusal::invalid("the time-stamp is of another authority or another ledger").into()),
+        Ok(_) | Err(_) => Err(Refusal::invalid(msg!("time-stamp-origin-mismatch")).into()),
     }
 }
 
@@ -157,25 +164,17 @@ fn next_policy(rows: &dyn Rows, told: &SetWitness) -> Result<Option<String>, Sto
     let policy = settled_policy(rows)?;
     // Names under the log's own are for nodes, also for those that are still to come.
     let is_outside = |key: &VerifierKey| !key.name().as_str().starts_with(policy.origin().as_str());
-    let key = told.key.parse().ok().filter(is_outside).ok_or_else(|| {
-        Refusal::invalid("this is no key of a witness: copy the whole key that `strongroom witness show` prints")
-    })?;
+    let key = told.key.parse().ok().filter(is_outside).ok_or_else(|| Refusal::invalid(msg!("witness-key-invalid")))?;
     let mut outside = policy.outside().to_vec();
     match (outside.contains(&key), told.url.is_empty()) {
         (true, false) => return Ok(None),
         (true, true) => outside.retain(|listed| *listed != key),
-        (false, true) => return Err(Refusal::not_found("such witness").into()),
+        (false, true) => return Err(Refusal::not_found(msg!("the-named-witness")).into()),
         (false, false) if outside.len() >= WITNESSES_MAX || policies::count(rows)? >= POLICY_STEPS_MAX => {
-            let message = format!(
-                "no witness is added beyond {WITNESSES_MAX}, or after {POLICY_STEPS_MAX} changes of the policy"
-            );
+            let message = msg!("witness-limit-reached", max_witnesses = WITNESSES_MAX, max_changes = POLICY_STEPS_MAX);
             return Err(Refusal::invalid(message).into());
         }
         (false, false) => outside.push(key),
     }
-    Ok(Some(policy.with_outside(outside).map_err(invalid)?.to_string()))
-}
-
-fn invalid(error: impl std::fmt::Display) -> Refusal {
-    Refusal::invalid(error.to_string())
+    Ok(Some(policy.with_outside(outside).map_err(|error| Refusal::invalid(argument!(error)))?.to_string()))
 }

@@ -453,7 +453,7 @@ async fn a_disk_erases_what_the_ledger_proves_and_the_certificate_says_so() {
     let verdict = Certificate::parse_canonical(&bytes).expect("reads").verify(&CustodyRecords).expect("verifies");
     assert_eq!((verdict.disposed, verdict.dropped, verdict.disks_erased, verdict.replicas_clean), (2, 0, 3, 3));
     assert_eq!(verdict.batch, BATCH);
-    let steps: Vec<_> = verdict.steps.iter().map(|(step, by, ..)| format!("{step} by {by}")).collect();
+    let steps: Vec<_> = verdict.steps.iter().map(|(step, by, ..)| format!("{} by {by}", step.english())).collect();
     assert_eq!(
         steps,
         [
@@ -648,7 +648,7 @@ async fn b10_a_disk_erases_a_removal_by_its_own_kind_of_permit_and_its_certifica
     assert_eq!(verdict.execution.carrier, "JM-2026-014");
     let follows: Vec<_> = verdict.items[0].obligations.iter().map(|one| one.by.as_str()).collect();
     assert_eq!(follows, ["floor"]);
-    let steps: Vec<_> = verdict.steps.iter().map(|(step, by, ..)| format!("{step} by {by}")).collect();
+    let steps: Vec<_> = verdict.steps.iter().map(|(step, by, ..)| format!("{} by {by}", step.english())).collect();
     assert_eq!(
         steps,
         [

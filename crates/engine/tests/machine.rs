@@ -709,7 +709,10 @@ fn a_plan_is_carried_out_as_a_whole_while_the_cluster_is_what_it_was_planned_for
     assert_eq!(topology::read::classes(&cluster.rows).expect("reads")[0].widest.to_string(), scheme);
     assert!(topology::spread::read(&cluster.rows).expect("reads").is_some());
     let refusal = cluster.refused(&ops, good, None, Reason::WrongState);
-    assert!(refusal.message.contains("no longer n3") && refusal.message.contains("now n3"), "{refusal:?}");
+    assert!(
+        refusal.message.english().contains("no longer n3") && refusal.message.english().contains("now n3"),
+        "{refusal:?}"
+    );
 }
 
 #[test]
@@ -771,7 +774,7 @@ fn c3_a_node_is_taken_in_by_two_people_and_by_no_node() {
     CLUSTER.write(&mut cluster.rows, &(), &ClusterRow { trial: false, ..row });
     let greedy = NodeRequest { version: "2".to_owned(), ..greedy };
     let refusal = cluster.refused(&client(Role::Ops), propose(greedy.to_bytes()), None, Reason::AlreadyExists);
-    assert!(refusal.message.contains("clients reach n4 by the name N9.example.org"), "C3: {refusal:?}");
+    assert!(refusal.message.english().contains("clients reach n4 by the name N9.example.org"), "C3: {refusal:?}");
 }
 
 #[test]
@@ -832,18 +835,27 @@ fn newer_rules_count_when_every_node_knows_them() {
         let sign = |word: &[u8]| pair.sign(word).as_ref().to_vec();
         Command::NodeSays(registrations::signed(ClusterId::new([9; 16]), turn, &registration, known, sign).into())
     };
-    let words = [says(1, 1, 2), says(2, 1, 3), says(2, 2, 1), says(3, 1, 2), says(2, 3, 2), says(3, 2, 1)];
+    let (old, new) = (rules::NEWEST, rules::NEWEST + 1);
+    let words = [
+        says(1, 1, new),
+        says(2, 1, new + 1),
+        says(2, 2, 1),
+        says(3, 1, new),
+        says(2, 3, old),
+        says(2, 4, new),
+        says(3, 2, 1),
+    ];
     let by = Actor::Node(NodeId(1));
-    for (word, counts) in words.iter().zip([1, 1, 1, 1, 2]) {
+    for (word, counts) in words.iter().zip([1, 1, 1, 1, old, new]) {
         cluster.done(&by, word.clone(), None);
         cluster.pass(1000);
         assert_eq!(rules::version(&cluster.rows).expect("reads"), counts, "as much as all of them know");
     }
     // This program knows less than that itself.
     let before = state(&cluster.rows);
-    let envelope = cluster.envelope(&by, words[5].clone(), None);
+    let envelope = cluster.envelope(&by, words[6].clone(), None);
     let told = Machine.apply(&mut cluster.rows, &envelope).expect_err("it stops").to_string();
-    assert!(told.contains("decides by version 2") && told.contains("install the release"), "{told}");
+    assert!(told.contains(&format!("decides by version {new}")) && told.contains("install the release"), "{told}");
     assert_eq!(state(&cluster.rows), before, "a newer program goes on from here");
 }
 

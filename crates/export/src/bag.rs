@@ -14,7 +14,7 @@ use strongroom_package::check::{self, BagRecords, Folder, Given};
 use strongroom_package::{FileDigests, Receipt, page, stamp, verify_receipt};
 use strongroom_proto::access::GrantedItem;
 use strongroom_proto::package::{FetchItemProofsRequest, OpenPackageResponse, RecordPackageRequest};
-use strongroom_types::{CHINA, RequestId, SessionId, Sha256Digest, UnixMillis};
+use strongroom_types::{CHINA, RequestId, SessionId, Sha256Digest, UnixMillis, msg, with_causes};
 
 use crate::carrier;
 use crate::part::{Made, Part};
@@ -80,7 +80,7 @@ impl<R: BagRecords> Assembly<'_, R> {
             let page = self.client.ask(asked.clone()).await?;
             history_bytes += page.history.len() as u64;
             if history_bytes > check::TEXT_BYTES_MAX {
-                return Err(Failure::failed(UNPROVED));
+                return Err(Failure::failed(msg!("node-proof-invalid")));
             }
             history.records.extend(serde_json::from_slice::<History>(&page.history).map_err(unproved)?.records);
             if page.next_record_seq <= asked.from_record_seq {
@@ -93,7 +93,7 @@ impl<R: BagRecords> Assembly<'_, R> {
         if (sealed.item, sealed.sha256) != (item.item, item.sha256)
             || receipt.seal().policy.to_string() != self.opened.policy
         {
-            return Err(Failure::failed(UNPROVED));
+            return Err(Failure::failed(msg!("node-proof-invalid")));
         }
         files.put(&bag::receipt_path(item.item), &bytes)?;
         files.put(&bag::tlog_proof_path(item.item), receipt.seal().proof.to_string().as_bytes())?;
@@ -182,14 +182,11 @@ impl<R: BagRecords> Assembly<'_, R> {
         let recorded = self.records.bag(&proof.evidence.record).map_err(unproved)?;
         let holds = recorded.digest == digest && is_in_chain(&self.opened.policy);
         if !holds {
-            return Err(Failure::failed(UNPROVED));
+            return Err(Failure::failed(msg!("node-proof-invalid")));
         }
         // No failure: a package that is made again keeps its policy, and this machine may have a later one.
         if !self.policy.is_none_or(is_in_chain) {
-            self.reporter.note(self.reporter.pick(
-                "the package is not under this machine's policy: compare its fingerprint with the published ones",
-                "证据材料包所用的信任策略与本机的不同：请将其指纹与已公布的指纹核对",
-            ));
+            self.reporter.note(&self.reporter.say(&msg!("package-under-other-policy")));
         }
         Ok(proof)
     }
@@ -222,10 +219,8 @@ impl Files {
         };
         match carrier::files(&self.folder)?.keys().find(|path| !self.listed.contains_key(*path) && !comes_later(path)) {
             None => Ok(()),
-            Some(path) => {
-                Err(Failure::failed(format!("{} does not belong in the package", self.folder.join(path).display()))
-                    .hint("move it away and run the same command again"))
-            }
+            Some(path) => Err(Failure::failed(msg!("package-foreign-file", path = self.folder.join(path).display()))
+                .hint(msg!("hint-move-foreign-file"))),
         }
     }
 }
@@ -239,16 +234,14 @@ fn check_as_its_receiver(records: &impl BagRecords, top: &Path, part: &Part) -> 
         Folder::walk(top).map_err(Failure::file("read", top))?.knowing(part.items.iter().map(hashed).collect());
     match check::package(&folder, Given::default(), records, &|_| {}).err().and_then(|mut all| all.pop_first()) {
         Some((path, fault)) => {
-            Err(Failure::caused_by(format!("could not verify {}", top.join(path).display()), &fault))
+            Err(Failure::caused_by(msg!("path-verification-failed", path = top.join(path)), with_causes!(fault)))
         }
         None => Ok(()),
     }
 }
 
-const UNPROVED: &str = "a node gave a proof that does not hold";
-
 fn unproved(error: impl std::error::Error) -> Failure {
-    Failure::caused_by(UNPROVED, &error)
+    Failure::caused_by(msg!("node-proof-invalid"), with_causes!(error))
 }
 
 fn is_payload(path: &str) -> bool {

@@ -10,7 +10,7 @@ use jiff::Timestamp;
 use strongroom_client::Failure;
 use strongroom_client::report::{Progress, Reporter};
 use strongroom_i18n::units::short_size;
-use strongroom_types::CHINA;
+use strongroom_types::{CHINA, Message, msg};
 use zip::write::SimpleFileOptions;
 use zip::{CompressionMethod, ZipWriter};
 
@@ -63,17 +63,19 @@ pub(crate) fn gbk(name: &str) -> Result<Vec<u8>, Failure> {
     match encoding_rs::GBK.encode(name) {
         (bytes, _, false) => Ok(bytes.into_owned()),
         (_, _, true) => {
-            Err(Failure::usage(format!("the name {name:?} cannot be written in GBK")).hint("say `--archive zip`"))
+            Err(Failure::usage(msg!("file-name-not-gbk", name = Message::quoted(name)))
+                .hint(msg!("hint-use-zip-archive")))
         }
     }
 }
 
 /// Whether images can be made here.
 pub(crate) fn find_imager() -> Result<(), Failure> {
-    Command::new(IMAGER).arg("--version").output().map(drop).map_err(|_| {
-        Failure::failed("images of discs need the program `genisoimage`")
-            .hint("install it: `apt-get install genisoimage`")
-    })
+    Command::new(IMAGER)
+        .arg("--version")
+        .output()
+        .map(drop)
+        .map_err(|_| Failure::failed(msg!("disc-image-tool-missing")).hint(msg!("hint-install-genisoimage")))
 }
 
 /// Writes an image of ISO 9660 (with Joliet and Rock Ridge) and UDF beside the bag. The bag is the top of the disc.
@@ -83,8 +85,8 @@ pub(crate) fn image(reporter: &dyn Reporter, bag: &Path, disc_bytes: u64) -> Res
     write_whole(&path, &|to| {
         let size_bytes = run_imager(to, bag, &bar).map_err(Failure::file("write", &path))?;
         if size_bytes > disc_bytes {
-            return Err(Failure::failed(format!("the image of {} does not fit on the disc", short_size(size_bytes)))
-                .hint("choose a larger disc: an original is never split"));
+            return Err(Failure::failed(msg!("disc-image-too-large", size = short_size(size_bytes)))
+                .hint(msg!("hint-choose-larger-disc")));
         }
         Ok(())
     })?;
@@ -93,11 +95,11 @@ pub(crate) fn image(reporter: &dyn Reporter, bag: &Path, disc_bytes: u64) -> Res
 
 /// Compares a disc with its image, and answers their size. What a drive gives behind the image's end is padding.
 pub fn read_back(reporter: &dyn Reporter, image: &Path, drive: &Path) -> Result<u64, Failure> {
-    let burn_again = |failure: Failure| failure.hint("do not hand this disc out: destroy it, and burn another");
+    let burn_again = |failure: Failure| failure.hint(msg!("hint-destroy-and-reburn-disc"));
     let file = File::open(image).map_err(Failure::file("read", image))?;
     let size_bytes = file.metadata().map_err(Failure::file("read", image))?.len();
     if size_bytes == 0 || image.canonicalize().ok() == drive.canonicalize().ok() {
-        return Err(Failure::usage("name the image first, and then the drive"));
+        return Err(Failure::usage(msg!("disc-check-argument-order")));
     }
     let mut disc = File::open(drive).map_err(Failure::file("read", drive))?;
     // The disc is asked, and not what the system remembers of it. Where this fails there is no cache.
@@ -118,7 +120,7 @@ pub fn read_back(reporter: &dyn Reporter, image: &Path, drive: &Path) -> Result<
             .map_err(burn_again)?;
         if burnt != wanted {
             let at = bar.position() + wanted.iter().zip(&burnt).take_while(|(one, other)| one == other).count() as u64;
-            return Err(burn_again(Failure::failed(format!("the disc differs from its image at byte {at}"))));
+            return Err(burn_again(Failure::failed(msg!("disc-differs-from-image", offset = at))));
         }
         file.consume(count);
         bar.inc(count as u64);

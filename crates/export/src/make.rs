@@ -15,7 +15,7 @@ use strongroom_client::{Client, Failure};
 use strongroom_i18n::units::short_size;
 use strongroom_package::check::BagRecords;
 use strongroom_proto::package::OpenPackageRequest;
-use strongroom_types::{Reason, RequestId, SessionId};
+use strongroom_types::{Reason, RequestId, SessionId, msg};
 
 use crate::bag::Assembly;
 use crate::carrier::{self, Archive};
@@ -63,16 +63,10 @@ impl Package {
         if is_first && !self.no_forms {
             plan.papers = Some(Papers::read(client, self.request, said.clone()).await?);
         } else if !is_first {
-            reporter.note(reporter.pick(
-                "this package was begun before: names, forms and histories stay as they were then",
-                "该证据材料包此前已制作过：文件名、文书和记录均以首次制作时为准",
-            ));
+            reporter.note(&reporter.say(&msg!("package-keeps-first-contents")));
         }
         if plan.papers.is_none() && !self.no_forms {
-            reporter.note(reporter.pick(
-                "this package was begun without forms and gets none: forms take a new request",
-                "该证据材料包首次制作时不含文书，本次也不含；如需文书，须另行申请",
-            ));
+            reporter.note(&reporter.say(&msg!("package-begun-without-forms")));
         }
         let registered = match &plan.papers {
             Some(papers) => papers.registered(&said),
@@ -120,7 +114,7 @@ impl Package {
                     outgoing.give_up(session).await?;
                 }
                 Err(failure) => {
-                    return Err(failure.hint("run the same command again: it goes on, and spends no second use"));
+                    return Err(failure.hint(msg!("hint-rerun-to-resume-export")));
                 }
                 Ok(made) => {
                     outgoing.finish(session).await?;
@@ -138,7 +132,7 @@ impl Package {
             if !opened.time_authority_url.is_empty() {
                 let certificate = opened.time_authority_certificate.as_bytes();
                 if let Err(failure) = stamp::stamp(&made.folder, &opened.time_authority_url, certificate).await {
-                    let without = reporter.pick("the package has no time-stamp: ", "证据材料包未加盖时间戳：");
+                    let without = reporter.say(&msg!("label-package-timestamp-failed"));
                     reporter.note(&format!("{without}{}", reporter.lang().say(failure.message())));
                 }
             }
@@ -165,8 +159,8 @@ impl Package {
         let request = self.request.to_string();
         let is_there = self.own_entries().next().is_some();
         if is_there && !Outgoing::is_under_way(&self.to) {
-            let message = format!("{} holds the package of {request} already", self.to.display());
-            return Err(Failure::usage(message).hint("choose an empty folder"));
+            let message = msg!("package-already-in-folder", path = self.to.display(), request);
+            return Err(Failure::usage(message).hint(msg!("hint-choose-empty-folder")));
         }
         Ok(())
     }
@@ -216,16 +210,17 @@ impl Package {
         let free = space.f_bavail.saturating_mul(space.f_frsize);
         // Some network file systems say 0 of everything.
         if space.f_blocks > 0 && free < needed {
-            let message = format!("the package needs {}, and {to} has {} free", short_size(needed), short_size(free));
-            return Err(Failure::failed(message).hint("make room or choose another folder: this run has spent no use"));
+            let message =
+                msg!("package-space-insufficient", needed = short_size(needed), path = to, free = short_size(free));
+            return Err(Failure::failed(message).hint(msg!("hint-free-space-for-package")));
         }
         let is_large = |bytes: u64| bytes > u64::from(u32::MAX);
         let has_large = |part: &Part| {
             (carriers > 0 && is_large(part.bytes_max)) || part.items.iter().any(|item| is_large(item.size_bytes))
         };
         if parts.iter().any(has_large) && is_fat(&self.to) {
-            return Err(Failure::failed(format!("{to} is on FAT32, which takes no file of 4 GiB"))
-                .hint("make room or choose another folder: this run has spent no use"));
+            return Err(Failure::failed(msg!("package-exceeds-fat32-limit", path = to))
+                .hint(msg!("hint-free-space-for-package")));
         }
         Ok(())
     }

@@ -15,7 +15,7 @@ use strongroom_i18n::units::short_size;
 use strongroom_package::bag::ContentsItem;
 use strongroom_proto::convert::fixed;
 use strongroom_proto::package::{PreviewPackageRequest, PreviewPackageResponse};
-use strongroom_types::{RequestId, limits};
+use strongroom_types::{RequestId, limits, msg, with_causes};
 
 use crate::papers::Papers;
 use crate::part::Part;
@@ -53,14 +53,11 @@ pub(crate) async fn preview(
             return Ok(preview);
         }
         if waited == SM3_WAIT_SECONDS {
-            reporter.note(
-                reporter
-                    .pick("some items go without their SM3 digest", "部分资料的 SM3 校验值尚未算出，包内不含其校验值"),
-            );
+            reporter.note(&reporter.say(&msg!("package-sm3-digests-missing")));
             return Ok(preview);
         }
         if waited == 0 {
-            reporter.note(reporter.pick("waiting for SM3 digests", "正在等待 SM3 校验值"));
+            reporter.note(&reporter.say(&msg!("package-awaiting-sm3-digests")));
         }
         tokio::time::sleep(Duration::from_secs(1)).await;
         waited += 1;
@@ -68,13 +65,13 @@ pub(crate) async fn preview(
 }
 
 /// The size of a disc, by its name or in decimal units, as discs are sold.
-pub fn disc_bytes(text: &str) -> Result<u64, String> {
+pub fn disc_bytes(text: &str) -> Result<u64, strongroom_types::message::MessageError> {
     let text = text.to_ascii_lowercase();
     let named = DISCS.iter().find(|(name, _)| *name == text).map(|(_, bytes)| *bytes);
     let in_unit = |(unit, bytes): (&str, u64)| text.strip_suffix(unit)?.parse::<u64>().ok()?.checked_mul(bytes);
     named
         .or_else(|| [("mb", 1_000_000), ("gb", 1_000_000_000)].into_iter().find_map(in_unit))
-        .ok_or_else(|| "write `dvd`, `dvd-dl`, `bd`, `bd-dl`, or a size such as `700MB`".to_owned())
+        .ok_or_else(|| msg!("hint-disc-size-format").into_error())
 }
 
 impl Plan {
@@ -111,9 +108,7 @@ impl Plan {
         let written = std::io::Write::write_all(&mut deflated, &strongroom_package::bag::json(self));
         let bytes = written.and_then(|()| deflated.finish()).expect("writing into memory does not fail");
         if bytes.len() > limits::PACKAGE_PLAN_BYTES_MAX {
-            return Err(
-                Failure::failed("the forms of this package are too long").hint("ask for fewer items in one request")
-            );
+            return Err(Failure::failed(msg!("package-forms-too-long")).hint(msg!("hint-request-fewer-items")));
         }
         Ok(bytes)
     }
@@ -121,7 +116,7 @@ impl Plan {
     /// Somebody else may have written it, so no path in it may lead out of the package.
     pub(crate) fn from_bytes(bytes: &[u8]) -> Result<Self, Failure> {
         let plan: Self = serde_json::from_reader(BufReader::new(DeflateDecoder::new(bytes).take(JSON_BYTES_MAX)))
-            .map_err(|error| Failure::caused_by("could not read the plan of the package", &error))?;
+            .map_err(|error| Failure::caused_by(msg!("package-plan-unreadable"), with_causes!(error)))?;
         let is_plain = |name: &str| {
             !name.is_empty()
                 && !name.starts_with('.')
@@ -133,7 +128,7 @@ impl Plan {
             name.is_some_and(is_plain) && item.size_bytes <= limits::ORIGINAL_BYTES_MAX
         };
         if plan.items.is_empty() || !plan.items.iter().all(is_sound) {
-            return Err(Failure::failed("could not read the plan of the package"));
+            return Err(Failure::failed(msg!("package-plan-unreadable")));
         }
         Ok(plan)
     }
@@ -152,8 +147,8 @@ impl Plan {
                 }
                 Some(_) | None if alone <= room => discs.push((vec![item.clone()], alone)),
                 Some(_) | None => {
-                    return Err(Failure::usage(format!("item {} needs a disc of {}", item.item, short_size(alone)))
-                        .hint("choose a larger disc: an original is never split"));
+                    return Err(Failure::usage(msg!("item-exceeds-disc", item = item.item, size = short_size(alone)))
+                        .hint(msg!("hint-choose-larger-disc")));
                 }
             }
         }

@@ -9,11 +9,12 @@ use strongroom_client::Failure;
 use strongroom_net::web;
 use strongroom_package::stamp::{self, Authority, Stamp};
 use strongroom_package::{FileDigests, bag, check};
+use strongroom_types::{msg, with_causes};
 
 /// Puts a verified time-stamp into a package, unless it has one from this authority.
 pub async fn stamp(top: &Path, url: &str, certificate_pem: &[u8]) -> Result<Stamp, Failure> {
     let failed =
-        |error: &dyn std::error::Error| Failure::caused_by(format!("could not get a time-stamp from {url}"), error);
+        |error: &dyn std::error::Error| Failure::caused_by(msg!("time-stamp-request-failed", url), with_causes!(error));
     let authority = Authority::from_pem(certificate_pem).map_err(|error| failed(&error))?;
     let manifest = top.join(bag::TAG_MANIFEST);
     let digests = File::open(&manifest).and_then(|mut file| FileDigests::of(&mut file));

@@ -9,7 +9,7 @@ use strongroom_proto::{
     report::ListUsesRequest,
     request::{Act, Approval, Request, ShowRequestRequest},
 };
-use strongroom_types::{ItemId, Reason, Refusal, RequestId};
+use strongroom_types::{ItemId, Reason, Refusal, RequestId, msg};
 
 use crate::{
     Facts, Form, FormError, Kind, Values,
@@ -82,9 +82,8 @@ impl Dossier {
             let differs =
                 |(name, text): &(&String, &String)| *text != known && self.names(name).iter().any(|one| one == field);
             if let Some((name, text)) = said.iter().find(differs).filter(|_| !known.is_empty()) {
-                let message =
-                    format!("the request or its register names {known} as the receiver, so {name} cannot be {text}");
-                let remedy = "name the receiving office and its person as the applicants, or leave this field out";
+                let message = msg!("form-receiver-conflict", receiver = known, field = name, text);
+                let remedy = msg!("hint-name-receiver-as-applicant");
                 return Err(Refusal::new(Reason::InvalidArgument, "", message, remedy).into());
             }
         }

@@ -2,31 +2,29 @@
 
 use std::{io, path::PathBuf};
 
-use strongroom_client::{ClientError, Failure, failure::chain};
-use strongroom_types::Refusal;
+use strongroom_client::{ClientError, Failure};
+use strongroom_types::{Refusal, ToMessage, with_causes};
 
 /// Why a form could not be made.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error, ToMessage)]
 pub enum FormError {
     /// The records could not be read, or a field is empty or wrong.
     #[error(transparent)]
     Client(#[from] ClientError),
     /// The typesetter is not installed.
-    #[error(
-        "PDF needs the program typst: run `scripts/bootstrap.sh --forms`, or install Typst 0.15.1 and name it in STRONGROOM_TYPST"
-    )]
+    #[message("pdf-typst-missing")]
     NoTypst,
     /// No Chinese font is installed.
-    #[error("PDF needs a Chinese font: install the package fonts-noto-cjk, or put a font into the folder of templates")]
+    #[message("pdf-chinese-font-missing")]
     NoFont,
     /// The typesetter failed, and said this.
-    #[error("could not typeset the template: {0}")]
+    #[message("template-typesetting-failed", error = _0)]
     Template(String),
     /// The typesetter did not end.
-    #[error("the template was stopped after {0} seconds: look for a loop in it, or print fewer rows")]
+    #[message("template-timeout", seconds = _0)]
     TooSlow(u64),
     /// A template, the typesetter or its folder could not be used.
-    #[error("could not use {path} for printing")]
+    #[message("print-path-unusable", path)]
     File {
         /// Which one.
         path: PathBuf,
@@ -43,6 +41,6 @@ impl From<Refusal> for FormError {
 
 impl From<FormError> for Failure {
     fn from(error: FormError) -> Self {
-        if let FormError::Client(error) = error { error.into() } else { Self::failed(chain(&error)) }
+        if let FormError::Client(error) = error { error.into() } else { Self::failed(with_causes!(error)) }
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use strongroom_profile::Profile;
-use strongroom_types::{Refusal, UnixMillis};
+use strongroom_types::{Message, Refusal, UnixMillis, msg};
 
 use crate::{
     Form, Kind, Source,
@@ -144,7 +144,7 @@ impl Agency {
 }
 
 pub(crate) fn not_typed(name: &str) -> Refusal {
-    Refusal::invalid(format!("{name:?} cannot be typed: the form has no such field, or the records fill it"))
+    Refusal::invalid(msg!("form-field-not-editable", field = Message::quoted(name)))
 }
 
 fn cell(field: &BlankField, known: &Values, said: &Values, row: Option<&str>) -> Cell {

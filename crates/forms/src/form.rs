@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use strongroom_types::{Reason, Refusal};
+use strongroom_types::{Reason, Refusal, msg};
 
 use crate::{FormError, Kind};
 
@@ -134,14 +134,14 @@ pub(crate) fn refuse_empty(forms: &[Form]) -> Result<(), Refusal> {
     let open: Vec<_> = forms.iter().filter(|form| !form.empty().is_empty()).collect();
     let Some(first) = open.first() else { return Ok(()) };
     let named: Vec<_> = open.iter().map(|form| format!("《{}》{}", form.title, form.empty().join("、"))).collect();
-    let message = format!("a form is not final while fields are empty: {}", named.join("；"));
+    let message = msg!("form-fields-unfilled", fields = named.join("；"));
     let refusal = match open.iter().flat_map(|form| form.to_type()).next() {
         Some((name, _)) => {
-            let remedy = format!("type each as in `--field {name}=…`, and for row 2 alone as NAME.2");
+            let remedy = msg!("hint-fill-form-fields", field = name);
             Refusal::new(Reason::FieldMissing, first.rule.as_str(), message, remedy)
         }
         None => {
-            let remedy = "the records fill these when the step is taken, and until then `--draft` prints a draft";
+            let remedy = msg!("hint-print-draft-meanwhile");
             Refusal::new(Reason::FieldMissing, first.rule.as_str(), message, remedy)
         }
     };

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, str::FromStr, sync::LazyLock};
 
 use serde::{Deserialize, Serialize};
-use strongroom_types::Refusal;
+use strongroom_types::{Message, Refusal, msg};
 
 macro_rules! kinds {
     ($($variant:ident $name:literal,)*) => {
@@ -102,8 +102,7 @@ impl FromStr for Kind {
     fn from_str(said: &str) -> Result<Self, Refusal> {
         let mut named = Self::ALL.iter().filter(|kind| kind.name() == said || kind.title().contains(said));
         let only = named.next().filter(|_| named.next().is_none());
-        only.copied()
-            .ok_or_else(|| Refusal::invalid(format!("{said:?} names no single form: see `strongroom form list`")))
+        only.copied().ok_or_else(|| Refusal::invalid(msg!("form-name-unresolved", name = Message::quoted(said))))
     }
 }
 

@@ -21,7 +21,7 @@ use strongroom_proto::{
     convert,
     rpc::{Call, Paged},
 };
-use strongroom_types::{Reason, Refusal, RequestId, UnixMillis};
+use strongroom_types::{Reason, Refusal, RequestId, ToMessage, UnixMillis, msg};
 
 use crate::{
     Dossier, Facts, FormError, Kind, Source,
@@ -58,7 +58,7 @@ pub fn read<'a>(client: &'a Client, kind: Kind, about: &'a About) -> Reading<'a,
                 let dossier = Dossier::read(reader, convert::parsed("request", subject)?).await?;
                 // The approval of a copy must not be printed as one to publish.
                 if kind == Kind::PublishApproval && !dossier.kinds().contains(&kind) {
-                    return Err(Refusal::invalid(format!("{subject} is not a request for publishing")).into());
+                    return Err(Refusal::invalid(msg!("request-not-for-publication", request = subject)).into());
                 }
                 Ok(dossier.facts(kind))
             }
@@ -125,20 +125,18 @@ impl<'a> Reader<'a> {
     pub(crate) async fn all<Q: Paged>(&self, request: Q) -> Result<Vec<Q::Row>, FormError> {
         let rows = Box::pin(self.client.list(request, ROWS_MAX + 1)).await?.rows;
         if rows.len() > ROWS_MAX {
-            return Err(
-                Refusal::invalid(format!("a form has at most {ROWS_MAX} rows: choose a month with `--month`")).into()
-            );
+            return Err(Refusal::invalid(msg!("form-too-many-rows", max = ROWS_MAX)).into());
         }
         Ok(rows)
     }
 
     pub(crate) async fn profile(&mut self, unit: &str) -> Result<Arc<Profile>, FormError> {
         let known = self.units.iter().find(|known| known.unit_id == unit);
-        let name = known.ok_or_else(|| Refusal::not_found(format!("unit {unit}")))?.profile.clone();
+        let name = known.ok_or_else(|| Refusal::not_found(msg!("the-unit", unit)))?.profile.clone();
         if !self.profiles.contains_key(&name) {
             let toml = self.ask(ShowProfileRequest { name: name.clone() }).await?.toml;
             let profile =
-                Profile::from_stored(&toml).map_err(|wrong| ClientError::Protocol { detail: wrong.to_string() })?;
+                Profile::from_stored(&toml).map_err(|wrong| ClientError::Protocol { detail: wrong.to_message() })?;
             self.words.extend(words::of(&profile));
             self.profiles.insert(name.clone(), Arc::new(profile));
         }
@@ -150,7 +148,7 @@ impl<'a> Reader<'a> {
         let unit = match distinct(self.units.iter().map(|unit| unit.profile.as_str())).len() {
             _ if !unit.is_empty() => unit.to_owned(),
             1 => self.units[0].unit_id.clone(),
-            _ => return Err(Refusal::invalid("name a unit of the agency that issues this form with `--unit`").into()),
+            _ => return Err(Refusal::invalid(msg!("form-issuing-unit-missing")).into()),
         };
         let profile = self.profile(&unit).await?;
         let agency = Agency { is_trial: self.client.has_met_trial(), ..Agency::of(&profile) };

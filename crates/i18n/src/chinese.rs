@@ -1,15 +1,21 @@
-//! What the code says in English, in Chinese: `sentences.txt` has messages and hints, `values.txt` the words that stand
-//! under a head of a table. Text that is in neither is shown as it is: names, numbers, and what people typed.
+//! Chinese: messages by `locales/zh.ftl`, and the words that stand under a head of a table by `values.txt`. Names, numbers
+//! and what people typed are shown as they are.
 
-use std::sync::OnceLock;
+use std::sync::{LazyLock, OnceLock};
 
 use strongroom_profile::words::is_code;
-use strongroom_types::{Reason, UnixMillis};
+use strongroom_types::{
+    Joint, Message, Reason, UnixMillis,
+    message::{Catalogue, Language},
+};
 
 use super::agency;
-use super::phrases::Phrases;
+use super::{phrases::Phrases, version_1};
 
-const SENTENCES: &str = include_str!("sentences.txt");
+/// `locales/zh.ftl`.
+pub static CHINESE: LazyLock<Catalogue> =
+    LazyLock::new(|| Catalogue::new("zh", &[include_str!("../../../locales/zh.ftl")]));
+
 const VALUES: &str = include_str!("values.txt");
 
 /// Heads of ends: at midnight a day ends, and none begins.
@@ -38,7 +44,6 @@ const LENGTHS: [&str; 8] = [
 ];
 
 struct Tables {
-    sentences: Phrases,
     sections: Vec<Section>,
 }
 
@@ -58,7 +63,7 @@ impl Section {
 impl Tables {
     fn get() -> &'static Self {
         static TABLES: OnceLock<Tables> = OnceLock::new();
-        TABLES.get_or_init(|| Self { sentences: Phrases::read(SENTENCES.lines()), sections: sections(VALUES) })
+        TABLES.get_or_init(|| Self { sections: sections(VALUES) })
     }
 }
 
@@ -74,23 +79,86 @@ fn sections(text: &'static str) -> Vec<Section> {
     starts.map(section).collect()
 }
 
-/// A message, hint or answer. One that was put together of several is said part by part; what people wrote stays as it is.
-pub fn said(text: &str) -> String {
-    known(text).unwrap_or_else(|| text.split('\n').map(line).collect::<Vec<_>>().join("\n"))
+/// A message in Chinese.
+pub(crate) fn render(message: &Message) -> String {
+    let text = Chinese.render(message);
+    let is_chinese = |letter: Option<char>| letter.is_some_and(|letter| letter >= '\u{2e80}');
+    // The catalogue puts a space beside an argument that can be Latin. Between Chinese words it is dropped.
+    let join = |mut joined: String, next: &str| {
+        let (before, after) = (joined.strip_suffix(' ').unwrap_or(&joined), next.strip_prefix(' ').unwrap_or(next));
+        let spaces = joined.len() - before.len() + next.len() - after.len();
+        if spaces == 1 && is_chinese(before.chars().next_back()) && is_chinese(after.chars().next()) {
+            joined.truncate(before.len());
+            return joined + after;
+        }
+        joined + next
+    };
+    text.split(SEAM).fold(String::new(), join)
 }
 
-fn line(text: &str) -> String {
-    if let Some(said) = known(text) {
-        return said;
+/// Marks where a translated argument meets its sentence. Unicode keeps this character for such use within a program.
+const SEAM: char = '\u{fdd0}';
+
+struct Chinese;
+
+impl Language for Chinese {
+    fn catalogue(&self) -> &Catalogue {
+        &CHINESE
     }
-    // What follows another part may be known together with what joins it.
-    let joined = |part: &str| Some(known(&format!("; {part}"))?.trim_start_matches('；').to_owned());
-    let part = |part: &str| known(part).or_else(|| joined(part)).or_else(|| chain(part));
-    let parts: Vec<_> = text.split("; ").map(|text| (text, part(text))).collect();
-    if parts.iter().all(|(_, said)| said.is_none()) {
-        return running(text);
+
+    fn term(&self, code: &str) -> String {
+        term(code).unwrap_or(code).to_owned()
     }
-    parts.into_iter().map(|(text, said)| said.unwrap_or_else(|| running(text))).collect::<Vec<_>>().join("；")
+
+    /// The sentences have their own quotation marks.
+    fn quoted(&self, text: &str) -> String {
+        let escaped = format!("{text:?}");
+        escaped[1..escaped.len() - 1].to_owned()
+    }
+
+    /// Midnight is written out, so that people need not guess whether the day counts.
+    fn time(&self, time: UnixMillis) -> String {
+        let (date, clock) = parts(time);
+        let numbers =
+            |text: &str, by| -> Vec<u32> { text.split(by).filter_map(|number| number.parse().ok()).collect() };
+        let [year, month, day] = numbers(&date, '-')[..] else { return time.to_string() };
+        let [hour, minute, _] = numbers(&clock, ':')[..] else { return time.to_string() };
+        let minute = if minute > 0 { format!("{minute}分") } else { String::new() };
+        format!("{year}年{month}月{day}日{hour}时{minute}")
+    }
+
+    fn prose(&self, english: &str) -> String {
+        self.render(&version_1::recognise(english))
+    }
+
+    fn joint(&self, joint: Joint) -> &str {
+        match joint {
+            Joint::Nothing => "",
+            Joint::Space => " ",
+            Joint::Comma => "、",
+            Joint::Semicolon => "；",
+            Joint::Colon => "：",
+            Joint::And => "和",
+            Joint::Or => "或",
+            Joint::Line => "\n",
+        }
+    }
+
+    fn argument(&self, argument: &Message) -> String {
+        let text = self.render(argument);
+        if matches!(argument, Message::Text(_) | Message::Quoted(_)) { text } else { format!("{SEAM}{text}{SEAM}") }
+    }
+}
+
+/// The word for a code: the agency's for a role, the glossary's, or the agency's for a code of its own.
+pub(crate) fn term(code: &str) -> Option<&str> {
+    let word = || Tables::get().sections.iter().find_map(|section| section.words.word(code));
+    let ours = agency::role(code).or_else(word).or_else(|| reason(code));
+    ours.or_else(|| agency::named(code)).or_else(|| choice(code))
+}
+
+fn said(english: &str) -> String {
+    render(&Message::prose(english))
 }
 
 /// A cell under `head`, which may be named `table.head`. Only what is expected there is said: a person may be called `legal`.
@@ -139,32 +207,6 @@ fn reason(text: &str) -> Option<&'static str> {
     Reason::from_name(text).map(Reason::chinese)
 }
 
-/// A text that is in a table, or a row of such.
-fn known(text: &str) -> Option<String> {
-    let sentence = |text: &str| Tables::get().sentences.say(text, said, running);
-    let word = |text: &str| Tables::get().sections.iter().find_map(|section| section.words.word(text));
-    let one = |text: &str| {
-        let in_brackets =
-            || text.strip_prefix('(')?.strip_suffix(')').and_then(known).map(|said| format!("（{said}）"));
-        let office = agency::role(text).map(str::to_owned).or_else(in_brackets);
-        office.or_else(|| sentence(text)).or_else(|| {
-            word(text)
-                .or_else(|| reason(text))
-                .or_else(|| agency::named(text))
-                .or_else(|| choice(text))
-                .map(str::to_owned)
-        })
-    };
-    // A text whose parts are each known is a row, and not a value of a sentence that has no comma of its own.
-    let is_closed = |part: &str| part.matches('(').count() == part.matches(')').count();
-    let is_row = text.contains(", ") && !text.contains("; ") && text.split(", ").all(is_closed);
-    // So is a cause that stands behind a colon.
-    let has_comma = |text: &str| Tables::get().sentences.has(text, ", ");
-    let is_sentence = || has_comma(text) || text.match_indices(": ").any(|(at, _)| has_comma(&text[at + 2..]));
-    let row = || (is_row && !is_sentence()).then(|| list(text, one))?;
-    row().or_else(|| one(text)).or_else(|| list(text, one))
-}
-
 /// The words of a choice that is told as its code and its words: either may be typed.
 fn choice(text: &str) -> Option<&str> {
     let (code, words) = text.split_once(' ')?;
@@ -180,61 +222,6 @@ fn list(text: &str, one: impl Fn(&str) -> Option<String>) -> Option<String> {
         .into_iter()
         .filter(|(english, _)| text.contains(english))
         .find_map(|(english, chinese)| Some(text.split(english).map(&one).collect::<Option<Vec<_>>>()?.join(chinese)))
-}
-
-/// A chain of parts `a: b: c`, some of them known: an attempt and why it failed, or a place and the mistake there.
-fn chain(text: &str) -> Option<String> {
-    let parts: Vec<_> = text.split(": ").collect();
-    let (mut said, mut next, mut is_known) = (Vec::new(), 0, false);
-    while next < parts.len() {
-        // The longest that is known: a message may hold a colon of its own.
-        let longest = (next + 1..=parts.len().min(next + CHAIN_PARTS_MAX)).rev();
-        let found =
-            longest.map(|end| (end, parts[next..end].join(": "))).find_map(|(end, part)| Some((end, known(&part)?)));
-        is_known |= found.is_some();
-        let (end, part) = found.unwrap_or_else(|| (next + 1, running(parts[next])));
-        said.push(part);
-        next = end;
-    }
-    is_known.then(|| said.join("："))
-}
-
-/// Parts of a chain that are looked up together.
-const CHAIN_PARTS_MAX: usize = 4;
-
-/// A value within a sentence. What failed may have its cause behind it.
-fn running(text: &str) -> String {
-    if let Some((what, why)) = text.split_once(": ").and_then(|(what, why)| Some((what, known(why)?))) {
-        return format!("{what}：{why}");
-    }
-    // Midnight is written out, so that people need not guess whether the day counts.
-    let date = |time: UnixMillis| {
-        let (date, clock) = parts(time);
-        let numbers =
-            |text: &str, by| -> Vec<u32> { text.split(by).filter_map(|number| number.parse().ok()).collect() };
-        let [year, month, day] = numbers(&date, '-')[..] else { return time.to_string() };
-        let [hour, minute, _] = numbers(&clock, ':')[..] else { return time.to_string() };
-        let minute = if minute > 0 { format!("{minute}分") } else { String::new() };
-        format!("{year}年{month}月{day}日{hour}时{minute}")
-    };
-    if let Some((before, time, after)) = time_in(text) {
-        return format!("{before}{}{}", date(time), running(after));
-    }
-    if let Some(seconds) = text.strip_suffix('s').and_then(|seconds| seconds.parse::<f64>().ok()) {
-        return format!(" {seconds:.0} 秒");
-    }
-    // The code quotes what people wrote; the Chinese does so itself.
-    text.strip_prefix('"').and_then(|text| text.strip_suffix('"')).unwrap_or(text).to_owned()
-}
-
-/// The first instant in a text, with what stands around it.
-fn time_in(text: &str) -> Option<(&str, UnixMillis, &str)> {
-    const ZONE: &str = "+08:00";
-    text.match_indices(ZONE).find_map(|(at, _)| {
-        let end = at + ZONE.len();
-        let start = end.checked_sub("2026-03-01T09:30:00.000+08:00".len())?;
-        Some((text.get(..start)?, instant(text.get(start..end)?)?, &text[end..]))
-    })
 }
 
 /// An end in a table: midnight is the end of the day before.
@@ -296,16 +283,7 @@ fn span(text: &str) -> String {
     named.into_iter().fold(text.to_owned(), |text, (unit, word)| text.replace(unit, word))
 }
 
-/// The English of every sentence of our own, and those whose Chinese is torn.
-pub fn sentences() -> (std::collections::BTreeSet<String>, Vec<String>) {
-    let own = SENTENCES.split(OTHERS).next().unwrap_or_default();
-    (Phrases::read(own.lines()).english().collect(), Phrases::read(SENTENCES.lines()).torn())
-}
-
 /// Every word that stands under some head.
 pub fn words() -> std::collections::BTreeSet<String> {
     Tables::get().sections.iter().flat_map(|section| section.words.english()).collect()
 }
-
-/// From this line on the English is put together from pieces, or that of a library.
-const OTHERS: &str = "\n# Not in one piece in the code\n";

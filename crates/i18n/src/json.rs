@@ -2,6 +2,8 @@
 //! scripts read it. The name on the wire says what a field holds: `_unix_ms` is a time, `_id` names something. Bytes
 //! are hex digits, and an empty field is `null`.
 
+mod typed;
+
 use std::sync::LazyLock;
 
 use prost::{Message, Name};
@@ -131,8 +133,8 @@ pub fn shown(lang: Lang, thing: &Value, column: &'static str) -> (&'static str, 
     if let Some(bytes) = path.strip_suffix(".exact") {
         return (head, field(bytes).as_u64().map(size).unwrap_or_default());
     }
-    let value = field(&path);
-    let name = path.rsplit('.').next().unwrap_or_default();
+    let (part, name) = path.rsplit_once('.').map_or((thing, path.as_str()), |(part, name)| (field(part), name));
+    let value = &*typed::field(lang, part, name);
     let profile = thing["retention"]["profile"].as_str().or_else(|| thing["profile"].as_str()).unwrap_or_default();
     let whose = [profile.split('@').next().unwrap_or_default(), thing["unit"].as_str().unwrap_or_default()];
     let teller = Teller { lang, whose };
@@ -239,7 +241,7 @@ impl Teller<'_> {
                 };
                 named.iter().map(pair).collect::<Vec<_>>().join(self.between(name))
             }
-            Value::Object(fields) => self.parts(name, fields),
+            Value::Object(fields) => self.parts(name, value, fields),
         }
     }
 
@@ -254,11 +256,11 @@ impl Teller<'_> {
 
     /// The parts of a thing. The person, their role, the time and the record come first, in the order in which people
     /// write them.
-    fn parts(self, of: &str, fields: &Map<String, Value>) -> String {
+    fn parts(self, of: &str, thing: &Value, fields: &Map<String, Value>) -> String {
         const FIRST: [&[&str]; 4] =
             [&["by", "principal", "approver", "name"], &["role", "certificate"], &["at", "approved_at"], &["record"]];
         let said = |name: &str| {
-            let text = self.text(name, &fields[name]);
+            let text = self.text(name, &typed::field(self.lang, thing, name));
             Some(self.lang.value(name, &text)).filter(|text| !text.is_empty())
         };
         let first = FIRST.map(|names| names.iter().copied().find(|name| fields.contains_key(*name)));
@@ -271,7 +273,7 @@ impl Teller<'_> {
             };
             told.extend(said(name).map(in_brackets));
         }
-        let rest = fields.keys().filter(|name| !first.contains(&Some(name.as_str())));
+        let rest = fields.keys().filter(|name| !first.contains(&Some(name.as_str())) && !name.ends_with(typed::SUFFIX));
         told.extend(rest.filter_map(|name| Some(format!("{}={}", self.lang.name(of, name), said(name)?))));
         told.join(" ").replace(" （", "（")
     }

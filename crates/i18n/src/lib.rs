@@ -9,11 +9,14 @@ pub mod offices;
 pub mod signing;
 pub mod table;
 pub mod units;
+pub mod version_1;
 
 mod phrases;
 
 use std::ffi::OsString;
 use std::fmt::Display;
+
+use strongroom_types::Message;
 
 /// A language.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,10 +54,10 @@ impl Lang {
     }
 
     /// A message, a hint or an answer of the cluster in this language.
-    pub fn say(self, english: &str) -> String {
+    pub fn say(self, message: &Message) -> String {
         match self {
-            Self::En => english.to_owned(),
-            Self::Zh => chinese::said(english),
+            Self::En => message.english(),
+            Self::Zh => chinese::render(message),
         }
     }
 

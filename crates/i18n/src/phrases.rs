@@ -72,11 +72,6 @@ impl Phrases {
         whole.max_by_key(|(phrase, values)| (phrase.own_bytes(), Reverse(values.len())))
     }
 
-    /// Whether the line that `text` is from has `words` of its own, and not in a value.
-    pub(super) fn has(&self, text: &str, words: &str) -> bool {
-        self.meant(text).is_some_and(|(phrase, _)| phrase.english.iter().any(|own| own.contains(words)))
-    }
-
     /// The Chinese of a text without values.
     pub(super) fn word(&self, text: &str) -> Option<&str> {
         let is_it = |phrase: &&Phrase| matches!(phrase.english.as_slice(), [all] if all == text);
@@ -86,19 +81,6 @@ impl Phrases {
     /// The English of every line.
     pub(super) fn english(&self) -> impl Iterator<Item = String> {
         self.0.iter().map(|phrase| phrase.english.join("{}"))
-    }
-
-    /// Every line whose Chinese names a value that its English does not have.
-    pub(super) fn torn(&self) -> Vec<String> {
-        let is_torn = |phrase: &&Phrase| {
-            let mut next = 0;
-            phrase.chinese.split('{').skip(1).any(|part| {
-                let number = part.split('}').next().unwrap_or_default().trim_end_matches('*');
-                next = number.parse().unwrap_or(next + 1);
-                next == 0 || next >= phrase.english.len()
-            })
-        };
-        self.0.iter().filter(is_torn).map(|phrase| phrase.english.join("{}")).collect()
     }
 }
 
@@ -171,10 +153,5 @@ mod tests {
         ] {
             assert_eq!(say(table, text).as_deref(), expected, "{text}");
         }
-    }
-
-    #[test]
-    fn a_value_that_is_not_there_is_noticed() {
-        assert_eq!(Phrases::read(["a {} => 甲{}{}", "b {} => 乙{1*}", "c => 丙{2}"]).torn(), ["a {}", "c"]);
     }
 }

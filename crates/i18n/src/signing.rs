@@ -2,7 +2,7 @@
 //! The signature itself is over the text of the assent, which stays as it is: `--output json` shows that text, and so
 //! does `t` at the prompt.
 
-use strongroom_types::{ItemId, UnixMillis};
+use strongroom_types::{ItemId, Joint, Message, UnixMillis, msg};
 
 /// The lines of an assent.
 struct Lines<'a>(Vec<(&'a str, &'a str)>);
@@ -16,14 +16,14 @@ impl<'a> Lines<'a> {
         self.all(name).first().copied().unwrap_or_default()
     }
 
-    fn time(&self, name: &str) -> String {
-        self.one(name).parse().map_or_else(|_| self.one(name).to_owned(), |ms| UnixMillis(ms).to_string())
+    fn time(&self, name: &str) -> Message {
+        self.one(name).parse().map_or_else(|_| Message::text(self.one(name)), |ms| Message::Time(UnixMillis(ms)))
     }
 
-    fn items(&self) -> String {
+    fn items(&self) -> Message {
         match self.all("item").len() {
-            1 => "1 item".to_owned(),
-            count => format!("{count} items"),
+            1 => msg!("sign-one-item"),
+            count => msg!("sign-item-count", count),
         }
     }
 }
@@ -34,220 +34,203 @@ pub fn items(text: &str) -> Vec<ItemId> {
 }
 
 /// What signing the assent `text` does, and what follows, sentence by sentence.
-pub fn told(text: &str) -> Vec<String> {
+pub fn told(text: &str) -> Vec<Message> {
     let mut told = Vec::new();
-    let mut tell = |sentence: String| told.push(sentence);
+    let mut tell = |sentence: Message| told.push(sentence);
     let lines = Lines(text.lines().filter_map(|line| line.split_once(' ')).collect());
     let one = |name| lines.one(name);
-    let reason = |tell: &mut dyn FnMut(String)| tell(format!("reason: {}", lines.one("reason")));
-    let supervisors = |tell: &mut dyn FnMut(String)| {
-        lines.all("supervisor").iter().for_each(|name| tell(format!("supervised by {name}")));
+    let reason = |tell: &mut dyn FnMut(Message)| tell(msg!("sign-reason", reason = lines.one("reason")));
+    let supervisors = |tell: &mut dyn FnMut(Message)| {
+        lines.all("supervisor").iter().for_each(|name| tell(msg!("sign-supervisor", supervisor = name)));
     };
     match one("act") {
         "request.approve" => {
             let (request, requester, act) = (one("request"), one("requester"), one("asks-for"));
-            tell(format!("you approve request {request} of {requester}: to {act} {}", lines.items()));
+            tell(msg!("sign-approve-request", request, requester, act = Message::term(act), items = lines.items()));
             let fields = lines.all("field").into_iter().filter_map(|field| field.split_once(' '));
             // These values may be codes, which are shown by their words. All others are shown as they were written.
             let is_code = |name: &str| ["purpose", "recipient_kind"].contains(&name);
             for (name, value) in fields {
                 tell(if is_code(name) {
-                    format!("the form names as {name}: {value}")
+                    msg!("sign-form-coded-field", field = Message::term(name), code = Message::term(value))
                 } else {
-                    format!("the form says as {name}: {value}")
+                    msg!("sign-form-text-field", field = Message::term(name), text = value)
                 });
             }
-            tell(format!("you can take the approval back: `strongroom request revoke {request}`"));
+            tell(msg!("sign-approval-revocable", request));
         }
         "request.attest-paper" => {
-            tell(format!("you attest to having seen the signed form {} of request {}", one("record"), one("request")));
-            tell("with that it is the approval of whoever signed it".to_owned());
+            tell(msg!("sign-attest-paper", record = one("record"), request = one("request")));
+            tell(msg!("sign-paper-becomes-approval"));
         }
         "request.enter-oral" => {
             let (approver, witness, at) = (one("approver"), one("witness"), lines.time("said-at"));
-            tell(format!(
-                "you enter that {approver} approved request {} by word of mouth at {at}, heard by {witness}",
-                one("request")
-            ));
+            tell(msg!("sign-enter-oral-approval", approver, request = one("request"), time = at, witness));
             reason(&mut tell);
-            tell("it counts at once, and has to be confirmed within a day".to_owned());
+            tell(msg!("sign-oral-approval-needs-confirmation"));
         }
-        "request.confirm-oral" => tell(format!("you confirm the oral approval of request {}", one("request"))),
+        "request.confirm-oral" => tell(msg!("sign-confirm-oral-approval", request = one("request"))),
         "hold.release" => {
-            tell(format!("you release hold {}", one("hold")));
+            tell(msg!("sign-release-hold", hold = one("hold")));
             reason(&mut tell);
-            tell(
-                "once legal and head have both done so, what it covers may be disposed of when its time has come"
-                    .to_owned(),
-            );
+            tell(msg!("sign-hold-release-allows-disposal"));
         }
         "correction.propose" => {
             let (case, item, record, date) = (one("case"), one("item"), one("record"), lines.time("date"));
             tell(match (one("mistake"), one("months")) {
-                ("binding", _) => format!("you propose to take item {item} out of case {case}"),
-                ("archive", "permanent") => format!("you propose that case {case} is archived at {date}, for good"),
+                ("binding", _) => msg!("sign-propose-case-item-removal", item, case),
+                ("archive", "permanent") => msg!("sign-propose-permanent-case-archive", case, date),
                 ("archive", months) => {
-                    format!("you propose that case {case} is archived at {date}, for {months} months")
+                    msg!("sign-propose-timed-case-archive", case, date, months)
                 }
-                ("outages", _) => "you propose other lengths for outages of the clock".to_owned(),
-                _ => format!("you propose that record {record} no longer keeps item {item}"),
+                ("outages", _) => msg!("sign-propose-clock-outage-correction"),
+                _ => msg!("sign-propose-dropping-retention-basis", record, item),
             });
             reason(&mut tell);
         }
-        "profile.propose" => tell(format!("you propose the profile whose file has the SHA-256 {}", one("sha256"))),
+        "profile.propose" => tell(msg!("sign-propose-profile", sha256 = one("sha256"))),
         "correction.approve" => {
-            tell(format!("you approve correction {}", one("correction")));
-            tell("it is in force seven days later, and can be withdrawn until then".to_owned());
+            tell(msg!("sign-approve-correction", correction = one("correction")));
+            tell(msg!("sign-correction-waiting-period"));
         }
         "disposal.approve" => {
-            tell(format!("you approve the disposal {} of {}", one("batch"), lines.items()));
-            tell("once it is executed, nothing brings them back".to_owned());
+            tell(msg!("sign-approve-disposal", batch = one("batch"), items = lines.items()));
+            tell(msg!("sign-approved-disposal-irreversible"));
         }
         "disposal.execute" => {
-            tell(format!("you execute the disposal {}", one("batch")));
+            tell(msg!("sign-execute-disposal", batch = one("batch")));
             supervisors(&mut tell);
-            tell("from here on nothing brings its items back".to_owned());
+            tell(msg!("sign-disposal-execution-irreversible"));
         }
         "disposal.sign" if one("removal").is_empty() => {
-            tell(format!("you sign, as a supervisor, that nothing is left of the disposal {}", one("batch")));
+            tell(msg!("sign-attest-disposal-complete", batch = one("batch")));
         }
-        "disposal.sign" => {
-            tell(format!("you sign, as a supervisor, that nothing is left of the removal {}", one("removal")))
-        }
+        "disposal.sign" => tell(msg!("sign-attest-removal-complete", removal = one("removal"))),
         "disposal.close-lost" => {
             let (disk, replica) = (one("disk"), one("replica"));
-            tell(format!("you call lost what has not erased: {disk}{replica}"));
+            tell(msg!("sign-declare-unerased-lost", disk, replica));
             reason(&mut tell);
         }
         "profile.approve" => {
-            tell(format!(
-                "you approve the version of profile {} that record {} proposes",
-                one("profile"),
-                one("record")
-            ));
-            tell("it is in force a day later, and can be withdrawn until then".to_owned());
+            tell(msg!("sign-approve-profile-version", profile = one("profile"), record = one("record")));
+            tell(msg!("sign-profile-waiting-period"));
         }
         "principal.register" => {
-            let (who, roles, unit) = (one("principal"), lines.all("role").join(", "), one("unit"));
-            tell(format!("you register {who} as {roles}"));
-            tell(if unit == EVERY { "for the whole agency".to_owned() } else { format!("for unit {unit}") });
+            let (who, roles, unit) = (one("principal"), Joint::Comma.terms(lines.all("role")), one("unit"));
+            tell(msg!("sign-register-principal", principal = who, roles));
+            tell(if unit == EVERY { msg!("sign-scope-whole-agency") } else { msg!("sign-scope-unit", unit) });
         }
         "console.set" => {
-            tell(format!("you say that passkeys are made for {}", one("rp-id")));
-            lines.all("console").iter().for_each(|console| tell(format!("people may log in and sign at {console}")));
+            tell(msg!("sign-set-passkey-domain", rp_id = one("rp-id")));
+            lines.all("console").iter().for_each(|console| tell(msg!("sign-allow-console", console)));
         }
-        "passkey.invite" => tell(format!("you let {} offer a passkey within ten minutes", one("principal"))),
+        "passkey.invite" => tell(msg!("sign-invite-passkey", principal = one("principal"))),
         "passkey.register" => {
             let check = one("public-key").get(..20).unwrap_or_default();
-            tell(format!("you give {} the passkey with check code {check}", one("principal")));
-            tell("it counts once a second person has confirmed it".to_owned());
+            tell(msg!("sign-register-passkey", principal = one("principal"), check_code = check));
+            tell(msg!("sign-passkey-needs-confirmation"));
         }
         "passkey.confirm" => {
             let check = one("public-key").get(..20).unwrap_or_default();
-            tell(format!("you confirm that {} has told you the check code {check} in person", one("principal")));
-            tell("whoever has this passkey logs in and signs in their name".to_owned());
+            tell(msg!("sign-confirm-passkey", principal = one("principal"), check_code = check));
+            tell(msg!("sign-passkey-acts-as-owner"));
         }
         "principal.rotate" => {
-            tell(format!("you give {} another key", one("principal")));
-            tell("the old one ends at once".to_owned());
-            tell("their passkeys end too, and a console has to be listed again".to_owned());
+            tell(msg!("sign-replace-principal-key", principal = one("principal")));
+            tell(msg!("sign-old-key-ends"));
+            tell(msg!("sign-passkeys-end-with-key"));
         }
         "mandate.appoint" | "mandate.delegate" => {
             let (holder, role, until) = (one("holder"), one("role"), lines.time("until"));
-            tell(format!("you let {holder} decide as {role} until {until}"));
+            tell(msg!("sign-give-mandate", holder, role = Message::term(role), end = until));
             let acts = one("for");
             tell(if acts == EVERY {
-                "for every act".to_owned()
+                msg!("sign-mandate-all-acts")
             } else {
-                format!("for these acts: {}", acts.replace(' ', ", "))
+                msg!("sign-mandate-listed-acts", acts = Joint::Comma.terms(acts.split(' ')))
             });
             let scope = [one("unit"), one("profile")].into_iter().filter(|scope| *scope != EVERY).collect::<Vec<_>>();
             if !scope.is_empty() {
-                tell(format!("only footage of {}", scope.join(" ")));
+                tell(msg!("sign-mandate-footage-scope", scope = scope.join(" ")));
             }
             if !one("document").is_empty() {
-                tell(format!("by document {}", one("document")));
+                tell(msg!("sign-mandate-document", document = one("document")));
             }
         }
-        "mandate.confirm" => {
-            tell(format!("you confirm that {} is appointed as record {} says", one("holder"), one("record")))
-        }
+        "mandate.confirm" => tell(msg!("sign-confirm-appointment", holder = one("holder"), record = one("record"))),
         "unit.approve" => {
-            tell(format!("you approve the change of units that record {} proposes", one("record")));
-            tell("it can be withdrawn until its date".to_owned());
+            tell(msg!("sign-approve-unit-change", record = one("record")));
+            tell(msg!("sign-unit-change-withdrawable"));
         }
         "voter.approve" => tell(match lines.all("voter").join(" ") {
-            none if none.is_empty() => format!("you approve that {} votes in place of {}", one("new"), one("old")),
-            voters => format!("you approve that these nodes vote, and no others: {voters}"),
+            none if none.is_empty() => {
+                msg!("sign-approve-voter-replacement", new_voter = one("new"), old_voter = one("old"))
+            }
+            voters => msg!("sign-approve-voter-set", voters),
         }),
         "keys.approve" => {
-            tell(format!(
-                "you approve that the keys of the cluster are replaced by those with the fingerprint {}",
-                one("fingerprint")
-            ));
-            tell("from then on only the new recovery shares open the footage".to_owned());
+            tell(msg!("sign-approve-key-rotation", fingerprint = one("fingerprint")));
+            tell(msg!("sign-only-new-recovery-shares"));
         }
         "node.approve" => {
-            tell(format!("you approve that a machine becomes {}, and gets metadata and shards", one("node")));
-            tell(format!("its fingerprint, which its administrator reads out to you: {}", one("fingerprint")));
+            tell(msg!("sign-approve-node-admission", node = one("node")));
+            tell(msg!("sign-node-fingerprint", fingerprint = one("fingerprint")));
         }
         "cluster.restore" => {
-            tell(format!(
-                "you decide that the cluster begins anew with what {} holds: {} records",
-                one("from"),
-                one("records")
-            ));
+            tell(msg!("sign-restore-cluster", source = one("from"), count = one("records")));
             if one("missing") != "0" {
-                tell(format!("{} records are known to have been, and are given up", one("missing")));
+                tell(msg!("sign-restore-abandons-records", count = one("missing")));
             }
-            tell(format!("these nodes vote from then on: {}", lines.all("voter").join(", ")));
+            tell(msg!("sign-restore-voters", voters = lines.all("voter").join(", ")));
             reason(&mut tell);
         }
         "witness.set" => {
             tell(match one("address") {
-                "" => format!("you take witness {} out of the policy", one("witness")),
-                address => format!("you let witness {} at {address} cosign the ledger", one("witness")),
+                "" => msg!("sign-witness-remove", witness = one("witness")),
+                address => msg!("sign-witness-add", witness = one("witness"), address),
             });
             reason(&mut tell);
         }
         "stamp.authority" => {
             tell(match one("address") {
-                "" => "you end the daily time-stamps".to_owned(),
-                address => format!("you name {address} as the time-stamp authority"),
+                "" => msg!("sign-timestamps-stop"),
+                address => msg!("sign-timestamp-authority-set", address),
             });
             reason(&mut tell);
         }
         "stray.adopt" => {
-            tell(format!("you let volumes name the disks where {} slots were found", lines.all("slot").len()));
+            tell(msg!("sign-found-slots-adopt", count = lines.all("slot").len()));
             reason(&mut tell);
         }
         "stray.dispose" => {
-            tell(format!("you have the shards of {} unknown items erased", lines.all("stray").len()));
+            tell(msg!("sign-orphaned-shards-erase", count = lines.all("stray").len()));
             reason(&mut tell);
-            tell("if newer metadata is found afterwards, it cannot bring them back".to_owned());
+            tell(msg!("sign-orphan-erasure-irreversible"));
         }
-        "secret.approve" => tell(format!("you approve the removal {} to a classified carrier", one("removal"))),
+        "secret.approve" => tell(msg!("sign-classified-removal-approve", removal = one("removal"))),
         "secret.execute" => {
-            tell(format!("you execute the removal {}", one("removal")));
+            tell(msg!("sign-classified-removal-execute", removal = one("removal")));
             supervisors(&mut tell);
-            tell("from here on nothing brings its items back".to_owned());
+            tell(msg!("sign-disposal-execution-irreversible"));
         }
         "case.archive" => {
             let (case, date) = (one("case"), lines.time("date"));
             match one("months") {
-                "permanent" => tell(format!("you archive case {case} at {date}, for good")),
+                "permanent" => tell(msg!("sign-case-archive-permanent", case, date)),
                 // It is refused, and says so.
-                "0" => tell(format!("you archive case {case} at {date}")),
-                months => tell(format!("you archive case {case} at {date}, for {months} months")),
+                "0" => tell(msg!("sign-case-archive", case, date)),
+                months => tell(msg!("sign-case-archive-months", case, date, months)),
             }
-            tell("its evidence is kept as long, and what was decided is corrected by two offices only".to_owned());
+            tell(msg!("sign-case-archive-consequences"));
         }
         "quarantine.release" => {
-            tell(format!("you release item {} from quarantine", one("item")));
+            tell(msg!("sign-quarantine-release", item = one("item")));
             reason(&mut tell);
         }
         // What a newer client may sign is told line by line.
-        _ => lines.0.iter().for_each(|(name, value)| tell(format!("it says as {name}: {value}"))),
+        _ => lines.0.iter().for_each(|(name, value)| {
+            tell(msg!("sign-unrecognized-statement-field", field = Message::term(name), text = value))
+        }),
     }
     told
 }

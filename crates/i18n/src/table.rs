@@ -1,7 +1,7 @@
 //! Lists for people and spreadsheets: aligned tables, names with their values, and CSV.
 
 use serde_json::Value;
-use strongroom_types::UnixMillis;
+use strongroom_types::{Message, UnixMillis, msg};
 
 use crate::{Lang, json};
 
@@ -26,8 +26,8 @@ impl Page {
     }
 
     /// A line that is a message.
-    pub fn tell(&mut self, english: impl AsRef<str>) {
-        self.line(self.lang.say(english.as_ref()));
+    pub fn tell(&mut self, message: Message) {
+        self.line(self.lang.say(&message));
     }
 
     /// Fields of a thing with their values, as [`json::shown`] reads them.
@@ -62,7 +62,7 @@ impl Page {
     /// A table under heads; no rows is said in words, and a column without any value is left out.
     pub fn table(&mut self, heads: &[&'static str], rows: &[Vec<String>]) {
         if rows.is_empty() {
-            self.line(self.lang.pick("(none)", "（无）"));
+            self.line(self.lang.say(&msg!("label-table-empty")));
             return;
         }
         let said = |row: &Vec<String>| heads.iter().zip(row).map(|(head, cell)| self.lang.value(head, cell)).collect();

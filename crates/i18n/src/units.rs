@@ -1,5 +1,7 @@
 //! Sizes and durations as people read and type them.
 
+use strongroom_types::{message::MessageError, msg};
+
 /// A size as people read it, with the exact number of bytes.
 pub fn size(bytes: u64) -> String {
     if bytes < 1024 {
@@ -23,8 +25,8 @@ pub fn short_size(bytes: u64) -> String {
 const UNITS_MS: [(char, i64); 4] = [('d', 24 * 3_600_000), ('h', 3_600_000), ('m', 60_000), ('s', 1000)];
 
 /// A length of time in milliseconds, such as `3d4h`, `90m`, `0s` or `-2h`.
-pub fn length(text: &str) -> Result<i64, String> {
-    let told = || "write a length such as 3d, 4h30m or 0s".to_owned();
+pub fn length(text: &str) -> Result<i64, MessageError> {
+    let told = || msg!("hint-duration-format").into_error();
     let (sign, mut rest) = text.strip_prefix('-').map_or((1, text), |rest| (-1, rest));
     let (mut sum_ms, mut units) = (0_i64, UNITS_MS.iter());
     if rest.is_empty() {

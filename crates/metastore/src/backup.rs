@@ -12,7 +12,7 @@ use std::{
 };
 
 use strongroom_codec::backup::{BackupKey, OVERHEAD_BYTES, PIECE_BYTES, sealed_bytes};
-use strongroom_types::rows::MemoryRows;
+use strongroom_types::{Message, ToMessage, msg, rows::MemoryRows};
 
 use crate::{
     Applier, ForgetError, Metastore, MetastoreConfig, OpenError, StateSigners, StoreError,
@@ -46,14 +46,14 @@ struct Contents {
 }
 
 /// Why a backup was not loaded.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error, ToMessage)]
 pub enum LoadError {
-    #[error("the backup was changed: it does not open with its key")]
+    #[message("backup-decryption-failed")]
     Changed,
-    #[error("the backup has data version {0}: load it with the release that wrote it")]
+    #[message("backup-data-version-unsupported", version = _0)]
     Version(u32),
-    #[error("the voters of this cluster have not signed the backup: {0}")]
-    Unsigned(String),
+    #[message("backup-not-signed-by-voters", error = _0)]
+    Unsigned(Message),
     #[error(transparent)]
     File(#[from] io::Error),
     #[error(transparent)]
@@ -105,7 +105,7 @@ impl Backup {
             while hasher.count() < row.size_bytes {
                 read_piece(&mut file, PIECE_BYTES.min(row.size_bytes - hasher.count()), &mut piece)?;
                 if hasher.update(&piece).count() == row.size_bytes && hasher.finalize() != row.blake3 {
-                    return Err(io::Error::other(format!("{} is damaged", path.display())));
+                    return Err(io::Error::other(msg!("backup-file-damaged", path = path.display()).into_error()));
                 }
                 send(self.key.seal(&piece))?;
             }
@@ -134,7 +134,9 @@ pub fn load<R: Read>(
     let reception = state.snapshots().receive(&contents.manifest.0)?;
     let manifest = reception.manifest();
     let (Some(signed), Some(last)) = (manifest.state(), manifest.last_log_id()) else { return Err(LoadError::Changed) };
-    signers.check(&MemoryRows::default(), &signed, &contents.proof.0).map_err(LoadError::Unsigned)?;
+    signers
+        .check(&MemoryRows::default(), &signed, &contents.proof.0)
+        .map_err(|why| LoadError::Unsigned(Message::prose(why)))?;
     let mut piece = Vec::new();
     for row in &manifest.files {
         let (mut from, mut to) = (part(&key.name(&row.blake3))?, File::create_new(reception.file(&row.name))?);

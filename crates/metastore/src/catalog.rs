@@ -42,7 +42,8 @@ use strongroom_proto::{
     status,
 };
 use strongroom_types::{
-    CommandDigest, ItemId, NodeId, Reason, RecordSeq, Refusal, SessionId, TreeHash, UploadEpoch,
+    CommandDigest, ItemId, Message, NodeId, Reason, RecordSeq, Refusal, SessionId, TreeHash, UploadEpoch, argument,
+    msg,
     rows::{RowError, Rows, StoredRow, TableId, encode},
 };
 use tokio::{sync::watch, time::Instant};
@@ -84,7 +85,7 @@ impl Applier for MachineApplier {
         let envelope = read_envelope(command)?;
         // It is the first entry of a new group, which the node that it begins with writes before it starts.
         if let Command::Custody(strongroom_custody::Command::RestoreCluster(_)) = envelope.command {
-            return Err("a cluster that runs does not begin anew".to_owned());
+            return Err(msg!("restore-refused-cluster-running").english());
         }
         match envelope.actor {
             Actor::Node(node) if node != from => Err(format!("it is in the name of {node}")),
@@ -191,7 +192,7 @@ impl RaftCatalog {
     /// where it is no voter or too far behind.
     pub async fn handle_cosign(&self, request: &CosignRequest) -> Result<CosignResponse, Refusal> {
         let signed = SignedCheckpoint::parse_canonical(&request.checkpoint)
-            .map_err(|error| Refusal::invalid(error.to_string()))?;
+            .map_err(|error| Refusal::invalid(argument!(error)))?;
         let cosignature = if request.probe { self.could_cosign(&signed).await? } else { self.cosign(&signed).await? };
         Ok(CosignResponse { signature_line: cosignature.to_string() })
     }
@@ -216,12 +217,12 @@ impl RaftCatalog {
     /// # Errors
     /// `WRONG_STATE`, with what is missing.
     pub async fn could_vote(&self, node: NodeId) -> Result<(), Refusal> {
-        let cannot = |why: String| {
+        let cannot = |why: Message| {
             Refusal::new(
                 Reason::WrongState,
                 "C3",
-                format!("node {node} cannot vote yet: {why}"),
-                "a voter gives it the keys that voters share: `strongroom node share-keys`; start it again, and let it catch up",
+                msg!("node-cannot-vote-yet", node, reason = why),
+                msg!("hint-share-voter-keys"),
             )
         };
         let (note, vkey) = {
@@ -231,7 +232,7 @@ impl RaftCatalog {
             (note, policies::cosigner_of(&*rows, node).map_err(|error| broken(&error))?)
         };
         let (Some(note), Some(vkey)) = (note, vkey) else {
-            return Err(cannot("it is not registered, or no checkpoint is published".to_owned()));
+            return Err(cannot(msg!("candidate-or-checkpoint-missing")));
         };
         let published = SignedCheckpoint::parse_canonical(&note).map_err(|error| broken(&error))?;
         let asked = published.by_log_alone();
@@ -239,16 +240,16 @@ impl RaftCatalog {
             self.could_cosign(&asked).await.map_err(|refusal| cannot(refusal.message))?
         } else {
             let members = self.metastore.members();
-            let address = members.addresses.get(&node).ok_or_else(|| cannot("it is no member yet".to_owned()))?;
+            let address = members.addresses.get(&node).ok_or_else(|| cannot(msg!("candidate-not-member")))?;
             let request = CosignRequest { checkpoint: asked.to_bytes().into(), probe: true };
             let answer = self.client(node, address)?.cosign(timed(request)).await;
             let answer = answer.map_err(|status| cannot(status::to_refusal(&status).message))?.into_inner();
-            Cosignature::parse_canonical(&answer.signature_line).map_err(|error| cannot(error.to_string()))?
+            Cosignature::parse_canonical(&answer.signature_line).map_err(|error| cannot(argument!(error)))?
         };
         if vkey.verifies_cosignature(published.checkpoint(), &cosignature) {
             Ok(())
         } else {
-            Err(cannot("it does not cosign with the key that it is registered with".to_owned()))
+            Err(cannot(msg!("candidate-cosigner-key-mismatch")))
         }
     }
 
@@ -272,7 +273,7 @@ impl RaftCatalog {
         let root = self.compare(signed).await?;
         let size = signed.checkpoint().head().size;
         self.metastore.record_cosigned(size, *root.as_bytes()).await.map_err(|error| {
-            Refusal::new(Reason::RollbackSuspected, "C3", error.to_string(), "an operator must look at this voter")
+            Refusal::new(Reason::RollbackSuspected, "C3", argument!(error), msg!("hint-operator-inspect-voter"))
         })?;
         secrets.cosigner.cosign(signed.checkpoint(), self.system.clock.wall()).map_err(|error| broken(&error))
     }
@@ -305,7 +306,7 @@ impl RaftCatalog {
                 return Ok(());
             }
             if tokio::time::timeout_at(deadline, applied.changed()).await.is_err() {
-                return Err(no_leader(format!("this voter has {here} records, the checkpoint {size}")));
+                return Err(no_leader(msg!("voter-behind-checkpoint", count = here, checkpoint_size = size)));
             }
         }
     }
@@ -397,7 +398,7 @@ impl RaftCatalog {
         if voter == self.node {
             return self.cosign(signed).await;
         }
-        let address = addresses.get(&voter).ok_or_else(|| no_leader(format!("node {voter} has no address")))?;
+        let address = addresses.get(&voter).ok_or_else(|| no_leader(msg!("voter-address-missing", node = voter)))?;
         let request = CosignRequest { checkpoint: signed.to_bytes().into(), probe: false };
         let answer =
             self.client(voter, address)?.cosign(timed(request)).await.map_err(|status| status::to_refusal(&status))?;
@@ -411,7 +412,7 @@ impl RaftCatalog {
     /// # Errors
     /// `NO_LEADER` where it holds nothing.
     pub fn secrets(&self) -> Result<&VoterSecrets, Refusal> {
-        self.secrets.as_deref().ok_or_else(|| no_leader(format!("node {} is no voter: it holds no keys", self.node)))
+        self.secrets.as_deref().ok_or_else(|| no_leader(msg!("node-holds-no-voter-keys", node = self.node)))
     }
 
     /// The keys, if this node votes. A node that only holds them ready, or has lost its vote, must not use them.
@@ -419,7 +420,7 @@ impl RaftCatalog {
         if self.metastore.members().voters.contains(&self.node) {
             return self.secrets();
         }
-        Err(no_leader(format!("node {} does not vote", self.node)))
+        Err(no_leader(msg!("node-not-voter", node = self.node)))
     }
 
     /// A voter that was away during a rotation asks the others, as a learner does, until it has the new key.
@@ -461,7 +462,7 @@ impl RaftCatalog {
         let bytes = ITEM_KEYS
             .read(rows, &item)
             .map_err(|error| broken(&error))?
-            .ok_or_else(|| Refusal::not_found(format!("key of item {item}")))?;
+            .ok_or_else(|| Refusal::not_found(msg!("the-item-key", item)))?;
         let wrapped: WrappedKey = minicbor::decode(&bytes).map_err(|error| broken(&error))?;
         self.keys()?.ring.open(rows, item, &wrapped)
     }
@@ -469,7 +470,7 @@ impl RaftCatalog {
     // --- Calls to voters ---
 
     fn client(&self, node: NodeId, address: &str) -> Result<MetaServiceClient, Refusal> {
-        network::client(&*self.channels, node, address).map_err(|error| no_leader(error.to_string()))
+        network::client(&*self.channels, node, address).map_err(|error| no_leader(argument!(error)))
     }
 
     /// The voters that can be asked for keys, the leader first.
@@ -511,12 +512,12 @@ impl RaftCatalog {
                 }
                 // Where this node has stopped, another one may well take the command.
                 ProposeError::Unknown { .. } | ProposeError::NoLeader { .. } | ProposeError::Stopped { .. } => {
-                    return Err(no_leader(error.to_string()));
+                    return Err(no_leader(argument!(error)));
                 }
                 ProposeError::Overloaded => {
-                    return Err(Refusal::new(Reason::Overloaded, "", error.to_string(), "try again in a moment"));
+                    return Err(Refusal::new(Reason::Overloaded, "", argument!(error), msg!("hint-retry-shortly")));
                 }
-                ProposeError::TooLarge { .. } => return Err(Refusal::invalid(error.to_string())),
+                ProposeError::TooLarge { .. } => return Err(Refusal::invalid(argument!(error))),
             }
         }
     }
@@ -541,7 +542,7 @@ impl Catalog for RaftCatalog {
     async fn read(&self) -> Result<Snapshot, Refusal> {
         match self.metastore.view_linearizable().await {
             Ok(view) => Ok(snapshot(view)),
-            Err(error) => Err(no_leader(error.to_string())),
+            Err(error) => Err(no_leader(argument!(error))),
         }
     }
 
@@ -698,7 +699,7 @@ fn answer_in(outcome: &[u8]) -> Result<Answer, Refusal> {
 fn raw_key(bytes: &[u8]) -> Result<ItemKey, Refusal> {
     <[u8; 32]>::try_from(bytes)
         .map(ItemKey::from_bytes)
-        .map_err(|_| Refusal::new(Reason::Internal, "", "a voter sent a key of the wrong length", ""))
+        .map_err(|_| Refusal::new(Reason::Internal, "", msg!("voter-key-wrong-length"), Message::none()))
 }
 
 /// Asks voters until one answers; a refusal by the rules is an answer.
@@ -709,7 +710,7 @@ async fn ask_in_turn<T, F>(
 where
     F: Future<Output = Result<tonic::Response<T>, tonic::Status>>,
 {
-    let mut last = no_leader("no voter is known".to_owned());
+    let mut last = no_leader(msg!("voters-unknown"));
     for voter in voters {
         last = match voter {
             Ok(client) => match ask(client).await {
@@ -730,15 +731,20 @@ fn timed<T>(message: T) -> Request<T> {
 }
 
 fn not_ours(head: TreeHead, why: &str) -> Refusal {
-    Refusal::new(Reason::Corrupt, "C3", format!("the checkpoint of size {} is not cosigned: {why}", head.size), "")
+    Refusal::new(
+        Reason::Corrupt,
+        "C3",
+        msg!("checkpoint-cosigning-failed", size = head.size, reason = why),
+        Message::none(),
+    )
 }
 
 fn not_ours_key() -> Refusal {
-    Refusal::new(Reason::Corrupt, "C3", "its key-encryption key does not open the cluster's item keys", "")
+    Refusal::new(Reason::Corrupt, "C3", msg!("key-encryption-key-mismatch"), Message::none())
 }
 
-fn no_leader(why: String) -> Refusal {
-    Refusal::new(Reason::NoLeader, "", why, "try again: a leader is elected while a majority of the voters is up")
+fn no_leader(why: Message) -> Refusal {
+    Refusal::new(Reason::NoLeader, "", why, msg!("hint-retry-after-election"))
 }
 
 #[cfg(test)]
@@ -774,7 +780,7 @@ mod tests {
 
     #[tokio::test]
     async fn voters_that_die_in_the_middle_of_a_call_have_refused_nothing() {
-        let voters = vec![Ok(dying().await), Err(no_leader("no channel".to_owned())), Ok(dying().await)];
+        let voters = vec![Ok(dying().await), Err(no_leader(Message::text("no channel"))), Ok(dying().await)];
         let mut asked = 0;
         let answer = ask_in_turn(voters, |mut client| {
             asked += 1;

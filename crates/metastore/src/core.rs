@@ -15,7 +15,7 @@ use strongroom_proto::{
     peer::{ProposeRequest, ReadIndexRequest},
     status,
 };
-use strongroom_types::{NodeId, Reason, limits};
+use strongroom_types::{Joint, Message, NodeId, Reason, limits, msg};
 use tokio::{
     sync::oneshot,
     time::{Instant, sleep, timeout_at},
@@ -72,18 +72,15 @@ pub(crate) struct Done {
     pub(crate) outcomes: Vec<Opaque>,
 }
 
-const LEADS_NOT: &str = "this node does not lead";
-const NO_MAJORITY: &str = "no majority answers the leader";
-
 /// Why an attempt to place a batch, or to learn a read index, gave nothing.
 #[derive(Debug)]
 pub(crate) enum AttemptError {
     /// Nothing was proposed: it may be tried again.
-    NotTaken(String),
+    NotTaken(Message),
     /// It may have been proposed, and may still be committed.
-    Unknown(String),
+    Unknown(Message),
     /// This node's Raft has stopped, and nothing was proposed.
-    Stopped(String),
+    Stopped(Message),
 }
 
 /// A batch that openraft was given.
@@ -99,7 +96,7 @@ pub(crate) enum Leader {
     /// Another, and where.
     There(NodeId, String),
     /// No leader is known, and why.
-    Nobody(&'static str),
+    Nobody(Message),
 }
 
 impl Core {
@@ -116,20 +113,20 @@ impl Core {
                 // A leader that has lost its vote gives up its place; see `Metastore::change_voters`.
                 let votes = metrics.membership_config.voter_ids().any(|voter| voter == leader);
                 if !votes {
-                    Leader::Nobody("the leader has lost its vote")
+                    Leader::Nobody(msg!("leader-no-longer-voter"))
                 } else if self.hands_over.load(Ordering::Acquire) {
-                    Leader::Nobody("the leader lets another one lead")
+                    Leader::Nobody(msg!("leader-transferring-leadership"))
                 } else if self.since_majority() > self.lease {
-                    Leader::Nobody("no majority answers the leader of the last term")
+                    Leader::Nobody(msg!("previous-leader-without-quorum"))
                 } else {
                     Leader::Here
                 }
             }
             Some(leader) => match metrics.membership_config.membership().get_node(&leader) {
                 Some(PeerNode { address }) => Leader::There(NodeId(leader), address.clone()),
-                None => Leader::Nobody("the leader is not a member"),
+                None => Leader::Nobody(msg!("leader-not-member")),
             },
-            None => Leader::Nobody("there is no leader"),
+            None => Leader::Nobody(msg!("cluster-has-no-leader")),
         }
     }
 
@@ -159,16 +156,15 @@ impl Core {
     /// Hands a batch to this node's Raft. Batches are appended in the order in which this is called.
     pub(crate) async fn begin(&self, commands: Vec<Opaque>) -> Result<Pending, AttemptError> {
         if !matches!(self.leader(), Leader::Here) {
-            return Err(AttemptError::NotTaken(LEADS_NOT.to_owned()));
+            return Err(AttemptError::NotTaken(msg!("node-not-leader")));
         }
         if self.is_full() {
-            let detail = "the metadata disk of the only voter is full: an operator must make room there";
-            return Err(AttemptError::NotTaken(detail.to_owned()));
+            return Err(AttemptError::NotTaken(msg!("metadata-disk-full")));
         }
         let batch = Batch::new(commands);
         let mark = batch.logged.clone();
         let answer = self.raft.client_write_ff(batch).await;
-        answer.map(|answer| Pending { mark, answer }).map_err(|fatal| AttemptError::Stopped(fatal.to_string()))
+        answer.map(|answer| Pending { mark, answer }).map_err(|fatal| AttemptError::Stopped(Message::prose(fatal)))
     }
 
     /// Whether there is no room for an entry and this is the only voter. Such a voter waits for room. Where there are
@@ -182,23 +178,23 @@ impl Core {
     /// Waits for a batch to be applied.
     pub(crate) async fn finish(&self, pending: Pending, deadline: Instant) -> Result<Done, AttemptError> {
         let Pending { mark, answer } = pending;
-        let unless_logged = |otherwise: fn(String) -> AttemptError, detail: String| {
+        let unless_logged = |otherwise: fn(Message) -> AttemptError, detail: Message| {
             if mark.is_raised() { AttemptError::Unknown(detail) } else { otherwise(detail) }
         };
         let answer = tokio::select! {
             answer = timeout_at(deadline, answer) => answer,
-            () = self.deserted() => return Err(AttemptError::Unknown(NO_MAJORITY.to_owned())),
+            () = self.deserted() => return Err(AttemptError::Unknown(msg!("leader-without-quorum"))),
         };
         match answer {
             Ok(Ok(Ok(written))) => Ok(Done { log_index: written.log_id.index, outcomes: written.data.0 }),
             Ok(Ok(Err(ClientWriteError::ForwardToLeader(_)))) => {
-                Err(unless_logged(AttemptError::NotTaken, LEADS_NOT.to_owned()))
+                Err(unless_logged(AttemptError::NotTaken, msg!("node-not-leader")))
             }
             Ok(Ok(Err(error @ ClientWriteError::ChangeMembershipError(_)))) => {
-                Err(unless_logged(AttemptError::Stopped, error.to_string()))
+                Err(unless_logged(AttemptError::Stopped, Message::prose(error)))
             }
-            Ok(Err(_)) => Err(unless_logged(AttemptError::Stopped, "raft has stopped".to_owned())),
-            Err(_) => Err(AttemptError::Unknown("it was not committed in time".to_owned())),
+            Ok(Err(_)) => Err(unless_logged(AttemptError::Stopped, msg!("raft-stopped"))),
+            Err(_) => Err(AttemptError::Unknown(msg!("command-commit-timeout"))),
         }
     }
 
@@ -211,25 +207,34 @@ impl Core {
         deadline: Instant,
     ) -> Result<Done, AttemptError> {
         let mut client = network::client(&*self.channels, leader, address)
-            .map_err(|error| AttemptError::NotTaken(error.to_string()))?;
+            .map_err(|error| AttemptError::NotTaken(Message::prose(error)))?;
         let count = commands.len();
         let batch_cbor = Bytes::from(encoding::to_bytes(&OpaquesRow { items: commands }));
         let mut request = Request::new(ProposeRequest { batch_cbor });
         request.set_timeout(deadline.saturating_duration_since(Instant::now()));
         let answer = match timeout_at(deadline, client.propose(request)).await {
-            Err(_) => return Err(AttemptError::Unknown(format!("{leader} did not answer in time"))),
+            Err(_) => return Err(AttemptError::Unknown(msg!("leader-response-timeout", leader))),
             Ok(Err(status)) if was_not_taken(&status) => {
-                return Err(AttemptError::NotTaken(status.message().to_owned()));
+                return Err(AttemptError::NotTaken(status::to_refusal(&status).message));
             }
-            Ok(Err(status)) => return Err(AttemptError::Unknown(format!("{leader}: {}", status.message()))),
+            Ok(Err(status)) => {
+                return Err(AttemptError::Unknown(
+                    Joint::Colon.of([Message::text(leader), status::to_refusal(&status).message]),
+                ));
+            }
             Ok(Ok(answer)) => answer.into_inner(),
         };
         let row = encoding::from_bytes::<OpaquesRow>("the outcomes of a batch", &answer.outcomes_cbor);
-        let outcomes = row.map_err(|error| AttemptError::Unknown(error.to_string()))?.items;
+        let outcomes = row.map_err(|error| AttemptError::Unknown(Message::prose(error)))?.items;
         if outcomes.len() == count {
             Ok(Done { log_index: answer.log_index, outcomes })
         } else {
-            Err(AttemptError::Unknown(format!("{leader} gave {} outcomes for {count} commands", outcomes.len())))
+            Err(AttemptError::Unknown(msg!(
+                "leader-outcome-count-mismatch",
+                leader,
+                outcomes = outcomes.len(),
+                commands = count
+            )))
         }
     }
 
@@ -237,17 +242,17 @@ impl Core {
     pub(crate) async fn read_index_here(&self) -> Result<u64, AttemptError> {
         // To ask the others would tell them that this node leads on.
         if self.hands_over.load(Ordering::Acquire) {
-            return Err(AttemptError::NotTaken("the leader lets another one lead".to_owned()));
+            return Err(AttemptError::NotTaken(msg!("leader-transferring-leadership")));
         }
         match self.raft.get_read_log_id().await {
             Ok((read, _)) => Ok(read.map_or(0, |id| id.index)),
             Err(RaftError::APIError(CheckIsLeaderError::ForwardToLeader(_))) => {
-                Err(AttemptError::NotTaken(LEADS_NOT.to_owned()))
+                Err(AttemptError::NotTaken(msg!("node-not-leader")))
             }
             Err(RaftError::APIError(CheckIsLeaderError::QuorumNotEnough(_))) => {
-                Err(AttemptError::NotTaken(NO_MAJORITY.to_owned()))
+                Err(AttemptError::NotTaken(msg!("leader-without-quorum")))
             }
-            Err(RaftError::Fatal(fatal)) => Err(AttemptError::Stopped(fatal.to_string())),
+            Err(RaftError::Fatal(fatal)) => Err(AttemptError::Stopped(Message::prose(fatal))),
         }
     }
 
@@ -260,13 +265,13 @@ impl Core {
     ) -> Result<u64, AttemptError> {
         // A question changes nothing: whatever goes wrong, it may be asked again.
         let mut client = network::client(&*self.channels, leader, address)
-            .map_err(|error| AttemptError::NotTaken(error.to_string()))?;
+            .map_err(|error| AttemptError::NotTaken(Message::prose(error)))?;
         let mut request = Request::new(ReadIndexRequest {});
         request.set_timeout(deadline.saturating_duration_since(Instant::now()));
         match timeout_at(deadline, client.read_index(request)).await {
             Ok(Ok(answer)) => Ok(answer.into_inner().log_index),
-            Ok(Err(status)) => Err(AttemptError::NotTaken(status.message().to_owned())),
-            Err(_) => Err(AttemptError::NotTaken(format!("{leader} did not answer in time"))),
+            Ok(Err(status)) => Err(AttemptError::NotTaken(status::to_refusal(&status).message)),
+            Err(_) => Err(AttemptError::NotTaken(msg!("leader-response-timeout", leader))),
         }
     }
 

@@ -9,9 +9,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use strongroom_types::{Message, ToMessage};
+
 /// A file or folder that could not be worked on.
-#[derive(Debug, thiserror::Error)]
-#[error("could not {act} {}: {source}", path.display())]
+#[derive(Debug, thiserror::Error, ToMessage)]
+#[message("file-operation-failed", action = Message::term(act), path, error = source)]
 pub struct FileError {
     /// What was tried.
     pub act: &'static str,
@@ -22,13 +24,10 @@ pub struct FileError {
 }
 
 /// A folder that this program may not open.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error, ToMessage)]
 pub enum FormatError {
     /// Written by a program that we do not know, or not by us.
-    #[error(
-        "{} holds {found:?}, and this program reads only {expected:?}: it opens with the program that wrote it",
-        path.display()
-    )]
+    #[message("data-format-unknown", path, found = Message::quoted(found), expected = Message::quoted(expected))]
     Unknown {
         /// The folder.
         path: PathBuf,
@@ -38,13 +37,13 @@ pub enum FormatError {
         expected: String,
     },
     /// Of the first release.
-    #[error("{} has data version 1: stop all nodes, and run `strongroom node migrate` with their folders", path.display())]
+    #[message("data-version-1-needs-migration", path)]
     Version1 {
         /// The folder.
         path: PathBuf,
     },
     /// Something is there, but no header.
-    #[error("{} is not empty and has no FORMAT file", path.display())]
+    #[message("data-format-file-missing", path)]
     Missing {
         /// The folder.
         path: PathBuf,

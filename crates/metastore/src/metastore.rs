@@ -22,7 +22,7 @@ use strongroom_proto::{
     },
     status,
 };
-use strongroom_types::{ErrorKind, NodeId, Reason, Refusal, limits};
+use strongroom_types::{ErrorKind, Message, NodeId, Reason, Refusal, limits, msg};
 use tokio::{
     sync::watch,
     time::{Instant, timeout, timeout_at},
@@ -173,7 +173,9 @@ impl From<HandleError> for Status {
             HandleError::Propose(
                 ProposeError::NoLeader { .. } | ProposeError::Stopped { .. } | ProposeError::Overloaded,
             )
-            | HandleError::Read(_) => status::from_refusal(&Refusal::new(Reason::NoLeader, "", message, "")),
+            | HandleError::Read(_) => {
+                status::from_refusal(&Refusal::new(Reason::NoLeader, "", Message::prose(message), Message::none()))
+            }
             HandleError::Propose(ProposeError::Unknown { .. }) => Self::unknown(message),
             HandleError::Encoding(_)
             | HandleError::BatchTooLarge { .. }
@@ -474,7 +476,7 @@ impl Metastore {
 
     async fn change(&self, change: ChangeMembers<u64, PeerNode>) -> Result<u64, ChangeError> {
         let changed = timeout(self.core().propose_timeout, self.core().raft.change_membership(change, true)).await;
-        let changed = changed.map_err(|_| ChangeError::Unknown("it was not committed in time".to_owned()))?;
+        let changed = changed.map_err(|_| ChangeError::Unknown(msg!("command-commit-timeout").english()))?;
         let changed = changed.map(|ClientWriteResponse { log_id, .. }| log_id).map_err(|error| match error {
             RaftError::APIError(ClientWriteError::ForwardToLeader(forward)) => {
                 ChangeError::NotLeader { leader: forward.leader_id.map(NodeId) }
@@ -535,7 +537,7 @@ impl Metastore {
         let reached = timeout(within, applied.wait_for(|applied| *applied >= index)).await;
         match reached {
             Ok(Ok(_)) => Ok(()),
-            Ok(Err(_)) => Err(ReadError::Stopped { detail: "the state is closed".to_owned() }),
+            Ok(Err(_)) => Err(ReadError::Stopped { detail: msg!("metastore-state-closed") }),
             Err(_) => Err(ReadError::Behind { applied: *self.applied_watch().borrow(), wanted: index }),
         }
     }

@@ -9,7 +9,7 @@
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use strongroom_types::{ErrorKind, limits};
+use strongroom_types::{ErrorKind, Message, ToMessage, limits, msg};
 use tokio::{
     sync::{
         Semaphore,
@@ -38,10 +38,10 @@ pub struct Committed {
 }
 
 /// Why there is no outcome.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum ProposeError {
     /// The command is larger than an entry.
-    #[error("the command has {bytes} bytes, and {max} at most are allowed")]
+    #[message("command-too-large", bytes, max)]
     TooLarge {
         /// Its size.
         bytes: usize,
@@ -49,27 +49,27 @@ pub enum ProposeError {
         max: usize,
     },
     /// Too many commands were waiting for too long; this one was not proposed.
-    #[error("too many commands are waiting")]
+    #[message("command-queue-full")]
     Overloaded,
     /// No leader took the command in time; it was not proposed.
-    #[error("no leader took the command within {} ms: {detail}", waited.as_millis())]
+    #[message("command-no-leader-timeout", milliseconds = waited.as_millis(), detail)]
     NoLeader {
         /// How long it was tried.
         waited: Duration,
         /// What the last attempt came to.
-        detail: String,
+        detail: Message,
     },
     /// The command may have been committed, or may still be. Ask again under the same idempotency key.
-    #[error("the fate of the command is unknown: {detail}")]
+    #[message("command-outcome-unknown", detail)]
     Unknown {
         /// Where its trace was lost.
-        detail: String,
+        detail: Message,
     },
     /// This node's Raft has stopped; the command was not proposed.
-    #[error("this node has stopped: {detail}")]
+    #[message("metastore-node-stopped", detail)]
     Stopped {
         /// Why.
-        detail: String,
+        detail: Message,
     },
 }
 
@@ -132,7 +132,7 @@ impl Proposer {
         let done = self.enqueue(commands.into_iter().map(Opaque).collect(), Origin::Own).await?;
         let committed = |outcome: Opaque| Committed { log_index: done.log_index, outcome: outcome.0 };
         let committed: Vec<_> = done.outcomes.into_iter().map(committed).collect();
-        let lost = |_| ProposeError::Unknown { detail: "an entry was applied without an outcome".to_owned() };
+        let lost = |_| ProposeError::Unknown { detail: msg!("raft-entry-outcome-missing") };
         committed.try_into().map_err(lost)
     }
 
@@ -156,9 +156,7 @@ impl Proposer {
             },
         }
         // The collecting task answers by the deadline; if it is gone, the batch may or may not be.
-        outcome.await.unwrap_or_else(|_| {
-            Err(ProposeError::Unknown { detail: "the node stopped while the command was under way".to_owned() })
-        })
+        outcome.await.unwrap_or_else(|_| Err(ProposeError::Unknown { detail: msg!("node-stopped-during-command") }))
     }
 }
 
@@ -244,7 +242,7 @@ async fn settle(core: &Core, mut batch: Vec<Waiting>, begun: Option<Result<Pendi
 /// Gives batches of other nodes back to them: this node does not lead, and nothing of theirs was proposed.
 fn without_peers(batch: Vec<Waiting>) -> Vec<Waiting> {
     let (peers, own) = batch.into_iter().partition(|waiting| waiting.origin == Origin::Peer);
-    let detail = "this node does not lead".to_owned();
+    let detail = msg!("node-not-leader");
     answer(peers, Err(ProposeError::NoLeader { waited: Duration::ZERO, detail }));
     own
 }
@@ -260,7 +258,7 @@ async fn place(core: &Core, commands: Vec<Opaque>, deadline: Instant) -> Result<
                 Err(error) => Err(error),
             },
             Leader::There(node, address) => core.forward(node, &address, commands.clone(), deadline).await,
-            Leader::Nobody(why) => Err(AttemptError::NotTaken(why.to_owned())),
+            Leader::Nobody(why) => Err(AttemptError::NotTaken(why)),
         };
         let detail = match attempt {
             Ok(done) => return Ok(done),
@@ -297,5 +295,5 @@ fn commands_of(batch: &[Waiting]) -> Vec<Opaque> {
 }
 
 fn stopped() -> ProposeError {
-    ProposeError::Stopped { detail: "the node is shutting down".to_owned() }
+    ProposeError::Stopped { detail: msg!("node-shutting-down") }
 }

@@ -5,7 +5,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use strongroom_types::{ErrorKind, limits};
+use strongroom_types::{ErrorKind, Message, ToMessage, limits, msg};
 use tokio::{
     sync::{mpsc, oneshot},
     time::Instant,
@@ -14,18 +14,18 @@ use tokio::{
 use crate::core::{AttemptError, Core, Leader};
 
 /// Why a read could not be ordered.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum ReadError {
     /// No leader could confirm that it leads.
-    #[error("no leader answered within {} ms: {detail}", waited.as_millis())]
+    #[message("read-no-leader-timeout", milliseconds = waited.as_millis(), detail)]
     NoLeader {
         /// How long it was tried.
         waited: Duration,
         /// What the last attempt came to.
-        detail: String,
+        detail: Message,
     },
     /// This node did not catch up in time.
-    #[error("this node stands at entry {applied} and did not reach {wanted} in time")]
+    #[message("replica-catch-up-timeout", applied, wanted)]
     Behind {
         /// Where it stands.
         applied: u64,
@@ -33,13 +33,13 @@ pub enum ReadError {
         wanted: u64,
     },
     /// Too many reads are waiting.
-    #[error("too many reads are waiting")]
+    #[message("read-queue-full")]
     Overloaded,
     /// This node's Raft has stopped.
-    #[error("this node has stopped: {detail}")]
+    #[message("metastore-node-stopped", detail)]
     Stopped {
         /// Why.
-        detail: String,
+        detail: Message,
     },
 }
 
@@ -117,7 +117,7 @@ async fn ask(core: &Core) -> Result<u64, ReadError> {
             Leader::There(node, address) => {
                 core.read_index_there(node, &address, deadline.min(Instant::now() + ATTEMPT)).await
             }
-            Leader::Nobody(why) => Err(AttemptError::NotTaken(why.to_owned())),
+            Leader::Nobody(why) => Err(AttemptError::NotTaken(why)),
         };
         let detail = match attempt {
             Ok(index) => return Ok(index),
@@ -137,10 +137,10 @@ async fn ask_here(core: &Core) -> Result<u64, ReadError> {
         Ok(Ok(index)) => Ok(index),
         Ok(Err(AttemptError::Stopped(detail))) => Err(ReadError::Stopped { detail }),
         Ok(Err(AttemptError::NotTaken(detail) | AttemptError::Unknown(detail))) => Err(no_leader(detail)),
-        Err(_) => Err(no_leader("a majority did not confirm in time".to_owned())),
+        Err(_) => Err(no_leader(msg!("read-quorum-timeout"))),
     }
 }
 
 fn stopped() -> ReadError {
-    ReadError::Stopped { detail: "the node is shutting down".to_owned() }
+    ReadError::Stopped { detail: msg!("node-shutting-down") }
 }

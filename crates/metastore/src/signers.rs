@@ -10,7 +10,7 @@ use strongroom_engine::{
 };
 use strongroom_ledger::{Policy, VerifierKey, policy::PolicyError, tree};
 use strongroom_types::{
-    ItemDigest, NodeId, TreeHash,
+    ItemDigest, NodeId, TreeHash, msg,
     rows::{Rows, encode},
 };
 
@@ -100,7 +100,12 @@ impl StateSigners for ClusterSigners {
         let policy = succession::follow(self.first.clone(), changes)
             .map_err(|error| format!("it does not show who votes: {error}"))?;
         if signatures.len() > policy.voters().len() || self.signed(&policy, state, &signatures).is_none() {
-            return Err(format!("fewer than {} of {} voters signed it", policy.majority(), policy.voters().len()));
+            return Err(msg!(
+                "voter-signatures-below-majority",
+                majority = policy.majority(),
+                voters = policy.voters().len()
+            )
+            .english());
         }
         Ok(())
     }

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use hyper_util::rt::TokioIo;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
-use strongroom_types::NodeId;
+use strongroom_types::{Message, NodeId, ToMessage};
 use tokio::io::BufReader;
 use tokio::net::TcpStream;
 use tokio::time::Instant;
@@ -24,16 +24,16 @@ use crate::shard_link::{ALPN_SHARDS, ShardLinks};
 use crate::tuning::{NetTuning, tune_endpoint, tune_socket};
 
 /// An address or name that cannot be called.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum AddressError {
     /// Not `HOST:PORT`.
-    #[error("{address:?} is not an address: write HOST:PORT, such as 10.0.0.7:7443 or [::1]:7443")]
+    #[message("connection-address-invalid", address = Message::quoted(address))]
     NotAnAddress {
         /// The text that came.
         address: String,
     },
     /// Not a name that a certificate can carry.
-    #[error("{name:?} is neither a host name nor an IP address")]
+    #[message("host-name-invalid", host = Message::quoted(name))]
     NotAName {
         /// The text that came.
         name: String,

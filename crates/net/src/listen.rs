@@ -16,7 +16,7 @@ use bytes::Bytes;
 use futures::Stream;
 use rustls::{CertificateError, ServerConfig, ServerConnection};
 use strongroom_proto::status;
-use strongroom_types::{KeyHash, Reason, Refusal, UnixMillis};
+use strongroom_types::{KeyHash, Reason, Refusal, UnixMillis, msg};
 use tokio::io::{AsyncRead, AsyncWrite, BufReader, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -134,8 +134,8 @@ pub fn identity_of<T>(request: &tonic::Request<T>) -> Result<PeerIdentity, Statu
         status::from_refusal(&Refusal::new(
             Reason::Unauthenticated,
             "",
-            "the connection shows no certificate",
-            "call with a client certificate of the cluster",
+            msg!("connection-certificate-missing"),
+            msg!("hint-use-client-certificate"),
         ))
     })
 }

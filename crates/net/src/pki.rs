@@ -19,7 +19,7 @@ use rcgen::{
     PKCS_ECDSA_P256_SHA256, PublicKeyData, SerialNumber, SubjectPublicKeyInfo,
 };
 use sha2::{Digest, Sha256};
-use strongroom_types::{ClusterId, KeyHash, NodeId, UnixMillis};
+use strongroom_types::{ClusterId, KeyHash, Message, NodeId, ToMessage, UnixMillis};
 use zeroize::Zeroizing;
 
 pub use certificate::{
@@ -40,48 +40,46 @@ const DAY_MS: i64 = 24 * 3600 * 1000;
 const CALENDAR_END: UnixMillis = UnixMillis(253_402_300_799_000);
 
 /// What can go wrong with keys and certificates.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error, ToMessage)]
 pub enum PkiError {
     /// The bytes are no certificate.
-    #[error("could not read the certificate: {0}")]
-    NotACertificate(String),
+    #[message("pki-certificate-unreadable", error = _0)]
+    NotACertificate(Message),
     /// The bytes are no private key that we take.
-    #[error("could not read the private key: {0}")]
-    NotAKey(String),
+    #[message("pki-private-key-unreadable", error = _0)]
+    NotAKey(Message),
     /// The key is under another passphrase.
-    #[error("the passphrase does not open the key")]
+    #[message("private-key-passphrase-wrong")]
     WrongPassphrase,
     /// The bytes ask for no certificate.
-    #[error("could not read the request for a certificate: {0}")]
+    #[message("certificate-request-unreadable", error = _0)]
     NotARequest(String),
     /// The certificate is not one of our authorities'.
-    #[error("the certificate of {subject:?} is not that of a Strongroom authority")]
+    #[message("certificate-not-strongroom-authority", subject = Message::quoted(subject))]
     NotAnAuthority {
         /// Its common name.
         subject: String,
     },
     /// The key belongs to another certificate.
-    #[error("the private key does not belong to the certificate of {subject:?}")]
+    #[message("private-key-certificate-mismatch", subject = Message::quoted(subject))]
     KeyMismatch {
         /// The certificate's common name.
         subject: String,
     },
     /// The certificate was signed by somebody else.
-    #[error("the certificate of {subject:?} was not issued by this authority")]
+    #[message("certificate-issuer-mismatch", subject = Message::quoted(subject))]
     IssuedByAnother {
         /// The certificate's common name.
         subject: String,
     },
     /// What was given in place of a certificate is for something else, or no longer good than that.
-    #[error(
-        "what was to renew the certificate of {subject:?} is not for the new key, the same names and use, or ends sooner"
-    )]
+    #[message("renewed-certificate-mismatch", subject = Message::quoted(subject))]
     NotRenewed {
         /// The certificate's common name.
         subject: String,
     },
     /// The other authority issues these.
-    #[error("the {kind:?} authority does not issue {usage:?} certificates")]
+    #[message("authority-certificate-usage-unsupported", kind = format!("{kind:?}"), usage = format!("{usage:?}"))]
     NotThisAuthority {
         /// Which authority was asked.
         kind: AuthorityKind,
@@ -89,7 +87,7 @@ pub enum PkiError {
         usage: CertificateUse,
     },
     /// Bounds of validity that make no sense.
-    #[error("could not issue from {not_before} to {not_after}: {why}")]
+    #[message("certificate-validity-not-issuable", not_before, not_after, reason = why)]
     Validity {
         /// Asked start.
         not_before: UnixMillis,
@@ -99,13 +97,13 @@ pub enum PkiError {
         why: &'static str,
     },
     /// A subject alternative name that is neither a DNS name nor an IP address.
-    #[error("{name:?} is neither a host name nor an IP address")]
+    #[message("host-name-invalid", host = Message::quoted(name))]
     AlternativeName { name: String },
     /// The library could not sign or encode.
-    #[error("could not make the certificate: {0}")]
+    #[message("certificate-generation-failed", error = _0)]
     Make(#[from] rcgen::Error),
     /// A file could not be written.
-    #[error("could not write {path}")]
+    #[message("path-write-failed", path)]
     Write {
         /// The file.
         path: std::path::PathBuf,
@@ -229,7 +227,7 @@ impl Authority {
         if issuer_kind != kind || facts.usage != CertificateUse::Authority {
             return Err(not_an_authority());
         }
-        let key = KeyPair::from_pem(key_pem).map_err(|error| PkiError::NotAKey(error.to_string()))?;
+        let key = KeyPair::from_pem(key_pem).map_err(|error| PkiError::NotAKey(Message::prose(error)))?;
         if certificate::key_hash_of_spki(&key.subject_public_key_info()) != facts.key_hash {
             return Err(PkiError::KeyMismatch { subject: facts.subject });
         }

@@ -5,6 +5,7 @@ use rustls::crypto::{
     aws_lc_rs::hpke::DH_KEM_X25519_HKDF_SHA256_AES_256,
     hpke::{EncapsulatedSecret, Hpke, HpkePrivateKey, HpkePublicKey},
 };
+use strongroom_types::ToMessage;
 use zeroize::Zeroizing;
 
 /// Bytes of either half of a key, and of what a letter begins with.
@@ -17,13 +18,13 @@ fn suite() -> &'static dyn Hpke {
 }
 
 /// Why a letter was not sealed or opened.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error, ToMessage)]
 pub enum SealError {
     /// The library below refused the key.
-    #[error("could not use the receiver's key: {0}")]
+    #[message("receiver-key-unusable", error = _0)]
     Key(rustls::Error),
     /// It is another's, or was changed.
-    #[error("this was sealed for another receiver, or was changed on the way")]
+    #[message("sealed-message-decryption-failed")]
     NotForUs,
 }
 

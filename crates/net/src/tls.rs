@@ -18,7 +18,7 @@ use rustls::sign::CertifiedKey;
 use rustls::time_provider::{DefaultTimeProvider, TimeProvider};
 use rustls::version::TLS13;
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, ServerConfig, SignatureScheme};
-use strongroom_types::{Clock, KeyHash, UnixMillis, cpu};
+use strongroom_types::{Clock, KeyHash, ToMessage, UnixMillis, cpu};
 
 use crate::pki::{
     CertificateFacts, PkiError, PrivateKeyPem, inspect, key_hash_of_certificate, write_private, write_public,
@@ -29,10 +29,10 @@ use crate::shard_link::ALPN_SHARDS;
 const ALPN_HTTP2: &[u8] = b"h2";
 
 /// Why TLS could not be set up.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error, ToMessage)]
 pub enum TlsError {
     /// A file could not be read.
-    #[error("could not read {path}")]
+    #[message("path-unreadable", path)]
     Read {
         /// The file.
         path: PathBuf,
@@ -41,7 +41,7 @@ pub enum TlsError {
         source: std::io::Error,
     },
     /// A file holds no certificate.
-    #[error("could not find a certificate in {path}")]
+    #[message("tls-certificate-not-found", path)]
     NoCertificate {
         /// The file.
         path: PathBuf,
@@ -50,13 +50,13 @@ pub enum TlsError {
         source: PkiError,
     },
     /// A file holds no private key.
-    #[error("could not find a private key in {path}")]
+    #[message("tls-private-key-not-found", path)]
     NoKey {
         /// The file.
         path: PathBuf,
     },
     /// Certificate and key do not belong together, or are of a kind that rustls does not take.
-    #[error("could not use the key in {key} with the certificate in {certificate}: {detail}")]
+    #[message("tls-key-pair-unusable", key_path = key, certificate_path = certificate, detail)]
     Pair {
         /// The certificate file.
         certificate: PathBuf,
@@ -66,7 +66,7 @@ pub enum TlsError {
         detail: String,
     },
     /// A new certificate or key could not be written.
-    #[error("could not replace {path}")]
+    #[message("tls-file-replace-failed", path)]
     Replace {
         /// The certificate file.
         path: PathBuf,
@@ -75,7 +75,7 @@ pub enum TlsError {
         source: PkiError,
     },
     /// A key that signs no assent.
-    #[error("could not sign with the key in {path}: {detail}")]
+    #[message("tls-key-signing-failed", path, detail)]
     Sign {
         /// The key file.
         path: PathBuf,
@@ -83,13 +83,13 @@ pub enum TlsError {
         detail: String,
     },
     /// An authority that rustls does not take.
-    #[error("could not use the authority's certificate: {detail}")]
+    #[message("tls-authority-certificate-unusable", detail)]
     Authority {
         /// What rustls said.
         detail: String,
     },
     /// A configuration that rustls does not take.
-    #[error("could not set up TLS: {detail}")]
+    #[message("tls-setup-failed", detail)]
     Setup {
         /// What rustls said.
         detail: String,

@@ -8,6 +8,7 @@ use http::{Method, Request, Response, Uri, header};
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::{body::Incoming, client, server, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
+use strongroom_types::ToMessage;
 use tokio::{
     net::{TcpListener, TcpStream},
     sync::Semaphore,
@@ -56,11 +57,11 @@ pub enum Asked<'a> {
 pub type Answerer = Arc<dyn Fn(Asked<'_>) -> Reply + Send + Sync>;
 
 /// Why there is no answer.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error, ToMessage)]
 pub enum WebError {
-    #[error("{0} is no address of the form `http://HOST:PORT/PATH`")]
+    #[message("http-url-invalid", url = _0)]
     Address(String),
-    #[error("no answer came from {url}: {why}")]
+    #[message("http-no-response", url, reason = why)]
     NoAnswer { url: String, why: String },
 }
 

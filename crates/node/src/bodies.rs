@@ -16,7 +16,7 @@ use axum::body::Body;
 use bytes::Bytes;
 use futures::{Stream, StreamExt, stream};
 use strongroom_proto::status;
-use strongroom_types::{KeyHash, Reason, Refusal, limits};
+use strongroom_types::{KeyHash, Reason, Refusal, limits, msg};
 use tokio::time::Instant;
 use tonic::Status;
 
@@ -79,8 +79,10 @@ impl Held {
                 Ok(Some(Ok(piece))) => {
                     held.add(piece.len()).map(|()| piece).map_err(|refusal| status::from_refusal(&refusal))
                 }
-                Ok(Some(Err(error))) => Err(Status::cancelled(format!("the call broke off: {error}"))),
-                Err(_) => Err(Status::deadline_exceeded("the call did not arrive in time: call again")),
+                Ok(Some(Err(error))) => {
+                    Err(status::failure(tonic::Code::Cancelled, &msg!("call-body-interrupted", error)))
+                }
+                Err(_) => Err(status::failure(tonic::Code::DeadlineExceeded, &msg!("call-body-timeout"))),
             };
             // Each piece that arrives extends the deadline: a slow link does not end a call, but a silent one does.
             let rest = piece.as_ref().ok().map(|piece| until + time_for(piece.len()));
@@ -92,17 +94,12 @@ impl Held {
         let mut held = self.of.lock();
         let (all, own) = (held.values().sum::<usize>() + more, held.get(&self.caller).copied().unwrap_or(0) + more);
         if all > self.of.bytes_max || own > self.of.bytes_per_caller_max {
-            let message = format!(
-                "unanswered calls hold all of the {} MiB that this node has for them, or of the {} MiB for one key",
-                self.of.bytes_max >> 20,
-                self.of.bytes_per_caller_max >> 20
+            let message = msg!(
+                "call-memory-exhausted",
+                max_mib = self.of.bytes_max >> 20,
+                per_key_max_mib = self.of.bytes_per_caller_max >> 20
             );
-            return Err(Refusal::new(
-                Reason::Overloaded,
-                "",
-                message,
-                "try again in a moment, with fewer calls at once",
-            ));
+            return Err(Refusal::new(Reason::Overloaded, "", message, msg!("hint-retry-with-fewer-calls")));
         }
         held.insert(self.caller, own);
         self.bytes.fetch_add(more, Ordering::Relaxed);

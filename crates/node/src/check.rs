@@ -8,7 +8,7 @@ use strongroom_net::{
     tls::{CertificateFiles, TrustedAuthority},
 };
 use strongroom_shardstore::Disk;
-use strongroom_types::{Clock, UnixMillis, rows::MemoryRows};
+use strongroom_types::{Clock, Joint, Message, UnixMillis, argument, msg, rows::MemoryRows};
 
 use crate::{
     clock::SystemClock,
@@ -23,9 +23,9 @@ const SOON_MS: i64 = 14 * 24 * 3600 * 1000;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Checked {
     /// What is wrong, each with its file.
-    pub problems: Vec<String>,
+    pub problems: Vec<Message>,
     /// What deserves attention before long.
-    pub warnings: Vec<String>,
+    pub warnings: Vec<Message>,
 }
 
 /// Checks a configuration file and everything that it refers to.
@@ -38,15 +38,15 @@ pub fn check(path: &Path) -> Result<Checked, ConfigError> {
     let clock = SystemClock::new();
     match &clock {
         Ok(clock) => certificates(&config, clock.wall(), &mut checked),
-        Err(error) => checked.problems.push(format!("could not read this machine's clocks: {error}")),
+        Err(error) => checked.problems.push(msg!("machine-clocks-unreadable", error)),
     }
     authorities(&config, &mut checked);
     match run::read_genesis(&config.genesis) {
         Ok(genesis) => identity(&config, &genesis, &mut checked),
-        Err(error) => checked.problems.push(format!("{error:#}")),
+        Err(error) => checked.problems.push(crate::message_of(&error)),
     }
     if config.disks.is_empty() {
-        checked.warnings.push("there is no disk: this node only holds metadata".to_owned());
+        checked.warnings.push(msg!("node-metadata-only"));
     }
     Ok(checked)
 }
@@ -54,7 +54,7 @@ pub fn check(path: &Path) -> Result<Checked, ConfigError> {
 fn authorities(config: &Config, checked: &mut Checked) {
     for file in [&config.tls.client_ca, &config.tls.peer_ca] {
         if let Err(error) = TrustedAuthority::from_file(file) {
-            checked.problems.push(format!("{}: {error}", file.display()));
+            checked.problems.push(Joint::Colon.of([argument!(file.display()), argument!(error)]));
         }
     }
 }
@@ -69,17 +69,27 @@ fn certificates(config: &Config, now: UnixMillis, checked: &mut Checked) {
         let facts = match CertificateFiles::open(certificate, key) {
             Ok(files) => files.facts(),
             Err(error) => {
-                checked.problems.push(format!("{error}"));
+                checked.problems.push(msg!("as-given", message = error));
                 continue;
             }
         };
         if facts.usage != usage {
-            checked.problems.push(format!("{name}: it is good for {:?}, not for {usage:?}", facts.usage));
+            checked.problems.push(msg!(
+                "certificate-usage-mismatch",
+                name,
+                found = format!("{:?}", facts.usage),
+                expected = format!("{usage:?}")
+            ));
         }
         if now < facts.not_before || now > facts.not_after {
-            checked.problems.push(format!("{name}: it is good from {} to {}", facts.not_before, facts.not_after));
+            checked.problems.push(msg!(
+                "certificate-outside-validity",
+                name,
+                not_before = facts.not_before,
+                not_after = facts.not_after
+            ));
         } else if facts.not_after.since_ms(now) < SOON_MS {
-            checked.warnings.push(format!("{name}: it ends at {}", facts.not_after));
+            checked.warnings.push(msg!("certificate-expires-at", name, not_after = facts.not_after));
         }
     }
 }
@@ -88,7 +98,7 @@ fn certificates(config: &Config, now: UnixMillis, checked: &mut Checked) {
 fn identity(config: &Config, genesis: &strongroom_engine::Genesis, checked: &mut Checked) {
     let mut note = |outcome: anyhow::Result<()>| {
         if let Err(error) = outcome {
-            checked.problems.push(format!("{error:#}"));
+            checked.problems.push(msg!("as-given", message = Message::prose(format_args!("{error:#}"))));
         }
     };
     let registration = config.registration.as_deref().map(run::read_registration).transpose();
@@ -114,12 +124,15 @@ fn disk_is_ours(path: &Path, expected: &strongroom_shardstore::ExpectedMarker) -
     let same = (marker.cluster, marker.node, marker.genesis) == (expected.cluster, expected.node, expected.genesis);
     anyhow::ensure!(
         same,
-        "{} is a disk of {} in cluster {}, not of {} in cluster {} with this genesis",
-        path.display(),
-        marker.node,
-        marker.cluster,
-        expected.node,
-        expected.cluster
+        msg!(
+            "disk-identity-mismatch",
+            path = path.display(),
+            node = marker.node,
+            cluster = marker.cluster,
+            expected_node = expected.node,
+            expected_cluster = expected.cluster
+        )
+        .into_error()
     );
     Ok(())
 }

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use strongroom_metastore::RaftTiming;
 use strongroom_net::tuning::NetTuning;
 use strongroom_shardstore::DiskConfig;
-use strongroom_types::{DiskId, NodeId};
+use strongroom_types::{DiskId, Message, NodeId, ToMessage, argument, msg};
 
 pub use quantity::{ByteSize, QuantityError, Span};
 
@@ -144,10 +144,10 @@ pub struct RawRaft {
 }
 
 /// What is wrong with a configuration.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error, ToMessage)]
 pub enum ConfigError {
     /// The file cannot be read.
-    #[error("could not read {}: {source}", file.display())]
+    #[message("file-unreadable-with-error", path = file.display(), error = source)]
     Read {
         file: PathBuf,
         /// What the system said.
@@ -155,20 +155,20 @@ pub enum ConfigError {
         source: std::io::Error,
     },
     /// Not TOML, an unknown or missing key, or a value of the wrong kind; the text names line and key.
-    #[error("could not use {}: {detail}", file.display())]
+    #[message("file-unusable-with-error", path = file.display(), error = detail)]
     Syntax {
         file: PathBuf,
         /// What the parser said.
-        detail: String,
+        detail: Message,
     },
     /// A value that cannot be.
-    #[error("could not use {}: {key}: {what}", file.display())]
+    #[message("node-config-value-invalid", path = file.display(), key, problem = what)]
     Value {
         file: PathBuf,
         /// The key, with its table.
         key: String,
         /// What is wrong and what would be right.
-        what: String,
+        what: Message,
     },
 }
 
@@ -254,8 +254,10 @@ impl RawConfig {
     pub fn read(file: &Path) -> Result<Self, ConfigError> {
         let text =
             std::fs::read_to_string(file).map_err(|source| ConfigError::Read { file: file.to_owned(), source })?;
-        toml::from_str(&text)
-            .map_err(|error| ConfigError::Syntax { file: file.to_owned(), detail: error.to_string().trim().to_owned() })
+        toml::from_str(&text).map_err(|error| ConfigError::Syntax {
+            file: file.to_owned(),
+            detail: Message::prose(error.to_string().trim()),
+        })
     }
 
     /// The file's text.
@@ -273,7 +275,7 @@ impl RawConfig {
     /// [`ConfigError::Value`] for the first that cannot be.
     pub fn check(self, file: &Path) -> Result<Config, ConfigError> {
         let check = Check { file };
-        check.that(self.node_id > 0, "node-id", || "nodes are counted from 1".to_owned())?;
+        check.that(self.node_id > 0, "node-id", || msg!("config-node-number-zero"))?;
         let raft = self.raft.unwrap_or_default();
         Ok(Config {
             file: file.to_owned(),
@@ -314,11 +316,11 @@ struct Check<'a> {
 }
 
 impl Check<'_> {
-    fn wrong(&self, key: impl Into<String>, what: impl Into<String>) -> ConfigError {
+    fn wrong(&self, key: impl Into<String>, what: Message) -> ConfigError {
         ConfigError::Value { file: self.file.to_owned(), key: key.into(), what: what.into() }
     }
 
-    fn that(&self, right: bool, key: &str, what: impl FnOnce() -> String) -> Result<(), ConfigError> {
+    fn that(&self, right: bool, key: &str, what: impl FnOnce() -> Message) -> Result<(), ConfigError> {
         if right { Ok(()) } else { Err(self.wrong(key, what())) }
     }
 
@@ -329,9 +331,8 @@ impl Check<'_> {
 
     fn listen(&self, raw: &RawListen) -> Result<Listen, ConfigError> {
         let address = |key: &str, text: &str| {
-            text.parse::<SocketAddr>().map_err(|_| {
-                self.wrong(key, format!("{text:?} is not an address to listen on: write IP:PORT, such as 0.0.0.0:7443"))
-            })
+            text.parse::<SocketAddr>()
+                .map_err(|_| self.wrong(key, msg!("config-listen-address-invalid", address = Message::quoted(text))))
         };
         let listen = Listen {
             client: address("listen.client", &raw.client)?,
@@ -343,7 +344,7 @@ impl Check<'_> {
             [Some(listen.client), Some(listen.peer), listen.metrics, listen.tiles].into_iter().flatten().collect();
         let fixed: Vec<_> = used.iter().filter(|address| address.port() != 0).collect();
         let distinct: BTreeSet<_> = fixed.iter().collect();
-        self.that(distinct.len() == fixed.len(), "listen", || "each port takes an address of its own".to_owned())?;
+        self.that(distinct.len() == fixed.len(), "listen", || msg!("config-listen-address-duplicate"))?;
         Ok(listen)
     }
 
@@ -352,7 +353,7 @@ impl Check<'_> {
         let Some(bytes) = self.size("upload-window", raw)? else { return Ok(least) };
         // More than a gateway passes on at once would only wait in its memory.
         let bytes = u32::try_from(bytes).ok().filter(|bytes| (least..=16 << 20).contains(bytes));
-        bytes.ok_or_else(|| self.wrong("upload-window", "write a size from 1MiB to 16MiB"))
+        bytes.ok_or_else(|| self.wrong("upload-window", msg!("hint-config-size-range")))
     }
 
     fn tls(&self, raw: &RawTls) -> RawTls {
@@ -373,9 +374,9 @@ impl Check<'_> {
                 Some(VoterKeyPaths { kek: self.path(kek), log: self.path(log), renewal })
             }
             (None, None) => None,
-            (Some(_), None) => return Err(self.wrong("keys.log", "a voter has both key-encryption-key and log")),
+            (Some(_), None) => return Err(self.wrong("keys.log", msg!("config-voter-keys-incomplete"))),
             (None, Some(_)) => {
-                return Err(self.wrong("keys.key-encryption-key", "a voter has both key-encryption-key and log"));
+                return Err(self.wrong("keys.key-encryption-key", msg!("config-voter-keys-incomplete")));
             }
         };
         Ok(KeyPaths {
@@ -394,7 +395,7 @@ impl Check<'_> {
                 let key = |name: &str| format!("disk[{position}].{name}");
                 let path = self.path(&disk.path);
                 if !seen.insert(path.clone()) {
-                    return Err(self.wrong(key("path"), "the same folder stands twice"));
+                    return Err(self.wrong(key("path"), msg!("config-folder-duplicate")));
                 }
                 Ok(DiskConfig { path, capacity_bytes: self.size(&key("capacity"), disk.capacity.as_ref())? })
             })
@@ -404,8 +405,7 @@ impl Check<'_> {
     fn named_disks(&self, raw: &[RawDisk]) -> Result<Vec<(PathBuf, DiskId)>, ConfigError> {
         let named = raw.iter().enumerate().filter_map(|(position, disk)| Some((position, disk.id.as_ref()?)));
         let read = |(position, id): (usize, &String)| {
-            let id =
-                id.parse::<DiskId>().map_err(|error| self.wrong(format!("disk[{position}].id"), error.to_string()));
+            let id = id.parse::<DiskId>().map_err(|error| self.wrong(format!("disk[{position}].id"), argument!(error)));
             Ok((self.path(&raw[position].path), id?))
         };
         named.map(read).collect()
@@ -420,30 +420,30 @@ impl Check<'_> {
             election_max: span("raft.election-max", &raw.election_max)?.unwrap_or(default.election_max),
         };
         self.that(timing.election_min >= timing.heartbeat * 2, "raft.election-min", || {
-            "must be at least two heartbeats: one late message is no reason for an election".to_owned()
+            msg!("config-election-min-too-short")
         })?;
         self.that(timing.election_max > timing.election_min, "raft.election-max", || {
-            "must be more than election-min: voters that stand at the same time split the vote".to_owned()
+            msg!("config-election-max-too-short")
         })?;
         Ok(timing)
     }
 
     fn span(&self, key: &str, text: Option<&String>) -> Result<Option<Duration>, ConfigError> {
         let Some(text) = text else { return Ok(None) };
-        let Span(span) = text.parse().map_err(|error: QuantityError| self.wrong(key, error.to_string()))?;
-        self.that(!span.is_zero(), key, || "takes more than nothing".to_owned())?;
+        let Span(span) = text.parse().map_err(|error: QuantityError| self.wrong(key, argument!(error)))?;
+        self.that(!span.is_zero(), key, || msg!("config-value-not-positive"))?;
         Ok(Some(span))
     }
 
     fn size(&self, key: &str, text: Option<&String>) -> Result<Option<u64>, ConfigError> {
         let size = text.map(|text| text.parse::<ByteSize>()).transpose();
-        Ok(size.map_err(|error| self.wrong(key, error.to_string()))?.map(|size| size.0))
+        Ok(size.map_err(|error| self.wrong(key, argument!(error)))?.map(|size| size.0))
     }
 
     fn snapshot_after(&self, raw: &RawRaft) -> Result<u64, ConfigError> {
         let entries = raw.snapshot_after_entries.unwrap_or(5000);
         self.that((100..=1_000_000).contains(&entries), "raft.snapshot-after-entries", || {
-            format!("{entries} is not between 100 and 1000000")
+            msg!("config-entries-out-of-range", entries)
         })?;
         Ok(entries)
     }
@@ -451,13 +451,11 @@ impl Check<'_> {
     fn peer_addresses(&self, raw: &BTreeMap<String, String>) -> Result<BTreeMap<NodeId, String>, ConfigError> {
         let checked = raw.iter().map(|(name, address)| {
             let key = format!("peer-addresses.{name}");
-            let node = name.parse().map_err(|_| self.wrong(key.clone(), "is not the name of a node, such as n2"))?;
+            let node = name.parse().map_err(|_| self.wrong(key.clone(), msg!("config-node-name-invalid")))?;
             let has_port = address
                 .rsplit_once(':')
                 .is_some_and(|(host, port)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port != 0));
-            self.that(has_port, &key, || {
-                format!("{address:?} is not an address: write HOST:PORT, such as 10.0.0.7:7444")
-            })?;
+            self.that(has_port, &key, || msg!("config-peer-address-invalid", address = Message::quoted(address)))?;
             Ok((node, address.clone()))
         });
         checked.collect()

@@ -10,11 +10,11 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use strongroom_types::{DrawDigest, DrawId, DrawShare};
+use strongroom_types::{DrawDigest, DrawId, DrawShare, Message, ToMessage};
 
 /// A share that could not be kept.
-#[derive(Debug, thiserror::Error)]
-#[error("could not {act} {}: {source}", path.display())]
+#[derive(Debug, thiserror::Error, ToMessage)]
+#[message("file-operation-failed", action = Message::term(act), path, error = source)]
 pub(crate) struct ShareError {
     act: &'static str,
     path: PathBuf,

@@ -27,7 +27,7 @@ use strongroom_net::listen::{PeerIdentity, identity_of};
 use strongroom_profile::act::Act;
 use strongroom_proto::{ASSENT_HEADER, LOGIN_HEADER, PASSKEY_HEADER, convert, identity::Assertion, rpc::Call, status};
 use strongroom_types::{
-    CommandDigest, ItemId, KeyHash, Reason, RecordSeq, Refusal, Role, Sha256Digest, UnixMillis,
+    CommandDigest, ItemId, KeyHash, Reason, RecordSeq, Refusal, Role, Sha256Digest, UnixMillis, msg,
     rows::{Overlay, RowError, Rows},
 };
 use tonic::{Request, Response, Status, metadata::MetadataMap};
@@ -220,8 +220,8 @@ impl Edge {
             return Err(status_of(&Refusal::new(
                 Reason::Unauthenticated,
                 "",
-                format!("the certificate ended at {}", identity.certificate_not_after),
-                "renew the certificate and connect again",
+                msg!("caller-certificate-expired", time = identity.certificate_not_after),
+                msg!("hint-renew-certificate-reconnect"),
             )));
         }
         Ok(())
@@ -234,8 +234,8 @@ impl Edge {
         Err(status_of(&Refusal::new(
             Reason::NoLeader,
             "C3",
-            "this node has not yet compared its metadata with what its disks have verified",
-            "try again, or ask another node",
+            msg!("node-metadata-check-pending"),
+            msg!("hint-retry-or-another-node"),
         )))
     }
 }
@@ -375,7 +375,13 @@ pub(crate) fn status_of(refusal: &Refusal) -> Status {
 
 /// An answer that does not fit its question: a mistake of ours.
 pub(crate) fn unexpected(found: &impl std::fmt::Debug) -> Stop {
-    Refusal::new(Reason::Internal, "", format!("unexpected answer {found:?}"), "an operator must look").into()
+    Refusal::new(
+        Reason::Internal,
+        "",
+        msg!("command-outcome-unexpected", outcome = format!("{found:?}")),
+        msg!("hint-operator-must-investigate"),
+    )
+    .into()
 }
 
 /// The caller's idempotency key, bound to the rest of the request.
@@ -390,8 +396,8 @@ fn idempotency(key: &str, request: CommandDigest) -> Result<Idempotency, Refusal
         return Err(Refusal::new(
             Reason::FieldMissing,
             "",
-            "idempotency_key is empty",
-            "draw a random key, and use it again only to repeat this very call",
+            msg!("idempotency-key-empty"),
+            msg!("hint-generate-idempotency-key"),
         ));
     }
     Ok(Idempotency { key: convert::parsed("idempotency_key", key)?, request, assent: None })

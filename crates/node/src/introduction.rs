@@ -16,7 +16,7 @@ use strongroom_proto::{
 };
 use strongroom_topology::{NodeRow, read};
 use strongroom_types::{
-    KeyHash, NodeId, Reason, Refusal,
+    KeyHash, Message, NodeId, Reason, Refusal, msg,
     rows::{Rows, encode},
 };
 
@@ -69,7 +69,9 @@ pub(crate) fn verify(
     key: &KeyHash,
     request: IntroduceRequest,
 ) -> Result<Introduced, Refusal> {
-    let refused = |why: String| Refusal::new(Reason::RoleNotAllowed, "C3", format!("no voter is shown: {why}"), "");
+    let refused = |why: String| {
+        Refusal::new(Reason::RoleNotAllowed, "C3", msg!("voter-introduction-unproven", reason = why), Message::none())
+    };
     let known = policies::count(rows).map_err(|error| broken(&error))?;
     let changes = request.changes.len();
     if changes < known {
@@ -83,7 +85,7 @@ pub(crate) fn verify(
     });
     let shown = shown.collect::<Result<Vec<Succession>, Refusal>>()?;
     let orders = shown.iter().map(|step| restore::order_of(&step.record));
-    let orders = orders.collect::<Result<Vec<_>, _>>().map_err(refused)?;
+    let orders = orders.collect::<Result<Vec<_>, _>>().map_err(|why| refused(why.english()))?;
     let restored = orders.into_iter().flatten().next_back().map(|order| order.plan);
     let first = Policy::parse_canonical(&genesis.create.cluster.policy).map_err(|error| broken(&error))?;
     let policy = succession::follow(first, shown).map_err(|error| refused(error.to_string()))?;

@@ -10,6 +10,7 @@ use anyhow::Context;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_engine::key_ring::KeyRing;
 use strongroom_net::pki::{self, PkiError};
+use strongroom_types::msg;
 use zeroize::Zeroizing;
 
 use crate::{Config, keys::read_secret, offline};
@@ -33,7 +34,7 @@ pub fn read(config: &Config) -> anyhow::Result<Vec<KeyEncryptionKey>> {
     let folder = config.keys.guard.with_file_name(".");
     let entries = match std::fs::read_dir(&folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        entries => entries.with_context(|| format!("could not read {}", folder.display()))?,
+        entries => entries.with_context(|| msg!("path-unreadable", path = folder.display()).into_error())?,
     };
     let key = |path: PathBuf| {
         let name = path.file_name()?.to_str()?.strip_prefix(PREFIX)?;
@@ -52,8 +53,8 @@ pub fn in_force(config: &Config, first: &Path) -> anyhow::Result<KeyEncryptionKe
     if let [only] = ring.held().as_slice() {
         return Ok(only.clone());
     }
-    let replica = offline::open(config)?.context("there is no metadata")?;
-    replica.at_end(|rows| ring.in_force(&*rows))?.map_err(|refusal| anyhow::anyhow!(refusal.message))
+    let replica = offline::open(config)?.context(msg!("node-metadata-absent").into_error())?;
+    replica.at_end(|rows| ring.in_force(&*rows))?.map_err(|refusal| refusal.into())
 }
 
 pub(crate) fn ring(config: &Config, first: &Path) -> anyhow::Result<KeyRing> {

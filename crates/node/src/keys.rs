@@ -9,19 +9,19 @@ use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair};
 use strongroom_custody::base::clock::Reading;
 use strongroom_engine::{System, readings};
 use strongroom_ledger::VerifierKey;
-use strongroom_types::NodeId;
+use strongroom_types::{NodeId, ToMessage};
 use zeroize::Zeroizing;
 
 /// Why a secret could not be used.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error, ToMessage)]
 pub(crate) enum KeyFileError {
-    #[error("could not read {}: {source}", path.display())]
+    #[message("file-unreadable-with-error", path, error = source)]
     Read {
         path: PathBuf,
         #[source]
         source: std::io::Error,
     },
-    #[error("could not use {}: a key file holds 64 hexadecimal digits", path.display())]
+    #[message("key-file-not-hex", path)]
     NotHex { path: PathBuf },
 }
 

@@ -11,6 +11,8 @@
 //!  jobs: pings · clock ticks · members · checkpoints · expiry · digests · gauges · certificates
 //! ```
 
+use strongroom_types::Message;
+
 mod run;
 
 pub mod check;
@@ -53,3 +55,15 @@ pub mod version;
 pub use check::check;
 pub use config::{Config, ConfigError, RawConfig};
 pub use run::{Listeners, run, run_on};
+
+/// The message of an error of this crate, with its causes.
+#[must_use]
+pub fn message_of(error: &anyhow::Error) -> Message {
+    // A context cannot be downcast as a link of the chain, only through the whole error.
+    let context = error.downcast_ref::<strongroom_types::message::MessageError>();
+    let is_context = |english: &str| context.filter(|context| context.to_string() == english);
+    Message::of_error(error.as_ref()).map(&|part| match &part {
+        Message::Prose(english) if let Some(context) = is_context(english) => context.0.clone(),
+        _ => part,
+    })
+}

@@ -22,7 +22,7 @@ use strongroom_proto::peer::{
 };
 use strongroom_shardstore::{DiskStat, DiskState};
 use strongroom_topology::{NodeRow, read};
-use strongroom_types::{DiskId, NodeId, rows::RowError};
+use strongroom_types::{DiskId, NodeId, msg, rows::RowError};
 use tonic::Status;
 
 use crate::{
@@ -220,13 +220,7 @@ impl Node {
     /// How a disk is, as this node tells others.
     fn told(&self, stat: &DiskStat) -> PingDisk {
         let (state, why) = match self.is_removed(stat.disk) {
-            true => (
-                REMOVED,
-                format!(
-                    "{}: it was removed from the cluster; say `strongroom node remove-disk` there",
-                    stat.path.display()
-                ),
-            ),
+            true => (REMOVED, msg!("configured-disk-was-removed", path = stat.path).frozen()),
             false => (state_name(&stat.state), why(stat)),
         };
         PingDisk {

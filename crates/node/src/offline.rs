@@ -28,7 +28,7 @@ use strongroom_metastore::{
 use strongroom_shardstore::{Disk, DiskTrust};
 use strongroom_topology::{NodeRow, NodeState, read};
 use strongroom_types::{
-    ClusterId, IdempotencyKey, ItemId, NodeId, Refusal, TreeHash,
+    ClusterId, IdempotencyKey, ItemId, Joint, NodeId, Refusal, TreeHash, msg,
     rows::{Rows, encode},
 };
 
@@ -120,8 +120,10 @@ pub fn survey(config: &Config, sealing_key: [u8; 32]) -> anyhow::Result<(Survey,
     }
     let (metadata, trouble) = match open(config) {
         Ok(Some(replica)) => (held(&replica)?, String::new()),
-        Ok(None) => (None, "there is no metadata".to_owned()),
-        Err(OpenError::Store(StoreError::InUse)) => bail!("{} runs: stop it first", config.node),
+        Ok(None) => (None, msg!("node-metadata-absent").frozen()),
+        Err(OpenError::Store(StoreError::InUse)) => {
+            bail!(msg!("node-must-be-stopped", node = config.node).into_error())
+        }
         Err(error) => (None, error.to_string()),
     };
     let offline::Guarded { term, cosigned } = offline::guarded(&settings(config));
@@ -216,7 +218,7 @@ pub enum Planning {
 pub fn plan(config: &Config, sealing_key: [u8; 32], wanted: Wanted) -> anyhow::Result<Planning> {
     let (own, signed) = survey(config, sealing_key)?;
     let Some(newest) = own.metadata else { bail!("{} holds no metadata: {}", own.node, own.trouble) };
-    let replica = open(config)?.context("there is no metadata")?;
+    let replica = open(config)?.context(msg!("node-metadata-absent").into_error())?;
     replica.at_end(|rows| planned(&*rows, (&own, newest), signed, wanted))?
 }
 
@@ -281,16 +283,12 @@ fn verified(rows: &dyn Rows, own: &Survey, form: &[u8]) -> anyhow::Result<Survey
     let Some(row) = read::node(rows, survey.node)? else {
         // It may have joined after this state. Its word cannot be checked, so it gets no key and no vote.
         let end = |survey: &Survey| survey.metadata.map(|held| held.end);
-        ensure!(survey.node != own.node, "{} joined after this backup: make the plan on another machine", own.node);
-        ensure!(
-            end(&survey) <= end(own),
-            "{} is not known here, and says that it holds more: make the plan there",
-            survey.node
-        );
+        ensure!(survey.node != own.node, msg!("restore-planner-joined-after-backup", node = own.node).into_error());
+        ensure!(end(&survey) <= end(own), msg!("restore-unknown-node-ahead", node = survey.node).into_error());
         return Ok(Survey {
             metadata: None,
             term: 0,
-            trouble: "it joined later: admit it again afterwards".to_owned(),
+            trouble: msg!("restore-node-needs-readmission").frozen(),
             ..survey
         });
     };
@@ -310,7 +308,8 @@ fn longest(
     let mut known: Vec<KnownLedger> = surveys.iter().flat_map(|survey| survey.known.clone()).collect();
     let published = CHECKPOINT.read(rows, &())?.map(|row| ("the newest checkpoint here".to_owned(), row.note.to_vec()));
     for (name, note) in checkpoints.iter().cloned().chain(published) {
-        let signed = SignedCheckpoint::parse_canonical(&note).with_context(|| format!("could not read {name}"))?;
+        let signed = SignedCheckpoint::parse_canonical(&note)
+            .with_context(|| msg!("path-unreadable", path = name).into_error())?;
         known.push(ledger(name, signed.checkpoint().head()));
     }
     let (mut longest, mut by) = (head.size, None);
@@ -335,10 +334,7 @@ fn longest(
 fn opens_items(rows: &dyn Rows, kek: &KeyEncryptionKey) -> anyhow::Result<()> {
     let ring = KeyRing::new(kek.clone());
     if let Err(refusal) = ring.in_force(rows) {
-        bail!(
-            "the keys were rotated, and {}: name the key that its recovery shares give, --key-encryption-key FILE",
-            refusal.message
-        );
+        bail!(msg!("restore-needs-rotated-key", error = refusal.message).into_error());
     }
     for (key, wrapped) in ITEM_KEYS.scan(rows, &(), None, 1)? {
         let item = ItemId::try_from(key.as_slice()).ok().context("could not read an item's key")?;
@@ -395,8 +391,8 @@ fn choose(
 /// Where the order is not good for what this node holds.
 pub fn begin(config: &Config, order: &RestoreOrder) -> anyhow::Result<()> {
     let plan = &order.plan;
-    let replica = open(config)?.context("there is no metadata")?;
-    let end = replica.end().context("there is no metadata")?;
+    let replica = open(config)?.context(msg!("node-metadata-absent").into_error())?;
+    let end = replica.end().context(msg!("node-metadata-absent").into_error())?;
     if end.term >= plan.next_term {
         return Ok(());
     }
@@ -456,7 +452,9 @@ pub fn standing(config: &Config, plan: &RestorePlan) -> anyhow::Result<Standing>
 pub fn disks_ahead(config: &Config, plan: &RestorePlan, standing: Standing) -> anyhow::Result<Vec<PathBuf>> {
     let mut followed = vec![plan.policy.clone()];
     if standing == Standing::Knows {
-        let steps = open(config)?.context("there is no metadata")?.at_end(|rows| policies::changes(&*rows))??;
+        let steps = open(config)?
+            .context(msg!("node-metadata-absent").into_error())?
+            .at_end(|rows| policies::changes(&*rows))??;
         followed.extend(steps.into_iter().map(|step| step.after));
     }
     let is_ahead = |trust: DiskTrust| match *trust.policy.fingerprint().as_bytes() == plan.before {
@@ -468,5 +466,5 @@ pub fn disks_ahead(config: &Config, plan: &RestorePlan, standing: Standing) -> a
 }
 
 fn refused(refusal: Refusal) -> anyhow::Error {
-    anyhow::anyhow!("{}: {}", refusal.message, refusal.remedy)
+    Joint::Colon.of([refusal.message, refusal.remedy]).into_error().into()
 }

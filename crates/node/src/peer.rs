@@ -14,7 +14,7 @@ use axum::{
 };
 use strongroom_net::listen::{PeerIdentity, TlsConnection};
 use strongroom_proto::{peer::meta_service_server::MetaServiceServer, status};
-use strongroom_types::{NodeId, Reason, Refusal};
+use strongroom_types::{NodeId, Reason, Refusal, msg};
 use tokio::sync::watch;
 use tonic::{Request, Status, service::Routes};
 use tracing::Instrument;
@@ -123,12 +123,8 @@ fn known_by_rows(node: &Node, key: &strongroom_types::KeyHash) -> Option<NodeId>
 }
 
 fn stranger() -> Status {
-    let refusal = Refusal::new(
-        Reason::RoleNotAllowed,
-        "",
-        "no node of the cluster has this certificate's key",
-        "two people take a node in: `strongroom cluster admit`",
-    );
+    let refusal =
+        Refusal::new(Reason::RoleNotAllowed, "", msg!("peer-key-unknown"), msg!("hint-two-people-admit-node"));
     tracing::warn!(error = %refusal, "peer turned away");
     status::from_refusal(&refusal)
 }

@@ -3,6 +3,7 @@
 use std::sync::{Mutex, PoisonError};
 
 use axum::http::StatusCode;
+use strongroom_types::msg;
 
 /// Whether a node serves, and what it waits for.
 #[derive(Debug)]
@@ -18,7 +19,7 @@ struct State {
 
 impl Default for Ready {
     fn default() -> Self {
-        Self(Mutex::new(State { waits_for: Some("it starts".to_owned()), turned_away: None }))
+        Self(Mutex::new(State { waits_for: Some(msg!("node-starting").frozen()), turned_away: None }))
     }
 }
 

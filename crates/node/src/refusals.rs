@@ -15,7 +15,7 @@ use strongroom_custody::{Actor, organisation::register::NoteRefusal};
 use strongroom_engine::Catalog;
 use strongroom_net::listen::{HandshakeFault, RefusedHandshake};
 use strongroom_profile::act::Act;
-use strongroom_types::{ErrorKind, ItemId, KeyHash, NodeId, Reason, Refusal};
+use strongroom_types::{ErrorKind, ItemId, KeyHash, NodeId, Reason, Refusal, msg};
 use tokio::sync::{mpsc, watch};
 
 /// Refusals that wait to be recorded.
@@ -157,8 +157,8 @@ fn counted_note(source: String, faults: &BTreeMap<String, u64>) -> NoteRefusal {
         refusal: Refusal::new(
             Reason::Unauthenticated,
             "C3",
-            "callers without a certificate or key that we know",
-            "call with a client certificate of the cluster whose key is registered",
+            msg!("the-unauthenticated-callers"),
+            msg!("hint-use-registered-certificate"),
         ),
         item: None,
     }
@@ -213,7 +213,7 @@ mod tests {
     }
 
     fn refusal(reason: Reason) -> Refusal {
-        Refusal::new(reason, "C5", "no", "")
+        Refusal::new(reason, "C5", Message::prose("no"), Message::none())
     }
 
     #[tokio::test]

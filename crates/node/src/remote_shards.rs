@@ -26,7 +26,7 @@ use strongroom_shardstore::{
     Corruption, GetError, PutError, PutShard, ShardAddress, ShardHeader, ShardStore, VerifiedShard, crc32c,
 };
 use strongroom_types::{
-    ChunkIndex, DiskId, KeyHash, PlacementEpoch, Refusal, ShardIndex, UploadEpoch, VolumeId, limits,
+    ChunkIndex, DiskId, KeyHash, PlacementEpoch, Refusal, ShardIndex, UploadEpoch, VolumeId, limits, msg,
 };
 use tokio::io::AsyncReadExt;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -232,7 +232,7 @@ fn put_shard(message: WirePut, payload: Bytes) -> Result<PutShard, Refusal> {
 }
 
 fn verified(disk: DiskId, asked: &ShardAddress, found: &ShardFound, payload: Bytes) -> Result<VerifiedShard, GetError> {
-    let unavailable = |refusal: Refusal| GetError::Unavailable { why: refusal.message };
+    let unavailable = |refusal: Refusal| GetError::Unavailable { why: refusal.to_string() };
     let header = ShardHeader {
         address: *asked,
         chunk: fixed("chunk_digest", &found.chunk_digest).map_err(unavailable)?,
@@ -264,13 +264,12 @@ fn address_from_wire(address: &WireAddress) -> Result<ShardAddress, Refusal> {
         placement_epoch: PlacementEpoch(address.placement_epoch),
         slot: u8::try_from(address.slot)
             .map(ShardIndex)
-            .map_err(|_| Refusal::invalid(format!("address.slot: {} is no slot", address.slot)))?,
+            .map_err(|_| Refusal::invalid(msg!("shard-address-slot-invalid", slot = address.slot)))?,
     })
 }
 
 fn tag_from_wire(tag: &Bytes) -> Result<[u8; 16], Refusal> {
-    <[u8; 16]>::try_from(tag.as_ref())
-        .map_err(|_| Refusal::invalid(format!("tag: a tag has 16 bytes, found {}", tag.len())))
+    <[u8; 16]>::try_from(tag.as_ref()).map_err(|_| Refusal::invalid(msg!("shard-tag-wrong-length", bytes = tag.len())))
 }
 
 fn put_fault(error: &PutError) -> Fault {
@@ -371,7 +370,7 @@ impl Fault {
 /// A message with a wrong field: the two nodes do not understand each other.
 impl From<Refusal> for Fault {
     fn from(refusal: Refusal) -> Self {
-        Self::new("unavailable").with("why", refusal.message)
+        Self::new("unavailable").with("why", refusal)
     }
 }
 
@@ -465,7 +464,7 @@ mod tests {
             let (mut message, payload) = put_message(shard());
             spoil(&mut message);
             let refusal = put_shard(message, payload).expect_err(field);
-            assert!(refusal.message.starts_with(field), "{field}: {}", refusal.message);
+            assert!(refusal.message.english().starts_with(field), "{field}: {}", refusal.message.english());
         }
     }
 

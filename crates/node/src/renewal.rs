@@ -8,7 +8,7 @@ use strongroom_custody::{self as custody, Actor, base::clock, organisation::cert
 use strongroom_engine::{Catalog, catalog::broken};
 use strongroom_net::pki::{self, Renewal};
 use strongroom_types::{
-    NodeId, Reason, Refusal, UnixMillis,
+    NodeId, Reason, Refusal, UnixMillis, argument, msg,
     rows::{RowError, Rows},
 };
 
@@ -24,11 +24,13 @@ pub(crate) struct Renewing {
 
 impl Renewing {
     pub(crate) fn open(clients: &Path, voter: Option<&Path>) -> anyhow::Result<Self> {
-        let read = |path: &Path| std::fs::read(path).with_context(|| format!("could not read {}", path.display()));
+        let read = |path: &Path| {
+            std::fs::read(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())
+        };
         let load = |path: &Path| {
             let pem = zeroize::Zeroizing::new(read(path)?);
             let renewal = Renewal::load(&String::from_utf8_lossy(&pem));
-            renewal.with_context(|| format!("could not use {}", path.display()))
+            renewal.with_context(|| msg!("file-unusable", path = path.display()).into_error())
         };
         Ok(Self { clients_pem: read(clients)?, voter: voter.map(load).transpose()? })
     }
@@ -43,14 +45,19 @@ impl Node {
     /// The certificate that follows what a node shows clients now, for its new key. Its record is committed first, and refused for a node that was removed.
     pub(crate) async fn renew(&self, node: NodeId, shown: &str, key: &[u8]) -> Result<String, Refusal> {
         let voter = self.renewing.voter.as_ref().ok_or_else(|| {
-            Refusal::new(Reason::WrongState, "C3", format!("{} renews no certificates", self.id), "ask a voter")
+            Refusal::new(
+                Reason::WrongState,
+                "C3",
+                msg!("node-not-certificate-issuer", node = self.id),
+                msg!("hint-ask-voter-for-renewal"),
+            )
         })?;
         let now = {
             let rows = self.catalog.read().await?;
             real_time(&*rows, self.system.clock.wall()).map_err(|error| broken(&error))?
         };
         let renewed = voter.renew(shown, key, node, &self.renewing.clients_pem, now);
-        let renewed = renewed.map_err(|error| Refusal::invalid(error.to_string()))?;
+        let renewed = renewed.map_err(|error| Refusal::invalid(argument!(error)))?;
         let facts = pki::inspect(renewed.as_bytes()).map_err(|error| broken(&error))?;
         let note: custody::Command = NoteCertificate { node, key: facts.key_hash, until: facts.not_after }.into();
         self.catalog.submit(Actor::Node(self.id), note.into(), None).await?;

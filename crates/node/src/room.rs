@@ -24,7 +24,7 @@ use strongroom_codec::{seal::ItemKey, wrap::WrappedKey};
 use strongroom_custody::{Actor, Command as Act};
 use strongroom_engine::{Answer, Asked, Catalog, Command, Idempotency, Snapshot};
 use strongroom_shardstore::{allocate, space};
-use strongroom_types::{ItemId, NodeId, Reason, Refusal, SessionId, UploadEpoch, limits};
+use strongroom_types::{ItemId, NodeId, Reason, Refusal, SessionId, UploadEpoch, limits, msg};
 
 const RESERVE_FILE: &str = "reserve";
 /// With less than this even an open database can do nothing.
@@ -136,13 +136,13 @@ impl VotersRoom {
         Err(Refusal::new(
             Reason::DiskUnavailable,
             "",
-            format!(
-                "the metadata disks of {} are nearly full: {} MiB are free on a majority of the voters, and this needs {} MiB",
-                names.join(", "),
-                room >> 20,
-                needed >> 20
+            msg!(
+                "metadata-disks-nearly-full",
+                nodes = names.join(", "),
+                free_mib = room >> 20,
+                needed_mib = needed >> 20
             ),
-            "an operator makes room there or enlarges the file system; nothing is lost, and what was begun goes on then",
+            msg!("hint-free-metadata-space"),
         ))
     }
 }
@@ -268,7 +268,10 @@ mod tests {
             room.note(&(1..).map(NodeId).zip(said.iter().copied()).collect::<Vec<_>>());
             let refused = room.refuse_beyond(GIB).err();
             assert_eq!(refused.is_none(), fits, "{said:?}");
-            assert!(refused.is_none_or(|refused| !refused.message.contains("n1") || said[0] == full), "{said:?}");
+            assert!(
+                refused.is_none_or(|refused| !refused.message.english().contains("n1") || said[0] == full),
+                "{said:?}"
+            );
         }
     }
 

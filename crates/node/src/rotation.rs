@@ -5,7 +5,7 @@ use strongroom_codec::wrap;
 use strongroom_custody::organisation::rotation::KeyStep;
 use strongroom_engine::{Catalog, catalog::broken, key_ring::not_here, rotation};
 use strongroom_proto::peer::{FetchKeyRequest, FetchKeyResponse};
-use strongroom_types::{NodeId, Reason, Refusal, rows::encode};
+use strongroom_types::{Message, NodeId, Reason, Refusal, msg, rows::encode};
 
 use crate::node::Node;
 
@@ -15,8 +15,8 @@ impl Node {
         let ring = &self.catalog.secrets()?.ring;
         let rows = self.catalog.read().await?;
         let refused = || {
-            let message = "a key is given only once it is approved, and only to a voter that holds an earlier one";
-            Refusal::new(Reason::RoleNotAllowed, "C3", message, "")
+            let message = msg!("rotated-key-transfer-refused");
+            Refusal::new(Reason::RoleNotAllowed, "C3", message, Message::none())
         };
         let due = rotation::due_to(&*rows, to).map_err(|error| broken(&error))?;
         let keys = due.iter().find(|keys| asked.key_id == keys.kek[..]).ok_or_else(refused)?;

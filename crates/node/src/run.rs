@@ -28,7 +28,7 @@ use strongroom_net::{
 };
 use strongroom_shardstore::{ExpectedMarker, LocalShards, StoreSettings, space};
 use strongroom_topology::{NodeRow, Registration};
-use strongroom_types::{DiskId, Timing, rows::Rows};
+use strongroom_types::{DiskId, Timing, ToMessage, msg, rows::Rows};
 use tokio::{net::TcpListener, sync::watch};
 use tokio_util::task::TaskTracker;
 use tonic::{service::Routes, transport::Server};
@@ -261,7 +261,10 @@ fn timing(is_trial: bool, speed: Option<std::ffi::OsString>) -> anyhow::Result<T
 
 async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
     // Before anything is written: the old release has to find all as it left it.
-    ensure!(!offline::migration::is_due(config), FormatError::Version1 { path: config.meta_dir.clone() });
+    ensure!(
+        !offline::migration::is_due(config),
+        FormatError::Version1 { path: config.meta_dir.clone() }.to_message().into_error()
+    );
     let system = clock::system().context("could not read this machine's clocks")?;
     let genesis = read_genesis(&config.genesis)?;
     let registration = config.registration.as_deref().map(read_registration).transpose()?;
@@ -348,13 +351,14 @@ async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
 
 /// Reads a genesis file.
 pub(crate) fn read_genesis(path: &Path) -> anyhow::Result<Genesis> {
-    let bytes = std::fs::read(path).with_context(|| format!("could not read {}", path.display()))?;
-    Genesis::from_bytes(&bytes).map_err(|error| anyhow::anyhow!("could not use {}: {error}", path.display()))
+    let bytes = std::fs::read(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())?;
+    Genesis::from_bytes(&bytes)
+        .map_err(|error| anyhow::anyhow!(msg!("file-unusable-with-error", path = path.display(), error).into_error()))
 }
 
 /// Reads a node's registration.
 pub(crate) fn read_registration(path: &Path) -> anyhow::Result<Registration> {
-    let bytes = std::fs::read(path).with_context(|| format!("could not read {}", path.display()))?;
+    let bytes = std::fs::read(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())?;
     minicbor::decode(&bytes)
         .map_err(|error| anyhow::anyhow!("could not use {}: it is no registration: {error}", path.display()))
 }
@@ -463,9 +467,11 @@ pub(crate) fn read_restore_order(config: &Config) -> anyhow::Result<Option<Resto
     if !path.exists() {
         return Ok(None);
     }
-    let bytes = std::fs::read(path).with_context(|| format!("could not read {}", path.display()))?;
+    let bytes = std::fs::read(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())?;
     let order = minicbor::decode(&bytes);
-    order.map(Some).map_err(|error| anyhow::anyhow!("could not use {}: {error}", path.display()))
+    order
+        .map(Some)
+        .map_err(|error| anyhow::anyhow!(msg!("file-unusable-with-error", path = path.display(), error).into_error()))
 }
 
 async fn open_disks(config: &Config, genesis: &Genesis, own: &NodeRow) -> anyhow::Result<Arc<LocalShards>> {

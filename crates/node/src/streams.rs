@@ -14,7 +14,7 @@ use std::{
 };
 
 use futures::{Stream, StreamExt};
-use strongroom_types::{KeyHash, Reason, Refusal, limits};
+use strongroom_types::{KeyHash, Reason, Refusal, limits, msg};
 use tokio::{sync::watch, time::Instant};
 use tonic::Status;
 
@@ -82,13 +82,15 @@ impl Slots {
         let mut open = self.lock();
         let (all, own) = (open.values().sum::<usize>(), open.get(&caller).copied().unwrap_or(0));
         if all >= self.max || own >= self.per_caller_max {
-            let message = format!(
-                "this node has {all} {kind} streams open, {own} of them with this key: it takes {} and {} of one key",
-                self.max,
-                self.per_caller_max,
-                kind = self.kind
+            let message = msg!(
+                "stream-limit-reached",
+                count = all,
+                kind = self.kind,
+                key_count = own,
+                max = self.max,
+                per_key_max = self.per_caller_max
             );
-            return Err(Refusal::new(Reason::Overloaded, "", message, "ask another node, or try again in a moment"));
+            return Err(Refusal::new(Reason::Overloaded, "", message, msg!("hint-another-node-or-wait")));
         }
         open.insert(caller, own + 1);
         drop(open);
@@ -153,8 +155,8 @@ impl<T> Stream for UntilStalled<T> {
             }
             Watched::Stalled => {
                 *state = Watched::Over;
-                let why = "nothing was taken for too long; read on from where it stopped";
-                Poll::Ready(Some(Err(Status::deadline_exceeded(why))))
+                let why = msg!("read-stream-idle-timeout");
+                Poll::Ready(Some(Err(strongroom_proto::status::failure(tonic::Code::DeadlineExceeded, &why))))
             }
             Watched::Over => Poll::Ready(None),
         }

@@ -15,7 +15,7 @@ use prost_types::FileDescriptorSet;
 use strongroom_net::listen::PeerIdentity;
 use strongroom_profile::act::Act;
 use strongroom_proto::{DESCRIPTORS, status};
-use strongroom_types::{Reason, Refusal};
+use strongroom_types::{Reason, Refusal, msg};
 use tracing::Instrument;
 
 use crate::{edge::Edge, metrics, refusals::AtEdge};
@@ -77,10 +77,8 @@ fn no_such_call(path: &str) -> Refusal {
     Refusal::new(
         Reason::NoSuchAct,
         "G2",
-        format!(
-            "there is no call {call}: originals are never deleted or changed by a call; disposal is a reviewed batch"
-        ),
-        "an expired item is proposed for disposal, reviewed and approved by two offices",
+        msg!("original-mutation-call-unsupported", call),
+        msg!("hint-use-disposal-process"),
     )
 }
 

@@ -118,7 +118,7 @@ async fn disks_of_first(cluster: &mut Cluster, states: [&str; 2]) -> [DiskStatus
 fn checks_what_a_start_would_look_at(cluster: &Cluster) {
     let file = cluster.node_folder(0).join("node.toml");
     let checked = strongroom_node::check(&file).expect("a good file");
-    assert_eq!(checked.problems, Vec::<String>::new());
+    assert_eq!(checked.problems, []);
     // The clock key, the disk and the certificate of another node.
     let (own, other) = (cluster.node_folder(0), cluster.node_folder(1));
     for path in ["keys/clock.seed", "disk0/strongroom-disk.cbor", "tls/peer.pem"] {
@@ -127,7 +127,7 @@ fn checks_what_a_start_would_look_at(cluster: &Cluster) {
     let problems = strongroom_node::check(&file).expect("a good file").problems;
     assert_eq!(problems.len(), 3, "{problems:?}");
     for named in ["tls/peer", "clock.seed", "disk0"] {
-        assert!(problems.iter().any(|problem| problem.contains(named)), "{named}: {problems:?}");
+        assert!(problems.iter().any(|problem| problem.english().contains(named)), "{named}: {problems:?}");
     }
 }
 

@@ -11,7 +11,8 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use strongroom_ledger::{VerifiedCheckpoint, VerifierKey};
 use strongroom_types::{
-    BatchId, ClusterId, DiskId, EraseList, EraseTarget, ItemId, NodeId, PrincipalId, RecordSeq, TreeHash, UnixMillis,
+    BatchId, ClusterId, DiskId, EraseList, EraseTarget, ItemId, Message, NodeId, PrincipalId, RecordSeq, ToMessage,
+    TreeHash, UnixMillis, msg,
 };
 
 use crate::{
@@ -117,7 +118,7 @@ impl SignedStatement {
     pub(crate) fn verify(&self, seq: RecordSeq) -> Result<(), ProofError> {
         let key = self.vkey.parse::<VerifierKey>();
         let holds = key.is_ok_and(|key| key.verifies_statement(&self.message, &self.signature));
-        require(holds, format!("the node's signature in record {seq} is not valid"))
+        require(holds, msg!("proof-node-signature-invalid", record = seq))
     }
 }
 
@@ -142,7 +143,7 @@ pub struct CertificateVerdict {
 }
 
 /// A step that a person took: what was done, by whom, when, by which record.
-pub type Step = (String, PrincipalId, UnixMillis, RecordSeq);
+pub type Step = (Message, PrincipalId, UnixMillis, RecordSeq);
 
 impl Provable for Disposal {
     const FORMAT: &'static str = "strongroom-certificate/1";
@@ -159,7 +160,7 @@ impl Provable for Disposal {
         let (mut story, mut execution) = (Story::default(), None);
         for (evidence, DisposalFacts { batch, by, at, step }) in records {
             let seq = evidence.leaf.seq;
-            require(batch.is_none_or(|of| of == self.batch), format!("record {seq} is of another batch"))?;
+            require(batch.is_none_or(|of| of == self.batch), msg!("proof-record-of-other-batch", record = seq))?;
             match step {
                 DisposalStep::Proposed => story.propose((by, at, seq))?,
                 DisposalStep::Approved { role } => story.approve(role, (by, at, seq))?,
@@ -171,12 +172,12 @@ impl Provable for Disposal {
             }
         }
         let Some(DisposalExecution { root, count, parts, backups }) = execution else {
-            return Err(ProofError::Story("the batch was not executed".to_owned()));
+            return Err(ProofError::Story(msg!("proof-batch-not-executed")));
         };
         let gone = self.items.iter().filter(|item| item.disposed).map(|item| EraseTarget::Item(item.item));
-        let list = EraseList::new(gone).map_err(|error| ProofError::Story(error.to_string()))?;
+        let list = EraseList::new(gone).map_err(|error| ProofError::Story(error.to_message()))?;
         let is_list = (list.root(), list.count()) == (root, count);
-        require(is_list, "the items that went are not those that the execution commits to")?;
+        require(is_list, msg!("proof-disposed-items-mismatch"))?;
         story.check(["legal", "head"], &parts, &checkpoint)?;
         let disposed = list.targets().len();
         Ok(CertificateVerdict {
@@ -216,31 +217,31 @@ pub(crate) type Taken = (Option<PrincipalId>, UnixMillis, RecordSeq);
 
 impl Story {
     /// Adds a step that a person took.
-    pub(crate) fn step(&mut self, step: impl Into<String>, (by, at, seq): Taken) -> Result<PrincipalId, ProofError> {
-        let by = by.ok_or_else(|| ProofError::Story(format!("record {seq} names nobody")))?;
-        self.steps.push((step.into(), by.clone(), at, seq));
+    pub(crate) fn step(&mut self, step: Message, (by, at, seq): Taken) -> Result<PrincipalId, ProofError> {
+        let by = by.ok_or_else(|| ProofError::Story(msg!("proof-record-without-person", record = seq)))?;
+        self.steps.push((step, by.clone(), at, seq));
         Ok(by)
     }
 
     pub(crate) fn propose(&mut self, taken: Taken) -> Result<(), ProofError> {
-        require(self.deciders.is_empty(), "it was proposed twice")?;
-        let by = self.step("proposed", taken)?;
+        require(self.deciders.is_empty(), msg!("proof-proposed-twice"))?;
+        let by = self.step(Message::term("proposed"), taken)?;
         self.deciders.push(by);
         Ok(())
     }
 
     pub(crate) fn approve(&mut self, role: String, taken: Taken) -> Result<(), ProofError> {
         let in_place = !self.deciders.is_empty() && self.executed.is_none();
-        require(in_place, format!("approval {} is in the wrong place", taken.2))?;
-        let by = self.step(format!("approved as {role}"), taken)?;
+        require(in_place, msg!("proof-approval-out-of-order", record = taken.2))?;
+        let by = self.step(msg!("label-step-approved-as-role", role = Message::term(&role)), taken)?;
         self.deciders.push(by);
         self.approvals.push(role);
         Ok(())
     }
 
     pub(crate) fn execute(&mut self, taken: Taken) -> Result<(), ProofError> {
-        require(self.executed.replace(taken.2).is_none(), "it was executed twice")?;
-        let by = self.step("executed", taken)?;
+        require(self.executed.replace(taken.2).is_none(), msg!("proof-executed-twice"))?;
+        let by = self.step(Message::term("executed"), taken)?;
         self.deciders.push(by);
         Ok(())
     }
@@ -248,10 +249,10 @@ impl Story {
     pub(crate) fn erasure(&mut self, step: ErasureStep, taken: Taken) -> Result<(), ProofError> {
         let seq = taken.2;
         let in_place = self.executed.is_some() || matches!(step, ErasureStep::Lost { .. });
-        require(in_place, format!("record {seq} comes before the execution"))?;
+        require(in_place, msg!("proof-record-before-execution", record = seq))?;
         match step {
             ErasureStep::Erased { disk, order, signed } => {
-                require(self.executed == Some(order), format!("receipt {seq} is of another order"))?;
+                require(self.executed == Some(order), msg!("proof-receipt-of-other-order", record = seq))?;
                 signed.verify(seq)?;
                 self.disks.insert(disk);
             }
@@ -260,12 +261,12 @@ impl Story {
                 self.replicas.insert(node);
             }
             ErasureStep::Lost { disk, replica } => {
-                self.step("closed as lost", taken)?;
+                self.step(msg!("label-step-closed-as-lost"), taken)?;
                 self.lost_disks.extend(disk);
                 self.lost_replicas.extend(replica);
             }
             ErasureStep::Signed { closed } => {
-                let by = self.step("signed as supervisor", taken)?;
+                let by = self.step(msg!("label-step-supervisor-signed"), taken)?;
                 self.supervisors.insert(by);
                 self.closed = closed;
             }
@@ -281,20 +282,27 @@ impl Story {
         checkpoint: &VerifiedCheckpoint,
     ) -> Result<(), ProofError> {
         let origin = checkpoint.origin().cluster();
-        require(origin == Some(parts.cluster), "the execution is of another cluster than the ledger")?;
+        require(origin == Some(parts.cluster), msg!("proof-execution-cluster-mismatch"))?;
         let [first, second] = approvals;
-        require(self.approvals == approvals, format!("it was not approved by {first} and then by {second}"))?;
+        require(
+            self.approvals == approvals,
+            msg!(
+                "proof-approval-chain-mismatch",
+                first_role = Message::term(first),
+                second_role = Message::term(second)
+            ),
+        )?;
         let people: BTreeSet<_> = self.deciders.iter().collect();
-        require(people.len() == self.deciders.len(), "one person took two steps")?;
+        require(people.len() == self.deciders.len(), msg!("proof-steps-same-person"))?;
 
         let disks = self.disks.union(&self.lost_disks).count() as u64;
-        require(disks >= parts.disks, "not every disk has erased or was closed as lost")?;
+        require(disks >= parts.disks, msg!("proof-disks-not-erased"))?;
         let replicas = self.replicas.union(&self.lost_replicas).count() as u64;
-        require(replicas >= parts.replicas, "not every replica has lost the keys or was closed as lost")?;
+        require(replicas >= parts.replicas, msg!("proof-replica-keys-not-erased"))?;
 
         let named: BTreeSet<_> = parts.supervisors.split(" / ").collect();
         let signed: BTreeSet<_> = self.supervisors.iter().map(PrincipalId::as_str).collect();
-        require(self.closed && signed.len() == 2 && signed == named, "it was not signed by its two supervisors")
+        require(self.closed && signed.len() == 2 && signed == named, msg!("proof-supervisor-signatures-missing"))
     }
 
     /// Number of disks and replicas that were closed as lost.

@@ -19,7 +19,7 @@ use sha2::{Digest, Sha256};
 use strongroom_ledger::{
     CosignedBy, InclusionProof, Leaf, PolicyFingerprint, Salt, TreeHead, VerifiedCheckpoint, commitment,
 };
-use strongroom_types::{ClusterId, ItemId, RecordSeq, RequestId, Sha256Digest, TreeHash, UnixMillis};
+use strongroom_types::{ClusterId, ItemId, RecordSeq, RequestId, Sha256Digest, ToMessage, TreeHash, UnixMillis};
 
 use crate::bag::{self, BagProof, Contents, ContentsItem, History, HistoryRecord};
 use crate::stamp::{self, Authority, Stamp, StampError};
@@ -98,31 +98,31 @@ pub struct Report {
 pub type Faults = BTreeMap<String, Fault>;
 
 /// What is wrong with one file.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error, ToMessage)]
 pub enum Fault {
-    #[error("the file is missing")]
+    #[message("package-file-missing")]
     Missing,
-    #[error("the file was changed or damaged")]
+    #[message("package-file-changed")]
     Changed,
-    #[error("the file does not belong to the package (a file manager may have left it)")]
+    #[message("package-file-unlisted")]
     Unlisted,
-    #[error("this is a link or a device instead of a file")]
+    #[message("package-file-not-regular")]
     NotAFile,
-    #[error("could not read the file")]
+    #[message("package-file-unreadable")]
     Unreadable(#[from] io::Error),
-    #[error("the file is not in the form that a package needs")]
+    #[message("package-file-malformed")]
     Malformed,
-    #[error("the file does not agree with the ledger")]
+    #[message("package-file-ledger-mismatch")]
     Disagrees,
-    #[error("the file is not what was sealed")]
+    #[message("package-file-seal-mismatch")]
     NotSealed,
-    #[error("the proof in the file does not hold")]
+    #[message("package-file-proof-invalid")]
     Proof(#[from] Box<ReceiptError>),
-    #[error("the package is under policy {own}, not under the given {given}")]
+    #[message("package-policy-mismatch", policy = own, given_policy = given)]
     OtherPolicy { own: PolicyFingerprint, given: PolicyFingerprint },
     #[error(transparent)]
     Stamp(#[from] StampError),
-    #[error("the package has no time-stamp from the given authority")]
+    #[message("package-timestamp-missing")]
     NotStamped,
 }
 

@@ -11,8 +11,8 @@
 use serde::{Deserialize, Serialize};
 use strongroom_ledger::VerifiedCheckpoint;
 use strongroom_types::{
-    ClusterId, DrawCommitment, DrawDigest, DrawId, DrawSeed, DrawShare, ItemId, NodeId, PopulationDigest, PrincipalId,
-    RecordSeq, UnixMillis,
+    ClusterId, DrawCommitment, DrawDigest, DrawId, DrawSeed, DrawShare, ItemId, Message, NodeId, PopulationDigest,
+    PrincipalId, RecordSeq, UnixMillis, msg,
 };
 
 use crate::{
@@ -102,7 +102,7 @@ pub struct DrawVerdict {
     /// By rank.
     pub sample: Vec<ItemId>,
     /// What happened when, by which record.
-    pub steps: Vec<(String, UnixMillis, RecordSeq)>,
+    pub steps: Vec<(Message, UnixMillis, RecordSeq)>,
     /// The newest checkpoint of its proofs.
     pub checkpoint: VerifiedCheckpoint,
 }
@@ -122,7 +122,7 @@ impl Provable for Draw {
     ) -> Result<DrawVerdict, ProofError> {
         let mut story = Story::default();
         for (evidence, facts) in records {
-            require(facts.draw == self.draw, format!("record {} is of another draw", evidence.leaf.seq))?;
+            require(facts.draw == self.draw, msg!("proof-record-of-other-draw", record = evidence.leaf.seq))?;
             story.add(evidence, facts)?;
         }
         story.end(self, checkpoint)
@@ -137,50 +137,50 @@ struct Story {
     closed: bool,
     revealed: Vec<(NodeId, DrawShare)>,
     completed: Option<(DrawSeed, Vec<ItemId>)>,
-    steps: Vec<(String, UnixMillis, RecordSeq)>,
+    steps: Vec<(Message, UnixMillis, RecordSeq)>,
 }
 
 impl Story {
     fn add(&mut self, evidence: &Evidence, facts: DrawFacts) -> Result<(), ProofError> {
         let seq = evidence.leaf.seq;
-        let holds = |holds: bool, what: &str| require(holds, format!("record {seq}: {what}"));
-        holds(self.completed.is_none(), "it comes after the draw was completed")?;
+        let holds = |holds: bool, what: Message| require(holds, msg!("about-record", record = seq, message = what));
+        holds(self.completed.is_none(), msg!("draw-proof-step-after-completion"))?;
         let step = match facts.step {
             DrawStep::Recorded(recorded) => {
-                holds(self.recorded.is_none(), "the draw was recorded before")?;
-                let step = format!("recorded by {}", recorded.inspector);
+                holds(self.recorded.is_none(), msg!("draw-proof-recorded-twice"))?;
+                let step = msg!("draw-step-recorded", inspector = recorded.inspector);
                 let digest = DrawDigest::new(hashed(&[b"strongroom draw record 1\n", &evidence.record]));
                 self.recorded = Some((*recorded, digest, facts.at));
                 step
             }
             DrawStep::Committed { node, commitment, signed } => {
-                holds(!self.closed, "a voter committed when commitments stood already")?;
+                holds(!self.closed, msg!("draw-proof-late-commitment"))?;
                 self.is_voter(node, seq)?;
-                holds(self.committed.iter().all(|(voter, _)| *voter != node), "the voter committed before")?;
+                holds(self.committed.iter().all(|(voter, _)| *voter != node), msg!("draw-proof-committed-twice"))?;
                 signed.verify(seq)?;
                 self.committed.push((node, commitment));
-                format!("{node} committed")
+                msg!("draw-step-committed", node)
             }
             DrawStep::Closed => {
-                holds(!self.closed, "commitments stood before")?;
+                holds(!self.closed, msg!("draw-proof-commitments-closed-twice"))?;
                 self.closed = true;
-                "commitments stand".to_owned()
+                msg!("draw-step-commitments-closed")
             }
-            DrawStep::Overdue => "overdue".to_owned(),
+            DrawStep::Overdue => Message::term("overdue"),
             DrawStep::Revealed { node, share } => {
-                holds(self.closed, "a voter revealed before commitments stood")?;
-                holds(self.revealed.iter().all(|(voter, _)| *voter != node), "the voter revealed before")?;
+                holds(self.closed, msg!("draw-proof-early-reveal"))?;
+                holds(self.revealed.iter().all(|(voter, _)| *voter != node), msg!("draw-proof-revealed-twice"))?;
                 let committed = self.committed.iter().find(|(voter, _)| *voter == node).map(|(_, given)| *given);
                 holds(
                     committed == Some(commitment(self.digest(seq)?, node, share)),
-                    "it is not what was committed to",
+                    msg!("draw-proof-share-mismatch"),
                 )?;
                 self.revealed.push((node, share));
-                format!("{node} revealed")
+                msg!("draw-step-revealed", node)
             }
             DrawStep::Completed { seed, sample } => {
                 self.completed = Some((seed, sample));
-                "drawn".to_owned()
+                Message::term("drawn")
             }
         };
         self.steps.push((step, facts.at, seq));
@@ -189,35 +189,35 @@ impl Story {
 
     fn is_voter(&self, node: NodeId, seq: RecordSeq) -> Result<(), ProofError> {
         let known = self.recorded.as_ref().is_some_and(|(recorded, ..)| recorded.voters.contains(&node));
-        require(known, format!("record {seq}: {node} is no voter of this draw"))
+        require(known, msg!("draw-proof-node-not-voter", record = seq, node))
     }
 
     fn digest(&self, seq: RecordSeq) -> Result<DrawDigest, ProofError> {
         let digest = self.recorded.as_ref().map(|(_, digest, _)| *digest);
-        digest.ok_or_else(|| ProofError::Story(format!("record {seq}: the draw was not recorded before")))
+        digest.ok_or_else(|| ProofError::Story(msg!("draw-proof-step-before-recording", record = seq)))
     }
 
     fn end(mut self, draw: &Draw, checkpoint: VerifiedCheckpoint) -> Result<DrawVerdict, ProofError> {
         let Some((recorded, digest, at)) = self.recorded else {
-            return Err(ProofError::Story("the draw was not recorded".to_owned()));
+            return Err(ProofError::Story(msg!("draw-proof-not-recorded")));
         };
         let Some((seed, sample)) = self.completed else {
-            return Err(ProofError::Story("the draw was not completed".to_owned()));
+            return Err(ProofError::Story(msg!("draw-proof-not-completed")));
         };
         let origin = checkpoint.origin().cluster();
-        require(origin == Some(recorded.cluster), "the draw is of another cluster than the ledger")?;
-        require(draw.items.is_sorted_by(|one, next| one < next), "the items are not sorted, or one is listed twice")?;
+        require(origin == Some(recorded.cluster), msg!("draw-proof-cluster-mismatch"))?;
+        require(draw.items.is_sorted_by(|one, next| one < next), msg!("draw-proof-items-unsorted"))?;
         let count = draw.items.len() as u64;
         let is_population = (recorded.items, recorded.population) == (count, population(&draw.items));
-        require(is_population, "the items are not those that were recorded")?;
-        require(self.committed.len() * 2 > recorded.voters.len(), "no majority of the voters committed")?;
-        require(self.committed.len() == self.revealed.len(), "a voter that committed has not revealed")?;
+        require(is_population, msg!("draw-proof-population-mismatch"))?;
+        require(self.committed.len() * 2 > recorded.voters.len(), msg!("draw-proof-no-majority"))?;
+        require(self.committed.len() == self.revealed.len(), msg!("draw-proof-reveal-missing"))?;
         self.revealed.sort_unstable();
-        require(seed == seed_of(digest, &self.revealed), "the seed is not what the shares come to")?;
+        require(seed == seed_of(digest, &self.revealed), msg!("draw-proof-seed-mismatch"))?;
         let size = (count * recorded.ratio_percent).div_ceil(100).max(1);
-        require(recorded.sample == size, "the size of the sample is not the ratio of the items")?;
+        require(recorded.sample == size, msg!("draw-proof-sample-size-mismatch"))?;
         let size = usize::try_from(size).map_err(|_| ProofError::Field("sample"))?;
-        require(sample == select(seed, &draw.items, size), "the sample is not what the seed selects")?;
+        require(sample == select(seed, &draw.items, size), msg!("draw-proof-sample-mismatch"))?;
         Ok(DrawVerdict {
             draw: draw.draw,
             recorded,

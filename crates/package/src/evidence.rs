@@ -3,6 +3,7 @@
 use base64::{Engine, prelude::BASE64_STANDARD};
 use serde::{Deserialize, Serialize};
 use strongroom_ledger::{Leaf, Policy, ProofError, Salt, TlogProof, VerifiedCheckpoint, commitment};
+use strongroom_types::ToMessage;
 
 /// A record, what opens its commitment, its leaf, the way up to a checkpoint, and whom to believe about that.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,13 +20,13 @@ pub struct Evidence {
 }
 
 /// Why a record is not proved.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum EvidenceError {
     /// Record and salt do not open the leaf.
-    #[error("the record is not the one that leaf {0} commits to")]
+    #[message("evidence-record-leaf-mismatch", leaf = _0)]
     OtherRecord(strongroom_types::RecordSeq),
     /// The leaf is not in the log.
-    #[error("the leaf is not proved to be in the ledger")]
+    #[message("leaf-inclusion-unproven")]
     Proof(#[from] ProofError),
 }
 

@@ -3,21 +3,20 @@
 //! Signatures cannot show this: a cluster that was copied, or put back to an older state, signs with the same keys.
 
 use strongroom_ledger::{ConsistencyProof, VerifiedCheckpoint};
+use strongroom_types::ToMessage;
 
 /// Why two checkpoints are not shown to be of one ledger.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum ForkError {
-    #[error("the given checkpoint is of another cluster")]
+    #[message("checkpoint-cluster-mismatch")]
     OtherCluster,
-    #[error("the cluster has forked: it signed two different ledgers of {0} records")]
+    #[message("ledger-fork-same-size", size = _0)]
     Forked(u64),
-    #[error("the cluster or its clocks were rolled back: it signed {large} records first and only {small} later")]
+    #[message("ledger-or-clocks-rolled-back", earlier_size = large, later_size = small)]
     RolledBack { small: u64, large: u64 },
-    #[error(
-        "the cluster has forked or the proof is damaged: the ledger of {large} records does not begin with that of {small}"
-    )]
+    #[message("ledger-consistency-proof-failed", larger_size = large, smaller_size = small)]
     NotConsistent { small: u64, large: u64 },
-    #[error("nothing proves that the ledger of {large} records begins with that of {small}")]
+    #[message("ledger-consistency-proof-missing", larger_size = large, smaller_size = small)]
     NoProof { small: u64, large: u64 },
 }
 

@@ -13,7 +13,7 @@
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use strongroom_ledger::{Policy, VerifiedCheckpoint};
-use strongroom_types::RecordSeq;
+use strongroom_types::{Message, RecordSeq, ToMessage, msg};
 
 use crate::{Evidence, EvidenceError, FactsError, evidence::RecordForm};
 
@@ -57,26 +57,26 @@ pub struct Proof<T> {
 }
 
 /// Why a proof does not read or does not hold.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error, ToMessage)]
 pub enum ProofError {
-    #[error("a proof of {0} bytes is beyond {1}")]
+    #[message("proof-too-large", bytes = _0, max = _1)]
     TooLong(usize, usize),
-    #[error("not a proof of this kind")]
+    #[message("proof-kind-unrecognized")]
     NotAProof(#[source] serde_json::Error),
-    #[error("could not read a proof of format {0:?}: {1:?} is known")]
+    #[message("proof-format-unsupported", found = Message::quoted(_0), expected = Message::quoted(_1))]
     UnknownFormat(String, &'static str),
-    #[error("could not decode {0} of the proof")]
+    #[message("proof-field-undecodable", field = _0)]
     Field(&'static str),
     /// It reads, but would be written otherwise.
-    #[error("the proof is not in canonical form")]
+    #[message("proof-not-canonical")]
     NotCanonical,
-    #[error("record {seq} is not proved")]
+    #[message("proof-record-unproven", record = seq)]
     NotProved { seq: RecordSeq, source: EvidenceError },
-    #[error("could not read record {seq}")]
+    #[message("proof-record-unreadable", record = seq)]
     Record { seq: RecordSeq, source: FactsError },
     /// The records do not add up.
-    #[error("{0}")]
-    Story(String),
+    #[message("as-given", message = _0)]
+    Story(Message),
 }
 
 impl<T: Provable> Proof<T> {
@@ -86,7 +86,7 @@ impl<T: Provable> Proof<T> {
     /// [`ProofError`] if the records do not prove it.
     pub fn issue(about: T, records: Vec<Evidence>, reader: &impl Records<T>) -> Result<Self, ProofError> {
         let policy = records.first().map(|first| first.policy.clone());
-        let policy = policy.ok_or_else(|| ProofError::Story("there is no record".to_owned()))?;
+        let policy = policy.ok_or_else(|| ProofError::Story(msg!("proof-without-records")))?;
         let proof = Self { about, records, policy };
         proof.verify(reader)?;
         Ok(proof)
@@ -139,9 +139,9 @@ impl<T: Provable> Proof<T> {
         let mut newest = None::<VerifiedCheckpoint>;
         for evidence in &self.records {
             let seq = evidence.leaf.seq;
-            require(evidence.policy == self.policy, format!("record {seq} is under another policy"))?;
+            require(evidence.policy == self.policy, msg!("proof-record-policy-mismatch", record = seq))?;
             let is_next = records.last().is_none_or(|(last, _)| last.leaf.seq < seq);
-            require(is_next, format!("record {seq} is out of order"))?;
+            require(is_next, msg!("proof-record-out-of-order", record = seq))?;
             let checkpoint = evidence.verify().map_err(|source| ProofError::NotProved { seq, source })?;
             if newest.as_ref().is_none_or(|newest| newest.head().size < checkpoint.head().size) {
                 newest = Some(checkpoint);
@@ -149,14 +149,14 @@ impl<T: Provable> Proof<T> {
             let facts = reader.facts(&self.about, &evidence.record);
             records.push((evidence, facts.map_err(|source| ProofError::Record { seq, source })?));
         }
-        let newest = newest.ok_or_else(|| ProofError::Story("there is no record".to_owned()))?;
+        let newest = newest.ok_or_else(|| ProofError::Story(msg!("proof-without-records")))?;
         self.about.conclude(records, newest)
     }
 }
 
 /// Refuses a proof with these words if a condition does not hold.
-pub(crate) fn require(holds: bool, otherwise: impl Into<String>) -> Result<(), ProofError> {
-    if holds { Ok(()) } else { Err(ProofError::Story(otherwise.into())) }
+pub(crate) fn require(holds: bool, otherwise: Message) -> Result<(), ProofError> {
+    if holds { Ok(()) } else { Err(ProofError::Story(otherwise)) }
 }
 
 /// The order of the fields is the order in the file.

@@ -26,7 +26,7 @@ use strongroom_ledger::{
     KeyName, Leaf, Policy, PolicyFingerprint, ProofError, Salt, TlogProof, VerifiedCheckpoint, leaf::LeafError,
     policy::PolicyError,
 };
-use strongroom_types::ClusterId;
+use strongroom_types::{ClusterId, Message, ToMessage};
 
 use crate::{Evidence, EvidenceError, FactsError, RecordFacts, SealFacts};
 
@@ -44,19 +44,19 @@ pub struct Receipt {
 }
 
 /// Why a receipt does not read or does not prove.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error, ToMessage)]
 pub enum ReceiptError {
     /// More than [`RECEIPT_BYTES_MAX`].
-    #[error("a receipt of {0} bytes is beyond {RECEIPT_BYTES_MAX}")]
+    #[message("receipt-too-large", bytes = _0, max = RECEIPT_BYTES_MAX)]
     TooLong(usize),
     /// Not the JSON of a receipt.
-    #[error("not a receipt")]
+    #[message("receipt-unrecognized")]
     NotAReceipt(#[source] serde_json::Error),
     /// A format that this program does not know.
-    #[error("could not read a receipt of format {0:?}: {FORMAT:?} is known")]
+    #[message("receipt-format-unsupported", found = Message::quoted(_0), expected = Message::quoted(FORMAT))]
     UnknownFormat(String),
     /// A field that does not decode.
-    #[error("could not decode {field} of the receipt")]
+    #[message("receipt-field-undecodable", field)]
     Field {
         field: &'static str,
         /// Why.
@@ -64,10 +64,10 @@ pub enum ReceiptError {
         source: FieldError,
     },
     /// The record does not say what it should.
-    #[error("could not read the record in the receipt")]
+    #[message("receipt-record-unreadable")]
     Record(#[source] FactsError),
     /// A field says something else than the record.
-    #[error("{field} is {says:?} in the receipt and {record:?} in the record")]
+    #[message("receipt-record-field-mismatch", field = Message::term(field), in_receipt = Message::quoted(says), in_record = Message::quoted(record))]
     FieldDiffers {
         field: &'static str,
         /// In the receipt.
@@ -75,13 +75,13 @@ pub enum ReceiptError {
         record: String,
     },
     /// It reads, but would be written otherwise.
-    #[error("the receipt is not in canonical form")]
+    #[message("receipt-not-canonical")]
     NotCanonical,
     /// The record of the seal is not proved.
-    #[error("the seal is not proved")]
+    #[message("receipt-seal-unproven")]
     Seal(#[source] EvidenceError),
     /// The log of the policy is not that of the cluster.
-    #[error("log {origin} is not that of cluster {cluster}")]
+    #[message("receipt-log-cluster-mismatch", origin, cluster)]
     OtherCluster {
         /// The policy's log.
         origin: KeyName,
@@ -89,10 +89,10 @@ pub enum ReceiptError {
         cluster: ClusterId,
     },
     /// The record names a policy that the receipt's chain does not hold.
-    #[error("the seal was recorded under policy {0}, which the receipt does not hold")]
+    #[message("receipt-seal-policy-missing", policy = _0)]
     PolicyMissing(PolicyFingerprint),
     /// A voter change does not lead from its policy to the next.
-    #[error("voter change {number} does not hold")]
+    #[message("receipt-voter-change-invalid", number)]
     VoterChange {
         /// From 1.
         number: usize,
@@ -101,20 +101,20 @@ pub enum ReceiptError {
         source: VoterChangeError,
     },
     /// The policy that was given does not read.
-    #[error("could not read the given policy")]
+    #[message("given-policy-unreadable")]
     GivenPolicy(#[source] PolicyError),
     /// The policy that was given is not of the receipt's chain.
-    #[error("the receipt is under policy {receipt}, not under the given {given}")]
+    #[message("receipt-policy-mismatch", policy = receipt, given_policy = given)]
     OtherPolicy {
         given: PolicyFingerprint,
         /// Fingerprint of the receipt's policy.
         receipt: PolicyFingerprint,
     },
     /// The file could not be read.
-    #[error("could not read the file")]
+    #[message("package-file-unreadable")]
     ReadFile(#[source] io::Error),
     /// The file has another length.
-    #[error("the file has {found} bytes or more, the sealed original {sealed}")]
+    #[message("receipt-file-size-mismatch", found, sealed)]
     FileSize {
         /// What the record says.
         sealed: u64,
@@ -122,7 +122,7 @@ pub enum ReceiptError {
         found: u64,
     },
     /// The file has other content.
-    #[error("the file's {digest} is {found}, that of the sealed original {sealed}")]
+    #[message("receipt-file-digest-mismatch", algorithm = Message::term(digest), found, sealed)]
     FileDigest {
         /// Which digest.
         digest: &'static str,
@@ -134,13 +134,13 @@ pub enum ReceiptError {
 }
 
 /// Why a field of the receipt does not decode.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum FieldError {
     /// Not base64.
-    #[error("not base64")]
+    #[message("receipt-field-not-base64")]
     Base64,
     /// Not of the right length.
-    #[error("takes 32 bytes")]
+    #[message("commitment-bytes-wrong-length")]
     Length,
     /// Not a leaf.
     #[error(transparent)]
@@ -154,16 +154,16 @@ pub enum FieldError {
 }
 
 /// Why a voter change does not lead from its policy to the next.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum VoterChangeError {
     /// Its record is not proved under the policy before it.
-    #[error("its record is not proved")]
+    #[message("voter-change-record-unproven")]
     Evidence(#[from] EvidenceError),
     /// Its record does not say what it should.
-    #[error("could not read its record")]
+    #[message("voter-change-record-unreadable")]
     Record(#[source] FactsError),
     /// It leads to another policy than the one that follows.
-    #[error("it leads to policy {says}, the receipt goes on with {follows}")]
+    #[message("voter-change-policy-mismatch", policy = says, next_policy = follows)]
     OtherNext {
         /// What the record says.
         says: PolicyFingerprint,
@@ -171,7 +171,7 @@ pub enum VoterChangeError {
         follows: PolicyFingerprint,
     },
     /// It is of another log, or not later than the one before.
-    #[error("it does not follow the one before in the same log")]
+    #[message("voter-change-out-of-sequence")]
     OutOfOrder,
 }
 

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use strongroom_ledger::VerifiedCheckpoint;
-use strongroom_types::{ItemDigest, ItemId, PrincipalId, RemovalId, Sha256Digest, UnixMillis};
+use strongroom_types::{ItemDigest, ItemId, PrincipalId, RemovalId, Sha256Digest, UnixMillis, msg};
 
 use crate::{
     Evidence, Proof, ProofError, Provable,
@@ -132,7 +132,7 @@ impl Provable for Removal {
         let (mut proposed_key, mut signed_for, mut execution) = (None, None, None);
         for (evidence, RemovalFacts { removal, by, at, step }) in records {
             let seq = evidence.leaf.seq;
-            require(removal.is_none_or(|of| of == self.removal), format!("record {seq} is of another removal"))?;
+            require(removal.is_none_or(|of| of == self.removal), msg!("proof-record-of-other-removal", record = seq))?;
             let taken = (by, at, seq);
             match step {
                 RemovalStep::Proposed { receiver_key } => {
@@ -142,8 +142,8 @@ impl Provable for Removal {
                 RemovalStep::Approved { role } => story.approve(role, taken)?,
                 RemovalStep::SignedFor { statement } => {
                     let in_place = story.approvals.len() == 2 && execution.is_none();
-                    require(in_place, format!("the receiver's signature {seq} is in the wrong place"))?;
-                    story.step("signed for by the receiver, filed", taken)?;
+                    require(in_place, msg!("removal-proof-signature-misplaced", record = seq))?;
+                    story.step(msg!("label-step-receiver-signature-filed"), taken)?;
                     signed_for = Some(statement);
                 }
                 RemovalStep::Executed(executed) => {
@@ -151,21 +151,21 @@ impl Provable for Removal {
                     execution = Some(*executed);
                 }
                 RemovalStep::CopyDestroyed { copy } => {
-                    story.step(format!("copy {copy} destroyed"), taken)?;
+                    story.step(msg!("label-step-copy-destroyed", copy), taken)?;
                     copies.insert(copy);
                 }
                 RemovalStep::Erasure(step) => story.erasure(step, taken)?,
             }
         }
-        let execution = execution.ok_or_else(|| ProofError::Story("the removal was not executed".to_owned()))?;
+        let execution = execution.ok_or_else(|| ProofError::Story(msg!("removal-proof-not-executed")))?;
         let is_key = proposed_key.as_ref() == Some(&execution.receiver_key);
-        require(is_key, "it was signed for with another key than the one that was proposed")?;
+        require(is_key, msg!("removal-proof-receiver-key-mismatch"))?;
         let is_statement = signed_for.as_ref() == Some(&execution.statement);
-        require(is_statement, "what was executed is not what the receiver's signature was filed for")?;
+        require(is_statement, msg!("removal-proof-statement-mismatch"))?;
         let went = self.items.iter().map(|item| item.item).eq(execution.items.iter().map(|item| item.0));
-        require(went, "the items are not those that the receiver signed for")?;
+        require(went, msg!("removal-proof-items-mismatch"))?;
         let are_gone = (0..execution.copies).all(|copy| copies.contains(&copy));
-        require(are_gone, "a copy that it lists was not destroyed")?;
+        require(are_gone, msg!("removal-proof-copy-not-destroyed"))?;
         story.check(["secrecy", "head"], &execution.parts, &checkpoint)?;
         Ok(RemovalVerdict {
             removal: self.removal,

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use aws_lc_rs::digest;
 use rustls_pki_types::{CertificateDer, UnixTime, pem::PemObject};
-use strongroom_types::{Sha256Digest, UnixMillis};
+use strongroom_types::{Sha256Digest, ToMessage, UnixMillis};
 use webpki::{EndEntityCert, KeyUsage};
 use x509_parser::asn1_rs::{Any, FromDer};
 
@@ -37,25 +37,25 @@ pub struct Stamp {
 pub struct Authority(Vec<CertificateDer<'static>>);
 
 /// Why a time-stamp does not count.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum StampError {
-    #[error("could not read the certificate of the time-stamp authority")]
+    #[message("timestamp-certificate-unreadable")]
     NoAuthority,
-    #[error("this is not an RFC 3161 time-stamp")]
+    #[message("timestamp-malformed")]
     Malformed,
-    #[error("the time-stamp authority refused with status {0}")]
+    #[message("timestamp-authority-refused", status = _0)]
     Refused(u8),
-    #[error("the time-stamp uses an unknown digest algorithm")]
+    #[message("timestamp-digest-unsupported")]
     Algorithm,
-    #[error("the time-stamp is for other content")]
+    #[message("timestamp-content-mismatch")]
     OtherDigest,
-    #[error("the time-stamp answers another request")]
+    #[message("timestamp-request-mismatch")]
     OtherNonce,
-    #[error("the signature of the time-stamp is not valid")]
+    #[message("timestamp-signature-invalid")]
     Signature,
-    #[error("the signer's certificate was not valid for time-stamps at that time")]
+    #[message("timestamp-certificate-invalid")]
     Certificate,
-    #[error("the time-stamp is not from the given authority")]
+    #[message("timestamp-authority-mismatch")]
     OtherAuthority,
 }
 

@@ -2,7 +2,7 @@
 //! approval always counts for one place. `"none"` stands where the text asks for no approval: the use is registered all the
 //! same.
 
-use strongroom_types::Role;
+use strongroom_types::{Joint, Message, Role, ToMessage, msg};
 use toml::de::DeValue;
 
 use crate::{
@@ -78,40 +78,34 @@ impl Chain {
 
     /// The approvals that are still missing, one entry for each.
     #[must_use]
-    pub fn missing(&self, given: &[Role]) -> Vec<String> {
+    pub fn missing(&self, given: &[Role]) -> Vec<Message> {
         match self {
             _ if self.satisfied_by(given) => Vec::new(),
             Self::All(parts) => parts.iter().flat_map(|part| part.missing(given)).collect(),
-            Self::Role(_) | Self::Any(_) => vec![format!("approval by {self}")],
+            Self::Role(_) | Self::Any(_) => vec![msg!("the-approval-by-roles", roles = self)],
         }
     }
 }
 
-impl std::fmt::Display for Chain {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let (parts, word) = match self {
-            Self::Role(role) => return role.fmt(f),
-            Self::All(parts) if parts.is_empty() => return f.write_str("nobody"),
-            Self::All(parts) => (parts, " and "),
-            Self::Any(parts) => (parts, " or "),
+impl ToMessage for Chain {
+    fn to_message(&self) -> Message {
+        let part = |part: &Self| match part {
+            Self::Role(_) => part.to_message(),
+            Self::All(_) | Self::Any(_) => msg!("in-brackets", message = part),
         };
-        for (position, part) in parts.iter().enumerate() {
-            if position > 0 {
-                f.write_str(word)?;
-            }
-            match part {
-                Self::Role(_) => part.fmt(f)?,
-                Self::All(_) | Self::Any(_) => write!(f, "({part})")?,
-            }
+        match self {
+            Self::Role(role) => Message::term(role),
+            Self::All(parts) if parts.is_empty() => msg!("the-empty-chain"),
+            Self::All(parts) => Joint::And.of(parts.iter().map(part)),
+            Self::Any(parts) => Joint::Or.of(parts.iter().map(part)),
         }
-        Ok(())
     }
 }
 
 /// Reads `approvers = "head"`, `["legal", "approver"]` (all of them), `{ any = [...] }`, `{ all = [...] }` or `"none"`.
 pub(crate) fn read(section: &Section<'_>, key: &'static str) -> Chain {
     let Some(value) = section.value(key) else {
-        section.wrong(key, "is missing: name the approvers, or leave the act open by unspecified = true");
+        section.wrong(key, msg!("profile-approvers-missing"));
         return Chain::All(Vec::new());
     };
     if value.get_ref().as_str() == Some(NOBODY) {
@@ -120,16 +114,20 @@ pub(crate) fn read(section: &Section<'_>, key: &'static str) -> Chain {
     let chain = part(section, key, value, 0);
     let roles = chain.roles();
     if roles.is_empty() {
-        section.wrong(
-            key,
-            "names no role; an act that takes no approval says \"none\", and one that is left open unspecified = true",
-        );
+        section.wrong(key, msg!("profile-chain-empty"));
     }
     if let Some(role) = roles.iter().enumerate().find(|(at, role)| roles[..*at].contains(role)).map(|(_, role)| role) {
-        section.wrong(key, format!("names {role} twice: one approval counts for one place"));
+        section.wrong(key, msg!("profile-approver-duplicate", role = Message::term(role)));
     }
     if let Some(role) = roles.iter().find(|role| !Act::RequestApprove.roles().contains(role)) {
-        section.wrong(key, format!("{role} may never {}", Act::RequestApprove.name()));
+        section.wrong(
+            key,
+            msg!(
+                "profile-role-cannot-approve",
+                role = Message::term(role),
+                act = Message::term(Act::RequestApprove.name())
+            ),
+        );
     }
     chain
 }
@@ -161,7 +159,7 @@ fn simplified(chain: Chain) -> Chain {
 }
 
 fn refused(section: &Section<'_>, key: &str) -> Chain {
-    section.wrong(key, "takes a role, a list of roles, { all = [...] } or { any = [...] }, nested at most three deep");
+    section.wrong(key, msg!("profile-chain-invalid"));
     Chain::All(Vec::new())
 }
 
@@ -190,8 +188,12 @@ mod tests {
             (other(), vec![Role::Legal], vec!["approval by (legal and approver) or head"]),
             (other(), vec![Role::Legal, Role::Approver], vec![]),
         ] {
-            assert_eq!(chain.missing(&given), missing, "{chain} given {given:?}");
-            assert_eq!(chain.satisfied_by(&given), missing.is_empty(), "{chain} given {given:?}");
+            assert_eq!(
+                chain.missing(&given).iter().map(Message::english).collect::<Vec<_>>(),
+                missing,
+                "{chain:?} given {given:?}"
+            );
+            assert_eq!(chain.satisfied_by(&given), missing.is_empty(), "{chain:?} given {given:?}");
         }
         assert_eq!(nested().open_roles(&[Role::Head]), [Role::Legal]);
         assert_eq!(nested().open_roles(&[Role::Legal]), [Role::Approver, Role::Head]);

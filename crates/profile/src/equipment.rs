@@ -1,6 +1,6 @@
 //! How many devices a text asks for 配备比例. It is told beside what the registers hold, and nothing follows from it.
 
-use strongroom_types::named;
+use strongroom_types::{msg, named};
 
 use crate::{Source, reader::Section};
 
@@ -77,10 +77,10 @@ pub(super) fn read(root: &Section<'_>) -> Vec<Ratio> {
             source: section.source(),
         };
         if ratio.kinds.is_empty() {
-            section.wrong("kinds", "names no kind of device");
+            section.wrong("kinds", msg!("profile-device-kinds-empty"));
         }
         if section.has("officers") == section.has("each-unit") {
-            section.wrong_whole("takes either officers = N or each-unit = N");
+            section.wrong_whole(msg!("profile-equipment-ratio-basis"));
         }
         section.done();
         ratio

@@ -1,5 +1,7 @@
 //! What a profile says, value by value, in both languages; and what it leaves open, with what is refused for it.
 
+use strongroom_types::ToMessage;
+
 use crate::{
     Floor, Profile, Source,
     acts::{ActRule, Over, RequestAct},
@@ -210,7 +212,7 @@ fn act_line(page: &mut Page, p: &Profile, act: RequestAct, rule: &ActRule) {
         format!(
             "asked by {}, approved by {}, carried out by {}{first}{ways_en}",
             en(&rule.requesters),
-            rule.approvers,
+            rule.approvers.to_message().english(),
             en(&rule.executors)
         ),
         &rule.source,
@@ -236,7 +238,10 @@ fn use_lines(page: &mut Page, p: &Profile) {
     }
     for class in &p.confidentiality {
         let refused: Vec<_> = class.refuses.iter().map(|act| act.name()).collect();
-        let also = class.approvers.as_ref().map_or_else(String::new, |chain| format!("; besides approved by {chain}"));
+        let also = class
+            .approvers
+            .as_ref()
+            .map_or_else(String::new, |chain| format!("; besides approved by {}", chain.to_message().english()));
         let en = format!("refuses {}{also}", if refused.is_empty() { "no act".to_owned() } else { refused.join(", ") });
         page.line(&format!("confidentiality.{}", class.code), format!("密级：{}", class.words), en, &class.source);
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use strongroom_types::{ProfileName, Role, limits};
+use strongroom_types::{Joint, Message, ProfileName, Role, argument, limits, msg};
 use toml::{Spanned, de::DeTable};
 
 use crate::{
@@ -32,13 +32,13 @@ type Open = BTreeMap<String, Source>;
 pub(crate) fn profile(book: Book<'_>) -> Result<Profile, Mistakes> {
     let text = book.text;
     if text.len() > TEXT_BYTES_MAX {
-        book.note(&(0..0), "", format!("a profile takes at most {TEXT_BYTES_MAX} bytes, this one has {}", text.len()));
+        book.note(&(0..0), "", msg!("profile-too-large", max = TEXT_BYTES_MAX, bytes = text.len()));
         return book.close(None).map(|read: Option<Profile>| read.expect("a text that is too long was refused"));
     }
     let (table, errors) = DeTable::parse_recoverable(text);
     let broken = !errors.is_empty();
     for error in errors {
-        book.note(&error.span().unwrap_or_default(), "", error.message());
+        book.note(&error.span().unwrap_or_default(), "", Message::prose(error.message()));
     }
     // If the text is not valid TOML, only syntax mistakes are reported: others may only follow from them.
     let read = if broken { None } else { Some(whole(&book, &table)) };
@@ -51,7 +51,7 @@ fn whole(book: &Book<'_>, table: &Spanned<DeTable<'_>>) -> Profile {
     let name = root.text("name");
     let name: ProfileName = name.parse().unwrap_or_else(|error| {
         if !name.is_empty() {
-            root.wrong("name", format!("{error}"));
+            root.wrong("name", msg!("as-given", message = error));
         }
         "unnamed".parse().expect("a name")
     });
@@ -89,7 +89,7 @@ fn whole(book: &Book<'_>, table: &Spanned<DeTable<'_>>) -> Profile {
         open,
     };
     if !root.has("floor") {
-        root.wrong_whole("floor: takes either months = N, or unspecified = true where the text gives no number");
+        root.wrong_whole(msg!("profile-minimum-retention-missing"));
     }
     root.done();
     profile
@@ -116,7 +116,7 @@ fn stated<'a, T>(
 
 fn floor(section: &Section<'_>) -> Floor {
     if !section.has("months") {
-        section.wrong_whole("takes either months = N or unspecified = true");
+        section.wrong_whole(msg!("profile-needs-months-or-unspecified"));
     }
     Floor {
         months: section.maybe_number("months", &(1..=1200), "calendar months").unwrap_or(1),
@@ -133,7 +133,7 @@ fn regulation(section: &Section<'_>) -> Regulation {
         source: section.source(),
     };
     if regulation.effective.is_none() && !section.has("effective") && regulation.source.note.is_empty() {
-        section.wrong_whole("takes effective = YYYY-MM-DD, or a note that says why the day is not known");
+        section.wrong_whole(msg!("profile-effective-date-missing"));
     }
     regulation
 }
@@ -141,7 +141,7 @@ fn regulation(section: &Section<'_>) -> Regulation {
 fn offices(root: &Section<'_>) -> BTreeMap<Role, Office> {
     let Some(roles) = root.section("roles") else { return BTreeMap::new() };
     let office = |(name, section): (&str, Section<'_>)| {
-        let role = name.parse::<Role>().map_err(|error| section.wrong_whole(error.to_string())).ok();
+        let role = name.parse::<Role>().map_err(|error| section.wrong_whole(argument!(error))).ok();
         let office = Office { words: section.text("words"), source: section.source() };
         section.done();
         role.map(|role| (role, office))
@@ -154,17 +154,17 @@ fn long_term(section: &Section<'_>) -> LongTerm {
     for each in section.sections("triggers") {
         let Code { code, words } = each.code();
         if triggers.iter().any(|other| other.code == code) {
-            each.wrong("code", format!("names {code} twice"));
+            each.wrong("code", msg!("profile-code-duplicate", code));
         }
         triggers.push(Trigger { code, words, prompts: each.texts("prompts"), source: each.source() });
         each.done();
     }
     if triggers.is_empty() {
-        section.wrong_whole("names no trigger: [[long-term.triggers]]");
+        section.wrong_whole(msg!("profile-long-term-triggers-missing"));
     }
     let media = section.some_of("media", &Medium::ALL, Medium::name);
     if !media.contains(&Medium::Cluster) {
-        section.wrong("media", "takes \"cluster\" at least: a disc is kept besides and never instead (G12)");
+        section.wrong("media", msg!("profile-cluster-storage-required"));
     }
     LongTerm { triggers, media, source: section.source() }
 }
@@ -175,7 +175,7 @@ fn ingest(section: &Section<'_>) -> Ingest {
         let minute = |key| {
             evening.minute(key).unwrap_or_else(|| {
                 if !evening.has(key) {
-                    evening.wrong(key, "is missing: it takes a time of day such as \"22:00\"");
+                    evening.wrong(key, msg!("profile-time-of-day-missing"));
                 }
                 0
             })
@@ -185,7 +185,7 @@ fn ingest(section: &Section<'_>) -> Ingest {
         read
     });
     if evening.is_some() && deadline.due != Due::SameDay {
-        section.wrong("evening", "is for a deadline of due = \"same-day\" only");
+        section.wrong("evening", msg!("profile-key-same-day-only"));
     }
     Ingest {
         deadline,
@@ -221,7 +221,7 @@ fn deadline(section: &Section<'_>) -> Deadline {
         (false, Some(hours)) => Due::Hours(hours),
         (false, None) if section.has("hours") || section.has("due") => Due::SameDay,
         (true, Some(_)) | (false, None) => {
-            section.wrong_whole("takes either hours = N or due = \"same-day\"");
+            section.wrong_whole(msg!("profile-deadline-form-invalid"));
             Due::SameDay
         }
     };
@@ -248,7 +248,7 @@ fn naming(section: &Section<'_>, labels: Option<&Labels>) -> Naming {
         let asked = labels.is_some_and(|labels| labels.required.iter().any(|field| field.name == name));
         if !asked && !NAMING_FIELDS.contains(&name.as_str()) {
             let known = NAMING_FIELDS.join(", ");
-            section.wrong("format", format!("{{{name}}} is neither of {known} nor a label of labels.required"));
+            section.wrong("format", msg!("profile-naming-placeholder-unknown", placeholder = name, fields = known));
         }
     }
     Naming { format, source: section.source() }
@@ -258,11 +258,14 @@ fn layout(section: &Section<'_>) -> Layout {
     let path = section.text("path");
     for name in placeholders(section, "path", &path) {
         if !LAYOUT_FIELDS.contains(&name.as_str()) {
-            section.wrong("path", format!("{{{name}}} is none of {}", LAYOUT_FIELDS.join(", ")));
+            section.wrong(
+                "path",
+                msg!("profile-layout-placeholder-unknown", placeholder = name, fields = LAYOUT_FIELDS.join(", ")),
+            );
         }
     }
     if path.split('/').any(|part| part.is_empty() || part == "." || part == "..") {
-        section.wrong("path", "takes folder names between single slashes");
+        section.wrong("path", msg!("profile-layout-path-invalid"));
     }
     Layout { path, source: section.source() }
 }
@@ -273,14 +276,14 @@ fn placeholders(section: &Section<'_>, key: &str, format: &str) -> Vec<String> {
     let mut rest = format;
     while let Some(start) = rest.find('{') {
         let Some(length) = rest[start..].find('}') else {
-            section.wrong(key, "has a brace that is not closed");
+            section.wrong(key, msg!("profile-brace-unclosed"));
             break;
         };
         names.push(rest[start + 1..start + length].to_owned());
         rest = &rest[start + length + 1..];
     }
     if names.is_empty() && !format.is_empty() {
-        section.wrong(key, "names no field in braces, such as {unit}");
+        section.wrong(key, msg!("profile-format-without-field"));
     }
     names
 }
@@ -292,7 +295,7 @@ fn activities(section: &Section<'_>) -> Activities {
 fn some_codes(section: &Section<'_>, key: &'static str) -> Vec<Code> {
     let codes = section.codes(key);
     if codes.is_empty() {
-        section.wrong(key, "names nothing: { code = \"…\", words = \"…\" }");
+        section.wrong(key, msg!("profile-codes-empty"));
     }
     codes
 }
@@ -339,7 +342,7 @@ fn forms(root: &Section<'_>) -> BTreeMap<String, Form> {
             source: section.source(),
         };
         if form.fields.is_empty() {
-            section.wrong("fields", "names no field: { name = \"…\", words = \"…\" }");
+            section.wrong("fields", msg!("profile-form-fields-empty"));
         }
         section.done();
         (name.to_owned(), form)
@@ -352,11 +355,11 @@ fn articles(root: &Section<'_>) -> BTreeMap<Topic, Source> {
     let article = |(name, section): (&str, Section<'_>)| {
         let topic = Topic::ALL.into_iter().find(|topic| topic.name() == name);
         if topic.is_none() {
-            section.wrong_whole(format!("is no topic; one of: {}", Topic::ALL.map(Topic::name).join(", ")));
+            section.wrong_whole(msg!("profile-topic-unknown", topics = Topic::ALL.map(Topic::name).join(", ")));
         }
         let source = section.source();
         if source.rule.is_empty() {
-            section.wrong_whole("names no rule: rule = \"R-…\"");
+            section.wrong_whole(msg!("profile-rule-missing"));
         }
         section.done();
         topic.map(|topic| (topic, source))
@@ -374,7 +377,7 @@ fn confidentiality(root: &Section<'_>, open: &mut Open) -> Vec<Confidentiality> 
         }
         let Code { code, words } = section.code();
         if classes.iter().any(|other| other.code == code) {
-            section.wrong("code", format!("names {code} twice"));
+            section.wrong("code", msg!("profile-code-duplicate", code));
         }
         let class = Confidentiality {
             code,
@@ -422,8 +425,8 @@ fn known_form(section: &Section<'_>, key: &'static str, name: &str, forms: &BTre
         return true;
     }
     let known: Vec<_> = forms.keys().map(String::as_str).collect();
-    let known = if known.is_empty() { "there is none".to_owned() } else { known.join(", ") };
-    section.wrong(key, format!("there is no [forms.{name}]; forms here: {known}"));
+    let known = if known.is_empty() { msg!("none-present") } else { Message::text(known.join(", ")) };
+    section.wrong(key, msg!("profile-form-undefined", form = name, forms = known));
     false
 }
 
@@ -446,7 +449,7 @@ fn standing_views(root: &Section<'_>, open: &mut Open) -> Vec<StandingView> {
         && open.contains_key("standing-view")
         && !views.is_empty()
     {
-        section.wrong_whole("is either given or unspecified, and not both");
+        section.wrong_whole(msg!("profile-both-given-and-unspecified"));
     }
     views
 }
@@ -461,7 +464,7 @@ fn acts(root: &Section<'_>, forms: &BTreeMap<String, Form>, open: &mut Open) -> 
         }
     }
     let names = RequestAct::ALL.map(RequestAct::name);
-    section.unknown(&names, &format!("is no act; acts are {}", names.join(", ")));
+    section.unknown(&names, msg!("profile-act-unknown", acts = Joint::Comma.terms(names)));
     acts
 }
 
@@ -472,9 +475,9 @@ fn act_rules(acts: &Section<'_>, act: RequestAct, forms: &BTreeMap<String, Form>
     for section in sections {
         let purpose = section.has("purpose").then(|| purpose(&section));
         match &purpose {
-            None if several => section.wrong_whole("takes a purpose, because this act has several sections"),
+            None if several => section.wrong_whole(msg!("profile-act-purpose-required")),
             Some(code) if purposes.contains(&code.code) => {
-                section.wrong("purpose", format!("names {} twice", code.code));
+                section.wrong("purpose", msg!("profile-code-duplicate", code = code.code));
             }
             Some(code) => purposes.push(code.code.clone()),
             None => {}
@@ -504,7 +507,7 @@ fn act_rule(section: &Section<'_>, act: RequestAct, purpose: Option<Code>, forms
     fields.sort_unstable();
     fields.dedup();
     if fields.len() > limits::LABELS_MAX {
-        section.wrong("fields", format!("takes at most {} fields", limits::LABELS_MAX));
+        section.wrong("fields", msg!("profile-too-many-fields", max = limits::LABELS_MAX));
     }
     let register = form_name(section, "register", forms);
     let papers: Vec<_> =
@@ -540,7 +543,7 @@ fn act_rule(section: &Section<'_>, act: RequestAct, purpose: Option<Code>, forms
 fn required<T>(section: &Section<'_>, key: &'static str, found: Option<T>, instead: T) -> T {
     found.unwrap_or_else(|| {
         if !section.has(key) {
-            section.wrong(key, "is missing");
+            section.wrong(key, msg!("profile-key-missing"));
         }
         instead
     })

@@ -5,11 +5,10 @@
 
 use std::{
     cell::RefCell,
-    fmt,
     ops::{Range, RangeInclusive},
 };
 
-use strongroom_types::{Role, limits};
+use strongroom_types::{Joint, Message, Role, ToMessage, argument, limits, msg};
 use toml::{
     Spanned,
     de::{DeTable, DeValue},
@@ -31,22 +30,20 @@ pub struct Mistake {
     /// Which value, such as `acts.copy.executors`; empty where the text is no TOML.
     pub place: String,
     /// What is wrong and what would be right.
-    pub what: String,
+    pub what: Message,
 }
 
-impl fmt::Display for Mistake {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "line {}, column {}: ", self.line, self.column)?;
-        if !self.place.is_empty() {
-            write!(f, "{}: ", self.place)?;
-        }
-        f.write_str(&self.what)
+impl ToMessage for Mistake {
+    fn to_message(&self) -> Message {
+        let place = (!self.place.is_empty()).then(|| Message::text(&self.place));
+        let position = msg!("profile-error-position", line = self.line, column = self.column);
+        Joint::Nothing.of([position, Joint::Colon.of(place.iter().chain([&self.what]))])
     }
 }
 
 /// Every mistake of a file, in the order of the text.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{}", .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, ToMessage)]
+#[message("as-given", message = Joint::Line.of(_0))]
 pub struct Mistakes(pub Vec<Mistake>);
 
 /// Most mistakes that are told of one file: a refusal, and its record, must not be as long as the file.
@@ -78,14 +75,14 @@ impl<'a> Book<'a> {
         Self { is_stored: true, ..Self::new(text) }
     }
 
-    pub(super) fn note(&self, at: &Span, place: &str, what: impl Into<String>) {
+    pub(super) fn note(&self, at: &Span, place: &str, what: Message) {
         let before = &self.text[..at.start.min(self.text.len())];
         let line_start = before.rfind('\n').map_or(0, |end| end + 1);
         let mistake = Mistake {
             line: before.matches('\n').count() + 1,
             column: before[line_start..].chars().count() + 1,
             place: cut(place),
-            what: cut(&what.into()),
+            what: cut_message(what),
         };
         self.mistakes.borrow_mut().push((at.start, mistake));
     }
@@ -133,13 +130,13 @@ impl<'a> Section<'a> {
     }
 
     /// Notes a mistake of one of its values, or of the section where the value is not there.
-    pub(super) fn wrong(&self, key: &str, what: impl Into<String>) {
+    pub(super) fn wrong(&self, key: &str, what: Message) {
         let at = self.find(key).map_or_else(|| self.at.clone(), |value| value.span());
         self.book.note(&at, &self.place_of(key), what);
     }
 
     /// Notes a mistake of the section as a whole.
-    pub(super) fn wrong_whole(&self, what: impl Into<String>) {
+    pub(super) fn wrong_whole(&self, what: Message) {
         self.book.note(&self.at, &self.place, what);
     }
 
@@ -162,7 +159,7 @@ impl<'a> Section<'a> {
     pub(super) fn text(&self, key: &'static str) -> String {
         self.maybe_text(key).unwrap_or_else(|| {
             if !self.has(key) {
-                self.wrong(key, "is missing: it takes text in quotation marks");
+                self.wrong(key, msg!("profile-text-missing"));
             }
             String::new()
         })
@@ -179,13 +176,13 @@ impl<'a> Section<'a> {
             self.book.note(
                 &value.span(),
                 &self.place_of(key),
-                format!("takes text in quotation marks, not {}", kind(value.get_ref())),
+                msg!("profile-text-expected", found = kind(value.get_ref())),
             );
             return None;
         };
         if text.trim().is_empty() || text.len() > limits::TEXT_BYTES_MAX {
             let max = limits::TEXT_BYTES_MAX;
-            self.book.note(&value.span(), &self.place_of(key), format!("takes 1 to {max} bytes of text"));
+            self.book.note(&value.span(), &self.place_of(key), msg!("profile-text-length-invalid", max));
         }
         Some(text.to_owned())
     }
@@ -194,7 +191,15 @@ impl<'a> Section<'a> {
     pub(super) fn number(&self, key: &'static str, within: &RangeInclusive<u32>, unit: &str) -> u32 {
         self.maybe_number(key, within, unit).unwrap_or_else(|| {
             if !self.has(key) {
-                self.wrong(key, format!("is missing: it takes {} to {} {unit}", within.start(), within.end()));
+                self.wrong(
+                    key,
+                    msg!(
+                        "profile-number-missing",
+                        min = within.start(),
+                        max = within.end(),
+                        unit = Message::term(unit)
+                    ),
+                );
             }
             *within.start()
         })
@@ -213,7 +218,12 @@ impl<'a> Section<'a> {
             .and_then(|integer| u32::from_str_radix(integer.as_str(), integer.radix()).ok())
             .filter(|number| within.contains(number));
         if number.is_none() {
-            let what = format!("takes {} to {} {unit}", within.start(), within.end());
+            let what = msg!(
+                "profile-number-out-of-range",
+                min = within.start(),
+                max = within.end(),
+                unit = Message::term(unit)
+            );
             self.book.note(&value.span(), &self.place_of(key), what);
         }
         number
@@ -224,7 +234,7 @@ impl<'a> Section<'a> {
         let numbers: Vec<_> =
             self.list(key).iter().filter_map(|value| self.number_of(key, value, within, unit)).collect();
         if !numbers.is_sorted_by(|a, b| a < b) {
-            self.wrong(key, "takes numbers in ascending order");
+            self.wrong(key, msg!("profile-numbers-not-ascending"));
         }
         numbers
     }
@@ -233,7 +243,7 @@ impl<'a> Section<'a> {
     pub(super) fn flag(&self, key: &'static str) -> bool {
         let Some(value) = self.value(key) else { return false };
         value.get_ref().as_bool().unwrap_or_else(|| {
-            self.wrong(key, format!("takes true or false, not {}", kind(value.get_ref())));
+            self.wrong(key, msg!("profile-boolean-expected", found = kind(value.get_ref())));
             false
         })
     }
@@ -243,7 +253,7 @@ impl<'a> Section<'a> {
         let value = self.value(key)?;
         let date = value.get_ref().as_datetime().filter(|time| time.time.is_none()).and_then(|time| time.date);
         let Some(date) = date else {
-            self.wrong(key, "takes a date such as 2017-10-01, without quotation marks");
+            self.wrong(key, msg!("profile-date-expected"));
             return None;
         };
         Some(Day { year: date.year, month: date.month, day: date.day })
@@ -257,7 +267,7 @@ impl<'a> Section<'a> {
             (hour < 24 && minute < 60).then_some(hour * 60 + minute)
         });
         if minute.is_none() {
-            self.wrong(key, "takes a time of day such as \"22:00\"");
+            self.wrong(key, msg!("profile-time-of-day-expected"));
         }
         minute
     }
@@ -268,7 +278,7 @@ impl<'a> Section<'a> {
         if let DeValue::Array(array) = value.get_ref() {
             return array;
         }
-        self.wrong(key, format!("takes a list in brackets, not {}", kind(value.get_ref())));
+        self.wrong(key, msg!("profile-list-expected", found = kind(value.get_ref())));
         &[]
     }
 
@@ -278,7 +288,7 @@ impl<'a> Section<'a> {
         for value in self.list(key) {
             let Some(text) = self.text_of(key, value) else { continue };
             if texts.contains(&text) {
-                self.book.note(&value.span(), &self.place_of(key), format!("names {text} twice"));
+                self.book.note(&value.span(), &self.place_of(key), msg!("profile-code-duplicate", code = text));
             } else {
                 texts.push(text);
             }
@@ -290,10 +300,10 @@ impl<'a> Section<'a> {
     pub(super) fn field_names(&self, key: &'static str) -> Vec<String> {
         let names = self.texts(key);
         if names.iter().any(|name| !is_name(name)) {
-            self.wrong(key, format!("takes names of 1 to {} bytes in one line", limits::NAME_BYTES_MAX));
+            self.wrong(key, msg!("profile-list-name-invalid", max = limits::NAME_BYTES_MAX));
         }
         if names.len() > limits::LABELS_MAX {
-            self.wrong(key, format!("takes at most {} fields", limits::LABELS_MAX));
+            self.wrong(key, msg!("profile-too-many-fields", max = limits::LABELS_MAX));
         }
         names
     }
@@ -304,15 +314,15 @@ impl<'a> Section<'a> {
         for section in self.sections(key) {
             let field = Field { name: section.text("name"), words: section.text("words") };
             if !is_name(&field.name) {
-                section.wrong("name", format!("takes 1 to {} bytes in one line", limits::NAME_BYTES_MAX));
+                section.wrong("name", msg!("profile-name-value-invalid", max = limits::NAME_BYTES_MAX));
             } else if fields.iter().any(|other| other.name == field.name) {
-                section.wrong("name", format!("names {} twice", field.name));
+                section.wrong("name", msg!("profile-code-duplicate", code = field.name));
             }
             section.done();
             fields.push(field);
         }
         if fields.len() > limits::LABELS_MAX {
-            self.wrong(key, format!("takes at most {} fields", limits::LABELS_MAX));
+            self.wrong(key, msg!("profile-too-many-fields", max = limits::LABELS_MAX));
         }
         fields
     }
@@ -323,7 +333,7 @@ impl<'a> Section<'a> {
         for section in self.sections(key) {
             let code = section.code();
             if codes.iter().any(|other| other.code == code.code) {
-                section.wrong("code", format!("names {} twice", code.code));
+                section.wrong("code", msg!("profile-code-duplicate", code = code.code));
             }
             section.done();
             codes.push(code);
@@ -335,7 +345,7 @@ impl<'a> Section<'a> {
     pub(super) fn code(&self) -> Code {
         let code = Code { code: self.text("code"), words: self.text("words") };
         if !is_code(&code.code) {
-            self.wrong("code", "takes small letters, digits and underscores, beginning with a letter");
+            self.wrong("code", msg!("profile-identifier-invalid"));
         }
         code
     }
@@ -345,7 +355,15 @@ impl<'a> Section<'a> {
         let roles = self.roles(key);
         if let Some(role) = roles.iter().find(|role| !step.roles().contains(role)) {
             let able: Vec<_> = step.roles().iter().map(|role| role.name()).collect();
-            self.wrong(key, format!("{role} may never {}; these may: {}", step.name(), able.join(", ")));
+            self.wrong(
+                key,
+                msg!(
+                    "profile-role-step-forbidden",
+                    role = Message::term(role),
+                    step = Message::term(step.name()),
+                    roles = Joint::Comma.terms(able)
+                ),
+            );
         }
         roles
     }
@@ -356,7 +374,7 @@ impl<'a> Section<'a> {
         for value in self.list(key) {
             let Some(role) = self.role_of(key, value) else { continue };
             if roles.contains(&role) {
-                self.book.note(&value.span(), &self.place_of(key), format!("names {role} twice"));
+                self.book.note(&value.span(), &self.place_of(key), msg!("profile-code-duplicate", code = role));
             } else {
                 roles.push(role);
             }
@@ -364,7 +382,7 @@ impl<'a> Section<'a> {
         if roles.is_empty()
             && self.value(key).is_none_or(|value| value.get_ref().as_array().is_some_and(|list| list.is_empty()))
         {
-            self.wrong(key, "names no role; a whole section is left open by unspecified = true");
+            self.wrong(key, msg!("profile-roles-empty"));
         }
         roles
     }
@@ -375,7 +393,7 @@ impl<'a> Section<'a> {
         match name.parse::<Role>() {
             Ok(role) => Some(role),
             Err(error) => {
-                self.book.note(&value.span(), &self.place_of(key), error.to_string());
+                self.book.note(&value.span(), &self.place_of(key), argument!(error));
                 None
             }
         }
@@ -398,7 +416,7 @@ impl<'a> Section<'a> {
         for value in self.list(key) {
             let Some(word) = self.word_of(key, value, all, name) else { continue };
             if found.contains(&word) {
-                self.book.note(&value.span(), &self.place_of(key), format!("names {} twice", name(word)));
+                self.book.note(&value.span(), &self.place_of(key), msg!("profile-code-duplicate", code = name(word)));
             } else {
                 found.push(word);
             }
@@ -411,7 +429,8 @@ impl<'a> Section<'a> {
         let found = all.iter().copied().find(|word| name(*word) == text);
         if found.is_none() {
             let known: Vec<_> = all.iter().map(|word| name(*word)).collect();
-            let what = format!("{text:?} is none of {}", known.join(", "));
+            let what =
+                msg!("profile-choice-unknown", text = Message::quoted(text), choices = Joint::Comma.terms(known));
             self.book.note(&value.span(), &self.place_of(key), what);
         }
         found
@@ -423,7 +442,10 @@ impl<'a> Section<'a> {
         if let DeValue::Table(table) = value.get_ref() {
             return Some(Section::new(self.book, self.place_of(key), value.span(), table));
         }
-        self.wrong(key, format!("takes a section [{}], not {}", self.place_of(key), kind(value.get_ref())));
+        self.wrong(
+            key,
+            msg!("profile-named-section-expected", section = self.place_of(key), found = kind(value.get_ref())),
+        );
         None
     }
 
@@ -437,7 +459,7 @@ impl<'a> Section<'a> {
                 array.iter().enumerate().filter_map(|(at, value)| self.element(&place, at, value)).collect()
             }
             other => {
-                self.wrong(key, format!("takes sections [[{place}]], not {}", kind(other)));
+                self.wrong(key, msg!("profile-section-array-expected", section = place, found = kind(other)));
                 Vec::new()
             }
         }
@@ -448,7 +470,7 @@ impl<'a> Section<'a> {
         if let DeValue::Table(table) = value.get_ref() {
             return Some(Section::new(self.book, place, value.span(), table));
         }
-        self.book.note(&value.span(), &place, format!("takes values in braces, not {}", kind(value.get_ref())));
+        self.book.note(&value.span(), &place, msg!("profile-inline-table-expected", found = kind(value.get_ref())));
         None
     }
 
@@ -463,7 +485,7 @@ impl<'a> Section<'a> {
                 if let DeValue::Table(table) = value.get_ref() {
                     return Some((name, Section::new(self.book, place, value.span(), table)));
                 }
-                self.book.note(&value.span(), &place, format!("takes a section, not {}", kind(value.get_ref())));
+                self.book.note(&value.span(), &place, msg!("profile-section-expected", found = kind(value.get_ref())));
                 None
             })
             .collect();
@@ -476,9 +498,7 @@ impl<'a> Section<'a> {
         let open = self.flag("unspecified");
         let rule = self.maybe_text("rule");
         if rule.is_none() && !open && !self.has("rule") {
-            self.wrong_whole(
-                "names no rule: say where it is written, such as rule = \"R-000-21a\" or rule = \"第二十一条\"",
-            );
+            self.wrong_whole(msg!("profile-source-rule-missing"));
         }
         Source {
             rule: rule.unwrap_or_default(),
@@ -494,9 +514,9 @@ impl<'a> Section<'a> {
     }
 
     /// Notes every value that has none of these names.
-    pub(super) fn unknown(&self, names: &[&str], what: &str) {
+    pub(super) fn unknown(&self, names: &[&str], what: Message) {
         for (name, _) in self.table.iter().filter(|(name, _)| !names.contains(&name.get_ref().as_ref())) {
-            self.book.note(&name.span(), &self.place_of(name.get_ref()), what);
+            self.book.note(&name.span(), &self.place_of(name.get_ref()), what.clone());
         }
     }
 
@@ -512,11 +532,11 @@ impl<'a> Section<'a> {
             known.sort_unstable();
             known.dedup();
             let what = if self.is_gone(key) {
-                format!("`{key}` is no key any more, because nothing followed from it: leave it out")
+                msg!("profile-key-obsolete", key)
             } else if asked.contains(&"unspecified") && self.find("unspecified").is_some() {
-                format!("unknown key `{key}`: a section that is unspecified states nothing else")
+                msg!("profile-key-in-unspecified-section", key)
             } else {
-                format!("unknown key `{key}`; known here are {}", known.join(", "))
+                msg!("profile-key-unknown", key, keys = known.join(", "))
             };
             self.book.note(&name.span(), &self.place_of(key), what);
         }
@@ -559,13 +579,20 @@ fn is_code(code: &str) -> bool {
         && letters.all(|letter| letter.is_ascii_lowercase() || letter.is_ascii_digit() || letter == '_')
 }
 
-fn kind(value: &DeValue<'_>) -> &'static str {
+fn kind(value: &DeValue<'_>) -> Message {
     match value {
-        DeValue::String(_) => "text",
-        DeValue::Integer(_) | DeValue::Float(_) => "a number",
-        DeValue::Boolean(_) => "true or false",
-        DeValue::Datetime(_) => "a date",
-        DeValue::Array(_) => "a list",
-        DeValue::Table(_) => "a section",
+        DeValue::String(_) => Message::term("text"),
+        DeValue::Integer(_) | DeValue::Float(_) => msg!("the-toml-number"),
+        DeValue::Boolean(_) => msg!("the-toml-boolean"),
+        DeValue::Datetime(_) => msg!("the-toml-date"),
+        DeValue::Array(_) => msg!("the-toml-list"),
+        DeValue::Table(_) => msg!("the-toml-section"),
     }
+}
+
+/// The limit counts in the wording of rules version 1, because it is part of what that version records.
+fn cut_message(what: Message) -> Message {
+    let whole = what.frozen();
+    let short = cut(&whole);
+    if short == whole { what } else { Message::prose(short) }
 }

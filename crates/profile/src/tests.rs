@@ -1,3 +1,5 @@
+use strongroom_types::ToMessage;
+
 use super::*;
 use crate::{chain::Chain, explain::left_open};
 
@@ -67,7 +69,7 @@ fn purposes_are_told_apart_and_each_is_stated_or_open() {
     let profile = read(PURPOSES);
     let view = |purpose| profile.rule(RequestAct::View, purpose);
     let judicial = view(Some("judicial")).expect("a rule");
-    assert_eq!(judicial.approvers.to_string(), "legal and (approver or head)");
+    assert_eq!(judicial.approvers.to_message().english(), "legal and (approver or head)");
     assert_eq!(judicial.registered, ["viewer", "viewed_at"]);
     let both = vec!["judicial".to_owned(), "other".to_owned()];
     for named in [None, Some("private")] {

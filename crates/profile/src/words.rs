@@ -9,7 +9,7 @@ use crate::{
     parts::Code,
 };
 use strongroom_types::named;
-use strongroom_types::{Refusal, Role, limits};
+use strongroom_types::{Joint, Message, Refusal, Role, limits, msg};
 
 named! {
     /// What a word is said of.
@@ -198,13 +198,16 @@ pub fn code(words: &[Word], of: Of, said: &str) -> Result<String, Refusal> {
         0 | 1 => Ok(named.into_keys().next().map_or_else(|| said.to_owned(), str::to_owned)),
         _ => {
             let choices: Vec<_> = named.into_iter().map(|(code, words)| format!("{code} {words}")).collect();
-            Err(Refusal { remedy: format!("one of: {}", choices.join("; ")), ..several(said) })
+            Err(Refusal {
+                remedy: msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(choices)),
+                ..several(said)
+            })
         }
     }
 }
 
 fn several(said: &str) -> Refusal {
-    Refusal::invalid(format!("{said:?} names more than one"))
+    Refusal::invalid(msg!("profile-term-ambiguous", term = Message::quoted(said)))
 }
 
 /// The code whose words `said` is, letter by letter: for names of which people also have their own.
@@ -238,10 +241,7 @@ pub fn label(words: &[Word], said: &str) -> String {
 /// [`Refusal`] where it is empty, too long or holds a control character.
 pub fn check_label_name(name: &str) -> Result<(), Refusal> {
     if name.is_empty() || name.len() > limits::NAME_BYTES_MAX || name.chars().any(char::is_control) {
-        return Err(Refusal::invalid(format!(
-            "a label's name takes 1 to {} bytes without control characters",
-            limits::NAME_BYTES_MAX
-        )));
+        return Err(Refusal::invalid(msg!("profile-label-name-invalid", max = limits::NAME_BYTES_MAX)));
     }
     Ok(())
 }
@@ -299,7 +299,7 @@ mod tests {
     #[test]
     fn a_word_that_names_several_is_refused_with_all_of_them() {
         let refusal = code(&of(&qidong()), Of::Cause, "不足").expect_err("two causes");
-        assert_eq!(refusal.remedy, "one of: battery_low 电量不足; storage_full 存储空间不足");
+        assert_eq!(refusal.remedy.english(), "one of: battery_low 电量不足; storage_full 存储空间不足");
         assert!(code(&of_act(&qidong(), RequestAct::View), Of::Purpose, "查阅").is_err());
     }
 

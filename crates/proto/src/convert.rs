@@ -1,7 +1,9 @@
 //! Checked conversions: what does not fit becomes a refusal that names the field.
 
 use bytes::Bytes;
-use strongroom_types::{NodeId, PlacementEpoch, Refusal, ShardIndex, StraySlot, UnixMillis, VolumeId};
+use strongroom_types::{
+    Joint, Message, NodeId, PlacementEpoch, Refusal, ShardIndex, StraySlot, ToMessage, UnixMillis, VolumeId, msg,
+};
 
 use crate::backup;
 
@@ -12,9 +14,9 @@ use crate::backup;
 pub fn fixed<'a, T>(field: &str, bytes: &'a Bytes) -> Result<T, Refusal>
 where
     T: TryFrom<&'a [u8]>,
-    T::Error: std::fmt::Display,
+    T::Error: ToMessage,
 {
-    T::try_from(bytes.as_ref()).map_err(|error| Refusal::invalid(format!("{field}: {error}")))
+    T::try_from(bytes.as_ref()).map_err(|error| Refusal::invalid(msg!("field-invalid", field, error)))
 }
 
 /// Like [`fixed`], with empty meaning absent.
@@ -24,7 +26,7 @@ where
 pub fn optional_fixed<'a, T>(field: &str, bytes: &'a Bytes) -> Result<Option<T>, Refusal>
 where
     T: TryFrom<&'a [u8]>,
-    T::Error: std::fmt::Display,
+    T::Error: ToMessage,
 {
     if bytes.is_empty() { Ok(None) } else { fixed(field, bytes).map(Some) }
 }
@@ -36,9 +38,9 @@ where
 pub fn parsed<T>(field: &str, text: &str) -> Result<T, Refusal>
 where
     T: std::str::FromStr,
-    T::Err: std::fmt::Display,
+    T::Err: ToMessage,
 {
-    text.parse().map_err(|error: T::Err| Refusal::invalid(format!("{field}: {error}")))
+    text.parse().map_err(|error: T::Err| Refusal::invalid(msg!("field-invalid", field, error)))
 }
 
 /// Like [`parsed`], with empty meaning absent.
@@ -48,7 +50,7 @@ where
 pub fn optional_parsed<T>(field: &str, text: &str) -> Result<Option<T>, Refusal>
 where
     T: std::str::FromStr,
-    T::Err: std::fmt::Display,
+    T::Err: ToMessage,
 {
     if text.is_empty() { Ok(None) } else { parsed(field, text).map(Some) }
 }
@@ -58,7 +60,7 @@ where
 /// # Errors
 /// A refusal naming `field` where it is absent.
 pub fn required<T>(field: &str, value: Option<T>) -> Result<T, Refusal> {
-    value.ok_or_else(|| Refusal::invalid(format!("{field} is missing")))
+    value.ok_or_else(|| Refusal::invalid(msg!("wire-field-missing", field)))
 }
 
 /// Reads one of a few names.
@@ -66,7 +68,14 @@ pub fn required<T>(field: &str, value: Option<T>) -> Result<T, Refusal> {
 /// # Errors
 /// A refusal naming `field` and the names.
 pub fn one_of<T>(field: &str, text: &str, from_name: fn(&str) -> Option<T>, names: &[&str]) -> Result<T, Refusal> {
-    from_name(text).ok_or_else(|| Refusal::invalid(format!("{field}: {text:?} is none of {}", names.join(", "))))
+    from_name(text).ok_or_else(|| {
+        Refusal::invalid(msg!(
+            "wire-field-choice-unknown",
+            field,
+            text = Message::quoted(text),
+            choices = Joint::Comma.terms(names)
+        ))
+    })
 }
 
 /// Like [`instant`], with absence staying absence.
@@ -85,7 +94,7 @@ pub fn instant(field: &str, unix_ms: i64) -> Result<UnixMillis, Refusal> {
     if (-2_208_988_800_000..=253_402_300_799_999).contains(&unix_ms) {
         Ok(UnixMillis(unix_ms))
     } else {
-        Err(Refusal::invalid(format!("{field}: {unix_ms} ms is no date between 1900 and 9999")))
+        Err(Refusal::invalid(msg!("wire-time-out-of-range", field, unix_ms)))
     }
 }
 
@@ -97,7 +106,9 @@ pub fn stray_slots(slots: &[backup::StraySlot]) -> Result<Vec<StraySlot>, Refusa
     let one = |told: &backup::StraySlot| {
         Ok(StraySlot {
             volume: VolumeId(told.volume),
-            slot: ShardIndex(u8::try_from(told.slot).map_err(|error| Refusal::invalid(format!("slot: {error}")))?),
+            slot: ShardIndex(
+                u8::try_from(told.slot).map_err(|error| Refusal::invalid(msg!("orphan-slot-invalid", error)))?,
+            ),
             epoch: PlacementEpoch(told.placement_epoch),
             node: NodeId(told.node_id),
             disk: fixed("disk_id", &told.disk_id)?,
@@ -120,7 +131,7 @@ mod tests {
     #[test]
     fn a_wrong_length_names_its_field() {
         let refusal = fixed::<ItemId>("item_id", &Bytes::from_static(b"short")).expect_err("too short");
-        assert_eq!(refusal.message, "item_id: ItemId takes 16 bytes, found 5");
+        assert_eq!(refusal.message.english(), "item_id: ItemId takes 16 bytes, found 5");
         assert_eq!(optional_fixed::<ItemId>("item_id", &Bytes::new()), Ok(None));
     }
 

@@ -5,6 +5,7 @@
 pub mod convert;
 pub mod rpc;
 pub mod status;
+pub mod typed;
 
 /// Packages name each other's messages by where they lie in here.
 #[allow(missing_docs, clippy::all, clippy::pedantic, unreachable_pub)] // generated from commented `.proto` files
@@ -41,6 +42,8 @@ pub use strongroom::ingest::v1 as ingest;
 pub use strongroom::inspection::v1 as inspection;
 pub use strongroom::ledger::v1 as ledger;
 pub use strongroom::mandate::v1 as mandate;
+/// Ids and arguments of what people read.
+pub use strongroom::message::v1 as message;
 /// What becomes of units.
 pub use strongroom::organisation::v1 as organisation;
 /// Packages, and who received them.

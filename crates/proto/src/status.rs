@@ -2,22 +2,67 @@
 
 use std::collections::HashMap;
 
-use strongroom_types::{ErrorKind, Reason, Refusal};
+use prost::{Message as _, Name as _};
+use prost_types::Any;
+use strongroom_types::{ErrorKind, Message, Reason, Refusal, limits};
 use tonic::{Code, Status};
-use tonic_types::{ErrorDetails, StatusExt};
+use tonic_types::{StatusExt, pb};
+
+use crate::{message::RefusalDetail, typed};
 
 const DOMAIN: &str = "strongroom";
+const TYPE_URL: &str = "type.googleapis.com/";
 
-/// The status that tells a caller of a refusal.
+/// The status that tells a caller of a refusal. It fits into [`limits::STATUS_BYTES_MAX`]: long texts and lists in it
+/// are cut, each with a mark. The record has them whole.
 #[must_use]
 pub fn from_refusal(refusal: &Refusal) -> Status {
+    let shortened = |max| Refusal {
+        message: refusal.message.clone().shortened(max),
+        remedy: refusal.remedy.clone().shortened(max),
+        ..refusal.clone()
+    };
+    let without_article = |max| Refusal { article: String::new(), ..shortened(max) };
+    let smallest = || {
+        let message = Message::prose(refusal.message.english()).shortened(200);
+        let bare = Refusal::new(refusal.reason, "", message, Message::none());
+        whole(&Refusal { record_seq: refusal.record_seq, ..bare })
+    };
+    // A part of an article could mislead, so it is quoted whole or not at all.
+    let tries = [usize::MAX, 400, 200, 100].map(|max| (max, true)).into_iter().chain([(100, false), (40, false)]);
+    let mut statuses = tries.map(|(max, quotes)| whole(&if quotes { shortened(max) } else { without_article(max) }));
+    statuses.find(|status| header_bytes(status) <= limits::STATUS_BYTES_MAX).unwrap_or_else(smallest)
+}
+
+fn whole(refusal: &Refusal) -> Status {
     let record = if refusal.record_seq == 0 { String::new() } else { refusal.record_seq.to_string() };
-    let told =
-        [("rule", &refusal.rule), ("remedy", &refusal.remedy), ("article", &refusal.article), ("record", &record)];
+    let told = [
+        ("rule", refusal.rule.clone()),
+        ("remedy", refusal.remedy.english()),
+        ("article", refusal.article.clone()),
+        ("record", record),
+        ("message_id", refusal.message.id().unwrap_or_default().to_owned()),
+    ];
     let told = told.into_iter().filter(|(_, text)| !text.is_empty());
-    let metadata: HashMap<_, _> = told.map(|(name, text)| (name.to_owned(), text.clone())).collect();
-    let details = ErrorDetails::with_error_info(refusal.reason.name(), DOMAIN, metadata);
-    Status::with_error_details(code(refusal.reason), refusal.message.clone(), details)
+    let metadata: HashMap<_, _> = told.map(|(name, text)| (name.to_owned(), text)).collect();
+    let info = pb::ErrorInfo { reason: refusal.reason.name().to_owned(), domain: DOMAIN.to_owned(), metadata };
+    let info = Any { type_url: format!("{TYPE_URL}google.rpc.ErrorInfo"), value: info.encode_to_vec() };
+    detailed(code(refusal.reason), Some(info), &refusal.message, &refusal.remedy)
+}
+
+fn detailed(code: Code, info: Option<Any>, message: &Message, remedy: &Message) -> Status {
+    let value = RefusalDetail { message: typed::one(message), remedy: typed::one(remedy) }.encode_to_vec();
+    let detail = Any { type_url: format!("{TYPE_URL}{}", RefusalDetail::full_name()), value };
+    let details = info.into_iter().chain([detail]).collect();
+    let rich = pb::Status { code: code.into(), message: message.english(), details };
+    Status::with_details(code, &rich.message, rich.encode_to_vec().into())
+}
+
+/// The size of a status as HTTP/2 counts headers.
+fn header_bytes(status: &Status) -> usize {
+    let mut headers = http::HeaderMap::new();
+    let added = status.add_header(&mut headers);
+    added.map_or(usize::MAX, |()| headers.iter().map(|(name, value)| name.as_str().len() + value.len() + 32).sum())
 }
 
 /// The refusal that a status tells of. A status of somebody else's making becomes the nearest reason.
@@ -26,14 +71,22 @@ pub fn to_refusal(status: &Status) -> Refusal {
     let info = status.get_details_error_info().filter(|info| info.domain == DOMAIN);
     let named = info.as_ref().and_then(|info| Reason::from_name(&info.reason));
     let text = |name: &str| info.as_ref().and_then(|info| info.metadata.get(name).cloned()).unwrap_or_default();
+    let details = pb::Status::decode(status.details()).unwrap_or_default().details;
+    let detail = details.iter().find_map(|any| any.to_msg::<RefusalDetail>().ok()).unwrap_or_default();
     Refusal {
         reason: named.unwrap_or_else(|| nearest(status)),
         rule: text("rule"),
-        message: status.message().to_owned(),
-        remedy: text("remedy"),
+        message: typed::read(status.message(), detail.message.as_ref()),
+        remedy: typed::read(&text("remedy"), detail.remedy.as_ref()),
         article: text("article"),
         record_seq: text("record").parse().unwrap_or_default(),
     }
+}
+
+/// A status that is no refusal, such as a timeout, with a message that the caller can translate.
+#[must_use]
+pub fn failure(code: Code, message: &Message) -> Status {
+    detailed(code, None, &message.clone().shortened(100), &Message::none())
 }
 
 /// The gRPC code of a reason.
@@ -114,15 +167,47 @@ pub fn may_retry(status: &Status) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use strongroom_types::{Joint, msg};
+
     use super::*;
 
     #[test]
     fn a_refusal_survives_the_wire() {
         for reason in Reason::ALL {
-            let mut refusal = Refusal::new(*reason, "R-003-6c", "the request has no approval", "ask the approver");
+            let mut refusal = Refusal::new(
+                *reason,
+                "R-003-6c",
+                msg!("request-not-approved", request = "REQ-1"),
+                msg!("hint-submit-another-request"),
+            );
             refusal.article = "六（三）须经主管领导同意".to_owned();
             refusal.record_seq = 7;
             assert_eq!(to_refusal(&from_refusal(&refusal)), refusal);
+        }
+    }
+
+    #[test]
+    fn a_status_is_bounded_and_keeps_its_reason_its_record_and_its_id() {
+        let long = "案".repeat(1300);
+        let refusal = |message, article: &str| {
+            let cite = strongroom_types::Cite { rule: "R-1", article };
+            Refusal { record_seq: 7, ..Refusal::new(Reason::HoldActive, cite, message, Message::text(&long)) }
+        };
+        let one = || msg!("request-not-approved", request = long);
+        let many = Joint::Line.of((0..500).map(|_| one()));
+        let deep = (0..3).fold(one(), |inner, _| Joint::Comma.of([&inner; 9]));
+        for (refusal, id) in [
+            (refusal(one(), "第六条"), Some("request-not-approved")),
+            (refusal(one(), &long), Some("request-not-approved")),
+            (refusal(many, "第六条"), None),
+            (refusal(deep, ""), None),
+        ] {
+            let status = from_refusal(&refusal);
+            assert!(header_bytes(&status) <= limits::STATUS_BYTES_MAX, "{}", header_bytes(&status));
+            let read = to_refusal(&status);
+            assert_eq!((read.reason, read.record_seq, read.message.id()), (Reason::HoldActive, 7, id));
+            assert!(status.message().contains('…'), "a cut is marked: {}", status.message());
+            assert!(read.article.is_empty() || read.article == refusal.article);
         }
     }
 }

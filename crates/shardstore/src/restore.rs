@@ -6,13 +6,14 @@ use strongroom_custody::{
     organisation::restore::{RestoreOrder, RestorePlan, ShownRecord, order_of},
 };
 use strongroom_ledger::{Leaf, Policy, Salt, TlogProof, commitment};
+use strongroom_types::{Message, msg};
 
 /// The plan by which a cluster began anew, from the record of that; none where the record is of something else. Whoever believes
 /// `before` may believe the policy that the plan names.
 ///
 /// # Errors
 /// What is not proved.
-pub fn restored(record: &[u8], before: &Policy) -> Result<Option<RestorePlan>, String> {
+pub fn restored(record: &[u8], before: &Policy) -> Result<Option<RestorePlan>, Message> {
     let Some(order) = order_of(record)? else { return Ok(None) };
     check_order(&order, before)?;
     Ok(Some(order.plan))
@@ -22,29 +23,30 @@ pub fn restored(record: &[u8], before: &Policy) -> Result<Option<RestorePlan>, S
 ///
 /// # Errors
 /// What is not proved.
-pub fn check_order(order: &RestoreOrder, before: &Policy) -> Result<(), String> {
+pub fn check_order(order: &RestoreOrder, before: &Policy) -> Result<(), Message> {
     if order.plan.before != *before.fingerprint().as_bytes() {
-        return Err("it is of other voters than those before it".to_owned());
+        return Err(msg!("restore-order-policy-mismatch"));
     }
-    let cluster = before.origin().cluster().ok_or("the policy before it names no cluster")?;
+    let cluster =
+        before.origin().cluster().ok_or_else(|| -> Message { msg!("restore-prior-policy-without-cluster") })?;
     let (mut people, mut last) = (Vec::new(), None);
     for shown in &order.people {
         let (record, seq) = proved(shown, before)?;
         if last.replace(seq) >= Some(seq) {
-            return Err("the registrations are not in their order".to_owned());
+            return Err(msg!("restore-registrations-out-of-order"));
         }
         people.push(record);
     }
     order.signers(cluster, &people).map(|_| ())
 }
 
-fn proved(shown: &ShownRecord, policy: &Policy) -> Result<(Record, u64), String> {
-    let leaf = Leaf::parse_canonical(&shown.leaf).map_err(|error| error.to_string())?;
+fn proved(shown: &ShownRecord, policy: &Policy) -> Result<(Record, u64), Message> {
+    let leaf = Leaf::parse_canonical(&shown.leaf).map_err(Message::prose)?;
     if commitment::commit(&Salt::new(shown.salt), &shown.record) != leaf.commitment {
-        return Err(format!("record {} is another", leaf.seq));
+        return Err(msg!("restore-record-leaf-mismatch", record = leaf.seq));
     }
-    let proof = TlogProof::parse_canonical(&shown.proof).map_err(|error| error.to_string())?;
-    proof.verify(&leaf, policy).map_err(|error| format!("record {} is not proved: {error}", leaf.seq))?;
-    let record = Record::from_bytes(&shown.record).map_err(|error| error.to_string())?;
+    let proof = TlogProof::parse_canonical(&shown.proof).map_err(Message::prose)?;
+    proof.verify(&leaf, policy).map_err(|error| msg!("restore-record-unproved", record = leaf.seq, error))?;
+    let record = Record::from_bytes(&shown.record).map_err(Message::prose)?;
     Ok((record, leaf.seq.0))
 }

@@ -117,13 +117,13 @@ impl DiskTrust {
         if commitment::commit(&change.salt, &change.record) != change.leaf.commitment {
             return Err(PermitError::OtherRecord { seq });
         }
-        let says = next_policy(&change.record).map_err(wrong)?;
+        let says = next_policy(&change.record).map_err(|why| wrong(why.english()))?;
         let next = Policy::parse_canonical(&change.next).map_err(|error| wrong(error.to_string()))?;
         if *next.fingerprint().as_bytes() != says || next.origin() != self.policy.origin() {
             return Err(wrong("it names another policy".to_owned()));
         }
         // After a restore it is the voters to come who cosigned the record: those before are gone.
-        let restored = restore::restored(&change.record, &self.policy).map_err(wrong)?;
+        let restored = restore::restored(&change.record, &self.policy).map_err(|why| wrong(why.english()))?;
         let by = if restored.is_some() { &next } else { &self.policy };
         let verified = change.proof.verify(&change.leaf, by).map_err(PermitError::NotProved)?;
         match restored {

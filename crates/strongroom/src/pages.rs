@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::{Args, Command};
 use clap_complete::Shell;
 use strongroom_client::Failure;
+use strongroom_types::{msg, with_causes};
 
 use crate::lang;
 
@@ -30,6 +31,8 @@ impl Pages {
             }
             Ok::<_, std::io::Error>(())
         };
-        write().map_err(|error| Failure::caused_by(format!("could not write {}", self.to.display()), &error))
+        write().map_err(|error| {
+            Failure::caused_by(msg!("path-write-failed", path = self.to.display()), with_causes!(error))
+        })
     }
 }

@@ -8,6 +8,7 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Error, Parser};
 use strongroom_client::{Client, Failure};
 use strongroom_proto::catalog::{Item, ListItemsRequest};
+use strongroom_types::{Joint, Message, msg};
 
 use crate::session::{Globals, Usual, apart};
 use crate::shown::time;
@@ -49,7 +50,7 @@ pub fn in_full(line: &[OsString], error: &Error) -> Result<Option<Vec<OsString>>
                 format!("{} ({} {})", hex::encode(&item.item_id), item.device_id, time(item.recorded_start_unix_ms))
             };
             let told: Vec<_> = several.iter().take(10).map(told).collect();
-            Err(Failure::usage(format!("{name:?} names more than one item")).hint(told.join("\n")))
+            Err(Failure::usage(msg!("item-name-ambiguous", name = Message::quoted(name))).hint(Joint::Line.of(told)))
         }
     }
 }

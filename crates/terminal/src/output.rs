@@ -9,6 +9,7 @@ use strongroom_client::Failure;
 use strongroom_client::report::{Progress, Reporter};
 use strongroom_i18n::Lang;
 use strongroom_i18n::table::{self, Page};
+use strongroom_types::{Message, msg};
 
 /// The form of data on stdout.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
@@ -39,7 +40,7 @@ impl Output {
                 self.print(&(serde_json::to_string_pretty(json).expect("a JSON value has a text form") + "\n"))
             }
             Format::Text => self.print(&Page::render(self.lang, text)),
-            Format::Csv => Err(Failure::usage("this is no list").hint("say --output text or --output json")),
+            Format::Csv => Err(Failure::usage(msg!("output-not-list")).hint(msg!("hint-output-text-or-json"))),
         }
     }
 
@@ -85,9 +86,9 @@ impl Output {
         self.talk(Page::render(self.lang, text));
     }
 
-    /// The text of this command's language.
-    pub const fn pick<'a>(self, en: &'a str, zh: &'a str) -> &'a str {
-        self.lang.pick(en, zh)
+    /// A message in this command's language.
+    pub fn say(self, message: &Message) -> String {
+        self.lang.say(message)
     }
 
     /// A bar over bytes, on stderr; invisible where that is no terminal.

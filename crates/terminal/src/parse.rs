@@ -5,60 +5,61 @@ use std::time::Duration;
 
 use strongroom_client::Failure;
 use strongroom_i18n::units::length;
-use strongroom_types::UnixMillis;
+use strongroom_types::{Message, ToMessage, UnixMillis, message::MessageError, msg};
 
 /// Fields of a form, each given once.
 pub fn once(fields: impl IntoIterator<Item = (String, String)>) -> Result<BTreeMap<String, String>, Failure> {
     let mut form = BTreeMap::new();
     for (name, value) in fields {
         if form.insert(name.clone(), value).is_some() {
-            return Err(Failure::usage(format!("the field {name:?} is given twice")));
+            return Err(Failure::usage(msg!("form-field-given-twice", field = Message::quoted(name))));
         }
     }
     Ok(form)
 }
 
 /// `name=value`, as labels and fields are given; a Chinese keyboard has another `=`.
-pub fn pair(text: &str) -> Result<(String, String), String> {
+pub fn pair(text: &str) -> Result<(String, String), MessageError> {
     match text.split_once(['=', '＝']) {
         Some((name, value)) if !name.trim().is_empty() => Ok((name.trim().to_owned(), value.to_owned())),
-        Some(_) | None => Err("write NAME=VALUE".to_owned()),
+        Some(_) | None => Err(msg!("hint-name-value-format").into_error()),
     }
 }
 
 /// An instant that has its time of day: a day alone would silently be its midnight.
-pub fn moment(text: &str) -> Result<UnixMillis, String> {
+pub fn moment(text: &str) -> Result<UnixMillis, MessageError> {
     if !text.contains(':') {
-        return Err(format!("{text:?} has no time of day: write 2026-03-01T09:30:00, or \"2026/03/01 09:30\""));
+        return Err(msg!("time-of-day-missing", text = Message::quoted(text)).into_error());
     }
-    text.parse::<UnixMillis>().map_err(|error| error.to_string())
+    text.parse::<UnixMillis>().map_err(|error| error.to_message().into_error())
 }
 
 /// The end of a time: a day without a time of day is in it, to its last moment.
-pub fn end(text: &str) -> Result<UnixMillis, String> {
-    let end = text.parse::<UnixMillis>().map_err(|error| error.to_string())?;
+pub fn end(text: &str) -> Result<UnixMillis, MessageError> {
+    let end = text.parse::<UnixMillis>().map_err(|error| error.to_message().into_error())?;
     let has_time = text.trim().contains([':', 'T', ' ']);
     Ok(if has_time { end } else { end.plus_ms(24 * 3_600_000) })
 }
 
 /// A month such as `2026-12`: its first instant in Beijing, and the first one of the next.
-pub fn month(text: &str) -> Result<(UnixMillis, UnixMillis), String> {
-    let told = || format!("{text:?} is no month: write 2026-12");
+pub fn month(text: &str) -> Result<(UnixMillis, UnixMillis), MessageError> {
+    let told = || msg!("month-argument-invalid", text = Message::quoted(text)).into_error();
     let is_month = text.len() == 7 && text.as_bytes()[4] == b'-';
     let from: UnixMillis = format!("{text}-01").parse().ok().filter(|_| is_month).ok_or_else(told)?;
     Ok((from, from.plus_months_rounded_up(1)))
 }
 
 /// How long something is waited for: a length of time that is not negative.
-pub fn patience(text: &str) -> Result<Duration, String> {
-    let ms = u64::try_from(length(text)?).map_err(|_| "nothing is waited for less than 0s".to_owned())?;
+pub fn patience(text: &str) -> Result<Duration, MessageError> {
+    let ms = u64::try_from(length(text)?).map_err(|_| msg!("timeout-negative").into_error())?;
     Ok(Duration::from_millis(ms))
 }
 
 /// `RECORD=LENGTH`, as the right length of an outage is given.
-pub fn outage(text: &str) -> Result<(u64, i64), String> {
-    let (record, right) = pair(text).map_err(|_| "write RECORD=LENGTH, such as 41=0s".to_owned())?;
-    let record = record.parse().map_err(|_| format!("{record:?} is not the number of a record"))?;
+pub fn outage(text: &str) -> Result<(u64, i64), MessageError> {
+    let (record, right) = pair(text).map_err(|_| msg!("hint-record-duration-format").into_error())?;
+    let record =
+        record.parse().map_err(|_| msg!("record-number-invalid", text = Message::quoted(record)).into_error())?;
     Ok((record, length(&right)?))
 }
 

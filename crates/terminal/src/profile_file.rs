@@ -4,6 +4,7 @@ use std::path::Path;
 
 use strongroom_client::Failure;
 use strongroom_profile::{Profile, reader};
+use strongroom_types::{Joint, Message, msg};
 
 /// The file and what it says. Every mistake is told as `file:line:column`, where editors jump to.
 pub fn checked(file: &Path) -> Result<(String, Profile), Failure> {
@@ -12,11 +13,19 @@ pub fn checked(file: &Path) -> Result<(String, Profile), Failure> {
         Ok(profile) => Ok((text, profile)),
         Err(mistakes) => {
             let line = |mistake: &reader::Mistake| {
-                let place = if mistake.place.is_empty() { String::new() } else { format!("{}: ", mistake.place) };
-                format!("{}:{}:{}: {place}{}", file.display(), mistake.line, mistake.column, mistake.what)
+                let place =
+                    if mistake.place.is_empty() { Message::none() } else { Joint::Colon.of([&mistake.place, ""]) };
+                msg!(
+                    "profile-mistake-line",
+                    path = file.display(),
+                    line = mistake.line,
+                    column = mistake.column,
+                    place,
+                    problem = mistake.what
+                )
             };
-            let told = mistakes.0.iter().map(line).collect::<Vec<_>>().join("\n");
-            Err(Failure::failed(told).hint("mend the profile: docs/use/profiles.md says what each key takes"))
+            let told = Joint::Line.of(mistakes.0.iter().map(line));
+            Err(Failure::failed(told).hint(msg!("hint-fix-profile")))
         }
     }
 }

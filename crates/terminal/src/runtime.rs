@@ -3,6 +3,7 @@
 use std::pin::Pin;
 
 use strongroom_client::Failure;
+use strongroom_types::{msg, with_causes};
 
 /// For commands that ask and show.
 pub fn on_one_thread<'a>(work: impl Future<Output = Outcome> + 'a) -> Outcome {
@@ -19,5 +20,5 @@ type Outcome = Result<(), Failure>;
 /// Boxed, so that the runtime is compiled once and not for each command.
 fn run(runtime: &mut tokio::runtime::Builder, work: Pin<Box<dyn Future<Output = Outcome> + '_>>) -> Outcome {
     let runtime = runtime.enable_all().build();
-    runtime.map_err(|error| Failure::caused_by("could not start", &error))?.block_on(work)
+    runtime.map_err(|error| Failure::caused_by(msg!("start-failed"), with_causes!(error)))?.block_on(work)
 }

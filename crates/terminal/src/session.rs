@@ -13,7 +13,7 @@ use strongroom_i18n::offices::office;
 use strongroom_i18n::{Lang, agency, signing};
 use strongroom_proto::admin::{AgencyWords, ListWordsRequest};
 use strongroom_proto::catalog::{Item, ShowItemRequest};
-use strongroom_types::{ItemId, Reason, Refusal, UnixMillis};
+use strongroom_types::{ItemId, Reason, Refusal, UnixMillis, msg};
 
 use crate::output::{Format, Output};
 
@@ -133,10 +133,7 @@ impl Globals {
     pub fn tell_of_trial(&self) {
         if self.met_trial.load(Ordering::Relaxed) {
             let output = self.output();
-            output.talk(output.pick(
-                "this is a trial cluster: its clock can be set, and nothing in it is evidence",
-                "这是试验集群：时钟可以拨动，其中内容不作为证据",
-            ));
+            output.talk(output.say(&msg!("trial-cluster-warning")));
         }
     }
 
@@ -145,10 +142,7 @@ impl Globals {
         let output = self.output();
         let Some(who) = self.acted.get().filter(|_| self.changed.load(Ordering::Relaxed)) else { return };
         if output.format == Format::Text {
-            output.talk(match output.lang {
-                Lang::En => format!("done as {who}: `--as NAME` does it as somebody else"),
-                Lang::Zh => format!("办理身份：{who}；以其他身份办理，请写 `--as 名称`"),
-            });
+            output.talk(output.lang.say(&msg!("session-acted-as", person = who)));
         }
     }
 
@@ -177,12 +171,10 @@ impl Globals {
 
     /// The context.
     pub fn context(&self) -> Result<Context, Failure> {
-        let path = self.context.as_deref().ok_or_else(|| {
-            Failure::usage("no cluster is named").hint(
-                "`strongroom identity accept` puts yours in its place; or say --context FILE, or set STRONGROOM_CONTEXT; \
-                 `strongroom dev up --dir D` makes a cluster to try, and D/context.toml",
-            )
-        })?;
+        let path = self
+            .context
+            .as_deref()
+            .ok_or_else(|| Failure::usage(msg!("cluster-context-missing")).hint(msg!("hint-provide-context")))?;
         Ok(Context::load(path)?)
     }
 
@@ -208,10 +200,7 @@ impl Globals {
         let output = self.output();
         let (end, now) = (client.certificate().facts().not_after, crate::clock::now());
         if output.format == Format::Text && end > now && end.since_ms(now) < RENEW_BEFORE_MS {
-            output.talk(match output.lang {
-                Lang::En => format!("your certificate ends at {end}: have it renewed in time, with the same key, by `strongroom pki renew`"),
-                Lang::Zh => format!("您的证书将于 {end} 到期：请及时用 `strongroom pki renew` 续期，密钥不变"),
-            });
+            output.talk(output.lang.say(&msg!("certificate-renewal-due", time = end)));
         }
         if output.lang == Lang::Zh && output.format != Format::Json {
             let (context, identity) = (context.clone(), identity.map(str::to_owned));
@@ -224,7 +213,7 @@ impl Globals {
     fn confirm(&self, context: Context, identity: Option<String>) -> Confirm {
         let (output, yes) = (self.output(), self.yes);
         Arc::new(move |text| {
-            output.talk(output.pick("you sign:", "您将签署："));
+            output.talk(output.say(&msg!("sign-heading")));
             let tell = |line: &str| output.talk(format!("  {line}"));
             // Programs, and people who ask for it, get the exact text that is signed.
             match output.format {
@@ -240,12 +229,7 @@ impl Globals {
                 return Ok(());
             }
             loop {
-                output.talk(
-                    output.pick(
-                        "sign? [y/N, t: the text that is signed]",
-                        "确认签署？[y 签署 / N 不签 / t 查看签署原文]",
-                    ),
-                );
+                output.talk(output.say(&msg!("sign-confirm-prompt")));
                 let mut word = String::new();
                 // If the answer cannot be read, the person has not agreed.
                 let heard = io::stdin().read_line(&mut word).is_ok();
@@ -255,7 +239,12 @@ impl Globals {
                     _ => break,
                 }
             }
-            Err(Refusal::new(Reason::AssentMissing, "", "it was not signed", "say y where you are asked, or --yes"))
+            Err(Refusal::new(
+                Reason::AssentMissing,
+                "",
+                msg!("signing-not-confirmed"),
+                msg!("hint-confirm-or-pass-yes"),
+            ))
         })
     }
 
@@ -269,7 +258,7 @@ impl Globals {
         let heard = io::stdin().read_line(&mut word).is_ok();
         match word.trim() {
             "y" | "Y" | "yes" | "是" if heard => Ok(()),
-            _ => Err(Failure::failed("nothing was done").hint("say y where you are asked, or --yes")),
+            _ => Err(Failure::failed(msg!("action-not-confirmed")).hint(msg!("hint-confirm-or-pass-yes"))),
         }
     }
 

@@ -5,7 +5,7 @@ use std::io::{ErrorKind, Write as _};
 use std::path::Path;
 
 use bytes::Bytes;
-use prost::{Message, Name};
+use prost::Name;
 use serde_json::{Value, json};
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::table::Page;
@@ -13,7 +13,7 @@ use strongroom_i18n::{Lang, json};
 use strongroom_proto::catalog::Item;
 use strongroom_proto::request::Request;
 use strongroom_proto::rpc::Paged;
-use strongroom_types::UnixMillis;
+use strongroom_types::{Joint, Message, UnixMillis, msg};
 
 use crate::session::Globals;
 
@@ -37,7 +37,7 @@ pub async fn list<Q>(
     columns: &[&'static str],
 ) -> Result<(), Failure>
 where
-    Q: Paged<Row: Message + Name>,
+    Q: Paged<Row: Name>,
 {
     list_as(globals, client, request, limit, columns, json::of).await
 }
@@ -60,21 +60,15 @@ pub async fn list_as<Q: Paged>(
 pub fn tell_of_more(globals: &Globals, is_cut: bool) {
     if is_cut {
         let output = globals.output();
-        output.talk(
-            output.pick("these are not all: a larger --limit shows more", "以上并非全部：调大 --limit 可显示更多"),
-        );
+        output.talk(output.say(&msg!("hint-raise-list-limit")));
     }
 }
 
-/// What the rules would answer: reason, rule, message and remedy.
-pub fn refused(lang: Lang, [reason, rule, message, remedy]: [&str; 4]) -> String {
-    let (reason, message, remedy) = (lang.say(reason), lang.say(message), lang.say(remedy));
-    match lang {
-        Lang::En if rule.is_empty() => format!("{reason}: {message}; {remedy}"),
-        Lang::Zh if rule.is_empty() => format!("{reason}：{message}；{remedy}"),
-        Lang::En => format!("{reason} ({rule}): {message}; {remedy}"),
-        Lang::Zh => format!("{reason}（{rule}）：{message}；{remedy}"),
-    }
+/// What the rules would answer.
+pub fn refused(lang: Lang, [reason, rule]: [&str; 2], message: Message, remedy: Message) -> String {
+    let reason = Message::term(reason);
+    let reason = if rule.is_empty() { reason } else { msg!("with-remark", subject = reason, remark = rule) };
+    lang.say(&Joint::Colon.of([reason, Joint::Semicolon.of([message, remedy])]))
 }
 
 /// A catalogue entry.
@@ -195,7 +189,7 @@ pub fn some(text: &str) -> Option<&str> {
 }
 
 /// Items with what the rules say of each, where it is only planned that they go.
-pub fn planned<T: Message + Name>(items: &[T]) -> Vec<Value> {
+pub fn planned<T: Name>(items: &[T]) -> Vec<Value> {
     let one = |item: &T| {
         let mut planned = json::of(item);
         planned["eligible"] = planned["verdict"]["reason"].is_null().into();
@@ -231,13 +225,13 @@ pub fn written(
     check: &str,
 ) -> Result<(), Failure> {
     let mut file = File::create_new(path).map_err(|error| match error.kind() {
-        ErrorKind::AlreadyExists => Failure::failed(format!("{} is there already", path.display()))
-            .hint("nothing is written over: name another file with --to"),
+        ErrorKind::AlreadyExists => Failure::failed(msg!("path-already-exists", path = path.display()))
+            .hint(msg!("hint-choose-another-output-file")),
         _ => Failure::file("create", path)(error),
     })?;
     file.write_all(content).map_err(Failure::file("write", path))?;
     let path = path.display().to_string();
     globals.output().show(&json!({ what.0: what.1.to_string(), kind: path }), |page| {
-        page.tell(format!("wrote {path}; check it with: {check} {path}"));
+        page.tell(msg!("file-written-verify-with", path, command = check));
     })
 }

@@ -1,6 +1,7 @@
 //! Being told to end: by Ctrl-C or by SIGTERM.
 
 use strongroom_client::Failure;
+use strongroom_types::msg;
 use tokio::signal::unix::{SignalKind, signal};
 
 /// Returns when this process is told to end.
@@ -23,7 +24,7 @@ pub async fn told_to_end_or_left() {
 pub async fn unless_ended<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     tokio::select! {
         biased;
-        () = told_to_end_or_left() => Err(Failure::failed("it was interrupted")),
+        () = told_to_end_or_left() => Err(Failure::failed(msg!("command-interrupted"))),
         outcome = work => outcome,
     }
 }

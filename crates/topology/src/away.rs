@@ -11,7 +11,7 @@
 use std::collections::BTreeSet;
 
 use strongroom_types::{
-    DiskId, NodeId, Reason, Refusal, UnixMillis,
+    DiskId, NodeId, Reason, Refusal, UnixMillis, msg,
     rows::{RowError, Rows},
 };
 
@@ -76,7 +76,7 @@ pub(crate) fn note(rows: &mut dyn Rows, note: &AwayNote) -> Outcome {
         (AwaySays::LostIn(ms), known) => {
             let ms = i64::try_from(ms).unwrap_or(i64::MAX);
             if ms > LOST_AFTER_MS_MAX {
-                return Err(Refusal::invalid("what does not answer has at most 30 days to come back").into());
+                return Err(Refusal::invalid(msg!("unreachable-grace-period-too-long")).into());
             }
             let since = known.map_or(note.at, |away| away.since);
             AwayRow { part: note.part, since, lost_at: note.at.plus_ms(ms), lost: ms == 0 }
@@ -139,11 +139,11 @@ pub fn is_news(known: Option<&AwayRow>, at: UnixMillis) -> bool {
 
 fn refuse_unknown(rows: &dyn Rows, part: &Part) -> Result<(), Stop> {
     let node = NODES.read(rows, &part.node)?.filter(|node| node.state != NodeState::Removed);
-    let node = node.ok_or_else(|| Refusal::not_found(format!("node {}", part.node)))?;
+    let node = node.ok_or_else(|| Refusal::not_found(msg!("the-node", node = part.node)))?;
     match part.disk {
         Some(disk) if node.disks.iter().all(|own| own.id != disk) => {
-            let message = format!("node {} has no disk {}", node.id, disk.short());
-            Err(Refusal::new(Reason::NotFound, "", message, "see `strongroom cluster status`").into())
+            let message = msg!("node-disk-unknown", node = node.id, disk = disk.short());
+            Err(Refusal::new(Reason::NotFound, "", message, msg!("hint-see-cluster-status")).into())
         }
         Some(_) | None => Ok(()),
     }

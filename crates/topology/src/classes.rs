@@ -1,7 +1,7 @@
 //! Classes: defined once, and afterwards only strengthened, because stored data must keep the promise that it was
 //! given.
 
-use strongroom_types::{Reason, Refusal, rows::Rows};
+use strongroom_types::{Message, Reason, Refusal, msg, rows::Rows};
 
 use crate::{
     CLASSES_MAX,
@@ -33,11 +33,15 @@ fn refuse_weaker(stored: &ClassRow, asked: &ClassRow) -> Result<(), Refusal> {
     Err(Refusal::new(
         Reason::AlreadyExists,
         "",
-        format!(
-            "class {} promises {} with {} and cannot be weakened to {} with {}",
-            stored.name, stored.promise, stored.widest, asked.promise, asked.widest
+        msg!(
+            "class-durability-cannot-weaken",
+            class = stored.name,
+            durability = Message::term(stored.promise),
+            scheme = stored.widest,
+            new_durability = Message::term(asked.promise),
+            new_scheme = asked.widest
         ),
-        "name a scheme with at least as many parity shards",
+        msg!("hint-keep-parity-count"),
     ))
 }
 
@@ -45,6 +49,6 @@ fn refuse_too_many(rows: &dyn Rows, asked: &ClassRow) -> Result<(), crate::outco
     if read::classes(rows)?.len() < CLASSES_MAX {
         return Ok(());
     }
-    let message = format!("class {} would be one more than {CLASSES_MAX}", asked.name);
-    Err(Refusal::new(Reason::InvalidArgument, "", message, "use one of the classes that exist").into())
+    let message = msg!("class-limit-reached", class = asked.name, max = CLASSES_MAX);
+    Err(Refusal::new(Reason::InvalidArgument, "", message, msg!("hint-use-existing-class")).into())
 }

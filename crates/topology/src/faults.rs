@@ -14,7 +14,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_types::{
-    ChunkIndex, DiskId, ItemId, NodeId, Reason, Refusal, ShardIndex, UnixMillis, VolumeId, limits,
+    ChunkIndex, DiskId, ItemId, Message, NodeId, Reason, Refusal, ShardIndex, UnixMillis, VolumeId, limits, msg,
     rows::{Key, RowError, Rows},
 };
 
@@ -32,7 +32,7 @@ use crate::{
 pub(crate) fn note(rows: &mut dyn Rows, fault: &ShardFault) -> Outcome {
     refuse_unknown_reporter(rows, fault.reporter)?;
     let volume = VOLUMES.read(rows, &fault.volume)?;
-    let volume = volume.ok_or_else(|| Refusal::not_found(format!("volume {}", fault.volume)))?;
+    let volume = volume.ok_or_else(|| Refusal::not_found(msg!("the-volume", volume = fault.volume)))?;
     let slot = slot_of(&volume, fault)?;
     let key = RepairKey { volume: fault.volume, slot: fault.slot, item: fault.item, chunk: fault.chunk };
     match REPAIRS.read(rows, &key)? {
@@ -46,11 +46,11 @@ pub(crate) fn note(rows: &mut dyn Rows, fault: &ShardFault) -> Outcome {
         None => {}
     }
     let in_volume = total_in_volume(rows, fault.volume)?;
-    refuse_over(in_volume, REPAIRS_PER_VOLUME_MAX, "the volume's repair queue")?;
+    refuse_over(in_volume, REPAIRS_PER_VOLUME_MAX, msg!("the-volume-repair-queue"))?;
     let of_reporter = QUEUED_IN_VOLUME.read(rows, &(fault.volume, fault.reporter))?.unwrap_or(0);
-    refuse_over(of_reporter, REPAIRS_PER_VOLUME_AND_REPORTER_MAX, "the reporter's share of the volume's queue")?;
+    refuse_over(of_reporter, REPAIRS_PER_VOLUME_AND_REPORTER_MAX, msg!("the-reporter-volume-queue-quota"))?;
     let in_all = QUEUED_BY.read(rows, &fault.reporter)?.unwrap_or(0);
-    refuse_over(in_all, REPAIRS_PER_REPORTER_MAX, "the reporter's share of all queues")?;
+    refuse_over(in_all, REPAIRS_PER_REPORTER_MAX, msg!("the-reporter-total-queue-quota"))?;
     let row = RepairRow {
         volume: fault.volume,
         slot: fault.slot,
@@ -69,7 +69,7 @@ pub(crate) fn note(rows: &mut dyn Rows, fault: &ShardFault) -> Outcome {
 
 pub(crate) fn note_absent(rows: &mut dyn Rows, absent: &AbsentShards) -> Outcome {
     let volume = VOLUMES.read(rows, &absent.volume)?;
-    let volume = volume.ok_or_else(|| Refusal::not_found(format!("volume {}", absent.volume)))?;
+    let volume = volume.ok_or_else(|| Refusal::not_found(msg!("the-volume", volume = absent.volume)))?;
     for (chunk, slot) in &absent.shards {
         let key = RepairKey { volume: volume.id, slot: *slot, item: absent.item, chunk: *chunk };
         let Some(place) = volume.slots.get(usize::from(slot.0)) else { continue };
@@ -96,7 +96,7 @@ pub(crate) fn note_absent(rows: &mut dyn Rows, absent: &AbsentShards) -> Outcome
 /// Takes what is good again out of the queue, and notes why the rest is not.
 pub(crate) fn settle(rows: &mut dyn Rows, report: &RepairReport) -> Outcome {
     if report.shards.len() > REPAIRS_PER_REPORT_MAX {
-        return Err(Refusal::invalid(format!("one report settles at most {REPAIRS_PER_REPORT_MAX} repairs")).into());
+        return Err(Refusal::invalid(msg!("repair-report-too-large", max = REPAIRS_PER_REPORT_MAX)).into());
     }
     let (mut mended, mut items) = (0, BTreeSet::new());
     for tried in &report.shards {
@@ -166,27 +166,28 @@ impl Key for InSlot {
 /// The slot, where the report is of the place that the volume has now.
 fn slot_of(volume: &VolumeRow, fault: &ShardFault) -> Result<Slot, Refusal> {
     let slot = volume.slots.get(usize::from(fault.slot.0));
-    let slot = slot.ok_or_else(|| Refusal::not_found(format!("slot {} in volume {}", fault.slot, volume.id)))?;
+    let slot =
+        slot.ok_or_else(|| Refusal::not_found(msg!("the-volume-slot", slot = fault.slot, volume = volume.id)))?;
     if slot.disk == fault.disk {
         return Ok(*slot);
     }
-    let message = format!("slot {} of volume {} is not on disk {}", fault.slot, volume.id, fault.disk.short());
-    Err(Refusal::new(Reason::WrongState, "", message, "read the shard where it lives now"))
+    let message = msg!("slot-not-on-disk", slot = fault.slot, volume = volume.id, disk = fault.disk.short());
+    Err(Refusal::new(Reason::WrongState, "", message, msg!("hint-read-current-shard-location")))
 }
 
 fn refuse_unknown_reporter(rows: &dyn Rows, reporter: NodeId) -> Result<(), Stop> {
     match NODES.read(rows, &reporter)? {
         Some(node) if node.state != NodeState::Removed => Ok(()),
-        Some(_) | None => Err(Refusal::not_found(format!("node {reporter}")).into()),
+        Some(_) | None => Err(Refusal::not_found(msg!("the-node", node = reporter)).into()),
     }
 }
 
-fn refuse_over(queued: u64, most: u64, what: &str) -> Result<(), Refusal> {
+fn refuse_over(queued: u64, most: u64, what: Message) -> Result<(), Refusal> {
     if queued < most {
         return Ok(());
     }
-    let message = format!("{what} is full: {queued} shards wait");
-    Err(Refusal::new(Reason::WrongState, "", message, "repair what is queued first"))
+    let message = msg!("repair-queue-full", queue = what, count = queued);
+    Err(Refusal::new(Reason::WrongState, "", message, msg!("hint-repair-queued-shards")))
 }
 
 fn total_in_volume(rows: &dyn Rows, volume: VolumeId) -> Result<u64, RowError> {

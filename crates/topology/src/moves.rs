@@ -15,7 +15,7 @@
 use std::collections::BTreeSet;
 
 use strongroom_types::{
-    DiskId, DistrictName, ErasureScheme, NodeId, PlacementEpoch, Reason, Refusal, ShardIndex, VolumeId,
+    DiskId, DistrictName, ErasureScheme, NodeId, PlacementEpoch, Reason, Refusal, ShardIndex, VolumeId, msg,
     rows::{RowError, Rows},
 };
 
@@ -638,8 +638,8 @@ fn count_risk(risks: &mut [ClassRisk], volume: &VolumeRow, alive: usize) {
 pub(crate) fn refuse_other_move(planned: Option<&MoveRow>, slot: ShardIndex, to: &Slot) -> Result<(), Refusal> {
     match planned {
         Some(row) if row.moved || (row.slot, row.to) != (slot, *to) => {
-            let message = format!("slot {} of volume {} is on its way to node {}", row.slot, row.volume, row.to.node);
-            let remedy = "one slot of a volume moves at a time";
+            let message = msg!("slot-move-already-running", slot = row.slot, volume = row.volume, node = row.to.node);
+            let remedy = msg!("hint-one-move-per-volume");
             Err(Refusal::new(Reason::WrongState, "", message, remedy))
         }
         Some(_) | None => Ok(()),

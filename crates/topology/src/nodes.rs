@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use strongroom_types::{DiskId, NodeId, Reason, Refusal, UnitId, limits, rows::Rows};
+use strongroom_types::{DiskId, Message, NodeId, Reason, Refusal, UnitId, limits, msg, rows::Rows};
 
 use crate::{
     DISKS_PER_NODE_MAX, NODES_MAX,
@@ -24,7 +24,7 @@ pub(crate) fn register(rows: &mut dyn Rows, registration: &Registration) -> Outc
         return if is_same_registration(stored, &node) { done(Vec::new()) } else { Err(id_taken(stored).into()) };
     }
     if others.len() >= NODES_MAX {
-        return Err(Refusal::invalid(format!("node {} would be one more than {NODES_MAX}", node.id)).into());
+        return Err(Refusal::invalid(msg!("node-limit-reached", node = node.id, max = NODES_MAX)).into());
     }
     refuse_key_of_others(&others, &node)?;
     refuse_disks_of_others(&others, node.id, &node.disks)?;
@@ -42,8 +42,8 @@ pub(crate) fn register(rows: &mut dyn Rows, registration: &Registration) -> Outc
 pub(crate) fn replace_keys(rows: &mut dyn Rows, registration: &Registration) -> Outcome {
     let stored = living(rows, registration.id)?;
     if stored.voter {
-        let message = format!("node {} votes, and receipts name its key", stored.id);
-        let remedy = "let another node take its vote first: `strongroom cluster voter replace`";
+        let message = msg!("voter-key-replacement-refused", node = stored.id);
+        let remedy = msg!("hint-run-voter-replace");
         return Err(Refusal::new(Reason::WrongState, "C3", message, remedy).into());
     }
     let asked = checked_row(registration)?;
@@ -89,7 +89,7 @@ pub(crate) fn update(rows: &mut dyn Rows, update: &NodeUpdate) -> Outcome {
 }
 
 pub(crate) fn set_state(rows: &mut dyn Rows, id: NodeId, state: NodeState) -> Outcome {
-    let stored = NODES.read(rows, &id)?.ok_or_else(|| Refusal::not_found(format!("node {id}")))?;
+    let stored = NODES.read(rows, &id)?.ok_or_else(|| Refusal::not_found(msg!("the-node", node = id)))?;
     if stored.state == state {
         return done(Vec::new());
     }
@@ -115,7 +115,7 @@ pub(crate) fn set_state(rows: &mut dyn Rows, id: NodeId, state: NodeState) -> Ou
 pub(crate) fn set_disk_state(rows: &mut dyn Rows, id: NodeId, disk: DiskId, state: DiskState) -> Outcome {
     let mut node = living(rows, id)?;
     let Some(row) = node.disks.iter_mut().find(|row| row.id == disk) else {
-        return Err(Refusal::not_found(format!("disk {} of node {id}", disk.short())).into());
+        return Err(Refusal::not_found(msg!("the-node-disk", disk = disk.short(), node = id)).into());
     };
     if row.state == state {
         return done(Vec::new());
@@ -132,16 +132,16 @@ pub(crate) fn set_disk_state(rows: &mut dyn Rows, id: NodeId, disk: DiskId, stat
 pub(crate) fn set_voters(rows: &mut dyn Rows, voters: &[NodeId]) -> Outcome {
     let wanted: BTreeSet<NodeId> = voters.iter().copied().collect();
     if wanted.len() != voters.len() || !VOTER_COUNTS.contains(&wanted.len()) {
-        let message = format!("a voter set is 1, 3 or 5 different nodes, not {}", voters.len());
-        return Err(Refusal::new(Reason::InvalidArgument, "", message, "name 3 or 5 nodes in service").into());
+        let message = msg!("voter-set-size-invalid", count = voters.len());
+        return Err(Refusal::new(Reason::InvalidArgument, "", message, msg!("hint-choose-voter-count")).into());
     }
     let nodes = read::nodes(rows)?;
     for id in &wanted {
         let node = nodes.iter().find(|node| node.id == *id);
-        let node = node.ok_or_else(|| Refusal::not_found(format!("node {id}")))?;
+        let node = node.ok_or_else(|| Refusal::not_found(msg!("the-node", node = id)))?;
         if node.state != NodeState::InService {
-            let message = format!("node {id} is {} and cannot vote", node.state);
-            return Err(Refusal::new(Reason::WrongState, "", message, "name nodes in service").into());
+            let message = msg!("node-state-prevents-voting", node = id, state = Message::term(node.state));
+            return Err(Refusal::new(Reason::WrongState, "", message, msg!("hint-choose-in-service-nodes")).into());
         }
     }
     let from: Vec<NodeId> = nodes.iter().filter(|node| node.voter).map(|node| node.id).collect();
@@ -173,7 +173,7 @@ fn checked_row(registration: &Registration) -> Result<NodeRow, Refusal> {
         clock_vkey: registration.clock_vkey.clone(),
     };
     if node.id == NodeId(0) {
-        return Err(Refusal::invalid("node ids count from 1"));
+        return Err(Refusal::invalid(msg!("node-id-zero")));
     }
     refuse_bad_key("cosigner", &node.cosigner_vkey)?;
     refuse_bad_key("clock", &node.clock_vkey)?;
@@ -195,10 +195,10 @@ fn by_id(mut disks: Vec<DiskRow>) -> Vec<DiskRow> {
 }
 
 fn living(rows: &dyn Rows, id: NodeId) -> Result<NodeRow, Stop> {
-    let node = NODES.read(rows, &id)?.ok_or_else(|| Refusal::not_found(format!("node {id}")))?;
+    let node = NODES.read(rows, &id)?.ok_or_else(|| Refusal::not_found(msg!("the-node", node = id)))?;
     if node.state == NodeState::Removed {
-        let message = format!("node {id} is removed for good");
-        return Err(Refusal::new(Reason::WrongState, "", message, "register it anew under a new id").into());
+        let message = msg!("node-permanently-removed", node = id);
+        return Err(Refusal::new(Reason::WrongState, "", message, msg!("hint-reregister-with-new-id")).into());
     }
     Ok(node)
 }
@@ -207,8 +207,8 @@ fn id_taken(stored: &NodeRow) -> Refusal {
     Refusal::new(
         Reason::AlreadyExists,
         "",
-        format!("node id {} was used before ({}, district {})", stored.id, stored.state, stored.district),
-        "node ids are never reused: register under a new one",
+        msg!("node-id-already-used", node = stored.id, state = stored.state, district = stored.district),
+        msg!("hint-use-unused-node-id"),
     )
 }
 
@@ -226,24 +226,29 @@ fn refuse_step(stored: &NodeRow, to: NodeState) -> Result<(), Refusal> {
         return Ok(());
     }
     let remedy = match stored.state {
-        NodeState::InService => "drain it first",
-        NodeState::Draining => "wait until it is drained, or put it back in service",
-        NodeState::Drained => "put it back in service, or remove it",
-        NodeState::Removed => "removed is for good: register a node under a new id",
+        NodeState::InService => msg!("hint-drain-node-first"),
+        NodeState::Draining => msg!("hint-await-drain-or-undrain"),
+        NodeState::Drained => msg!("hint-undrain-or-remove-node"),
+        NodeState::Removed => msg!("hint-node-removal-permanent"),
     };
-    let message = format!("node {} is {} and cannot become {to}", stored.id, stored.state);
+    let message = msg!(
+        "node-state-transition-invalid",
+        node = stored.id,
+        state = Message::term(stored.state),
+        new_state = Message::term(to)
+    );
     Err(Refusal::new(Reason::WrongState, "", message, remedy))
 }
 
 fn refuse_still_needed(rows: &dyn Rows, node: &NodeRow, to: NodeState) -> Result<(), Stop> {
     if node.voter {
-        let message = format!("node {} is a voter and cannot become {to}", node.id);
-        return Err(Refusal::new(Reason::WrongState, "", message, "make another node a voter first").into());
+        let message = msg!("voter-state-change-refused", node = node.id, new_state = Message::term(to));
+        return Err(Refusal::new(Reason::WrongState, "", message, msg!("hint-promote-another-voter")).into());
     }
     let carried: u64 = read::all(&DISK_USE, rows, &node.id)?.iter().map(|disk| disk.volumes).sum();
     if carried > 0 {
-        let message = format!("node {} still holds {carried} slots of volumes", node.id);
-        return Err(Refusal::new(Reason::WrongState, "", message, "wait until they have moved").into());
+        let message = msg!("node-still-holds-slots", node = node.id, count = carried);
+        return Err(Refusal::new(Reason::WrongState, "", message, msg!("hint-await-slot-moves")).into());
     }
     let is_lost = AWAY.read(rows, &Part { node: node.id, disk: None })?.is_some_and(|away| away.lost);
     if !is_lost && moves::still_asked(rows)?.iter().any(|place| place.node == node.id) {
@@ -253,16 +258,16 @@ fn refuse_still_needed(rows: &dyn Rows, node: &NodeRow, to: NodeState) -> Result
 }
 
 fn still_looked_through(node: NodeId) -> Refusal {
-    let message = format!("what node {node} held is still being looked through at its new place");
-    Refusal::new(Reason::WrongState, "", message, "see `strongroom cluster repair`")
+    let message = msg!("node-moved-slots-unverified", node);
+    Refusal::new(Reason::WrongState, "", message, msg!("hint-see-cluster-repair"))
 }
 
 fn refuse_key_of_others(nodes: &[NodeRow], node: &NodeRow) -> Result<(), Refusal> {
     match nodes.iter().find(|other| other.id != node.id && other.peer_key == node.peer_key) {
         None => Ok(()),
         Some(other) => {
-            let message = format!("the peer key {} belongs to node {}", node.peer_key.short(), other.id);
-            Err(Refusal::new(Reason::AlreadyExists, "", message, "make a new key for the new node"))
+            let message = msg!("peer-key-in-use", key = node.peer_key.short(), node = other.id);
+            Err(Refusal::new(Reason::AlreadyExists, "", message, msg!("hint-generate-new-node-key")))
         }
     }
 }
@@ -278,8 +283,8 @@ fn refuse_disks_of_others(nodes: &[NodeRow], id: NodeId, disks: &[DiskRow]) -> R
         Some((disk, owner)) => Err(Refusal::new(
             Reason::AlreadyExists,
             "",
-            format!("disk {} belongs to node {owner}", disk.short()),
-            "format the disk anew for this node, if what it holds is not needed",
+            msg!("disk-owned-by-another-node", disk = disk.short(), node = owner),
+            msg!("hint-reformat-disk"),
         )),
     }
 }
@@ -288,13 +293,9 @@ fn refuse_lost_disks(rows: &dyn Rows, stored: &NodeRow, node: &NodeRow) -> Resul
     for disk in &stored.disks {
         let kept = node.disks.iter().any(|other| other.id == disk.id);
         if let (false, Some(carried)) = (kept, DISK_USE.read(rows, &(node.id, disk.id))?) {
-            let message = format!(
-                "disk {} of node {} still holds {} slots of volumes",
-                disk.id.short(),
-                node.id,
-                carried.volumes
-            );
-            return Err(Refusal::new(Reason::WrongState, "", message, "drain the disk first").into());
+            let message =
+                msg!("disk-still-holds-slots", disk = disk.id.short(), node = node.id, count = carried.volumes);
+            return Err(Refusal::new(Reason::WrongState, "", message, msg!("hint-drain-disk-first")).into());
         }
         let place = Slot { node: node.id, disk: disk.id };
         if !kept && moves::still_asked(rows)?.contains(&place) && moves::Standing::read(rows)?.is_alive(&place) {
@@ -307,23 +308,23 @@ fn refuse_lost_disks(rows: &dyn Rows, stored: &NodeRow, node: &NodeRow) -> Resul
 fn refuse_bad_facts(node: &NodeRow) -> Result<(), Refusal> {
     for address in [&node.client_address, &node.peer_address] {
         if !is_address(address) {
-            return Err(Refusal::invalid(format!("{address:?} is not an address of the form HOST:PORT")));
+            return Err(Refusal::invalid(msg!("node-address-invalid", address = Message::quoted(address))));
         }
     }
     if node.labels.len() > limits::LABELS_MAX {
-        return Err(Refusal::invalid(format!("a node takes at most {} labels", limits::LABELS_MAX)));
+        return Err(Refusal::invalid(msg!("node-too-many-labels", max = limits::LABELS_MAX)));
     }
     for (key, value) in &node.labels {
         if key.parse::<UnitId>().is_err() || value.len() > limits::TEXT_BYTES_MAX {
-            return Err(Refusal::invalid(format!("label {key:?} is not a name, or its value is too long")));
+            return Err(Refusal::invalid(msg!("node-label-invalid", label = Message::quoted(key))));
         }
     }
     if node.disks.len() > DISKS_PER_NODE_MAX {
-        return Err(Refusal::invalid(format!("a node takes at most {DISKS_PER_NODE_MAX} disks")));
+        return Err(Refusal::invalid(msg!("node-too-many-disks", max = DISKS_PER_NODE_MAX)));
     }
     match node.disks.windows(2).find(|pair| pair[0].id == pair[1].id) {
         None => Ok(()),
-        Some(pair) => Err(Refusal::invalid(format!("disk {} is named twice", pair[0].id.short()))),
+        Some(pair) => Err(Refusal::invalid(msg!("node-disk-duplicate", disk = pair[0].id.short()))),
     }
 }
 
@@ -332,7 +333,7 @@ fn refuse_bad_key(what: &str, vkey: &str) -> Result<(), Refusal> {
     let odd = vkey.is_empty()
         || vkey.len() > limits::TEXT_BYTES_MAX
         || vkey.chars().any(|c| c.is_whitespace() || c.is_control());
-    if odd { Err(Refusal::invalid(format!("the {what} key is not a verifier key line"))) } else { Ok(()) }
+    if odd { Err(Refusal::invalid(msg!("node-verifier-key-invalid", kind = what))) } else { Ok(()) }
 }
 
 fn is_address(text: &str) -> bool {

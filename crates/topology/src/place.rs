@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use strongroom_types::{DiskId, DistrictName, ErasureScheme, NodeId, Reason, Refusal};
+use strongroom_types::{DiskId, DistrictName, ErasureScheme, Joint, Message, NodeId, Reason, Refusal, msg};
 
 use crate::{
     command::DiskRoom,
@@ -262,62 +262,70 @@ pub(crate) fn promise_unmet(class: &ClassRow, nodes: &[NodeRow], avoid: Avoid<'_
     let known: Vec<&NodeRow> = nodes.iter().filter(|node| node.state != NodeState::Removed).collect();
     let candidates = Candidates::among(nodes, avoid);
     let districts = candidates.by_district().len();
-    let districts_known: BTreeSet<_> = known.iter().map(|node| &node.district).collect();
-    let message = format!(
-        "class {} ({}, {} or narrower) needs {}: {} of {} can take shards, in {} of {}",
-        class.name,
-        class.promise,
-        class.widest,
-        missing(class, candidates.count(), districts),
-        candidates.count(),
-        counted(known.len(), "node"),
-        districts,
-        counted(districts_known.len(), "district"),
+    let districts_known = known.iter().map(|node| &node.district).collect::<BTreeSet<_>>().len();
+    let nodes = if known.len() == 1 { msg!("the-one-node") } else { msg!("the-nodes-counted", count = known.len()) };
+    let total_districts = if districts_known == 1 {
+        msg!("the-one-district")
+    } else {
+        msg!("the-districts-counted", count = districts_known)
+    };
+    let message = msg!(
+        "class-placement-unsatisfiable",
+        class = class.name,
+        durability = Message::term(class.promise),
+        scheme = class.widest,
+        shortfall = missing(class, candidates.count(), districts),
+        usable_nodes = candidates.count(),
+        total_nodes = nodes,
+        usable_districts = districts,
+        total_districts
     );
     Refusal::new(Reason::PromiseUnmet, "", message, remedy(&known, avoid))
 }
 
 /// What the narrowest scheme of the class, 1+m, lacks.
-fn missing(class: &ClassRow, nodes: usize, districts: usize) -> String {
+fn missing(class: &ClassRow, nodes: usize, districts: usize) -> Message {
     let nodes_short = (class.widest.parity() + 1).saturating_sub(nodes);
     let districts_short = match class.promise {
         Promise::SurviveNode => 0,
         // Any two districts can hold 1+m between them, if there are nodes enough.
         Promise::SurviveDistrict => 2_usize.saturating_sub(districts),
     };
-    let more = |count: usize| counted(count, "more node");
+    let more = |count| if count == 1 { msg!("the-one-more-node") } else { msg!("the-more-nodes", count) };
     match (nodes_short.max(districts_short), districts_short) {
         (nodes, 0) => more(nodes),
-        (1, 1) => "a node in at least 1 more district".to_owned(),
-        (nodes, 1) => format!("{}, at least 1 of them in another district", more(nodes)),
-        (nodes, districts) => format!("{} in at least {districts} districts", more(nodes)),
+        (1, 1) => msg!("the-node-in-another-district"),
+        (nodes, 1) => msg!("the-nodes-including-another-district", nodes = more(nodes)),
+        (nodes, districts) => msg!("the-nodes-across-districts", nodes = more(nodes), districts),
     }
 }
 
-fn remedy(known: &[&NodeRow], avoid: Avoid<'_>) -> String {
-    let away: Vec<String> =
-        known.iter().filter_map(|node| Some(format!("{} ({})", node.id, obstacle(node, avoid)?))).collect();
+fn remedy(known: &[&NodeRow], avoid: Avoid<'_>) -> Message {
+    let away: Vec<_> = known
+        .iter()
+        .filter_map(|node| Some(msg!("with-remark", subject = node.id, remark = obstacle(node, avoid)?)))
+        .collect();
     if away.is_empty() {
-        return "register more nodes".to_owned();
+        return msg!("hint-register-more-nodes");
     }
-    let named = away[..away.len().min(NAMED_NODES_MAX)].join(", ");
+    let named = Joint::Comma.of(away.iter().take(NAMED_NODES_MAX));
     let rest = match away.len().saturating_sub(NAMED_NODES_MAX) {
-        0 => String::new(),
-        more => format!(" and {more} more"),
+        0 => Message::none(),
+        more => msg!("list-and-more", count = more),
     };
-    format!("bring back {named}{rest}, or register more nodes")
+    msg!("hint-recover-or-add-nodes", nodes = named, more_nodes = rest)
 }
 
 /// Why a node can take no slot now.
-fn obstacle(node: &NodeRow, avoid: Avoid<'_>) -> Option<&'static str> {
+fn obstacle(node: &NodeRow, avoid: Avoid<'_>) -> Option<Message> {
     if node.state != NodeState::InService {
-        Some(node.state.name())
+        Some(Message::term(node.state.name()))
     } else if avoid.nodes.contains(&node.id) {
-        Some("not reachable")
+        Some(msg!("placement-node-unreachable"))
     } else if usable_disks(node, Avoid::default()).next().is_none() {
-        Some("no disk in service")
+        Some(msg!("placement-no-disk-in-service"))
     } else if usable_disks(node, avoid).next().is_none() {
-        Some("its disks are full or failed")
+        Some(msg!("placement-disks-full-or-failed"))
     } else {
         None
     }
@@ -325,8 +333,4 @@ fn obstacle(node: &NodeRow, avoid: Avoid<'_>) -> Option<&'static str> {
 
 fn usable_disks<'a>(node: &'a NodeRow, avoid: Avoid<'a>) -> impl Iterator<Item = &'a DiskRow> {
     node.disks.iter().filter(move |disk| disk.state == DiskState::InService && !avoid.disks.contains(&disk.id))
-}
-
-fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

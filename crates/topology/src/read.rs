@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_types::{
-    ChunkIndex, DiskId, DistrictName, ItemId, NodeId, ShardIndex, VolumeId, limits,
+    ChunkIndex, DiskId, DistrictName, ItemId, NodeId, ShardIndex, ToMessage, VolumeId, limits,
     rows::{Key, RowError, Rows, Table},
 };
 
@@ -44,7 +44,12 @@ pub fn shape(rows: &dyn Rows) -> Result<Vec<String>, RowError> {
         shape.push(format!("{} {} {}{}", node.id, node.district, node.state, disks.collect::<String>()));
     }
     shape.extend(classes(rows)?.iter().map(|class| format!("class {} {} {}", class.name, class.promise, class.widest)));
-    shape.extend(away::away(rows)?.iter().filter(|away| away.lost).map(|away| format!("{} lost", away.part)));
+    shape.extend(
+        away::away(rows)?
+            .iter()
+            .filter(|away| away.lost)
+            .map(|away| format!("{} lost", away.part.to_message().frozen())),
+    );
     Ok(shape)
 }
 

@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, fmt};
 
 use strongroom_types::{
-    ChunkIndex, DiskId, DistrictName, ErasureScheme, ItemId, KeyHash, NodeId, PlacementEpoch, RecordSeq, ShardIndex,
-    UnixMillis, VolumeId,
+    ChunkIndex, DiskId, DistrictName, ErasureScheme, ItemId, KeyHash, Message, NodeId, PlacementEpoch, RecordSeq,
+    ShardIndex, ToMessage, UnixMillis, VolumeId, msg,
     rows::{Key, Table},
 };
 
@@ -311,11 +311,11 @@ impl Part {
     }
 }
 
-impl fmt::Display for Part {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl ToMessage for Part {
+    fn to_message(&self) -> Message {
         match self.disk {
-            None => write!(f, "node {}", self.node),
-            Some(disk) => write!(f, "disk {} of node {}", disk.short(), self.node),
+            None => msg!("the-node", node = self.node),
+            Some(disk) => msg!("the-node-disk", disk = disk.short(), node = self.node),
         }
     }
 }

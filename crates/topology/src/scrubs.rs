@@ -2,7 +2,7 @@
 //! every node can show it.
 
 use strongroom_types::{
-    DiskId, Reason, Refusal, VolumeId,
+    DiskId, Reason, Refusal, VolumeId, msg,
     rows::{RowError, Rows},
 };
 
@@ -17,7 +17,7 @@ pub(crate) fn note(rows: &mut dyn Rows, report: &ScrubReport) -> Outcome {
     let node = NODES.read(rows, &report.node)?;
     let has_it = node.is_some_and(|node| node.disks.iter().any(|disk| disk.id == report.disk));
     if !has_it {
-        return Err(Refusal::not_found(format!("disk {} of {}", report.disk.short(), report.node)).into());
+        return Err(Refusal::not_found(msg!("the-disk-of-node", disk = report.disk.short(), node = report.node)).into());
     }
     let before = SCRUBS.read(rows, &report.disk)?;
     let row = match (report.place, before) {
@@ -37,8 +37,8 @@ pub(crate) fn note(rows: &mut dyn Rows, report: &ScrubReport) -> Outcome {
         },
         (Some(ScrubPlace::Done), Some(_)) => return done(Vec::new()),
         (Some(_), _) => {
-            let message = format!("no pass through disk {} is under way", report.disk.short());
-            return Err(Refusal::new(Reason::WrongState, "", message, "begin one").into());
+            let message = msg!("disk-scrub-not-running", disk = report.disk.short());
+            return Err(Refusal::new(Reason::WrongState, "", message, msg!("hint-start-scrub")).into());
         }
     };
     SCRUBS.write(rows, &report.disk, &row);

@@ -12,7 +12,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_types::{
-    DiskId, DistrictName, NodeId, Reason, Refusal, ShardIndex, UnixMillis,
+    DiskId, DistrictName, NodeId, Reason, Refusal, ShardIndex, UnixMillis, msg,
     rows::{RowError, Rows},
 };
 
@@ -46,8 +46,8 @@ pub(crate) fn steer(rows: &mut dyn Rows, step: SpreadStep) -> Outcome {
             moves::end_needless(rows)?;
         }
         (SpreadStep::Rest { .. } | SpreadStep::End, None) => {
-            let remedy = "begin it: `strongroom cluster spread start`";
-            return Err(Refusal::new(Reason::WrongState, "", "no slots are being spread", remedy).into());
+            let remedy = msg!("hint-start-rebalance");
+            return Err(Refusal::new(Reason::WrongState, "", msg!("rebalance-not-running"), remedy).into());
         }
     }
     done(Vec::new())

@@ -83,7 +83,8 @@ fn run(rows: &mut MemoryRows, command: &Command) -> Result<Applied, Refusal> {
 }
 
 fn accept(rows: &mut MemoryRows, command: &Command) -> Applied {
-    run(rows, command).unwrap_or_else(|refusal| panic!("{command:?} was refused: {refusal}, {}", refusal.remedy))
+    run(rows, command)
+        .unwrap_or_else(|refusal| panic!("{command:?} was refused: {refusal}, {}", refusal.remedy.english()))
 }
 
 fn refuse(rows: &mut MemoryRows, command: &Command) -> Refusal {

@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_types::{
-    ErasureScheme, PlacementEpoch, Reason, Refusal, ShardIndex, StraySlot, VolumeId, limits,
+    ErasureScheme, Message, PlacementEpoch, Reason, Refusal, ShardIndex, StraySlot, VolumeId, limits, msg,
     rows::{RowError, Rows},
 };
 
@@ -40,7 +40,7 @@ const EPOCHS_UNKNOWN_MAX: u32 = 1 << 16;
 /// `whole` asks for volumes of 1+m instead: a chunk of a few KiB takes as much of the disks there as cut, and half the calls
 /// and syncs. They stand open beside the others.
 pub(crate) fn ensure(rows: &mut dyn Rows, name: &ClassName, avoid: Avoid<'_>, whole: bool) -> Outcome {
-    let class = CLASSES.read(rows, name)?.ok_or_else(|| Refusal::not_found(format!("class {name}")))?;
+    let class = CLASSES.read(rows, name)?.ok_or_else(|| Refusal::not_found(msg!("the-storage-class", class = name)))?;
     let (nodes, lost) = (read::nodes(rows)?, Lost::read(rows)?);
     let avoid_nodes: Vec<_> = avoid.nodes.iter().chain(&lost.nodes).copied().collect();
     let avoid_disks: Vec<_> = avoid.disks.iter().chain(&lost.disks).copied().collect();
@@ -262,8 +262,8 @@ pub(crate) fn adopt(rows: &mut dyn Rows, found: &[StraySlot]) -> Outcome {
 }
 
 fn not_adopted(stray: &StraySlot) -> Stop {
-    let message = format!("slot {} of volume {} cannot be on node {}", stray.slot, stray.volume, stray.node);
-    let remedy = "wait until every node has looked through its disks, or leave this node out with --without";
+    let message = msg!("slot-adoption-refused", slot = stray.slot, volume = stray.volume, node = stray.node);
+    let remedy = msg!("hint-await-disk-scans");
     Refusal::new(Reason::WrongState, "C3", message, remedy).into()
 }
 
@@ -292,44 +292,46 @@ fn change_use(rows: &mut dyn Rows, slot: &Slot, change: impl FnOnce(&mut DiskUse
 }
 
 fn existing(rows: &dyn Rows, id: VolumeId) -> Result<VolumeRow, Stop> {
-    Ok(VOLUMES.read(rows, &id)?.ok_or_else(|| Refusal::not_found(format!("volume {id}")))?)
+    Ok(VOLUMES.read(rows, &id)?.ok_or_else(|| Refusal::not_found(msg!("the-volume", volume = id)))?)
 }
 
 fn refuse_no_such_slot(volume: &VolumeRow, slot: ShardIndex) -> Result<(), Refusal> {
     if usize::from(slot.0) < volume.slots.len() {
         return Ok(());
     }
-    Err(Refusal::not_found(format!("slot {slot} in volume {} ({})", volume.id, volume.scheme)))
+    Err(Refusal::not_found(msg!("the-volume-slot-with-scheme", slot, volume = volume.id, scheme = volume.scheme)))
 }
 
 fn refuse_unmovable(volume: &VolumeRow, asked: &SlotMove) -> Result<(), Refusal> {
     if volume.is_open() {
         // Shards are still being written to the old place.
-        let message = format!("volume {} is open", volume.id);
-        return Err(Refusal::new(Reason::WrongState, "", message, "close the volume, then move its slot"));
+        let message = msg!("volume-still-open", volume = volume.id);
+        return Err(Refusal::new(Reason::WrongState, "", message, msg!("hint-close-volume-before-move")));
     }
     if volume.placement_epoch != asked.planned_epoch {
-        let message = format!(
-            "volume {} is at placement epoch {}, the move was planned at {}",
-            volume.id, volume.placement_epoch.0, asked.planned_epoch.0
+        let message = msg!(
+            "move-placement-epoch-stale",
+            volume = volume.id,
+            epoch = volume.placement_epoch.0,
+            planned_epoch = asked.planned_epoch.0
         );
-        return Err(Refusal::new(Reason::OutOfOrder, "", message, "plan the move anew"));
+        return Err(Refusal::new(Reason::OutOfOrder, "", message, msg!("hint-replan-move")));
     }
     Ok(())
 }
 
 fn refuse_bad_target(rows: &dyn Rows, volume: &VolumeRow, asked: &SlotMove) -> Result<(), Stop> {
     let node = NODES.read(rows, &asked.to.node)?;
-    let node = node.ok_or_else(|| Refusal::not_found(format!("node {}", asked.to.node)))?;
+    let node = node.ok_or_else(|| Refusal::not_found(msg!("the-node", node = asked.to.node)))?;
     if !Candidates::among(std::slice::from_ref(&node), Avoid::default()).hold(&asked.to) {
-        let message = format!("disk {} of node {} is not in service", asked.to.disk.short(), node.id);
-        return Err(Refusal::new(Reason::WrongState, "", message, "choose a disk in service").into());
+        let message = msg!("disk-not-in-service", disk = asked.to.disk.short(), node = node.id);
+        return Err(Refusal::new(Reason::WrongState, "", message, msg!("hint-choose-in-service-disk")).into());
     }
     let position = usize::from(asked.slot.0);
     let taken = |(other, slot): (usize, &Slot)| *slot == asked.to || (other != position && slot.node == node.id);
     if volume.slots.iter().enumerate().any(taken) {
-        let message = format!("volume {} already has a slot on node {}", volume.id, node.id);
-        return Err(Refusal::new(Reason::InvalidArgument, "", message, "choose another node").into());
+        let message = msg!("volume-already-on-node", volume = volume.id, node = node.id);
+        return Err(Refusal::new(Reason::InvalidArgument, "", message, msg!("hint-choose-another-target-node")).into());
     }
     Ok(())
 }
@@ -342,6 +344,6 @@ fn refuse_broken_promise(rows: &dyn Rows, before: &VolumeRow, after: &VolumeRow)
     if standing.keeps(&class, after, |_| true) || !standing.keeps(&class, before, |slot| standing.is_alive(slot)) {
         return Ok(());
     }
-    let message = format!("with this move volume {} would no longer keep {}", before.id, class.promise);
-    Err(Refusal::new(Reason::PromiseUnmet, "", message, "choose a node in another district").into())
+    let message = msg!("move-violates-durability", volume = before.id, durability = Message::term(class.promise));
+    Err(Refusal::new(Reason::PromiseUnmet, "", message, msg!("hint-choose-another-district")).into())
 }

@@ -11,7 +11,9 @@
 
 use sha2::{Digest, Sha256};
 
-use crate::{ChunkIndex, DiskId, ItemId, PlacementEpoch, ShardIndex, TreeHash, UploadEpoch, VolumeId, limits};
+use crate::{
+    ChunkIndex, DiskId, ItemId, PlacementEpoch, ShardIndex, ToMessage, TreeHash, UploadEpoch, VolumeId, limits,
+};
 
 const TARGET_DOMAIN: &[u8] = b"strongroom erase target v1";
 const LIST_DOMAIN: &[u8] = b"strongroom erase list v1";
@@ -46,13 +48,13 @@ impl EraseTarget {
 pub struct EraseList(Vec<EraseTarget>);
 
 /// Why targets are no list.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum EraseListError {
     /// There is none.
-    #[error("a list of what is erased names at least one thing")]
+    #[message("erasure-list-empty")]
     Empty,
     /// More than one decision takes.
-    #[error("a list of what is erased names at most {max} things, found {found}")]
+    #[message("erasure-list-too-long", max, count = found)]
     TooMany {
         /// How many there are.
         found: usize,
@@ -60,7 +62,7 @@ pub enum EraseListError {
         max: usize,
     },
     /// Not sorted, or one of them twice.
-    #[error("a list of what is erased is in order and names each thing once")]
+    #[message("erasure-list-unsorted-or-duplicate")]
     OutOfOrder,
 }
 

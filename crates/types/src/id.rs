@@ -2,13 +2,13 @@
 
 use std::{fmt, str::FromStr};
 
-use crate::{cbor::fixed_bytes, limits};
+use crate::{Message, ToMessage, cbor::fixed_bytes, limits};
 
 /// Why a text or a byte string is not the identifier it was taken for.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, ToMessage)]
 pub enum IdError {
     /// A byte string of another length.
-    #[error("{what} takes {expected} bytes, found {found}")]
+    #[message("identifier-wrong-length", kind = Message::term(what), expected, found)]
     WrongLength {
         /// The type that was asked for.
         what: &'static str,
@@ -18,7 +18,7 @@ pub enum IdError {
         found: usize,
     },
     /// Text that is not hexadecimal of the right length.
-    #[error("{what} takes {digits} hexadecimal digits")]
+    #[message("identifier-hex-invalid", kind = Message::term(what), digits)]
     NotHex {
         /// The type that was asked for.
         what: &'static str,
@@ -26,7 +26,7 @@ pub enum IdError {
         digits: usize,
     },
     /// A name that is empty, too long or holds control characters, slashes or outer spaces.
-    #[error("{what} {text:?} is not a name: 1 to {max} bytes, no control characters, no '/' and no outer spaces")]
+    #[message("identifier-name-invalid", kind = Message::term(what), text = Message::quoted(text), max)]
     NotAName {
         /// The type that was asked for.
         what: &'static str,
@@ -36,7 +36,7 @@ pub enum IdError {
         max: usize,
     },
     /// A number without its prefix, or out of range.
-    #[error("{what} {text:?} is not of the form {prefix}NUMBER")]
+    #[message("identifier-number-format-invalid", kind = Message::term(what), text = Message::quoted(text), prefix)]
     NotNumbered {
         /// The type that was asked for.
         what: &'static str,

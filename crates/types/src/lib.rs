@@ -4,6 +4,9 @@
 //! where it is parsed, numbers where they are built. It does no I/O, reads no clock and starts no thread; the
 //! two seams it owns ([`clock::Clock`], [`rows::Rows`]) are traits whose real sides live higher up.
 
+// The derived code names this crate.
+extern crate self as strongroom_types;
+
 pub mod assent;
 pub mod buffer;
 pub mod clock;
@@ -13,6 +16,7 @@ pub mod erase;
 pub mod id;
 pub mod limits;
 pub mod media_type;
+pub mod message;
 mod named;
 pub mod reason;
 pub mod role;
@@ -39,10 +43,12 @@ pub use id::{
     SessionId, ShardIndex, UnitId, UploadEpoch, VolumeId,
 };
 pub use media_type::MediaType;
+pub use message::{Joint, Message, ToMessage};
 pub use reason::{Cite, ErrorKind, Reason, Refusal};
 pub use role::Role;
 pub use scheme::ErasureScheme;
 pub use stray::StraySlot;
+pub use strongroom_derive::ToMessage;
 pub use time::{CHINA, UnixMillis};
 pub use timing::Timing;
 

@@ -24,6 +24,8 @@ pub const MESSAGE_BYTES_MAX: usize = 6 << 20;
 pub const NAME_BYTES_MAX: usize = 128;
 /// Largest label value, reason or field text in bytes.
 pub const TEXT_BYTES_MAX: usize = 4096;
+/// The headers of a gRPC status. Common clients accept 8 KiB of headers in all.
+pub const STATUS_BYTES_MAX: usize = 6 << 10;
 /// Most labels on an item and most fields on a request.
 pub const LABELS_MAX: usize = 64;
 /// Most items in one request.

@@ -2,6 +2,8 @@
 
 use std::{fmt, str::FromStr};
 
+use crate::{Joint, Message, ToMessage};
+
 /// The kind of material that an original is 资料种类, as the sender says.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, minicbor::Encode, minicbor::Decode)]
 #[cbor(index_only)]
@@ -37,8 +39,8 @@ impl MediaType {
 }
 
 /// A word that names none.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} is no media type; media types are {all}", all = MediaType::ALL.map(MediaType::name).join(", "))]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, ToMessage)]
+#[message("media-type-unknown", text = Message::quoted(_0), media_types = Joint::Comma.terms(MediaType::ALL.map(MediaType::name)))]
 pub struct MediaTypeError(String);
 
 impl fmt::Display for MediaType {

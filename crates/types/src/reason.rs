@@ -2,6 +2,10 @@
 
 use std::fmt;
 
+use minicbor::{Decoder, Encoder, decode, encode};
+
+use crate::{Message, message::version_1, msg};
+
 /// What a caller should do about an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ErrorKind {
@@ -176,29 +180,68 @@ impl fmt::Display for Reason {
 }
 
 /// A refusal as the caller sees it: what was wrong, by which rule, and who or what can mend it.
-#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode, thiserror::Error)]
-#[error("{message}")]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{}", message.english())]
 pub struct Refusal {
     /// Stable reason.
-    #[n(0)]
     pub reason: Reason,
     /// Rule id (`R-…`, `G…`, `C…`), or empty where no rule but plain sense decides.
-    #[n(1)]
     pub rule: String,
-    /// What was wrong, as a sentence fragment in English.
-    #[n(2)]
-    pub message: String,
-    /// What or who can mend it; may be empty.
-    #[n(3)]
-    pub remedy: String,
+    /// What was wrong.
+    pub message: Message,
+    /// What or who can fix it; may be empty.
+    pub remedy: Message,
     /// The very sentence of the agency's text that it rests on; empty where the rule is the product's own, or none.
-    #[n(4)]
-    #[cbor(default, skip_if = "crate::is_default")]
     pub article: String,
     /// Ledger position of its record. It is 0 where there is none, and for a refused reading, which is recorded afterwards.
+    pub record_seq: u64,
+}
+
+/// A refusal in a command, in a row, and between nodes. A node of rules version 1 reads the sentences and skips the rest.
+#[derive(minicbor::Encode, minicbor::Decode)]
+struct StoredRefusal {
+    #[n(0)]
+    reason: Reason,
+    #[n(1)]
+    rule: String,
+    /// In the wording of version 1, as is the remedy.
+    #[n(2)]
+    message: String,
+    #[n(3)]
+    remedy: String,
+    #[n(4)]
+    #[cbor(default, skip_if = "crate::is_default")]
+    article: String,
     #[n(5)]
     #[cbor(default, skip_if = "crate::is_default")]
-    pub record_seq: u64,
+    record_seq: u64,
+    /// Message and remedy, unless the sentences say all.
+    #[n(6)]
+    typed: Option<(Message, Message)>,
+}
+
+impl<C> minicbor::Encode<C> for Refusal {
+    fn encode<W: encode::Write>(&self, to: &mut Encoder<W>, context: &mut C) -> Result<(), encode::Error<W::Error>> {
+        let Self { reason, rule, message, remedy, article, record_seq } = self.clone();
+        let is_sentence = |part: &Message| matches!(part, Message::Prose(_)) || part.is_empty();
+        let typed = (!is_sentence(&message) || !is_sentence(&remedy)).then(|| (message.clone(), remedy.clone()));
+        let (message, remedy) = (version_1::text(&message), version_1::text(&remedy));
+        StoredRefusal { reason, rule, message, remedy, article, record_seq, typed }.encode(to, context)
+    }
+}
+
+impl<'b, C> minicbor::Decode<'b, C> for Refusal {
+    fn decode(from: &mut Decoder<'b>, context: &mut C) -> Result<Self, decode::Error> {
+        let StoredRefusal { reason, rule, message, remedy, article, record_seq, typed } = from.decode_with(context)?;
+        // An old replica records the sentence, so a new one must not take anything else from the same command.
+        let read = |sentence: String, typed: Option<Message>| match typed {
+            Some(typed) if version_1::text(&typed) == sentence => typed,
+            _ if sentence.is_empty() => Message::none(),
+            _ => Message::Prose(sentence.into()),
+        };
+        let typed = typed.unzip();
+        Ok(Self { reason, rule, message: read(message, typed.0), remedy: read(remedy, typed.1), article, record_seq })
+    }
 }
 
 /// What something rests on: the id of a rule, and the sentence of the agency's text where it is one of its rules. One id may
@@ -225,27 +268,21 @@ impl<'a> From<&'a String> for Cite<'a> {
 impl Refusal {
     /// A refusal that rests on `rule`, with a message and a remedy.
     #[must_use]
-    pub fn new<'a>(
-        reason: Reason,
-        rule: impl Into<Cite<'a>>,
-        message: impl Into<String>,
-        remedy: impl Into<String>,
-    ) -> Self {
+    pub fn new<'a>(reason: Reason, rule: impl Into<Cite<'a>>, message: Message, remedy: Message) -> Self {
         let Cite { rule, article } = rule.into();
-        let (message, remedy) = (message.into(), remedy.into());
         Self { reason, rule: rule.to_owned(), message, remedy, article: article.to_owned(), record_seq: 0 }
     }
 
     /// A mistake in the request that no article speaks of.
     #[must_use]
-    pub fn invalid(message: impl Into<String>) -> Self {
-        Self::new(Reason::InvalidArgument, "", message, "")
+    pub fn invalid(message: Message) -> Self {
+        Self::new(Reason::InvalidArgument, "", message, Message::none())
     }
 
     /// Something named that does not exist.
     #[must_use]
-    pub fn not_found(what: impl fmt::Display) -> Self {
-        Self::new(Reason::NotFound, "", format!("there is no {what}"), "")
+    pub fn not_found(what: Message) -> Self {
+        Self::new(Reason::NotFound, "", msg!("entity-not-found", entity = what), Message::none())
     }
 }
 

@@ -2,6 +2,8 @@
 
 use std::{fmt, str::FromStr};
 
+use crate::{Joint, Message, ToMessage};
+
 /// A role of a principal. One person may hold several, but takes only one step of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, minicbor::Encode, minicbor::Decode)]
 #[cbor(index_only)]
@@ -98,8 +100,8 @@ impl Role {
 }
 
 /// A word that names no role.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} is not a role; roles are {all}", all = Role::ALL.map(Role::name).join(", "))]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, ToMessage)]
+#[message("role-name-unknown", text = Message::quoted(_0), roles = Joint::Comma.terms(Role::ALL.map(Role::name)))]
 pub struct RoleError(String);
 
 impl fmt::Display for Role {

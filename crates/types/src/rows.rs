@@ -6,14 +6,16 @@
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
+use crate::{Message, ToMessage};
+
 /// What reading or writing rows can come to. Any of these stops the node: state that cannot be read is not guessed.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug, thiserror::Error, ToMessage)]
 pub enum RowError {
     /// The store below failed.
-    #[error("could not reach the row store: {0}")]
+    #[message("row-store-unavailable", error = Message::prose(_0))]
     Store(String),
     /// Bytes that are not the row they should be.
-    #[error("row of table {table} is corrupt: {detail}")]
+    #[message("table-row-corrupt", table, detail)]
     Corrupt {
         /// The table's name.
         table: &'static str,

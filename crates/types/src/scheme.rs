@@ -2,7 +2,7 @@
 
 use std::{fmt, str::FromStr};
 
-use crate::limits;
+use crate::{ToMessage, limits};
 
 /// k+m: any k of the k+m shards give the chunk back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -12,8 +12,8 @@ pub struct ErasureScheme {
 }
 
 /// A scheme outside 1+1 to 16+4.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("a scheme is DATA+PARITY from 1+1 to {}+{}, such as 4+2", limits::DATA_SHARDS_MAX, limits::PARITY_SHARDS_MAX)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error, ToMessage)]
+#[message("erasure-scheme-invalid", data_max = limits::DATA_SHARDS_MAX, parity_max = limits::PARITY_SHARDS_MAX)]
 pub struct SchemeError;
 
 impl ErasureScheme {

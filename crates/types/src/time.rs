@@ -2,6 +2,7 @@
 
 use std::{fmt, str::FromStr};
 
+use crate::{Message, ToMessage};
 use jiff::{Span, Timestamp, civil, tz};
 
 /// Beijing time, without daylight saving: China has had one offset since 1991.
@@ -12,8 +13,8 @@ pub const CHINA: tz::Offset = tz::offset(8);
 pub struct UnixMillis(pub i64);
 
 /// Text that is not an instant.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} is not a time: write 2026-03-01T09:30:00+08:00, or 2026-03-01T09:30:00 for Beijing time")]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, ToMessage)]
+#[message("time-format-invalid", text = Message::quoted(_0))]
 pub struct TimeError(String);
 
 impl UnixMillis {

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use crate::Refusal;
+use crate::{Refusal, msg};
 
 /// How fast a process's long timers run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,7 +30,7 @@ impl Timing {
         let (name, most) = (Self::VARIABLE, Self::SPEED_MAX);
         match value.to_str().and_then(|text| text.parse().ok()) {
             Some(speed @ 1..=Self::SPEED_MAX) => Ok(Self { speed }),
-            _ => Err(Refusal::invalid(format!("{name} takes a whole number from 1 to {most}"))),
+            _ => Err(Refusal::invalid(msg!("timing-setting-out-of-range", setting = name, max = most))),
         }
     }
 

@@ -5,7 +5,7 @@ use strongroom_ledger::{ConsistencyProof, Leaf, Policy, Salt, TlogProof, TreeHea
 use strongroom_proto::ledger::{
     FetchCheckpointRequest, FetchPolicyRequest, LedgerRecord, ProveConsistencyRequest, ProveInclusionRequest,
 };
-use strongroom_types::{RecordSeq, TreeHash};
+use strongroom_types::{Message, RecordSeq, TreeHash, msg, with_causes};
 
 use crate::receipts;
 
@@ -23,7 +23,7 @@ impl Auditor {
         let policy = receipts::policy_of(context)?
             .map(|text| Policy::parse_canonical(&text))
             .transpose()
-            .map_err(|error| Failure::caused_by("could not read the context's policy", &error))?;
+            .map_err(|error| Failure::caused_by(msg!("context-policy-unreadable"), with_causes!(error)))?;
         let client = Client::connect(context, identity)?;
         Ok(Self { client, policy })
     }
@@ -46,41 +46,44 @@ impl Auditor {
             .policy()
             .await?
             .verify(&note)
-            .map_err(|error| Failure::caused_by("could not verify the checkpoint", &error))?;
+            .map_err(|error| Failure::caused_by(msg!("checkpoint-verification-failed"), with_causes!(error)))?;
         Ok((note.to_vec(), verified))
     }
 
     /// Proves that the tree of `new` begins with that of `old`.
     pub async fn prove_consistency(&self, old: TreeHead, new: TreeHead) -> Result<(), Failure> {
         if new.size < old.size {
-            return Err(Failure::failed(format!(
-                "the cluster's newest checkpoint has {} records, the older one {}: it was rolled back or forked",
-                new.size, old.size
+            return Err(Failure::failed(msg!(
+                "checkpoint-smaller-than-earlier",
+                new_size = new.size,
+                old_size = old.size
             )));
         }
         self.consistency(ProveConsistencyRequest { old_size: old.size, new_size: new.size })
             .await?
             .verify(old, new)
-            .map_err(|error| Failure::caused_by("could not verify that nothing before was changed", &error))
+            .map_err(|error| Failure::caused_by(msg!("ledger-consistency-unverified"), with_causes!(error)))
     }
 
     pub async fn consistency(&self, request: ProveConsistencyRequest) -> Result<ConsistencyProof, Failure> {
         let ProveConsistencyRequest { old_size, new_size } = request;
         let proof = self.client.ask(request).await?;
         let hashes = proof.hashes.iter().map(|hash| TreeHash::try_from(hash.as_ref())).collect::<Result<_, _>>();
-        let hashes = hashes.map_err(|error| Failure::caused_by("could not read the proof", &error))?;
+        let hashes = hashes.map_err(|error| Failure::caused_by(msg!("audit-proof-unreadable"), with_causes!(error)))?;
         Ok(ConsistencyProof { old_size, new_size, hashes })
     }
 
     /// Proves that a record is in the ledger; answers its leaf, the proof file and the checkpoint.
     pub async fn prove_inclusion(&self, seq: RecordSeq) -> Result<(Leaf, String, VerifiedCheckpoint), Failure> {
         let bytes = self.client.ask(ProveInclusionRequest { seq: seq.0 }).await?.tlog_proof;
-        let text = String::from_utf8(bytes.to_vec()).map_err(|_| Failure::failed("the proof is no text"))?;
-        let unproved = |error| Failure::caused_by(format!("could not verify the proof of record {seq}"), &error);
+        let text = String::from_utf8(bytes.to_vec()).map_err(|_| Failure::failed(msg!("proof-not-text")))?;
+        let unproved = |error| {
+            Failure::caused_by(msg!("record-proof-verification-failed", record = seq), Message::of_error(&error))
+        };
         let proof = TlogProof::parse_canonical(&text).map_err(unproved)?;
-        let leaf = proof.leaf().ok_or_else(|| Failure::failed("the proof carries no leaf"))?;
+        let leaf = proof.leaf().ok_or_else(|| Failure::failed(msg!("proof-leaf-missing")))?;
         if leaf.seq != seq {
-            return Err(Failure::failed(format!("asked for record {seq}, got a proof of {}", leaf.seq)));
+            return Err(Failure::failed(msg!("proof-for-wrong-record", record = seq, proved_record = leaf.seq)));
         }
         let checkpoint = proof.verify(&leaf, &self.policy().await?).map_err(unproved)?;
         Ok((leaf, text, checkpoint))
@@ -89,23 +92,24 @@ impl Auditor {
 
 /// Whether the record's bytes open the leaf that the tree holds. An erased record has no bytes; its leaf stays.
 pub fn check_record(record: &LedgerRecord) -> Result<Leaf, Failure> {
-    let wrong = |what: &str| Failure::failed(format!("record #{} is not what its leaf commits to: {what}", record.seq));
-    let leaf = Leaf::parse_canonical(&record.leaf).map_err(|error| wrong(&error.to_string()))?;
+    let wrong = |what: Message| Failure::failed(msg!("audit-record-leaf-mismatch", record = record.seq, reason = what));
+    let leaf = Leaf::parse_canonical(&record.leaf).map_err(|error| wrong(Message::prose(error)))?;
     if leaf.seq.0 != record.seq {
-        return Err(wrong("it is another position"));
+        return Err(wrong(msg!("audit-leaf-position-mismatch")));
     }
     if record.record.is_empty() {
         return Ok(leaf);
     }
-    let salt = <[u8; 32]>::try_from(record.salt.as_ref()).map_err(|_| wrong("the salt is not 32 bytes"))?;
+    let salt = <[u8; 32]>::try_from(record.salt.as_ref()).map_err(|_| wrong(msg!("audit-salt-wrong-length")))?;
     if commitment::commit(&Salt::new(salt), &record.record) == leaf.commitment {
         Ok(leaf)
     } else {
-        Err(wrong("the bytes differ"))
+        Err(wrong(msg!("audit-record-bytes-differ")))
     }
 }
 
 pub fn parse_policy(bytes: &[u8]) -> Result<Policy, Failure> {
-    let text = std::str::from_utf8(bytes).map_err(|_| Failure::failed("the policy is no text"))?;
-    Policy::parse_canonical(text).map_err(|error| Failure::caused_by("could not read the cluster's policy", &error))
+    let text = std::str::from_utf8(bytes).map_err(|_| Failure::failed(msg!("policy-not-text")))?;
+    Policy::parse_canonical(text)
+        .map_err(|error| Failure::caused_by(msg!("cluster-policy-unreadable"), with_causes!(error)))
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use strongroom_client::Failure;
 use strongroom_ledger::{ConsistencyProof, Policy, TlogProof, VerifiedCheckpoint};
 use strongroom_package::fork::{self, ForkError};
-use strongroom_types::RecordSeq;
+use strongroom_types::{RecordSeq, msg, with_causes};
 
 /// A checkpoint from elsewhere, and the proofs that lead to it or from it.
 pub(crate) struct Elsewhere {
@@ -29,15 +29,12 @@ impl Elsewhere {
         for error in own.iter().filter_map(|own| fork::compare([own, &self.checkpoint], &self.proofs).err()) {
             let failure = unproved(path, &error);
             let ForkError::NoProof { small, large } = error else {
-                return Err(failure.hint("keep these files and tell the agency's auditor"));
+                return Err(failure.hint(msg!("hint-keep-files-notify-auditor")));
             };
             commands.push(format!("`strongroom ledger consistency {small} {large}`"));
             lacking = Some(failure);
         }
-        let hint = format!(
-            "ask the agency's auditor for the output of {} and give it with `--consistency`",
-            commands.join(" + ")
-        );
+        let hint = msg!("hint-request-consistency-proof", commands = commands.join(" + "));
         lacking.map_or(Ok(()), |failure| Err(failure.hint(hint)))
     }
 }
@@ -45,15 +42,15 @@ impl Elsewhere {
 /// Which record a `.tlog-proof` proves, under which checkpoint.
 pub(crate) fn inclusion(path: &Path, policy: Option<&str>) -> Result<(RecordSeq, VerifiedCheckpoint), Failure> {
     let proof = TlogProof::parse_canonical(&text(path)?).map_err(|error| unproved(path, &error))?;
-    let leaf = proof.leaf().ok_or_else(|| Failure::failed("the proof carries no leaf"))?;
+    let leaf = proof.leaf().ok_or_else(|| Failure::failed(msg!("proof-leaf-missing")))?;
     Ok((leaf.seq, proof.verify(&leaf, &needed(policy)?).map_err(|error| unproved(path, &error))?))
 }
 
 /// The policy that was given, where nothing can be done without one.
 pub(crate) fn needed(policy: Option<&str>) -> Result<Policy, Failure> {
-    let policy =
-        policy.ok_or_else(|| Failure::usage("a checkpoint or a lone proof is verified only with `--policy`"))?;
-    Policy::parse_canonical(policy).map_err(|error| Failure::caused_by("could not read the given policy", &error))
+    let policy = policy.ok_or_else(|| Failure::usage(msg!("verification-policy-required")))?;
+    Policy::parse_canonical(policy)
+        .map_err(|error| Failure::caused_by(msg!("given-policy-unreadable"), with_causes!(error)))
 }
 
 fn text(path: &Path) -> Result<String, Failure> {
@@ -61,5 +58,5 @@ fn text(path: &Path) -> Result<String, Failure> {
 }
 
 fn unproved(path: &Path, error: &dyn std::error::Error) -> Failure {
-    Failure::caused_by(format!("could not verify {}", path.display()), error)
+    Failure::caused_by(msg!("path-verification-failed", path), with_causes!(error))
 }

@@ -4,11 +4,10 @@ use std::fs::File;
 use std::path::Path;
 
 use strongroom_client::Failure;
-use strongroom_client::failure::chain;
 use strongroom_client::report::Reporter;
 use strongroom_package::check::{self, BagRecords, Fault, Faults, Folder, Given, Report};
 use strongroom_package::{FileDigests, bag};
-use strongroom_types::Sha256Digest;
+use strongroom_types::{Joint, Message, Sha256Digest, msg, with_causes};
 
 use crate::receipts::original_of;
 
@@ -26,7 +25,7 @@ pub(crate) fn check(
     digests: &[Sha256Digest],
 ) -> Result<Report, Failure> {
     let folder = Folder::walk(top).map_err(Failure::file("read", top))?;
-    let bar = reporter.bytes(reporter.pick("verifying", "正在核验"), folder.size_bytes());
+    let bar = reporter.bytes(&reporter.say(&msg!("label-verifying-package")), folder.size_bytes());
     let outcome = check::package(&folder, given, records, &|bytes| bar.inc(bytes));
     drop(bar);
     let own = outcome.as_ref().map_or_else(|faults| digest_despite(faults, top), |report| Some(report.facts.digest));
@@ -36,35 +35,28 @@ pub(crate) fn check(
         Ok(_) => Faults::new(),
         Err(faults) => faults,
     };
-    let mut lines = vec![plain(&format!("could not verify {}", top.display()))];
-    let label = reporter
-        .pick("this is not the package with the given digest; its own is", "与所给包校验值不符，本包的包校验值为");
-    lines.extend(other.map(|own| format!("{label} {own}")));
+    let mut lines = vec![msg!("path-verification-failed", path = top)];
+    lines.extend(other.map(|own| Joint::Space.of([msg!("package-given-digest-mismatch"), Message::text(own)])));
     // Added files come last, so that many of them cannot hide a changed one.
     let mut findings: Vec<_> = faults.iter().collect();
     findings.sort_by_key(|(_, fault)| matches!(fault, Fault::Unlisted));
-    lines.extend(findings.into_iter().map(|(path, fault)| plain(&format!("  {path}: {}", chain(fault)))));
+    lines.extend(
+        findings.into_iter().map(|(path, fault)| msg!("package-file-fault-line", path, fault = with_causes!(fault))),
+    );
 
-    let failure = Failure::failed(lines.join("\n"));
+    let failure = Failure::failed(Joint::Line.of(lines).map(&|part| match part {
+        Message::Text(text) | Message::Term(text) => Message::text(plain(&text)),
+        Message::Prose(text) => Message::prose(plain(&text)),
+        other => other,
+    }));
     let advice = if own.zip(given.policy).is_some_and(|(own, policy)| own.to_string() == policy.to_string()) {
-        reporter.pick(
-            "you gave the package digest as the fingerprint; give it with --digest, and the letter's policy \
-             fingerprint with --fingerprint",
-            "所填的指纹其实是包校验值。包校验值请用 --digest 指定，--fingerprint 应填移送函上的策略文件指纹",
-        )
+        msg!("hint-digest-given-as-fingerprint")
     } else if other.is_some() {
-        reporter.pick(
-            "compare what you typed with the letter; if it is right, ask the agency for the package of that letter",
-            "请对照移送函检查输入；如输入无误，请向出具机关索取该函所指的材料包",
-        )
+        msg!("hint-compare-digest-with-letter")
     } else if own.is_some() && faults.iter().all(|(path, fault)| is_stray(path, fault)) {
-        reporter.pick(
-            "files were added, but everything that the package lists is unchanged. Do not rely on the added files. \
-             To finish the check, verify the disc itself, or a copy without them",
-            "仅多出了文件，材料包清单所列文件均未改动。多出的文件不可采信。请核验光盘本身或不含这些文件的副本，以完成核验",
-        )
+        msg!("hint-verify-without-added-files")
     } else {
-        return Err(failure.hint("keep this copy as it is and ask the agency that made it"));
+        return Err(failure.hint(msg!("hint-keep-copy-contact-agency")));
     };
     Err(failure.hint(advice))
 }

@@ -14,7 +14,7 @@ use strongroom_package::check::{BagRecords, Folder, Given, Report};
 use strongroom_package::removal::Removal;
 use strongroom_package::stamp::Authority;
 use strongroom_package::{CertificateVerdict, FileDigests, Provable, ReceiptVerdict, Records, RemovalVerdict, Trust};
-use strongroom_types::{RecordSeq, Sha256Digest};
+use strongroom_types::{Message, RecordSeq, Sha256Digest, ToMessage, msg, with_causes};
 
 use crate::receipts::{self, original_of};
 use crate::{ledger, package};
@@ -117,10 +117,7 @@ impl Verification {
                 let needs_package = self.fingerprint.is_some() || authority.is_some() || !digests.is_empty();
                 // An archive that has a receipt is itself an original.
                 if is_archive(path) && (needs_package || !has_receipt(path, kept)?) {
-                    let advice = reporter.pick(
-                        "unpack the archive into an empty folder, or mount the disc image, and verify that folder",
-                        "请先将压缩包解压到空文件夹，或装载光盘映像，再核验该文件夹",
-                    );
+                    let advice = msg!("hint-unpack-before-verifying");
                     all.push(Checked { path: path.clone(), outcome: Err(no_package(path).hint(advice)) });
                     continue;
                 }
@@ -131,10 +128,7 @@ impl Verification {
                 check(records, path, policy, kept, &mut all)?;
             }
             all.extend(beside(path, &packages).into_iter().map(|other| {
-                let advice = reporter.pick(
-                    "nothing is proved of it; to check a package alone, name its own folder",
-                    "该文件未经任何证明；如只需核验材料包，请指定材料包自身的文件夹",
-                );
+                let advice = msg!("hint-name-package-folder");
                 Checked { outcome: Err(no_package(&other).hint(advice)), path: other }
             }));
             for path in packages {
@@ -155,14 +149,14 @@ impl Verification {
     }
 
     fn digests(&self, reporter: &dyn Reporter) -> Result<Vec<Sha256Digest>, Failure> {
-        let mistake = reporter.pick("a package digest has 64 hex digits", "包校验值应为 64 位十六进制数字");
-        self.digests.iter().map(|typed| digits(typed).parse().map_err(|_| Failure::usage(mistake))).collect()
+        let mistake = msg!("package-digest-malformed");
+        self.digests.iter().map(|typed| digits(typed).parse().map_err(|_| Failure::usage(mistake.clone()))).collect()
     }
 
     fn fingerprint(&self, policy: Option<&str>) -> Result<Option<PolicyFingerprint>, Failure> {
         match (&self.fingerprint, policy) {
             (Some(typed), _) => {
-                digits(typed).parse().map(Some).map_err(|_| Failure::usage("a policy's fingerprint has 64 hex digits"))
+                digits(typed).parse().map(Some).map_err(|_| Failure::usage(msg!("policy-fingerprint-invalid")))
             }
             (None, Some(_)) => Ok(Some(ledger::needed(policy)?.fingerprint())),
             (None, None) => Ok(None),
@@ -176,7 +170,7 @@ fn digits(typed: &str) -> String {
 }
 
 fn no_package(path: &Path) -> Failure {
-    Failure::failed(format!("{} is not the folder of a package", package::plain(&path.display().to_string())))
+    Failure::failed(msg!("folder-not-package", path = package::plain(&path.display().to_string())))
 }
 
 fn is_archive(path: &Path) -> bool {
@@ -191,7 +185,7 @@ fn has_receipt(path: &Path, kept: Option<&Path>) -> Result<bool, Failure> {
 
 fn read_authority(path: &Path) -> Result<Authority, Failure> {
     let pem = fs::read(path).map_err(Failure::file("read", path))?;
-    Authority::from_pem(&pem).map_err(|error| Failure::caused_by(path.display().to_string(), &error))
+    Authority::from_pem(&pem).map_err(|error| Failure::caused_by(path.to_message(), with_causes!(error)))
 }
 
 /// The package that a folder is, or those in it, as of a disc set. A folder with receipts is a copied-out one.
@@ -251,10 +245,8 @@ fn check(
     let beside = if receipt.exists() {
         verify(&receipt)
     } else {
-        Err(Failure::failed(format!("there is no receipt beside {}", path.display())).hint(
-            "a file is verified with its receipt; where it lies elsewhere, say --receipts DIR; where it was lost, \
-                   `strongroom receipt fetch ITEM` fetches it again",
-        ))
+        Err(Failure::failed(msg!("file-receipt-not-found", path = path.display()))
+            .hint(msg!("hint-locate-or-fetch-receipt")))
     };
     // There may be none beside it, or that of another file, as where a camera has begun its numbers again.
     let elsewhere = match kept {
@@ -312,7 +304,7 @@ fn check_folder(
             receipts::verify_files(records, receipt, Some(&original), policy)
                 .map(|verdict| Found::Receipt(Box::new(verdict)))
         } else {
-            Err(Failure::failed(format!("{} is missing: only its receipt is there", original.display())))
+            Err(Failure::failed(msg!("receipt-original-missing", path = original.display())))
         };
         all.push(Checked { path: original, outcome });
     }
@@ -324,7 +316,7 @@ fn check_folder(
         }
     }
     if all.len() == before {
-        return Err(Failure::failed(format!("{} holds no receipt and no list of digests", folder.display())));
+        return Err(Failure::failed(msg!("folder-nothing-to-verify", folder = folder.display())));
     }
     Ok(())
 }
@@ -341,14 +333,14 @@ fn check_sums(list: &Path, with_receipts: &BTreeSet<PathBuf>, digest: Digest) ->
     let text = fs::read_to_string(list).map_err(Failure::file("read", list))?;
     let mut count = 0;
     for line in text.lines() {
-        let (listed, name) = line
-            .split_once("  ")
-            .ok_or_else(|| Failure::failed(format!("{}: {line:?} is no digest and name", list.display())))?;
+        let (listed, name) = line.split_once("  ").ok_or_else(|| {
+            Failure::failed(msg!("digest-list-line-malformed", list = list.display(), line = Message::quoted(line)))
+        })?;
         let path = list.parent().unwrap_or(list).join(name);
         if !with_receipts.contains(&path) || !path.is_file() {
             let path = package::plain(&path.display().to_string());
-            return Err(Failure::failed(format!("{path} is listed in {}, but has no receipt", list.display()))
-                .hint("a list proves nothing by itself; if this was a package, ask the agency for a whole one"));
+            return Err(Failure::failed(msg!("listed-file-receipt-missing", path, list = list.display()))
+                .hint(msg!("hint-request-complete-package")));
         }
         let mut file = File::open(&path).map_err(Failure::file("read", &path))?;
         let digests = FileDigests::of(&mut file).map_err(Failure::file("read", &path))?;
@@ -357,7 +349,11 @@ fn check_sums(list: &Path, with_receipts: &BTreeSet<PathBuf>, digest: Digest) ->
             Digest::Blake3 => digests.blake3.to_string(),
         };
         if found != listed {
-            return Err(Failure::failed(format!("{} is not what {} lists", path.display(), list.display())));
+            return Err(Failure::failed(msg!(
+                "listed-file-digest-mismatch",
+                path = path.display(),
+                list = list.display()
+            )));
         }
         count += 1;
     }

@@ -4,10 +4,10 @@ use std::fs::{self, File};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use strongroom_client::failure::chain;
 use strongroom_client::{Context, Failure, ReceiptFacts, SealedAs};
 use strongroom_i18n::Lang;
 use strongroom_package::{Proof, ProofError, Provable, ReceiptVerdict, RecordFacts, Records, Trust, verify_receipt};
+use strongroom_types::{Message, msg, with_causes};
 
 /// The name of a file's receipt.
 pub fn path_of(file: &Path) -> PathBuf {
@@ -30,10 +30,10 @@ pub fn policy_of(context: &Context) -> Result<Option<String>, Failure> {
 pub fn verifier(
     records: impl RecordFacts + Send + Sync + 'static,
     policy: Option<String>,
-) -> impl Fn(&[u8]) -> Result<ReceiptFacts, String> + Send + Sync + 'static {
+) -> impl Fn(&[u8]) -> Result<ReceiptFacts, Message> + Send + Sync + 'static {
     move |receipt| {
         let ReceiptVerdict { facts, seq: record, .. } =
-            verify_receipt(receipt, None, policy.as_deref(), &records).map_err(|error| chain(&error))?;
+            verify_receipt(receipt, None, policy.as_deref(), &records).map_err(|error| with_causes!(error))?;
         Ok(ReceiptFacts {
             cluster: facts.cluster,
             item: facts.item,
@@ -68,7 +68,7 @@ pub fn verify_files(
     let file = file.as_mut().map(|file| -> &mut dyn Read { file });
     let shown = original.unwrap_or(receipt).display();
     verify_receipt(&bytes, file, policy, records)
-        .map_err(|error| Failure::caused_by(format!("could not verify {shown}"), &error))
+        .map_err(|error| Failure::caused_by(msg!("path-verification-failed", path = shown), with_causes!(error)))
 }
 
 /// Verifies a certificate, or the proof of a draw.
@@ -78,7 +78,7 @@ pub fn verify_proof<T: Provable>(
     bytes: &[u8],
     policy: Option<&str>,
 ) -> Result<(T::Verdict, Trust), Failure> {
-    let bad = |error: ProofError| Failure::caused_by(format!("{name} does not verify"), &error);
+    let bad = |error: ProofError| Failure::caused_by(msg!("receipt-verification-failed", name), with_causes!(error));
     let proof = Proof::<T>::parse_canonical(bytes).map_err(bad)?;
     let verdict = proof.verify(records).map_err(bad)?;
     let own = proof.policy().fingerprint();
@@ -87,7 +87,7 @@ pub fn verify_proof<T: Provable>(
         Some(given) if given == proof.policy().to_string() => {
             Ok((verdict, Trust::Trusted { policy: own, voter_changes: 0 }))
         }
-        Some(_) => Err(Failure::failed(format!("{name} is under another policy than the given one"))),
+        Some(_) => Err(Failure::failed(msg!("named-receipt-policy-mismatch", name))),
     }
 }
 

@@ -20,7 +20,7 @@ use strongroom_ledger::witness::{self, Objection, SIZE_TYPE};
 use strongroom_ledger::{CosignerKey, KeyName, Policy, SignedCheckpoint, TreeHead, VerifierKey};
 use strongroom_net::pki;
 use strongroom_net::web::{self, Asked, Reply};
-use strongroom_types::{Clock, UnixMillis};
+use strongroom_types::{Clock, Message, UnixMillis, argument, msg, with_causes};
 use tokio::net::TcpListener;
 use zeroize::Zeroizing;
 
@@ -53,8 +53,8 @@ impl Folder {
     pub fn create(path: PathBuf, name: &KeyName, policy: &Policy, seed: &[u8; 32]) -> Result<Self, Failure> {
         let has_cosigned = fs::read(path.join(CHECKPOINT)).is_ok_and(|note| note != NONE.as_bytes());
         if has_cosigned || path.join(KEY).exists() {
-            return Err(Failure::failed(format!("{} is there already", path.display()))
-                .hint("a new witness takes a new folder; keep this one as evidence"));
+            return Err(Failure::failed(msg!("path-already-exists", path = path.display()))
+                .hint(msg!("hint-new-witness-folder")));
         }
         if !path.is_dir() {
             fs::create_dir(&path).map_err(Failure::file("write", &path))?;
@@ -82,7 +82,7 @@ impl Folder {
     /// Keeps a second server out, for as long as the answer is held.
     pub fn lock(&self) -> Result<File, Failure> {
         let file = File::open(self.path.join(KEY)).map_err(Failure::file("read", &self.path))?;
-        file.try_lock().map_err(|_| Failure::failed(format!("a witness runs in {} already", self.path.display())))?;
+        file.try_lock().map_err(|_| Failure::failed(msg!("witness-already-running", path = self.path.display())))?;
         Ok(file)
     }
 
@@ -96,7 +96,7 @@ impl Folder {
 
     pub fn trust(&self, policy: &Policy) -> Result<(), Failure> {
         if self.policy()?.origin() != policy.origin() {
-            return Err(Failure::failed("this witness is for another cluster"));
+            return Err(Failure::failed(msg!("witness-cluster-mismatch")));
         }
         Ok(pki::write_public(&self.path.join(POLICY), &policy.to_string())?)
     }
@@ -155,24 +155,25 @@ impl Folder {
             Err(objection) => objection,
         };
         let (why, kind) = explained(objection, last.head.size);
-        if (kind.is_some() || objection == Objection::NotSigned) && why != self.told {
+        if (kind.is_some() || objection == Objection::NotSigned) && why.english() != self.told {
             reporter.note(&format!("{now} {}", reporter.lang().say(&why)));
             let file = kind.map(|kind| self.path.join(format!("{REFUSED}{:.10}-{kind}", now.to_string())));
             if let Some(file) = file.filter(|file| !file.exists()) {
-                let evidence = format!("{why}\n{now}\n\n{}\n{}", last.note, String::from_utf8_lossy(request));
+                let evidence =
+                    format!("{}\n{now}\n\n{}\n{}", why.frozen(), last.note, String::from_utf8_lossy(request));
                 pki::write_public(&file, &evidence)?;
             }
-            self.told.clone_from(&why);
+            self.told = why.english();
         }
         Ok(match objection.status() {
             409 => Reply { content_type: SIZE_TYPE.to_owned(), ..Reply::text(409, format!("{}\n", last.head.size)) },
-            status => Reply::text(status, format!("{why}\n")),
+            status => Reply::text(status, format!("{}\n", why.english())),
         })
     }
 
     fn cosign(&self, signed: SignedCheckpoint, now: UnixMillis) -> Result<Reply, Failure> {
-        let line = self.key.cosign(signed.checkpoint(), now).map_err(|error| Failure::failed(error.to_string()))?;
-        let kept = signed.with_cosignature(line.clone()).map_err(|error| Failure::failed(error.to_string()))?;
+        let line = self.key.cosign(signed.checkpoint(), now).map_err(|error| Failure::failed(argument!(error)))?;
+        let kept = signed.with_cosignature(line.clone()).map_err(|error| Failure::failed(argument!(error)))?;
         pki::write_public(&self.path.join(CHECKPOINT), &kept.to_string())?;
         Ok(Reply::text(200, line.to_string()))
     }
@@ -181,33 +182,23 @@ impl Folder {
 pub fn read_policy(file: &Path) -> Result<Policy, Failure> {
     let text = fs::read_to_string(file).map_err(Failure::file("read", file))?;
     Policy::parse_canonical(&text)
-        .map_err(|error| Failure::caused_by(format!("could not read {}", file.display()), &error))
+        .map_err(|error| Failure::caused_by(msg!("path-unreadable", path = file.display()), with_causes!(error)))
 }
 
 /// What has happened, and its kind where evidence of it is kept.
-fn explained(objection: Objection, seen: u64) -> (String, Option<&'static str>) {
+fn explained(objection: Objection, seen: u64) -> (Message, Option<&'static str>) {
     match objection {
-        Objection::Malformed | Objection::OtherOldSize => ("see c2sp.org/tlog-witness".to_owned(), None),
-        Objection::OtherLog => ("this witness is for another cluster".to_owned(), None),
-        Objection::NotSigned => (
-            "refused a checkpoint without the signatures that the policy asks for. If voters or keys have changed, run `strongroom witness trust`".to_owned(),
-            None,
-        ),
-        Objection::Shorter { size } => (
-            format!("refused a ledger of {size} records after cosigning {seen}: it was rolled back, unless somebody sent an old checkpoint again"),
-            Some(ROLLBACK),
-        ),
-        Objection::NotContinued { size } => (
-            format!("refused a ledger of {size} records that does not begin with the {seen} cosigned here: it has forked, unless somebody changed the proof"),
-            Some(FORK),
-        ),
-        Objection::OtherRoot => {
-            (format!("refused a second ledger of {seen} records: it has forked, and the voters signed both"), Some(TWO_ROOTS))
+        Objection::Malformed | Objection::OtherOldSize => (msg!("witness-protocol-violation"), None),
+        Objection::OtherLog => (msg!("witness-cluster-mismatch"), None),
+        Objection::NotSigned => (msg!("witness-refused-missing-signatures"), None),
+        Objection::Shorter { size } => (msg!("witness-refused-rollback", size, cosigned = seen), Some(ROLLBACK)),
+        Objection::NotContinued { size } => {
+            (msg!("witness-refused-inconsistent-ledger", size, cosigned = seen), Some(FORK))
         }
+        Objection::OtherRoot => (msg!("witness-refused-same-size-fork", size = seen), Some(TWO_ROOTS)),
     }
 }
 
 fn damaged(file: &Path) -> Failure {
-    Failure::failed(format!("{} is damaged, so this witness cosigns nothing", file.display()))
-        .hint("a new witness takes a new folder; keep this one as evidence")
+    Failure::failed(msg!("witness-state-damaged", path = file.display())).hint(msg!("hint-new-witness-folder"))
 }

@@ -10,13 +10,13 @@ use serde_json::{Value, json};
 use strongroom_bootstrap::home::of_node;
 use strongroom_client::Failure;
 use strongroom_client::backup::{BackupError, Stored, size_bytes};
-use strongroom_client::failure::chain;
 use strongroom_i18n::json;
 use strongroom_i18n::units::length;
 use strongroom_proto::backup::{ForgetFolderRequest, ListFoldersRequest};
+use strongroom_proto::typed;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::signals;
-use strongroom_types::NodeId;
+use strongroom_types::{Message, NodeId, ToMessage, msg, with_causes};
 
 use crate::backups::{around, chosen, shown, source};
 
@@ -123,28 +123,29 @@ async fn check(globals: &Globals, path: &Path, keys: Option<(PathBuf, PathBuf)>)
         meant.iter().flat_map(|stored| &stored.head.parts).map(|part| (&part.name, part.size_bytes)).collect();
     let (bar, mut bad) = (output.bar("", parts.values().copied().fold(0, u64::saturating_add)), BTreeMap::new());
     for (name, size_bytes) in parts {
-        bad.extend(backups.verify_part(name).err().map(|error| (name, chain(&error))));
+        bad.extend(backups.verify_part(name).err().map(|error| (name, with_causes!(error))));
         bar.inc(size_bytes);
     }
     bar.finish_and_clear();
-    let told = |mut json: Value, file: &Path, trouble: Option<&String>| {
-        (json["file"], json["trouble"]) = (file.display().to_string().into(), json!(trouble));
+    let told = |mut json: Value, file: &Path, trouble: Option<&Message>| {
+        (json["file"], json["trouble"]) = (file.display().to_string().into(), json!(trouble.map(Message::english)));
+        json["trouble_typed"] = trouble.and_then(typed::one).as_ref().map_or(Value::Null, strongroom_i18n::json::of);
         json
     };
     let of_backup = |stored: &&Stored| {
         told(shown(&stored.head), &stored.path, stored.head.parts.iter().find_map(|part| bad.get(&part.name)))
     };
-    let of_damaged = |file: &PathBuf| told(json!({}), file, Some(&BackupError::Damaged(file.clone()).to_string()));
+    let of_damaged = |file: &PathBuf| told(json!({}), file, Some(&BackupError::Damaged(file.clone()).to_message()));
     let damaged = backups.damaged().iter().filter(|file| is_meant(file));
     let all: Vec<_> = meant.iter().map(of_backup).chain(damaged.map(of_damaged)).collect();
     output.things(&all, &["file", "taken at", "record", "key", "size=size_bytes", "trouble"])?;
     if let count @ 1.. = all.iter().filter(|backup| !backup["trouble"].is_null()).count() {
-        return Err(Failure::failed(format!("{count} of {} backups cannot be restored", all.len()))
-            .hint("look at the disk, write another backup, and check again. What is listed with a trouble even then cannot be mended: delete those `.backup` files"));
+        return Err(Failure::failed(msg!("backups-not-restorable", count, total = all.len()))
+            .hint(msg!("hint-replace-damaged-backups")));
     }
     let total = size_bytes(&chosen(&backups, path)?.head);
     let Some((key, genesis)) = keys else {
-        output.talk_page(|page| page.tell("every backup is complete"));
+        output.talk_page(|page| page.tell(msg!("backups-all-complete")));
         return Ok(());
     };
     let (bar, path) = (output.bar("", total), path.to_owned());
@@ -152,9 +153,7 @@ async fn check(globals: &Globals, path: &Path, keys: Option<(PathBuf, PathBuf)>)
         source(&backups, chosen(&backups, &path)?, &key, &bar)?.unpack(&genesis, NodeId(1), folder).map_err(of_node)
     };
     let records = signals::unless_ended(in_private_folder(unpack)).await?;
-    output.talk_page(|page| {
-        page.tell(format!("the newest opens, and holds {records} records as the voters signed them"))
-    });
+    output.talk_page(|page| page.tell(msg!("backup-newest-verified", count = records)));
     Ok(())
 }
 

@@ -23,10 +23,11 @@ use strongroom_proto::cluster::{
     ListVoterChangesRequest, NodeStatus, Outage, PlanVoterRequest, PlanVoterResponse, ProposeVoterRequest,
     ShowClockRequest, ShowClockResponse, ShowRepairRequest, SteerScrubRequest, WithdrawVoterRequest,
 };
+use strongroom_proto::typed;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
-use strongroom_types::{DiskId, NodeId, RecordSeq, limits};
+use strongroom_types::{DiskId, NodeId, RecordSeq, limits, msg};
 
 use admission::Admission;
 use machines::{Machine, Pause, health};
@@ -291,7 +292,7 @@ impl Voter {
                 }
                 if !planned.reason.is_empty() {
                     show_plan(globals, &planned)?;
-                    return Err(Failure::failed("nothing was proposed"));
+                    return Err(Failure::failed(msg!("cluster-change-not-proposed")));
                 }
                 let voter_node_ids = planned.voters_after;
                 let request = ProposeVoterRequest { voter_node_ids, reason, ..Default::default() };
@@ -309,15 +310,7 @@ impl Voter {
 }
 
 fn one_district_decides(output: Output, district: &str) -> String {
-    match output.lang {
-        Lang::En => format!(
-            "Careful: half of the voters or more would then stand in district {district}, and its loss would stop all writes. \
-             Rather take a node of another district."
-        ),
-        Lang::Zh => format!(
-            "请注意：更换后，半数以上表决节点将位于机房区域 {district}，该区域一旦失联，全部写入即停止。宜改用其他机房区域的节点。"
-        ),
-    }
+    output.lang.say(&msg!("voter-district-concentration-warning", district))
 }
 
 fn show_plan(globals: &Globals, planned: &PlanVoterResponse) -> Result<(), Failure> {
@@ -331,19 +324,21 @@ fn show_plan(globals: &Globals, planned: &PlanVoterResponse) -> Result<(), Failu
         page.table(
             &["voter", "nodes", "policy"],
             &[
-                row(output.pick("before", "更换前"), &planned.voters_before, &planned.policy_before),
-                row(output.pick("after", "更换后"), &planned.voters_after, &planned.policy_after),
+                row(
+                    &output.say(&msg!("label-before-voter-replacement")),
+                    &planned.voters_before,
+                    &planned.policy_before,
+                ),
+                row(&output.say(&msg!("label-after-voter-replacement")), &planned.voters_after, &planned.policy_after),
             ],
         );
         page.line("");
         if planned.reason.is_empty() {
-            page.line(output.pick(
-                "It can be done: whoever is to vote holds what a voter holds and has caught up. Security approves; the voters of now cosign \
-                 the record, then the votes change. Receipts from before stay good under the policy of before.",
-                "可以更换：新节点已具备表决节点的密钥并已追上进度。由安全管理员批准；现任表决节点联署该记录后，表决权移交。此前的回执仍按原策略有效。",
-            ));
+            page.line(output.say(&msg!("voter-replacement-possible")));
         } else {
-            page.line(shown::refused(output.lang, [&planned.reason, &planned.rule, &planned.message, &planned.remedy]));
+            let message = typed::read(&planned.message, planned.message_typed.as_ref());
+            let remedy = typed::read(&planned.remedy, planned.remedy_typed.as_ref());
+            page.line(shown::refused(output.lang, [&planned.reason, &planned.rule], message, remedy));
         }
     })
 }
@@ -364,7 +359,7 @@ async fn show_status(globals: &Globals, client: &Client) -> Result<(), Failure> 
     json["healthy"] = status.concerns.is_empty().into();
     let output = globals.output();
     output.show(&json.clone(), |page| {
-        page.line(health(output, &status.concerns));
+        page.line(health(output, &status));
         page.thing(
             &json,
             &[
@@ -464,17 +459,10 @@ fn show_clock(globals: &Globals, clock: &ShowClockResponse) -> Result<(), Failur
         page.things(&json["outages"], &columns);
         page.line("");
         if !clock.trusted {
-            page.line(output.pick(
-                "CLOCK_UNTRUSTED (C2): more than 24 hours are unexplained, so nothing is disposed of. Footage is taken, read and handed \
-                 out as always.",
-                "CLOCK_UNTRUSTED（C2）：超过24小时的差异无法解释，销毁已冻结；入库、查阅和提供照常进行。",
-            ));
+            page.line(output.say(&msg!("clock-untrusted-disposal-frozen")));
             page.line(what_mends(output, clock, behind_ms, unexplained_ms));
         }
-        page.line(output.pick(
-            "The clock never runs ahead of a majority of the voters; behind only keeps evidence longer.",
-            "合规时钟不会快于多数表决节点；落后只会延长保存。",
-        ));
+        page.line(output.say(&msg!("clock-never-ahead-of-majority")));
     })
 }
 
@@ -482,25 +470,12 @@ fn show_clock(globals: &Globals, clock: &ShowClockResponse) -> Result<(), Failur
 fn what_mends(output: Output, clock: &ShowClockResponse, behind_ms: i64, unexplained_ms: i64) -> String {
     let waits = &clock.waiting_correction_id;
     if !waits.is_empty() {
-        return output
-            .pick("A correction waits: strongroom correction show ", "已有更正待生效：strongroom correction show ")
-            .to_owned()
-            + waits;
+        return output.say(&msg!("hint-show-pending-correction")).to_owned() + waits;
     }
     if behind_ms < -limits::CLOCK_APART_MS_MAX {
-        return output
-            .pick(
-                "The wall clocks of a majority are behind the compliance clock, which waits for them. Set them right; where they are \
-                 right, nothing is due before they have come to it.",
-                "多数表决节点的墙上时钟落后于合规时钟，合规时钟在等待。请校准墙上时钟；若墙上时钟无误，在追上之前没有资料到期。",
-            )
-            .to_owned();
+        return output.say(&msg!("hint-fix-lagging-wall-clocks")).to_owned();
     }
-    let told = output.pick(
-        "Find out which clocks are wrong and set them right. If the wall clocks are right as they are now, legal and head correct \
-         what was recorded: ",
-        "请查明并校准有误的时钟。若墙上时钟现已无误，由法制与主要负责人更正已记录的中断：",
-    );
+    let told = output.say(&msg!("hint-fix-clocks-correct-outage"));
     // What an outage was recorded too long by, or what no record names.
     let is_false = |outage: &&Outage| outage.right_ms >= -unexplained_ms;
     let which = match clock.outages.iter().find(is_false).filter(|_| unexplained_ms < 0) {

@@ -12,6 +12,7 @@ use strongroom_net::tls::CertificateFiles;
 use strongroom_node::logging::{self, LogFormat};
 use strongroom_terminal::session::Globals;
 use strongroom_terminal::signals;
+use strongroom_types::{msg, with_causes};
 use strongroom_verify::receipts;
 use tokio::net::TcpListener;
 
@@ -56,16 +57,19 @@ impl Console {
             verify_receipt: Arc::new(receipts::verifier(CustodyRecords, receipts::policy_of(&context)?)),
         };
         let listener = TcpListener::bind(listen).await;
-        let listener = listener.map_err(|error| Failure::failed(format!("could not listen on {listen}: {error}")))?;
+        let listener =
+            listener.map_err(|error| Failure::failed(msg!("address-listen-failed", address = listen, error)))?;
         let served = Box::pin(strongroom_console::run(settings, context, listener, signals::told_to_end())).await;
         served.map_err(|error| match error {
             ConsoleError::Timing(refusal) => refusal.into(),
-            ConsoleError::Origin(origin) => Failure::usage(format!("browsers offer no passkeys at {origin}"))
-                .hint("use `https://NAME` with a certificate, or `http://localhost:PORT` without"),
-            ConsoleError::NotLoopback => Failure::usage("this console may listen on a loopback address only")
-                .hint("for other machines give it a certificate, and leave out `--trial-identities`"),
+            ConsoleError::Origin(origin) => {
+                Failure::usage(msg!("console-origin-lacks-passkeys", origin)).hint(msg!("hint-use-https-or-localhost"))
+            }
+            ConsoleError::NotLoopback => {
+                Failure::usage(msg!("console-loopback-only")).hint(msg!("hint-give-console-certificate"))
+            }
             ConsoleError::Client(error) => error.into(),
-            ConsoleError::Tls(error) => Failure::caused_by("could not start", &error),
+            ConsoleError::Tls(error) => Failure::caused_by(msg!("start-failed"), with_causes!(error)),
         })
     }
 }

@@ -29,7 +29,7 @@ use strongroom_proto::request::{Act, SubmitRequestRequest};
 use strongroom_terminal::output::{Output, may_colour};
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::signals;
-use strongroom_types::{ErasureScheme, ItemId, MediaType, Reason, RequestId};
+use strongroom_types::{ErasureScheme, ItemId, MediaType, Reason, RequestId, msg, with_causes};
 use strongroom_verify::auditor::Auditor;
 use strongroom_verify::package::check_folder;
 use strongroom_verify::receipts;
@@ -64,10 +64,10 @@ impl Demo {
         let mut ended = std::pin::pin!(signals::told_to_end_or_left());
         tokio::select! {
             told = story => told?,
-            () = &mut ended => return Err(Failure::failed(output.pick("interrupted", "已中断"))),
+            () = &mut ended => return Err(Failure::failed(msg!("demo-interrupted"))),
         }
         if has_visitor() && !stage.keep {
-            output.talk(output.pick("\nCtrl-C ends it and deletes everything", "\n按 Ctrl-C 结束并删除全部内容"));
+            output.talk(output.say(&msg!("hint-end-and-delete-demo")));
             ended.await;
         }
         Ok(())
@@ -87,11 +87,12 @@ impl Stage {
             None => tempfile::Builder::new()
                 .prefix("strongroom-demo-")
                 .tempdir()
-                .map_err(|error| Failure::caused_by("could not make a temporary folder", &error))?
+                .map_err(|error| Failure::caused_by(msg!("demo-temp-folder-failed"), with_causes!(error)))?
                 .keep(),
         };
         if fs::read_dir(&root).is_ok_and(|mut entries| entries.next().is_some()) {
-            return Err(Failure::usage(format!("{} is not empty", root.display())).hint("choose an empty folder"));
+            return Err(Failure::usage(msg!("demo-folder-not-empty", path = root.display()))
+                .hint(msg!("hint-choose-empty-folder")));
         }
         fs::create_dir_all(&root).map_err(Failure::file("create", &root))?;
         let root = root.canonicalize().map_err(Failure::file("open", &root))?;
@@ -160,11 +161,8 @@ impl<'a> Story<'a> {
         let cluster = create::create(&stage.cluster(), &plan, &clock::system()?)?;
         start::bring_up(&cluster, &output).await?;
         for node in cluster.nodes() {
-            let voter = if node.node.voter {
-                output.pick("voter", "表决节点")
-            } else {
-                output.pick("learner", "学习节点")
-            };
+            let voter =
+                if node.node.voter { output.say(&msg!("label-voter")) } else { output.say(&msg!("label-learner")) };
             output.print(&format!("   {}  {}  {}  {voter}\n", node.node.name, node.node.district, node.node.client))?;
         }
         let context = Some(cluster.context_file());
@@ -231,10 +229,10 @@ impl<'a> Story<'a> {
         self.print(&format!("   SHA-256 {}\n   {}\n", item.sha256, verdict.trust))?;
         self.print(&format!(
             "   {} #{} / {}, {} {cosigners}\n",
-            self.output.pick("ledger record", "存证条目"),
+            self.output.say(&msg!("label-ledger-record")),
             verdict.seq.0,
             verdict.checkpoint.head().size,
-            self.output.pick("voters cosigned:", "联署节点数："),
+            self.output.say(&msg!("label-cosigning-voter-count")),
         ))?;
         let forged = self.stage.root.join("forged.bin");
         let mut bytes = fs::read(&recording.path).map_err(Failure::file("read", &recording.path))?;
@@ -289,8 +287,7 @@ impl<'a> Story<'a> {
         let client = archivist.client(Usual::Archivist)?;
         for made in package.make(&client, &self.output, &CustodyRecords, Some(&self.policy), [].into()).await? {
             check_folder(&self.output, &CustodyRecords, &made.folder)?;
-            let recorded =
-                self.output.pick("verified; its digest is in the ledger:", "核验通过，校验值已记入存证日志：");
+            let recorded = self.output.say(&msg!("demo-package-verified"));
             self.print(&format!("   {recorded} {}\n   {}\n", made.digest, made.folder.join("核验.html").display()))?;
         }
         Ok(())
@@ -331,7 +328,7 @@ impl<'a> Story<'a> {
                 let tampered = tamper::flip(&node.disk(), item, 0).ok().flatten()?;
                 Some((node.node.name.clone(), tampered))
             })
-            .ok_or_else(|| Failure::failed("no stored shard of the item was found"))?;
+            .ok_or_else(|| Failure::failed(msg!("demo-shard-not-found")))?;
         self.print(&format!(
             "   {node}: {} @ {}: {:02x} → {:02x}\n",
             tampered.path.strip_prefix(self.stage.cluster()).unwrap_or(&tampered.path).display(),
@@ -347,7 +344,7 @@ impl<'a> Story<'a> {
             return self.say("read around it", "读取时已绕开");
         };
         let (node, fault) = (fact(&found, "node"), fact(&found, "finding"));
-        self.print(&format!("   {}: {node}, {fault}\n", self.output.pick("found and named", "已发现并指明")))?;
+        self.print(&format!("   {}: {node}, {fault}\n", self.output.say(&msg!("label-shard-fault-identified"))))?;
         match self.record_of(item, "shard.mend").await? {
             Some(_) => self.say("made good again out of the other shards", "已用其余分片修复"),
             None => self.say("its repair is under way", "正在修复"),
@@ -377,32 +374,32 @@ impl<'a> Story<'a> {
         let (_, newest) = auditor.newest().await?;
         self.print(&format!(
             "   {} {} · {} {}\n",
-            self.output.pick("checkpoint of", "校验点条目数"),
+            self.output.say(&msg!("label-checkpoint-size")),
             newest.head().size,
-            self.output.pick("policy", "信任策略"),
+            self.output.say(&msg!("label-trust-policy")),
             newest.policy()
         ))?;
         let seq = self.first().1.record;
         let (_, _, checkpoint) = auditor.prove_inclusion(seq).await?;
         self.print(&format!(
             "   {} #{} {} {}\n",
-            self.output.pick("the seal, record", "入库条目"),
+            self.output.say(&msg!("label-seal-record")),
             seq.0,
-            self.output.pick("is in the ledger of", "包含于日志，条目数"),
+            self.output.say(&msg!("label-included-in-ledger-size")),
             checkpoint.head().size
         ))?;
         auditor.prove_consistency(early, newest.head()).await?;
         self.print(&format!(
             "   {} {} {} {}\n",
-            self.output.pick("the ledger of", "条目数"),
+            self.output.say(&msg!("label-older-ledger-size")),
             early.size,
-            self.output.pick("is unchanged at the beginning of that of", "的旧日志原样位于新日志开头，新日志条目数"),
+            self.output.say(&msg!("label-prefix-of-newer-ledger")),
             newest.head().size
         ))?;
         let refused = self.refused_records().await?;
-        self.print(&format!("   {} {refused}\n", self.output.pick("refusals on record:", "已记录的拒绝次数：")))?;
+        self.print(&format!("   {} {refused}\n", self.output.say(&msg!("label-recorded-refusal-count"))))?;
         if refused == 0 {
-            return Err(Failure::failed("the refusals of this demo are not on the ledger"));
+            return Err(Failure::failed(msg!("demo-refusals-not-recorded")));
         }
         Ok(())
     }
@@ -455,16 +452,16 @@ impl<'a> Story<'a> {
         let folder = self.stage.root.join(folder);
         let copied: CopiedOut = self.client("archivist")?.copy_out(request, &BTreeMap::new(), &folder, |_| {}).await?;
         let [item] = copied.items.as_slice() else {
-            return Err(Failure::failed(format!("{request} gave {} files, not one", copied.items.len())));
+            return Err(Failure::failed(msg!("demo-copy-count-mismatch", request, count = copied.items.len())));
         };
         let original = &self.ingested[index].0.path;
         if read(original)? != read(&item.path)? {
-            return Err(Failure::failed(format!("{} is not what was ingested", item.path.display())));
+            return Err(Failure::failed(msg!("demo-copy-differs", path = item.path.display())));
         }
         self.print(&format!(
             "   {request}: {} {}\n",
             item.path.file_name().unwrap_or_default().to_string_lossy(),
-            self.output.pick("copied out, identical to the original", "已复制，与原件完全一致")
+            self.output.say(&msg!("demo-copy-matches-original"))
         ))
     }
 
@@ -476,13 +473,19 @@ impl<'a> Story<'a> {
         outcome: Result<(), Failure>,
         expected: Option<Reason>,
     ) -> Result<(), Failure> {
-        let Err(refused) = outcome else { return Err(Failure::failed(format!("this was not refused: {en}"))) };
+        let Err(refused) = outcome else {
+            return Err(Failure::failed(msg!("demo-action-not-refused", action = self.output.lang.pick(en, zh))));
+        };
         if expected.is_some() && refused.reason() != expected {
             return Err(refused);
         }
         let why = refused.reason().map(|reason| format!(" · {reason}")).unwrap_or_default();
         let rule = if refused.rule().is_empty() { String::new() } else { format!(" · {}", refused.rule()) };
-        self.print(&format!("   ✗ {}\n     {}{why}{rule}\n", self.output.pick(en, zh), refused.message()))
+        self.print(&format!(
+            "   ✗ {}\n     {}{why}{rule}\n",
+            self.output.lang.pick(en, zh),
+            self.output.say(refused.message())
+        ))
     }
 
     fn first(&self) -> (&Recording, &IngestedItem) {
@@ -500,7 +503,7 @@ impl<'a> Story<'a> {
     }
 
     fn say(&self, en: &str, zh: &str) -> Result<(), Failure> {
-        self.print(&format!("   {}\n", self.output.pick(en, zh)))
+        self.print(&format!("   {}\n", self.output.lang.pick(en, zh)))
     }
 
     fn print(&self, text: &str) -> Result<(), Failure> {
@@ -513,7 +516,7 @@ fn has_visitor() -> bool {
 }
 
 fn head(output: Output, step: u32, en: &str, zh: &str) -> Result<(), Failure> {
-    let text = output.pick(en, zh);
+    let text = output.lang.pick(en, zh);
     if may_colour() {
         output.print(&format!("\n\u{1b}[1m{step}. {text}\u{1b}[0m\n"))
     } else {
@@ -526,7 +529,10 @@ async fn submit(legal: &Client, item: ItemId) -> Result<RequestId, Failure> {
     let request =
         SubmitRequestRequest { act: Act::Copy.into(), item_ids: vec![item.into()], fields, ..Default::default() };
     let request = legal.ask(request).await?.request.unwrap_or_default();
-    request.request_id.parse().map_err(|error| Failure::caused_by("could not read the request's number", &error))
+    request
+        .request_id
+        .parse()
+        .map_err(|error| Failure::caused_by(msg!("request-number-unreadable"), with_causes!(error)))
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, Failure> {

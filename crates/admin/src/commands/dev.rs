@@ -18,7 +18,7 @@ use strongroom_proto::cluster::ShowStatusResponse;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::profile_file;
 use strongroom_terminal::session::Globals;
-use strongroom_types::ErasureScheme;
+use strongroom_types::{ErasureScheme, msg};
 
 use crate::migration;
 use crate::passphrase::Passphrase;
@@ -174,13 +174,10 @@ async fn start_again(which: &Which, output: Output) -> Result<(), Failure> {
     }
     if quorum_runs(&cluster) {
         health::wait(&cluster, &which.nodes, UP_PATIENCE).await?;
-        output.talk(output.lang.pair(output.pick("in service", "已就绪"), which.nodes.join(" ")));
+        output.talk(output.lang.pair(output.say(&msg!("label-nodes-in-service")), which.nodes.join(" ")));
     } else {
         health::wait_opened(&cluster, &which.nodes, UP_PATIENCE).await?;
-        output.talk(output.pick(
-            "started; there is no majority of voters yet, so the cluster is not in service",
-            "已启动；表决节点尚不足半数，集群未就绪",
-        ));
+        output.talk(output.say(&msg!("dev-nodes-started-without-quorum")));
     }
     Ok(())
 }
@@ -209,7 +206,8 @@ async fn end(which: &Which, signal: Signal, patience: Duration, output: Output) 
     let cluster = DevFolder::open(&which.dir)?;
     for name in &which.nodes {
         let ran = process::end(&cluster.node(name)?, signal, patience).await?;
-        let says = if ran { output.pick("ended", "已停止") } else { output.pick("did not run", "未在运行") };
+        let says =
+            if ran { output.say(&msg!("label-node-stopped")) } else { output.say(&msg!("label-node-was-not-running")) };
         output.talk(output.lang.pair(name, says));
     }
     Ok(())
@@ -234,9 +232,9 @@ async fn down(dir: &Path, delete: bool, output: Output) -> Result<(), Failure> {
         std::fs::remove_dir_all(cluster.root()).map_err(Failure::file("delete", cluster.root()))?;
     }
     output.talk(if delete {
-        output.pick("down, and deleted", "已停止并删除")
+        output.say(&msg!("label-cluster-stopped-and-deleted"))
     } else {
-        output.pick("down", "已停止")
+        output.say(&msg!("label-cluster-stopped"))
     });
     Ok(())
 }
@@ -266,7 +264,7 @@ fn show_places(cluster: &DevFolder, output: Output) -> Result<(), Failure> {
         page.table(NODE_HEADS, &rows);
         page.line("");
         if let Some(origin) = console::origins(cluster).first() {
-            page.line(output.lang.pair(output.pick("web console", "网页控制台"), origin));
+            page.line(output.lang.pair(output.say(&msg!("label-web-console")), origin));
             page.line(console::way_in(output.lang));
             page.line("");
         }
@@ -288,7 +286,7 @@ async fn show_status(cluster: &DevFolder, output: Output) -> Result<(), Failure>
         let rows: Vec<_> = cluster.nodes().map(|node| node_row(&node, status.as_ref())).collect();
         page.table(NODE_HEADS, &rows);
         if status.is_none() {
-            page.line(output.pick("no node answers", "没有节点应答"));
+            page.line(output.say(&msg!("dev-no-node-reachable")));
         }
     })
 }

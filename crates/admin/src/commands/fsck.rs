@@ -9,7 +9,7 @@ use strongroom_bootstrap::home::{Home, of_node};
 use strongroom_client::Failure;
 use strongroom_node::offline::fsck::{self, Report};
 use strongroom_terminal::session::Globals;
-use strongroom_types::ItemId;
+use strongroom_types::{ItemId, msg, with_causes};
 
 /// Items that the text names; JSON names all.
 const NAMED_MAX: usize = 20;
@@ -34,7 +34,8 @@ impl Fsck {
                 disks.push(folder);
             }
         }
-        let runtime = tokio::runtime::Runtime::new().map_err(|error| Failure::caused_by("could not start", &error))?;
+        let runtime = tokio::runtime::Runtime::new()
+            .map_err(|error| Failure::caused_by(msg!("start-failed"), with_causes!(error)))?;
         let bar = output.counter("shards", 0);
         let report = fsck::check(runtime.handle(), &nodes, &disks, &|done, total| {
             bar.set_length(total);
@@ -49,29 +50,23 @@ impl Fsck {
             for (folder, what) in &report.troubles {
                 page.line(format!("{}: {}", folder.display(), output.lang.say(what)));
             }
-            report
-                .lost
-                .iter()
-                .take(NAMED_MAX)
-                .for_each(|item| page.tell(format!("item {item} cannot be read any more")));
+            report.lost.iter().take(NAMED_MAX).for_each(|item| page.tell(msg!("fsck-item-unreadable", item)));
             if report.records.is_none() {
-                page.tell(
-                    "without metadata it is not known whether shards are missing: name the folder of a node, too",
-                );
+                page.tell(msg!("fsck-metadata-not-given"));
             }
             if !report.unchecked.is_empty() {
-                page.tell(format!("disks of other nodes that were not looked at: {}", report.unchecked.len()));
+                page.tell(msg!("fsck-unchecked-disk-count", count = report.unchecked.len()));
             }
             if is_good {
-                page.tell("nothing is wrong");
+                page.tell(msg!("fsck-no-faults"));
             }
         })?;
         if is_good {
             return Ok(());
         }
         let (troubles, damaged, lost) = (report.troubles.len(), report.damaged.len(), report.lost.len());
-        Err(Failure::failed(format!("{troubles} faults of disks or metadata; {damaged} items have bad shards, and {lost} of them cannot be read"))
-            .hint("nothing was repaired. A running cluster repairs shards: `strongroom cluster scrub start`; --output json names every item"))
+        Err(Failure::failed(msg!("fsck-faults-found", faults = troubles, damaged, lost))
+            .hint(msg!("hint-scrub-to-repair")))
     }
 }
 
@@ -89,8 +84,10 @@ fn shown(report: &Report) -> Value {
     });
     let mut disks: Vec<_> = disks.collect();
     disks.sort_by_key(|disk| disk["folder"].to_string());
-    let troubles =
-        report.troubles.iter().map(|(folder, what)| json!({ "folder": folder.display().to_string(), "trouble": what }));
+    let troubles = report
+        .troubles
+        .iter()
+        .map(|(folder, what)| json!({ "folder": folder.display().to_string(), "trouble": what.english() }));
     json!({
         "records": report.records,
         "disks": disks,

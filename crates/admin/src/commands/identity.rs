@@ -8,7 +8,7 @@ use serde_json::json;
 use strongroom_bootstrap::welcome::{self, Welcome};
 use strongroom_client::Failure;
 use strongroom_terminal::session::{Globals, own_folder};
-use strongroom_types::PrincipalId;
+use strongroom_types::{PrincipalId, msg};
 
 use crate::compared::{Compared, same_cluster};
 
@@ -51,9 +51,9 @@ pub(crate) struct At {
 
 impl At {
     fn folder(self) -> Result<PathBuf, Failure> {
-        self.to
-            .or_else(own_folder)
-            .ok_or_else(|| Failure::usage("there is no home folder to keep the key in").hint("say --to DIR"))
+        self.to.or_else(own_folder).ok_or_else(|| {
+            Failure::usage(msg!("identity-home-folder-missing")).hint(msg!("hint-pass-destination-folder"))
+        })
     }
 }
 
@@ -71,12 +71,7 @@ impl Identity {
                 output.show(&json, |page| {
                     page.thing(&json, &["person=name", "key request=request", "fingerprint"]);
                     page.line("");
-                    page.line(output.pick(
-                        "Next: send the request to whoever founds the cluster or keeps its authorities; nothing in it is secret. Read \
-                         them the fingerprint by phone. What comes back is for `strongroom identity accept`.",
-                        "下一步：将申请发给集群的创建人或证书颁发机构的保管人（其中没有秘密），并通过电话核对指纹。\
-                         收到回件后执行 `strongroom identity accept`。",
-                    ));
+                    page.line(output.say(&msg!("hint-send-identity-request")));
                 })
             }
             Self::Accept { file, at, compared } => {
@@ -84,7 +79,7 @@ impl Identity {
                 let is_own = own_folder().as_ref() == Some(&folder);
                 let welcome = Welcome::read(&file)?;
                 let compare = |fingerprint: &str| {
-                    compared.check(globals, "cluster fingerprint", fingerprint, same_cluster(output))
+                    compared.check(globals, "cluster fingerprint", fingerprint, &same_cluster(output))
                 };
                 let context = welcome.accept(&folder, compare)?.display().to_string();
                 let json = json!({
@@ -96,9 +91,7 @@ impl Identity {
                     page.thing(&json, &["person=name", "context", "cluster fingerprint=fingerprint"]);
                     page.line("");
                     if is_own {
-                        page.line(
-                            output.pick("Try it: strongroom cluster status", "可以试用：strongroom cluster status"),
-                        );
+                        page.line(output.say(&msg!("hint-try-cluster-status")));
                     } else {
                         page.line(format!("export STRONGROOM_CONTEXT={context}"));
                     }

@@ -24,12 +24,13 @@ use strongroom_node::check::Checked;
 use strongroom_node::config::RawListen;
 use strongroom_node::logging::{self, LogFormat};
 use strongroom_node::offline::{self, Standing};
+use strongroom_proto::typed;
 use strongroom_shardstore::DiskTrust;
 use strongroom_terminal::runtime::on_one_thread;
 use strongroom_terminal::session::Globals;
 use strongroom_terminal::signals;
-use strongroom_types::DistrictName;
 use strongroom_types::rows::encode;
+use strongroom_types::{DistrictName, Message, argument, msg, with_causes};
 
 use crate::backups;
 use crate::compared::{Compared, same_cluster};
@@ -235,18 +236,13 @@ impl Node {
             Self::ShareKeys { request, to, home } => share_keys(globals, &request, &to, &Home::at(home)),
             Self::TakeKeys { file, home } if Letter::NextKeys.is_in(&file) => {
                 Home::at(home).take_next_keys(&file)?;
-                globals
-                    .output()
-                    .talk_page(|page| page.tell("the new keys are here; the node needs no restart for them"));
+                globals.output().talk_page(|page| page.tell(msg!("node-new-keys-installed")));
                 Ok(())
             }
             Self::TakeKeys { file, home } => {
                 Home::at(home).take_keys(&file)?;
                 let output = globals.output();
-                output.talk(output.pick(
-                    "the keys are in place: start the node again, and let it catch up",
-                    "密钥已就位：请重新启动节点，并等待其追上进度",
-                ));
+                output.talk(output.say(&msg!("hint-restart-with-voter-keys")));
                 Ok(())
             }
             Self::Join { admission, to, no_start, compared } => {
@@ -286,9 +282,9 @@ impl Init {
         }
         let (home, system) = (Home::at(&self.to), clock::system()?);
         let told = format!("{}, {}: {} disks", place.client_address, place.district, place.disks.len());
-        let request = home.prepare(&place, &[told], &system).map_err(|failure| {
-            failure.hint("say it as the user that the service runs as: `sudo -u strongroom strongroom node init …`; or name a folder of your own by --to")
-        })?;
+        let request = home
+            .prepare(&place, &[told], &system)
+            .map_err(|failure| failure.hint(msg!("hint-init-as-service-user")))?;
         let file = home.request_file().display().to_string();
         let json = json!({
             "request": file,
@@ -300,25 +296,19 @@ impl Init {
         output.show(&json, |page| {
             page.thing(&json, &["address", "district", "disks", "node request=request", "fingerprint"]);
             page.line("");
-            page.line(output.pick(
-                "Next: send the request to whoever founds or runs the cluster; nothing in it is secret. Read them the fingerprint by \
-                 phone. The admission that comes back is for `strongroom node join`.",
-                "下一步：将入网申请发给集群的创建人或系统管理员（其中没有秘密），并通过电话核对指纹。收到准入文件后执行 `strongroom node join`。",
-            ));
+            page.line(output.say(&msg!("hint-send-node-request")));
         })
     }
 
     fn place(&self) -> Result<Place, Failure> {
         for host in std::iter::once(&self.address).chain(&self.names) {
             if !pki::is_host(host) {
-                return Err(Failure::usage(format!("{host:?} is neither a host name nor an IP address")).hint(
-                    "write it without a port, such as n1.example.org, 192.0.2.4 or 2001:db8::4; the port is --port",
-                ));
+                return Err(Failure::usage(msg!("host-name-invalid", host = Message::quoted(host)))
+                    .hint(msg!("hint-host-without-port")));
             }
         }
         let last = self.port.checked_add(PORTS - 1).filter(|_| self.port > 0);
-        let last =
-            last.ok_or_else(|| Failure::usage(format!("port {} leaves no room for the two after it", self.port)))?;
+        let last = last.ok_or_else(|| Failure::usage(msg!("node-port-too-high", port = self.port)))?;
         let advertised = |port: u16| match self.address.parse::<Ipv6Addr>() {
             Ok(address) => SocketAddr::new(address.into(), port).to_string(),
             Err(_) => format!("{}:{port}", self.address),
@@ -369,25 +359,14 @@ fn new_keys(globals: &Globals, home: &Home) -> Result<(), Failure> {
     output.show(&json, |page| {
         page.thing(&json, &["node request=request", "fingerprint"]);
         page.line("");
-        page.line(output.pick(
-            "Next: ops propose the request (strongroom cluster admit REQUEST --keys-of NODE), and the keeper of the authorities writes an \
-             admission for it (strongroom cluster admission write REQUEST --node NODE --from DIR). Then here: strongroom node join ADMISSION, and \
-             start the node again; it is taken in again when security has approved.",
-            "下一步：由系统管理员提出申请（strongroom cluster admit 入网申请 --keys-of 节点），由证书颁发机构保管人写出准入文件\
-             （strongroom cluster admission write 入网申请 --node 节点 --from 文件夹）。然后在本机执行 strongroom node join 准入文件，并重新启动节点；\
-             安全管理员批准后节点重新加入。",
-        ));
+        page.line(output.say(&msg!("hint-readmit-with-new-keys")));
     })
 }
 
 fn share_keys(globals: &Globals, request: &Path, to: &Path, home: &Home) -> Result<(), Failure> {
     let (request, keys, output) = (read_request(request)?, home.voter_keys()?, globals.output());
     output.talk(output.lang.pair(&request.client_address, request.fingerprint()));
-    globals.agree(output.pick(
-        "is that the fingerprint that its administrator reads out by phone? With these keys and the metadata of any node, all footage can be \
-         opened. [y/N]",
-        "与该机器管理员在电话中读出的指纹一致吗？持有这些密钥和任一节点的元数据即可解开全部音像资料。[y 一致 / N 不一致]",
-    ))?;
+    globals.agree(&output.say(&msg!("confirm-sharing-voter-keys")))?;
     keys.write(to, &request, std::slice::from_ref(&request.client_address))?;
     let json = json!({ "address": request.client_address, "file": to.display().to_string() });
     output.thing(&json, &["address", "file"])
@@ -408,8 +387,7 @@ fn refuse_old(order: &RestoreOrder) -> Result<(), Failure> {
     if clock::now()?.0.saturating_sub(signed) <= ORDER_MS {
         return Ok(());
     }
-    Err(Failure::failed("this order was signed more than 7 days ago")
-        .hint("if the voters are still lost, make the plan anew, and have two people sign it"))
+    Err(Failure::failed(msg!("restore-order-expired")).hint(msg!("hint-replan-expired-restore")))
 }
 
 /// A disk that cannot follow the plan would stop its node. Where somebody says so, it forgets what it has verified, and follows
@@ -417,8 +395,8 @@ fn refuse_old(order: &RestoreOrder) -> Result<(), Failure> {
 fn release_disks(config: &Config, plan: &RestorePlan, standing: Standing, set_aside: bool) -> Result<(), Failure> {
     for disk in offline::disks_ahead(config, plan, standing).map_err(of_node)? {
         if !set_aside {
-            return Err(Failure::failed(format!("{} knows of later voters or records than this order does", disk.display()))
-                .hint("look for a newer backup or order. If there is none, run the same with --set-aside: the disk keeps all its shards"));
+            return Err(Failure::failed(msg!("restore-disk-ahead-of-order", disk = disk.display()))
+                .hint(msg!("hint-find-newer-restore-order")));
         }
         put_away(&DiskTrust::file(&disk), plan.key.as_str())?;
     }
@@ -432,11 +410,10 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
     let file = RestoreFile::read(path)?;
     let (plan, node) = (&file.order.plan, config.node);
     if file.cluster != genesis.create.cluster.cluster {
-        return Err(Failure::usage(format!("{} is of another cluster than {node}", path.display())));
+        return Err(Failure::usage(msg!("cluster-differs-from-node", subject = path.display(), node)));
     }
     file.signers().map_err(|missing| {
-        Failure::failed(format!("the order does not count yet: {missing}"))
-            .hint("two people sign it, each where their key is: `strongroom cluster restore sign`")
+        Failure::failed(msg!("restore-order-not-effective", missing)).hint(msg!("hint-two-people-sign-restore"))
     })?;
     let standing = match offline::standing(&config, plan) {
         // What does not open is put away by somebody who says so.
@@ -454,13 +431,10 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
             // One of them may have been out of the machine when this was first said.
             release_disks(&config, plan, standing, set_aside)?;
             keep_order()?;
-            "nothing: it knows that the cluster began anew"
+            msg!("restore-already-applied")
         }
         Standing::Ahead if !set_aside => {
-            return Err(Failure::failed(format!("{node} holds more than the cluster will have"))
-                .hint(
-                    "survey it, and make the plan anew with it: then nothing of that is lost. If you want to give it up, say --set-aside",
-                ));
+            return Err(Failure::failed(msg!("restore-node-holds-more", node)).hint(msg!("hint-replan-or-set-aside")));
         }
         Standing::Empty | Standing::Ahead | Standing::Behind { voted: true } if !votes => {
             release_disks(&config, plan, standing, set_aside)?;
@@ -468,13 +442,12 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
             keep_order()?;
             home.set_aside(&config, plan.key.as_str())?;
             from_backup = false;
-            "its metadata was put away: it gets that of the cluster"
+            msg!("restore-metadata-set-aside")
         }
         Standing::Ahead => {
-            return Err(Failure::failed(format!(
-                "{node} is to vote, and its metadata is not what the plan was made of"
-            ))
-            .hint("survey it, and make the plan anew"));
+            return Err(
+                Failure::failed(msg!("restore-voter-metadata-changed", node)).hint(msg!("hint-survey-and-replan"))
+            );
         }
         Standing::Empty | Standing::Behind { .. } => {
             if node == plan.node {
@@ -489,11 +462,11 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
             }
             keep_order()?;
             if node == plan.node {
-                "the cluster begins anew with what it holds"
+                msg!("restore-node-is-source")
             } else if votes {
-                "it votes from now on"
+                msg!("restore-node-becomes-voter")
             } else {
-                "nothing: it follows the new voters by itself"
+                msg!("restore-node-follows-voters")
             }
         }
     };
@@ -503,11 +476,11 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
     }
     offline::backup::discard(&config).map_err(of_node)?;
     let output = globals.output();
-    let json = json!({ "node": node.to_string(), "done": done });
+    let json = json!({ "node": node.to_string(), "done": done.english() });
     output.show(&json, |page| {
         page.thing(&json, &["node"]);
         page.tell(done);
-        page.tell("now start it");
+        page.tell(msg!("hint-start-node-now"));
     })
 }
 
@@ -518,14 +491,11 @@ async fn join(globals: &Globals, file: &Path, home: &Home, no_start: bool, compa
     let fingerprint = admission.fingerprint(&genesis)?;
     // One that has joined keeps nothing of what the file brings.
     if !home.has_joined() {
-        compared.check(globals, "cluster fingerprint", &fingerprint, same_cluster(output))?;
+        compared.check(globals, "cluster fingerprint", &fingerprint, &same_cluster(output))?;
     }
     if renews {
         home.take_new_keys(&admission)?;
-        output.talk(output.pick(
-            "the new keys are in place: start the node again; it is taken in when security has approved them",
-            "新密钥已就位：请重新启动节点；安全管理员批准后节点重新加入",
-        ));
+        output.talk(output.say(&msg!("hint-restart-with-new-keys")));
     } else {
         home.join(&admission)?;
     }
@@ -533,27 +503,19 @@ async fn join(globals: &Globals, file: &Path, home: &Home, no_start: bool, compa
     let no_start = no_start || renews;
     let config = home.config();
     let Checked { problems, warnings } =
-        strongroom_node::check(&config).map_err(|error| Failure::failed(error.to_string()))?;
+        strongroom_node::check(&config).map_err(|error| Failure::failed(argument!(error)))?;
     warnings.iter().for_each(|warning| output.talk(format!("! {}", output.lang.say(warning))));
     if let Some(problem) = problems.first() {
-        return Err(Failure::failed(problem.clone()).hint("mend it, and say the same again"));
+        return Err(Failure::failed(problem.clone()).hint(msg!("hint-fix-config-and-rerun")));
     }
     let name = admission.node.to_string();
-    output.talk(output.lang.pair(&name, output.pick("everything is in place", "各项文件均已就位")));
+    output.talk(output.lang.pair(&name, output.say(&msg!("node-files-installed"))));
     let by_systemd = service::is_of_systemd();
     if by_systemd && !no_start {
-        output.talk(output.pick(
-            "start it with `sudo systemctl enable --now strongroom`; this command waits until it is in service, and Ctrl-C harms nothing",
-            "请执行 `sudo systemctl enable --now strongroom` 启动节点；本命令将等待其就绪，可随时按 Ctrl-C 退出，不影响节点",
-        ));
+        output.talk(output.say(&msg!("hint-start-node-with-systemd")));
     } else if !no_start {
         service::start(home)?;
-        output.talk(
-            output.pick(
-                "it runs; Ctrl-C ends the waiting and not the node",
-                "节点已启动；按 Ctrl-C 只结束等待，不停止节点",
-            ),
-        );
+        output.talk(output.say(&msg!("node-started-awaiting-service")));
     }
     if !no_start {
         service::wait(home, output).await?;
@@ -569,42 +531,42 @@ async fn join(globals: &Globals, file: &Path, home: &Home, no_start: bool, compa
 }
 
 fn run(file: &Path, log: LogFormat) -> Result<(), Failure> {
-    let config = Config::load(file).map_err(|error| Failure::caused_by("could not start", &error))?;
+    let config = Config::load(file).map_err(|error| Failure::caused_by(msg!("start-failed"), with_causes!(error)))?;
     logging::start(log);
     let threads = std::thread::available_parallelism().map_or(THREADS_LEAST, usize::from);
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(threads.max(THREADS_LEAST))
         .enable_all()
         .build()
-        .map_err(|error| Failure::caused_by("could not start", &error))?;
+        .map_err(|error| Failure::caused_by(msg!("start-failed"), with_causes!(error)))?;
     let ended = runtime.block_on(strongroom_node::run(config, signals::told_to_end()));
-    ended.map_err(|error| Failure::failed(format!("the node ended: {error:#}")))
+    ended.map_err(|error| Failure::failed(msg!("node-exited-with-error", error = strongroom_node::message_of(&error))))
 }
 
 fn check(globals: &Globals, file: &Path) -> Result<(), Failure> {
     let Checked { problems, warnings } =
-        strongroom_node::check(file).map_err(|error| Failure::failed(error.to_string()))?;
+        strongroom_node::check(file).map_err(|error| Failure::failed(argument!(error)))?;
     let json = json!({
         "file": file.display().to_string(),
         "good": problems.is_empty(),
-        "problems": problems,
-        "warnings": warnings,
+        "problems": typed::english(&problems),
+    "warnings": typed::english(&warnings),
     });
     let output = globals.output();
     output.show(&json, |page| {
         for problem in &problems {
-            page.line(format!("✗ {problem}"));
+            page.tell(msg!("node-check-problem", problem));
         }
         for warning in &warnings {
-            page.line(format!("! {warning}"));
+            page.tell(msg!("node-check-warning", warning));
         }
         if problems.is_empty() {
-            let told = output.pick("a node can run with it", "节点可据此运行");
+            let told = output.say(&msg!("node-config-usable"));
             page.line(output.lang.pair(format!("✓ {}", file.display()), told));
         }
     })?;
     match problems.len() {
         0 => Ok(()),
-        count => Err(Failure::failed(format!("{}: {count} problems", file.display()))),
+        count => Err(Failure::failed(msg!("node-config-problem-count", path = file.display(), count))),
     }
 }

@@ -16,7 +16,7 @@ use strongroom_net::pki::{
     self, Authority, AuthorityKind, CertificateFacts, CertificateUse, Issued, IssuedBy, Renewal, SERVER_DAYS, Validity,
 };
 use strongroom_terminal::session::Globals;
-use strongroom_types::{ClusterId, NodeId};
+use strongroom_types::{ClusterId, NodeId, msg};
 
 use crate::compared::{Compared, machines};
 use crate::passphrase::Passphrase;
@@ -200,7 +200,7 @@ impl Pki {
             }
             Self::IssueRenewal { request, authorities, to, compared, passphrase } => {
                 let (request, output) = (read_request(&request)?, globals.output());
-                compared.check(globals, "fingerprint", &request.fingerprint(), machines(output))?;
+                compared.check(globals, "fingerprint", &request.fingerprint(), &machines(output))?;
                 let clients = load_authority(&authorities, AuthorityKind::Client, &passphrase.on_demand(output))?;
                 let renewal = RenewalKey(Renewal::create(&clients, now()?)?.expose().to_owned());
                 renewal.write(&to, &request, std::slice::from_ref(&request.client_address))?;
@@ -261,9 +261,8 @@ fn asked(globals: &Globals, request: &Path, compared: &Compared) -> Result<Asked
     check_name(&name)?;
     let output = globals.output();
     output.talk(output.lang.pair(output.lang.word("person"), &name));
-    let question =
-        output.pick("is it what they read out by phone? [y/N]", "与本人在电话中读出的一致吗？[y 一致 / N 不一致]");
-    compared.check(globals, "fingerprint", &welcome::fingerprint(&asked.key), question)?;
+    let question = output.say(&msg!("confirm-person-fingerprint"));
+    compared.check(globals, "fingerprint", &welcome::fingerprint(&asked.key), &question)?;
     Ok(Asked { name, key: asked.key })
 }
 
@@ -272,10 +271,7 @@ fn welcome(globals: &Globals, authorities: &Path, to: &Path, name: &str, certifi
     let Some(context) = &globals.context else { return Ok(()) };
     let (output, path) = (globals.output(), context.with_file_name("genesis.cbor"));
     if !path.exists() {
-        output.talk(output.pick(
-            "no welcome was written: name the founder's context for it, --context cluster/context.toml",
-            "未写出 welcome 文件：请用 --context cluster/context.toml 指定创建人的上下文文件",
-        ));
+        output.talk(output.say(&msg!("welcome-needs-bootstrap-context")));
         return Ok(());
     }
     let genesis = std::fs::read(&path).map_err(Failure::file("read", &path))?;
@@ -299,10 +295,7 @@ fn renew(
     let kind = match facts.issuer {
         IssuedBy::Authority { kind, .. } => kind,
         IssuedBy::Other(name) => {
-            return Err(Failure::failed(format!(
-                "{} was issued by {name}, not by an authority of ours",
-                file.display()
-            )));
+            return Err(Failure::failed(msg!("certificate-foreign-issuer", path = file.display(), issuer = name)));
         }
     };
     let authority = authority(kind)?;

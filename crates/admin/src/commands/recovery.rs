@@ -10,6 +10,7 @@ use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_engine::Genesis;
 use strongroom_terminal::session::Globals;
+use strongroom_types::msg;
 use zeroize::Zeroizing;
 
 /// What can be done with recovery shares.
@@ -59,8 +60,8 @@ impl Recovery {
         let key = key_of(&shares.files)?;
         let belongs = shares.genesis.as_deref().map(|path| belongs(&key, path)).transpose()?;
         if let Some(name) = shares.key.as_ref().filter(|name| !name.eq_ignore_ascii_case(&key.id().to_string())) {
-            return Err(Failure::failed(format!("the shares give key {}, and not {name}", key.id()))
-                .hint("look for the shares that have that name in their line"));
+            return Err(Failure::failed(msg!("shares-named-key-mismatch", key = key.id(), expected_key = name))
+                .hint(msg!("hint-find-shares-by-name")));
         }
         if let Some(to) = &to {
             write(&key, to)?;
@@ -73,11 +74,11 @@ impl Recovery {
         let output = globals.output();
         output.show(&json, |page| {
             page.thing(&json, &["key", "file"]);
-            page.tell("the shares fit together");
+            page.tell(msg!("shares-consistent"));
             page.tell(match belongs {
-                Some(()) => "this cluster began with them; `strongroom cluster keys list` says whether their key is still in force",
-                None if shares.key.is_some() => "they are those of this cluster",
-                None => "whether they are this cluster's, its genesis file tells: --genesis FILE",
+                Some(()) => msg!("shares-match-genesis-key"),
+                None if shares.key.is_some() => msg!("shares-match-cluster"),
+                None => msg!("hint-check-shares-against-genesis"),
             });
         })
     }
@@ -87,12 +88,12 @@ impl Recovery {
 fn belongs(key: &KeyEncryptionKey, path: &Path) -> Result<(), Failure> {
     let genesis = std::fs::read(path).map_err(Failure::file("read", path))?;
     let genesis = Genesis::from_bytes(&genesis).map_err(Failure::failed)?;
-    let expected = genesis.kek().ok_or_else(|| Failure::failed(format!("{} names no key", path.display())))?;
+    let expected = genesis.kek().ok_or_else(|| Failure::failed(msg!("genesis-names-no-key", path = path.display())))?;
     if key.id() == expected {
         return Ok(());
     }
-    Err(Failure::failed(format!("the shares give key {}, and this cluster began with {expected}", key.id()))
-        .hint("they are another cluster's, or of a later key: for that say --key NAME in place of --genesis"))
+    Err(Failure::failed(msg!("shares-genesis-key-mismatch", key = key.id(), expected_key = expected))
+        .hint(msg!("hint-name-later-key")))
 }
 
 fn write(key: &KeyEncryptionKey, to: &Path) -> Result<(), Failure> {
@@ -102,7 +103,5 @@ fn write(key: &KeyEncryptionKey, to: &Path) -> Result<(), Failure> {
     text.push('\n');
     draft.write_all(text.as_bytes()).and_then(|()| draft.as_file().sync_all()).map_err(Failure::file("write", to))?;
     let written = draft.persist_noclobber(to).map_err(|error| Failure::file("write", to)(error.error));
-    written
-        .map(|_| ())
-        .map_err(|failure| failure.hint("it is never overwritten: it may be the only one. Name another file"))
+    written.map(|_| ()).map_err(|failure| failure.hint(msg!("hint-name-another-key-file")))
 }

@@ -13,6 +13,7 @@ use strongroom_ledger::KeyName;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::Globals;
 use strongroom_terminal::signals;
+use strongroom_types::{Message, msg};
 use strongroom_verify::witness::{Folder, read_policy};
 use tokio::net::TcpListener;
 use zeroize::Zeroizing;
@@ -94,7 +95,7 @@ fn show(output: Output, folder: &Folder) -> Result<(), Failure> {
         page.thing(&json, &["key", "ledger", "policy", "cosigned size", "cosigned at"]);
         for (file, why) in &refused {
             page.line(format!("\n{file}"));
-            page.tell(why);
+            page.tell(Message::prose(why));
         }
     })
 }
@@ -102,7 +103,7 @@ fn show(output: Output, folder: &Folder) -> Result<(), Failure> {
 async fn serve(output: Output, folder: Folder, listen: SocketAddr) -> Result<(), Failure> {
     let _only_one = folder.lock()?;
     let (system, policy, last) = (clock::system()?, folder.policy()?, folder.last()?);
-    let not_listening = |error| Failure::failed(format!("could not listen on {listen}: {error}"));
+    let not_listening = |error| Failure::failed(msg!("address-listen-failed", address = listen, error));
     let listener = TcpListener::bind(listen).await.map_err(not_listening)?;
     let address = format!("http://{}", listener.local_addr().map_err(not_listening)?);
     let json = json!({ "address": address, "ledger": policy.origin().as_str(), "cosigned_size": last.head.size });

@@ -12,7 +12,7 @@ use strongroom_proto::activity::{self, ListActivitiesRequest, ShowActivityReques
 use strongroom_terminal::clock::at;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{done, or_empty};
-use strongroom_types::{ActivityId, ItemId, PrincipalId, UnitId, UnixMillis};
+use strongroom_types::{ActivityId, ItemId, PrincipalId, UnitId, UnixMillis, argument};
 
 /// What can be done with activities.
 #[derive(Debug, Subcommand)]
@@ -436,7 +436,7 @@ impl Correct {
     fn request(self) -> Result<activity::CorrectActivityRequest, Failure> {
         let started = match self.field.as_str() {
             "started_at" => {
-                let at = self.value.parse::<UnixMillis>().map_err(|error| Failure::usage(error.to_string()))?;
+                let at = self.value.parse::<UnixMillis>().map_err(|error| Failure::usage(argument!(error)))?;
                 Some(at.0)
             }
             _ => None,

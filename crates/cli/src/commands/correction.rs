@@ -13,9 +13,10 @@ use strongroom_proto::correction::{
     Outages, PlanOutagesRequest, PlanOutagesResponse, ProposeCorrectionRequest, RightOutage, ShowCorrectionRequest,
     WithdrawCorrectionRequest,
 };
+use strongroom_proto::typed;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::{parse, shown};
-use strongroom_types::{CaseId, CorrectionId, ItemId, UnixMillis};
+use strongroom_types::{CaseId, CorrectionId, ItemId, UnixMillis, msg};
 
 /// What can be done with corrections.
 #[derive(Debug, Subcommand)]
@@ -210,7 +211,7 @@ fn mistake_text(mistake: &Kind) -> String {
         Kind::Trigger(mark) => format!("trigger #{} {}", mark.record_seq, item(&mark.item_id)),
         Kind::Binding(binding) => format!("binding {} {}", binding.case_id, item(&binding.item_id)),
         Kind::Archive(archive) => {
-            let months = format!("{} months", archive.term_months);
+            let months = msg!("the-months", months = archive.term_months).frozen();
             let term = if archive.permanent { "permanent" } else { &months };
             format!(
                 "archive #{} {} → {} {term}",
@@ -258,18 +259,17 @@ fn show_plan(globals: &Globals, planned: &PlanOutagesResponse) -> Result<(), Fai
             vec![what.to_owned(), length_text(explained_ms), length_text(left_ms(explained_ms))]
         };
         let rows = [
-            row(output.pick("before", "更正前"), before_ms),
-            row(output.pick("after", "更正后"), after_ms),
+            row(&output.say(&msg!("label-before-correction")), before_ms),
+            row(&output.say(&msg!("label-after-correction")), after_ms),
         ];
         page.table(&["correction", "explained by outages", "unexplained"], &rows);
         page.line("");
         if planned.reason.is_empty() {
-            page.line(output.pick(
-                "It fits. Once both offices want it and seven days have passed, disposal thaws; compliance time stays as it is.",
-                "可以更正。两个岗位同意并满七天后解除冻结；合规时钟不变。",
-            ));
+            page.line(output.say(&msg!("outage-correction-possible")));
         } else {
-            page.line(shown::refused(output.lang, [&planned.reason, &planned.rule, &planned.message, &planned.remedy]));
+            let message = typed::read(&planned.message, planned.message_typed.as_ref());
+            let remedy = typed::read(&planned.remedy, planned.remedy_typed.as_ref());
+            page.line(shown::refused(output.lang, [&planned.reason, &planned.rule], message, remedy));
         }
     })
 }

@@ -22,7 +22,7 @@ use strongroom_proto::request::ShowRequestRequest;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::signals;
-use strongroom_types::{DeviceId, ItemId, Reason, RequestId, UnixMillis};
+use strongroom_types::{DeviceId, ItemId, Reason, RequestId, UnixMillis, msg};
 use strongroom_verify::receipts;
 
 use crate::station::StationFolder;
@@ -97,7 +97,9 @@ impl Derive {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let client = globals.client(Usual::Archivist)?;
         let (source, works) = match self {
-            Self::Clip { start, end, .. } if end <= start => return Err(Failure::usage("a clip ends after its start")),
+            Self::Clip { start, end, .. } if end <= start => {
+                return Err(Failure::usage(msg!("clip-end-not-after-start")));
+            }
             Self::Clip { source, start, end } => (source, vec![Work::Clip(start, end)]),
             Self::Playable(source) => (source, vec![Work::Playable]),
             Self::Stills { source, at } => (source, BTreeSet::from_iter(at).into_iter().map(Work::Still).collect()),
@@ -137,12 +139,12 @@ impl Source {
                 Ok(_) | Err(_) => {}
             }
         }
-        Err(Failure::failed(format!(
-            "{} is no item of request {}, or was changed",
-            self.file.display(),
-            self.grant.request
+        Err(Failure::failed(msg!(
+            "derive-source-not-in-request",
+            path = self.file.display(),
+            request = self.grant.request
         ))
-        .hint("name a file as `strongroom copy-out` wrote it"))
+        .hint(msg!("hint-name-copied-out-file")))
     }
 }
 

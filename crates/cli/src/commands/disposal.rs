@@ -16,7 +16,7 @@ use strongroom_proto::disposal::{
 };
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, or_empty, tell_of_more};
-use strongroom_types::{BatchId, DiskId, ItemId, NodeId, PrincipalId, limits};
+use strongroom_types::{BatchId, DiskId, ItemId, NodeId, PrincipalId, limits, msg};
 
 use crate::items;
 
@@ -124,7 +124,9 @@ impl Propose {
         if let Some(path) = &self.items_from {
             let lines = items::lines(path)?;
             let item = |(number, line): (usize, String)| {
-                item_with_basis(&line).map_err(|error| Failure::usage(format!("{}:{number}: {error}", path.display())))
+                item_with_basis(&line).map_err(|error| {
+                    Failure::usage(msg!("item-list-line-invalid", path = path.display(), line = number, error))
+                })
             };
             items.extend(lines.into_iter().map(item).collect::<Result<Vec<_>, _>>()?);
         }
@@ -227,7 +229,7 @@ impl CloseLost {
         let lost = match (self.disk, self.replica) {
             (Some(disk), None) => Lost::DiskId(disk.into()),
             (None, Some(node)) => Lost::ReplicaNodeId(node.0),
-            (Some(_), Some(_)) | (None, None) => return Err(Failure::usage("name a disk or a replica")),
+            (Some(_), Some(_)) | (None, None) => return Err(Failure::usage(msg!("hint-name-disk-or-replica"))),
         };
         Ok(CloseLostRequest { lost: Some(lost), reason: self.reason, ..Default::default() })
     }

@@ -17,7 +17,7 @@ use strongroom_proto::inspection::{
 };
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::{parse, shown};
-use strongroom_types::{DrawId, NodeId, UnixMillis};
+use strongroom_types::{DrawId, Message, NodeId, UnixMillis, msg};
 use strongroom_verify::receipts;
 
 use crate::conditions::{Conditions, WireConditions};
@@ -213,23 +213,17 @@ async fn verify(globals: &Globals, what: Verified, policy: Option<&Path>) -> Res
         receipts::verify_proof::<strongroom_package::draw::Draw>(&CustodyRecords, &name, &bytes, policy.as_deref())?;
     let output = globals.output();
     output.show(&verdict_json(&name, &verdict, trust), |page| {
-        let told = output.pick("drawn again, with the same sample", "已复算，样本一致");
+        let told = output.say(&msg!("draw-sample-reproduced"));
         page.line(output.lang.pair(format!("✓ {name}"), told));
         verdict_page(page, &verdict);
         page.line(receipts::trust_text(output.lang, trust));
-        page.line(output.pick(
-            "Proved: the items, the ratio and the voters stood before any share; every share was committed to and signed \
-             before one was shown; these shares select this sample, unchosen if one of these voters is honest. Not proved: \
-             that the list holds every item of the query; whoever has the ledger can compare it with the records of seals.",
-            "已证明：待抽资料、比例和表决节点在任何份额之前已固定；每个份额都在公开之前承诺并签名；样本由这些份额唯一确定，\
-             只要其中一个表决节点诚实，就无人能够选择样本。未证明：清单包含查询范围内的全部资料；可凭存证日志与入库条目核对。",
-        ));
+        page.line(output.say(&msg!("draw-proof-scope")));
     })
 }
 
 fn verdict_json(name: &str, verdict: &DrawVerdict, trust: Trust) -> Value {
     let recorded = &verdict.recorded;
-    let step = |(step, at, seq): &(String, UnixMillis, strongroom_types::RecordSeq)| json!({ "step": step, "at": at.to_string(), "record": seq.0 });
+    let step = |(step, at, seq): &(Message, UnixMillis, strongroom_types::RecordSeq)| json!({ "step": step.english(), "at": at.to_string(), "record": seq.0 });
     json!({
         "path": name,
         "verified": true,
@@ -272,7 +266,7 @@ fn verdict_page(page: &mut Page, verdict: &DrawVerdict) {
         ("cluster", recorded.cluster.to_string()),
     ]);
     for (step, at, seq) in &verdict.steps {
-        page.tell(format!("  {step} at {at} (#{})", seq.0));
+        page.tell(msg!("draw-step-line", step, time = at, record = seq.0));
     }
 }
 

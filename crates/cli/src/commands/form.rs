@@ -13,7 +13,7 @@ use strongroom_proto::convert;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_types::{CaseId, UnitId, UnixMillis};
+use strongroom_types::{CaseId, UnitId, UnixMillis, msg};
 
 use crate::scans;
 use crate::station::StationFolder;
@@ -101,7 +101,7 @@ impl Which {
     fn parsed(self) -> Result<(Kind, About), Failure> {
         let kind: Kind = self.kind.parse()?;
         if self.month.is_some() && ![Source::Unit, Source::Device].contains(&kind.source()) {
-            return Err(Failure::usage("only the form of a unit or a device has a month"));
+            return Err(Failure::usage(msg!("form-month-not-applicable")));
         }
         Ok((kind, About { subject: self.subject, period: self.month, unit: self.unit.map(|unit| unit.to_string()) }))
     }
@@ -143,21 +143,21 @@ impl Attach {
 
 fn list(output: Output) -> Result<(), Failure> {
     let source = |kind: Kind| match kind.source() {
-        Source::Request => output.pick("request", "申请"),
-        Source::Case => output.pick("case or request", "案件或申请"),
-        Source::Unit => output.pick("unit", "单位"),
-        Source::Device => output.pick("device", "设备"),
-        Source::Activity => output.pick("activity", "执法活动"),
-        Source::Inspection => output.pick("inspection", "抽查"),
-        Source::Disposal => output.pick("batch", "销毁批次"),
-        Source::Hold => output.pick("hold", "暂缓销毁"),
+        Source::Request => output.say(&msg!("label-form-source-request")),
+        Source::Case => output.say(&msg!("label-form-source-case")),
+        Source::Unit => output.say(&msg!("label-form-source-unit")),
+        Source::Device => output.say(&msg!("label-form-source-device")),
+        Source::Activity => output.say(&msg!("label-form-source-activity")),
+        Source::Inspection => output.say(&msg!("label-form-source-inspection")),
+        Source::Disposal => output.say(&msg!("label-form-source-batch")),
+        Source::Hold => output.say(&msg!("label-form-source-hold")),
     };
     let kinds = || Kind::ALL.iter().copied();
     let json: Value = kinds()
         .map(|kind| json!({ "kind": kind, "title": kind.title(), "about": kind.source(), "rule": kind.rule() }))
         .collect();
     let rows: Vec<_> = kinds()
-        .map(|kind| [kind.name(), kind.title(), source(kind), kind.rule()].map(str::to_owned).to_vec())
+        .map(|kind| [kind.name(), kind.title(), &source(kind), kind.rule()].map(str::to_owned).to_vec())
         .collect();
     output.list(&json, &["code", "name", "about", "rule"], &rows)
 }
@@ -168,8 +168,8 @@ fn write(output: Output, folder: &Path, files: &[(String, Vec<u8>)]) -> Result<(
     if let Some((path, _)) =
         files.iter().find(|(path, bytes)| path.exists() && !fs::read(path).is_ok_and(|old| old == **bytes))
     {
-        let failure = Failure::failed(format!("{} exists with other contents", path.display()));
-        return Err(failure.hint("move it away, or name another folder with `--to`"));
+        let failure = Failure::failed(msg!("form-file-conflict", path = path.display()));
+        return Err(failure.hint(msg!("hint-move-conflicting-form")));
     }
     fs::create_dir_all(folder).map_err(Failure::file("create", folder))?;
     for (path, bytes) in files.iter().filter(|(path, _)| !path.exists()) {

@@ -8,7 +8,7 @@ use strongroom_proto::hold::{
 };
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::{parse, shown};
-use strongroom_types::{CaseId, HoldId, UnixMillis, limits};
+use strongroom_types::{CaseId, HoldId, UnixMillis, limits, msg};
 
 use crate::conditions::{Conditions, WireConditions};
 use crate::items::Items;
@@ -154,8 +154,7 @@ impl Covers {
             }
         }
         if scopes.is_empty() {
-            return Err(Failure::usage("nothing to hold is named")
-                .hint("say --item, --items-from, --case, or a condition such as --device"));
+            return Err(Failure::usage(msg!("hold-target-not-given")).hint(msg!("hint-name-hold-target")));
         }
         Ok(scopes)
     }

@@ -6,7 +6,7 @@ use strongroom_i18n::json;
 use strongroom_proto::inbox::{AskHelpRequest, CloseHelpRequest, ListInboxRequest};
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
-use strongroom_types::PrincipalId;
+use strongroom_types::{PrincipalId, msg};
 
 #[derive(Debug, Args)]
 pub(crate) struct Inbox {
@@ -66,7 +66,7 @@ impl Inbox {
         let columns = ["due", "inbox.task=kind", "about=subject", "text", "person=from", "roles", "record"];
         output.things(&entries.iter().map(json::of).collect::<Vec<_>>(), &columns)?;
         for list in &inbox.cut_lists {
-            let more = output.pick("More may wait in the ", "此类事项较多，可能还有未列出的：");
+            let more = output.say(&msg!("inbox-list-truncated"));
             output.talk(format!("{more}{}", output.lang.value("inbox.list", &format!("{list} list"))));
         }
         Ok(())

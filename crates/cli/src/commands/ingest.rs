@@ -22,7 +22,7 @@ use strongroom_engine::receipt::CustodyRecords;
 use strongroom_i18n::units::short_size;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_types::Reason;
+use strongroom_types::{Message, Reason, msg};
 use strongroom_verify::receipts;
 use tokio::time::{Instant, interval_at};
 
@@ -58,10 +58,7 @@ impl Ingest {
         let context = globals.context()?;
         let policy = receipts::policy_of(&context)?;
         if policy.is_none() {
-            output.talk(output.pick(
-                "note: the context names no policy; receipts are only checked to be self-consistent",
-                "注意：上下文未指定信任策略，入库回执仅核对自身一致性",
-            ));
+            output.talk(output.say(&msg!("ingest-context-without-policy")));
         }
         let proofs = self.device_proof.as_ref().map(|(_, ending)| ending.as_str());
         let found = card::look(&self.paths, proofs);
@@ -146,7 +143,7 @@ impl Run<'_> {
                 }
                 _ = ticks.tick(), if !io::stderr().is_terminal() => {
                     let (done, sent) = (outcomes.len(), short_size(self.bar.position()));
-                    let files = output.pick("files", "个文件");
+                    let files = output.say(&msg!("label-files-after-count"));
                     output.talk(format!("{done} / {count} {files}, {sent} / {}", short_size(size_bytes)));
                 }
             }
@@ -158,7 +155,7 @@ impl Run<'_> {
 
     async fn one(&self, file: &Path) -> Result<IngestedItem, Failure> {
         if self.waited_in_vain.load(Ordering::Relaxed) {
-            return Err(Failure::failed("not tried: other files waited for the cluster in vain"));
+            return Err(Failure::failed(msg!("ingest-skipped-after-timeout")));
         }
         let original = self.asked.original(file)?;
         let total = std::fs::metadata(file).map_err(Failure::file("read", file))?.len();
@@ -194,14 +191,14 @@ impl Run<'_> {
         }
         *told_at = Some(Instant::now());
         let why = match reason {
-            Some(reason) => self.output.pick(reason.name(), reason.chinese()).to_owned(),
-            None => self.output.pick("it does not answer", "集群没有应答").to_owned(),
+            Some(reason) => self.output.say(&Message::term(reason)),
+            None => self.output.say(&msg!("ingest-cluster-unreachable")).to_owned(),
         };
         self.bar.suspend(|| {
             self.output.talk(format!(
                 "{} ({why}); {}",
-                self.output.pick("waiting for the cluster", "正在等待集群恢复"),
-                self.output.pick("it goes on by itself, and Ctrl-C ends it", "恢复后自动继续，可按 Ctrl-C 结束"),
+                self.output.say(&msg!("ingest-waiting-for-cluster")),
+                self.output.say(&msg!("ingest-resumes-automatically")),
             ));
         });
     }
@@ -212,10 +209,6 @@ fn check_proof(given: Option<&(String, Bytes)>, ingested: &IngestedItem) -> Resu
     if given.is_none() || ingested.sealed_as.device_proof.as_ref() == given {
         return Ok(());
     }
-    let message = format!(
-        "the original is in the cluster already, as item {}, and was sealed without this device proof: the proof is not stored",
-        ingested.item
-    );
-    Err(Failure::failed(message)
-        .hint("keep the proof; ingest its file as an original of its own, without --device-proof"))
+    let message = msg!("device-proof-not-stored", item = ingested.item);
+    Err(Failure::failed(message).hint(msg!("hint-ingest-proof-separately")))
 }

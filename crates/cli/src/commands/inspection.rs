@@ -11,7 +11,7 @@ use strongroom_proto::inspection::{
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, ids};
-use strongroom_types::{ItemId, PrincipalId, UnixMillis};
+use strongroom_types::{ItemId, Message, PrincipalId, UnixMillis, msg};
 
 use crate::items::Items;
 
@@ -173,8 +173,8 @@ fn head(found: &str) -> Result<HeadResult, Failure> {
         "met" | "符合" => true,
         "not met" | "不符合" => false,
         other => {
-            return Err(Failure::usage(format!("{other:?} says neither `met` nor `not met`"))
-                .hint("write --head CODE=met, or --head CODE='not met: what was seen'"));
+            return Err(Failure::usage(msg!("inspection-result-invalid", text = Message::quoted(other)))
+                .hint(msg!("hint-inspection-result-syntax")));
         }
     };
     Ok(HeadResult { met, note: note.to_owned() })
@@ -183,7 +183,10 @@ fn head(found: &str) -> Result<HeadResult, Failure> {
 fn reference(text: &str) -> Result<InspectionRef, Failure> {
     match text.strip_prefix('#') {
         Some(seq) => {
-            let wrong = |_| Failure::usage(format!("{text:?} names no inspection")).hint("DRAW-1, or #812");
+            let wrong = |_| {
+                Failure::usage(msg!("inspection-reference-invalid", text = Message::quoted(text)))
+                    .hint(msg!("hint-inspection-reference-syntax"))
+            };
             Ok(InspectionRef { draw_id: String::new(), target_record_seq: seq.parse().map_err(wrong)? })
         }
         None => Ok(InspectionRef { draw_id: text.to_owned(), target_record_seq: 0 }),
@@ -195,20 +198,24 @@ fn show_sheet(globals: &Globals, name: &str, sheet: &ShowSheetResponse) -> Resul
     let found = |head: Option<&HeadResult>| match head {
         None => String::new(),
         Some(head) => {
-            let word = if head.met { output.pick("met", "符合") } else { output.pick("not met", "不符合") };
+            let word = if head.met {
+                output.say(&msg!("label-inspection-met"))
+            } else {
+                output.say(&msg!("label-inspection-not-met"))
+            };
             if head.note.is_empty() { word.to_owned() } else { output.lang.pair(word, &head.note) }
         }
     };
     let told = |entry: &ResultEntry| {
         let heads = sheet.heads.iter().map(|head| (head, entry.heads.get(&head.code)));
         let heads = heads.map(|(head, result)| format!("{} {}", head.words, found(result)));
-        heads.collect::<Vec<_>>().join(output.pick("; ", "；"))
+        heads.collect::<Vec<_>>().join(&output.say(&msg!("label-inspection-result-separator")))
     };
     let mut rows = Vec::new();
     for line in &sheet.lines {
         let item = hex::encode(&line.item_id);
         if line.entries.is_empty() {
-            let none = output.pick("no result yet", "尚无结果").to_owned();
+            let none = output.say(&msg!("label-inspection-result-pending")).to_owned();
             rows.push([vec![item.clone(), none], vec![String::new(); 7]].concat());
         }
         for entry in &line.entries {
@@ -238,8 +245,8 @@ fn show_sheet(globals: &Globals, name: &str, sheet: &ShowSheetResponse) -> Resul
             ]);
             page.table(&heads, &rows);
             page.line(match sheet.missing_count {
-                0 => output.pick("complete: every item has a result", "已完成：每件均有结果").to_owned(),
-                missing => format!("{missing} {}", output.pick("items have no result yet", "件尚无结果")),
+                0 => output.say(&msg!("inspection-results-complete")).to_owned(),
+                missing => format!("{missing} {}", output.say(&msg!("label-items-without-result"))),
             });
         }),
         strongroom_terminal::output::Format::Json | strongroom_terminal::output::Format::Csv => {

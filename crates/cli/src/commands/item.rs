@@ -17,7 +17,7 @@ use strongroom_terminal::output::Format;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, or_empty};
-use strongroom_types::{ActivityId, DeviceId, ItemId, UnitId, UnixMillis};
+use strongroom_types::{ActivityId, DeviceId, ItemId, UnitId, UnixMillis, msg};
 
 /// What can be done with items.
 #[derive(Debug, Subcommand)]
@@ -204,15 +204,9 @@ impl Item {
                 return output.show(&json, |page| {
                     page.thing(&json, &["item", "kept whole=activities", "record"]);
                     page.line(match (alone, only_this) {
-                        (false, _) => output.pick(
-                            "Everything of the activity is kept, also what is uploaded later.",
-                            "该执法活动的全部资料长期保存，包括以后上传的。",
-                        ),
-                        (true, true) => output.pick("Only this item is kept.", "仅保存本条资料。"),
-                        (true, false) => output.pick(
-                            "Only this item is kept: it belongs to no activity.",
-                            "仅保存本条资料：它不属于任何执法活动。",
-                        ),
+                        (false, _) => output.say(&msg!("trigger-keeps-whole-activity")),
+                        (true, true) => output.say(&msg!("trigger-keeps-only-item")),
+                        (true, false) => output.say(&msg!("trigger-keeps-item-without-activity")),
                     });
                 });
             }
@@ -262,10 +256,10 @@ pub(crate) enum Labelled {
     Label(String, String),
 }
 
-fn labelled(text: &str) -> Result<Labelled, String> {
+fn labelled(text: &str) -> Result<Labelled, strongroom_types::message::MessageError> {
     match text.parse::<ItemId>() {
         Ok(item) => Ok(Labelled::Item(item)),
-        Err(error) if !text.contains(['=', '＝']) => Err(format!("{error}; a label is NAME=VALUE")),
+        Err(error) if !text.contains(['=', '＝']) => Err(msg!("label-syntax-invalid", error).into_error()),
         Err(_) => parse::pair(text).map(|(name, value)| Labelled::Label(name, value)),
     }
 }
@@ -284,8 +278,7 @@ async fn label(
         }
     }
     if labels.is_empty() || items.len() + activity.iter().len() != 1 {
-        return Err(Failure::usage("one item or one activity is labelled, with one label at least")
-            .hint("say `item label ITEM NAME=VALUE`, or `item label --activity A-7 NAME=VALUE`"));
+        return Err(Failure::usage(msg!("label-needs-target-and-value")).hint(msg!("hint-item-label-syntax")));
     }
     let mut done = Vec::new();
     for (name, value) in labels {
@@ -316,7 +309,7 @@ async fn explain(globals: &Globals, client: &Client, item: ItemId) -> Result<(),
     let mut json = json::of(&explained);
     json["item"] = item.to_string().into();
     let output = globals.output();
-    let columns = ["rule", "why=text_en", "kept until=until", "record"];
+    let columns = ["rule", globals.output().lang.pick("why=text_en", "why=text_zh"), "kept until=until", "record"];
     if let (Format::Csv, Some(reasons)) = (output.format, json["reasons"].as_array()) {
         return output.things(reasons, &columns);
     }

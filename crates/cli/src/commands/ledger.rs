@@ -14,7 +14,7 @@ use strongroom_ledger::SignedCheckpoint;
 use strongroom_proto::ledger::{FetchPolicyRequest, LedgerRecord, ListRecordsRequest, ProveConsistencyRequest};
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
-use strongroom_types::RecordSeq;
+use strongroom_types::{Message, RecordSeq, msg, with_causes};
 use strongroom_verify::auditor::{Auditor, check_record, parse_policy};
 
 /// What can be asked of the ledger.
@@ -112,11 +112,11 @@ async fn checkpoint(
     if let Some(path) = since {
         let older = std::fs::read(path).map_err(Failure::file("read", path))?;
         let older = SignedCheckpoint::parse_canonical(&older)
-            .map_err(|error| Failure::caused_by(format!("could not read {}", path.display()), &error))?;
+            .map_err(|error| Failure::caused_by(msg!("path-unreadable", path = path.display()), with_causes!(error)))?;
         // Former voters or keys may have signed it. If the ledger begins with it, today's signatures vouch for it too.
         let older = older.checkpoint();
         if older.origin() != verified.origin() {
-            return Err(Failure::failed(format!("{} is a checkpoint of another cluster", path.display())));
+            return Err(Failure::failed(msg!("checkpoint-file-wrong-cluster", path = path.display())));
         }
         auditor.prove_consistency(older.head(), head).await?;
         since_size = Some(older.head().size);
@@ -146,16 +146,16 @@ async fn checkpoint(
         page.line("");
         page.line(format!(
             "{}{}",
-            output.pick("verified", "已验证"),
+            output.say(&msg!("label-checkpoint-verified")),
             output.lang.in_brackets(format!(
                 "{}{} {}",
-                output.lang.say(auditor.trust()),
-                output.pick(", policy", "，信任策略"),
+                output.lang.say(&Message::term(auditor.trust())),
+                output.say(&msg!("label-trust-policy-suffix")),
                 verified.policy()
             ))
         ));
         if let Some(size) = since_size {
-            let says = output.pick("the ledger begins with the older one, of size", "日志以旧校验点为前缀，其条目数");
+            let says = output.say(&msg!("ledger-extends-older-checkpoint"));
             page.line(format!("{says} {size}"));
         }
     })
@@ -202,10 +202,10 @@ async fn prove(globals: &Globals, auditor: &Auditor, seq: RecordSeq, to: Option<
         page.line("");
         page.line(format!(
             "{} #{} / {}{}",
-            output.pick("verified: the record is in the ledger,", "已验证：该条目在存证日志中："),
+            output.say(&msg!("record-inclusion-verified")),
             seq.0,
             checkpoint.head().size,
-            output.lang.in_brackets(output.lang.say(auditor.trust()))
+            output.lang.in_brackets(output.lang.say(&Message::term(auditor.trust())))
         ));
     })
 }
@@ -227,15 +227,13 @@ async fn policy(globals: &Globals, auditor: &Auditor) -> Result<(), Failure> {
         page.line("");
         page.facts(&[("fingerprint", told.fingerprint().to_string())]);
         page.line(match same {
-            Some(true) => output.pick("the same as the context's", "与上下文中的信任策略一致"),
-            Some(false) => output.pick("NOT the context's", "与上下文中的信任策略不一致"),
-            None => output.pick("the context names none to compare with", "上下文未指定信任策略，无从比对"),
+            Some(true) => output.say(&msg!("policy-comparison-same")),
+            Some(false) => output.say(&msg!("policy-comparison-different")),
+            None => output.say(&msg!("policy-comparison-unavailable")),
         });
     })?;
     if same == Some(false) {
-        return Err(Failure::failed("the cluster's policy is not the one that the context names").hint(
-            "after a change of the voters, get the new one from where the old one came from, and compare fingerprints",
-        ));
+        return Err(Failure::failed(msg!("policy-differs-from-context")).hint(msg!("hint-fetch-new-policy")));
     }
     Ok(())
 }

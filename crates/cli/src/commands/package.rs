@@ -13,7 +13,7 @@ use strongroom_proto::package as wire;
 use strongroom_proto::package::ListPackagesRequest;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
-use strongroom_types::{CaseId, ItemId};
+use strongroom_types::{CaseId, ItemId, msg};
 
 /// What can be done with packages.
 #[derive(Debug, Subcommand)]
@@ -73,7 +73,7 @@ impl Package {
                 let output = globals.output();
                 let size_bytes = strongroom_export::read_back(&output, &image, &drive)?;
                 output.show(&json!({ "identical": true, "size_bytes": size_bytes }), |page| {
-                    page.line(output.pick("the disc is identical to its image", "光盘与镜像完全一致"));
+                    page.line(output.say(&msg!("disc-matches-image")));
                 })
             }
             Self::Sign(sign) => sign.run(globals),

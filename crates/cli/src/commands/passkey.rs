@@ -12,7 +12,7 @@ use strongroom_proto::identity::{
 };
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{done, or_empty};
-use strongroom_types::PrincipalId;
+use strongroom_types::{PrincipalId, msg};
 
 /// What can be done with passkeys.
 #[derive(Debug, Subcommand)]
@@ -121,14 +121,16 @@ async fn find(client: &Client, person: &PrincipalId, check: &str) -> Result<Byte
     listed.retain(|passkey| check.len() >= 20 && hex::encode(&passkey.key_hash).starts_with(&check));
     match listed.as_slice() {
         [only] => Ok(only.key_hash.clone()),
-        _ => Err(Failure::failed(format!("this check code does not name exactly one passkey of {person}"))
-            .hint("read it again from the person's screen; if it still differs, do not register the passkey")),
+        _ => {
+            Err(Failure::failed(msg!("passkey-check-code-unmatched", person))
+                .hint(msg!("hint-reread-passkey-check-code")))
+        }
     }
 }
 
 fn console(said: &str) -> Result<Console, Failure> {
     let parts = said.split_once('=');
-    let (principal, origin) = parts.ok_or_else(|| Failure::usage("a console is given as `NAME=https://HOST`"))?;
+    let (principal, origin) = parts.ok_or_else(|| Failure::usage(msg!("passkey-console-syntax-invalid")))?;
     Ok(Console { principal_id: principal.to_owned(), origin: origin.to_owned() })
 }
 
@@ -140,7 +142,7 @@ async fn show_consoles(globals: &Globals, client: &Client) -> Result<(), Failure
         page.things(&told["consoles"], &columns);
         if let Some(by) = told["proposed_by"].as_str() {
             page.line("");
-            page.tell(format!("{by} has signed this list; it is in force when the other office signs the same"));
+            page.tell(msg!("passkey-list-awaits-second-office", person = by));
             page.thing(&told, &["rp id=proposed_rp"]);
             page.things(&told["proposed_consoles"], &columns);
         }

@@ -14,7 +14,7 @@ use strongroom_proto::organisation::{LeavePrincipalRequest, ListTasksRequest, St
 use strongroom_terminal::output::Format;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{done, list, or_empty};
-use strongroom_types::{PrincipalId, Role, UnitId, UnixMillis};
+use strongroom_types::{PrincipalId, Role, UnitId, UnixMillis, msg};
 
 /// What can be done with principals.
 #[derive(Debug, Subcommand)]
@@ -226,10 +226,7 @@ fn can_act_here(globals: &Globals, person: &PrincipalId, certificate: &Path) -> 
     }
     let output = globals.output();
     if output.format == Format::Text {
-        output.talk(match output.lang {
-            Lang::En => format!("their key is here: `--as {person}` acts as them"),
-            Lang::Zh => format!("其密钥在本机：用 `--as {person}` 即可以其身份办理"),
-        });
+        output.talk(output.lang.say(&msg!("hint-act-as-new-principal", person)));
     }
     Ok(())
 }

@@ -21,7 +21,7 @@ use strongroom_terminal::output::{Format, Output};
 use strongroom_terminal::profile_file::checked;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
-use strongroom_types::ProfileName;
+use strongroom_types::{ProfileName, ToMessage, msg};
 
 /// What can be done with profiles.
 #[derive(Debug, Subcommand)]
@@ -169,7 +169,7 @@ async fn list(globals: &Globals) -> Result<(), Failure> {
 async fn show_proposed(globals: &Globals, name: &ProfileName) -> Result<(), Failure> {
     let waiting = globals.client(Usual::Security)?.ask(ListProposalsRequest {}).await?.proposals;
     let Some(proposal) = waiting.iter().find(|proposal| proposal.name == name.as_str()) else {
-        return Err(Failure::failed(format!("no version of {name} waits")));
+        return Err(Failure::failed(msg!("profile-no-pending-version", profile = name)));
     };
     let output = globals.output();
     let mut json = proposal_json(proposal);
@@ -196,12 +196,16 @@ fn state(output: Output, proposal: &Proposal) -> String {
     let Proposal { version, proposed_by, approved_by, record_seq, .. } = proposal;
     match proposal.effective_at_unix_ms {
         Some(at) => {
-            let (by, from) = (output.pick("approved by", "批准人"), output.pick("takes effect at", "生效时间"));
-            format!("@{version} {by} {approved_by}{}{from} {}", output.pick(", ", "，"), shown::time(at))
+            let (by, from) = (output.say(&msg!("label-approved-by")), output.say(&msg!("label-takes-effect-at")));
+            format!(
+                "@{version} {by} {approved_by}{}{from} {}",
+                output.say(&msg!("label-comma-separator")),
+                shown::time(at)
+            )
         }
         None => {
-            let (by, record) = (output.pick("proposed by", "提出人"), output.pick("record", "存证条目"));
-            format!("@{version} {by} {proposed_by}{}{record} {record_seq}", output.pick(", ", "，"))
+            let (by, record) = (output.say(&msg!("label-proposed-by")), output.say(&msg!("label-proposal-record")));
+            format!("@{version} {by} {proposed_by}{}{record} {record_seq}", output.say(&msg!("label-comma-separator")))
         }
     }
 }
@@ -220,25 +224,25 @@ fn show_checked(output: Output, profile: &profile::Profile, quotations: Option<&
         page.facts(&[("profile", profile.name.to_string()), ("agency", profile.agency.clone())]);
         page.line("");
         for Explained { place, zh, en, source } in &explained {
-            page.line(output.lang.pair(place, output.pick(en, zh)));
+            page.line(output.lang.pair(place, output.lang.pick(en, zh)));
             page.line(format!("    {}", cited(output, source)));
         }
         page.line("");
-        page.line(output.pick("left open, so nothing is guessed:", "未规定，不作推定："));
+        page.line(output.say(&msg!("label-profile-left-open")));
         for Left { place, zh, en, source } in &left {
-            page.line(output.lang.pair(place, output.pick(en, zh)));
+            page.line(output.lang.pair(place, output.lang.pick(en, zh)));
             match source.as_ref().filter(|source| !source.rule.is_empty() || !source.note.is_empty()) {
                 Some(source) => page.line(format!("    {}", cited(output, source))),
-                None => page.line(format!("    {}", output.pick("the file does not mention it", "文件未提及"))),
+                None => page.line(format!("    {}", output.say(&msg!("profile-topic-not-mentioned")))),
             }
         }
         let Some(quotations) = quotations else { return };
         let found = quotations.iter().filter(|one| one.missing.is_none()).count();
         page.line("");
-        let head = output.pick("quotations found in the text", "原文中找到的引文");
+        let head = output.say(&msg!("label-quotations-found"));
         page.line(output.lang.pair(head, format!("{found}/{}", quotations.len())));
         for (place, missing) in quotations.iter().filter_map(|one| Some((&one.place, one.missing.as_ref()?))) {
-            page.line(output.lang.pair(place, output.pick("not in the text", "原文中没有")));
+            page.line(output.lang.pair(place, output.say(&msg!("label-quotation-not-found"))));
             page.line(format!("    {missing}"));
         }
     })
@@ -246,11 +250,11 @@ fn show_checked(output: Output, profile: &profile::Profile, quotations: Option<&
 
 /// Rule, words and note of a value on one line.
 fn cited(output: Output, source: &profile::Source) -> String {
-    let interpreted = output.pick("(the text is silent: the stricter reading)", "（原文未写，从严解释）");
+    let interpreted = output.say(&msg!("label-stricter-reading"));
     let parts = [
         source.rule.as_str(),
         source.article.as_str(),
-        if source.interpreted { interpreted } else { "" },
+        if source.interpreted { &interpreted } else { "" },
         source.note.as_str(),
     ];
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
@@ -291,7 +295,7 @@ fn rule_json(rule: &acts::ActRule) -> Value {
     json!({
         "purpose": rule.purpose.as_ref().map(|purpose| &purpose.code),
         "requesters": names(&rule.requesters),
-        "approvers": rule.approvers.to_string(),
+        "approvers": rule.approvers.to_message().frozen(),
         "executors": names(&rule.executors),
         "fields": rule.fields,
         "register": rule.registered,
@@ -314,7 +318,8 @@ mod tests {
             "name = \"city\"\nagency = \"局\"\n[floor]\nmonths = 0\nrule = \"x\"\n[standing-view]\nroles = [\"ops\"]\n";
         std::fs::write(&file, text).expect("writes");
         let failure = checked(&file).expect_err("four mistakes");
-        let lines: Vec<_> = failure.message().lines().collect();
+        let message = failure.message().english();
+        let lines: Vec<_> = message.lines().collect();
         let at = |line: &str| format!("{}:{line}", file.display());
         assert!(lines[0].starts_with(&at("4:10: floor.months: takes 1 to 1200")), "{lines:?}");
         assert!(lines.iter().any(|line| line.starts_with(&at("7:9: standing-view.roles: ops may never"))), "{lines:?}");

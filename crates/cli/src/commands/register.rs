@@ -62,7 +62,7 @@ impl Register {
             return uses.run(globals).await;
         }
         let client = globals.client(Usual::UnitHead)?;
-        let cause = globals.output().pick("cause", "cause=cause_zh");
+        let cause = globals.output().lang.pick("cause", "cause=cause_zh");
         match self {
             Self::Uses(_) => unreachable!("they were listed above"),
             Self::Interruptions(List { unit, limit }) => {

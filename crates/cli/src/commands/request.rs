@@ -14,7 +14,7 @@ use strongroom_proto::request::{
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, ids};
-use strongroom_types::{ItemId, PrincipalId, RequestId, UnitId, UnixMillis};
+use strongroom_types::{ItemId, PrincipalId, RequestId, UnitId, UnixMillis, msg};
 
 use crate::act::Act;
 use crate::scans::{self, unit_of};
@@ -184,7 +184,7 @@ impl Request {
                         let unit = unit_of(&client, request).await?;
                         scans::paper(globals, &client, state.station()?, &scan, unit, [].into()).await?
                     }
-                    (None, None) => return Err(Failure::usage("name the scan of the signed form")),
+                    (None, None) => return Err(Failure::usage(msg!("hint-name-signed-form-scan"))),
                 };
                 let paper = FilePaperRequest {
                     request_id: request.to_string(),

@@ -22,7 +22,7 @@ use strongroom_terminal::clock::at;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, ids, or_empty};
-use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, RemovalId, UnixMillis};
+use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, RemovalId, UnixMillis, msg, with_causes};
 
 use crate::copied::{self, Bars};
 
@@ -385,8 +385,8 @@ fn draw_key(globals: &Globals, name: &str, to: &Path) -> Result<(), Failure> {
     strongroom_client::file_name::check_name(name)?;
     let (private, public) = (to.join(format!("{name}.key")), to.join(format!("{name}.pub")));
     if private.exists() {
-        return Err(Failure::failed(format!("{} is there already", private.display()))
-            .hint("choose another name or folder: it may be the only one"));
+        return Err(Failure::failed(msg!("path-already-exists", path = private.display()))
+            .hint(msg!("hint-choose-another-key-path")));
     }
     pki::write_private(&private, &key.private_pem())?;
     pki::write_public(&public, &key.public_pem())?;
@@ -400,7 +400,7 @@ fn sign(globals: &Globals, carrier: &Path, key: &Path, to: &Path) -> Result<(), 
     let path = statement_in(carrier)?;
     let text = fs::read(&path).map_err(Failure::file("read", &path))?;
     let statement = Statement::parse_canonical(&text)
-        .map_err(|error| Failure::caused_by(format!("could not read {}", path.display()), &error))?;
+        .map_err(|error| Failure::caused_by(msg!("path-unreadable", path = path.display()), with_causes!(error)))?;
     let mut files = Vec::new();
     for entry in fs::read_dir(carrier).map_err(Failure::file("read", carrier))? {
         let path = entry.map_err(Failure::file("read", carrier))?.path();
@@ -416,11 +416,9 @@ fn sign(globals: &Globals, carrier: &Path, key: &Path, to: &Path) -> Result<(), 
             (digests.sha256, digests.blake3, digests.size_bytes) == (one.sha256, one.blake3, one.size_bytes)
         };
         let Some((path, _)) = files.iter().find(fits) else {
-            return Err(Failure::failed(format!(
-                "no file on the carrier is item {} of the statement: nothing was signed",
-                one.item
-            ))
-            .hint("have the originals handed over again into an empty folder: `strongroom secret hand-over`"));
+            return Err(
+                Failure::failed(msg!("carrier-item-missing", item = one.item)).hint(msg!("hint-hand-over-again"))
+            );
         };
         found.push((one, path));
     }
@@ -428,7 +426,7 @@ fn sign(globals: &Globals, carrier: &Path, key: &Path, to: &Path) -> Result<(), 
     let key = StatementKey::load(&pem)?;
     let signature = key.sign(&text)?;
     if !is_signed(&key.public()?, &text, &signature) {
-        return Err(Failure::failed("the signature that was made does not verify: nothing was written"));
+        return Err(Failure::failed(msg!("receiver-signature-check-failed")));
     }
     fs::write(to, &signature).map_err(Failure::file("write", to))?;
     let json = json!({
@@ -462,9 +460,9 @@ fn statement_in(carrier: &Path) -> Result<PathBuf, Failure> {
     }
     match found.pop() {
         Some(only) if found.is_empty() => Ok(only),
-        Some(_) => Err(Failure::failed(format!("{} holds more than one statement", carrier.display()))),
-        None => Err(Failure::failed(format!("{} holds no statement", carrier.display()))
-            .hint("`strongroom secret hand-over` writes it beside the originals")),
+        Some(_) => Err(Failure::failed(msg!("carrier-multiple-statements", path = carrier.display()))),
+        None => Err(Failure::failed(msg!("carrier-statement-missing", path = carrier.display()))
+            .hint(msg!("hint-hand-over-writes-statement"))),
     }
 }
 
@@ -511,7 +509,7 @@ fn follows(output: Output, page: &mut Page, items: &Value) {
         obligations
     };
     let obligations = items.as_array().into_iter().flatten().flat_map(of).collect();
-    let why = output.pick("why=text_en", "why=text_zh");
+    let why = output.lang.pick("why=text_en", "why=text_zh");
     page.things(&obligations, &["item", "follows it=by", why, "kept until=until", "record"]);
 }
 

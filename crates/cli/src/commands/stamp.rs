@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::Args;
 use strongroom_client::Failure;
 use strongroom_terminal::session::Globals;
+use strongroom_types::msg;
 
 use crate::proofs::stamp_json;
 
@@ -27,8 +28,8 @@ impl StampPackage {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let pem = fs::read(&self.authority_certificate).map_err(Failure::file("read", &self.authority_certificate))?;
         let stamp = strongroom_export::stamp(&self.package, &self.authority, &pem).await?;
-        globals
-            .output()
-            .show(&stamp_json(&stamp), |page| page.tell(format!("time-stamped at {} by {}", stamp.time, stamp.signer)))
+        globals.output().show(&stamp_json(&stamp), |page| {
+            page.tell(msg!("timestamp-issued-by", time = stamp.time, signer = stamp.signer))
+        })
     }
 }

@@ -11,7 +11,7 @@ use strongroom_proto::{admin, device};
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{done, or_empty, some};
-use strongroom_types::{CaseId, DeviceId, PrincipalId, ProfileName, UnitId, UnixMillis};
+use strongroom_types::{CaseId, DeviceId, Joint, Message, PrincipalId, ProfileName, UnitId, UnixMillis, msg};
 
 /// What can be done with units.
 #[derive(Debug, Subcommand)]
@@ -314,11 +314,7 @@ async fn propose(globals: &Globals, client: &Client, change: Change, terms: Term
     let record = client.ask(request).await?.record_seq;
     let output = globals.output();
     if needs_approval {
-        output.talk(format!(
-            "{} `strongroom unit approve {}`",
-            output.pick("legal or the head, another person, approves it:", "由法制部门或主要领导（另一人）批准："),
-            record
-        ));
+        output.talk(format!("{} `strongroom unit approve {}`", output.say(&msg!("hint-approve-unit-change")), record));
     }
     done(globals, "proposal", record, record)
 }
@@ -330,12 +326,12 @@ const UNIT: [&str; 7] =
 fn told(change: Option<&UnitChange>) -> [String; 4] {
     let moved = |moved: &Moved| {
         let what = match &moved.what {
-            Some(What::CaseId(case)) => format!("case {case}"),
-            Some(What::DeviceId(device)) => format!("device {device}"),
-            Some(What::PrincipalId(person)) => format!("person {person}"),
-            None => String::new(),
+            Some(What::CaseId(case)) => msg!("the-case", case),
+            Some(What::DeviceId(device)) => msg!("the-device", device),
+            Some(What::PrincipalId(person)) => msg!("the-person", person),
+            None => Message::none(),
         };
-        format!("{what} → {}", moved.unit_id)
+        msg!("unit-split-assignment", subject = what, unit = moved.unit_id)
     };
     match change.and_then(|change| change.change.as_ref()) {
         Some(Change::Rename(rename)) => ["rename", &rename.unit_id, "", &rename.full_name].map(str::to_owned),
@@ -346,7 +342,7 @@ fn told(change: Option<&UnitChange>) -> [String; 4] {
             "split".to_owned(),
             split.unit_id.clone(),
             split.successor_ids.join(" "),
-            split.moved.iter().map(moved).collect::<Vec<_>>().join("; "),
+            Joint::Semicolon.of(split.moved.iter().map(moved)).english(),
         ],
         Some(Change::Abolish(abolish)) => ["abolish", &abolish.unit_id, &abolish.successor_id, ""].map(str::to_owned),
         None => Default::default(),

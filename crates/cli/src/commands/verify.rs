@@ -16,7 +16,7 @@ use strongroom_i18n::units::size;
 use strongroom_package::{CertificateVerdict, ReceiptVerdict, RemovalVerdict, Trust};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::Globals;
-use strongroom_types::{ItemDigest, ItemId, PrincipalId, RecordSeq, Sha256Digest, UnixMillis};
+use strongroom_types::{ItemDigest, ItemId, Message, PrincipalId, RecordSeq, Sha256Digest, UnixMillis, msg};
 use strongroom_verify::package::plain;
 use strongroom_verify::paths::{Certified, Checked, Found, Verification};
 use strongroom_verify::receipts;
@@ -90,50 +90,32 @@ impl Verify {
             }
             if all.len() > 1 {
                 let (good, bad) = (all.len() - bad, bad);
-                page.line(match output.lang {
-                    Lang::En => format!("{good} verified, {bad} not; --output json tells everything of each"),
-                    Lang::Zh => format!("验证通过 {good}，未通过 {bad}；--output json 给出每项全部内容"),
-                });
+                page.line(output.lang.say(&msg!("verify-summary-counts", verified = good, failed = bad)));
             }
             if bad == 0 && asked.checkpoint.is_some() {
-                page.tell("the given checkpoint is of the same ledger");
+                page.tell(msg!("checkpoint-same-ledger"));
             }
             let (packages, others): (Vec<&Checked>, Vec<&Checked>) =
                 all.iter().partition(|checked| matches!(checked.outcome, Ok(Found::Package(_))));
             if packages.iter().any(|checked| !asked.paths.contains(&checked.path)) {
-                page.line(output.pick(
-                    "Archives, disc images and PDF files beside a package were not checked.",
-                    "材料包旁的压缩包、光盘映像和 PDF 文件未经核验。",
-                ));
+                page.line(output.say(&msg!("verify-adjacent-files-unchecked")));
             }
             if !packages.is_empty() && asked.digests.is_empty() {
-                page.line(output.pick(
-                    "To be sure that this is the package of your letter, give its package digest: --digest DIGITS",
-                    "要确认这正是移送函所指的材料包，请以 --digest 指定函上的包校验值",
-                ));
+                page.line(output.say(&msg!("hint-pass-package-digest")));
             }
             if packages.into_iter().any(Checked::is_self_consistent) {
-                page.line(output.pick(
-                    "NOT PROVED: that this comes from the agency's cluster. Give the policy fingerprint from the \
-                     stamped letter, not from these files: --fingerprint DIGITS",
-                    "尚未证明：材料包确由该机关的集群出具。请以 --fingerprint 指定盖章移送函上的策略文件指纹\
-                     （不得取自包内文件）",
-                ));
+                page.line(output.say(&msg!("verify-origin-needs-fingerprint")));
             }
             if others.into_iter().any(Checked::is_self_consistent) {
-                page.line(output.pick(
-                    "NOT PROVED: that this comes from the agency's cluster. Without its trust policy anybody could have written \
-                     it. Get the policy from the agency itself, not with these files, and give it: --policy FILE",
-                    "尚未证明：以上内容确由该机关的集群出具。没有信任策略，任何人都可能伪造。请直接向该机关索取信任策略\
-                     （不得随本批文件一并取得），并以 --policy FILE 指定",
-                ));
+                page.line(output.say(&msg!("verify-origin-needs-policy")));
             }
-            page.line(output.pick(
-                "What is proved starts where the original was docked; between recording and docking nothing is.",
-                "证明自接入采集站时起；录制至接入之间不在证明范围内。",
-            ));
+            page.line(output.say(&msg!("verify-proof-starts-at-docking")));
         })?;
-        if bad == 0 { Ok(()) } else { Err(Failure::failed(format!("{bad} of {} could not be verified", all.len()))) }
+        if bad == 0 {
+            Ok(())
+        } else {
+            Err(Failure::failed(msg!("verify-failure-count", count = bad, total = all.len())))
+        }
     }
 }
 
@@ -142,15 +124,15 @@ fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
     match &checked.outcome {
         Ok(Found::Receipt(verdict)) if !whole => {
             let trust = match verdict.trust {
-                Trust::Trusted { .. } => output.pick("trusted", "可信"),
-                Trust::SelfConsistent { .. } => output.pick("self-consistent only", "仅自身一致"),
+                Trust::Trusted { .. } => output.say(&msg!("label-trusted")),
+                Trust::SelfConsistent { .. } => output.say(&msg!("label-self-consistent-only")),
             };
             page.line(format!("✓ {path}  {}  {trust}", verdict.facts.item));
         }
         Ok(Found::Receipt(verdict)) => {
             let file = match verdict.file {
-                Some(_) => output.pick("verified, bit for bit the sealed original", "已验证，与入库原件逐位一致"),
-                None => output.pick("receipt verified; no file was given", "回执已验证；未提供文件"),
+                Some(_) => output.say(&msg!("verify-original-matches")),
+                None => output.say(&msg!("verify-receipt-without-file")),
             };
             page.line(lang.pair(format!("✓ {path}"), file));
             receipt_facts(page, verdict);
@@ -158,7 +140,7 @@ fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
             page.line("");
         }
         Ok(Found::Certificate(certified)) => {
-            let told = output.pick("disposed of, and nothing is left", "已销毁，无残留");
+            let told = output.say(&msg!("verify-disposal-complete"));
             page.line(lang.pair(format!("✓ {path}"), told));
             certificate_facts(page, &certified.verdict);
             page.line(receipts::trust_text(output.lang, certified.trust));
@@ -166,33 +148,29 @@ fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
         }
         Ok(Found::Removal(certified)) => {
             let verdict = &certified.verdict;
-            let told =
-                output.pick("transferred to a classified carrier, and nothing is left", "已移交涉密载体，无残留");
+            let told = output.say(&msg!("verify-removal-complete"));
             page.line(lang.pair(format!("✓ {path}"), told));
             removal_facts(page, output, verdict);
             page.line(receipts::trust_text(output.lang, certified.trust));
             page.line("");
         }
         Ok(Found::Package(report)) => {
-            let told = output
-                .pick("every file is as recorded, every item as sealed", "全部文件与登记时一致，全部资料与入库时一致");
+            let told = output.say(&msg!("verify-package-intact"));
             page.line(lang.pair(format!("✓ {path}"), told));
             package::show(page, output, report);
             page.line(receipts::trust_text(lang, report.trust));
             page.line("");
         }
         Ok(Found::Inclusion(seq, checkpoint)) => {
-            let message = format!("record {seq} is in the ledger, but this file does not show what it says");
+            let message = msg!("verify-record-content-absent", record = seq);
             page.line(lang.pair(format!("✓ {path}"), lang.say(&message)));
             page.line(receipts::trust_text(lang, Trust::Trusted { policy: checkpoint.policy(), voter_changes: 0 }));
         }
         Ok(Found::Sums(count)) => {
-            let told = format!("{count} {}", output.pick("files as listed", "个文件与清单一致"));
+            let told = format!("{count} {}", output.say(&msg!("label-files-as-listed")));
             page.line(lang.pair(format!("✓ {path}"), told));
         }
-        Err(failure) => {
-            page.line(format!("✗ {}", failure.clone().shortened(FINDINGS_SHOWN, lang).told(lang).trim_end()))
-        }
+        Err(failure) => page.line(format!("✗ {}", failure.clone().shortened(FINDINGS_SHOWN).told(lang).trim_end())),
     }
 }
 
@@ -239,7 +217,7 @@ fn certificate_facts(page: &mut Page, verdict: &CertificateVerdict) {
         ("cluster", verdict.cluster.to_string()),
     ]);
     for (step, by, at, seq) in &verdict.steps {
-        page.tell(format!("  {step} by {by} at {at} (#{})", seq.0));
+        page.tell(msg!("verify-step-line", step, person = by, time = at, record = seq.0));
     }
 }
 
@@ -264,12 +242,12 @@ fn removal_facts(page: &mut Page, output: strongroom_terminal::output::Output, v
     for item in &verdict.items {
         for one in &item.obligations {
             let until = one.until_unix_ms.map_or_else(|| "never".to_owned(), strongroom_terminal::shown::time);
-            let words = output.pick(&one.text_en, &one.text_zh);
+            let words = output.lang.pick(&one.text_en, &one.text_zh);
             page.line(format!("  {} {}: {words} ({until}, #{})", item.item, one.by, one.record));
         }
     }
     for (step, by, at, seq) in &verdict.steps {
-        page.tell(format!("  {step} by {by} at {at} (#{})", seq.0));
+        page.tell(msg!("verify-step-line", step, person = by, time = at, record = seq.0));
     }
 }
 
@@ -286,7 +264,7 @@ fn removal_json(path: &str, certified: &Certified<RemovalVerdict>) -> Value {
             "obligations": follows,
         })
     };
-    let step = |(step, by, at, seq): &(String, PrincipalId, UnixMillis, RecordSeq)| json!({ "step": step, "by": by.as_str(), "at": at.to_string(), "record": seq.0 });
+    let step = |(step, by, at, seq): &(Message, PrincipalId, UnixMillis, RecordSeq)| json!({ "step": step.english(), "by": by.as_str(), "at": at.to_string(), "record": seq.0 });
     json!({
         "path": path,
         "verified": true,
@@ -342,7 +320,7 @@ fn json(checked: &Checked) -> Value {
                 .steps
                 .iter()
                 .map(|(step, by, at, seq)| {
-                    json!({ "step": step, "by": by.as_str(), "at": at.to_string(), "record": seq.0 })
+                    json!({ "step": step.english(), "by": by.as_str(), "at": at.to_string(), "record": seq.0 })
                 })
                 .collect();
             json!({
@@ -375,6 +353,6 @@ fn json(checked: &Checked) -> Value {
             "cosigned_by": cosigned_json(checkpoint),
         }),
         Ok(Found::Sums(count)) => json!({ "path": path, "verified": true, "kind": "sums", "files": count }),
-        Err(failure) => json!({ "path": path, "verified": false, "error": failure.message() }),
+        Err(failure) => json!({ "path": path, "verified": false, "error": failure.message().english() }),
     }
 }

@@ -13,7 +13,7 @@ use strongroom_proto::access::BeginViewRequest;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::or_empty;
 use strongroom_terminal::{parse, signals};
-use strongroom_types::{IdempotencyKey, ItemId, RequestId, SessionId};
+use strongroom_types::{IdempotencyKey, ItemId, RequestId, SessionId, msg, with_causes};
 
 /// What to view.
 ///
@@ -49,14 +49,14 @@ impl View {
         };
         let begun = client.ask(request).await?;
         let session = SessionId::try_from(begun.session_id.as_ref())
-            .map_err(|error| Failure::caused_by("could not read the session", &error))?;
-        let granted = begun.item.ok_or_else(|| Failure::failed("the node granted no item"))?;
+            .map_err(|error| Failure::caused_by(msg!("view-session-unreadable"), with_causes!(error)))?;
+        let granted = begun.item.ok_or_else(|| Failure::failed(msg!("view-no-item-granted")))?;
         let server = Server::bind(client.clone(), session, self.item, &granted, Arc::new(output)).await?;
         let address = server.address().to_owned();
 
         let json = json!({ "address": address, "session": session.to_string(), "record": begun.record_seq });
         output.show(&json, |page| page.line(&address))?;
-        output.talk(output.pick("open it in a player; Ctrl-C ends the session", "请用播放器打开；按 Ctrl-C 结束会话"));
+        output.talk(output.say(&msg!("hint-open-in-player")));
         tokio::select! {
             served = server.run() => served?,
             // A paused player keeps its connection for as long as it likes: nobody waits for it.

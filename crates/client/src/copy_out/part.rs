@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use rustix::fs::Advice;
 use sha2::{Digest, Sha256};
-use strongroom_types::{ItemDigest, ItemId, Sha256Digest};
+use strongroom_types::{ItemDigest, ItemId, Message, Sha256Digest, msg};
 use tokio::sync::mpsc;
 
 use crate::file;
@@ -69,7 +69,7 @@ impl Part {
 
     /// Gives the file its name if it is what was wanted; otherwise throws it away and says how it differs. On a card or a
     /// stick it is read back from the medium first: those lose bytes without a word.
-    pub(super) fn finish(mut self, wanted: &Wanted, path: &Path) -> io::Result<Option<String>> {
+    pub(super) fn finish(mut self, wanted: &Wanted, path: &Path) -> io::Result<Option<Message>> {
         self.file.sync_all()?;
         let mut differs = self.sums.difference(wanted);
         if differs.is_none() && file::is_on_card(&self.file.metadata()?) {
@@ -87,11 +87,11 @@ impl Part {
 }
 
 /// How a file differs from what was wanted; none where it does not.
-pub(super) fn compare_file(path: &Path, wanted: &Wanted) -> io::Result<Option<String>> {
+pub(super) fn compare_file(path: &Path, wanted: &Wanted) -> io::Result<Option<Message>> {
     let mut file = File::open(path)?;
     let size = file.metadata()?.len();
     if size != wanted.size_bytes {
-        return Ok(Some(format!("it has {size} bytes instead of {}", wanted.size_bytes)));
+        return Ok(Some(msg!("copy-out-size-mismatch", size, expected_size = wanted.size_bytes)));
     }
     Ok(Sums::of(&mut file)?.difference(wanted))
 }
@@ -121,15 +121,15 @@ impl Sums {
         self.bytes += piece.len() as u64;
     }
 
-    fn difference(&self, wanted: &Wanted) -> Option<String> {
+    fn difference(&self, wanted: &Wanted) -> Option<Message> {
         let blake3 = ItemDigest::new(self.blake3.finalize().into());
         let sha256 = Sha256Digest::new(self.sha256.clone().finalize().into());
         if self.bytes != wanted.size_bytes {
-            Some(format!("it has {} bytes instead of {}", self.bytes, wanted.size_bytes))
+            Some(msg!("copy-out-size-mismatch", size = self.bytes, expected_size = wanted.size_bytes))
         } else if blake3 != wanted.blake3 {
-            Some(format!("its BLAKE3 is {blake3} instead of {}", wanted.blake3))
+            Some(msg!("copy-out-blake3-mismatch", digest = blake3, expected_digest = wanted.blake3))
         } else if sha256 != wanted.sha256 {
-            Some(format!("its SHA-256 is {sha256} instead of {}", wanted.sha256))
+            Some(msg!("copy-out-sha256-mismatch", digest = sha256, expected_digest = wanted.sha256))
         } else {
             None
         }

@@ -207,6 +207,6 @@ async fn a_folder_holds_one_copy_out() {
     copy_out(&client, &unfinished).await.expect_err("wrong bytes");
     let error =
         client.copy_out(RequestId(2), &BTreeMap::new(), &unfinished, |_| {}).await.expect_err("another request's");
-    assert!(matches!(&error, CopyOutError::FolderTaken { found, .. } if found == "REQ-1"), "{error}");
+    assert!(matches!(&error, CopyOutError::FolderTaken { found, .. } if found.english() == "REQ-1"), "{error}");
     assert_eq!(error.exit_kind().code(), 2);
 }

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use sha2::{Digest, Sha256};
 use strongroom_proto::ingest::upload_request::Part;
 use strongroom_proto::ingest::{SealRequest, UploadData, UploadRequest};
-use strongroom_types::{ItemDigest, Sha256Digest, limits};
+use strongroom_types::{ItemDigest, Message, Sha256Digest, ToMessage, limits, msg};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -41,15 +41,17 @@ impl Digests {
     }
 
     /// Whether a receipt speaks of these bytes; the error says what differs.
-    pub(super) fn agree_with(&self, facts: &ReceiptFacts) -> Result<(), String> {
+    pub(super) fn agree_with(&self, facts: &ReceiptFacts) -> Result<(), Message> {
         if facts.size_bytes != self.size_bytes {
-            return Err(format!("it is of {} bytes, the file has {}", facts.size_bytes, self.size_bytes));
+            return Err(msg!("receipt-size-mismatch", receipt_size = facts.size_bytes, file_size = self.size_bytes));
         }
         if facts.blake3 != self.blake3 {
-            return Err(format!("its BLAKE3 is {}, the file's is {}", facts.blake3, self.blake3));
+            return Err(msg!("receipt-blake3-mismatch", receipt_digest = facts.blake3, file_digest = self.blake3));
         }
         match self.sha256 {
-            Some(ours) if ours != facts.sha256 => Err(format!("its SHA-256 is {}, the file's is {ours}", facts.sha256)),
+            Some(ours) if ours != facts.sha256 => {
+                Err(msg!("receipt-sha256-mismatch", receipt_digest = facts.sha256, file_digest = ours))
+            }
             Some(_) | None => Ok(()),
         }
     }
@@ -102,14 +104,14 @@ impl Reader {
         let file = File::open(path)?;
         match file.try_lock() {
             Err(TryLockError::WouldBlock) => {
-                return Err(io::Error::new(io::ErrorKind::ResourceBusy, "another process is ingesting it"));
+                return Err(io::Error::new(io::ErrorKind::ResourceBusy, msg!("ingest-file-locked").into_error()));
             }
             // Some file systems know no locks; the idempotency key still makes it one item.
             Ok(()) | Err(TryLockError::Error(_)) => {}
         }
         let metadata = file.metadata()?;
         if !metadata.is_file() {
-            return Err(io::Error::new(io::ErrorKind::InvalidInput, "it is not a regular file"));
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, msg!("ingest-not-regular-file").into_error()));
         }
         let look = Look::of(&metadata);
         let core =
@@ -273,8 +275,8 @@ impl Core {
     }
 }
 
-#[derive(Debug, thiserror::Error)]
-#[error("it changed while it was read")]
+#[derive(Debug, thiserror::Error, ToMessage)]
+#[message("file-changed-during-read")]
 struct Changed;
 
 fn changed() -> io::Error {

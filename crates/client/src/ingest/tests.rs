@@ -1,5 +1,7 @@
 use std::fs;
 
+use strongroom_types::Message;
+
 use super::*;
 use crate::file;
 use crate::testing::{CLUSTER, MIB, NOW, PATIENCE, Running, Silent, footage, verify};
@@ -150,7 +152,7 @@ async fn other_bytes_in_the_cluster_are_never_sealed() {
     running.fake.state().wrong_digests = true;
     let path = write(&running, &footage(3 * MIB));
     let error = ingest(&running.client(), &path, &options(&running)).await.expect_err("other bytes");
-    assert!(matches!(&error, IngestError::DigestMismatch { what: "BLAKE3", .. }), "{error}");
+    assert!(matches!(&error, IngestError::DigestMismatch { what, .. } if what.english() == "BLAKE3"), "{error}");
     assert!(running.fake.state().uploads.values().all(|upload| !upload.sealed));
     assert!(!file::beside(&path, ".receipt").exists());
 }

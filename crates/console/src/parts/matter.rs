@@ -2,7 +2,7 @@
 
 use maud::{Markup, Render, html};
 use strongroom_client::ClientError;
-use strongroom_types::Reason;
+use strongroom_types::{Message, Reason};
 
 use crate::form::Choices;
 use crate::parts::{self, Progress, Step, Table, Tone};
@@ -114,7 +114,7 @@ pub(crate) fn advised(mut stop: Stop, reason: Reason, remedy: &str) -> Stop {
         && let ClientError::Refused(refusal) = &mut **error
         && refusal.reason == reason
     {
-        remedy.clone_into(&mut refusal.remedy);
+        refusal.remedy = Message::text(remedy);
     }
     stop
 }

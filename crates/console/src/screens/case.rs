@@ -178,7 +178,7 @@ fn evidence(v: &Visit, bindings: &[Binding], items: &[Item]) -> Table {
     let rows = bindings.iter().map(|one| {
         let (id, bound) = (hex::encode(&one.item_id), taken(v, &one.by, 0, one.record_seq));
         let Some(item) = items.iter().find(|item| item.item_id == one.item_id) else {
-            return cells![two_lines(&id, v.say(&one.gone)), "", bound, ""];
+            return cells![two_lines(&id, v.tell(&one.gone, one.gone_typed.as_ref())), "", bound, ""];
         };
         let correct = url::address("/corrections/binding", &[("case", v.get("id")), ("item", &id)]);
         let name = two_lines(parts::item(v, item), matter::findings(v, &item.findings));

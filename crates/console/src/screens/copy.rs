@@ -10,7 +10,7 @@ use strongroom_proto::access::{BeginCopyOutRequest, EndSessionRequest, GrantedIt
 use strongroom_proto::convert;
 use strongroom_proto::ingest::FetchReceiptRequest;
 use strongroom_proto::request::{Request, ShowRequestRequest};
-use strongroom_types::Refusal;
+use strongroom_types::{Refusal, msg};
 
 use crate::form::{Field, Form};
 use crate::handler::routes;
@@ -188,7 +188,7 @@ pub(super) fn registered(v: &Visit, request: &Request) -> BTreeMap<String, Strin
 fn file(v: &Visit, copy: &Viewing) -> Result<(usize, String), Stop> {
     let index = v.parse("index")?;
     let name = name::plan(&copy.items).into_iter().nth(index);
-    Ok((index, name.ok_or_else(|| Refusal::not_found(format!("item {index}")))?))
+    Ok((index, name.ok_or_else(|| Refusal::not_found(msg!("the-item", item = index)))?))
 }
 
 fn request_address(id: &str) -> String {

@@ -8,6 +8,7 @@ use strongroom_proto::disposal::{
     ShowDisposalRequest, ShowDisposalResponse, SignDisposalRequest, Step, WithdrawDisposalRequest, close_lost_request,
 };
 use strongroom_proto::search::ListDueRequest;
+use strongroom_proto::typed;
 use strongroom_types::{DiskId, Role};
 
 use crate::form::{self, Choices, Field, Form};
@@ -248,10 +249,19 @@ async fn propose(v: &Visit) -> Answer {
         let planned = v.ask(PlanDisposalRequest { item_ids: v.item_ids()? }).await?.items;
         for (item, verdict) in items.iter().zip(planned).filter_map(|(item, one)| Some((item, one.verdict?))) {
             if !verdict.reason.is_empty() {
-                let why = v.say(&verdict.message).replace(&hex::encode(&item.item_id), &parts::item_name(item));
+                let why = v
+                    .tell(&verdict.message, verdict.message_typed.as_ref())
+                    .replace(&hex::encode(&item.item_id), &parts::item_name(item));
                 form = form.about(parts::note(
                     Tone::Amber,
-                    two_lines(why, format!("{} · {}", verdict.rule, v.advice(&verdict.remedy))),
+                    two_lines(
+                        why,
+                        format!(
+                            "{} · {}",
+                            verdict.rule,
+                            v.advice(&typed::read(&verdict.remedy, verdict.remedy_typed.as_ref()))
+                        ),
+                    ),
                 ));
             }
         }
@@ -354,7 +364,11 @@ async fn listed(v: &Visit, shown: &ShowDisposalResponse) -> Markup {
         let item = items.iter().find(|item| item.item_id == one.item_id && item.size_bytes > 0);
         let name =
             item.map_or_else(|| html! { span.mono { (hex::encode(&one.item_id)) } }, |item| parts::item(v, item));
-        let why = one.dropped.as_ref().map(|verdict| v.say(&verdict.message)).unwrap_or_default();
+        let why = one
+            .dropped
+            .as_ref()
+            .map(|verdict| v.tell(&verdict.message, verdict.message_typed.as_ref()))
+            .unwrap_or_default();
         cells![
             two_lines(
                 name,

@@ -86,7 +86,7 @@ async fn verdict(v: &Visit, status: &ShowStatusResponse) -> Result<Markup, Stop>
 }
 
 fn concerns(v: &Visit, status: &ShowStatusResponse) -> Markup {
-    let mut concerns: Vec<_> = status.concerns.iter().map(|concern| v.say(concern)).collect();
+    let mut concerns = v.tell_all(&status.concerns, &status.concerns_typed);
     for NodeStatus { name, disks, .. } in &status.nodes {
         let idle = disks.iter().filter(|disk| !disk.why.is_empty() && disk.state != "removed");
         concerns.extend(idle.map(|disk| v.lang.pair(name, v.value("disk.reason", &disk.why))));
@@ -179,7 +179,7 @@ async fn stop(v: &Visit) -> Answer {
             @if plan.possible { (parts::note(Tone::Green, t!(v, "可以停 {nodes}：入库和读取都不受影响。", "{nodes} may be stopped: everything goes on."))) }
             @else { (parts::note(Tone::Amber, html! {
                 b { (t!(v, "现在不要停 {nodes}。否则：", "Do not stop {nodes} now. Otherwise:")) }
-                ul { @for concern in &plan.concerns { li { (v.say(concern)) } } }
+                ul { @for concern in v.tell_all(&plan.concerns, &plan.concerns_typed) { li { (concern) } } }
             })) }
         }
         form.box.form method="get" action="/health/stop" {

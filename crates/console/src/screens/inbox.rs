@@ -148,9 +148,9 @@ fn title(v: &Visit, entry: &InboxEntry) -> String {
 }
 
 /// Mostly it is what people wrote, which is not translated.
-fn text(v: &Visit, InboxEntry { kind, text, .. }: &InboxEntry) -> String {
+fn text(v: &Visit, InboxEntry { kind, text, text_typed, .. }: &InboxEntry) -> String {
     match Kind::from_name(kind) {
-        Some(Kind::TendMachines) => v.say(text),
+        Some(Kind::TendMachines) => v.tell(text, text_typed.as_ref()),
         Some(Kind::ChangeDisk) => v.value("disk.reason", text),
         Some(Kind::CheckRefusals) => t!(v, "{text} 次", "{text} times"),
         _ => text.clone(),

@@ -10,6 +10,7 @@ use strongroom_proto::activity::ShowActivityRequest;
 use strongroom_proto::catalog::{ExplainItemRequest, Item, ListItemRecordsRequest, Record, ShowItemRequest};
 use strongroom_proto::convert::required;
 use strongroom_proto::ingest::FetchReceiptRequest;
+use strongroom_types::Message;
 
 use crate::handler::routes;
 use crate::parts::{self, Facts, Table, Tone, cells};
@@ -78,8 +79,8 @@ async fn receipt(v: &Visit) -> Answer {
     let receipt = v.ask(FetchReceiptRequest { item_id: item.item_id.clone() }).await?.receipt;
     let facts = (v.console.verify_receipt)(&receipt).map_err(|detail| ClientError::Protocol { detail })?;
     if facts.item != v.parse("item")? {
-        let detail = v.t("回执属于另一件资料", "the receipt is of another item").to_owned();
-        return Err(ClientError::Protocol { detail }.into());
+        let detail = v.t("回执属于另一件资料", "the receipt is of another item");
+        return Err(ClientError::Protocol { detail: Message::text(detail) }.into());
     }
     let name = if item.file_name.is_empty() { v.get("item") } else { &item.file_name };
     Ok(Reply::download(&format!("{name}.receipt"), "application/octet-stream", receipt))
@@ -276,7 +277,7 @@ fn deed(v: &Visit, record: &Record) -> Markup {
             @if is_done { @if let Some(id) = record.facts.get(name) { " " (parts::link(v, &format!("{path}/{}", segment(id)), id)) } }
         }
         @for name in ["request_act", "label", "value", "trigger", "reason"] {
-            @if let Some(value) = record.facts.get(name) { span.dim { " · " (parts::typed(&v.fact(name, value).1)) } }
+            @if let Some(value) = record.facts.get(name) { span.dim { " · " (parts::typed(&v.fact(name, value, &record.facts_typed).1)) } }
         }
     }
 }

@@ -8,7 +8,7 @@ use strongroom_profile::act::Act;
 use strongroom_proto::ledger::{
     FetchCheckpointRequest, FetchPolicyRequest, LedgerRecord, ListRecordsRequest, ProveInclusionRequest,
 };
-use strongroom_types::Refusal;
+use strongroom_types::{Refusal, argument, msg};
 
 use crate::form::{self, Field};
 use crate::handler::routes;
@@ -90,7 +90,7 @@ async fn stretch(v: &Visit, before: u64) -> Result<Vec<LedgerRecord>, Stop> {
     while from_seq < before {
         let page = v.ask(ListRecordsRequest { from_seq, page_size: STRIDE }).await?.records;
         if page.is_empty() || page.iter().zip(from_seq..).any(|(record, seq)| record.seq != seq) {
-            return Err(ClientError::Protocol { detail: format!("records from {from_seq} on are missing") }.into());
+            return Err(ClientError::Protocol { detail: msg!("ledger-records-missing-from", record = from_seq) }.into());
         }
         from_seq += page.len() as u64;
         records.extend(page.into_iter().filter(|record| record.seq < before));
@@ -100,7 +100,7 @@ async fn stretch(v: &Visit, before: u64) -> Result<Vec<LedgerRecord>, Stop> {
 
 fn row(v: &Visit, record: &LedgerRecord) -> Vec<Markup> {
     let names = ["file_name", "case", "hold", "activity", "device", "principal", "request", "batch", "profile", "unit"];
-    let about = names.into_iter().find_map(|name| Some(v.fact(name, record.facts.get(name)?)));
+    let about = names.into_iter().find_map(|name| Some(v.fact(name, record.facts.get(name)?, &record.facts_typed)));
     cells![
         parts::link(v, &format!("/ledger/{}", record.seq), &parts::count(record.seq)),
         time::at(v, record.wall_unix_ms),
@@ -117,7 +117,7 @@ async fn show(v: &Visit) -> Answer {
     let mut content = for_auditors(v);
     if v.may(Act::LedgerRecords) {
         let record = v.ask(ListRecordsRequest { from_seq: seq, page_size: 1 }).await?.records.pop();
-        content = told(v, &record.ok_or_else(|| Refusal::not_found(format!("record {seq}")))?);
+        content = told(v, &record.ok_or_else(|| Refusal::not_found(msg!("the-ledger-record", record = seq)))?);
     }
     Page::new(t!(v, "存证 {}", "Record {}", parts::count(seq))).crumb("/ledger", v.t("存证日志", "Ledger")).show(html! { .split {
         .box { (content) }
@@ -143,7 +143,7 @@ fn told(v: &Visit, record: &LedgerRecord) -> Markup {
         )
         .fact(v.t("条款", "Rule"), &record.rule);
     for (name, value) in &record.facts {
-        let (words, text) = v.fact(name, value);
+        let (words, text) = v.fact(name, value, &record.facts_typed);
         facts = facts.fact(
             &words,
             match name.as_str() {
@@ -157,7 +157,7 @@ fn told(v: &Visit, record: &LedgerRecord) -> Markup {
 
 async fn checkpoint(v: &Visit) -> Result<SignedCheckpoint, Stop> {
     let note = v.ask(FetchCheckpointRequest {}).await?.checkpoint;
-    SignedCheckpoint::parse_canonical(&note).map_err(|error| ClientError::Protocol { detail: error.to_string() }.into())
+    SignedCheckpoint::parse_canonical(&note).map_err(|error| ClientError::Protocol { detail: argument!(error) }.into())
 }
 
 async fn checkpoint_file(v: &Visit) -> Answer {

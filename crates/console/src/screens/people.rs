@@ -8,7 +8,7 @@ use strongroom_proto::identity::{ListPeopleRequest, Person};
 use strongroom_proto::organisation::{
     LeavePrincipalRequest, ListTasksRequest, ListTasksResponse, StayPrincipalRequest, Task,
 };
-use strongroom_types::{Reason, Refusal, Role};
+use strongroom_types::{Reason, Refusal, Role, msg};
 
 use crate::form::{self, Choices, Field, Form};
 use crate::handler::routes;
@@ -227,7 +227,7 @@ async fn everybody(v: &Visit) -> Result<Vec<Principal>, Stop> {
 
 async fn read(v: &Visit) -> Result<Principal, Stop> {
     let found = everybody(v).await?.into_iter().find(|one| one.principal_id == v.get("id"));
-    found.ok_or_else(|| Refusal::not_found(format!("principal {}", v.get("id"))).into())
+    found.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = v.get("id"))).into())
 }
 
 pub(super) fn roles(v: &Visit, roles: &[Role]) -> Choices {

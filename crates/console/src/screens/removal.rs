@@ -114,7 +114,7 @@ fn missing(v: &Visit, one: &Removal) -> Option<String> {
     match (one.state.as_str(), one.copies_open, one.disks_pending + one.replicas_pending) {
         ("executed", count @ 1.., _) => Some(t!(v, "销毁 {count} 份副本", "copies to destroy: {count}")),
         ("executed", 0, 1..) => Some(v.t("各节点清除完毕", "the erasure on every node").to_owned()),
-        _ => one.missing.first().map(|next| v.say(next)),
+        _ => v.tell_all(&one.missing, &one.missing_typed).into_iter().next(),
     }
 }
 

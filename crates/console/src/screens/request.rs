@@ -12,11 +12,12 @@ use strongroom_profile::{
 use strongroom_proto::convert::required;
 use strongroom_proto::identity::Person;
 use strongroom_proto::request::{Act, Approval, ListRequestsRequest, Request, RequestState, ShowRequestRequest};
-use strongroom_types::Role;
+use strongroom_proto::typed;
+use strongroom_types::{Message, Role};
 
 use crate::handler::routes;
 use crate::parts::{self, Facts, Progress, Step, Table, Tone, cells};
-use crate::refused::{holders, roles_in};
+use crate::refused::{holders, roles_of};
 use crate::reply::{Answer, Page, Stop};
 use crate::time;
 use crate::url::segment;
@@ -154,14 +155,14 @@ fn chain(v: &Visit, request: &Request, people: &[Person], unit: &str) -> Vec<Ste
     let lines = cells![request.requester, time::at(v, request.submitted_at_unix_ms), first];
     let mut steps = vec![step(Progress::Done, v.t("提交", "Submitted"), lines)];
     steps.extend(request.approvals.iter().map(|approval| approved(v, approval)));
-    let executors = holders(v, people, &roles_in(&request.executor_role), unit);
+    let executors = holders(v, people, &executor_roles(request), unit);
     let uses = t!(v, "已用 {} 次，共 {} 次", "{} of {} uses made", request.uses, request.uses_max);
     let handing = v.t("提供并登记", "Handing out");
     match request.state() {
         RequestState::Pending => {
             let lapses = t!(v, "{} 前不决定即失效", "lapses on {}", time::date(request.decide_by_unix_ms));
-            steps.extend(request.missing.iter().map(|missing| {
-                let lines = cells![holders(v, people, &roles_in(missing), unit), html! { span.late { (lapses) } }];
+            steps.extend(missing(request).iter().map(|missing| {
+                let lines = cells![holders(v, people, &roles_of(missing), unit), html! { span.late { (lapses) } }];
                 step(Progress::Now, &v.say(missing), lines)
             }));
             steps.push(step(Progress::Later, handing, cells![executors, v.role(&request.executor_role)]));
@@ -214,9 +215,10 @@ fn actions(v: &Visit, request: &Request, rule: Option<&ActRule>) -> Markup {
     let is_granted = [RequestState::Approved, RequestState::Spent].contains(&request.state());
     let has_approved = request.approvals.iter().any(|approval| approval.approver == v.me.name);
     let is_free = !has_part(request, &v.me.name);
-    let is_named = |roles: &str| roles_in(roles).iter().any(|role| v.me.roles.contains(role));
+    let is_named = |roles: Vec<Role>| roles.iter().any(|role| v.me.roles.contains(role));
+    let roles_of_missing = missing(request).iter().flat_map(roles_of).collect();
     // An approver may hold a mandate for another office.
-    let decides = is_named(&request.missing.join(" ")) || v.me.roles.contains(&Role::Approver);
+    let decides = is_named(roles_of_missing) || v.me.roles.contains(&Role::Approver);
     html! {
         @if is_pending {
             @if is_free && decides {
@@ -231,7 +233,7 @@ fn actions(v: &Visit, request: &Request, rule: Option<&ActRule>) -> Markup {
         @if request.approvals.iter().any(|approval| confirm_by(approval).is_some()) {
             (parts::sign_button(v, &to("confirm"), v.t("确认口头批准", "Confirm the oral approval")))
         }
-        @if is_granted && request.act() != Act::View && is_free && is_named(&request.executor_role) {
+        @if is_granted && request.act() != Act::View && is_free && is_named(executor_roles(request)) {
             (parts::main_button(v, &format!("/copy/{}", segment(&request.request_id)), v.t("提供副本", "Hand out the copy")))
         }
         @if (has_approved && (is_pending || is_granted)) || (is_granted && v.me.roles.contains(&Role::Legal)) {
@@ -287,4 +289,12 @@ fn act_of(request: &Request) -> Option<RequestAct> {
 
 fn address_of(request: &Request) -> String {
     format!("/requests/{}", segment(&request.request_id))
+}
+
+fn missing(request: &Request) -> Vec<Message> {
+    typed::read_all(&request.missing, &request.missing_typed)
+}
+
+fn executor_roles(request: &Request) -> Vec<Role> {
+    request.executor_role.split(", ").filter_map(|role| role.parse().ok()).collect()
 }

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
-use strongroom_types::{ClusterId, PrincipalId};
+use strongroom_types::{ClusterId, Message, PrincipalId, msg};
 
 use crate::{
     base::{
@@ -44,7 +44,7 @@ impl Passkeys {
     }
 
     /// Follows the record of something that was done.
-    pub(super) fn follow(&mut self, record: &Record) -> Result<(), String> {
+    pub(super) fn follow(&mut self, record: &Record) -> Result<(), Message> {
         if record.facts.contains_key(&Fact::AssentClient) {
             self.verify(record)?;
         }
@@ -65,7 +65,7 @@ impl Passkeys {
         Ok(())
     }
 
-    fn verify(&mut self, record: &Record) -> Result<(), String> {
+    fn verify(&mut self, record: &Record) -> Result<(), Message> {
         let bytes = |fact| record.bytes(fact).unwrap_or_default().to_vec().into();
         let asserted = Asserted { authenticator: bytes(Fact::AssentAuthenticator), client: bytes(Fact::AssentClient) };
         let signature = Signature {
@@ -77,14 +77,14 @@ impl Passkeys {
         let rp_id = self.rp_id.as_deref().unwrap_or(TRIAL_RP_ID);
         let verified = assertion::verify(rp_id, &signature).map_err(|refusal| refusal.message)?;
         if !self.is_owned(record, signature::key_of(&signature).as_bytes()) {
-            return Err("this passkey is not registered, was revoked, or is somebody else's".to_owned());
+            return Err(msg!("passkey-not-valid-for-signer"));
         }
         let fits = match record.bytes(Fact::AssentText) {
             Some(text) => verified.is_over(text) && self.fits(record, text),
             None => signature::LONG_ASSENTS.contains(&record.act),
         };
         if !fits || !self.challenges.insert(verified.challenge.to_owned()) {
-            return Err("the passkey signed another decision".to_owned());
+            return Err(msg!("passkey-signed-other-decision"));
         }
         Ok(())
     }

@@ -5,8 +5,8 @@
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ActivityId, BatchId, CaseId, CorrectionId, HoldId, ItemId, PrincipalId, ProfileName, Reason, RecordSeq, UnixMillis,
-    limits,
+    ActivityId, BatchId, CaseId, CorrectionId, HoldId, ItemId, Message, PrincipalId, ProfileName, Reason, RecordSeq,
+    ToMessage, UnixMillis, limits, msg,
     rows::{Key, MemoryRows, RowError, Rows, Table, TableId, encode},
 };
 
@@ -74,13 +74,13 @@ impl Compared {
 }
 
 /// A record that cannot be followed.
-#[derive(Debug, thiserror::Error)]
-#[error("record {seq} ({act}) cannot be followed: {what}", act = .act.name())]
+#[derive(Debug, thiserror::Error, ToMessage)]
+#[message("replay-record-failed", record = seq, act = Message::term(act.name()), problem = what)]
 pub struct ReplayError {
     pub seq: RecordSeq,
     pub act: Act,
     /// Why it cannot be followed.
-    pub what: String,
+    pub what: Message,
 }
 
 /// A row that is not as the records say.
@@ -94,7 +94,7 @@ pub struct RowDifference {
     pub found: Option<Vec<u8>>,
 }
 
-type Step = fn(&mut Replay, &Said<'_>) -> Result<(), String>;
+type Step = fn(&mut Replay, &Said<'_>) -> Result<(), Message>;
 
 /// What each act that changes a row does to it. Every other act changes none.
 const STEPS: &[(Act, Step)] = &[
@@ -215,7 +215,7 @@ impl Replay {
 
     /// One item of a batch drops out at its execution, which has a record of its own behind that of the execution. A
     /// whole command that is refused changes nothing.
-    fn drop_out(&mut self, said: &Said<'_>, reason: Reason) -> Result<(), String> {
+    fn drop_out(&mut self, said: &Said<'_>, reason: Reason) -> Result<(), Message> {
         if said.record.act != Act::DisposalExecute {
             return Ok(());
         }
@@ -226,7 +226,7 @@ impl Replay {
         self.put(&DISPOSAL_ITEMS, &(batch, item), &KeptFate { fate: reason.name().to_owned() })
     }
 
-    fn compare(&self, said: &Said<'_>) -> Result<Compared, String> {
+    fn compare(&self, said: &Said<'_>) -> Result<Compared, Message> {
         let sum = self.version.first().map_or(&self.sum, |(sum, _)| sum);
         Ok(Compared {
             seq: said.seq,
@@ -238,19 +238,19 @@ impl Replay {
         })
     }
 
-    fn put<K: Key, V>(&mut self, table: &Table<K, V>, key: &K, value: &V) -> Result<(), String>
+    fn put<K: Key, V>(&mut self, table: &Table<K, V>, key: &K, value: &V) -> Result<(), Message>
     where
         V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
     {
         self.change(table.id, &key.to_bytes(), Some(encode(value)))
     }
 
-    fn remove<K: Key, V>(&mut self, table: &Table<K, V>, key: &K) -> Result<(), String> {
+    fn remove<K: Key, V>(&mut self, table: &Table<K, V>, key: &K) -> Result<(), Message> {
         self.change(table.id, &key.to_bytes(), None)
     }
 
-    fn change(&mut self, table: TableId, key: &[u8], new: Option<Vec<u8>>) -> Result<(), String> {
-        let old = self.rows.read(table, key).map_err(|error| error.to_string())?;
+    fn change(&mut self, table: TableId, key: &[u8], new: Option<Vec<u8>>) -> Result<(), Message> {
+        let old = self.rows.read(table, key).map_err(|error| error.to_message())?;
         let change = |sum: &mut Sum| sum.change(table, key, old.as_deref(), new.as_deref());
         self.version.change(&self.sum, table, change);
         change(&mut self.sum);
@@ -262,46 +262,46 @@ impl Replay {
     }
 
     /// A row that earlier records made.
-    fn known<K: Key, V>(&self, table: &Table<K, V>, key: &K, what: impl std::fmt::Display) -> Result<V, String>
+    fn known<K: Key, V>(&self, table: &Table<K, V>, key: &K, what: impl ToMessage) -> Result<V, Message>
     where
         V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
     {
-        self.row(table, key)?.ok_or_else(|| format!("no record before it speaks of {what}"))
+        self.row(table, key)?.ok_or_else(|| msg!("replay-subject-unknown", subject = what))
     }
 
-    fn row<K: Key, V>(&self, table: &Table<K, V>, key: &K) -> Result<Option<V>, String>
+    fn row<K: Key, V>(&self, table: &Table<K, V>, key: &K) -> Result<Option<V>, Message>
     where
         V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
     {
-        table.read(&self.rows, key).map_err(|error: RowError| error.to_string())
+        table.read(&self.rows, key).map_err(|error: RowError| error.to_message())
     }
 
-    fn keeping(&self, item: ItemId) -> Result<KeepingRow, String> {
+    fn keeping(&self, item: ItemId) -> Result<KeepingRow, Message> {
         Ok(self.row(&KEEPING, &item)?.unwrap_or_default())
     }
 
     /// Activities that an item was ever part of.
-    fn activities(&self, item: ItemId) -> Result<Vec<ActivityId>, String> {
+    fn activities(&self, item: ItemId) -> Result<Vec<ActivityId>, Message> {
         let sent_with = self.row(&ITEMS, &item)?.and_then(|row| row.activity);
         let attached =
-            ACTIVITIES_BY_ITEM.scan(&self.rows, &item, None, usize::MAX).map_err(|error| error.to_string())?;
+            ACTIVITIES_BY_ITEM.scan(&self.rows, &item, None, usize::MAX).map_err(|error| error.to_message())?;
         Ok(sent_with.into_iter().chain(attached.into_iter().map(|(_, activity)| activity)).collect())
     }
 
-    fn case(&self, case: &CaseId) -> Result<KeptCase, String> {
-        self.known(&CASES, case, format_args!("case {case}"))
+    fn case(&self, case: &CaseId) -> Result<KeptCase, Message> {
+        self.known(&CASES, case, msg!("the-case", case))
     }
 
     /// Whether a correction is in force at compliance time `t`.
-    fn in_force(&self, id: Option<CorrectionId>, t: UnixMillis) -> Result<bool, String> {
+    fn in_force(&self, id: Option<CorrectionId>, t: UnixMillis) -> Result<bool, Message> {
         let Some(id) = id else { return Ok(false) };
         let row = self.row(&CORRECTIONS, &newest_first(id.0))?;
         Ok(row.is_some_and(|row| row.withdrawn.is_none() && row.in_force.is_some_and(|from| from <= t)))
     }
 
     /// Lets what is mistaken name `to` where it names `from`. What another correction is about stays as it is.
-    fn mark(&mut self, mistake: &Mistake, from: Option<CorrectionId>, to: Option<CorrectionId>) -> Result<(), String> {
-        let unset = || "no record before it set what it corrects".to_owned();
+    fn mark(&mut self, mistake: &Mistake, from: Option<CorrectionId>, to: Option<CorrectionId>) -> Result<(), Message> {
+        let unset = || msg!("replay-correction-target-unset");
         let change = |named: &mut Option<CorrectionId>| {
             if *named == from {
                 *named = to;
@@ -354,39 +354,44 @@ struct Said<'a> {
 }
 
 impl Said<'_> {
-    fn item(&self) -> Result<ItemId, String> {
+    fn item(&self) -> Result<ItemId, Message> {
         match self.record.items.as_slice() {
             [item] => Ok(*item),
-            items => Err(format!("it names {} items, and is about one", items.len())),
+            items => Err(msg!("replay-item-count-wrong", count = items.len())),
         }
     }
 
-    fn by(&self) -> Result<PrincipalId, String> {
-        self.record.stamp.principal.clone().ok_or_else(|| "it does not say who acted".to_owned())
+    fn by(&self) -> Result<PrincipalId, Message> {
+        self.record.stamp.principal.clone().ok_or_else(|| msg!("replay-actor-missing"))
     }
 
-    fn text(&self, fact: Fact) -> Result<&str, String> {
+    fn text(&self, fact: Fact) -> Result<&str, Message> {
         self.record.text(fact).ok_or_else(|| missing(fact))
     }
 
-    fn name<T: std::str::FromStr>(&self, fact: Fact) -> Result<T, String> {
-        parsed(self.text(fact)?, fact.name())
+    fn name<T: std::str::FromStr>(&self, fact: Fact) -> Result<T, Message> {
+        parsed(self.text(fact)?, Message::term(fact.name()))
     }
 
     /// The names of a list, one a line; none where the fact is not there.
-    fn names<T: std::str::FromStr>(&self, fact: Fact) -> Result<Vec<T>, String> {
-        self.record.text(fact).into_iter().flat_map(str::lines).map(|line| parsed(line, fact.name())).collect()
+    fn names<T: std::str::FromStr>(&self, fact: Fact) -> Result<Vec<T>, Message> {
+        self.record
+            .text(fact)
+            .into_iter()
+            .flat_map(str::lines)
+            .map(|line| parsed(line, Message::term(fact.name())))
+            .collect()
     }
 
-    fn number(&self, fact: Fact) -> Result<u64, String> {
+    fn number(&self, fact: Fact) -> Result<u64, Message> {
         self.record.number(fact).ok_or_else(|| missing(fact))
     }
 
-    fn time(&self, fact: Fact) -> Result<UnixMillis, String> {
+    fn time(&self, fact: Fact) -> Result<UnixMillis, Message> {
         self.record.time(fact).ok_or_else(|| missing(fact))
     }
 
-    fn digest(&self, fact: Fact) -> Result<[u8; 32], String> {
+    fn digest(&self, fact: Fact) -> Result<[u8; 32], Message> {
         self.record.bytes(fact).and_then(|bytes| bytes.try_into().ok()).ok_or_else(|| missing(fact))
     }
 
@@ -396,41 +401,42 @@ impl Said<'_> {
     }
 
     /// The name and version of a profile.
-    fn profile(&self) -> Result<(ProfileName, u64), String> {
+    fn profile(&self) -> Result<(ProfileName, u64), Message> {
         versioned(self.text(Fact::Profile)?)
     }
 
-    fn archive(&self) -> Result<Archive, String> {
+    fn archive(&self) -> Result<Archive, Message> {
         Ok(Archive { date: self.time(Fact::ArchiveDate)?, term: term(self.text(Fact::Term)?)? })
     }
 
-    fn correction(&self) -> Result<CorrectionId, String> {
+    fn correction(&self) -> Result<CorrectionId, Message> {
         Ok(CorrectionId(self.number(Fact::Correction)?))
     }
 }
 
-fn missing(fact: Fact) -> String {
-    format!("it does not say `{}`", fact.name())
+fn missing(fact: Fact) -> Message {
+    msg!("replay-fact-missing", fact = fact.name())
 }
 
-fn parsed<T: std::str::FromStr>(text: &str, what: &str) -> Result<T, String> {
-    text.parse().map_err(|_| format!("{text:?} is no {what}"))
+fn parsed<T: std::str::FromStr>(text: &str, what: Message) -> Result<T, Message> {
+    text.parse().map_err(|_| msg!("replay-value-invalid", text = Message::quoted(text), kind = what))
 }
 
-fn versioned(text: &str) -> Result<(ProfileName, u64), String> {
-    let (name, version) = text.rsplit_once('@').ok_or_else(|| format!("{text:?} names no version of a profile"))?;
-    Ok((parsed(name, "profile")?, parsed(version, "version")?))
+fn versioned(text: &str) -> Result<(ProfileName, u64), Message> {
+    let (name, version) =
+        text.rsplit_once('@').ok_or_else(|| msg!("replay-profile-version-invalid", text = Message::quoted(text)))?;
+    Ok((parsed(name, Message::term("profile"))?, parsed(version, Message::term("version"))?))
 }
 
-fn term(text: &str) -> Result<Term, String> {
+fn term(text: &str) -> Result<Term, Message> {
     match text.strip_suffix(" months") {
-        Some(months) => Ok(Term::Months(parsed(months, "number of months")?)),
+        Some(months) => Ok(Term::Months(parsed(months, msg!("the-number-of-months"))?)),
         None if text == Term::Permanent.to_string() => Ok(Term::Permanent),
-        None => Err(format!("{text:?} is no term")),
+        None => Err(msg!("replay-term-invalid", text = Message::quoted(text))),
     }
 }
 
-fn seal(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn seal(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let (profile, version) = said.profile()?;
     let first_labels = match said.record.bytes(Fact::LabelsDigest) {
         Some(_) => said.digest(Fact::LabelsDigest)?,
@@ -447,7 +453,7 @@ fn seal(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
         sealed_at: said.time(Fact::SealedAt)?,
         unit: said.name(Fact::Unit)?,
         device: said.name(Fact::Device)?,
-        activity: said.record.text(Fact::Activity).map(|text| parsed(text, "activity")).transpose()?,
+        activity: said.record.text(Fact::Activity).map(|text| parsed(text, Message::term("activity"))).transpose()?,
         recorded_start: said.time(Fact::RecordedStart)?,
         recorded_end: said.time(Fact::RecordedEnd)?,
         first_labels,
@@ -455,34 +461,34 @@ fn seal(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
         quarantined: said.flag(Fact::Quarantined),
     };
     if let Some(from) = said.record.bytes(Fact::DerivedFrom) {
-        let from = ItemId::try_from(from).map_err(|error| error.to_string())?;
+        let from = ItemId::try_from(from).map_err(|error| error.to_message())?;
         replay.put(&ITEMS_BY_PAPER, &(said.item()?, from), &from)?;
     }
     replay.put(&ITEMS, &said.item()?, &row)
 }
 
-fn label(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn label(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let (name, value) = (said.text(Fact::LabelName)?.to_owned(), said.text(Fact::LabelValue)?.to_owned());
     for item in &said.record.items {
-        let mut row = replay.known(&ITEMS, item, format_args!("item {item}"))?;
+        let mut row = replay.known(&ITEMS, item, msg!("the-item", item))?;
         row.labels.push(KeptLabel { seq: said.seq, name: name.clone(), value: value.clone() });
         replay.put(&ITEMS, item, &row)?;
     }
     Ok(())
 }
 
-fn release_quarantine(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn release_quarantine(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     // The first of two steps releases nothing.
     if said.flag(Fact::Quarantined) {
         return Ok(());
     }
     let item = said.item()?;
-    let mut row = replay.known(&ITEMS, &item, format_args!("item {item}"))?;
+    let mut row = replay.known(&ITEMS, &item, msg!("the-item", item))?;
     row.quarantined = false;
     replay.put(&ITEMS, &item, &row)
 }
 
-fn extend(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn extend(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let item = said.item()?;
     let mut row = replay.keeping(item)?;
     row.extensions.push(ExtensionRow {
@@ -495,7 +501,7 @@ fn extend(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
     replay.put(&KEEPING, &item, &row)
 }
 
-fn trigger(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn trigger(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let trigger = TriggerRow {
         code: said.text(Fact::Trigger)?.to_owned(),
         basis: said.text(Fact::Basis)?.to_owned(),
@@ -520,7 +526,7 @@ fn trigger(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
 
 /// Only attaching changes a row. An item that is taken out of an activity stays under the activity's triggers and
 /// holds.
-fn attach(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn attach(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     if said.text(Fact::State)? != "attached" {
         return Ok(());
     }
@@ -529,7 +535,7 @@ fn attach(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
 }
 
 /// A statement or a work record. Behind it may stand the recording that has a voice note on it.
-fn file_statement(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn file_statement(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let spoken = usize::from(said.record.number(Fact::VoiceNoteMs).is_some());
     let activity: ActivityId = said.name(Fact::Activity)?;
     let papers = said.record.items.len().saturating_sub(spoken);
@@ -539,23 +545,24 @@ fn file_statement(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
 }
 
 /// A signed form stands behind the items of its request.
-fn file_paper(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
-    let (paper, items) = said.record.items.split_last().ok_or("it names no form")?;
+fn file_paper(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
+    let (paper, items) = said.record.items.split_last().ok_or(msg!("replay-form-missing"))?;
     items.iter().try_for_each(|item| replay.put(&ITEMS_BY_PAPER, &(*paper, *item), item))
 }
 
 /// So does the scan of a receiver's receipt.
-fn receive_package(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn receive_package(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     if said.record.facts.contains_key(&Fact::Signature) { Ok(()) } else { file_paper(replay, said) }
 }
 
-fn restrict(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn restrict(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let item = said.item()?;
     let mut row = replay.keeping(item)?;
     row.restriction = match said.text(Fact::After)? {
         "none" => None,
         name => Some(RestrictionRow {
-            kind: RestrictionKind::from_name(name).ok_or_else(|| format!("{name:?} is no restriction"))?,
+            kind: RestrictionKind::from_name(name)
+                .ok_or_else(|| msg!("replay-restriction-unknown", name = Message::quoted(name)))?,
             reason: said.text(Fact::ReasonGiven)?.to_owned(),
             by: said.by()?,
             seq: said.seq,
@@ -564,12 +571,13 @@ fn restrict(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
     replay.put(&KEEPING, &item, &row)
 }
 
-fn classify(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn classify(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let item = said.item()?;
     let mut row = replay.keeping(item)?;
     let name = said.text(Fact::After)?;
     row.class = Some(ClassRow {
-        class: Class::from_name(name).ok_or_else(|| format!("{name:?} is no class"))?,
+        class: Class::from_name(name)
+            .ok_or_else(|| msg!("replay-secrecy-class-unknown", name = Message::quoted(name)))?,
         basis: said.text(Fact::Basis)?.to_owned(),
         by: said.by()?,
         seq: said.seq,
@@ -577,12 +585,12 @@ fn classify(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
     replay.put(&KEEPING, &item, &row)
 }
 
-fn open_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn open_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let row = KeptCase { seq: said.seq, items: 0, state: CaseState::Open(said.seq), archives: Vec::new() };
     replay.put(&CASES, &said.name(Fact::Case)?, &row)
 }
 
-fn bind_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn bind_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let case: CaseId = said.name(Fact::Case)?;
     let mut row = replay.case(&case)?;
     for item in &said.record.items {
@@ -600,16 +608,17 @@ fn bind_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
     replay.put(&CASES, &case, &row)
 }
 
-fn close_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn close_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let case = said.name(Fact::Case)?;
     let mut row = replay.case(&case)?;
     let name = said.text(Fact::Outcome)?;
-    let outcome = Outcome::from_name(name).ok_or_else(|| format!("{name:?} is no outcome"))?;
+    let outcome =
+        Outcome::from_name(name).ok_or_else(|| msg!("replay-outcome-unknown", name = Message::quoted(name)))?;
     row.state = CaseState::Closed(outcome, said.seq);
     replay.put(&CASES, &case, &row)
 }
 
-fn archive_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn archive_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let case = said.name(Fact::Case)?;
     let mut row = replay.case(&case)?;
     row.archives.push(ArchiveRow {
@@ -624,14 +633,14 @@ fn archive_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
     replay.put(&CASES, &case, &row)
 }
 
-fn reopen_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn reopen_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let case = said.name(Fact::Case)?;
     let mut row = replay.case(&case)?;
     row.state = CaseState::Open(said.seq);
     replay.put(&CASES, &case, &row)
 }
 
-fn renumber_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn renumber_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let (wrong, right): (CaseId, CaseId) = (said.name(Fact::Case)?, said.name(Fact::After)?);
     for item in &said.record.items {
         let binding = replay.known(&CASE_ITEMS, &(wrong.clone(), *item), "this binding")?;
@@ -641,7 +650,7 @@ fn renumber_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
         replay.put(&CASES_BY_ITEM, &(*item, right.clone()), &right)?;
     }
     for hold in said.names::<HoldId>(Fact::Hold)? {
-        let mut row = replay.known(&HOLDS, &hold, format_args!("hold {hold}"))?;
+        let mut row = replay.known(&HOLDS, &hold, msg!("the-hold", hold))?;
         row.cases.iter_mut().filter(|case| **case == wrong).for_each(|case| *case = right.clone());
         replay.put(&HOLDS, &hold, &row)?;
         replay.remove(&HOLDS_BY_CASE, &(wrong.clone(), hold.clone()))?;
@@ -652,7 +661,7 @@ fn renumber_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
     replay.put(&CASES, &right, &row)
 }
 
-fn answer_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn answer_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     if said.text(Fact::State)? != "taken" {
         return Ok(());
     }
@@ -661,7 +670,7 @@ fn answer_case(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
     replay.put(&CASE_TRANSFERS, &(said.name(Fact::Case)?, said.seq), &row)
 }
 
-fn place_hold(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn place_hold(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let hold: HoldId = said.name(Fact::Hold)?;
     let mut row = match replay.row(&HOLDS, &hold)? {
         Some(row) => row,
@@ -700,14 +709,14 @@ fn place_hold(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
     replay.put(&HOLDS, &hold, &row)
 }
 
-fn release_hold(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn release_hold(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let hold = said.name(Fact::Hold)?;
-    let mut row = replay.known(&HOLDS, &hold, format_args!("hold {hold}"))?;
+    let mut row = replay.known(&HOLDS, &hold, msg!("the-hold", hold))?;
     row.state = match (said.text(Fact::State)?, &row.state) {
         ("released", KeptHoldState::Releasing(first)) => KeptHoldState::Released(*first, said.seq),
         ("releasing", KeptHoldState::Standing | KeptHoldState::Releasing(_)) => KeptHoldState::Releasing(said.seq),
         ("standing", KeptHoldState::Releasing(_)) => KeptHoldState::Standing,
-        (state, _) => return Err(format!("hold {hold} cannot come to be {state}")),
+        (state, _) => return Err(msg!("replay-hold-transition-invalid", hold, state = Message::term(state))),
     };
     if matches!(row.state, KeptHoldState::Released(..)) {
         replay.remove(&QUERY_HOLDS, &hold)?;
@@ -716,11 +725,11 @@ fn release_hold(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
 }
 
 /// A correction of outages says what the clock is compared with, and nothing of any item.
-fn is_about_outages(said: &Said<'_>) -> Result<bool, String> {
+fn is_about_outages(said: &Said<'_>) -> Result<bool, Message> {
     Ok(said.text(Fact::Mistake)? == "outages")
 }
 
-fn propose_correction(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn propose_correction(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     if is_about_outages(said)? {
         return Ok(());
     }
@@ -731,39 +740,39 @@ fn propose_correction(replay: &mut Replay, said: &Said<'_>) -> Result<(), String
         "trigger" => Mistake::Trigger(said.item()?, corrects()?),
         "binding" => Mistake::Binding(said.name(Fact::Case)?, said.item()?),
         "archive" => Mistake::Archive(said.name(Fact::Case)?, corrects()?, said.archive()?),
-        other => return Err(format!("{other:?} is no mistake")),
+        other => return Err(msg!("replay-correction-kind-unknown", kind = Message::quoted(other))),
     };
     replay.mark(&mistake, None, Some(id))?;
     let row = KeptCorrection { mistake, proposed: said.seq, approved: None, in_force: None, withdrawn: None };
     replay.put(&CORRECTIONS, &newest_first(id.0), &row)
 }
 
-fn approve_correction(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn approve_correction(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     if is_about_outages(said)? {
         return Ok(());
     }
     let key = newest_first(said.correction()?.0);
-    let mut row = replay.known(&CORRECTIONS, &key, "this correction")?;
+    let mut row = replay.known(&CORRECTIONS, &key, msg!("the-current-correction"))?;
     row.approved = Some(said.seq);
     row.in_force = Some(said.time(Fact::InForce)?);
     replay.put(&CORRECTIONS, &key, &row)
 }
 
-fn withdraw_correction(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn withdraw_correction(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     if is_about_outages(said)? {
         return Ok(());
     }
     let key = newest_first(said.correction()?.0);
-    let mut row = replay.known(&CORRECTIONS, &key, "this correction")?;
+    let mut row = replay.known(&CORRECTIONS, &key, msg!("the-current-correction"))?;
     row.withdrawn = Some(said.seq);
     replay.mark(&row.mistake, Some(said.correction()?), None)?;
     replay.put(&CORRECTIONS, &key, &row)
 }
 
-fn activate_profile(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn activate_profile(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let (profile, version) = said.profile()?;
     let months = said.record.number(Fact::FloorMonths);
-    let floor_months = months.map(u32::try_from).transpose().map_err(|error| error.to_string())?;
+    let floor_months = months.map(u32::try_from).transpose().map_err(Message::prose)?;
     let mut versions = replay.row(&PROFILE_VERSIONS, &profile)?.unwrap_or_default();
     versions.versions.push(VersionRow { version, since: said.t, seq: said.seq, floor_months });
     replay.put(&PROFILE_VERSIONS, &profile, &versions)?;
@@ -771,12 +780,12 @@ fn activate_profile(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> 
     replay.put(&PROFILES, &(profile, version), &row)
 }
 
-fn add_unit(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn add_unit(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let row = KeptUnit { profile: said.name(Fact::Profile)?, ended: None };
     replay.put(&UNITS, &said.name(Fact::Unit)?, &row)
 }
 
-fn change_unit(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn change_unit(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let successors = said.names(Fact::Successor)?;
     // A new name decides nothing.
     if successors.is_empty() {
@@ -785,23 +794,23 @@ fn change_unit(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
     let (profile, version) = said.profile()?;
     let end = UnitEnd { at: said.time(Fact::At)?, successors, seq: said.seq, profile, version };
     for unit in said.names(Fact::Unit)? {
-        let mut row = replay.known(&UNITS, &unit, format_args!("unit {unit}"))?;
+        let mut row = replay.known(&UNITS, &unit, msg!("the-unit", unit))?;
         row.ended = Some(end.clone());
         replay.put(&UNITS, &unit, &row)?;
     }
     for line in said.record.text(Fact::Divided).into_iter().flat_map(str::lines) {
         let mut parts = line.splitn(3, '\t');
         let (Some(profile), Some(to), Some(case)) = (parts.next(), parts.next(), parts.next()) else {
-            return Err(format!("{line:?} is no case that went with a part of a unit"));
+            return Err(msg!("replay-transferred-case-invalid", line = Message::quoted(line)));
         };
         let (profile, version) = versioned(profile)?;
-        let row = KeptTransfer { to: parsed(to, "unit")?, profile, version };
-        replay.put(&CASE_TRANSFERS, &(parsed(case, "case")?, said.seq), &row)?;
+        let row = KeptTransfer { to: parsed(to, Message::term("unit"))?, profile, version };
+        replay.put(&CASE_TRANSFERS, &(parsed(case, Message::term("case"))?, said.seq), &row)?;
     }
     Ok(())
 }
 
-fn propose_disposal(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn propose_disposal(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let batch: BatchId = said.name(Fact::Batch)?;
     for item in &said.record.items {
         replay.put(&DISPOSAL_ITEMS, &(batch, *item), &KeptFate { fate: "listed".to_owned() })?;
@@ -819,7 +828,7 @@ fn propose_disposal(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> 
 }
 
 /// An approval, or a supervisor's signature: only the former leaves more than the state.
-fn decide_disposal(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn decide_disposal(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let (key, mut row) = batch(replay, said)?;
     row.state = said.text(Fact::State)?.to_owned();
     if said.record.act == Act::DisposalApprove {
@@ -828,14 +837,14 @@ fn decide_disposal(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
     replay.put(&DISPOSALS, &key, &row)
 }
 
-fn withdraw_disposal(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn withdraw_disposal(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     for item in &said.record.items {
         replay.remove(&DISPOSAL_BY_ITEM, item)?;
     }
     decide_disposal(replay, said)
 }
 
-fn execute_disposal(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn execute_disposal(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let (key, mut row) = batch(replay, said)?;
     let id: BatchId = said.name(Fact::Batch)?;
     for item in &said.record.items {
@@ -852,20 +861,20 @@ fn execute_disposal(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> 
 }
 
 /// Supervisors close batches and removals by the same act; only a batch has a row here.
-fn sign_disposal(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn sign_disposal(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     if said.record.text(Fact::Removal).is_some() { Ok(()) } else { decide_disposal(replay, said) }
 }
 
-fn propose_removal(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn propose_removal(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     let number = removal::number(said.name(Fact::Removal)?);
     said.record.items.iter().try_for_each(|item| replay.put(&DISPOSAL_BY_ITEM, item, &number))
 }
 
-fn withdraw_removal(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn withdraw_removal(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     said.record.items.iter().try_for_each(|item| replay.remove(&DISPOSAL_BY_ITEM, item))
 }
 
-fn execute_removal(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
+fn execute_removal(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     for item in &said.record.items {
         replay.remove(&ITEMS, item)?;
         replay.remove(&DISPOSAL_BY_ITEM, item)?;
@@ -874,9 +883,9 @@ fn execute_removal(replay: &mut Replay, said: &Said<'_>) -> Result<(), String> {
     Ok(())
 }
 
-fn batch(replay: &Replay, said: &Said<'_>) -> Result<(u64, KeptBatch), String> {
+fn batch(replay: &Replay, said: &Said<'_>) -> Result<(u64, KeptBatch), Message> {
     let id: BatchId = said.name(Fact::Batch)?;
     let key = newest_first(id.0);
-    let row = replay.known(&DISPOSALS, &key, format_args!("batch {id}"))?;
+    let row = replay.known(&DISPOSALS, &key, msg!("the-batch", batch = id))?;
     Ok((key, row))
 }

@@ -7,7 +7,7 @@
 //! A row of table `n` counts under the same number and key.
 
 use strongroom_types::{
-    ActivityId, BatchId, CaseId, DeviceId, HoldId, ItemId, ProfileName, RecordSeq, UnitId, UnixMillis,
+    ActivityId, BatchId, CaseId, DeviceId, HoldId, ItemId, Message, ProfileName, RecordSeq, UnitId, UnixMillis, msg,
     rows::{RowError, Rows, Table, TableId, encode},
 };
 
@@ -413,9 +413,10 @@ fn plain(bytes: &[u8]) -> String {
 
 /// What one row says, in words that a person can compare.
 #[must_use]
-pub fn words(table: TableId, value: &[u8]) -> String {
-    fn told<V: std::fmt::Debug + for<'b> minicbor::Decode<'b, ()>>(value: &[u8]) -> String {
-        minicbor::decode::<V>(value).map_or_else(|_| "bytes that are no such row".to_owned(), |row| format!("{row:?}"))
+pub fn words(table: TableId, value: &[u8]) -> Message {
+    fn told<V: std::fmt::Debug + for<'b> minicbor::Decode<'b, ()>>(value: &[u8]) -> Message {
+        minicbor::decode::<V>(value)
+            .map_or_else(|_| msg!("retained-row-undecodable"), |row| Message::text(format_args!("{row:?}")))
     }
     match table.0 {
         n if n == UNITS.id.0 => told::<KeptUnit>(value),

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use strongroom_types::{
-    DeviceId, ItemId, Reason, RecordSeq, Refusal, UnixMillis, limits,
+    DeviceId, ItemId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows},
 };
 
@@ -155,8 +155,8 @@ impl Trail {
         Err(Refusal::new(
             Reason::Overloaded,
             "",
-            format!("the trail has more than {RECORDS_MAX} records"),
-            "follow one of its items: `strongroom trail item`",
+            msg!("trail-too-long", max = RECORDS_MAX),
+            msg!("hint-trail-one-item"),
         ))
     }
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use sha2::{Digest, Sha256};
 use strongroom_types::{
-    Cite, PrincipalId, Reason, Refusal, UnixMillis, limits,
+    Cite, Joint, Message, PrincipalId, Reason, Refusal, UnixMillis, limits, msg,
     rows::{Rows, Table, encode},
 };
 
@@ -53,17 +53,17 @@ where
     Ok(found)
 }
 
-pub(crate) fn check_text(what: &str, text: &str) -> Result<(), Refusal> {
+pub(crate) fn check_text(what: Message, text: &str) -> Result<(), Refusal> {
     if text.len() > limits::TEXT_BYTES_MAX {
-        return Err(Refusal::invalid(format!("{what} takes at most {} bytes", limits::TEXT_BYTES_MAX)));
+        return Err(Refusal::invalid(msg!("text-field-too-long", field = what, max = limits::TEXT_BYTES_MAX)));
     }
     Ok(())
 }
 
 /// Refuses an empty or too long text that an act must give.
-pub(crate) fn check_given<'a>(what: &str, text: &str, rule: impl Into<Cite<'a>>) -> Result<(), Refusal> {
-    check_text(what, text)?;
-    if text.trim().is_empty() { Err(field_missing(what.trim_start_matches("the "), rule)) } else { Ok(()) }
+pub(crate) fn check_given<'a>(what: Message, text: &str, rule: impl Into<Cite<'a>>) -> Result<(), Refusal> {
+    check_text(what.clone(), text)?;
+    if text.trim().is_empty() { Err(field_missing(what.frozen().trim_start_matches("the "), rule)) } else { Ok(()) }
 }
 
 pub(crate) fn names(people: &[PrincipalId]) -> String {
@@ -72,12 +72,12 @@ pub(crate) fn names(people: &[PrincipalId]) -> String {
 }
 
 pub(crate) fn check_reason(reason: &str) -> Result<(), Refusal> {
-    check_text("the reason", reason)?;
+    check_text(msg!("the-reason"), reason)?;
     if reason.len() > limits::BASIS_BYTES_MAX {
-        return Err(Refusal::invalid(format!("the reason takes at most {} bytes", limits::BASIS_BYTES_MAX)));
+        return Err(Refusal::invalid(msg!("reason-too-long", max = limits::BASIS_BYTES_MAX)));
     }
     if reason.trim().is_empty() {
-        return Err(Refusal::new(Reason::FieldMissing, "C4", "no reason was given", "say why"));
+        return Err(Refusal::new(Reason::FieldMissing, "C4", msg!("reason-missing"), msg!("hint-give-reason")));
     }
     Ok(())
 }
@@ -95,8 +95,8 @@ pub(crate) fn field_missing<'a>(name: &str, rule: impl Into<Cite<'a>>) -> Refusa
     Refusal::new(
         Reason::FieldMissing,
         rule,
-        format!("the field {name:?} is empty"),
-        format!("fill it in: `--field {name}=…`"),
+        msg!("form-field-empty", field = Message::quoted(name)),
+        msg!("hint-fill-named-field", field = Message::term(name)),
     )
 }
 
@@ -107,8 +107,8 @@ pub(crate) fn fields_missing<'a>(names: &[&str], rule: impl Into<Cite<'a>>) -> R
         _ => Refusal::new(
             Reason::FieldMissing,
             rule,
-            format!("these fields are empty: {}", names.join(", ")),
-            format!("fill in each by `--field NAME=…`: {}", names.join(", ")),
+            msg!("form-fields-empty", fields = Joint::Comma.terms(names)),
+            msg!("hint-fill-each-field", fields = Joint::Comma.terms(names)),
         ),
     }
 }
@@ -117,10 +117,15 @@ pub(crate) fn sha256(bytes: &[u8]) -> [u8; 32] {
     Sha256::digest(bytes).into()
 }
 
-pub(crate) fn required<'a>(name: &str, text: &str, rule: impl Into<Cite<'a>>) -> Result<(), Refusal> {
-    check_text(name, text)?;
+pub(crate) fn required<'a>(name: Message, text: &str, rule: impl Into<Cite<'a>>) -> Result<(), Refusal> {
+    check_text(name.clone(), text)?;
     if text.trim().is_empty() {
-        return Err(Refusal::new(Reason::FieldMissing, rule, format!("{name} is empty"), "fill it in"));
+        return Err(Refusal::new(
+            Reason::FieldMissing,
+            rule,
+            msg!("input-empty", input = name),
+            msg!("hint-fill-empty-value"),
+        ));
     }
     Ok(())
 }
@@ -131,5 +136,5 @@ pub(crate) fn refuse_future(at: UnixMillis, now: UnixMillis) -> Result<(), Refus
     if at.since_ms(now) <= AHEAD_MS_MAX {
         return Ok(());
     }
-    Err(Refusal::invalid(format!("{at} is in the future: it is {now}")))
+    Err(Refusal::invalid(msg!("time-in-future", time = at, now)))
 }

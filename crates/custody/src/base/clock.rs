@@ -5,7 +5,7 @@
 //! much longer.
 
 use strongroom_types::{
-    NodeId, Reason, Refusal, UnixMillis, limits,
+    NodeId, Reason, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -142,15 +142,14 @@ pub fn trusted(clock: &ClockRow) -> Result<(), Refusal> {
     Err(Refusal::new(
         Reason::ClockUntrusted,
         "C2",
-        format!(
-            "compliance time is {}, the voters' wall clocks say {}, and {} minutes of outage leave {} minutes unexplained",
-            clock.t,
-            clock.wall,
-            clock.explained_ms() / 60_000,
-            apart_ms / 60_000
+        msg!(
+            "compliance-clock-drift-unexplained",
+            compliance_time = clock.t,
+            wall_time = clock.wall,
+            outage_minutes = clock.explained_ms() / 60_000,
+            unexplained_minutes = apart_ms / 60_000
         ),
-        "an operator must find out which clock is wrong, and set it right; where an outage was recorded by a wrong clock, legal and \
-         head correct it: `strongroom correction propose outages`. Nothing is disposed of until then",
+        msg!("hint-correct-clock-or-outage"),
     ))
 }
 

@@ -9,8 +9,8 @@ use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::named;
 use strongroom_types::{
-    ActivityId, BatchId, CaseId, DeviceId, DrawId, HoldId, ItemId, KeyHash, NodeId, PrincipalId, ProfileName, Reason,
-    RecordSeq, RemovalId, RequestId, UnitId, UnixMillis,
+    ActivityId, BatchId, CaseId, DeviceId, DrawId, HoldId, ItemId, KeyHash, Message, NodeId, PrincipalId, ProfileName,
+    Reason, RecordSeq, RemovalId, RequestId, UnitId, UnixMillis,
 };
 
 /// The caller of a command. It is resolved to a principal inside `apply`, so that a revocation is effective at once.
@@ -87,7 +87,7 @@ named! {
         21 LabelName = "label",
         /// Value of a label.
         22 LabelValue = "value",
-        /// Message of a refusal.
+        /// Message of a refusal: [`Record::message`].
         23 Message = "message",
         /// Where a connection came from.
         24 Source = "source",
@@ -522,6 +522,18 @@ impl Record {
         match self.facts.get(&fact) {
             Some(Value::Time(time)) => Some(*time),
             Some(Value::Text(_) | Value::Bytes(_) | Value::Number(_) | Value::Flag(_)) | None => None,
+        }
+    }
+
+    /// Looks a fact up as a message. Rules version 1 wrote sentences, which only [`Fact::Message`] tells from other text.
+    #[must_use]
+    pub fn message(&self, fact: Fact) -> Option<Message> {
+        match (fact, self.facts.get(&fact)?) {
+            (Fact::Message, Value::Text(sentence)) => Some(Message::prose(sentence)),
+            (Fact::Message | Fact::State | Fact::Before | Fact::After, Value::Bytes(typed)) => {
+                minicbor::decode(typed).ok()
+            }
+            _ => None,
         }
     }
 

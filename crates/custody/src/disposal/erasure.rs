@@ -12,13 +12,13 @@
 //! ([`crate::disposal::removal`]). Each record commits to
 //! its list in the same way ([`EraseList`]), and says of which kind it is.
 
-use std::{collections::BTreeMap, fmt};
+use std::collections::BTreeMap;
 
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    BatchId, ClusterId, DiskId, EraseList, EraseTarget, ItemId, NodeId, Reason, RecordSeq, Refusal, RemovalId,
-    TreeHash, limits,
+    BatchId, ClusterId, DiskId, EraseList, EraseTarget, ItemId, Message, NodeId, Reason, RecordSeq, Refusal, RemovalId,
+    ToMessage, TreeHash, limits, msg,
     rows::{Key, RowError, Rows, Table, encode},
 };
 
@@ -144,11 +144,11 @@ impl Key for Keeper {
     }
 }
 
-impl fmt::Display for Keeper {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl ToMessage for Keeper {
+    fn to_message(&self) -> Message {
         match self {
-            Self::Disk(disk) => write!(f, "disk {disk}"),
-            Self::Replica(node) => write!(f, "the replica of {node}"),
+            Self::Disk(disk) => msg!("the-disk-to-erase", disk),
+            Self::Replica(node) => msg!("the-replica-of-node", node),
         }
     }
 }
@@ -469,7 +469,7 @@ pub(crate) fn expect(
 pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteErasure) -> Result<RecordSeq, Stop> {
     let node = decision.node()?;
     let Some(order) = ERASE_ORDERS.read(&*decision.rows, &command.order)? else {
-        return Err(Refusal::not_found(format!("order {} to erase", command.order)).into());
+        return Err(Refusal::not_found(msg!("the-erase-order", order = command.order)).into());
     };
     if followed(&*decision.rows, command.disk)?.is_some_and(|done| done >= command.order) {
         return Ok(command.order);
@@ -480,8 +480,8 @@ pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteErasure) -> Result
         return Err(Refusal::new(
             Reason::OutOfOrder,
             "C4",
-            format!("disk {} has not followed order {skipped} yet", command.disk),
-            "follow the orders as they come",
+            msg!("erase-order-skipped", disk = command.disk, order = skipped),
+            msg!("hint-follow-erase-order-sequence"),
         )
         .into());
     }
@@ -523,7 +523,7 @@ fn note_batch(decision: &mut Decision<'_>, node: NodeId, command: &NoteErasure, 
 pub(crate) fn release(decision: &mut Decision<'_>, command: &ReleaseSlots) -> Result<RecordSeq, Stop> {
     decision.node()?;
     let list = command.list.clone().filter(|list| list.targets().iter().all(EraseTarget::is_left_place));
-    let list = list.ok_or_else(|| Refusal::not_found("place that a slot left"))?;
+    let list = list.ok_or_else(|| Refusal::not_found(msg!("the-vacated-slot-location")))?;
     let facts = permit_facts(decision, Fact::EraseRoot, &list)?;
     let seq = decision.next_seq();
     order(decision.rows, seq, None, list);
@@ -536,7 +536,7 @@ pub(crate) fn attest(decision: &mut Decision<'_>, command: &AttestKeys) -> Resul
     let node = decision.node()?;
     let keeper = Keeper::Replica(node);
     let Some(part) = PARTS.read(&*decision.rows, &(command.batch, keeper))? else {
-        return Err(Refusal::not_found(format!("replica {node} in what batch {} waits for", command.batch)).into());
+        return Err(Refusal::not_found(msg!("the-replica-awaited-by-batch", node, batch = command.batch)).into());
     };
     if let PartState::KeysGone { seq, .. } = part.state {
         return Ok(seq);
@@ -568,8 +568,8 @@ pub(crate) fn close_lost(decision: &mut Decision<'_>, command: &CloseLost) -> Re
         return Err(Refusal::new(
             Reason::WrongState,
             "C4",
-            format!("no disposal waits for {keeper}"),
-            "only what a disposal waits for is closed as lost",
+            msg!("lost-target-not-awaited", target = keeper),
+            msg!("hint-close-only-awaited"),
         )
         .into());
     }
@@ -577,7 +577,7 @@ pub(crate) fn close_lost(decision: &mut Decision<'_>, command: &CloseLost) -> Re
         None => LostRow { reason: command.reason.clone(), first: step, second: None },
         Some(row) if row.second.is_some() => row,
         Some(row) => {
-            different_person(&step.by, &row.first.by, "two people close what is lost")?;
+            different_person(&step.by, &row.first.by, msg!("lost-closure-same-person"))?;
             LostRow { second: Some(step), ..row }
         }
     };

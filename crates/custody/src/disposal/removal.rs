@@ -23,8 +23,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    BatchId, HoldId, ItemId, NodeId, PrincipalId, Reason, RecordSeq, Refusal, RemovalId, Role, UnitId, UnixMillis,
-    limits,
+    BatchId, HoldId, ItemId, Joint, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, RemovalId, Role, UnitId,
+    UnixMillis, argument, limits, msg,
     rows::{RowError, Rows, Table, encode},
 };
 
@@ -333,24 +333,22 @@ pub fn check_proposed(rows: &(impl Rows + ?Sized), principal: &PrincipalRow, id:
 /// [`Stop`] with `WRONG_STATE`.
 pub fn refuse_not_secret(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(), Stop> {
     let said = keeping::in_effect(rows, id)?;
-    let refuse = |message, remedy: &str| Err(Refusal::new(Reason::WrongState, "B10", message, remedy).into());
+    let refuse = |message, remedy: Message| Err(Refusal::new(Reason::WrongState, "B10", message, remedy).into());
     let Some(restriction) = said.restriction else {
-        return refuse(
-            format!("item {id} is not restricted: only what is restricted leaves this way"),
-            "legal or custodian restrict it first: `strongroom item restrict --kind suspected-secret`",
-        );
+        return refuse(msg!("removal-item-not-restricted", item = id), msg!("hint-restrict-before-removal"));
     };
     let class = said.class.map_or(Class::Open, |set| set.class);
     if restriction.kind == RestrictionKind::SuspectedSecret || class == Class::StateSecret {
         return Ok(());
     }
     refuse(
-        format!(
-            "item {id} is restricted as {} and classed {}: it is no state secret and not suspected to be one",
-            restriction.kind.name(),
-            class.name()
+        msg!(
+            "removal-item-not-secret",
+            item = id,
+            restriction = Message::term(restriction.kind.name()),
+            class = Message::term(class.name())
         ),
-        "what is not secret is disposed of when its time has come: `strongroom disposal propose`",
+        msg!("hint-dispose-of-non-secret"),
     )
 }
 
@@ -359,8 +357,8 @@ pub fn refuse_not_secret(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(), 
 fn refuse_derived_left(rows: &dyn Rows, id: RemovalId, original: ItemId) -> Result<(), Stop> {
     for made in derived::made_of(rows, original)? {
         if REMOVAL_ITEMS.read(rows, &(id, made))?.is_none() {
-            let message = format!("item {made} was made of item {original}, and would stay");
-            let remedy = "name it too, or execute its removal first; `strongroom item show` lists the derived items";
+            let message = msg!("removal-derived-item-omitted", derived_item = made, original_item = original);
+            let remedy = msg!("hint-include-derived-item");
             return Err(Refusal::new(Reason::WrongState, "B10", message, remedy).into());
         }
     }
@@ -458,14 +456,14 @@ fn approve(
         | RemovalState::Signed
         | RemovalState::Executed
         | RemovalState::Closed
-        | RemovalState::Withdrawn(..) => return Err(wrong_state(row, "only a proposed removal is approved").into()),
+        | RemovalState::Withdrawn(..) => return Err(wrong_state(row, msg!("hint-removal-must-be-proposed")).into()),
     };
     if !by.roles.contains(&role) {
-        let what = format!("approve removal {} now: {} is next", row.id, role.name());
-        return Err(role_refused(by, &what, &[role], "B10").into());
+        let what = msg!("to-approve-removal-now", removal = row.id, role = Message::term(role.name()));
+        return Err(role_refused(by, what.clone(), &[role], "B10").into());
     }
     check_person(&by.id, row)?;
-    different_person(&by.id, &row.executor, "the person who executes a removal cannot approve it")?;
+    different_person(&by.id, &row.executor, msg!("removal-executor-is-approver"))?;
     items.iter().try_for_each(|item| refuse_not_secret(&*decision.rows, *item))?;
     row.approvals.push(DisposalStepRow { by: by.id.clone(), at: decision.wall, seq: decision.next_seq() });
     row.state = next;
@@ -485,7 +483,7 @@ fn withdraw(
 ) -> Result<(), Stop> {
     check_reason(reason)?;
     if !row.is_open() {
-        return Err(wrong_state(row, "what was executed cannot be taken back").into());
+        return Err(wrong_state(row, msg!("hint-execution-irreversible")).into());
     }
     row.state = RemovalState::Withdrawn(by.id.clone(), reason.to_owned());
     items.iter().for_each(|item| DISPOSAL_BY_ITEM.remove(decision.rows, item));
@@ -504,16 +502,16 @@ fn file_signature(
     items: Vec<ItemId>,
     signature: &ByteVec,
 ) -> Result<(), Stop> {
-    only_executor(row, by, "files what the receiver signed")?;
+    only_executor(row, by, msg!("to-file-receiver-signature"))?;
     if row.state != RemovalState::Approved {
-        return Err(too_early(row, "the receiver signs what was approved and handed over").into());
+        return Err(too_early(row, msg!("hint-receiver-signs-after-handover")).into());
     }
     if row.handed.is_none() {
         return Err(Refusal::new(
             Reason::WrongState,
             "B10",
-            format!("the originals of {} are not handed over yet: there is nothing to sign for", row.id),
-            format!("{} hands them over first: `strongroom secret hand-over {}`", row.executor, row.id),
+            msg!("removal-not-handed-over", removal = row.id),
+            msg!("hint-hand-over-originals-first", executor = row.executor, removal = row.id),
         )
         .into());
     }
@@ -522,12 +520,8 @@ fn file_signature(
         return Err(Refusal::new(
             Reason::SignatureInvalid,
             "B10",
-            format!("this is not the signature of {} over the statement of {}", row.form.receiver, row.id),
-            format!(
-                "the receiver compares the carrier with the statement and signs it: `strongroom secret sign`; another key or \
-                 carrier takes a removal of its own: `strongroom secret withdraw {}`",
-                row.id
-            ),
+            msg!("removal-signature-invalid", receiver = row.form.receiver, removal = row.id),
+            msg!("hint-receiver-signs-statement", removal = row.id),
         )
         .into());
     }
@@ -551,9 +545,9 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
     about_items(decision, &row)?;
     within_units(&executor, &row)?;
     let Some(signed) = row.signed.clone().filter(|_| row.state == RemovalState::Signed) else {
-        return Err(too_early(&row, "only what was approved, handed over and signed for is executed").into());
+        return Err(too_early(&row, msg!("hint-removal-must-be-signed")).into());
     };
-    only_executor(&row, &executor, "executes it")?;
+    only_executor(&row, &executor, msg!("to-execute-removal"))?;
     let among = (&row.units[..], &row.proposer);
     disposal::check_supervisors(decision, among, &executor, &command.supervisors)?;
     let mut listed = items(&*decision.rows, row.id)?;
@@ -568,8 +562,8 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
     let text = statement.to_bytes();
     let list = statement.erase_list().filter(|_| is_signed(&row.form.receiver_key, &text, &signed.signature));
     let list = list.ok_or_else(|| {
-        let message = format!("what {} signed is not the statement of {}", row.form.receiver, row.id);
-        Refusal::new(Reason::SignatureInvalid, "B10", message, "withdraw it and propose it again")
+        let message = msg!("removal-signed-statement-mismatch", receiver = row.form.receiver, removal = row.id);
+        Refusal::new(Reason::SignatureInvalid, "B10", message, msg!("hint-propose-removal-again"))
     })?;
 
     let seq = decision.next_seq();
@@ -621,17 +615,17 @@ fn destroy_copy(
     check_reason(note)?;
     refuse_future(on, decision.wall)?;
     if row.state != RemovalState::Executed {
-        return Err(wrong_state(row, "copies are ticked off when it is executed: only then they are all listed").into());
+        return Err(wrong_state(row, msg!("hint-confirm-copies-after-execution")).into());
     }
     let key = (row.id, copy);
     let listed = SECRET_COPIES.read(&*decision.rows, &key)?;
-    let mut listed = listed.ok_or_else(|| Refusal::not_found(format!("copy {copy} of {}", row.id)))?;
+    let mut listed = listed.ok_or_else(|| Refusal::not_found(msg!("the-removal-copy", copy, removal = row.id)))?;
     if let Some(destroyed) = &listed.destroyed {
         return Err(Refusal::new(
             Reason::WrongState,
             "B10",
-            format!("{} has ticked copy {copy} of {} off already", destroyed.step.by, row.id),
-            "nothing needs to be done",
+            msg!("removal-copy-already-confirmed", person = destroyed.step.by, copy, removal = row.id),
+            msg!("hint-no-action-needed"),
         )
         .into());
     }
@@ -652,18 +646,21 @@ fn destroy_copy(
 /// A supervisor signs that nothing is left; the second one closes the removal.
 fn close(decision: &mut Decision<'_>, row: &mut RemovalRow, by: &PrincipalRow) -> Result<(), Stop> {
     let (RemovalState::Executed, Some(mut execution)) = (row.state.clone(), row.execution.take()) else {
-        return Err(wrong_state(row, "supervisors sign what was executed").into());
+        return Err(wrong_state(row, msg!("hint-supervisors-sign-after-execution")).into());
     };
-    disposal::check_signing(&row.id.to_string(), &execution, by)?;
+    disposal::check_signing(Message::text(row.id), &execution, by)?;
     if execution.disks_pending > 0 || execution.replicas_pending > 0 || row.copies_open > 0 {
         return Err(Refusal::new(
             Reason::DisposalIncomplete,
             "B10",
-            format!(
-                "removal {} is not complete: {} disks have not erased, {} replicas may hold keys, {} copies are open",
-                row.id, execution.disks_pending, execution.replicas_pending, row.copies_open
+            msg!(
+                "removal-incomplete",
+                removal = row.id,
+                disks = execution.disks_pending,
+                replicas = execution.replicas_pending,
+                copies = row.copies_open
             ),
-            format!("`strongroom secret show {0}` lists them; `strongroom secret copies {0}` ticks a copy off", row.id),
+            msg!("hint-show-removal-outstanding", removal = row.id),
         )
         .into());
     }
@@ -689,12 +686,10 @@ pub(crate) fn handing_over(
     by: &PrincipalRow,
 ) -> Result<(RemovalRow, Vec<ItemId>), Stop> {
     let row = read(rows, id)?;
-    only_executor(&row, by, "hands its originals over")?;
+    only_executor(&row, by, msg!("to-hand-over-originals"))?;
     within_units(by, &row)?;
     if row.state != RemovalState::Approved {
-        return Err(
-            too_early(&row, "originals are handed over when it is approved, until the receiver has signed").into()
-        );
+        return Err(too_early(&row, msg!("hint-removal-handover-window")).into());
     }
     let items: Vec<_> = items(rows, id)?.into_iter().map(|(item, _)| item).collect();
     items.iter().try_for_each(|item| refuse_not_secret(rows, *item))?;
@@ -715,8 +710,8 @@ pub(crate) fn refuse_ended(rows: &(impl Rows + ?Sized), id: RemovalId) -> Result
     if matches!(row.state, RemovalState::Approved | RemovalState::Signed) {
         return Ok(());
     }
-    let message = format!("removal {id} is {}: nothing is handed over under it", row.state.name());
-    Err(Refusal::new(Reason::GrantEnded, "B10", message, "propose another").into())
+    let message = msg!("removal-handover-not-allowed", removal = id, state = Message::term(row.state.name()));
+    Err(Refusal::new(Reason::GrantEnded, "B10", message, msg!("hint-propose-another-removal")).into())
 }
 
 /// The removal of this number.
@@ -724,7 +719,9 @@ pub(crate) fn refuse_ended(rows: &(impl Rows + ?Sized), id: RemovalId) -> Result
 /// # Errors
 /// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), id: RemovalId) -> Result<RemovalRow, Stop> {
-    REMOVALS.read(rows, &newest_first(id.0))?.ok_or_else(|| Refusal::not_found(format!("removal {id}")).into())
+    REMOVALS
+        .read(rows, &newest_first(id.0))?
+        .ok_or_else(|| Refusal::not_found(msg!("the-removal", removal = id)).into())
 }
 
 /// The removal that has a number of the sequence that it shares with batches; none where a batch has it.
@@ -764,7 +761,7 @@ pub fn copies(rows: &(impl Rows + ?Sized), id: RemovalId) -> Result<Vec<CopyRow>
 /// # Errors
 /// [`RowError`] where a row cannot be read.
 pub fn removed_under(rows: &(impl Rows + ?Sized), hold: &HoldId) -> Result<Vec<(ItemId, RemovalId)>, RowError> {
-    let (name, mut found) = (format!("hold {hold}"), Vec::new());
+    let (name, mut found) = (msg!("the-hold", hold).frozen(), Vec::new());
     for (_, row) in REMOVALS.scan(rows, &(), None, limits::PAGE_ROWS_MAX)? {
         let under = |of: &RemovalItemRow| of.obligations.iter().any(|one| one.by == name);
         found.extend(items(rows, row.id)?.into_iter().filter(|(_, of)| under(of)).map(|(item, _)| (item, row.id)));
@@ -803,7 +800,7 @@ pub fn statement_of(
 /// [`RowError`] where a row cannot be read.
 pub fn obligations(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Vec<Obligation>, RowError> {
     let kept = retention::kept(rows, id, item)?;
-    let named: Vec<_> = kept.iter().map(|one| name_of(&one.by)).collect();
+    let named: Vec<_> = kept.iter().map(|one| name_of(&one.by).frozen()).collect();
     let told = retention::explain(rows, item, kept)?;
     let obligation = |(by, told): (String, KeepReason)| Obligation {
         by,
@@ -816,14 +813,14 @@ pub fn obligations(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> R
     Ok(named.into_iter().zip(told).map(obligation).collect())
 }
 
-fn name_of(by: &Keeper) -> String {
+fn name_of(by: &Keeper) -> Message {
     match by {
-        Keeper::Floor => "floor".to_owned(),
-        Keeper::Extension(who, _) => format!("extension by {who}"),
-        Keeper::Trigger(code, ..) => format!("trigger {code}"),
-        Keeper::OpenCase(case) | Keeper::ArchivedCase(case) => format!("case {case}"),
-        Keeper::Hold(hold, _) => format!("hold {hold}"),
-        Keeper::Taken(_, profile) => format!("profile {profile}"),
+        Keeper::Floor => Message::term("floor"),
+        Keeper::Extension(who, _) => msg!("the-retention-extension-by-person", person = who),
+        Keeper::Trigger(code, ..) => msg!("the-trigger", trigger = Message::term(code)),
+        Keeper::OpenCase(case) | Keeper::ArchivedCase(case) => msg!("the-case", case),
+        Keeper::Hold(hold, _) => msg!("the-hold", hold),
+        Keeper::Taken(_, profile) => msg!("the-profile", profile),
         Keeper::Footage(_, by) => name_of(by),
     }
 }
@@ -849,8 +846,9 @@ impl RemovalRow {
 
     /// The steps that are missing before it is complete, each with the office or person who can take it.
     #[must_use]
-    pub fn still_missing(&self) -> Vec<String> {
-        let offices = ["approval by secrecy", "approval by head"];
+    pub fn still_missing(&self) -> Vec<Message> {
+        let offices =
+            [Role::Secrecy, Role::Head].map(|role| msg!("the-approval-by-roles", roles = Message::term(role)));
         let before = match self.state {
             RemovalState::Proposed => 0,
             RemovalState::SecrecyApproved => 1,
@@ -859,30 +857,40 @@ impl RemovalRow {
             RemovalState::Executed => {
                 let execution = self.execution.as_deref();
                 let waits = [
-                    (execution.map_or(0, |execution| execution.disks_pending), "disks to erase"),
-                    (execution.map_or(0, |execution| execution.replicas_pending), "replicas with keys"),
-                    (self.copies_open, "copies to be destroyed"),
+                    (execution.map_or(0, |execution| execution.disks_pending), msg!("the-removal-disks-to-erase")),
+                    (
+                        execution.map_or(0, |execution| execution.replicas_pending),
+                        msg!("the-removal-replicas-with-keys"),
+                    ),
+                    (self.copies_open, msg!("the-removal-copies-to-destroy")),
                 ];
-                let mut missing: Vec<_> =
-                    waits.iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!("{n} {what}")).collect();
+                let mut missing: Vec<_> = waits
+                    .iter()
+                    .filter(|(n, _)| *n > 0)
+                    .map(|(n, what)| Joint::Space.of([argument!(n), argument!(what)]))
+                    .collect();
                 let unsigned = |name: &&PrincipalId| {
                     execution.is_some_and(|execution| execution.signatures.iter().all(|step| step.by != **name))
                 };
                 let supervisors = execution.map_or(&[][..], |execution| &execution.supervisors[..]);
-                missing
-                    .extend(supervisors.iter().filter(unsigned).map(|name| format!("signature of supervisor {name}")));
+                missing.extend(
+                    supervisors
+                        .iter()
+                        .filter(unsigned)
+                        .map(|name| msg!("the-removal-supervisor-signature", supervisor = name)),
+                );
                 return missing;
             }
             RemovalState::Closed | RemovalState::Withdrawn(..) => return Vec::new(),
         };
-        let mut missing: Vec<_> = offices.iter().skip(before).map(|office| (*office).to_owned()).collect();
+        let mut missing: Vec<_> = offices.into_iter().skip(before).collect();
         if before < 3 {
             if self.handed.is_none() {
-                missing.push(format!("hand-over by {}", self.executor));
+                missing.push(msg!("the-removal-handover", executor = self.executor));
             }
-            missing.push(format!("signature of {}", self.form.receiver));
+            missing.push(msg!("the-removal-receiver-signature", receiver = self.form.receiver));
         }
-        missing.push(format!("execution by {}", self.executor));
+        missing.push(msg!("the-removal-execution", executor = self.executor));
         missing
     }
 
@@ -902,7 +910,7 @@ fn list_copy(rows: &mut dyn Rows, row: &mut RemovalRow, at: CopyAt) {
         return;
     }
     let at = if count + 1 == limits::COPIES_MAX as u64 {
-        let place = "further copies: `strongroom item records` tells of them".to_owned();
+        let place = msg!("hint-see-further-copies").frozen();
         CopyAt { place, keeper: row.executor.to_string(), seq: None }
     } else {
         at
@@ -930,38 +938,45 @@ fn about_items(decision: &mut Decision<'_>, row: &RemovalRow) -> Result<Vec<Item
 
 fn check_form(command: &ProposeRemoval) -> Result<(), Refusal> {
     let form = &command.form;
-    for (what, text) in
-        [("the receiving organ", &form.organ), ("the receiver", &form.receiver), ("the carrier", &form.carrier)]
-    {
+    for (what, text) in [
+        (msg!("the-receiving-organ"), &form.organ),
+        (msg!("the-removal-receiver"), &form.receiver),
+        (msg!("the-removal-carrier"), &form.carrier),
+    ] {
         check_line(what, text)?;
     }
     check_reason(&form.basis)?;
     let (count, max) = (command.items.len(), limits::REMOVAL_ITEMS_MAX);
     if count == 0 || count > max {
-        return Err(Refusal::invalid(format!("a removal names 1 to {max} items, not {count}")));
+        return Err(Refusal::invalid(msg!("removal-item-count", max, count)));
     }
     let distinct: BTreeSet<_> = command.items.iter().collect();
     if distinct.len() != count {
-        return Err(Refusal::invalid("a removal names each item once"));
+        return Err(Refusal::invalid(msg!("removal-item-duplicate")));
     }
     if command.copies.len() > limits::REMOVAL_ITEMS_MAX {
-        return Err(Refusal::invalid(format!("a proposal tells of at most {max} copies")));
+        return Err(Refusal::invalid(msg!("removal-too-many-copies", max)));
     }
     for copy in &command.copies {
-        check_line("the place of a copy", &copy.place)?;
-        check_line("who must destroy a copy", &copy.keeper)?;
+        check_line(msg!("the-copy-location"), &copy.place)?;
+        check_line(msg!("the-copy-destroyer"), &copy.keeper)?;
     }
     Ok(())
 }
 
 /// One line of text: it stands in a statement that a person reads and signs.
-fn check_line(what: &str, text: &str) -> Result<(), Refusal> {
+fn check_line(what: Message, text: &str) -> Result<(), Refusal> {
     if text.trim().is_empty() {
-        return Err(Refusal::new(Reason::FieldMissing, "B10", format!("{what} is empty"), "fill it in"));
+        return Err(Refusal::new(
+            Reason::FieldMissing,
+            "B10",
+            msg!("input-empty", input = what),
+            msg!("hint-fill-empty-value"),
+        ));
     }
     let max = limits::BASIS_BYTES_MAX;
     if text.len() > max || text.trim() != text || text.chars().any(char::is_control) {
-        return Err(Refusal::invalid(format!("{what} is one line of at most {max} bytes without outer spaces")));
+        return Err(Refusal::invalid(msg!("removal-field-malformed", field = what, max)));
     }
     Ok(())
 }
@@ -969,29 +984,34 @@ fn check_line(what: &str, text: &str) -> Result<(), Refusal> {
 /// The executor needs access and a role that may execute removals, and must not be the person who proposes this one.
 fn check_executor(rows: &(impl Rows + ?Sized), proposer: &PrincipalRow, name: &PrincipalId) -> Result<(), Stop> {
     let known = access::principal(rows, name)?.filter(|known| known.revoked_at.is_none());
-    let executor = known.ok_or_else(|| Refusal::not_found(format!("principal {name} with access")))?;
-    different_person(name, &proposer.id, "the person who proposes a removal cannot execute it")?;
+    let executor = known.ok_or_else(|| Refusal::not_found(msg!("the-unrevoked-principal", principal = name)))?;
+    different_person(name, &proposer.id, msg!("removal-proposer-is-executor"))?;
     access::refuse_leaving(rows, name)?;
     if executor.roles.iter().any(|role| Act::SecretExecute.roles().contains(role)) {
         return Ok(());
     }
-    Err(role_refused(&executor, "execute a removal", Act::SecretExecute.roles(), "B10").into())
+    Err(role_refused(&executor, msg!("to-execute-the-removal"), Act::SecretExecute.roles(), "B10").into())
 }
 
 fn check_person(who: &PrincipalId, row: &RemovalRow) -> Result<(), Refusal> {
-    row.people()
-        .try_for_each(|(other, step)| different_person(who, other, &format!("{other} {step} removal {}", row.id)))
+    row.people().try_for_each(|(other, step)| {
+        different_person(
+            who,
+            other,
+            msg!("removal-person-already-involved", person = other, step = Message::term(step), removal = row.id),
+        )
+    })
 }
 
-fn only_executor(row: &RemovalRow, by: &PrincipalRow, what: &str) -> Result<(), Refusal> {
+fn only_executor(row: &RemovalRow, by: &PrincipalRow, what: Message) -> Result<(), Refusal> {
     if by.id == row.executor {
         return Ok(());
     }
     Err(Refusal::new(
         Reason::NotYourStep,
         "B10",
-        format!("{} is not the executor of removal {}: {} {what}", by.id, row.id, row.executor),
-        format!("ask {}", row.executor),
+        msg!("removal-not-executor", person = by.id, removal = row.id, executor = row.executor, action = what),
+        msg!("hint-ask-removal-executor", executor = row.executor),
     ))
 }
 
@@ -999,21 +1019,21 @@ fn within_units(principal: &PrincipalRow, row: &RemovalRow) -> Result<(), Refusa
     row.units.iter().try_for_each(|unit| within_unit(principal, unit))
 }
 
-fn wrong_state(row: &RemovalRow, remedy: &str) -> Refusal {
+fn wrong_state(row: &RemovalRow, remedy: Message) -> Refusal {
     let state = match &row.state {
-        RemovalState::Withdrawn(by, why) => format!("withdrawn by {by}: {why}"),
+        RemovalState::Withdrawn(by, why) => msg!("withdrawn-by-person", person = by, reason = why),
         RemovalState::Proposed
         | RemovalState::SecrecyApproved
         | RemovalState::Approved
         | RemovalState::Signed
         | RemovalState::Executed
-        | RemovalState::Closed => row.state.name().to_owned(),
+        | RemovalState::Closed => Message::term(row.state.name()),
     };
-    Refusal::new(Reason::WrongState, "B10", format!("removal {} is {state}", row.id), remedy)
+    Refusal::new(Reason::WrongState, "B10", msg!("removal-wrong-state", removal = row.id, state), remedy)
 }
 
 /// As [`wrong_state`], for what comes later than where it stands: says what is missing, and by whom.
-fn too_early(row: &RemovalRow, remedy: &str) -> Refusal {
+fn too_early(row: &RemovalRow, remedy: Message) -> Refusal {
     let reason = match row.state {
         RemovalState::Proposed | RemovalState::SecrecyApproved => Reason::ApprovalMissing,
         RemovalState::Approved => Reason::SignatureInvalid,
@@ -1021,8 +1041,13 @@ fn too_early(row: &RemovalRow, remedy: &str) -> Refusal {
             return wrong_state(row, remedy);
         }
     };
-    let missing = row.still_missing().join(", ");
-    Refusal::new(reason, "B10", format!("removal {} is {}; missing: {missing}", row.id, row.state.name()), remedy)
+    let missing = Joint::Comma.of(row.still_missing());
+    Refusal::new(
+        reason,
+        "B10",
+        msg!("removal-steps-missing", removal = row.id, state = Message::term(row.state.name()), missing),
+        remedy,
+    )
 }
 /// What remains of an item that was removed.
 fn tombstone_of(item: &ItemRow, removal: &RemovalRow, step: &DisposalStepRow) -> Tombstone {

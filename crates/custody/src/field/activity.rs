@@ -10,7 +10,8 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::{Profile, act::Act, topic::Topic, words::check_label_name};
 use strongroom_types::{
-    ActivityId, DeviceId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits,
+    ActivityId, DeviceId, ItemId, Joint, Message, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits,
+    msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -52,7 +53,7 @@ pub const ACTIVITIES_BY_UNIT: Table<(UnitId, u64), ActivityId> = Table::new(54, 
 
 /// Refuses a kind of activity that the profile does not list. A profile without a list accepts any word.
 fn check_kind(profile: &Profile, kind: &str) -> Result<(), Refusal> {
-    required("the kind", kind, profile.kinds_rule())?;
+    required(msg!("the-activity-kind"), kind, profile.kinds_rule())?;
     let Some(activities) = &profile.activities else { return Ok(()) };
     if activities.kinds.iter().any(|known| known.code == kind) {
         return Ok(());
@@ -61,8 +62,8 @@ fn check_kind(profile: &Profile, kind: &str) -> Result<(), Refusal> {
     Err(Refusal::new(
         Reason::InvalidArgument,
         &activities.source,
-        format!("profile {} knows no kind of activity {kind:?}", profile.name),
-        format!("one of: {}", known.join("; ")),
+        msg!("activity-kind-unknown", profile = profile.name, kind = Message::quoted(kind)),
+        msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known)),
     ))
 }
 
@@ -78,8 +79,8 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenActivity) -> Resul
         return Err(Refusal::new(
             Reason::AlreadyExists,
             "",
-            format!("activity {} exists already", command.activity),
-            "correct it, or choose another number: `strongroom activity correct`",
+            msg!("activity-already-exists", activity = command.activity),
+            msg!("hint-correct-existing-activity"),
         )
         .into());
     }
@@ -121,12 +122,12 @@ pub(crate) fn add_phase(decision: &mut Decision<'_>, command: &AddPhase) -> Resu
     let who = decision.authorize(Act::ActivityPhase)?;
     let mut row = own(decision, &who, &command.activity)?;
     let rule = rule_of(decision.rows, &row.unit, Topic::Phases)?;
-    required("the phase", &command.name, &rule)?;
-    check_text("the place", &command.place)?;
+    required(msg!("the-activity-phase"), &command.name, &rule)?;
+    check_text(msg!("the-place"), &command.place)?;
     if command.ended_at.is_some_and(|ended| ended < command.started_at) {
-        return Err(Refusal::invalid("a phase ends after it begins").into());
+        return Err(Refusal::invalid(msg!("activity-phase-times-reversed")).into());
     }
-    room(row.phases.len(), limits::ACTIVITY_PHASES_MAX, "phases")?;
+    room(row.phases.len(), limits::ACTIVITY_PHASES_MAX, Message::term("phases"))?;
     let mut facts = facts(&row.id, &row.unit);
     facts.insert(Fact::Phase, command.name.as_str().into());
     facts.insert(Fact::From, command.started_at.into());
@@ -151,16 +152,16 @@ pub(crate) fn set_moment(decision: &mut Decision<'_>, command: &SetMoment) -> Re
     let mut row = own(decision, &who, &command.activity)?;
     let profile = profile_of(decision.rows, &row.unit)?;
     let rule = profile.ingest_rule();
-    check_text("the reason", &command.reason)?;
+    check_text(msg!("the-reason"), &command.reason)?;
     refuse_future(command.at, decision.wall)?;
     if command.at < row.earliest_start {
-        return Err(Refusal::invalid(format!("the activity began at {}, after that", row.earliest_start)).into());
+        return Err(Refusal::invalid(msg!("activity-moment-before-start", start = row.earliest_start)).into());
     }
     let delay = delay::given(&profile, command, row.moments_of(command.moment).is_empty())?;
     let values = row.moments.entry(command.moment).or_default();
-    room(values.len(), limits::ACTIVITY_CORRECTIONS_MAX, "values of one instant")?;
+    room(values.len(), limits::ACTIVITY_CORRECTIONS_MAX, msg!("the-activity-moment-values"))?;
     if !values.is_empty() {
-        required("the reason for another value", &command.reason, rule)?;
+        required(msg!("the-moment-correction-reason"), &command.reason, rule)?;
     }
     let before = values.last().map(|value| value.at);
     // On the first return, what was given as the reason is the reason for delay.
@@ -193,8 +194,8 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &CorrectActivity) ->
     let mut row = own(decision, &who, &command.activity)?;
     let profile = profile_of(decision.rows, &row.unit)?;
     let rule = profile.rule_on(Topic::Archive);
-    required("the reason", &command.reason, rule)?;
-    room(row.corrections.len(), limits::ACTIVITY_CORRECTIONS_MAX, "corrections")?;
+    required(msg!("the-reason"), &command.reason, rule)?;
+    room(row.corrections.len(), limits::ACTIVITY_CORRECTIONS_MAX, Message::term("corrections"))?;
     let before = shown(&row, &command.to);
     match &command.to {
         Corrected::Kind(kind) => {
@@ -202,11 +203,11 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &CorrectActivity) ->
             row.kind.clone_from(kind);
         }
         Corrected::Place(place) => {
-            required("the place", place, rule)?;
+            required(msg!("the-place"), place, rule)?;
             row.place.clone_from(place);
         }
         Corrected::Matter(matter) => {
-            check_text("the matter", matter)?;
+            check_text(msg!("the-activity-matter"), matter)?;
             row.matter.clone_from(matter);
         }
         Corrected::Party(party) => {
@@ -258,14 +259,14 @@ pub(crate) fn attach(decision: &mut Decision<'_>, command: &AttachItem) -> Resul
     let seq = decision.next_seq();
     let attached = match (&command.detach, present) {
         (Some(why), Some(mut attached)) if attached.detached.is_none() => {
-            required("why it does not belong here", why, &rule)?;
+            required(msg!("the-activity-detach-reason"), why, &rule)?;
             facts.insert(Fact::State, "detached".into());
             facts.insert(Fact::ReasonGiven, why.as_str().into());
             attached.detached = Some(Detached { reason: why.clone(), by: who.id, at: decision.wall, seq });
             attached
         }
         (Some(_), _) => {
-            return Err(Refusal::not_found(format!("item {} in activity {}", command.item, row.id)).into());
+            return Err(Refusal::not_found(msg!("the-item-in-activity", item = command.item, activity = row.id)).into());
         }
         (None, present) => {
             if present.is_none() {
@@ -385,11 +386,13 @@ pub(crate) fn note_sealed(
 ) -> Result<(), Stop> {
     let mut row = read(&*decision.rows, id)?;
     if !unit::same(&*decision.rows, unit, &row.unit)? {
-        return Err(Refusal::invalid(format!("activity {id} is of unit {}, device {device} is not", row.unit)).into());
+        return Err(
+            Refusal::invalid(msg!("activity-device-unit-mismatch", activity = id, unit = row.unit, device)).into()
+        );
     }
     if row.sealed.len() >= limits::ACTIVITY_ANGLES_MAX {
         return Err(
-            Refusal::invalid(format!("{} devices of activity {id} are sealed already", row.sealed.len())).into()
+            Refusal::invalid(msg!("activity-sealed-device-limit", count = row.sealed.len(), activity = id)).into()
         );
     }
     row.sealed.push((device.clone(), decision.next_seq()));
@@ -410,13 +413,8 @@ pub(crate) fn own(decision: &Decision<'_>, who: &PrincipalRow, id: &ActivityId) 
 /// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), id: &ActivityId) -> Result<ActivityRow, Stop> {
     ACTIVITIES.read(rows, id)?.ok_or_else(|| {
-        Refusal::new(
-            Reason::NotFound,
-            "B10",
-            format!("activity {id} is not open"),
-            "open it: `strongroom activity open`; items that a station sent for it are waiting",
-        )
-        .into()
+        Refusal::new(Reason::NotFound, "B10", msg!("activity-not-open", activity = id), msg!("hint-open-activity"))
+            .into()
     })
 }
 
@@ -495,25 +493,25 @@ fn times_at_seal(rows: &(impl Rows + ?Sized), about: &Description) -> Result<Ite
 }
 
 fn check_content(profile: &Profile, command: &OpenActivity) -> Result<(), Refusal> {
-    required("the place", &command.place, profile.rule_on(Topic::Archive))?;
-    check_text("the matter", &command.matter)?;
+    required(msg!("the-place"), &command.place, profile.rule_on(Topic::Archive))?;
+    check_text(msg!("the-activity-matter"), &command.matter)?;
     check_party(profile, &command.party)?;
     check_officers(profile, &command.officers)?;
     command.document.as_ref().map_or(Ok(()), |document| check_document(profile, document))?;
     if command.angles.len() > limits::ACTIVITY_ANGLES_MAX {
-        return Err(Refusal::invalid(format!("an activity takes at most {} angles", limits::ACTIVITY_ANGLES_MAX)));
+        return Err(Refusal::invalid(msg!("activity-too-many-angles", max = limits::ACTIVITY_ANGLES_MAX)));
     }
     command.angles.iter().try_for_each(|angle| check_label_name(angle))
 }
 
 fn check_party(profile: &Profile, party: &str) -> Result<(), Refusal> {
-    check_text("the party", party)?;
+    check_text(msg!("the-activity-party"), party)?;
     if party.trim().is_empty() {
         return Err(Refusal::new(
             Reason::FieldMissing,
             profile.rule_on(Topic::Archive),
-            "it is not said whom the activity concerned",
-            "give a name, or one of 无特定相对人, 身份不明, 拒不提供: these are values, an empty field is none",
+            msg!("activity-party-missing"),
+            msg!("hint-name-activity-party"),
         ));
     }
     Ok(())
@@ -524,21 +522,21 @@ fn check_officers(profile: &Profile, officers: &[Officer]) -> Result<(), Refusal
         return Err(Refusal::new(
             Reason::FieldMissing,
             profile.rule_on(Topic::Archive),
-            format!("an activity names 1 to {} officers", limits::ACTIVITY_OFFICERS_MAX),
-            "name them: `--officer NAME:CERTIFICATE`, the one who records first",
+            msg!("activity-officer-count", max = limits::ACTIVITY_OFFICERS_MAX),
+            msg!("hint-name-activity-officers"),
         ));
     }
     for officer in officers {
-        required("an officer's name", &officer.name, profile.rule_on(Topic::Archive))?;
-        required("an officer's certificate number", &officer.certificate, profile.rule_on(Topic::Certificates))?;
+        required(msg!("the-officer-name"), &officer.name, profile.rule_on(Topic::Archive))?;
+        required(msg!("the-officer-certificate-number"), &officer.certificate, profile.rule_on(Topic::Certificates))?;
     }
     Ok(())
 }
 
 fn check_document(profile: &Profile, document: &Document) -> Result<(), Refusal> {
-    required("the document's name", &document.name, profile.rule_on(Topic::Documents))?;
+    required(msg!("the-document-name"), &document.name, profile.rule_on(Topic::Documents))?;
     match (document.start, document.end) {
-        (Some(start), Some(end)) if end < start => Err(Refusal::invalid("a document's times end after they begin")),
+        (Some(start), Some(end)) if end < start => Err(Refusal::invalid(msg!("activity-document-times-reversed"))),
         (_, _) => Ok(()),
     }
 }
@@ -553,35 +551,38 @@ fn check_place(
         return Err(Refusal::new(
             Reason::OutsideUnit,
             "C5",
-            format!(
-                "item {} is of unit {}, activity {} of unit {}",
-                command.item, item.description.unit, row.id, row.unit
+            msg!(
+                "activity-item-unit-mismatch",
+                item = command.item,
+                item_unit = item.description.unit,
+                activity = row.id,
+                activity_unit = row.unit
             ),
-            "open an activity of that unit",
+            msg!("hint-open-activity-in-unit"),
         )
         .into());
     }
     let phases = u32::try_from(row.phases.len()).unwrap_or(u32::MAX);
     if command.phase.is_some_and(|phase| phase == 0 || phase > phases) {
-        return Err(Refusal::invalid(format!("activity {} has phases 1 to {phases}", row.id)).into());
+        return Err(Refusal::invalid(msg!("activity-phase-out-of-range", activity = row.id, max = phases)).into());
     }
     Ok(command.angle.as_deref().map_or(Ok(()), check_label_name)?)
 }
 
 fn check_room(rows: &(impl Rows + ?Sized), activity: &ActivityId) -> Result<(), Stop> {
     let present = ACTIVITY_ITEMS.scan(rows, activity, None, limits::ACTIVITY_ITEMS_MAX)?.len();
-    Ok(room(present + 1, limits::ACTIVITY_ITEMS_MAX, "items")?)
+    Ok(room(present + 1, limits::ACTIVITY_ITEMS_MAX, Message::term("items"))?)
 }
 
-fn room(present: usize, most: usize, what: &str) -> Result<(), Refusal> {
+fn room(present: usize, most: usize, what: Message) -> Result<(), Refusal> {
     if present < most {
         return Ok(());
     }
-    Err(Refusal::invalid(format!("an activity takes at most {most} {what}: open another")))
+    Err(Refusal::invalid(msg!("activity-limit-reached", max = most, entries = what)))
 }
 
 /// Refuses another record if the activity has as many as it takes.
-pub(crate) fn room_for(present: &[RecordSeq], most: usize, what: &str) -> Result<(), Refusal> {
+pub(crate) fn room_for(present: &[RecordSeq], most: usize, what: Message) -> Result<(), Refusal> {
     room(present.len(), most, what)
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::{Source, act::Act, topic::Topic};
 use strongroom_types::{
-    Cite, DeviceId, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits,
+    Cite, DeviceId, Joint, Message, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -52,14 +52,15 @@ const SHOWN_MAX: usize = 10;
 pub(crate) fn clear(decision: &mut Decision<'_>, command: &ClearPerson) -> Result<RecordSeq, Stop> {
     let custodian = decision.authorize(Act::DeviceClearance)?;
     let person = &command.person;
-    different_person(&custodian.id, person, "people cannot clear themselves")?;
-    let row =
-        PRINCIPALS.read(decision.rows, person)?.ok_or_else(|| Refusal::not_found(format!("principal {person}")))?;
+    different_person(&custodian.id, person, msg!("clearance-same-person"))?;
+    let row = PRINCIPALS
+        .read(decision.rows, person)?
+        .ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = person)))?;
     if let Some(unit) = &row.unit {
         within_unit(&custodian, unit)?;
     }
     let rule = custody_rule(decision.rows, row.unit.as_ref())?;
-    let found = refuse_owing(decision.rows, person, "be cleared")?;
+    let found = refuse_owing(decision.rows, person, msg!("to-be-cleared"))?;
     let mut facts = BTreeMap::from([(Fact::Principal, person.as_str().into())]);
     if !found.is_empty() {
         let names: Vec<_> = found.iter().map(|(device, _)| device.as_str()).collect();
@@ -80,7 +81,7 @@ pub(crate) fn clear(decision: &mut Decision<'_>, command: &ClearPerson) -> Resul
 pub(crate) fn refuse_owing(
     rows: &(impl Rows + ?Sized),
     person: &PrincipalId,
-    what: &str,
+    what: Message,
 ) -> Result<Vec<(DeviceId, Tie)>, Stop> {
     let ties = ties(rows, person)?;
     let owed: Vec<_> = ties.iter().filter(|(_, tie)| tie.is_owed()).collect();
@@ -118,27 +119,26 @@ fn custody_rule(rows: &(impl Rows + ?Sized), unit: Option<&UnitId>) -> Result<So
 }
 
 /// What somebody owes of a device, in words.
-fn owing(rows: &(impl Rows + ?Sized), person: &PrincipalId, device: &DeviceId, tie: Tie) -> Result<String, RowError> {
+fn owing(rows: &(impl Rows + ?Sized), person: &PrincipalId, device: &DeviceId, tie: Tie) -> Result<Message, RowError> {
     Ok(match tie {
-        Tie::Holds => format!("{device} is not returned"),
-        Tie::OwesRecordings => format!("recordings on {device} are not ingested"),
+        Tie::Holds => msg!("clearance-device-not-returned", device),
+        Tie::OwesRecordings => msg!("clearance-recordings-not-ingested", device),
         Tie::OwesAccessories => {
             let all = custody(rows, device)?.accessories;
             let names: Vec<_> = all.iter().filter(|one| one.with == *person).map(|one| one.name.as_str()).collect();
-            format!("{} of {device} not returned", names.join("、"))
+            msg!("clearance-accessories-not-returned", accessories = names.join("、"), device)
         }
-        Tie::Lost => format!("{device} is lost"),
-        Tie::Sealed => format!("{device} is sealed"),
+        Tie::Lost => msg!("clearance-device-lost", device),
+        Tie::Sealed => msg!("clearance-device-sealed", device),
     })
 }
 
-fn outstanding(person: &PrincipalId, (shown, count): (Vec<String>, usize), what: &str, rule: &Source) -> Refusal {
-    let more = if count > SHOWN_MAX { format!(" and {} more", count - SHOWN_MAX) } else { String::new() };
+fn outstanding(person: &PrincipalId, (shown, count): (Vec<Message>, usize), what: Message, rule: &Source) -> Refusal {
+    let more = if count > SHOWN_MAX { msg!("list-and-more", count = count - SHOWN_MAX) } else { Message::none() };
     Refusal::new(
         Reason::DevicesOutstanding,
         rule,
-        format!("{person} cannot {what}: {}{more}", shown.join("; ")),
-        "return and dock the devices, or report them lost: `strongroom device return`, `strongroom device report-loss`; \
-         accessories that come later are entered by `strongroom device correct`",
+        msg!("clearance-devices-outstanding", person, action = what, outstanding = Joint::Semicolon.of(shown), more),
+        msg!("hint-settle-outstanding-devices"),
     )
 }

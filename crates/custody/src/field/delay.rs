@@ -7,7 +7,7 @@
 
 use strongroom_profile::{Profile, act::Act};
 use strongroom_types::{
-    ActivityId, Reason, RecordSeq, Refusal,
+    ActivityId, Joint, Message, Reason, RecordSeq, Refusal, msg,
     rows::{RowError, Rows},
 };
 
@@ -51,7 +51,7 @@ pub(super) fn given(profile: &Profile, command: &SetMoment, is_first: bool) -> R
     let is_return = command.moment == Moment::ReturnedToUnit;
     let explained = |said: &str| Delay { code: String::new(), words: said.trim().to_owned(), answer: None };
     let said = match &command.delay {
-        Some(_) if !is_return => return Err(Refusal::invalid("a reason for delay goes with the return to the unit")),
+        Some(_) if !is_return => return Err(Refusal::invalid(msg!("delay-reason-needs-return"))),
         Some(said) => said,
         None if is_return && is_first && !command.reason.trim().is_empty() => {
             return Ok(Some(named(&command.reason).unwrap_or_else(|| explained(&command.reason))));
@@ -62,12 +62,12 @@ pub(super) fn given(profile: &Profile, command: &SetMoment, is_first: bool) -> R
     let Some(first) = known.first() else { return Ok(Some(explained(said))) };
     named(said).map(Some).ok_or_else(|| {
         let told: Vec<_> = known.iter().map(|one| format!("{} {}", one.code, one.words)).collect();
-        let list = format!("one of: {}", told.join("; "));
+        let list = msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(told));
         Refusal::new(
             Reason::InvalidArgument,
             &first.source,
-            format!("profile {} knows no reason {said:?} for a later deadline", profile.name),
-            [list.as_str(), "explain anything else by `--reason`: it moves no deadline"].join("; "),
+            msg!("delay-reason-unknown", profile = profile.name, reason = Message::quoted(said)),
+            Joint::Semicolon.of([list, msg!("hint-explain-other-delay")]),
         )
     })
 }
@@ -78,7 +78,7 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerDelay) -> Resu
     let profile = profile_of(decision.rows, &row.unit)?;
     let rule = profile.ingest_rule();
     if let Some(why) = &command.refused {
-        required("why it is refused", why, rule)?;
+        required(msg!("the-delay-refusal-reason"), why, rule)?;
     }
     // A head who changed the list of officers may have been on it before.
     let is_officer = row.officers.iter().any(|officer| officer.name == head.id.as_str())
@@ -86,14 +86,14 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerDelay) -> Resu
     let returns = row.moments.entry(Moment::ReturnedToUnit).or_default();
     let given = returns.iter_mut().find(|value| value.seq == command.delay);
     let Some((by, delay)) = given.and_then(|value| Some((&value.by, value.delay.as_mut()?))) else {
-        let what = format!("reason for delay {} of activity {}", command.delay, command.activity);
+        let what = msg!("the-activity-delay-reason", delay = command.delay, activity = command.activity);
         return Err(Refusal::not_found(what).into());
     };
     let late = if is_officer { &head.id } else { by };
-    different_person(&head.id, late, "whoever was late does not confirm why")?;
+    different_person(&head.id, late, msg!("delay-confirm-same-person"))?;
     if let Some(answer) = &delay.answer {
-        let message = format!("{} answered for it at {}", answer.by, answer.at);
-        return Err(Refusal::new(Reason::WrongState, rule, message, "another return gives another reason").into());
+        let message = msg!("delay-already-answered", person = answer.by, time = answer.at);
+        return Err(Refusal::new(Reason::WrongState, rule, message, msg!("hint-record-another-return")).into());
     }
     let mut facts = activity::facts(&row.id, &row.unit);
     facts.insert(Fact::Entry, command.delay.0.into());

@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::{Source, act::Act, topic::Topic, words::check_label_name};
 use strongroom_types::{
-    Cite, DeviceId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnixMillis, limits,
+    Cite, DeviceId, Joint, Message, PrincipalId, Reason, RecordSeq, Refusal, Role, UnixMillis, argument, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -69,8 +69,8 @@ const CLOCK_OFFSET_MS_MAX: u64 = 60_000;
 /// The giver's step: issue, hand-over or return.
 pub(crate) fn offer(decision: &mut Decision<'_>, command: &OfferDevice) -> Result<RecordSeq, Stop> {
     let giver = decision.authorize(command.way.act())?;
-    check_text("accessories", &command.accessories)?;
-    check_text("the content", &command.content)?;
+    check_text(Message::term("accessories"), &command.accessories)?;
+    check_text(msg!("the-device-content"), &command.content)?;
     let (device, mut row) = own(decision, &giver, &command.device)?;
     let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceCustody)?;
     if let Some(offer) = &row.offer {
@@ -109,8 +109,8 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerOffer) -> Resu
         return Err(Refusal::new(
             Reason::WrongState,
             &rule,
-            format!("nobody has handed device {} over", command.device),
-            "the giver's step comes first: `strongroom device issue`, `hand-over` or `return`",
+            msg!("device-handover-not-offered", device = command.device),
+            msg!("hint-offer-device-first"),
         )
         .into());
     };
@@ -119,7 +119,7 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerOffer) -> Resu
     facts.insert(Fact::Receiver, who.id.as_str().into());
     match &command.declined {
         Some(why) => {
-            required("why it was not taken", why, &rule)?;
+            required(msg!("the-device-decline-reason"), why, &rule)?;
             refuse_bystander(decision, &who, (&device, &row), &offer, &rule)?;
             facts.insert(Fact::State, "declined".into());
             facts.insert(Fact::ReasonGiven, why.as_str().into());
@@ -185,9 +185,9 @@ pub(crate) fn report_loss(decision: &mut Decision<'_>, command: &ReportLoss) -> 
     let who = decision.authorize(Act::DeviceReportLoss)?;
     let (device, mut row) = own(decision, &who, &command.device)?;
     let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceCustody)?;
-    required("the circumstances", &command.circumstances, &rule)?;
+    required(msg!("the-device-loss-circumstances"), &command.circumstances, &rule)?;
     if let Place::Lost(_) = row.place {
-        return Err(wrong_place(&command.device, &row, "it is lost already", &rule).into());
+        return Err(wrong_place(&command.device, &row, msg!("device-already-lost"), &rule).into());
     }
     refuse_outsider(decision, &who, &device, &row, &rule)?;
     refuse_future(command.noticed_at, decision.wall)?;
@@ -216,8 +216,8 @@ pub(crate) fn report_fault(decision: &mut Decision<'_>, command: &ReportFault) -
     let who = decision.authorize(Act::DeviceReportFault)?;
     let (device, mut row) = own(decision, &who, &command.device)?;
     let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceFault)?;
-    required("the fault", &command.fault, &rule)?;
-    required("reported-to", &command.reported_to, &rule)?;
+    required(msg!("the-device-fault"), &command.fault, &rule)?;
+    required(Message::term("reported-to"), &command.reported_to, &rule)?;
     refuse_outsider(decision, &who, &device, &row, &rule)?;
     refuse_future(command.found_at, decision.wall)?;
     // While a fault is open, further reports belong to it.
@@ -240,12 +240,12 @@ pub(crate) fn confirm_fault(decision: &mut Decision<'_>, command: &ConfirmFault)
     let (device, mut row) = own(decision, &head, &command.device)?;
     let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceFault)?;
     let entry = match &mut row.fault {
-        None => return Err(wrong_place(&command.device, &row, "no fault is reported", &rule).into()),
+        None => return Err(wrong_place(&command.device, &row, msg!("device-fault-not-reported"), &rule).into()),
         Some(fault) if fault.confirmed => {
-            return Err(wrong_place(&command.device, &row, "its fault is confirmed already", &rule).into());
+            return Err(wrong_place(&command.device, &row, msg!("device-fault-already-confirmed"), &rule).into());
         }
         Some(fault) => {
-            different_person(&head.id, &fault.by, "the person who reports a fault cannot confirm it")?;
+            different_person(&head.id, &fault.by, msg!("device-fault-confirm-same-person"))?;
             fault.confirmed = true;
             fault.entry
         }
@@ -260,21 +260,21 @@ pub(crate) fn confirm_fault(decision: &mut Decision<'_>, command: &ConfirmFault)
 /// Sends a device to a repairer. First it must be said whether recordings are still on it (R-001-16).
 pub(crate) fn repair(decision: &mut Decision<'_>, command: &SendToRepair) -> Result<RecordSeq, Stop> {
     let custodian = decision.authorize(Act::DeviceRepair)?;
-    check_text("the explanation", &command.explanation)?;
+    check_text(msg!("the-device-fault-explanation"), &command.explanation)?;
     let (device, mut row) = own(decision, &custodian, &command.device)?;
     let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceFault)?;
-    required("the repairer", &command.repairer, &rule)?;
+    required(msg!("the-device-repairer"), &command.repairer, &rule)?;
     keeper::require(decision.rows, &custodian, &device.unit, &row, decision.wall)?;
     if row.place != Place::Store || row.offer.is_some() {
-        return Err(wrong_place(&command.device, &row, "only a device in the store goes to be mended", &rule).into());
+        return Err(wrong_place(&command.device, &row, msg!("device-repair-not-in-store"), &rule).into());
     }
     if !row.fault.as_ref().is_some_and(|fault| fault.confirmed) {
-        return Err(wrong_place(&command.device, &row, "no fault of it is confirmed by the unit's head", &rule).into());
+        return Err(wrong_place(&command.device, &row, msg!("device-fault-not-confirmed"), &rule).into());
     }
     let Some(count) = command.un_ingested else { return Err(recordings_not_said(&rule).into()) };
     let mut findings = Vec::new();
     if count > 0 {
-        required("why recordings on it are not ingested first", &command.explanation, &rule)?;
+        required(msg!("the-repair-without-ingest-reason"), &command.explanation, &rule)?;
         findings.push("UN_INGESTED_AT_REPAIR".to_owned());
     }
     looked(decision, &command.device, &mut row, (count, None), &rule)?;
@@ -294,18 +294,18 @@ pub(crate) fn restore(decision: &mut Decision<'_>, command: &RestoreDevice) -> R
     let custodian = decision.authorize(Act::DeviceRestore)?;
     let (device, mut row) = own(decision, &custodian, &command.device)?;
     let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceFault)?;
-    required("the note", &command.note, &rule)?;
+    required(msg!("the-device-note"), &command.note, &rule)?;
     match row.place {
         // Only the secrecy office decides whether it holds a secret.
         Place::Sealed(..) if custodian.roles.contains(&Role::Secrecy) => {}
         Place::Sealed(..) => {
-            let message = format!("device {} is sealed: the secrecy office opens it", command.device);
-            return Err(not_yours(message, "somebody of the secrecy office can".to_owned(), "B10").into());
+            let message = msg!("device-unseal-needs-secrecy-office", device = command.device);
+            return Err(not_yours(message, msg!("hint-ask-secrecy-office"), "B10").into());
         }
         Place::Store | Place::Person(_) | Place::Repair(_) | Place::Lost(_) => {
             if !custodian.roles.contains(&Role::Custodian) {
-                let message = format!("device {} is not sealed: its custodian restores it", command.device);
-                return Err(not_yours(message, "a custodian can".to_owned(), &rule).into());
+                let message = msg!("device-restore-needs-custodian", device = command.device);
+                return Err(not_yours(message, msg!("hint-ask-device-custodian"), &rule).into());
             }
             keeper::require(decision.rows, &custodian, &device.unit, &row, decision.wall)?;
         }
@@ -314,7 +314,7 @@ pub(crate) fn restore(decision: &mut Decision<'_>, command: &RestoreDevice) -> R
         Place::Repair(_) => row.fault = None,
         Place::Lost(_) | Place::Sealed(..) => {}
         Place::Store | Place::Person(_) => {
-            return Err(wrong_place(&command.device, &row, "it is neither lost nor being mended", &rule).into());
+            return Err(wrong_place(&command.device, &row, msg!("device-nothing-to-restore"), &rule).into());
         }
     }
     let mut facts = facts(&command.device, &device);
@@ -334,18 +334,19 @@ pub(crate) fn restore(decision: &mut Decision<'_>, command: &RestoreDevice) -> R
 /// longer owe them. This record explains why they are missing, and the head of the unit is told.
 pub(crate) fn seal(decision: &mut Decision<'_>, command: &SealDevice) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::SecretSealDevice)?;
-    required("the number of the envelope's seal", &command.envelope, "B10")?;
+    required(msg!("the-envelope-seal-number"), &command.envelope, "B10")?;
     check::check_reason(&command.reason)?;
     let (device, mut row) = own(decision, &who, &command.device)?;
     if matches!(row.place, Place::Sealed(..) | Place::Lost(_)) {
-        return Err(wrong_place(&command.device, &row, "only a device that is at hand is sealed", "B10").into());
+        return Err(wrong_place(&command.device, &row, msg!("device-seal-not-at-hand"), "B10").into());
     }
     // A station, the legal office and the secrecy office may report this too. The finder is always named.
     if ![Role::Station, Role::Legal, Role::Secrecy].iter().any(|role| who.roles.contains(role)) {
         refuse_outsider(decision, &who, &device, &row, "B10")?;
     }
     let finder = access::principal(decision.rows, &command.found_by)?.filter(|known| known.revoked_at.is_none());
-    let finder = finder.ok_or_else(|| Refusal::not_found(format!("principal {} with access", command.found_by)))?;
+    let finder =
+        finder.ok_or_else(|| Refusal::not_found(msg!("the-unrevoked-principal", principal = command.found_by)))?;
     within_unit(&finder, &device.unit)?;
     let holder = match &row.place {
         Place::Person(person) => Some(person.clone()),
@@ -377,11 +378,11 @@ pub(crate) fn dock(decision: &mut Decision<'_>, command: &DockDevice) -> Result<
     let who = decision.authorize(Act::DeviceDock)?;
     let docking = &command.docking;
     if docking.battery_percent.is_some_and(|percent| percent > 100) {
-        return Err(Refusal::invalid("a battery holds 0 to 100 percent").into());
+        return Err(Refusal::invalid(msg!("device-battery-out-of-range")).into());
     }
     let (device, mut row) = own(decision, &who, &command.device)?;
     let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceCheck)?;
-    required("against what its clock was measured", &docking.against, &rule)?;
+    required(msg!("the-device-clock-reference"), &docking.against, &rule)?;
     looked(decision, &command.device, &mut row, (docking.un_ingested, None), &rule)?;
     let mut findings = Vec::new();
     if docking.offset_ms.unsigned_abs() > CLOCK_OFFSET_MS_MAX {
@@ -411,11 +412,16 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &CorrectEntry) -> Re
     check_label_name(&command.field)?;
     let (device, mut row) = own(decision, &custodian, &command.device)?;
     let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceCustody)?;
-    required("the value", &command.value, &rule)?;
-    required("the reason", &command.reason, &rule)?;
+    required(msg!("the-device-corrected-value"), &command.value, &rule)?;
+    required(msg!("the-reason"), &command.reason, &rule)?;
     keeper::require(decision.rows, &custodian, &device.unit, &row, decision.wall)?;
     if command.entry >= row.entries {
-        return Err(Refusal::not_found(format!("entry {} of device {}", command.entry, command.device)).into());
+        return Err(Refusal::not_found(msg!(
+            "the-device-ledger-entry",
+            entry = command.entry,
+            device = command.device
+        ))
+        .into());
     }
     let mut facts = facts(&command.device, &device);
     facts.insert(Fact::Entry, command.entry.into());
@@ -559,8 +565,8 @@ fn looked(
             return Err(Refusal::new(
                 Reason::WrongState,
                 rule,
-                format!("recordings of {} people are on device {id}", row.owing.len()),
-                "dock it and ingest them before it changes hands again",
+                msg!("device-too-many-pending-holders", count = row.owing.len(), device = id),
+                msg!("hint-ingest-before-device-handover"),
             )
             .into());
         }
@@ -608,7 +614,8 @@ const fn unseen(since: UnixMillis) -> DeviceCustodyRow {
 }
 
 fn own(decision: &Decision<'_>, who: &PrincipalRow, id: &DeviceId) -> Result<(DeviceRow, DeviceCustodyRow), Stop> {
-    let device = DEVICES.read(&*decision.rows, id)?.ok_or_else(|| Refusal::not_found(format!("device {id}")))?;
+    let device =
+        DEVICES.read(&*decision.rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-device", device = id)))?;
     within_unit(who, &device.unit)?;
     let row = custody(&*decision.rows, id)?;
     Ok((device, row))
@@ -626,14 +633,14 @@ fn check_way(
         Way::Issue => {
             keeper::require(&*decision.rows, giver, &device.unit, row, decision.wall)?;
             if row.place != Place::Store {
-                return Err(wrong_place(id, row, "only a device in the store is issued", rule).into());
+                return Err(wrong_place(id, row, msg!("device-issue-not-in-store"), rule).into());
             }
         }
         Way::HandOver | Way::Return => {
             if row.place != Place::Person(giver.id.clone()) {
                 return Err(not_yours(
-                    format!("{} does not hold device {id}", giver.id),
-                    holder_remedy(row, "only its holder gives it away"),
+                    msg!("device-giver-not-holder", person = giver.id, device = id),
+                    holder_remedy(row, msg!("hint-device-holder-hands-over")),
                     rule,
                 )
                 .into());
@@ -645,27 +652,22 @@ fn check_way(
     }
     match (command.way, &command.to) {
         (Way::Return, None) => Ok(()),
-        (Way::Return, Some(_)) => {
-            Err(Refusal::invalid("a device is returned to the store: whoever keeps it accepts it").into())
-        }
+        (Way::Return, Some(_)) => Err(Refusal::invalid(msg!("device-return-names-receiver")).into()),
         (Way::Issue | Way::HandOver, None) => Err(field_missing("to", rule).into()),
         (Way::Issue | Way::HandOver, Some(to)) => {
-            different_person(&giver.id, to, "giver and receiver differ")?;
+            different_person(&giver.id, to, msg!("device-handover-same-person"))?;
             known_receiver(&*decision.rows, to, device)
         }
     }
 }
 
 fn known_receiver(rows: &(impl Rows + ?Sized), id: &PrincipalId, device: &DeviceRow) -> Result<(), Stop> {
-    let row = access::principal(rows, id)?.ok_or_else(|| Refusal::not_found(format!("principal {id}")))?;
+    let row = access::principal(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = id)))?;
     within_unit(&row, &device.unit)?;
     access::refuse_leaving(rows, id)?;
     let may = row.roles.iter().any(|role| Act::DeviceAccept.roles().contains(role));
     if row.revoked_at.is_some() || !may {
-        return Err(Refusal::invalid(format!(
-            "{id} cannot hold a device: their access ended or no role of theirs may"
-        ))
-        .into());
+        return Err(Refusal::invalid(msg!("device-receiver-ineligible", person = id)).into());
     }
     Ok(())
 }
@@ -677,12 +679,12 @@ fn check_receiver(
     offer: &Offer,
     rule: &Source,
 ) -> Result<(), Stop> {
-    different_person(&who.id, &offer.by, "giver and receiver differ")?;
+    different_person(&who.id, &offer.by, msg!("device-handover-same-person"))?;
     match &offer.to {
         Some(to) if *to == who.id => Ok(()),
         Some(to) => Err(not_yours(
-            format!("device {} was handed over to {to}, not to {}", device.id, who.id),
-            format!("{to} accepts it: `strongroom device accept`"),
+            msg!("device-wrong-receiver", device = device.id, receiver = to, person = who.id),
+            msg!("hint-named-receiver-accepts-device", receiver = to),
             rule,
         )
         .into()),
@@ -690,8 +692,8 @@ fn check_receiver(
             keeper::require(&*decision.rows, who, &device.unit, row, decision.wall)
         }
         None => Err(not_yours(
-            format!("device {} was returned to the store", device.id),
-            "a custodian accepts it: `strongroom device accept`".to_owned(),
+            msg!("device-returned-to-store", device = device.id),
+            msg!("hint-custodian-accepts-device"),
             rule,
         )
         .into()),
@@ -724,8 +726,8 @@ fn refuse_outsider<'a>(
         return keeper::require(&*decision.rows, who, &device.unit, row, decision.wall);
     }
     Err(not_yours(
-        format!("{} does not hold device {}", who.id, device.id),
-        holder_remedy(row, "its holder, its custodian or the unit's head reports it"),
+        msg!("device-giver-not-holder", person = who.id, device = device.id),
+        holder_remedy(row, msg!("hint-device-eligible-reporters")),
         rule,
     )
     .into())
@@ -737,51 +739,51 @@ fn check_room(rows: &(impl Rows + ?Sized), person: &PrincipalId) -> Result<(), S
         return Ok(());
     }
     let most = limits::DEVICES_OF_PERSON_MAX;
-    Err(Refusal::invalid(format!("{person} has {most} devices: return some or settle what is owed on them")).into())
+    Err(Refusal::invalid(msg!("device-per-person-limit", person, max = most)).into())
 }
 
 fn recordings_not_said(rule: &Source) -> Refusal {
     Refusal::new(
         Reason::FieldMissing,
         rule,
-        "it is not said how many recordings on the device are not ingested",
-        "look, and say it: `--un-ingested 0`",
+        msg!("device-uningested-count-missing"),
+        msg!("hint-give-uningested-count"),
     )
 }
 
 fn under_way(id: &DeviceId, offer: &Offer, rule: &Source) -> Refusal {
-    let to = offer.to.as_ref().map_or("the store", PrincipalId::as_str);
+    let to = offer.to.as_ref().map_or_else(|| msg!("the-device-store"), Message::text);
     Refusal::new(
         Reason::WrongState,
         rule,
-        format!("device {id} is on its way from {} to {to} since {}", offer.by, offer.at),
-        "the receiver accepts it, or either side declines: `strongroom device accept`, `strongroom device decline`",
+        msg!("device-handover-pending", device = id, giver = offer.by, receiver = to, time = offer.at),
+        msg!("hint-accept-or-decline-device"),
     )
 }
 
-fn not_yours<'a>(message: String, remedy: String, rule: impl Into<Cite<'a>>) -> Refusal {
+fn not_yours<'a>(message: Message, remedy: Message, rule: impl Into<Cite<'a>>) -> Refusal {
     Refusal::new(Reason::NotYourStep, rule, message, remedy)
 }
 
-fn holder_remedy(row: &DeviceCustodyRow, what: &str) -> String {
+fn holder_remedy(row: &DeviceCustodyRow, what: Message) -> Message {
     match &row.place {
-        Place::Person(holder) => format!("{what}: {holder}"),
+        Place::Person(holder) => Joint::Colon.of([argument!(what), argument!(holder)]),
         Place::Store | Place::Repair(_) | Place::Lost(_) | Place::Sealed(..) => {
-            format!("{what}; nobody holds it now: {}", row.place.name())
+            msg!("hint-device-has-no-holder", hint = what, place = Message::term(row.place.name()))
         }
     }
 }
 
-fn wrong_place<'a>(id: &DeviceId, row: &DeviceCustodyRow, what: &str, rule: impl Into<Cite<'a>>) -> Refusal {
+fn wrong_place<'a>(id: &DeviceId, row: &DeviceCustodyRow, what: Message, rule: impl Into<Cite<'a>>) -> Refusal {
     let state = match row.place.holder() {
-        "" => row.place.name().to_owned(),
-        holder => format!("{} ({holder})", row.place.name()),
+        "" => Message::term(row.place.name()),
+        holder => msg!("with-remark", subject = Message::term(row.place.name()), remark = holder),
     };
     Refusal::new(
         Reason::WrongState,
         rule,
-        format!("device {id}: {what}"),
-        format!("it is now: {state}; `strongroom device ledger {id}` tells how it came there"),
+        msg!("device-wrong-state", device = id, problem = what),
+        msg!("hint-see-device-ledger", state, device = id),
     )
 }
 

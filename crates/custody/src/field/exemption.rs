@@ -4,7 +4,8 @@
 use strongroom_profile::{Profile, act::Act, parts::Person};
 use strongroom_types::named;
 use strongroom_types::{
-    ActivityId, Cite, ItemId, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits, rows::Table,
+    ActivityId, Cite, ItemId, Joint, Message, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits, msg,
+    rows::Table,
 };
 
 use crate::{
@@ -123,7 +124,7 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordExemption) -> 
     let profile = in_force::profile_of(&*decision.rows, &activity.unit)?;
     let cause_words = check_asked(&profile, command)?;
     refuse_future(command.consented_at, decision.wall)?;
-    activity::room_for(&activity.exemptions, limits::ACTIVITY_EXEMPTIONS_MAX, "exemptions")?;
+    activity::room_for(&activity.exemptions, limits::ACTIVITY_EXEMPTIONS_MAX, Message::term("exemptions"))?;
     if let Some(work_record) = command.work_record {
         statement::check(decision, &activity, work_record)?;
         paper::about_activity(decision.rows, work_record, &activity.id);
@@ -175,8 +176,8 @@ fn check_asked(profile: &Profile, command: &RecordExemption) -> Result<String, R
         return Err(Refusal::new(
             Reason::InvalidArgument,
             rule,
-            format!("profile {} does not allow a recording to be left out", profile.name),
-            "record why there is none as an interruption: `strongroom activity interruption`",
+            msg!("exemption-not-allowed", profile = profile.name),
+            msg!("hint-record-as-interruption"),
         ));
     };
     let Some(reason) = asked.reasons.iter().find(|reason| reason.code == command.cause) else {
@@ -184,31 +185,31 @@ fn check_asked(profile: &Profile, command: &RecordExemption) -> Result<String, R
         return Err(Refusal::new(
             Reason::InvalidArgument,
             rule,
-            format!("profile {} knows no reason {:?} for leaving a recording out", profile.name, command.cause),
-            format!("one of: {}", known.join("; ")),
+            msg!("exemption-cause-unknown", profile = profile.name, cause = Message::quoted(&command.cause)),
+            msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known)),
         ));
     };
-    required("the reason", &command.text, rule)?;
-    check_text("the legal basis", &command.legal_basis)?;
+    required(msg!("the-reason"), &command.text, rule)?;
+    check_text(msg!("the-exemption-legal-basis"), &command.legal_basis)?;
     if asked.required.iter().any(|field| field.name == "legal_basis") {
-        required("the legal basis", &command.legal_basis, rule)?;
+        required(msg!("the-exemption-legal-basis"), &command.legal_basis, rule)?;
     }
-    required_person("consented-by", &command.consented_by, &asked.consent, rule)?;
+    required_person(Message::term("consented-by"), &command.consented_by, &asked.consent, rule)?;
     // A work record that comes later says then to whom it was reported.
     let reported: &[Person] = if command.work_record.is_some() { asked.report_to.as_slice() } else { &[] };
-    required_person("reported-to", &command.reported_to, reported, rule)?;
+    required_person(Message::term("reported-to"), &command.reported_to, reported, rule)?;
     Ok(reason.words.clone())
 }
 
 /// Refuses an empty name of somebody, where the text says who it is.
-fn required_person(what: &str, name: &str, people: &[Person], rule: Cite<'_>) -> Result<(), Refusal> {
-    check_text(what, name)?;
+fn required_person(what: Message, name: &str, people: &[Person], rule: Cite<'_>) -> Result<(), Refusal> {
+    check_text(what.clone(), name)?;
     if people.is_empty() || !name.trim().is_empty() {
         return Ok(());
     }
     let people: Vec<_> = people.iter().map(|person| person.words.as_str()).collect();
-    let remedy = format!("the text names: {}", people.join(" / "));
-    Err(Refusal::new(Reason::FieldMissing, rule, format!("{what} is empty"), remedy))
+    let remedy = msg!("hint-exemption-prescribed-people", people = people.join(" / "));
+    Err(Refusal::new(Reason::FieldMissing, rule, msg!("input-empty", input = what), remedy))
 }
 
 fn exemption_findings(

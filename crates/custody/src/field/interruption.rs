@@ -8,7 +8,8 @@ use strongroom_profile::{
     parts::{Code, Interruption},
 };
 use strongroom_types::{
-    ActivityId, Cite, ItemId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits,
+    ActivityId, Cite, ItemId, Joint, Message, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis,
+    limits, msg,
     rows::{Rows, Table},
 };
 
@@ -84,28 +85,30 @@ impl Asked {
         Err(Refusal::new(
             Reason::InvalidArgument,
             self.rule(),
-            format!("profile {} knows no cause {cause:?} of an interruption", self.profile.name),
-            format!("one of: {}", known.join("; ")),
+            msg!("interruption-cause-unknown", profile = self.profile.name, cause = Message::quoted(cause)),
+            msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known)),
         ))
     }
 
-    fn not_explained(&self, what: &str) -> Refusal {
-        let voice = "`--voice-note ITEM@SECONDS` of the resumed recording";
-        let report = self.report().map_or_else(String::new, |whom| format!(" --reported-to {whom}"));
-        let written = format!("`--statement ITEM{report}`");
+    fn not_explained(&self, what: Message) -> Refusal {
+        let voice = msg!("the-voice-note-option");
+        let report = self
+            .report()
+            .map_or_else(Message::none, |whom| msg!("the-reported-to-option", recipient = Message::term(whom)));
+        let written = msg!("the-statement-option", report_option = report);
         let keeper = self
             .keeper()
-            .map_or_else(String::new, |keeper| format!(", and `--kept-by {keeper}` where recording did not resume"));
+            .map_or_else(Message::none, |keeper| msg!("the-kept-by-option", custodian = Message::term(keeper)));
         let give = match (self.voice_note(), self.statement()) {
-            (true, true) => format!("{voice}, or {written}"),
-            (true, false) => voice.to_owned(),
+            (true, true) => msg!("the-voice-note-or-statement", voice_note = voice, statement = written),
+            (true, false) => voice,
             (false, _) => written,
         };
         Refusal::new(
             Reason::StatementMissing,
             self.rule(),
-            format!("the interruption cannot be closed: {what}"),
-            format!("give {give}{keeper}; until then the gap stays open"),
+            msg!("interruption-not-explained", problem = what),
+            msg!("hint-explain-interruption", options = give, custodian_option = keeper),
         )
     }
 }
@@ -207,20 +210,20 @@ impl RecordInterruption {
 pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordInterruption) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::ActivityInterruption)?;
     let mut activity = activity::own(decision, &who, &command.activity)?;
-    check_text("reported-to", &command.reported_to)?;
+    check_text(Message::term("reported-to"), &command.reported_to)?;
     if command.to <= command.from {
-        return Err(Refusal::invalid("an interruption ends after it begins").into());
+        return Err(Refusal::invalid(msg!("interruption-times-reversed")).into());
     }
     refuse_future(command.to, decision.wall)?;
     let asked = Asked { profile: in_force::profile_of(&*decision.rows, &activity.unit)? };
-    required("the cause", &command.cause, asked.rule())?;
-    check_text("the cause", &command.cause)?;
+    required(msg!("the-interruption-cause"), &command.cause, asked.rule())?;
+    check_text(msg!("the-interruption-cause"), &command.cause)?;
     let cause_words = asked.words_of(&command.cause)?;
     if command.cause == OTHER || cause_words.is_empty() {
-        required("the cause in words", &command.text, asked.rule())?;
+        required(msg!("the-interruption-cause-description"), &command.text, asked.rule())?;
     }
-    check_text("the text", &command.text)?;
-    activity::room_for(&activity.interruptions, limits::ACTIVITY_INTERRUPTIONS_MAX, "interruptions")?;
+    check_text(msg!("the-interruption-text"), &command.text)?;
+    activity::room_for(&activity.interruptions, limits::ACTIVITY_INTERRUPTIONS_MAX, Message::term("interruptions"))?;
     if let Some(statement) = command.statement {
         statement::check(decision, &activity, statement)?;
     }
@@ -266,8 +269,8 @@ fn check_keeper(decision: &Decision<'_>, asked: &Asked, id: &PrincipalId) -> Res
     Err(Refusal::new(
         Reason::InvalidArgument,
         asked.rule(),
-        format!("{id} is no custodian: the report is kept by the unit's custodian"),
-        "name a custodian: `--kept-by`",
+        msg!("interruption-keeper-not-custodian", person = id),
+        msg!("hint-name-report-custodian"),
     )
     .into())
 }
@@ -288,20 +291,20 @@ fn check_explanation(
     }
     let refuse = |what| Err(asked.not_explained(what).into());
     match (asked.voice_note(), asked.statement()) {
-        (true, false) => return refuse("no voice note explains it"),
+        (true, false) => return refuse(msg!("interruption-voice-note-missing")),
         (true, true) if command.statement.is_none() => {
-            return refuse("neither a voice note nor a written statement explains it");
+            return refuse(msg!("interruption-explanation-missing"));
         }
         (false, true) if command.statement.is_none() => {
-            return refuse("no written statement explains it");
+            return refuse(msg!("interruption-statement-missing"));
         }
         (_, _) => {}
     }
     if asked.report().is_some() && command.reported_to.trim().is_empty() {
-        return refuse("it is not said to whom it was reported");
+        return refuse(msg!("interruption-report-recipient-missing"));
     }
     if asked.keeper().is_some() && command.kept_by.is_none() && !resumed(decision, activity, command.to)? {
-        return refuse("recording did not resume, and it is not said which custodian keeps the report");
+        return refuse(msg!("interruption-report-custodian-missing"));
     }
     Ok(())
 }
@@ -317,8 +320,8 @@ fn check_voice_note(
         Refusal::new(
             Reason::InvalidArgument,
             asked.rule(),
-            format!("item {} does not belong to activity {}", note.item, activity.id),
-            "attach it: `strongroom activity attach`",
+            msg!("voice-note-outside-activity", item = note.item, activity = activity.id),
+            msg!("hint-attach-item-to-activity"),
         )
     })?;
     let length_ms = u64::try_from(recording.end.since_ms(recording.start)).unwrap_or(0);
@@ -326,8 +329,8 @@ fn check_voice_note(
         return Err(Refusal::new(
             Reason::InvalidArgument,
             asked.rule(),
-            "a voice note is spoken on the recording that resumed, within its length",
-            "give the item that follows the interruption, and how far into it the officer says why",
+            msg!("voice-note-outside-recording"),
+            msg!("hint-locate-voice-note"),
         )
         .into());
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::{Source, act::Act, topic::Topic};
 use strongroom_types::{
-    DeviceId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits,
+    DeviceId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits, msg,
     rows::{Rows, Table},
 };
 
@@ -123,11 +123,7 @@ fn name_for_unit(decision: &mut Decision<'_>, command: &NameKeeper, from: UnixMi
     let mut row = KEEPERS.read(decision.rows, &command.unit)?.unwrap_or_default();
     row.prune(decision.wall);
     if row.terms.len() >= limits::KEEPER_TERMS_MAX {
-        return Err(Refusal::invalid(format!(
-            "a unit has at most {} terms of custodians and deputies that run or are to come",
-            limits::KEEPER_TERMS_MAX
-        ))
-        .into());
+        return Err(Refusal::invalid(msg!("custodian-too-many-terms", max = limits::KEEPER_TERMS_MAX)).into());
     }
     let seq = decision.next_seq();
     row.terms.push(KeeperTerm { principal: command.principal.clone(), from, until: command.until, seq });
@@ -143,11 +139,11 @@ fn name_for_device(
     by: PrincipalId,
 ) -> Result<(), Stop> {
     if command.from.is_some() || command.until.is_some() {
-        return Err(Refusal::invalid("a device's custodian is named at once and until another is").into());
+        return Err(Refusal::invalid(msg!("device-custodian-term-not-allowed")).into());
     }
-    let device = DEVICES.read(decision.rows, id)?.ok_or_else(|| Refusal::not_found(format!("device {id}")))?;
+    let device = DEVICES.read(decision.rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-device", device = id)))?;
     if !unit::same(&*decision.rows, &device.unit, &command.unit)? {
-        return Err(Refusal::invalid(format!("device {id} belongs to unit {}", device.unit)).into());
+        return Err(Refusal::invalid(msg!("device-in-other-unit", device = id, unit = device.unit)).into());
     }
     let mut custody = device::custody(decision.rows, id)?;
     custody.custodian = Some(command.principal.clone());
@@ -176,22 +172,22 @@ pub(crate) fn require(
     Err(Refusal::new(
         Reason::NotYourStep,
         &in_force::rule_of(rows, unit, Topic::Custodian)?,
-        format!("{} is not the custodian of this device: {custodian} is", who.id),
-        format!("{custodian} or a deputy can; the unit's head names one: `strongroom unit deputy`"),
+        msg!("device-wrong-custodian", person = who.id, custodian),
+        msg!("hint-ask-custodian-or-deputy", custodian),
     )
     .into())
 }
 
 pub(crate) fn check_keeper(rows: &(impl Rows + ?Sized), id: &PrincipalId, unit: &UnitId) -> Result<(), Stop> {
-    let row = access::principal(rows, id)?.ok_or_else(|| Refusal::not_found(format!("principal {id}")))?;
+    let row = access::principal(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = id)))?;
     within_unit(&row, unit)?;
     access::refuse_leaving(rows, id)?;
     if row.revoked_at.is_some() || !row.roles.contains(&Role::Custodian) {
         return Err(Refusal::new(
             Reason::InvalidArgument,
             &in_force::rule_of(rows, unit, Topic::Custodian)?,
-            format!("{id} does not hold the role of a custodian"),
-            "the security officer can register somebody with it: `strongroom principal register --role custodian`",
+            msg!("custodian-role-missing", person = id),
+            msg!("hint-register-custodian"),
         )
         .into());
     }
@@ -205,12 +201,12 @@ fn check_dates(command: &NameKeeper, now: UnixMillis, rule: &Source) -> Result<U
         return Err(Refusal::new(
             Reason::InvalidArgument,
             rule,
-            format!("a term that begins at {from} would begin in the past"),
-            "leave the date out to begin at once",
+            msg!("custodian-term-starts-in-past", start = from),
+            msg!("hint-omit-term-start"),
         ));
     }
     match command.until {
-        Some(until) if until <= from => Err(Refusal::invalid("a deputy's term ends after it begins")),
+        Some(until) if until <= from => Err(Refusal::invalid(msg!("deputy-term-times-reversed"))),
         Some(_) | None => Ok(from),
     }
 }

@@ -9,6 +9,7 @@ use strongroom_profile::{
 };
 use strongroom_types::{
     ActivityId, DeviceId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, RequestId, Role, UnitId, UnixMillis, limits,
+    msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -217,7 +218,7 @@ fn about_nothing(decision: &Decision<'_>, unit: &UnitId, finding: &str) -> Resul
 pub(crate) fn acknowledge(decision: &mut Decision<'_>, command: &AcknowledgeNotice) -> Result<RecordSeq, Stop> {
     let head = decision.authorize(Act::NoticeAcknowledge)?;
     within_unit(&head, &command.unit)?;
-    check_text("the opinion", &command.opinion)?;
+    check_text(msg!("the-notice-opinion"), &command.opinion)?;
     let mut row = read(decision.rows, &command.unit, command.notice)?;
     let profile = in_force::profile_of(&*decision.rows, &command.unit)?;
     let rule = match (&row.request, &row.device) {
@@ -229,17 +230,17 @@ pub(crate) fn acknowledge(decision: &mut Decision<'_>, command: &AcknowledgeNoti
         (None, None) => profile.exemption_rule(),
     };
     if waits(&*decision.rows, &row)? && !row.triggers.is_empty() {
-        required("why it is not to be kept without an end", &command.opinion, rule)?;
+        required(msg!("the-long-term-refusal-reason"), &command.opinion, rule)?;
     }
     if row.request.is_some() && !head.roles.contains(&Role::Head) {
-        return Err(role_refused(&head, "answer for what the head was told of", &[Role::Head], rule).into());
+        return Err(role_refused(&head, msg!("to-answer-notice"), &[Role::Head], rule).into());
     }
     if let Some(seen) = &row.seen {
         return Err(Refusal::new(
             Reason::WrongState,
             rule,
-            format!("notice {} was seen by {} at {}", command.notice, seen.by, seen.at),
-            "there is nothing left to do",
+            msg!("notice-already-seen", notice = command.notice, person = seen.by, time = seen.at),
+            msg!("hint-notice-needs-no-action"),
         )
         .into());
     }
@@ -248,8 +249,8 @@ pub(crate) fn acknowledge(decision: &mut Decision<'_>, command: &AcknowledgeNoti
         return Err(Refusal::new(
             Reason::WrongState,
             profile.ingest_rule(),
-            "a reason for delay is confirmed or refused, and not only seen",
-            format!("`{}`", command.unwrap_or_default()),
+            msg!("notice-delay-needs-decision"),
+            msg!("hint-bare-command", command = command.unwrap_or_default()),
         )
         .into());
     }
@@ -268,5 +269,5 @@ pub(crate) fn acknowledge(decision: &mut Decision<'_>, command: &AcknowledgeNoti
 fn read(rows: &(impl Rows + ?Sized), unit: &UnitId, notice: RecordSeq) -> Result<NoticeRow, Stop> {
     NOTICES
         .read(rows, &(unit.clone(), newest_first(notice.0)))?
-        .ok_or_else(|| Refusal::not_found(format!("notice {notice} of unit {unit}")).into())
+        .ok_or_else(|| Refusal::not_found(msg!("the-unit-notice", notice, unit)).into())
 }

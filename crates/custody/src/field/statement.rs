@@ -1,7 +1,7 @@
 //! Statements 书面说明: ingested like any original, and filed with the interruption or exemption that they explain.
 
 use strongroom_profile::act::Act;
-use strongroom_types::{ActivityId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits};
+use strongroom_types::{ActivityId, ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg};
 
 use crate::{
     base::{check::required, cluster::newest_first, record::Fact, step::Stop},
@@ -66,13 +66,14 @@ pub(crate) fn file(decision: &mut Decision<'_>, command: &FileStatement) -> Resu
         StatementOf::Interruption => profile.interruption_rule(),
         StatementOf::Exemption => profile.exemption_rule(),
     };
-    required("reported-to", &command.reported_to, rule)?;
+    required(Message::term("reported-to"), &command.reported_to, rule)?;
     check(decision, &activity, command.item)?;
     paper::about_activity(decision.rows, command.item, &activity.id);
     let (seq, at) = (decision.next_seq(), decision.wall);
     let filed = Filed { item: command.item, reported_to: command.reported_to.clone(), by: who.id, at, seq };
     let key = (activity.unit.clone(), newest_first(command.number.0));
-    let unknown = || Refusal::not_found(format!("record {} of activity {}", command.number, command.activity));
+    let unknown =
+        || Refusal::not_found(msg!("the-activity-record", record = command.number, activity = command.activity));
     match command.of {
         StatementOf::Interruption => {
             let row = INTERRUPTIONS.read(decision.rows, &key)?.filter(|row| row.activity == command.activity);
@@ -103,15 +104,15 @@ pub(crate) fn check(decision: &Decision<'_>, activity: &ActivityRow, id: ItemId)
     Err(Refusal::new(
         Reason::OutsideUnit,
         "C5",
-        format!("item {id} is of unit {}, the activity of unit {}", item.description.unit, activity.unit),
-        "ingest the statement for the unit whose activity it is",
+        msg!("statement-unit-mismatch", item = id, item_unit = item.description.unit, activity_unit = activity.unit),
+        msg!("hint-ingest-statement-for-unit"),
     )
     .into())
 }
 
 fn push_filed(filed: &mut Vec<Filed>, new: Filed) -> Result<(), Refusal> {
     if filed.len() >= limits::STATEMENTS_MAX {
-        return Err(Refusal::invalid(format!("a record takes at most {} statements", limits::STATEMENTS_MAX)));
+        return Err(Refusal::invalid(msg!("statement-limit-reached", max = limits::STATEMENTS_MAX)));
     }
     filed.push(new);
     Ok(())

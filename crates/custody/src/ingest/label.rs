@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_profile::{Profile, act::Act, words::check_label_name};
-use strongroom_types::{ActivityId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, limits};
+use strongroom_types::{ActivityId, ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, limits, msg};
 
 use crate::{
     base::{
@@ -51,7 +51,7 @@ pub struct LabelActivity {
 pub(crate) fn label(decision: &mut Decision<'_>, command: &LabelItem) -> Result<RecordSeq, Stop> {
     let principal = decision.authorize(Act::ItemLabel)?;
     check_label_name(&command.name)?;
-    check_text(&command.name, &command.value)?;
+    check_text(Message::text(&command.name), &command.value)?;
     let item = sealed(decision.rows, command.item)?;
     within_item(decision.rows, &principal, command.item, &item)?;
     refuse_quarantined(command.item, &item)?;
@@ -66,16 +66,16 @@ pub(crate) fn label(decision: &mut Decision<'_>, command: &LabelItem) -> Result<
 pub(crate) fn label_activity(decision: &mut Decision<'_>, command: &LabelActivity) -> Result<RecordSeq, Stop> {
     let principal = decision.authorize(Act::ItemLabel)?;
     check_label_name(&command.name)?;
-    check_text(&command.name, &command.value)?;
+    check_text(Message::text(&command.name), &command.value)?;
     let activity = activity::own(decision, &principal, &command.activity)?;
     let profile = in_force::profile_of(decision.rows, &activity.unit)?;
     let recordings = activity::recordings(decision.rows, &activity)?;
     let items: Vec<_> = recordings.recordings.iter().map(|recording| recording.item).collect();
     if items.is_empty() || !recordings.whole {
         let (message, remedy) = if items.is_empty() {
-            (format!("activity {} has no item to label", activity.id), "attach some: `strongroom activity attach`")
+            (msg!("label-activity-empty", activity = activity.id), msg!("hint-attach-items-to-label"))
         } else {
-            (format!("activity {} has too many items to label at once", activity.id), "label them one by one")
+            (msg!("label-activity-too-many-items", activity = activity.id), msg!("hint-label-items-individually"))
         };
         return Err(Refusal::new(Reason::WrongState, profile.labels_rule(), message, remedy).into());
     }
@@ -104,12 +104,12 @@ fn append(
     profile: &Profile,
 ) -> Result<(), Stop> {
     if !item.labels.contains_key(said.name) && item.labels.len() >= limits::LABELS_MAX {
-        return Err(Refusal::invalid(format!("an item takes at most {} labels", limits::LABELS_MAX)).into());
+        return Err(Refusal::invalid(msg!("item-too-many-labels", max = limits::LABELS_MAX)).into());
     }
     let seq = decision.next_seq();
     let values = item.labels.entry(said.name.to_owned()).or_default();
     if values.len() >= LABEL_VALUES_MAX {
-        return Err(Refusal::invalid(format!("a label keeps at most {LABEL_VALUES_MAX} values")).into());
+        return Err(Refusal::invalid(msg!("label-too-many-values", max = LABEL_VALUES_MAX)).into());
     }
     values.push(LabelValue { value: said.value.to_owned(), by: said.by.clone(), seq });
     ITEMS.write(decision.rows, &id, &item);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ItemId, Reason, RecordSeq, Refusal, Role,
+    ItemId, Message, Reason, RecordSeq, Refusal, Role, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -38,12 +38,12 @@ pub struct ReleaseQuarantine {
 /// the second, another person, releases it.
 pub(crate) fn release_quarantine(decision: &mut Decision<'_>, command: &ReleaseQuarantine) -> Result<RecordSeq, Stop> {
     let by = decision.authorize(Act::QuarantineRelease)?;
-    check_given("the reason", &command.reason, "C1")?;
+    check_given(msg!("the-reason"), &command.reason, "C1")?;
     let mut item = sealed(decision.rows, command.item)?;
     within_unit(&by, &item.description.unit)?;
     if !item.quarantined {
-        let message = format!("item {} is not in quarantine", command.item);
-        return Err(Refusal::new(Reason::WrongState, "C1", message, "nothing needs to be done").into());
+        let message = msg!("item-not-quarantined", item = command.item);
+        return Err(Refusal::new(Reason::WrongState, "C1", message, msg!("hint-no-action-needed")).into());
     }
     let first = QUARANTINE_RELEASES.read(decision.rows, &command.item)?;
     let role = releasing_role(&by, first.as_ref())?;
@@ -68,19 +68,24 @@ pub(crate) fn release_quarantine(decision: &mut Decision<'_>, command: &ReleaseQ
 ///
 /// # Errors
 /// [`RowError`] where a row cannot be read.
-pub fn release_missing(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<String>, RowError> {
+pub fn release_missing(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Vec<Message>, RowError> {
     if !ITEMS.read(rows, &item)?.is_some_and(|row| row.quarantined) {
         return Ok(Vec::new());
     }
     let first = QUARANTINE_RELEASES.read(rows, &item)?;
     let missing = |role: &&Role| first.as_ref().is_none_or(|first| first.role != **role);
-    Ok(Act::QuarantineRelease.roles().iter().filter(missing).map(|role| format!("release by {role}")).collect())
+    Ok(Act::QuarantineRelease
+        .roles()
+        .iter()
+        .filter(missing)
+        .map(|role| msg!("the-release-by-role", role = Message::term(role)))
+        .collect())
 }
 
 /// The office that this person speaks for: not the one that has spoken already.
 fn releasing_role(by: &PrincipalRow, first: Option<&RoleStepRow>) -> Result<Role, Refusal> {
     if let Some(first) = first {
-        different_person(&by.id, &first.by, "custodian and unit head are two people")?;
+        different_person(&by.id, &first.by, msg!("quarantine-release-same-person"))?;
     }
     let open = Act::QuarantineRelease
         .roles()
@@ -91,8 +96,8 @@ fn releasing_role(by: &PrincipalRow, first: Option<&RoleStepRow>) -> Result<Role
         Refusal::new(
             Reason::ApprovalMissing,
             "C1",
-            format!("a {spoken} has spoken for the release already; the other office has not"),
-            "missing: release by custodian and unit-head, one of each",
+            msg!("quarantine-release-same-office", role = Message::term(spoken)),
+            msg!("hint-quarantine-needs-both-offices"),
         )
     })
 }

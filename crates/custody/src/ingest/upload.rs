@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use minicbor::bytes::ByteVec;
 use strongroom_profile::{act::Act, words::check_label_name};
 use strongroom_types::{
-    ChunkIndex, EraseList, EraseTarget, ItemId, MediaType, NodeId, PrincipalId, Reason, RecordSeq, Refusal, Role,
-    UnixMillis, UploadEpoch, VolumeId, limits,
+    ChunkIndex, EraseList, EraseTarget, ItemId, MediaType, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal,
+    Role, UnixMillis, UploadEpoch, VolumeId, limits, msg,
     rows::{Key, RowError, Rows, Table},
 };
 
@@ -212,8 +212,7 @@ pub(crate) fn resume(decision: &mut Decision<'_>, command: &ResumeUpload) -> Res
     let mut row = read_upload(decision.rows, command.item)?;
     check_goes_on(&station, &row)?;
     let debris = superseded_debris(command.item, &row);
-    row.epoch =
-        UploadEpoch(row.epoch.0.checked_add(1).ok_or_else(|| Refusal::invalid("this upload was resumed too often"))?);
+    row.epoch = UploadEpoch(row.epoch.0.checked_add(1).ok_or_else(|| Refusal::invalid(msg!("upload-resume-limit")))?);
     row.gateway = command.gateway;
     UPLOADS.write(decision.rows, &command.item, &row);
     let mut facts = stream_facts(&row);
@@ -264,8 +263,8 @@ pub(crate) fn seal(decision: &mut Decision<'_>, command: &Seal) -> Result<(ItemI
         Refusal::new(
             Reason::WrongState,
             "",
-            format!("item {} is not completely received: {} bytes are committed", command.item, row.committed_bytes),
-            "send the rest of it, then seal",
+            msg!("upload-incomplete", item = command.item, committed_bytes = row.committed_bytes),
+            msg!("hint-finish-upload-then-seal"),
         )
     })?;
     compare(command, &end)?;
@@ -309,7 +308,7 @@ pub(crate) fn seal_original(
     if command.end.size_bytes > limits::SMALL_ORIGINAL_BYTES_MAX as u64
         || command.step.chunk_count() != u64::from(command.end.size_bytes > 0)
     {
-        return Err(Refusal::invalid("an original sealed in one call is one chunk of at most 1 MiB").into());
+        return Err(Refusal::invalid(msg!("upload-single-call-too-large")).into());
     }
     check_runs(&command.step, ChunkIndex(0), UploadEpoch(0))?;
     if let Some(before) = sealed_before(&*decision.rows, &command.open.description, &command.end)? {
@@ -404,13 +403,7 @@ fn superseded_debris(item: ItemId, row: &UploadRow) -> EraseList {
 /// [`Stop`] with `NOT_FOUND`.
 pub fn read_upload(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<UploadRow, Stop> {
     UPLOADS.read(rows, &item)?.ok_or_else(|| {
-        Refusal::new(
-            Reason::NotFound,
-            "",
-            format!("there is no open upload of item {item}"),
-            "open it again: an upload expires 7 days after its last progress",
-        )
-        .into()
+        Refusal::new(Reason::NotFound, "", msg!("upload-not-open", item), msg!("hint-reopen-expired-upload")).into()
     })
 }
 
@@ -435,8 +428,8 @@ fn check_open(decision: &Decision<'_>, station: &PrincipalRow, command: &OpenUpl
         return Err(Refusal::new(
             Reason::NotFound,
             "C1",
-            format!("there is no unit {}", description.unit),
-            "the security officer can register it: `strongroom unit add`",
+            msg!("upload-unit-unknown", unit = description.unit),
+            msg!("hint-register-upload-unit"),
         )
         .into());
     }
@@ -448,8 +441,8 @@ fn check_open(decision: &Decision<'_>, station: &PrincipalRow, command: &OpenUpl
         return Err(Refusal::new(
             Reason::OriginalImmutable,
             "G1",
-            format!("item {} exists already", command.item),
-            "open a new upload: it gets an id of its own",
+            msg!("upload-item-already-exists", item = command.item),
+            msg!("hint-upload-under-new-id"),
         )
         .into());
     }
@@ -464,8 +457,8 @@ fn check_goes_on(sender: &PrincipalRow, row: &UploadRow) -> Result<(), Refusal> 
     if (sender.roles.contains(&Role::Station) && row.description.derived.is_none()) || sender.id == row.opened_by {
         return Ok(());
     }
-    let message = format!("this upload was begun by {}", row.opened_by);
-    Err(Refusal::new(Reason::NotYourStep, "C1", message, "let them finish it, or upload the file anew"))
+    let message = msg!("upload-opened-by-other", uploader = row.opened_by);
+    Err(Refusal::new(Reason::NotYourStep, "C1", message, msg!("hint-finish-or-restart-upload")))
 }
 
 /// Footage comes from stations, and from recorders and custodians where a unit has no station. Other people bring in
@@ -476,36 +469,36 @@ fn check_sender(sender: &PrincipalRow, description: &Description) -> Result<(), 
         return match description.media_type {
             Some(MediaType::Document) => Ok(()),
             _ if description.derived.is_some() => Ok(()),
-            _ => Err(Refusal::invalid("what comes from a desk is a document; a recording names its device")),
+            _ => Err(Refusal::invalid(msg!("upload-from-desk-not-document"))),
         };
     }
     let senders = [Role::Station, Role::Recorder, Role::Custodian];
     if senders.iter().any(|role| sender.roles.contains(role)) {
         return Ok(());
     }
-    let what = format!("bring in recordings of device {}", description.device);
-    Err(role_refused(sender, &what, &senders, "C1"))
+    let what = msg!("to-ingest-from-device", device = description.device);
+    Err(role_refused(sender, what, &senders, "C1"))
 }
 
 fn check_description(description: &Description) -> Result<(), Refusal> {
-    check_text("the file name", &description.file_name)?;
+    check_text(msg!("the-upload-file-name"), &description.file_name)?;
     if description.file_name_bytes.as_ref().is_some_and(|bytes| bytes.len() > limits::TEXT_BYTES_MAX) {
-        return Err(Refusal::invalid(format!("a file name takes at most {} bytes", limits::TEXT_BYTES_MAX)));
+        return Err(Refusal::invalid(msg!("upload-file-name-too-long", max = limits::TEXT_BYTES_MAX)));
     }
     if description.labels.len() > limits::LABELS_MAX {
-        return Err(Refusal::invalid(format!("an item takes at most {} labels", limits::LABELS_MAX)));
+        return Err(Refusal::invalid(msg!("item-too-many-labels", max = limits::LABELS_MAX)));
     }
     for (name, value) in &description.labels {
         check_label_name(name)?;
-        check_text(name, value)?;
+        check_text(Message::text(name), value)?;
     }
     if let Some(proof) = &description.device_proof {
         check_label_name(&proof.scheme)?;
         if proof.value.is_empty() || proof.value.len() > limits::TEXT_BYTES_MAX {
-            return Err(Refusal::invalid(format!(
-                "what the device signed is 1 to {} bytes, this is {}; ingest what is longer as an original of its own",
-                limits::TEXT_BYTES_MAX,
-                proof.value.len()
+            return Err(Refusal::invalid(msg!(
+                "upload-device-signature-size",
+                max = limits::TEXT_BYTES_MAX,
+                size = proof.value.len()
             )));
         }
     }
@@ -526,10 +519,10 @@ fn check_step(command: &CommitProgress, row: &UploadRow) -> Result<(), Refusal> 
         }
     };
     if !fits || chunks > limits::PROGRESS_CHUNKS as u64 {
-        return Err(Refusal::invalid("the bytes of a step do not fit its chunks"));
+        return Err(Refusal::invalid(msg!("upload-step-size-mismatch")));
     }
     if row.committed_bytes + command.bytes > limits::ORIGINAL_BYTES_MAX {
-        return Err(Refusal::invalid(format!("an original takes at most {} bytes", limits::ORIGINAL_BYTES_MAX)));
+        return Err(Refusal::invalid(msg!("upload-original-too-large", max = limits::ORIGINAL_BYTES_MAX)));
     }
     Ok(())
 }
@@ -540,7 +533,7 @@ fn check_runs(step: &ManifestStep, first: ChunkIndex, epoch: UploadEpoch) -> Res
         let end = next + run.chunks.len() as u64;
         let absent_inside = run.absent.iter().all(|absent| (next..end).contains(&absent.chunk.0));
         if run.first.0 != next || run.chunks.is_empty() || run.epoch != epoch || !absent_inside {
-            return Err(Refusal::invalid("the runs of a step follow one another and belong to its stream"));
+            return Err(Refusal::invalid(msg!("upload-step-runs-invalid")));
         }
         next = end;
     }
@@ -551,8 +544,8 @@ fn superseded(item: ItemId) -> Refusal {
     Refusal::new(
         Reason::UploadSuperseded,
         "",
-        format!("another stream took over the upload of item {item}"),
-        "go on with the newer stream, or resume",
+        msg!("upload-stream-superseded", item),
+        msg!("hint-continue-newer-upload-stream"),
     )
 }
 
@@ -560,26 +553,28 @@ fn out_of_order(command: &CommitProgress, row: &UploadRow) -> Refusal {
     Refusal::new(
         Reason::OutOfOrder,
         "",
-        format!(
-            "progress of item {} starts at chunk {}, committed are {}",
-            command.item, command.first.0, row.chunks.0
+        msg!(
+            "upload-progress-mismatch",
+            item = command.item,
+            first_chunk = command.first.0,
+            committed_chunks = row.chunks.0
         ),
-        "resume from what is committed",
+        msg!("hint-resume-from-committed"),
     )
 }
 
 fn compare(command: &Seal, end: &UploadEnd) -> Result<(), Refusal> {
     let differs = if command.size_bytes != end.size_bytes {
-        Some(format!("{} bytes were announced, {} arrived", command.size_bytes, end.size_bytes))
+        Some(msg!("upload-size-mismatch", announced_bytes = command.size_bytes, received_bytes = end.size_bytes))
     } else if command.blake3.is_some_and(|blake3| blake3 != end.blake3) {
-        Some(format!("the BLAKE3 announced is not that of what arrived, {}", end.blake3))
+        Some(msg!("upload-blake3-mismatch", digest = end.blake3))
     } else if command.sha256.is_some_and(|sha256| sha256 != end.sha256) {
-        Some(format!("the SHA-256 announced is not that of what arrived, {}", end.sha256))
+        Some(msg!("upload-sha256-mismatch", digest = end.sha256))
     } else {
         None
     };
     differs.map_or(Ok(()), |message| {
-        Err(Refusal::new(Reason::DigestMismatch, "G1", message, "open a new upload and send the file again"))
+        Err(Refusal::new(Reason::DigestMismatch, "G1", message, msg!("hint-resend-in-new-upload")))
     })
 }
 
@@ -589,8 +584,8 @@ fn same_original(command: &Seal, item: &ItemRow) -> Result<(ItemId, RecordSeq, U
         Err(difference) => Err(Refusal::new(
             Reason::OriginalImmutable,
             "G1",
-            format!("item {} is sealed with other bytes: {}", command.item, difference.message),
-            "an original is never changed; other bytes are another item",
+            msg!("item-sealed-with-different-content", item = command.item, difference = difference.message),
+            msg!("hint-original-is-immutable"),
         )),
     }
 }

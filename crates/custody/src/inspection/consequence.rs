@@ -10,7 +10,7 @@ use strongroom_profile::{
     words::{self, Of},
 };
 use strongroom_types::{
-    ActivityId, Cite, ItemId, Reason, RecordSeq, Refusal, limits,
+    ActivityId, Cite, ItemId, Joint, Message, Reason, RecordSeq, Refusal, limits, msg,
     rows::{Key, RowError, Rows, Table},
 };
 
@@ -111,14 +111,14 @@ pub(crate) fn enter(decision: &mut Decision<'_>, command: &EnterConsequence) -> 
         }
     };
     let cite = cite(&profile);
-    check_given("the person", &command.person, cite)?;
-    check_given("the reason", &command.reason, cite)?;
-    check_given("who decided", &command.decided_by, cite)?;
-    check_text("the document", &command.document)?;
+    check_given(msg!("the-consequence-person"), &command.person, cite)?;
+    check_given(msg!("the-reason"), &command.reason, cite)?;
+    check_given(msg!("the-consequence-decider"), &command.decided_by, cite)?;
+    check_text(msg!("the-document"), &command.document)?;
     if let Some(seq) = command.corrects
         && CONSEQUENCES.read(&*decision.rows, &(command.about.clone(), seq))?.is_none()
     {
-        return Err(Refusal::not_found(format!("consequence by record {seq} to correct")).into());
+        return Err(Refusal::not_found(msg!("the-consequence-to-correct", record = seq)).into());
     }
     let mut facts = BTreeMap::from([
         (Fact::Principal, Value::from(command.person.as_str())),
@@ -143,7 +143,7 @@ pub(crate) fn enter(decision: &mut Decision<'_>, command: &EnterConsequence) -> 
 
 /// The sanction in the words of the text. Where the text names none, the office's own words are taken.
 fn sanction(profile: &Profile, said: &str) -> Result<String, Refusal> {
-    check_given("the sanction", said, cite(profile))?;
+    check_given(msg!("the-consequence-sanction"), said, cite(profile))?;
     let Some(stated) = &profile.accountability else { return Ok(said.to_owned()) };
     let code = words::code(&words::of(profile), Of::Sanction, said)?;
     if let Some(known) = stated.sanctions.iter().find(|known| known.code == code) {
@@ -153,8 +153,8 @@ fn sanction(profile: &Profile, said: &str) -> Result<String, Refusal> {
     Err(Refusal::new(
         Reason::InvalidArgument,
         &stated.source,
-        format!("profile {} knows no sanction {said:?}", profile.name),
-        format!("one of: {}", known.join("; ")),
+        msg!("consequence-sanction-unknown", profile = profile.name, sanction = Message::quoted(said)),
+        msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known)),
     ))
 }
 

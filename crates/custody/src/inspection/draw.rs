@@ -19,8 +19,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use minicbor::bytes::ByteVec;
 use strongroom_profile::{Source, act::Act, parts::Inspection, topic::cited};
 use strongroom_types::{
-    ClusterId, DrawCommitment, DrawId, DrawShare, ItemId, NodeId, PrincipalId, ProfileName, Reason, RecordSeq, Refusal,
-    Role, UnitId, UnixMillis, limits,
+    ClusterId, DrawCommitment, DrawId, DrawShare, ItemId, Message, NodeId, PrincipalId, ProfileName, Reason, RecordSeq,
+    Refusal, Role, UnitId, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table, encode},
 };
 
@@ -166,7 +166,7 @@ pub fn commit_message(cluster: ClusterId, node: NodeId, commit: &CommitDraw) -> 
 /// # Errors
 /// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), id: DrawId) -> Result<DrawRow, Stop> {
-    DRAWS.read(rows, &newest_first(id.0))?.ok_or_else(|| Refusal::not_found(format!("draw {id}")).into())
+    DRAWS.read(rows, &newest_first(id.0))?.ok_or_else(|| Refusal::not_found(msg!("the-draw", draw = id)).into())
 }
 
 /// The items that a draw selects from, sorted.
@@ -255,8 +255,8 @@ fn check_asked(who: &PrincipalRow, query: &HoldQuery) -> Result<(), Stop> {
         return Err(Refusal::new(
             Reason::FieldMissing,
             "C7",
-            "a draw names its period",
-            "say from when until when: `--from 2026-10-01 --to 2026-11-01`",
+            msg!("draw-period-missing"),
+            msg!("hint-give-draw-period"),
         )
         .into());
     }
@@ -274,7 +274,7 @@ fn planned(
     items.sort_unstable();
     let profile = only(profiles)?;
     let inspection = inspection_of(rows, &profile)?;
-    let role = role_of(who, &inspection, "draw samples")?;
+    let role = role_of(who, &inspection, msg!("to-draw-samples"))?;
     let ratio_percent = ratio(&profile, &inspection, ratio_percent)?;
     let sample = sample::size(items.len(), ratio_percent);
     if sample > limits::DRAW_SAMPLE_MAX {
@@ -282,8 +282,8 @@ fn planned(
         return Err(Refusal::new(
             Reason::InvalidArgument,
             "C7",
-            format!("{ratio_percent} % of {} items are {sample}, and a draw selects at most {max}", items.len()),
-            "draw for each unit, or for shorter periods: `--unit`, `--from`, `--to`",
+            msg!("draw-sample-too-large", percent = ratio_percent, count = items.len(), sample_size = sample, max),
+            msg!("hint-split-draw"),
         )
         .into());
     }
@@ -303,7 +303,7 @@ pub enum Recording {
 /// the node that proposes this entry nor the voters can know it.
 pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordDraw) -> Result<Recording, Stop> {
     let inspector = decision.authorize(Act::DrawRecord)?;
-    check_text("the reason", &command.reason)?;
+    check_text(msg!("the-reason"), &command.reason)?;
     check_asked(&inspector, &command.query)?;
     let counted = match count::go_on(decision, &inspector.id, command)? {
         Counted::Partly(number) => return Ok(Recording::Counting(number)),
@@ -313,12 +313,12 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordDraw) -> Resul
     check_repetition(&plan, command)?;
     let open = DRAWS_OPEN.scan(decision.rows, &(), None, limits::DRAWS_OPEN_MAX)?.len();
     if open >= limits::DRAWS_OPEN_MAX {
-        let message = format!("{open} draws are under way, as many as may");
-        return Err(Refusal::new(Reason::Overloaded, "C7", message, "try again when one of them is drawn").into());
+        let message = msg!("draw-too-many-open", count = open);
+        return Err(Refusal::new(Reason::Overloaded, "C7", message, msg!("hint-retry-after-open-draw")).into());
     }
     let voters: BTreeSet<NodeId> = command.voters.iter().copied().collect();
     if voters.is_empty() {
-        return Err(Refusal::invalid("the cluster names no voter, so nobody could make a seed").into());
+        return Err(Refusal::invalid(msg!("draw-no-voters")).into());
     }
     let newest = DRAWS.scan(decision.rows, &(), None, 1)?;
     let id = DrawId(newest.first().map_or(1, |(_, row)| row.id.0 + 1));
@@ -384,15 +384,15 @@ pub(crate) fn commit(decision: &mut Decision<'_>, command: &CommitDraw) -> Resul
             return Err(Refusal::new(
                 Reason::AlreadyExists,
                 "C7",
-                format!("{node} has committed to another share of {}, and a commitment cannot change", row.id),
-                "reveal what was committed to",
+                msg!("draw-commitment-conflict", node, draw = row.id),
+                msg!("hint-reveal-committed-share"),
             )
             .into());
         }
         None => {}
     }
     if !matches!(row.state, DrawState::Committing(_)) {
-        return Err(wrong_state(&row, "commitments are closed", "take part in the next draw").into());
+        return Err(wrong_state(&row, msg!("draw-commitments-closed"), msg!("hint-join-next-draw")).into());
     }
     let facts = BTreeMap::from([
         (Fact::Draw, Value::from(row.id)),
@@ -418,25 +418,23 @@ pub(crate) fn reveal(decision: &mut Decision<'_>, command: &RevealDraw) -> Resul
         return Ok(row);
     }
     if let DrawState::Committing(_) = row.state {
-        let remedy = "reveal the share when every voter has committed: nobody may know it before";
-        return Err(wrong_state(&row, "not every voter has committed yet", remedy).into());
+        let remedy = msg!("hint-reveal-after-all-commitments");
+        return Err(wrong_state(&row, msg!("draw-commitments-incomplete"), remedy).into());
     }
     let Some((committed, _)) = voter.committed else {
-        return Err(
-            wrong_state(&row, &format!("{node} has not committed to a share"), "take part in the next draw").into()
-        );
+        return Err(wrong_state(&row, msg!("draw-commitment-missing", node), msg!("hint-join-next-draw")).into());
     };
     if sample::commitment(row.digest, node, command.share) != committed {
         return Err(Refusal::new(
             Reason::DigestMismatch,
             "C7",
-            format!("what {node} reveals of {} is not what it committed to", row.id),
-            "reveal what was committed to, or the draw will be void in this voter's name",
+            msg!("draw-share-mismatch", node, draw = row.id),
+            msg!("hint-reveal-or-draw-void"),
         )
         .into());
     }
     if row.state.reveals_after().is_none() {
-        return Err(wrong_state(&row, "the time to reveal shares is over", "take part in the next draw").into());
+        return Err(wrong_state(&row, msg!("draw-reveal-deadline-passed"), msg!("hint-join-next-draw")).into());
     }
     let facts = BTreeMap::from([
         (Fact::Draw, Value::from(row.id)),
@@ -464,21 +462,21 @@ pub(crate) fn pass(decision: &mut Decision<'_>) -> Result<(), Stop> {
 /// Records a targeted inspection: what a complaint names is chosen, not drawn, and never counts as a sample.
 pub(crate) fn target(decision: &mut Decision<'_>, command: &TargetInspection) -> Result<RecordSeq, Stop> {
     let inspector = decision.authorize(Act::InspectionTarget)?;
-    check_text("the complaint", &command.complaint)?;
-    check_given("the reason", &command.reason, "C5")?;
+    check_text(msg!("the-inspection-complaint"), &command.complaint)?;
+    check_given(msg!("the-reason"), &command.reason, "C5")?;
     let (items, max) = (command.items.iter().collect::<BTreeSet<_>>(), limits::TARGET_ITEMS_MAX);
     if items.is_empty() || items.len() != command.items.len() || items.len() > max {
-        return Err(Refusal::invalid(format!("a targeted inspection names 1 to {max} items, each once")).into());
+        return Err(Refusal::invalid(msg!("targeted-inspection-item-count", max)).into());
     }
     let mut rules = BTreeSet::new();
     for item in &command.items {
         let sealed = sealed(&*decision.rows, *item)?;
         within_unit(&inspector, &sealed.description.unit)?;
         let inspection = inspection_of(&*decision.rows, &sealed.retention.profile)?;
-        let (_, rule) = role_in(&inspector, &inspection, "inspect what a complaint names")?;
+        let (_, rule) = role_in(&inspector, &inspection, msg!("to-inspect-complaint-items"))?;
         // Heads of units look into their own unit without any complaint; everybody else has one that names the items.
         if *rule == inspection.source {
-            check_given("the complaint", &command.complaint, "C5")?;
+            check_given(msg!("the-inspection-complaint"), &command.complaint, "C5")?;
         }
         rules.insert(rule.rule.clone());
     }
@@ -578,18 +576,15 @@ fn step(decision: &mut Decision<'_>, row: &mut DrawRow, missing: &[NodeId], unti
 fn only(profiles: BTreeMap<ProfileName, UnitId>) -> Result<ProfileName, Refusal> {
     let mut each = profiles.iter();
     match (each.next(), each.next()) {
-        (None, _) => Err(Refusal::new(
-            Reason::NotFound,
-            "C7",
-            "no item was recorded or sealed in this period that meets the conditions",
-            "name a wider period or fewer conditions; `--dry-run` counts",
-        )),
+        (None, _) => {
+            Err(Refusal::new(Reason::NotFound, "C7", msg!("draw-population-empty"), msg!("hint-widen-draw-query")))
+        }
         (Some((profile, _)), None) => Ok(profile.clone()),
         (Some((one, unit)), Some((other, _))) => Err(Refusal::new(
             Reason::InvalidArgument,
             "C7",
-            format!("these items are under profiles {one} and {other}, and a draw follows one regulation"),
-            format!("draw for each unit: `--unit {unit}`"),
+            msg!("draw-mixed-profiles", first_profile = one, second_profile = other),
+            msg!("hint-draw-per-unit", unit),
         )),
     }
 }
@@ -603,13 +598,13 @@ pub(crate) fn inspection_of(rows: &(impl Rows + ?Sized), profile: &ProfileName) 
     Err(Refusal::new(
         Reason::ActUnspecified,
         cited(open, "C7"),
-        format!("profile {profile} does not say who inspects"),
-        "the agency must name who inspects in its profile, under [inspection]",
+        msg!("profile-inspectors-unspecified", profile),
+        msg!("hint-name-inspectors-in-profile"),
     )
     .into())
 }
 
-fn role_of(who: &PrincipalRow, inspection: &Inspection, what: &str) -> Result<Role, Refusal> {
+fn role_of(who: &PrincipalRow, inspection: &Inspection, what: Message) -> Result<Role, Refusal> {
     let inspects = who.roles.iter().copied().find(|role| inspection.by.contains(role));
     inspects.ok_or_else(|| role_refused(who, what, &inspection.by, &inspection.source))
 }
@@ -619,7 +614,7 @@ fn role_of(who: &PrincipalRow, inspection: &Inspection, what: &str) -> Result<Ro
 pub(crate) fn role_in<'a>(
     who: &PrincipalRow,
     inspection: &'a Inspection,
-    what: &str,
+    what: Message,
 ) -> Result<(Role, &'a Source), Refusal> {
     let daily = inspection.daily.as_ref().filter(|_| who.unit.is_some());
     let head = daily.and_then(|daily| Some((*who.roles.iter().find(|role| daily.by.contains(role))?, daily)));
@@ -639,16 +634,16 @@ fn ratio(profile: &ProfileName, inspection: &Inspection, stated: Option<u32>) ->
         (Some(text), Some(stated)) => Err(Refusal::new(
             Reason::InvalidArgument,
             rule,
-            format!("profile {profile} draws {text} %, not {stated} %"),
-            "leave the ratio away",
+            msg!("draw-ratio-mismatch", profile, required_percent = text, given_percent = stated),
+            msg!("hint-omit-draw-ratio"),
         )),
         (None, Some(stated)) if (1..=100).contains(&stated) => Ok(stated),
-        (None, Some(_)) => Err(Refusal::invalid("a ratio is 1 to 100 percent")),
+        (None, Some(_)) => Err(Refusal::invalid(msg!("draw-ratio-out-of-range"))),
         (None, None) => Err(Refusal::new(
             Reason::FieldMissing,
             rule,
-            format!("profile {profile} names no ratio, so each draw says its own"),
-            "say how much: `--ratio 10`",
+            msg!("draw-ratio-missing", profile),
+            msg!("hint-give-draw-ratio"),
         )),
     }
 }
@@ -664,19 +659,15 @@ fn earlier(rows: &(impl Rows + ?Sized), query: &HoldQuery, items: &[ItemId]) -> 
 fn check_repetition(plan: &Plan, command: &RecordDraw) -> Result<(), Refusal> {
     let Some(earlier) = &plan.repeats else { return Ok(()) };
     if earlier.state.is_open() {
-        let remedy = format!("wait until it is drawn or void: `strongroom draw show {}`", earlier.id);
-        return Err(wrong_state(earlier, "it selects from the same items", &remedy));
+        let remedy = msg!("hint-wait-for-earlier-draw", draw = earlier.id);
+        return Err(wrong_state(earlier, msg!("draw-same-population"), remedy.clone()));
     }
     if command.reason.trim().is_empty() {
         return Err(Refusal::new(
             Reason::FieldMissing,
             "C7",
-            format!(
-                "{} ({}) selected from the same items, and a repetition gives a reason",
-                earlier.id,
-                earlier.state.name()
-            ),
-            "say why it is drawn again: `--reason`; the record will name the earlier draw",
+            msg!("draw-repetition-reason-missing", draw = earlier.id, state = Message::term(earlier.state.name())),
+            msg!("hint-give-draw-repetition-reason"),
         ));
     }
     Ok(())
@@ -687,14 +678,19 @@ fn voter_of(row: &DrawRow, node: NodeId) -> Result<VoterRow, Refusal> {
         Refusal::new(
             Reason::RoleNotAllowed,
             "C7",
-            format!("{node} was not a voter when {} was recorded", row.id),
-            format!("its voters can: {}", named(row.voters().iter().map(|voter| voter.node))),
+            msg!("draw-node-not-voter", node, draw = row.id),
+            msg!("hint-draw-eligible-voters", voters = named(row.voters().iter().map(|voter| voter.node))),
         )
     })
 }
 
-fn wrong_state(row: &DrawRow, why: &str, remedy: &str) -> Refusal {
-    Refusal::new(Reason::WrongState, "C7", format!("{} is {}: {why}", row.id, row.state.name()), remedy)
+fn wrong_state(row: &DrawRow, why: Message, remedy: Message) -> Refusal {
+    Refusal::new(
+        Reason::WrongState,
+        "C7",
+        msg!("draw-wrong-state", draw = row.id, state = Message::term(row.state.name()), reason = why),
+        remedy,
+    )
 }
 
 const fn voter(node: NodeId) -> VoterRow {

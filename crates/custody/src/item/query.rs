@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::words::{self, check_label_name};
 use strongroom_types::{
-    ActivityId, DeviceId, Reason, Refusal, UnitId, UnixMillis, limits,
+    ActivityId, DeviceId, Message, Reason, Refusal, UnitId, UnixMillis, limits, msg,
     rows::{RowError, Rows},
 };
 
@@ -99,17 +99,17 @@ fn is_labelled(rows: &(impl Rows + ?Sized), item: &ItemRow, name: &str, text: &s
 
 pub(crate) fn check_query(by: &PrincipalRow, query: &HoldQuery) -> Result<(), Refusal> {
     if query.is_empty() {
-        return Err(Refusal::invalid("a query names at least one condition"));
+        return Err(Refusal::invalid(msg!("query-condition-missing")));
     }
     if query.labels.len() > limits::LABELS_MAX {
-        return Err(Refusal::invalid(format!("a query names at most {} labels", limits::LABELS_MAX)));
+        return Err(Refusal::invalid(msg!("query-too-many-labels", max = limits::LABELS_MAX)));
     }
     for (name, text) in &query.labels {
         check_label_name(name)?;
-        check_text(name, text)?;
+        check_text(Message::text(name), text)?;
     }
     if query.from.zip(query.to).is_some_and(|(from, to)| from >= to) {
-        return Err(Refusal::invalid("a query's time ends after it starts"));
+        return Err(Refusal::invalid(msg!("query-times-reversed")));
     }
     match (&by.unit, &query.unit) {
         (None, _) => Ok(()),
@@ -117,8 +117,8 @@ pub(crate) fn check_query(by: &PrincipalRow, query: &HoldQuery) -> Result<(), Re
         (Some(own), None) => Err(Refusal::new(
             Reason::OutsideUnit,
             "C5",
-            format!("{} belongs to unit {own}, this query covers every unit", by.id),
-            format!("name the unit: `--unit {own}`"),
+            msg!("query-exceeds-own-unit", person = by.id, unit = own),
+            msg!("hint-limit-query-to-unit", unit = own),
         )),
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ItemId, Reason, RecordSeq, Refusal,
+    ItemId, Message, Reason, RecordSeq, Refusal, msg,
     rows::{Key, RowError, Rows, Table},
 };
 
@@ -76,7 +76,7 @@ pub(crate) fn note(decision: &mut Decision<'_>, &NoteSm3 { item, digest }: &Note
     decision.node()?;
     let original = item::sealed(&*decision.rows, item)?.original;
     let Some((_, rule)) = QUEUE.read(&*decision.rows, &item)? else {
-        return Err(Refusal::new(Reason::WrongState, "C6", format!("item {item} waits for no SM3 digest"), "").into());
+        return Err(Refusal::new(Reason::WrongState, "C6", msg!("item-sm3-not-pending", item), Message::none()).into());
     };
     let row = Sm3Row { digest, seq: decision.next_seq() };
     QUEUE.remove(decision.rows, &item);

@@ -1,7 +1,7 @@
 //! What remains of an item that is gone.
 
 use strongroom_types::{
-    BatchId, DeviceId, ItemId, Reason, RecordSeq, Refusal, RemovalId, UnitId, UnixMillis,
+    BatchId, DeviceId, ItemId, Message, Reason, RecordSeq, Refusal, RemovalId, UnitId, UnixMillis, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -126,11 +126,13 @@ impl Tombstone {
 
     /// What became of it, in a few words.
     #[must_use]
-    pub fn told(&self) -> String {
+    pub fn told(&self) -> Message {
         match self {
-            Self::Disposed(was) => format!("disposed of in {}", was.batch),
-            Self::Expired(..) => "its upload expired".to_owned(),
-            Self::Removed(was) => format!("transferred to carrier {} of {} in {}", was.carrier, was.organ, was.removal),
+            Self::Disposed(was) => msg!("tombstone-disposed", batch = was.batch),
+            Self::Expired(..) => msg!("tombstone-upload-expired"),
+            Self::Removed(was) => {
+                msg!("tombstone-transferred", carrier = was.carrier, organ = was.organ, removal = was.removal)
+            }
         }
     }
 
@@ -142,21 +144,29 @@ impl Tombstone {
             Self::Disposed(was) => Refusal::new(
                 Reason::Disposed,
                 "C4",
-                format!(
-                    "item {id} is already disposed of: in {} at {} by record {}",
-                    was.batch, was.disposed_at, was.disposed_by
+                msg!(
+                    "item-already-disposed",
+                    item = id,
+                    batch = was.batch,
+                    time = was.disposed_at,
+                    record = was.disposed_by
                 ),
-                format!("its certificate proves it: `strongroom disposal certificate {}`", was.batch),
+                msg!("hint-see-disposal-certificate", batch = was.batch),
             ),
-            Self::Expired(..) => Refusal::not_found(format!("sealed item {id}: its upload expired")),
+            Self::Expired(..) => Refusal::not_found(msg!("the-sealed-item-upload-expired", item = id)),
             Self::Removed(was) => Refusal::new(
                 Reason::Removed,
                 "B10",
-                format!(
-                    "item {id} is not here: it was transferred to carrier {} of {} in {} at {} by record {}",
-                    was.carrier, was.organ, was.removal, was.removed_at, was.removed_by
+                msg!(
+                    "item-transferred-to-carrier",
+                    item = id,
+                    carrier = was.carrier,
+                    organ = was.organ,
+                    removal = was.removal,
+                    time = was.removed_at,
+                    record = was.removed_by
                 ),
-                format!("ask {}, who has what follows it too: `strongroom secret show {}`", was.organ, was.removal),
+                msg!("hint-ask-receiving-organ", organ = was.organ, removal = was.removal),
             ),
         }
     }

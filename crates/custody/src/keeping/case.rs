@@ -14,7 +14,8 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    CaseId, CorrectionId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits,
+    CaseId, CorrectionId, ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, ToMessage, UnitId, UnixMillis,
+    limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -230,6 +231,15 @@ impl std::fmt::Display for Term {
     }
 }
 
+impl ToMessage for Term {
+    fn to_message(&self) -> Message {
+        match self {
+            Self::Months(months) => msg!("the-months", months),
+            Self::Permanent => Message::term("permanent"),
+        }
+    }
+}
+
 /// That an item is evidence of a case.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct BindingRow {
@@ -310,10 +320,11 @@ pub fn read(rows: &(impl Rows + ?Sized), id: &CaseId) -> Result<CaseRow, Stop> {
     }
     let current = number::current(rows, id)?;
     if current == *id {
-        return Err(Refusal::not_found(format!("case {id}")).into());
+        return Err(Refusal::not_found(msg!("the-case", case = id)).into());
     }
-    let message = format!("case {id} has the number {current}: this one was wrong");
-    Err(Refusal::new(Reason::NotFound, "G6", message, format!("see `strongroom case show {current}`")).into())
+    let message = msg!("case-renumbered", case = id, current_number = current);
+    Err(Refusal::new(Reason::NotFound, "G6", message, msg!("hint-see-renumbered-case", current_number = current))
+        .into())
 }
 
 /// Until when a case keeps its items at time `t`; none where it has no end.
@@ -384,14 +395,14 @@ pub fn own_of(rows: &(impl Rows + ?Sized), who: &PrincipalId, item: ItemId) -> R
 pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenCase) -> Result<RecordSeq, Stop> {
     let by = decision.authorize(Act::CaseOpen)?;
     within_unit(&by, &command.unit)?;
-    check_given("the title", &command.title, "G6")?;
+    check_given(msg!("the-case-title"), &command.title, "G6")?;
     unit::live(decision.rows, &command.unit)?;
     if CASES.read(decision.rows, &command.case)?.is_some() {
         return Err(Refusal::new(
             Reason::AlreadyExists,
             "G6",
-            format!("case {} exists already", command.case),
-            "bind items to it: `strongroom case bind`",
+            msg!("case-already-exists", case = command.case),
+            msg!("hint-bind-to-existing-case"),
         )
         .into());
     }
@@ -443,16 +454,16 @@ pub(crate) fn bind(decision: &mut Decision<'_>, command: &BindCase) -> Result<Re
 
 pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseCase) -> Result<RecordSeq, Stop> {
     let (_, mut row) = subject(decision, Act::CaseClose, &command.case)?;
-    check_given("the reason", &command.reason, "G6")?;
+    check_given(msg!("the-reason"), &command.reason, "G6")?;
     if !matches!(row.state, CaseState::Open(_)) {
-        return Err(wrong_state(&row, "only an open case is closed").into());
+        return Err(wrong_state(&row, msg!("hint-close-only-open-case")).into());
     }
     if command.outcome == Outcome::Mistaken && holds_items(decision.rows, &row.id)? {
         return Err(Refusal::new(
             Reason::WrongState,
             "G6",
-            format!("items are bound to case {}, so that it is more than a mistake", row.id),
-            "correct a mistaken binding first: `strongroom correction propose`; a wrong number: `strongroom case renumber`",
+            msg!("mistaken-case-has-items", case = row.id),
+            msg!("hint-correct-binding-or-renumber"),
         )
         .into());
     }
@@ -467,17 +478,15 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseCase) -> Result<
 pub(crate) fn archive(decision: &mut Decision<'_>, command: &ArchiveCase) -> Result<RecordSeq, Stop> {
     let (by, mut row) = subject(decision, Act::CaseArchive, &command.case)?;
     if matches!(row.state, CaseState::Closed(Outcome::Mistaken, _)) {
-        return Err(
-            wrong_state(&row, "it was opened by mistake and has no file; if it has one, reopen it first").into()
-        );
+        return Err(wrong_state(&row, msg!("hint-reopen-mistaken-case")).into());
     }
     let archive = Archive { date: command.date, term: checked_term(command.term)? };
     if matches!(row.state, CaseState::Archived) {
-        return Err(wrong_state(&row, "a mistaken date or term is corrected: `strongroom correction propose`").into());
+        return Err(wrong_state(&row, msg!("hint-correct-case-archiving")).into());
     }
     if row.archives.len() >= limits::CASE_ARCHIVES_MAX {
         let max = limits::CASE_ARCHIVES_MAX;
-        return Err(Refusal::invalid(format!("a case is archived at most {max} times")).into());
+        return Err(Refusal::invalid(msg!("case-archive-limit", max)).into());
     }
     let entered = clock::read(decision.rows)?.start(decision.wall);
     let seq = decision.next_seq();
@@ -495,9 +504,9 @@ pub(crate) fn archive(decision: &mut Decision<'_>, command: &ArchiveCase) -> Res
 
 pub(crate) fn reopen(decision: &mut Decision<'_>, command: &ReopenCase) -> Result<RecordSeq, Stop> {
     let (_, mut row) = subject(decision, Act::CaseReopen, &command.case)?;
-    check_given("the reason", &command.reason, "G6")?;
+    check_given(msg!("the-reason"), &command.reason, "G6")?;
     if matches!(row.state, CaseState::Open(_)) {
-        return Err(wrong_state(&row, "it needs no reopening").into());
+        return Err(wrong_state(&row, msg!("hint-case-needs-no-reopening")).into());
     }
     let facts = facts(&row, &[(Fact::ReasonGiven, command.reason.as_str().into())]);
     let seq = decision.record(Act::CaseReopen, "G6", Vec::new(), facts);
@@ -513,13 +522,8 @@ pub(crate) fn reopen(decision: &mut Decision<'_>, command: &ReopenCase) -> Resul
 pub fn checked_term(term: Option<Term>) -> Result<Term, Refusal> {
     match term {
         Some(term @ (Term::Months(1..=1200) | Term::Permanent)) => Ok(term),
-        Some(Term::Months(months)) => Err(Refusal::invalid(format!("a term takes 1 to 1200 months, not {months}"))),
-        None => Err(Refusal::new(
-            Reason::TermMissing,
-            "G6",
-            "an archived case file needs a term: its items are kept as long",
-            "give the term of the dossier: `--term-months N` or `--permanent`",
-        )),
+        Some(Term::Months(months)) => Err(Refusal::invalid(msg!("case-term-out-of-range", months))),
+        None => Err(Refusal::new(Reason::TermMissing, "G6", msg!("case-term-missing"), msg!("hint-give-case-term"))),
     }
 }
 
@@ -532,12 +536,12 @@ pub(crate) fn archive_facts(archive: &Archive) -> Vec<(Fact, Value)> {
 pub(crate) fn check_list(items: &[ItemId]) -> Result<(), Refusal> {
     let max = limits::BATCH_ITEMS_MAX;
     if items.is_empty() || items.len() > max {
-        return Err(Refusal::invalid(format!("one command takes 1 to {max} items, not {}", items.len())));
+        return Err(Refusal::invalid(msg!("command-item-count", max, count = items.len())));
     }
     let mut sorted = items.to_vec();
     sorted.sort_unstable();
     match sorted.windows(2).find(|pair| pair[0] == pair[1]) {
-        Some(pair) => Err(Refusal::invalid(format!("item {} is named twice", pair[0]))),
+        Some(pair) => Err(Refusal::invalid(msg!("command-item-duplicate", item = pair[0]))),
         None => Ok(()),
     }
 }
@@ -568,6 +572,11 @@ fn facts(row: &CaseRow, more: &[(Fact, Value)]) -> BTreeMap<Fact, Value> {
     [(Fact::Case, row.id.as_str().into())].into_iter().chain(more.iter().cloned()).collect()
 }
 
-fn wrong_state(row: &CaseRow, remedy: &str) -> Refusal {
-    Refusal::new(Reason::WrongState, "G6", format!("case {} is {}", row.id, row.state.name()), remedy)
+fn wrong_state(row: &CaseRow, remedy: Message) -> Refusal {
+    Refusal::new(
+        Reason::WrongState,
+        "G6",
+        msg!("case-wrong-state", case = row.id, state = Message::term(row.state.name())),
+        remedy,
+    )
 }

@@ -7,7 +7,7 @@ use strongroom_profile::{
     parts::Confidentiality,
 };
 use strongroom_types::{
-    Cite, ItemId, Reason, Refusal,
+    Cite, ItemId, Message, Reason, Refusal, msg,
     rows::{RowError, Rows},
 };
 
@@ -56,8 +56,14 @@ pub(crate) fn refuse_forbidden(
         return Err(Refusal::new(
             Reason::Restricted,
             cite,
-            format!("item {item} is classed {}: profile {} forbids to {} it", class.name(), profile.name, act.name()),
-            "the legal office can correct a wrong class: `strongroom item classify`",
+            msg!(
+                "item-class-forbids-action",
+                item,
+                class = Message::term(class.name()),
+                profile = profile.name,
+                action = Message::term(act.name())
+            ),
+            msg!("hint-correct-item-class"),
         )
         .into());
     }

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use strongroom_profile::act::Act;
 use strongroom_types::named;
 use strongroom_types::{
-    CaseId, CorrectionId, ItemId, Reason, RecordSeq, Refusal, Role, UnixMillis, limits,
+    CaseId, CorrectionId, ItemId, Joint, Message, Reason, RecordSeq, Refusal, Role, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -26,7 +26,7 @@ use crate::{
     item::sealed,
     keeping::{
         self, KEEPING, KeepingRow,
-        case::{self, Archive, CASE_ITEMS, CASES, CaseRow, Term},
+        case::{self, Archive, CASE_ITEMS, CASES, CaseRow},
         outage::{self, OUTAGE_CORRECTION, RightOutage},
         shared::{self, ACTIVITY_KEEPING},
     },
@@ -209,7 +209,9 @@ pub fn standing(row: &CorrectionRow, t: UnixMillis) -> Standing {
 /// # Errors
 /// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), id: CorrectionId) -> Result<CorrectionRow, Stop> {
-    CORRECTIONS.read(rows, &newest_first(id.0))?.ok_or_else(|| Refusal::not_found(format!("correction {id}")).into())
+    CORRECTIONS
+        .read(rows, &newest_first(id.0))?
+        .ok_or_else(|| Refusal::not_found(msg!("the-correction", correction = id)).into())
 }
 
 /// Whether the correction that a row names takes effect at `t`. In doubt it does not, and the row goes on keeping.
@@ -244,7 +246,7 @@ pub(crate) fn propose(
     command: &ProposeCorrection,
 ) -> Result<(CorrectionId, RecordSeq), Stop> {
     let by = decision.authorize(Act::CorrectionPropose)?;
-    check_given("the reason", &command.reason, "C1")?;
+    check_given(msg!("the-reason"), &command.reason, "C1")?;
     reaches(decision.rows, &by, &command.mistake)?;
     refuse_unfit(decision.rows, &command.mistake)?;
     let id = next_id(decision.rows)?;
@@ -262,13 +264,13 @@ pub(crate) fn propose(
     };
     write(decision.rows, &row);
     let mut facts = facts(&row);
-    facts.insert(Fact::Before, before.into());
+    facts.insert(Fact::Before, decision.rules.fact(&before));
     facts.insert(Fact::ReasonGiven, command.reason.as_str().into());
     match &row.mistake {
         Mistake::Extension(..) | Mistake::Trigger(..) | Mistake::Binding(..) => {}
         Mistake::Archive(_, _, right) => facts.extend(case::archive_facts(right)),
         Mistake::Outages(right) => {
-            facts.insert(Fact::After, outage::told(right, |one| Ok(one.right_ms))?.into());
+            facts.insert(Fact::After, decision.rules.fact(&outage::told(right, |one| Ok(one.right_ms))?));
         }
     }
     if let Some(corrects) = row.mistake.record() {
@@ -285,9 +287,9 @@ pub(crate) fn approve(
     let by = decision.authorize(Act::CorrectionApprove)?;
     let mut row = deciding(decision, &by, command.correction)?;
     if row.approved.is_some() || row.withdrawn.is_some() {
-        return Err(wrong_state(decision, &row, "only a proposed correction is approved")?.into());
+        return Err(wrong_state(decision, &row, msg!("hint-approve-only-proposed-correction"))?.into());
     }
-    different_person(&by.id, &row.proposed.by, "one office proposes a correction, another approves it")?;
+    different_person(&by.id, &row.proposed.by, msg!("correction-approve-same-person"))?;
     let role = other_office(&by, &row)?;
     refuse_unfit(decision.rows, &row.mistake)?;
     let in_force = clock::read(decision.rows)?.t.plus_ms(limits::CORRECTION_MS);
@@ -306,11 +308,11 @@ pub(crate) fn withdraw(
     command: &WithdrawCorrection,
 ) -> Result<(CorrectionId, RecordSeq), Stop> {
     let by = decision.authorize(Act::CorrectionWithdraw)?;
-    check_given("the reason", &command.reason, "C1")?;
+    check_given(msg!("the-reason"), &command.reason, "C1")?;
     let mut row = deciding(decision, &by, command.correction)?;
     let t = clock::read(decision.rows)?.t;
     if matches!(standing(&row, t), Standing::Withdrawn | Standing::InForce) {
-        return Err(wrong_state(decision, &row, "what it took back can be set again")?.into());
+        return Err(wrong_state(decision, &row, msg!("hint-set-corrected-value-again"))?.into());
     }
     let step = step(decision, &by, office(&by, None));
     let seq = step.seq;
@@ -324,15 +326,15 @@ pub(crate) fn withdraw(
 }
 
 /// Names the correction in the row that it corrects. Returns what that row says, in words.
-fn mark(decision: &mut Decision<'_>, mistake: &Mistake, id: CorrectionId) -> Result<String, Stop> {
+fn mark(decision: &mut Decision<'_>, mistake: &Mistake, id: CorrectionId) -> Result<Message, Stop> {
     let (before, standing) = edit(decision, mistake, Renamed { from: None, to: Some(id) })?;
     match standing {
         None => Ok(before),
         Some(earlier) => Err(Refusal::new(
             Reason::AlreadyExists,
             mistake.rule(),
-            format!("it is corrected already, or a correction waits: {earlier}"),
-            format!("see `strongroom correction show {earlier}`"),
+            msg!("correction-already-exists", correction = earlier),
+            msg!("hint-see-earlier-correction", correction = earlier),
         )
         .into()),
     }
@@ -366,27 +368,27 @@ fn edit(
     decision: &mut Decision<'_>,
     mistake: &Mistake,
     change: Renamed,
-) -> Result<(String, Option<CorrectionId>), Stop> {
+) -> Result<(Message, Option<CorrectionId>), Stop> {
     match mistake {
         Mistake::Extension(item, seq) => edit_keeping(decision, *item, |row| {
             let one = row.extensions.iter_mut().find(|one| one.seq == *seq).ok_or_else(|| unset("extension", *seq))?;
-            Ok((format!("kept until {}", one.until), change.apply(&mut one.corrected)))
+            Ok((msg!("correction-target-kept-until", time = one.until), change.apply(&mut one.corrected)))
         }),
         Mistake::Trigger(item, seq) => edit_trigger(decision, *item, *seq, change),
         Mistake::Binding(case, item) => {
             let key = (case.clone(), *item);
             let mut row = CASE_ITEMS
                 .read(decision.rows, &key)?
-                .ok_or_else(|| Refusal::not_found(format!("binding of item {item} to case {case}")))?;
+                .ok_or_else(|| Refusal::not_found(msg!("the-case-binding", item, case)))?;
             let standing = change.apply(&mut row.corrected);
             CASE_ITEMS.write(decision.rows, &key, &row);
-            Ok((format!("bound by record {}", row.seq), standing))
+            Ok((msg!("correction-target-bound-by-record", record = row.seq), standing))
         }
         Mistake::Archive(case, seq, right) => {
             case::checked_term(Some(right.term))?;
             let mut row: CaseRow = case::read(decision.rows, case)?;
             let one = row.archives.iter_mut().find(|one| one.seq == *seq).ok_or_else(|| unset("archiving", *seq))?;
-            let told = format!("archived {} for {}", one.archive.date, told_term(one.archive.term));
+            let told = msg!("correction-target-archived", date = one.archive.date, term = one.archive.term);
             let standing = change.apply(&mut one.corrected);
             CASES.write(decision.rows, case, &row);
             Ok((told, standing))
@@ -416,10 +418,10 @@ fn edit_trigger(
     item: ItemId,
     seq: RecordSeq,
     change: Renamed,
-) -> Result<(String, Option<CorrectionId>), Stop> {
+) -> Result<(Message, Option<CorrectionId>), Stop> {
     let mut row = keeping::read(decision.rows, item)?;
     if let Some(one) = row.triggers.iter_mut().find(|one| one.seq == seq) {
-        let changed = (format!("trigger {}", one.code), change.apply(&mut one.corrected));
+        let changed = (msg!("the-trigger", trigger = Message::term(&one.code)), change.apply(&mut one.corrected));
         KEEPING.write(decision.rows, &item, &row);
         return Ok(changed);
     }
@@ -436,7 +438,14 @@ fn edit_trigger(
     }
     let code = code.ok_or_else(|| unset("trigger", seq))?;
     let standing = standing.filter(|_| changed.is_empty());
-    Ok((format!("trigger {code} of activity {}", changed.join(", ")), standing))
+    Ok((
+        msg!(
+            "correction-target-activity-trigger",
+            trigger = Message::term(code),
+            activities = Joint::Comma.of(changed)
+        ),
+        standing,
+    ))
 }
 
 fn edit_keeping<T>(
@@ -451,11 +460,7 @@ fn edit_keeping<T>(
 }
 
 fn unset(what: &str, seq: RecordSeq) -> Refusal {
-    Refusal::not_found(format!("{what} that record {seq} set"))
-}
-
-fn told_term(term: Term) -> String {
-    term.to_string()
+    Refusal::not_found(msg!("the-correction-target", target = Message::term(what), record = seq))
 }
 
 /// Refuses to correct a mistake outside the caller's unit. The clock belongs to the whole agency.
@@ -518,8 +523,8 @@ fn other_office(by: &PrincipalRow, row: &CorrectionRow) -> Result<Role, Refusal>
     Err(Refusal::new(
         Reason::ApprovalMissing,
         row.mistake.rule(),
-        format!("correction {} was proposed by {role}, and one office alone corrects nothing", row.id),
-        format!("missing: approval by {missing}"),
+        msg!("correction-approve-same-office", correction = row.id, role),
+        msg!("hint-correction-needs-approval", role = Message::term(missing)),
     ))
 }
 
@@ -540,9 +545,14 @@ fn facts(row: &CorrectionRow) -> BTreeMap<Fact, Value> {
     facts
 }
 
-fn wrong_state(decision: &Decision<'_>, row: &CorrectionRow, remedy: &str) -> Result<Refusal, RowError> {
+fn wrong_state(decision: &Decision<'_>, row: &CorrectionRow, remedy: Message) -> Result<Refusal, RowError> {
     let state = standing(row, clock::read(&*decision.rows)?.t).name();
-    Ok(Refusal::new(Reason::WrongState, row.mistake.rule(), format!("correction {} is {state}", row.id), remedy))
+    Ok(Refusal::new(
+        Reason::WrongState,
+        row.mistake.rule(),
+        msg!("correction-wrong-state", correction = row.id, state = Message::term(state)),
+        remedy,
+    ))
 }
 
 pub(crate) fn write(rows: &mut dyn Rows, row: &CorrectionRow) {

@@ -10,7 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ActivityId, CaseId, HoldId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits,
+    ActivityId, CaseId, HoldId, ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis,
+    limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -170,7 +171,7 @@ pub struct ReleaseHold {
 /// # Errors
 /// [`Stop`] with `NOT_FOUND`.
 pub fn read(rows: &(impl Rows + ?Sized), id: &HoldId) -> Result<HoldRow, Stop> {
-    HOLDS.read(rows, id)?.ok_or_else(|| Refusal::not_found(format!("hold {id}")).into())
+    HOLDS.read(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-hold", hold = id)).into())
 }
 
 /// Holds by query that stand; read once for many items.
@@ -254,12 +255,11 @@ fn listed(rows: &(impl Rows + ?Sized), id: &HoldId) -> Result<HoldRow, RowError>
 
 pub(crate) fn place(decision: &mut Decision<'_>, command: &PlaceHold) -> Result<(HoldRow, RecordSeq), Stop> {
     let by = decision.authorize(Act::HoldPlace)?;
-    check_given("the authority", &command.authority, "G3")?;
-    check_given("the reason", &command.reason, "G3")?;
-    check_text("the document", &command.document)?;
+    check_given(msg!("the-hold-authority"), &command.authority, "G3")?;
+    check_given(msg!("the-reason"), &command.reason, "G3")?;
+    check_text(msg!("the-document"), &command.document)?;
     if command.hold.as_str().starts_with("REQ-") {
-        let message =
-            format!("hold {} would be that of a request: these are placed when footage is handed out", command.hold);
+        let message = msg!("hold-name-reserved", hold = command.hold);
         return Err(Refusal::invalid(message).into());
     }
     check_scope(decision, &by, &command.scope)?;
@@ -318,7 +318,7 @@ fn standing(command: &PlaceHold, by: &PrincipalId, unit: Option<UnitId>, decisio
 /// One office asks, the other agrees: only then the hold ends, and only this one.
 pub(crate) fn release(decision: &mut Decision<'_>, command: &ReleaseHold) -> Result<(HoldRow, RecordSeq), Stop> {
     let by = decision.authorize(Act::HoldRelease)?;
-    check_given("the reason", &command.reason, "C1")?;
+    check_given(msg!("the-reason"), &command.reason, "C1")?;
     let mut row = read(decision.rows, &command.hold)?;
     reaches(&by, &row)?;
     let seq = decision.next_seq();
@@ -329,13 +329,13 @@ pub(crate) fn release(decision: &mut Decision<'_>, command: &ReleaseHold) -> Res
             return Err(Refusal::new(
                 Reason::WrongState,
                 "C1",
-                format!("hold {} is released already", row.id),
-                "other holds on the same items go on",
+                msg!("hold-already-released", hold = row.id),
+                msg!("hint-other-holds-remain"),
             )
             .into());
         }
         HoldState::Releasing(first, why) if now.since_ms(first.at) < limits::SECOND_STEP_MS => {
-            different_person(&by.id, &first.by, "a hold is released by two people")?;
+            different_person(&by.id, &first.by, msg!("hold-release-same-person"))?;
             let role = second_office(&by, &row.id, first.role)?;
             HoldState::Released(first, step(role), why)
         }
@@ -383,9 +383,13 @@ pub const fn state_name(row: &HoldRow) -> &'static str {
 
 /// The releases that are missing before a hold ends, each with the role that can give it.
 #[must_use]
-pub fn still_missing(row: &HoldRow) -> Vec<String> {
+pub fn still_missing(row: &HoldRow) -> Vec<Message> {
     let offices = |taken: Option<Role>| {
-        OFFICES.iter().filter(move |role| Some(**role) != taken).map(|role| format!("release by {role}")).collect()
+        OFFICES
+            .iter()
+            .filter(move |role| Some(**role) != taken)
+            .map(|role| msg!("the-release-by-role", role = Message::term(role)))
+            .collect()
     };
     match &row.state {
         HoldState::Standing => offices(None),
@@ -400,8 +404,8 @@ fn second_office(by: &PrincipalRow, hold: &HoldId, first: Role) -> Result<Role, 
         Refusal::new(
             Reason::ApprovalMissing,
             "C1",
-            format!("{first} has asked for the release of hold {hold}; one office alone releases nothing"),
-            format!("missing: release by {other}"),
+            msg!("hold-release-same-office", role = first, hold),
+            msg!("hint-hold-needs-second-release", role = Message::term(other)),
         )
     })
 }
@@ -412,16 +416,21 @@ fn widened(by: &PrincipalRow, command: &PlaceHold, row: HoldRow) -> Result<HoldR
         return Err(Refusal::new(
             Reason::AlreadyExists,
             "G3",
-            format!("hold {} was released", row.id),
-            "a new matter takes a name of its own",
+            msg!("released-hold-name-reused", hold = row.id),
+            msg!("hint-choose-new-hold-name"),
         ));
     }
     if row.authority != command.authority {
         return Err(Refusal::new(
             Reason::AlreadyExists,
             "G3",
-            format!("hold {} was placed for {}, not for {}", row.id, row.authority, command.authority),
-            "name the same authority to widen it, or choose another name",
+            msg!(
+                "hold-authority-mismatch",
+                hold = row.id,
+                authority = row.authority,
+                given_authority = command.authority
+            ),
+            msg!("hint-match-hold-authority"),
         ));
     }
     Ok(row)
@@ -474,13 +483,13 @@ fn cover(
     }
     let max = limits::HOLD_SCOPES_MAX;
     if row.cases.len() > max || row.queries.len() > max {
-        return Err(Refusal::invalid(format!("a hold covers at most {max} cases and {max} queries")).into());
+        return Err(Refusal::invalid(msg!("hold-scope-too-large", max)).into());
     }
     if first_query && !row.queries.is_empty() {
         let standing = QUERY_HOLDS.scan(decision.rows, &(), None, limits::QUERY_HOLDS_MAX)?.len();
         if standing >= limits::QUERY_HOLDS_MAX {
-            let message = format!("{standing} holds by query stand already, as many as may");
-            let remedy = "hold the items or the case, or release a hold by query whose matter has ended";
+            let message = msg!("hold-by-query-limit", count = standing);
+            let remedy = msg!("hint-avoid-hold-by-query");
             return Err(Refusal::new(Reason::Overloaded, "G3", message, remedy).into());
         }
         QUERY_HOLDS.write(decision.rows, &row.id, &row.id);
@@ -491,7 +500,7 @@ fn cover(
 
 fn check_scope(decision: &Decision<'_>, by: &PrincipalRow, scope: &HoldScope) -> Result<(), Stop> {
     if scope.items.is_empty() && scope.cases.is_empty() && scope.queries.is_empty() {
-        return Err(Refusal::invalid("a hold covers at least one item, case or query").into());
+        return Err(Refusal::invalid(msg!("hold-scope-empty")).into());
     }
     if !scope.items.is_empty() {
         case::check_list(&scope.items)?;
@@ -516,8 +525,8 @@ fn reaches(by: &PrincipalRow, row: &HoldRow) -> Result<(), Refusal> {
         (None, Some(own)) => Err(Refusal::new(
             Reason::OutsideUnit,
             "C5",
-            format!("{} belongs to unit {own}, hold {} covers the whole agency", by.id, row.id),
-            "ask somebody of the agency",
+            msg!("hold-exceeds-own-unit", person = by.id, unit = own, hold = row.id),
+            msg!("hint-hold-ask-agency-staff"),
         )),
     }
 }

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    CorrectionId, Reason, RecordSeq, Refusal, UnixMillis, limits,
+    CorrectionId, Joint, Message, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -84,7 +84,7 @@ pub fn plan(rows: &(impl Rows + ?Sized), right: &[RightOutage]) -> Result<Planne
     let distinct: BTreeSet<_> = right.iter().map(|one| one.outage).collect();
     if !(1..=limits::OUTAGES_CORRECTED_MAX).contains(&right.len()) || distinct.len() != right.len() {
         let max = limits::OUTAGES_CORRECTED_MAX;
-        return Err(Refusal::invalid(format!("a correction names 1 to {max} outages, each once")).into());
+        return Err(Refusal::invalid(msg!("outage-correction-count", max)).into());
     }
     let mut by_ms = 0;
     for one in right {
@@ -94,12 +94,12 @@ pub fn plan(rows: &(impl Rows + ?Sized), right: &[RightOutage]) -> Result<Planne
         };
         let lengths = if one.outage.is_some() { 0..=LENGTH_MS_MAX } else { -LENGTH_MS_MAX..=LENGTH_MS_MAX };
         if !lengths.contains(&one.right_ms) {
-            return Err(Refusal::invalid("an outage lasts for 0 ms to 100 years").into());
+            return Err(Refusal::invalid(msg!("outage-duration-out-of-range")).into());
         }
         by_ms += one.right_ms - counts_ms;
     }
     if by_ms == 0 {
-        return Err(Refusal::invalid("these outages come to what is recorded already").into());
+        return Err(Refusal::invalid(msg!("outage-correction-unchanged")).into());
     }
     let before_ms = clock::read(rows)?.explained_ms();
     Ok(Planned { before_ms, after_ms: before_ms.saturating_add(by_ms) })
@@ -115,9 +115,8 @@ pub fn refuse_unfit(clock: &ClockRow, planned: Planned) -> Result<(), Refusal> {
         return Err(Refusal::new(
             Reason::ClockUntrusted,
             "C2",
-            format!("the voters' wall clocks say {}, and compliance time {} waits for them", clock.wall, clock.t),
-            "set the wall clocks right first; where they are right, nothing is due before they come to compliance time, and no \
-             outage has to be corrected",
+            msg!("wall-clocks-behind-compliance-time", wall_time = clock.wall, compliance_time = clock.t),
+            msg!("hint-fix-wall-clocks-first"),
         ));
     }
     let left_ms = apart_ms.saturating_sub(planned.after_ms);
@@ -130,19 +129,13 @@ pub fn refuse_unfit(clock: &ClockRow, planned: Planned) -> Result<(), Refusal> {
     Err(Refusal::new(
         Reason::ClockUntrusted,
         "C2",
-        format!(
-            "with this correction outages come to {} minutes, the wall clocks are {} minutes ahead of compliance time, and {} \
-             minutes are unexplained",
-            minutes(planned.after_ms),
-            minutes(apart_ms),
-            minutes(left_ms)
+        msg!(
+            "outage-correction-time-unexplained",
+            outage_minutes = minutes(planned.after_ms),
+            ahead_minutes = minutes(apart_ms),
+            unexplained_minutes = minutes(left_ms)
         ),
-        format!(
-            "all outages together must come to {} to {} minutes while the wall clocks say what they say: see \
-             `strongroom cluster clock`",
-            minutes(least),
-            minutes(most)
-        ),
+        msg!("hint-outage-total-range", min = minutes(least), max = minutes(most)),
     ))
 }
 
@@ -153,7 +146,7 @@ pub fn refuse_unfit(clock: &ClockRow, planned: Planned) -> Result<(), Refusal> {
 pub fn read(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> Result<OutageRow, Stop> {
     OUTAGES
         .read(rows, &newest_first(seq.0))?
-        .ok_or_else(|| Refusal::not_found(format!("outage that record {seq} found")).into())
+        .ok_or_else(|| Refusal::not_found(msg!("the-recorded-outage", record = seq)).into())
 }
 
 /// Records an outage that a tick found.
@@ -200,10 +193,11 @@ pub(crate) fn take_effect(decision: &mut Decision<'_>) -> Result<(), Stop> {
 pub(crate) fn told(
     right: &[RightOutage],
     length_ms: impl Fn(&RightOutage) -> Result<i64, Stop>,
-) -> Result<String, Stop> {
+) -> Result<Message, Stop> {
     let line = |one: &RightOutage| {
-        let name = one.outage.map_or_else(|| "no record".to_owned(), |seq| format!("record {seq}"));
-        Ok(format!("{name}: {} ms", length_ms(one)?))
+        let name =
+            one.outage.map_or_else(|| msg!("outage-without-record"), |seq| msg!("the-ledger-record", record = seq));
+        Ok(msg!("outage-duration-line", outage = name, milliseconds = length_ms(one)?))
     };
-    Ok(right.iter().map(line).collect::<Result<Vec<_>, Stop>>()?.join("\n"))
+    Ok(Joint::Line.of(right.iter().map(line).collect::<Result<Vec<_>, Stop>>()?))
 }

@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 
 use strongroom_profile::{Source, topic};
 use strongroom_types::{
-    ActivityId, CaseId, Cite, HoldId, ItemId, PrincipalId, ProfileName, RecordSeq, Refusal, UnitId, UnixMillis,
+    ActivityId, CaseId, Cite, HoldId, ItemId, Joint, Message, PrincipalId, ProfileName, RecordSeq, Refusal, ToMessage,
+    UnitId, UnixMillis, msg,
     rows::{RowError, Rows},
 };
 
@@ -68,11 +69,11 @@ pub enum TakenWith {
     Case(CaseId),
 }
 
-impl std::fmt::Display for TakenWith {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+impl ToMessage for TakenWith {
+    fn to_message(&self) -> Message {
         match self {
-            Self::Unit(unit) => write!(f, "its unit, which {unit} succeeded"),
-            Self::Case(case) => write!(f, "case {case}, which changed hands"),
+            Self::Unit(unit) => msg!("the-unit-with-successor", successor = unit),
+            Self::Case(case) => msg!("the-transferred-case", case),
         }
     }
 }
@@ -87,6 +88,7 @@ impl TakenWith {
 }
 
 /// One reason to keep an item, in words.
+/// Removals store these words and sign them, so they change only with the rules.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KeepReason {
     /// Rule or article id.
@@ -300,8 +302,8 @@ pub fn refuse_kept(
     now: UnixMillis,
 ) -> Result<(), Stop> {
     use strongroom_types::Reason::{FloorUnspecified, HoldActive, RetentionActive};
-    let refuse = |reason, cite: Cite<'_>, why: String, remedy: String| {
-        Err(Refusal::new(reason, cite, format!("item {id} is kept: {why}"), remedy).into())
+    let refuse = |reason, cite: Cite<'_>, why: Message, remedy: Message| {
+        Err(Refusal::new(reason, cite, msg!("item-still-retained", item = id, reason = why), remedy).into())
     };
     // Among equals it says first what is known of the item itself.
     let strongest = kept
@@ -309,43 +311,43 @@ pub fn refuse_kept(
         .filter(|one| one.until.is_none_or(|until| now < until))
         .max_by_key(|one| (strength(one), !matches!(one.by, Keeper::Footage(..))));
     let Some(one) = strongest else { return Ok(()) };
-    let until = one.until.map_or_else(|| "without end".to_owned(), |until| format!("until {until}"));
-    let since = format!("record {}", one.seq);
+    let until =
+        one.until.map_or_else(|| msg!("retention-indefinite"), |until| msg!("retention-until-date", time = until));
+    let since = msg!("the-ledger-record", record = one.seq);
     match &one.by {
         Keeper::Hold(hold, authority) => refuse(
             HoldActive,
             "G3".into(),
-            format!("hold {hold} of {authority} stands over it ({since})"),
-            "legal and head release a hold together: `strongroom hold release`".to_owned(),
+            msg!("disposal-blocked-by-hold", hold, authority, record = since),
+            msg!("hint-release-hold-jointly"),
         ),
         Keeper::Floor => {
             let (source, _, told) = told_floor(rows, item, one.until)?;
-            let why = format!("{told} ({until}, {since})");
+            let why = msg!("disposal-blocked-by-minimum", basis = told, until, record = since);
             match one.until {
-                Some(_) => {
-                    refuse(RetentionActive, (&source).into(), why, "wait until then; nobody can shorten it".to_owned())
-                }
-                None => refuse(
-                    FloorUnspecified,
-                    (&source).into(),
-                    why,
-                    "everything is kept until the agency names a floor from a higher source".to_owned(),
-                ),
+                Some(_) => refuse(RetentionActive, (&source).into(), why, msg!("hint-wait-for-retention-end")),
+                None => refuse(FloorUnspecified, (&source).into(), why, msg!("hint-set-minimum-retention")),
             }
         }
         Keeper::Extension(by, _) => refuse(
             RetentionActive,
             "C1".into(),
-            format!("{by} extended its retention {until} ({since})"),
-            "a mistaken extension is corrected by legal and head: `strongroom correction propose`".to_owned(),
+            msg!("disposal-blocked-by-extension", person = by, until, record = since),
+            msg!("hint-correct-mistaken-extension"),
         ),
         Keeper::Trigger(code, ..) => {
             let cited = cited(rows, item, &one.by, "G7")?;
             refuse(
                 RetentionActive,
                 (&cited).into(),
-                format!("trigger {code} keeps it {until} ({since}){}", words(&cited.article)),
-                "a mistaken trigger is corrected by legal and head: `strongroom correction propose`".to_owned(),
+                msg!(
+                    "disposal-blocked-by-trigger",
+                    trigger = Message::term(code),
+                    until,
+                    record = since,
+                    article = words(&cited.article)
+                ),
+                msg!("hint-correct-mistaken-trigger"),
             )
         }
         Keeper::OpenCase(case) => {
@@ -353,8 +355,14 @@ pub fn refuse_kept(
             refuse(
                 RetentionActive,
                 (&cited).into(),
-                format!("case {case} is not archived, which keeps it {until} ({since}){}", words(&cited.article)),
-                "archive the case's file with its term: `strongroom case archive`".to_owned(),
+                msg!(
+                    "disposal-blocked-by-unarchived-case",
+                    case,
+                    until,
+                    record = since,
+                    article = words(&cited.article)
+                ),
+                msg!("hint-archive-case"),
             )
         }
         Keeper::ArchivedCase(case) => {
@@ -362,21 +370,21 @@ pub fn refuse_kept(
             refuse(
                 RetentionActive,
                 (&cited).into(),
-                format!("the file of case {case} is kept {until} ({since}){}", words(&cited.article)),
-                "an item is kept as long as the case file is".to_owned(),
+                msg!("disposal-blocked-by-case-file", case, until, record = since, article = words(&cited.article)),
+                msg!("hint-item-follows-case-file"),
             )
         }
         Keeper::Taken(with, profile) => refuse(
             if one.until.is_some() { RetentionActive } else { FloorUnspecified },
             "G3".into(),
-            format!("it came under profile {profile} with {with}, which keeps it {until} ({since})"),
-            "the longest of all periods counts; nobody can shorten it".to_owned(),
+            msg!("disposal-blocked-by-inherited-profile", profile, transfer = with, until, record = since),
+            msg!("hint-longest-retention-applies"),
         ),
         Keeper::Footage(footage, by) => {
             let kept = Kept { by: (**by).clone(), ..one.clone() };
             match refuse_kept(rows, *footage, &listed(rows, *footage)?, &[kept], now) {
                 Err(Stop::Refused(refusal)) => {
-                    let message = format!("item {id} is about item {footage} and is kept with it: {}", refusal.message);
+                    let message = msg!("disposal-blocked-by-footage", item = id, footage, reason = refusal.message);
                     Err(Refusal { message, ..refusal }.into())
                 }
                 other => other,
@@ -415,64 +423,67 @@ fn cited(rows: &(impl Rows + ?Sized), item: &ItemRow, by: &Keeper, or: &str) -> 
     Ok(source.filter(|source| !source.rule.is_empty()).cloned().unwrap_or_else(|| Cite::from(or).into()))
 }
 
-fn words(article: &str) -> String {
-    if article.is_empty() { String::new() } else { format!("; {article}") }
+/// An article that is quoted behind a sentence.
+fn words(article: &str) -> Message {
+    if article.is_empty() { Message::none() } else { Joint::Semicolon.of(["", article]) }
 }
 
 fn told(rows: &(impl Rows + ?Sized), item: &ItemRow, one: Kept) -> Result<KeepReason, RowError> {
     let or = if matches!(one.by, Keeper::Trigger(..)) { "G7" } else { "G6" };
     let cited = cited(rows, item, &one.by, or)?;
-    let words = words(&cited.article);
+    let (citation, words) = (words(&cited.article), words(&cited.article).frozen());
     let (rule, text_zh, text_en) = match one.by {
         Keeper::Floor => {
             let (source, text_zh, text_en) = told_floor(rows, item, one.until)?;
-            return Ok(KeepReason { rule: source.rule, text_zh, text_en, until: one.until, seq: one.seq });
+            return Ok(KeepReason {
+                rule: source.rule,
+                text_zh,
+                text_en: text_en.frozen(),
+                until: one.until,
+                seq: one.seq,
+            });
         }
         Keeper::Extension(by, why) => {
-            ("C1", format!("{by} 延长了保存期限：{why}"), format!("{by} extended its retention: {why}"))
+            ("C1", format!("{by} 延长了保存期限：{why}"), msg!("retention-by-extension", person = by, reason = why))
         }
         Keeper::Trigger(code, basis, None) => (
             cited.rule.as_str(),
             format!("符合长期留存情形 {code}，长期保存。依据：{basis}{words}"),
-            format!("long-term trigger {code} keeps it without end; basis: {basis}{words}"),
+            msg!("retention-by-trigger", trigger = Message::term(code), basis, citation),
         ),
         Keeper::Trigger(code, basis, Some(activity)) => (
             cited.rule.as_str(),
             format!("执法活动 {activity} 符合长期留存情形 {code}，其全部资料长期保存。依据：{basis}{words}"),
-            format!(
-                "long-term trigger {code} keeps everything of activity {activity} without end; basis: {basis}{words}"
-            ),
+            msg!("retention-by-activity-trigger", trigger = code, activity, basis, citation),
         ),
         Keeper::OpenCase(case) => (
             cited.rule.as_str(),
             format!("案件 {case} 尚未归档，归档前一律保存{words}"),
-            format!("case {case} is not archived: until it is, its evidence is kept{words}"),
+            msg!("retention-by-unarchived-case", case, citation),
         ),
         Keeper::ArchivedCase(case) => (
             cited.rule.as_str(),
             format!("随案件 {case} 的案卷保存期限保存{words}"),
-            format!("it is kept as long as the file of case {case}{words}"),
+            msg!("retention-by-case-file", case, citation),
         ),
-        Keeper::Hold(hold, authority) => (
-            "G3",
-            format!("暂缓销毁事项 {hold}（{authority}）未解除"),
-            format!("hold {hold} of {authority} stands over it"),
-        ),
+        Keeper::Hold(hold, authority) => {
+            ("G3", format!("暂缓销毁事项 {hold}（{authority}）未解除"), msg!("retention-by-hold", hold, authority))
+        }
         Keeper::Taken(with, profile) => (
             "G3",
             format!("随{}纳入管理制度 {profile}，从其较长的保存期限", with.told_zh()),
-            format!("it came under profile {profile} with {with}: the longer period counts"),
+            msg!("retention-by-inherited-profile", profile, transfer = with),
         ),
         Keeper::Footage(footage, by) => {
             let kept = told(rows, &listed(rows, footage)?, Kept { by: *by, until: one.until, seq: one.seq })?;
             return Ok(KeepReason {
                 text_zh: format!("与所涉资料 {footage} 同期保存：{}", kept.text_zh),
-                text_en: format!("it is about item {footage} and is kept with it: {}", kept.text_en),
+                text_en: msg!("retention-by-footage", footage, reason = kept.text_en).frozen(),
                 ..kept
             });
         }
     };
-    Ok(KeepReason { rule: rule.to_owned(), text_zh, text_en, until: one.until, seq: one.seq })
+    Ok(KeepReason { rule: rule.to_owned(), text_zh, text_en: text_en.frozen(), until: one.until, seq: one.seq })
 }
 
 /// What the floor rests on, and what it says in Chinese and in English.
@@ -480,7 +491,7 @@ fn told_floor(
     rows: &(impl Rows + ?Sized),
     item: &ItemRow,
     until: Option<UnixMillis>,
-) -> Result<(Source, String, String), RowError> {
+) -> Result<(Source, String, Message), RowError> {
     let retention = &item.retention;
     let version = floors::governing(rows, retention)?.version.version;
     let profile = PROFILES.read(rows, &(retention.profile.clone(), version))?;
@@ -493,18 +504,22 @@ fn told_floor(
                 "管理制度 {named} 规定保存不少于{}个月，自 {} 起算。{}",
                 floor.months, retention.start, floor.source.article
             ),
-            format!(
-                "profile {named} keeps it for at least {} months from {}; {}",
-                floor.months, retention.start, floor.source.article
+            msg!(
+                "retention-by-profile-minimum",
+                profile = named,
+                months = floor.months,
+                start = retention.start,
+                article = floor.source.article
             ),
         ),
         (Some(_) | None, _) => {
             let open = profile.as_ref().and_then(|row| row.profile.open.get("floor"));
-            let words = open.map_or_else(String::new, |source| words(&source.article));
+            let citation = open.map_or_else(Message::none, |source| words(&source.article));
+            let words = citation.frozen();
             (
                 topic::cited(open, "G2").into(),
                 format!("管理制度 {named} 未规定保存期限：在规定之前一律保存{words}"),
-                format!("profile {named} names no floor: everything is kept until one is set{words}"),
+                msg!("retention-minimum-unspecified", profile = named, citation),
             )
         }
     })

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use strongroom_types::{
-    ActivityId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits,
+    ActivityId, ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -94,7 +94,7 @@ pub(crate) fn set_trigger(
     trigger: TriggerRow,
 ) -> Result<(), Stop> {
     let mut row = read(&*rows, activity)?;
-    add_trigger(&mut row.triggers, trigger, format_args!("activity {activity}"))?;
+    add_trigger(&mut row.triggers, trigger, msg!("the-activity", activity))?;
     ACTIVITY_KEEPING.write(rows, activity, &row);
     Ok(())
 }
@@ -120,17 +120,13 @@ pub(super) fn set_triggers(
 }
 
 /// Adds a trigger to those of an item or activity, which has each of them once.
-pub(super) fn add_trigger(
-    triggers: &mut Vec<TriggerRow>,
-    trigger: TriggerRow,
-    of: std::fmt::Arguments<'_>,
-) -> Result<(), Refusal> {
+pub(super) fn add_trigger(triggers: &mut Vec<TriggerRow>, trigger: TriggerRow, of: Message) -> Result<(), Refusal> {
     if let Some(standing) = triggers.iter().find(|set| set.code == trigger.code && set.corrected.is_none()) {
         return Err(Refusal::new(
             Reason::AlreadyExists,
             "G7",
-            format!("{of} has trigger {} already, since record {}", trigger.code, standing.seq),
-            "",
+            msg!("trigger-already-set", subject = of, trigger = trigger.code, record = standing.seq),
+            Message::none(),
         ));
     }
     keeping::room(triggers.len(), "triggers")?;

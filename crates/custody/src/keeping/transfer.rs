@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    CaseId, ItemId, ProfileName, Reason, RecordSeq, Refusal, Role, UnitId, limits,
+    CaseId, ItemId, ProfileName, Reason, RecordSeq, Refusal, Role, UnitId, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -161,21 +161,25 @@ pub(crate) fn offer(decision: &mut Decision<'_>, command: &OfferCase) -> Result<
     let giver = decision.authorize(Act::CaseOffer)?;
     let case = case::read(decision.rows, &command.case)?;
     within_unit(&giver, &case.unit)?;
-    check_given("the reason", &command.reason, "B10")?;
-    check_text("the document", &command.document)?;
+    check_given(msg!("the-reason"), &command.reason, "B10")?;
+    check_text(msg!("the-document"), &command.document)?;
     unit::live(decision.rows, &command.to)?;
     if unit::same(&*decision.rows, &case.unit, &command.to)? {
-        return Err(Refusal::invalid(format!("case {} is of unit {} already", case.id, command.to)).into());
+        return Err(Refusal::invalid(msg!("case-already-in-unit", case = case.id, unit = command.to)).into());
     }
     if let Some(open) = CASE_OFFERS.read(decision.rows, &case.id)? {
         return Err(Refusal::new(
             Reason::WrongState,
             "B10",
-            format!(
-                "case {} was offered to unit {} by {} at {} (record {})",
-                case.id, open.to, open.offered.by, open.offered.at, open.offered.seq
+            msg!(
+                "case-transfer-pending",
+                case = case.id,
+                unit = open.to,
+                person = open.offered.by,
+                time = open.offered.at,
+                record = open.offered.seq
             ),
-            "its legal office or head takes it, or either side ends the offer: `strongroom case decline`",
+            msg!("hint-accept-or-decline-case"),
         )
         .into());
     }
@@ -209,8 +213,8 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerCase) -> Resul
         return Err(Refusal::new(
             Reason::WrongState,
             "B10",
-            format!("nobody has offered case {}", case.id),
-            "the giving side's step comes first: `strongroom case transfer`",
+            msg!("case-transfer-not-offered", case = case.id),
+            msg!("hint-offer-case-first"),
         )
         .into());
     };
@@ -218,8 +222,13 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerCase) -> Resul
         return Err(Refusal::new(
             Reason::WrongState,
             "B10",
-            format!("case {} is offered by record {}, not {}", case.id, row.offered.seq, command.offer),
-            "read it again before you answer: `strongroom case transfers`",
+            msg!(
+                "case-transfer-offer-mismatch",
+                case = case.id,
+                current_record = row.offered.seq,
+                given_record = command.offer
+            ),
+            msg!("hint-reread-case-transfer"),
         )
         .into());
     }
@@ -228,14 +237,14 @@ pub(crate) fn answer(decision: &mut Decision<'_>, command: &AnswerCase) -> Resul
     facts.insert(Fact::Role, taken.role.name().into());
     match &command.declined {
         Some(why) => {
-            check_given("the reason", why, "B10")?;
+            check_given(msg!("the-reason"), why, "B10")?;
             within_unit(&who, &row.to).or_else(|refusal| within_unit(&who, &row.from).map_err(|_| refusal))?;
             facts.insert(Fact::ReasonGiven, why.as_str().into());
             row.state = TransferState::Declined(taken, why.clone());
         }
         None => {
             within_unit(&who, &row.to)?;
-            different_person(&who.id, &row.offered.by, "the person who offers a case cannot accept it")?;
+            different_person(&who.id, &row.offered.by, msg!("case-transfer-same-person"))?;
             let receiver = unit::current(decision.rows, &row.to)?;
             let (version, _) = newest_profile(decision.rows, &receiver.profile)?;
             facts.insert(Fact::Count, case.items.into());
@@ -351,7 +360,7 @@ fn check_room(rows: &(impl Rows + ?Sized), case: &CaseId) -> Result<(), Stop> {
     if of_case(rows, case)?.len() < max {
         return Ok(());
     }
-    Err(Refusal::invalid(format!("a case is offered at most {max} times")).into())
+    Err(Refusal::invalid(msg!("case-transfer-limit", max)).into())
 }
 
 /// A step of one of the two offices; the table lets no others in.

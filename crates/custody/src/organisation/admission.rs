@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    KeyHash, NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits,
+    KeyHash, NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -128,7 +128,7 @@ pub struct WithdrawNode {
 pub fn read(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> Result<AdmissionRow, Stop> {
     ADMISSIONS
         .read(rows, &newest_first(seq.0))?
-        .ok_or_else(|| Refusal::not_found(format!("node that record {seq} proposed")).into())
+        .ok_or_else(|| Refusal::not_found(msg!("the-proposed-node", record = seq)).into())
 }
 
 /// The highest number that was ever given to a node that was proposed; 0 before the first.
@@ -150,8 +150,8 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeNode) -> Res
     refuse_impossible(&command.candidate)?;
     let newest = ADMISSIONS.scan(decision.rows, &(), None, limits::PAGE_ROWS_MAX)?;
     if let Some((_, row)) = newest.iter().find(|(_, row)| row.end.is_none() && row.request == command.request) {
-        let message = format!("this machine is proposed already, as {} (record {})", row.node, row.seq);
-        let remedy = format!("security approves it: `strongroom cluster admission approve {}`", row.seq.0);
+        let message = msg!("admission-already-proposed", node = row.node, record = row.seq);
+        let remedy = msg!("hint-approve-admission", record = row.seq.0);
         return Err(Refusal::new(Reason::AlreadyExists, "C3", message, remedy).into());
     }
     let row = AdmissionRow {
@@ -169,7 +169,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeNode) -> Res
 
 pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveNode) -> Result<RecordSeq, Stop> {
     let (by, row) = deciding(decision, Act::NodeApprove, command.admission)?;
-    different_person(&by.id, &row.proposed_by, "one person proposes a node, another approves it")?;
+    different_person(&by.id, &row.proposed_by, msg!("admission-approve-same-person"))?;
     refuse_impossible(&command.candidate)?;
     let mut facts = facts(&command.candidate, row.renews);
     facts.insert(Fact::Proposal, row.seq.0.into());
@@ -178,7 +178,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveNode) -> Res
 
 pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawNode) -> Result<RecordSeq, Stop> {
     let (by, row) = deciding(decision, Act::NodeWithdraw, command.admission)?;
-    check_given("the reason", &command.reason, "C3")?;
+    check_given(msg!("the-reason"), &command.reason, "C3")?;
     let facts = BTreeMap::from([
         (Fact::Node, row.node.to_string().into()),
         (Fact::Proposal, row.seq.0.into()),
@@ -196,8 +196,8 @@ fn deciding(decision: &Decision<'_>, act: Act, seq: RecordSeq) -> Result<(Princi
     whole_agency(&by)?;
     let row = read(&*decision.rows, seq)?;
     if row.end.is_some() {
-        let message = format!("node {} was approved or withdrawn before", row.node);
-        return Err(Refusal::new(Reason::WrongState, "C3", message, "propose it again where it is needed").into());
+        let message = msg!("admission-already-decided", node = row.node);
+        return Err(Refusal::new(Reason::WrongState, "C3", message, msg!("hint-propose-again-if-needed")).into());
     }
     Ok((by, row))
 }

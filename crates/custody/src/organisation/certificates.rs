@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
-use strongroom_types::{KeyHash, NodeId, RecordSeq, Refusal, UnixMillis, rows::Table};
+use strongroom_types::{KeyHash, NodeId, RecordSeq, Refusal, UnixMillis, msg, rows::Table};
 
 use crate::{
     base::{record::Fact, step::Stop},
@@ -53,7 +53,7 @@ pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteCertificate) -> Re
 pub(crate) fn note_authorities(decision: &mut Decision<'_>, command: &NoteAuthorities) -> Result<RecordSeq, Stop> {
     let node = decision.node()?;
     if command.trusted.len() > AUTHORITIES_MAX {
-        return Err(Refusal::invalid(format!("a node trusts at most {AUTHORITIES_MAX} authorities")).into());
+        return Err(Refusal::invalid(msg!("node-too-many-authorities", max = AUTHORITIES_MAX)).into());
     }
     PEER_AUTHORITIES.write(decision.rows, &node, command);
     let trusted = command.trusted.iter().map(ToString::to_string).collect::<Vec<_>>().join(" ");

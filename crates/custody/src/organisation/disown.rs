@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
-use strongroom_types::{Reason, RecordSeq, Refusal};
+use strongroom_types::{Message, Reason, RecordSeq, Refusal, msg};
 
 use crate::{
     base::{
@@ -55,8 +55,8 @@ pub(crate) fn disown(decision: &mut Decision<'_>, command: &DisownAssent) -> Res
     check_reason(&command.reason)?;
     let key = (by.id, newest_first(command.assent.0));
     let Some(mut row) = SIGNED.read(decision.rows, &key)?.filter(|row| row.disowned.is_none()) else {
-        let message = format!("record {} was not signed in your name, or you have disowned it already", command.assent);
-        return Err(Refusal::new(Reason::NotFound, "C5", message, "").into());
+        let message = msg!("signed-decision-not-disownable", record = command.assent);
+        return Err(Refusal::new(Reason::NotFound, "C5", message, Message::none()).into());
     };
     let facts = BTreeMap::from([
         (Fact::Corrects, row.seq.0.into()),
@@ -124,7 +124,7 @@ fn withdraw(decision: &mut Decision<'_>, row: &SignedRow, reason: String) -> Res
 }
 
 fn subject<T: std::str::FromStr>(row: &SignedRow) -> Result<T, Refusal> {
-    row.subject.parse().map_err(|_| Refusal::not_found(row.subject.clone()))
+    row.subject.parse().map_err(|_| Refusal::not_found(Message::text(&row.subject)))
 }
 
 /// The alarm stands even where it comes too late for a step.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    KeyHash, PrincipalId, Reason, RecordSeq, Refusal, Role, Sha256Digest, UnixMillis,
+    KeyHash, Message, PrincipalId, Reason, RecordSeq, Refusal, Role, Sha256Digest, UnixMillis, msg,
     rows::{Rows, Table},
 };
 
@@ -124,11 +124,11 @@ pub(crate) fn invite(decision: &mut Decision<'_>, command: &InvitePasskey) -> Re
     let person = access::active(decision, &command.person)?;
     access::reaches(&security, person.unit.as_ref())?;
     if !person.is_person() {
-        return Err(Refusal::invalid(format!("{} is a machine, and only people have passkeys", person.id)).into());
+        return Err(Refusal::invalid(msg!("passkey-owner-is-machine", principal = person.id)).into());
     }
     if PASSKEYS_BY_PERSON.read(decision.rows, &person.id)?.unwrap_or_default().len() >= PASSKEYS_PER_PERSON_MAX {
-        let message = format!("{} has as many passkeys as one person may have", person.id);
-        return Err(Refusal::new(Reason::WrongState, "C5", message, "revoke one that is not used").into());
+        let message = msg!("passkey-limit-reached", person = person.id);
+        return Err(Refusal::new(Reason::WrongState, "C5", message, msg!("hint-revoke-unused-passkey")).into());
     }
     let row =
         InvitationRow { person: person.id, until: decision.wall.plus_ms(INVITATION_MS), seq: decision.next_seq() };
@@ -144,17 +144,21 @@ pub(crate) fn offer(decision: &mut Decision<'_>, command: &OfferPasskey) -> Resu
     if invited.person != command.person {
         return Err(not_invited());
     }
-    required("name", &command.name, "C5")?;
+    required(Message::term("name"), &command.name, "C5")?;
     if !(1..=PART_BYTES_MAX).contains(&command.credential.len()) {
-        return Err(Refusal::invalid(format!("the id of a passkey takes 1 to {PART_BYTES_MAX} bytes")).into());
+        return Err(Refusal::invalid(msg!("passkey-id-size", max = PART_BYTES_MAX)).into());
     }
     let credential = Sha256Digest::new(sha256(&command.credential));
     if PASSKEYS.read(decision.rows, &touch.key)?.is_some()
         || PASSKEYS_BY_CREDENTIAL.read(decision.rows, &credential)?.is_some()
     {
-        return Err(
-            Refusal::new(Reason::AlreadyExists, "C5", "this passkey was offered before", "make a new passkey").into()
-        );
+        return Err(Refusal::new(
+            Reason::AlreadyExists,
+            "C5",
+            msg!("passkey-already-offered"),
+            msg!("hint-create-new-passkey"),
+        )
+        .into());
     }
     let mut own = PASSKEYS_BY_PERSON.read(decision.rows, &command.person)?.unwrap_or_default();
     own.push(touch.key);
@@ -186,8 +190,8 @@ pub(crate) fn register(decision: &mut Decision<'_>, command: &RegisterPasskey) -
     access::reaches(&security, person.unit.as_ref())?;
     let row = read(decision.rows, &command.key)?;
     if row.person != person.id || row.state != PasskeyState::Offered {
-        let message = format!("passkey {} does not wait to be registered for {}", row.key.short(), person.id);
-        return Err(Refusal::new(Reason::WrongState, "C5", message, "invite the person again").into());
+        let message = msg!("passkey-not-awaiting-registration", passkey = row.key.short(), person = person.id);
+        return Err(Refusal::new(Reason::WrongState, "C5", message, msg!("hint-invite-person-again")).into());
     }
     if let Some(unit) = &person.unit {
         notice::give(decision, unit, "PASSKEY_REGISTERED", None, None)?;
@@ -200,19 +204,18 @@ pub(crate) fn confirm(decision: &mut Decision<'_>, command: &ConfirmPasskey) -> 
     let by = decision.authorize(Act::PasskeyConfirm)?;
     let (person, row) = (access::active(decision, &command.person)?, read(decision.rows, &command.key)?);
     may_confirm(&by, &person)?;
-    let wrong =
-        |message: String| Stop::from(Refusal::new(Reason::WrongState, "C5", message, "invite the person again"));
+    let wrong = |message: Message| {
+        Stop::from(Refusal::new(Reason::WrongState, "C5", message, msg!("hint-invite-person-again")))
+    };
     let Some(officer) = row.officer.filter(|_| row.person == person.id && row.state == PasskeyState::Unconfirmed)
     else {
-        return Err(wrong(format!("passkey {} does not wait to be confirmed for {}", row.key.short(), person.id)));
+        return Err(wrong(msg!("passkey-not-awaiting-confirmation", passkey = row.key.short(), person = person.id)));
     };
     let officer = access::identify(&*decision.rows, &officer).map_err(|stop| match stop {
-        Stop::Refused(_) => {
-            wrong("the certificate of the officer who registered this passkey has ended since".to_owned())
-        }
+        Stop::Refused(_) => wrong(msg!("passkey-registrar-certificate-ended")),
         Stop::Rows(_) => stop,
     })?;
-    access::different_person(&by.id, &officer.id, "the person who registers a passkey cannot confirm it")?;
+    access::different_person(&by.id, &officer.id, msg!("passkey-confirm-same-person"))?;
     sponsor::independent(decision, &officer.id, &by.id)?;
     let facts = write(decision, row, PasskeyState::Registered);
     Ok(decision.record(Act::PasskeyConfirm, "C5", Vec::new(), facts))
@@ -231,26 +234,26 @@ pub fn may_confirm(by: &PrincipalRow, person: &PrincipalRow) -> Result<(), Refus
     Err(Refusal::new(
         Reason::NotYourStep,
         "C5",
-        format!("{} cannot confirm a passkey of {}", by.id, person.id),
-        "its owner can with another key or their certificate, and so can the head or another security officer",
+        msg!("passkey-confirmer-not-allowed", confirmer = by.id, owner = person.id),
+        msg!("hint-passkey-eligible-confirmers"),
     ))
 }
 
 pub(crate) fn revoke(decision: &mut Decision<'_>, command: &RevokePasskey) -> Result<RecordSeq, Stop> {
     let by = decision.authorize(Act::PasskeyRevoke)?;
-    check_given("the reason", &command.reason, "G9")?;
+    check_given(msg!("the-reason"), &command.reason, "G9")?;
     let row = read(decision.rows, &command.key)?;
     if row.person != by.id {
         if !by.roles.contains(&Role::Security) {
-            return Err(access::role_refused(&by, Act::PasskeyRevoke.name(), &[Role::Security], "C5").into());
+            return Err(
+                access::role_refused(&by, Message::term(Act::PasskeyRevoke.name()), &[Role::Security], "C5").into()
+            );
         }
         access::reaches(&by, PRINCIPALS.read(decision.rows, &row.person)?.and_then(|owner| owner.unit).as_ref())?;
     }
     if row.state == PasskeyState::Revoked {
-        let message = format!("passkey {} is revoked already", row.key.short());
-        return Err(
-            Refusal::new(Reason::WrongState, "C5", message, "ask the security officer for an invitation").into()
-        );
+        let message = msg!("passkey-already-revoked", passkey = row.key.short());
+        return Err(Refusal::new(Reason::WrongState, "C5", message, msg!("hint-ask-for-passkey-invitation")).into());
     }
     end(decision, row, &command.reason)
 }
@@ -279,7 +282,7 @@ fn end(decision: &mut Decision<'_>, row: PasskeyRow, reason: &str) -> Result<Rec
 }
 
 fn read(rows: &dyn Rows, key: &KeyHash) -> Result<PasskeyRow, Stop> {
-    PASSKEYS.read(rows, key)?.ok_or_else(|| Refusal::not_found(format!("passkey {}", key.short())).into())
+    PASSKEYS.read(rows, key)?.ok_or_else(|| Refusal::not_found(msg!("the-passkey", passkey = key.short())).into())
 }
 
 /// Writes a passkey in its new state, and gives the facts for the record that follows.
@@ -294,6 +297,6 @@ fn write(decision: &mut Decision<'_>, row: PasskeyRow, state: PasskeyState) -> B
 }
 
 fn not_invited() -> Stop {
-    let message = "this invitation is unknown, used, or older than ten minutes";
-    Refusal::new(Reason::NotFound, "C5", message, "ask the security officer for an invitation").into()
+    let message = msg!("passkey-invitation-invalid");
+    Refusal::new(Reason::NotFound, "C5", message, msg!("hint-ask-for-passkey-invitation")).into()
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_profile::{Profile, act::Act};
-use strongroom_types::{Reason, RecordSeq, Refusal, Role};
+use strongroom_types::{Message, Reason, RecordSeq, Refusal, Role, argument, msg};
 
 use crate::{
     base::{
@@ -45,10 +45,10 @@ pub struct CreateCluster {
 pub(crate) fn create(decision: &mut Decision<'_>, command: &CreateCluster) -> Result<RecordSeq, Stop> {
     decision.node()?;
     if CLUSTER.read(decision.rows, &())?.is_some() {
-        return Err(Refusal::new(Reason::AlreadyExists, "C3", "the cluster was created before", "").into());
+        return Err(Refusal::new(Reason::AlreadyExists, "C3", msg!("cluster-already-created"), Message::none()).into());
     }
     if !command.principals.iter().any(|principal| principal.roles.contains(&Role::Security)) {
-        return Err(Refusal::invalid("a cluster begins with at least one security officer").into());
+        return Err(Refusal::invalid(msg!("bootstrap-security-officer-missing")).into());
     }
     CLUSTER.write(decision.rows, &(), &command.cluster);
     INDEXED.write(decision.rows, &(), &Indexed::All);
@@ -79,10 +79,10 @@ pub(crate) fn create(decision: &mut Decision<'_>, command: &CreateCluster) -> Re
 }
 
 fn write_profile(decision: &mut Decision<'_>, toml: &str) -> Result<(), Stop> {
-    let profile = Profile::from_toml(toml).map_err(|error| Refusal::invalid(error.to_string()))?;
+    let profile = Profile::from_toml(toml).map_err(|error| Refusal::invalid(argument!(error)))?;
     let key = (profile.name.clone(), 1);
     if PROFILES.read(decision.rows, &key)?.is_some() {
-        return Err(Refusal::invalid(format!("profile {} is given twice", profile.name)).into());
+        return Err(Refusal::invalid(msg!("profile-given-twice", profile = profile.name)).into());
     }
     proposal::activate(decision, toml.to_owned(), profile, 1)?;
     Ok(())

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
-use strongroom_types::{PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, rows::Table};
+use strongroom_types::{Message, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg, rows::Table};
 
 use crate::{
     base::{
@@ -62,16 +62,16 @@ pub struct CloseHelp {
 
 pub(crate) fn ask(decision: &mut Decision<'_>, command: &AskHelp) -> Result<RecordSeq, Stop> {
     let (by, AskHelp { to, text, page }) = (decision.authorize(Act::HelpAsk)?.id, command.clone());
-    check_given("the reason", &text, "")?;
-    check_text("page", &page)?;
+    check_given(msg!("the-reason"), &text, "")?;
+    check_text(Message::term("page"), &page)?;
     let helper = access::principal(&*decision.rows, &to)?;
     if !helper.is_some_and(|helper| helper.is_person() && helper.revoked_at.is_none()) {
-        return Err(Refusal::not_found(format!("principal {to}")).into());
+        return Err(Refusal::not_found(msg!("the-principal", principal = to)).into());
     }
     let waiting = HELP_NOTES.scan(&*decision.rows, &(to.clone(), by.clone()), None, limits::HELP_NOTES_MAX)?;
     if waiting.len() >= limits::HELP_NOTES_MAX {
-        let message = format!("{to} has not yet closed your last {} notes and answers", waiting.len());
-        return Err(Refusal::new(Reason::WrongState, "C5", message, "speak to them, or ask somebody else").into());
+        let message = msg!("help-too-many-open-notes", recipient = to, count = waiting.len());
+        return Err(Refusal::new(Reason::WrongState, "C5", message, msg!("hint-contact-note-recipient")).into());
     }
     let facts = BTreeMap::from([(Fact::Principal, to.as_str().into()), (Fact::ReasonGiven, text.as_str().into())]);
     let seq = decision.record(Act::HelpAsk, "C5", Vec::new(), facts);
@@ -82,10 +82,10 @@ pub(crate) fn ask(decision: &mut Decision<'_>, command: &AskHelp) -> Result<Reco
 
 pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseHelp) -> Result<RecordSeq, Stop> {
     let (by, CloseHelp { from, note, answer }) = (decision.authorize(Act::HelpClose)?.id, command.clone());
-    check_text("the reason", &answer)?;
+    check_text(msg!("the-reason"), &answer)?;
     let key = (by.clone(), from.clone(), note);
     let Some(row) = HELP_NOTES.read(&*decision.rows, &key)? else {
-        return Err(Refusal::new(Reason::NotFound, "", "this note is not in your inbox", "").into());
+        return Err(Refusal::new(Reason::NotFound, "", msg!("help-note-not-in-inbox"), Message::none()).into());
     };
     HELP_NOTES.remove(decision.rows, &key);
     let facts = BTreeMap::from([

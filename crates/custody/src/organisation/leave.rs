@@ -14,7 +14,8 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    BatchId, DeviceId, PrincipalId, Reason, RecordSeq, Refusal, RemovalId, RequestId, Role, UnitId, UnixMillis,
+    BatchId, DeviceId, Message, PrincipalId, Reason, RecordSeq, Refusal, RemovalId, RequestId, Role, UnitId,
+    UnixMillis, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -100,7 +101,7 @@ pub struct StayPrincipal {
 
 pub(crate) fn leave(decision: &mut Decision<'_>, command: &LeavePrincipal) -> Result<RecordSeq, Stop> {
     let security = decision.authorize(Act::PrincipalLeave)?;
-    check_given("the reason", &command.reason, "B10")?;
+    check_given(msg!("the-reason"), &command.reason, "B10")?;
     let person = access::active(decision, &command.person)?;
     access::reaches(&security, person.unit.as_ref())?;
     place::refuse_ending_by_console(decision, &person)?;
@@ -129,11 +130,11 @@ pub(crate) fn leave(decision: &mut Decision<'_>, command: &LeavePrincipal) -> Re
 
 pub(crate) fn stay(decision: &mut Decision<'_>, command: &StayPrincipal) -> Result<RecordSeq, Stop> {
     let security = decision.authorize(Act::PrincipalLeave)?;
-    check_given("the reason", &command.reason, "G9")?;
+    check_given(msg!("the-reason"), &command.reason, "G9")?;
     let person = access::active(decision, &command.person)?;
     access::reaches(&security, person.unit.as_ref())?;
     let row = waiting(decision.rows, &command.person)?
-        .ok_or_else(|| Refusal::not_found(format!("date on which {} leaves", command.person)))?;
+        .ok_or_else(|| Refusal::not_found(msg!("the-leave-date", person = command.person)))?;
     LEAVES.remove(decision.rows, &row.person);
     LEAVES_DUE.remove(decision.rows, &(row.on, row.person.clone()));
     let facts = BTreeMap::from([
@@ -155,26 +156,26 @@ fn check(
     command: &LeavePrincipal,
     now: UnixMillis,
 ) -> Result<UnixMillis, Stop> {
-    different_person(by, &person.id, "people cannot record their own leaving")?;
-    different_person(&person.id, &command.to, "the person who leaves cannot be the successor")?;
-    let on = not_past(command.on, now, "somebody would have left")?;
+    different_person(by, &person.id, msg!("leave-recorded-by-self"))?;
+    different_person(&person.id, &command.to, msg!("leave-successor-same-person"))?;
+    let on = not_past(command.on, now, msg!("leave-date-in-past"))?;
     if let Some(row) = waiting(rows, &person.id)? {
         return Err(Refusal::new(
             Reason::WrongState,
             "B10",
-            format!("it is noted already that {} leaves on {} (record {})", person.id, row.on, row.noted.seq),
-            format!("take it back first: `strongroom principal stay {}`", person.id),
+            msg!("leave-already-recorded", person = person.id, date = row.on, record = row.noted.seq),
+            msg!("hint-cancel-leave-first", person = person.id),
         )
         .into());
     }
-    clearance::refuse_owing(rows, &person.id, "leave")?;
+    clearance::refuse_owing(rows, &person.id, Message::term("leave"))?;
     let tasks = tasks(rows, person)?;
     if let Some(batch) = tasks.batches.first() {
         return Err(Refusal::new(
             Reason::WrongState,
             "C4",
-            format!("{} supervises the disposal {batch} and has not signed it", person.id),
-            "nobody else can: sign it first, `strongroom disposal sign`",
+            msg!("leave-blocked-by-disposal", person = person.id, batch),
+            msg!("hint-sign-disposal-before-leaving"),
         )
         .into());
     }
@@ -182,8 +183,8 @@ fn check(
         return Err(Refusal::new(
             Reason::WrongState,
             "B10",
-            format!("{} executes or supervises the removal {removal}, which is not closed", person.id),
-            "nobody else can: finish it first, or withdraw it: `strongroom secret show`",
+            msg!("leave-blocked-by-removal", person = person.id, removal),
+            msg!("hint-close-removal-before-leaving"),
         )
         .into());
     }
@@ -191,8 +192,8 @@ fn check(
         return Err(Refusal::new(
             Reason::WrongState,
             "B10",
-            format!("{other} leaves too, and their posts go to {}", person.id),
-            format!("name another successor of {other} first: `strongroom principal stay {other}`"),
+            msg!("leave-person-is-successor", predecessor = other, person = person.id),
+            msg!("hint-name-another-successor", predecessor = other),
         )
         .into());
     }
@@ -209,7 +210,7 @@ fn check_successor(
     tasks: &Tasks,
 ) -> Result<(), Stop> {
     let known = access::principal(rows, id)?.filter(|known| known.revoked_at.is_none());
-    let to = known.ok_or_else(|| Refusal::not_found(format!("principal {id} with access")))?;
+    let to = known.ok_or_else(|| Refusal::not_found(msg!("the-unrevoked-principal", principal = id)))?;
     refuse_leaving(rows, id)?;
     match &person.unit {
         Some(unit) => within_unit(&to, unit)?,
@@ -217,8 +218,8 @@ fn check_successor(
     }
     let posts = !tasks.posts.is_empty() || !tasks.device_posts.is_empty();
     if posts && !to.roles.contains(&Role::Custodian) {
-        let what = format!("keep what {} keeps", person.id);
-        return Err(access::role_refused(&to, &what, &[Role::Custodian], "C5").into());
+        let what = msg!("to-take-over-custodian-posts", person = person.id);
+        return Err(access::role_refused(&to, what.clone(), &[Role::Custodian], "C5").into());
     }
     Ok(())
 }
@@ -238,12 +239,12 @@ fn refuse_empty_office(rows: &(impl Rows + ?Sized), person: &PrincipalRow) -> Re
         }
     }
     let Some(role) = empty.first() else { return Ok(()) };
-    let place = person.unit.as_ref().map_or_else(|| "the whole agency".to_owned(), |unit| format!("unit {unit}"));
+    let place = person.unit.as_ref().map_or_else(|| msg!("the-whole-agency"), |unit| msg!("the-unit", unit));
     Err(Refusal::new(
         Reason::WrongState,
         "B10",
-        format!("nobody but {} is {role} for {place}: what waits for that office would wait for ever", person.id),
-        format!("the security officer registers somebody first: `strongroom principal register --role {role}`"),
+        msg!("leave-last-role-holder", person = person.id, role = Message::term(role), scope = place),
+        msg!("hint-register-role-replacement", role),
     )
     .into())
 }
@@ -460,7 +461,8 @@ pub fn against(
     command: &LeavePrincipal,
 ) -> Result<Option<Refusal>, Stop> {
     let known = access::principal(rows, &command.person)?.filter(|known| known.revoked_at.is_none());
-    let person = known.ok_or_else(|| Refusal::not_found(format!("principal {} with access", command.person)))?;
+    let person =
+        known.ok_or_else(|| Refusal::not_found(msg!("the-unrevoked-principal", principal = command.person)))?;
     match check(rows, by, &person, command, clock::read(rows)?.wall) {
         Ok(_) => Ok(None),
         Err(Stop::Refused(refusal)) => Ok(Some(refusal)),

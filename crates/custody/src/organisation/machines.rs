@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
-use strongroom_types::{DiskId, NodeId, RecordSeq, Refusal};
+use strongroom_types::{DiskId, NodeId, RecordSeq, Refusal, msg};
 
 use crate::{
     base::{
@@ -95,12 +95,12 @@ pub(crate) fn change(decision: &mut Decision<'_>, command: &ChangeMachine) -> Re
     let act = command.change.act();
     let by = decision.authorize(act)?;
     whole_agency(&by)?;
-    check_given("the reason", &command.reason, "C3")?;
+    check_given(msg!("the-reason"), &command.reason, "C3")?;
     if let Some(refusal) = &command.impossible {
         return Err(refusal.clone().into());
     }
     if matches!(command.change, MachineChange::RestSpread(ms) if ms > SPREAD_REST_MS_MAX) {
-        return Err(Refusal::invalid("spreading rests for at most 30 days at a time").into());
+        return Err(Refusal::invalid(msg!("rebalance-pause-too-long")).into());
     }
     let mut facts: BTreeMap<Fact, Value> = BTreeMap::from([
         (Fact::State, command.change.state().into()),

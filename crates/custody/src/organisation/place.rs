@@ -6,7 +6,7 @@
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    BatchId, CorrectionId, Reason, RecordSeq, Refusal, RemovalId, Role, limits,
+    BatchId, CorrectionId, Reason, RecordSeq, Refusal, RemovalId, Role, limits, msg,
     rows::{RowError, Rows},
 };
 
@@ -89,14 +89,14 @@ impl Place {
             Self::ApartFrom(first) => Refusal::new(
                 Reason::SignElsewhere,
                 "C5",
-                format!("the first step was taken at {}, and one console cannot pass on both", first.origin),
-                "sign at another console, or with your certificate on the command line",
+                msg!("signing-steps-same-console", origin = first.origin),
+                msg!("hint-sign-at-another-console"),
             ),
             Self::Anywhere | Self::Nowhere => Refusal::new(
                 Reason::SignElsewhere,
                 "C5",
-                "this decision is not signed in a browser",
-                "sign with your certificate on the command line",
+                msg!("signing-in-browser-not-allowed"),
+                msg!("hint-sign-on-command-line"),
             ),
         }
     }

@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
-use strongroom_types::{DiskId, NodeId, RecordSeq, Refusal};
+use strongroom_types::{DiskId, NodeId, RecordSeq, Refusal, msg};
 
 use crate::{
     base::{
@@ -88,9 +88,9 @@ impl ApplyPlan {
 pub(crate) fn apply(decision: &mut Decision<'_>, command: &ApplyPlan) -> Result<RecordSeq, Stop> {
     let by = decision.authorize(Act::ClusterApply)?;
     whole_agency(&by)?;
-    check_given("the reason", &command.reason, "C3")?;
+    check_given(msg!("the-reason"), &command.reason, "C3")?;
     if command.changes.len() + command.classes.len() > CHANGES_MAX {
-        return Err(Refusal::invalid(format!("a plan has at most {CHANGES_MAX} changes")).into());
+        return Err(Refusal::invalid(msg!("plan-too-many-changes", max = CHANGES_MAX)).into());
     }
     if let Some(refusal) = &command.impossible {
         return Err(refusal.clone().into());

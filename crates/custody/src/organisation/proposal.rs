@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::{Profile, act::Act};
 use strongroom_types::{
-    PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits,
+    Message, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Role, ToMessage, UnitId, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -114,13 +114,18 @@ pub struct ProposalApproval {
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeProfile) -> Result<RecordSeq, Stop> {
     let security = decision.authorize(Act::ProfilePropose)?;
     whole_agency(&security)?;
-    let profile = Profile::from_toml(&command.toml).map_err(|mistakes| Refusal::invalid(mistakes.to_string()))?;
+    let profile = Profile::from_toml(&command.toml).map_err(|mistakes| Refusal::invalid(mistakes.to_message()))?;
     if let Some(waiting) = PROPOSALS.read(decision.rows, &profile.name)? {
         return Err(Refusal::new(
             Reason::WrongState,
             "C1",
-            format!("{}@{} waits already, proposed by {}", profile.name, waiting.version, waiting.proposed_by),
-            "withdraw it first: `strongroom profile withdraw`",
+            msg!(
+                "profile-proposal-pending",
+                profile = profile.name,
+                version = waiting.version,
+                proposer = waiting.proposed_by
+            ),
+            msg!("hint-withdraw-profile-proposal"),
         )
         .into());
     }
@@ -150,8 +155,13 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveProfile) -> 
         return Err(Refusal::new(
             Reason::WrongState,
             "C1",
-            format!("{} waits in the form of record {}, not {}", row.profile.name, row.seq, command.proposal),
-            "read it again before you approve: `strongroom profile show --proposed`",
+            msg!(
+                "profile-proposal-mismatch",
+                profile = row.profile.name,
+                current_record = row.seq,
+                given_record = command.proposal
+            ),
+            msg!("hint-reread-profile-proposal"),
         )
         .into());
     }
@@ -159,12 +169,12 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveProfile) -> 
         return Err(Refusal::new(
             Reason::WrongState,
             "C1",
-            format!("{} approved it before; it takes effect at {}", approval.approver, approval.effective_at),
-            "",
+            msg!("proposal-already-approved", approver = approval.approver, time = approval.effective_at),
+            Message::none(),
         )
         .into());
     }
-    different_person(&approver.id, &row.proposed_by, "the person who proposes a profile cannot approve it")?;
+    different_person(&approver.id, &row.proposed_by, msg!("profile-approve-same-person"))?;
     let role = approver.role_for(Act::ProfileApprove);
     let effective_at = clock::read(decision.rows)?.t.plus_ms(WITHDRAWABLE_MS);
     let seq = decision.next_seq();
@@ -181,7 +191,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveProfile) -> 
 pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawProfile) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::ProfileWithdraw)?;
     whole_agency(&who)?;
-    check_text("the reason", &command.reason)?;
+    check_text(msg!("the-reason"), &command.reason)?;
     if command.reason.trim().is_empty() {
         return Err(field_missing("reason", "G9").into());
     }
@@ -239,9 +249,7 @@ pub fn check_next(rows: &(impl Rows + ?Sized), profile: &Profile) -> Result<u64,
     let Some(versions) = PROFILE_VERSIONS.read(rows, &profile.name)? else { return Ok(1) };
     let newest = versions.newest().ok_or_else(|| corrupt(format!("{} has no version", profile.name)))?.version;
     if versions.versions.len() >= limits::PROFILE_VERSIONS_MAX {
-        return Err(
-            Refusal::invalid(format!("a profile takes at most {} versions", limits::PROFILE_VERSIONS_MAX)).into()
-        );
+        return Err(Refusal::invalid(msg!("profile-too-many-versions", max = limits::PROFILE_VERSIONS_MAX)).into());
     }
     refuse_lower_floor(profile, &versions)?;
     let current = PROFILES.read(rows, &(profile.name.clone(), newest))?;
@@ -259,8 +267,8 @@ fn refuse_lower_floor(profile: &Profile, versions: &VersionsRow) -> Result<(), R
     }
     Err(loosens(
         "G3",
-        format!("floor: {} months are fewer than the {highest} that stored items have", floor.months),
-        "stored items keep theirs: say `future-items-only = true` in [floor] to lower it for items sealed later",
+        msg!("profile-minimum-retention-lowered", months = floor.months, stored_months = highest),
+        msg!("hint-lower-retention-future-only"),
     ))
 }
 
@@ -269,18 +277,10 @@ fn refuse_loosening(profile: &Profile, current: &Profile) -> Result<(), Refusal>
         profile.long_term.iter().flat_map(|long| &long.triggers).map(|trigger| trigger.code.clone()).collect()
     };
     if let Some(code) = codes(current).difference(&codes(profile)).next() {
-        return Err(loosens(
-            "G7",
-            format!("long-term.triggers: {code} is no longer there, and stored items may be kept for it"),
-            "leave the trigger in; another may be added",
-        ));
+        return Err(loosens("G7", msg!("profile-trigger-removed", trigger = code), msg!("hint-keep-profile-trigger")));
     }
     if current.evidence.is_some() && profile.evidence.is_none() {
-        return Err(loosens(
-            "G6",
-            "evidence: evidence of stored cases is kept as long as their dossier, and this names no rule".to_owned(),
-            "leave [evidence] in",
-        ));
+        return Err(loosens("G6", msg!("profile-evidence-rule-removed"), msg!("hint-keep-profile-evidence-rule")));
     }
     let class_gone = current
         .confidentiality
@@ -289,14 +289,14 @@ fn refuse_loosening(profile: &Profile, current: &Profile) -> Result<(), Refusal>
     match class_gone {
         Some(class) => Err(loosens(
             "G11",
-            format!("confidentiality: {} is no longer there, and stored items may carry it", class.code),
-            "leave the class in; another may be added",
+            msg!("profile-confidentiality-class-removed", class = class.code),
+            msg!("hint-keep-confidentiality-class"),
         )),
         None => Ok(()),
     }
 }
 
-fn loosens(rule: &str, message: String, remedy: &str) -> Refusal {
+fn loosens(rule: &str, message: Message, remedy: Message) -> Refusal {
     Refusal::new(Reason::PolicyLoosenRefused, rule, message, remedy)
 }
 
@@ -305,7 +305,9 @@ fn loosens(rule: &str, message: String, remedy: &str) -> Refusal {
 /// # Errors
 /// [`Stop`] with `NOT_FOUND`.
 pub fn waiting(rows: &(impl Rows + ?Sized), profile: &ProfileName) -> Result<ProposalRow, Stop> {
-    PROPOSALS.read(rows, profile)?.ok_or_else(|| Refusal::not_found(format!("version of {profile} that waits")).into())
+    PROPOSALS
+        .read(rows, profile)?
+        .ok_or_else(|| Refusal::not_found(msg!("the-pending-profile-version", profile)).into())
 }
 
 fn remove(rows: &mut dyn Rows, row: &ProposalRow) {

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::{act::Act, equipment::DeviceType, topic::Topic};
-use strongroom_types::{DeviceId, ItemId, KeyHash, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Role, UnitId};
+use strongroom_types::{
+    DeviceId, ItemId, KeyHash, Message, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Role, UnitId, msg,
+};
 
 use crate::{
     base::{
@@ -116,15 +118,15 @@ pub(crate) fn register_principal(decision: &mut Decision<'_>, command: &Register
 pub(crate) fn write_principal(decision: &mut Decision<'_>, command: &RegisterPrincipal) -> Result<RecordSeq, Stop> {
     let distinct = command.roles.iter().enumerate().all(|(at, role)| !command.roles[..at].contains(role));
     if command.roles.is_empty() || !distinct {
-        return Err(Refusal::invalid("a principal needs at least one role, each named once").into());
+        return Err(Refusal::invalid(msg!("principal-roles-invalid")).into());
     }
     refuse_together(&command.principal, &command.roles)?;
     if PRINCIPALS.read(decision.rows, &command.principal)?.is_some() {
         return Err(Refusal::new(
             Reason::AlreadyExists,
             "",
-            format!("principal {} exists already", command.principal),
-            "a new key: `strongroom principal rotate`; another person: another name",
+            msg!("principal-already-exists", principal = command.principal),
+            msg!("hint-rotate-or-rename-principal"),
         )
         .into());
     }
@@ -155,21 +157,27 @@ pub(crate) fn write_principal(decision: &mut Decision<'_>, command: &RegisterPri
 /// asks, one who approves and one who hands out.
 fn refuse_together(person: &PrincipalId, roles: &[Role]) -> Result<(), Refusal> {
     if roles.contains(&Role::Console) && roles.len() > 1 {
-        let message = format!("{person} cannot be a console and have another role");
-        return Err(Refusal::new(Reason::RoleNotAllowed, "C5", message, "give the console a certificate of its own"));
+        let message = msg!("console-role-exclusive", principal = person);
+        return Err(Refusal::new(Reason::RoleNotAllowed, "C5", message, msg!("hint-give-console-own-certificate")));
     }
     let apart = [
-        (Role::Ops, Act::ViewBegin, "whoever runs the machines never sees footage"),
-        (Role::Auditor, Act::ViewBegin, "whoever audits the ledger never sees footage"),
-        (Role::Security, Act::RequestApprove, "whoever registers people approves no request"),
+        (Role::Ops, Act::ViewBegin, msg!("role-operator-no-footage")),
+        (Role::Auditor, Act::ViewBegin, msg!("role-auditor-no-footage")),
+        (Role::Security, Act::RequestApprove, msg!("role-registrar-no-approval")),
     ];
     for (one, act, why) in apart.into_iter().filter(|(one, ..)| roles.contains(one)) {
         if let Some(other) = roles.iter().find(|role| act.roles().contains(role)) {
             return Err(Refusal::new(
                 Reason::RoleNotAllowed,
                 "C5",
-                format!("{person} cannot be both {one} and {other}: {why}"),
-                format!("register another person as {one}; one person may hold several of the other roles"),
+                msg!(
+                    "roles-incompatible",
+                    person,
+                    role = Message::term(one),
+                    other_role = Message::term(other),
+                    reason = why
+                ),
+                msg!("hint-register-another-for-role", role = Message::term(one)),
             ));
         }
     }
@@ -181,10 +189,7 @@ pub(crate) fn rotate_principal(decision: &mut Decision<'_>, command: &RotatePrin
     let mut row = active(decision, &command.principal)?;
     reaches(&security, row.unit.as_ref())?;
     if row.key == command.key {
-        return Err(Refusal::invalid(
-            "this is the principal's key already: renewing a certificate for it needs nothing",
-        )
-        .into());
+        return Err(Refusal::invalid(msg!("principal-key-unchanged")).into());
     }
     refuse_known_key(decision, &command.key)?;
     // The old key stays in the index, so that the refusal can name the person who still uses it.
@@ -201,7 +206,7 @@ pub(crate) fn rotate_principal(decision: &mut Decision<'_>, command: &RotatePrin
 
 pub(crate) fn revoke_principal(decision: &mut Decision<'_>, command: &RevokePrincipal) -> Result<RecordSeq, Stop> {
     let security = decision.authorize(Act::PrincipalRevoke)?;
-    check_text("the reason", &command.reason)?;
+    check_text(msg!("the-reason"), &command.reason)?;
     if command.reason.trim().is_empty() {
         return Err(field_missing("reason", "G9").into());
     }
@@ -211,8 +216,8 @@ pub(crate) fn revoke_principal(decision: &mut Decision<'_>, command: &RevokePrin
         return Err(Refusal::new(
             Reason::SamePerson,
             "C5",
-            format!("{} cannot end their own access", row.id),
-            "another security officer can",
+            msg!("principal-self-revocation", person = row.id),
+            msg!("hint-ask-another-security-officer"),
         )
         .into());
     }
@@ -232,10 +237,10 @@ pub(crate) fn add_unit(decision: &mut Decision<'_>, command: &AddUnit) -> Result
 
 /// Checks and writes a new unit, with its record. Genesis uses this too.
 pub(crate) fn write_unit(decision: &mut Decision<'_>, command: &AddUnit) -> Result<RecordSeq, Stop> {
-    check_text("the full name", &command.full_name)?;
+    check_text(msg!("the-full-name"), &command.full_name)?;
     newest_profile(decision.rows, &command.profile)?;
     if UNITS.read(decision.rows, &command.unit)?.is_some() {
-        return Err(exists(format!("unit {}", command.unit)).into());
+        return Err(exists(msg!("the-unit", unit = command.unit)).into());
     }
     let row = UnitRow {
         id: command.unit.clone(),
@@ -262,23 +267,21 @@ pub(crate) fn write_device(
     command: &AddDevice,
     by: Option<PrincipalId>,
 ) -> Result<RecordSeq, Stop> {
-    check_text("brand and model", &command.brand_model)?;
+    check_text(msg!("the-brand-and-model"), &command.brand_model)?;
     unit::live(decision.rows, &command.unit)?;
     let keeper = command.asset.as_ref().and_then(|asset| asset.custodian.clone());
     if let Some(asset) = &command.asset {
-        check_text("the asset number", &asset.asset_no)?;
-        check_text("accessories", &asset.accessories)?;
+        check_text(msg!("the-asset-number"), &asset.asset_no)?;
+        check_text(Message::term("accessories"), &asset.accessories)?;
     }
     if let Some(keeper) = &keeper {
         keeper::check_keeper(decision.rows, keeper, &command.unit)?;
     }
     if command.device.is_desk() {
-        return Err(
-            Refusal::invalid("\"desk\" stands for papers that were scanned: a device takes another number").into()
-        );
+        return Err(Refusal::invalid(msg!("device-number-desk-reserved")).into());
     }
     if DEVICES.read(decision.rows, &command.device)?.is_some() {
-        return Err(exists(format!("device {}", command.device)).into());
+        return Err(exists(msg!("the-device", device = command.device)).into());
     }
     let row = DeviceRow {
         id: command.device.clone(),
@@ -312,6 +315,11 @@ fn principal_facts(principal: &PrincipalId, key: &KeyHash) -> BTreeMap<Fact, Val
     BTreeMap::from([(Fact::Principal, principal.as_str().into()), (Fact::Key, key.as_bytes().as_slice().into())])
 }
 
-fn exists(what: String) -> Refusal {
-    Refusal::new(Reason::AlreadyExists, "", format!("{what} exists already"), "choose another name")
+fn exists(what: Message) -> Refusal {
+    Refusal::new(
+        Reason::AlreadyExists,
+        "",
+        msg!("register-entry-exists", entry = what),
+        msg!("hint-choose-another-name"),
+    )
 }

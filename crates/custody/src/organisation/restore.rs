@@ -15,8 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    Assent, ClusterId, IdempotencyKey, KeyHash, NodeId, PrincipalId, Reason, RecordSeq, Refusal, RestoreTerms, Role,
-    TreeHash, UnixMillis, limits,
+    Assent, ClusterId, IdempotencyKey, KeyHash, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, RestoreTerms,
+    Role, TreeHash, UnixMillis, argument, limits, msg,
     rows::{RowError, Rows, Table, encode},
 };
 
@@ -200,13 +200,13 @@ pub fn last(rows: &(impl Rows + ?Sized)) -> Result<Option<RestoreRow>, RowError>
 ///
 /// # Errors
 /// What does not read.
-pub fn order_of(record: &[u8]) -> Result<Option<RestoreOrder>, String> {
-    let record = Record::from_bytes(record).map_err(|error| error.to_string())?;
+pub fn order_of(record: &[u8]) -> Result<Option<RestoreOrder>, Message> {
+    let record = Record::from_bytes(record).map_err(|error| Message::prose(error))?;
     if record.act != Act::ClusterRestore || record.refused.is_some() {
         return Ok(None);
     }
-    let order = record.bytes(Fact::RestoreOrder).ok_or("the record of a restore holds no order")?;
-    minicbor::decode(order).map(Some).map_err(|error| error.to_string())
+    let order = record.bytes(Fact::RestoreOrder).ok_or(msg!("restore-record-without-order"))?;
+    minicbor::decode(order).map(Some).map_err(|error| Message::prose(error))
 }
 
 /// Somebody who may sign, as records say.
@@ -253,18 +253,17 @@ impl People {
         cluster: ClusterId,
         plan: &RestorePlan,
         signature: &Signature,
-    ) -> Result<(&PrincipalId, &Known), String> {
+    ) -> Result<(&PrincipalId, &Known), Message> {
         let key = KeyHash::new(sha256(&signature.public_key));
-        let (who, known) =
-            self.0.iter().find(|(_, known)| known.key == key).ok_or("somebody signed who is not known")?;
+        let (who, known) = self.0.iter().find(|(_, known)| known.key == key).ok_or(msg!("restore-signer-unknown"))?;
         if !signature::is_signed(&key, &plan.assent().text(cluster, &plan.key, signature.at), signature) {
-            return Err(format!("{who} signed something else"));
+            return Err(msg!("restore-signature-mismatch", signer = who));
         }
         if known.since.is_some_and(|since| signature.at.0.saturating_sub(since.0) < KNOWN_MS) {
-            return Err(format!("{who} has been registered with this key for less than 30 days"));
+            return Err(msg!("restore-signer-key-too-new", signer = who));
         }
         if !known.has(Role::Security) && !known.has(Role::Ops) {
-            return Err(format!("{who} is neither a security officer nor an operator"));
+            return Err(msg!("restore-signer-wrong-role", signer = who));
         }
         Ok((who, known))
     }
@@ -276,12 +275,12 @@ impl RestoreOrder {
     ///
     /// # Errors
     /// What is missing.
-    pub fn signers(&self, cluster: ClusterId, records: &[Record]) -> Result<Vec<PrincipalId>, String> {
+    pub fn signers(&self, cluster: ClusterId, records: &[Record]) -> Result<Vec<PrincipalId>, Message> {
         let people = People::of(records);
         let signers = self.signatures.iter().map(|signature| people.signer(cluster, &self.plan, signature));
         let signers: BTreeMap<_, _> = signers.collect::<Result<_, _>>()?;
         if signers.len() < SIGNERS_LEAST || !signers.values().any(|known| known.has(Role::Security)) {
-            return Err("two people sign it, and one of them is a security officer".to_owned());
+            return Err(msg!("restore-needs-two-signers"));
         }
         Ok(signers.into_keys().cloned().collect())
     }
@@ -290,7 +289,12 @@ impl RestoreOrder {
     ///
     /// # Errors
     /// Why not.
-    pub fn check_signature(&self, cluster: ClusterId, records: &[Record], signature: &Signature) -> Result<(), String> {
+    pub fn check_signature(
+        &self,
+        cluster: ClusterId,
+        records: &[Record],
+        signature: &Signature,
+    ) -> Result<(), Message> {
         People::of(records).signer(cluster, &self.plan, signature).map(|_| ())
     }
 }
@@ -300,17 +304,15 @@ pub(crate) fn restore(decision: &mut Decision<'_>, command: &RestoreCluster) -> 
     let RestoreCluster { order, now } = command;
     let plan = &order.plan;
     if decision.node()? != plan.node {
-        return Err(wrong(format!("it is {} that the cluster begins anew with", plan.node)).into());
+        return Err(wrong(msg!("restore-wrong-source-node", node = plan.node)).into());
     }
-    check_given("the reason", &plan.reason, "C3")?;
+    check_given(msg!("the-reason"), &plan.reason, "C3")?;
     if let Some(refusal) = &now.impossible {
         return Err(refusal.clone().into());
     }
     let seq = decision.next_seq();
     if seq.0 != plan.size {
-        return Err(
-            wrong(format!("the plan is of a ledger of {} records, and this one has {}", plan.size, seq.0)).into()
-        );
+        return Err(wrong(msg!("restore-plan-size-mismatch", planned_size = plan.size, ledger_size = seq.0)).into());
     }
     let decided_by = signers_now(decision, order)?;
     let uploads = upload::keep_open(decision.rows, seq, plan.lost_histories())?;
@@ -348,7 +350,7 @@ pub(crate) fn restore(decision: &mut Decision<'_>, command: &RestoreCluster) -> 
 fn signers_now(decision: &Decision<'_>, order: &RestoreOrder) -> Result<Vec<PrincipalId>, Stop> {
     let cluster = decision.cluster()?.cluster;
     let records = order.people.iter().map(|shown| Record::from_bytes(&shown.record));
-    let records = records.collect::<Result<Vec<_>, _>>().map_err(|error| wrong(error.to_string()))?;
+    let records = records.collect::<Result<Vec<_>, _>>().map_err(|error| wrong(argument!(error)))?;
     let signers = order.signers(cluster, &records).map_err(wrong)?;
     for signature in &order.signatures {
         let principal = access::identify(&*decision.rows, &KeyHash::new(sha256(&signature.public_key)))?;
@@ -356,7 +358,7 @@ fn signers_now(decision: &Decision<'_>, order: &RestoreOrder) -> Result<Vec<Prin
         if !signers.contains(&principal.id)
             || !principal.roles.iter().any(|role| [Role::Security, Role::Ops].contains(role))
         {
-            return Err(wrong(format!("{} may not decide it", principal.id)).into());
+            return Err(wrong(msg!("restore-signer-not-allowed", person = principal.id)).into());
         }
     }
     Ok(signers)
@@ -365,7 +367,7 @@ fn signers_now(decision: &Decision<'_>, order: &RestoreOrder) -> Result<Vec<Prin
 pub(crate) fn return_node(decision: &mut Decision<'_>, command: &ReturnNode) -> Result<RecordSeq, Stop> {
     decision.node()?;
     if SET_ASIDE.read(&*decision.rows, &command.node)?.is_none() {
-        return Err(Refusal::not_found(format!("node {} among those that were set aside", command.node)).into());
+        return Err(Refusal::not_found(msg!("the-set-aside-node", node = command.node)).into());
     }
     SET_ASIDE.remove(decision.rows, &command.node);
     let facts = BTreeMap::from([(Fact::Node, command.node.to_string().into())]);
@@ -384,7 +386,7 @@ pub fn set_aside(rows: &(impl Rows + ?Sized)) -> Result<BTreeSet<NodeId>, RowErr
     SET_ASIDE.scan(rows, &(), None, limits::PAGE_ROWS_MAX)?.into_iter().map(number).collect()
 }
 
-fn wrong(message: impl Into<String>) -> Refusal {
-    let remedy = "make the plan anew, and have two people sign it: `strongroom cluster restore plan`";
+fn wrong(message: Message) -> Refusal {
+    let remedy = msg!("hint-redo-restore-plan");
     Refusal::new(Reason::WrongState, "C3", message, remedy)
 }

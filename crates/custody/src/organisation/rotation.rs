@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ItemId, PrincipalId, Reason, RecordSeq, Refusal,
+    ItemId, PrincipalId, Reason, RecordSeq, Refusal, msg,
     rows::{RowError, Rows, Table},
     spoken,
 };
@@ -226,14 +226,20 @@ pub fn in_force(rows: &(impl Rows + ?Sized)) -> Result<Option<NewKeys>, RowError
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeKeys) -> Result<RecordSeq, Stop> {
     let by = decision.authorize(Act::KeysPropose)?;
     whole_agency(&by)?;
-    check_given("the reason", &command.reason, "C3")?;
+    check_given(msg!("the-reason"), &command.reason, "C3")?;
     let is_open = |row: &RotationRow| !matches!(row.state, RotationState::Finished | RotationState::Withdrawn);
     if let Some(row) = newest(decision.rows)?.filter(is_open) {
-        let message = format!("the rotation of keys of record {} has not ended", row.seq);
-        return Err(Refusal::new(Reason::AlreadyExists, "C3", message, SEE_LIST).into());
+        let message = msg!("key-rotation-unfinished", record = row.seq);
+        return Err(Refusal::new(Reason::AlreadyExists, "C3", message, msg!("hint-see-keys-list")).into());
     }
     if in_force(decision.rows)? == Some(command.keys) {
-        return Err(Refusal::new(Reason::AlreadyExists, "C3", "these keys are in force already", SEE_LIST).into());
+        return Err(Refusal::new(
+            Reason::AlreadyExists,
+            "C3",
+            msg!("rotation-keys-already-current"),
+            msg!("hint-see-keys-list"),
+        )
+        .into());
     }
     let row = RotationRow {
         seq: decision.next_seq(),
@@ -252,14 +258,14 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveKeys) -> Res
     let by = decision.authorize(Act::KeysApprove)?;
     whole_agency(&by)?;
     let row = read(decision, command.rotation, &[RotationState::Waits])?;
-    different_person(&by.id, &row.proposed_by, "one person proposes new keys, another approves them")?;
+    different_person(&by.id, &row.proposed_by, msg!("key-rotation-same-person"))?;
     let row = RotationRow { approved_by: Some(by.id), state: RotationState::Approved, ..row };
     Ok(keep(decision, &row, Act::KeysApprove, []))
 }
 
 pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawKeys) -> Result<RecordSeq, Stop> {
     whole_agency(&decision.authorize(Act::KeysWithdraw)?)?;
-    check_given("the reason", &command.reason, "C3")?;
+    check_given(msg!("the-reason"), &command.reason, "C3")?;
     let row = read(decision, command.rotation, &[RotationState::Waits, RotationState::Approved])?;
     let row = RotationRow { state: RotationState::Withdrawn, ..row };
     Ok(keep(decision, &row, Act::KeysWithdraw, [(Fact::ReasonGiven, command.reason.as_str().into())]))
@@ -315,17 +321,15 @@ pub(crate) fn step(decision: &mut Decision<'_>, command: &StepKeys) -> Result<Re
     }
 }
 
-const SEE_LIST: &str = "see `strongroom cluster keys list`";
-
 /// The rotation of this record, where it is in one of these states.
 fn read(decision: &Decision<'_>, seq: RecordSeq, states: &[RotationState]) -> Result<RotationRow, Stop> {
     let row = ROTATIONS.read(&*decision.rows, &newest_first(seq.0))?;
-    let row = row.ok_or_else(|| Refusal::not_found(format!("rotation of keys {seq}")))?;
+    let row = row.ok_or_else(|| Refusal::not_found(msg!("the-key-rotation", record = seq)))?;
     if states.contains(&row.state) { Ok(row) } else { Err(elsewhere(seq)) }
 }
 
 fn elsewhere(seq: RecordSeq) -> Stop {
-    Refusal::new(Reason::WrongState, "C3", format!("the rotation of keys of record {seq} is at another step"), SEE_LIST)
+    Refusal::new(Reason::WrongState, "C3", msg!("key-rotation-at-other-step", record = seq), msg!("hint-see-keys-list"))
         .into()
 }
 

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    RecordSeq, Refusal, UnixMillis, limits,
+    RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -48,9 +48,9 @@ pub struct SteerScrub {
 
 pub(crate) fn steer(decision: &mut Decision<'_>, command: &SteerScrub) -> Result<RecordSeq, Stop> {
     decision.authorize(Act::ScrubSteer)?;
-    check_given("the reason", &command.reason, "C3")?;
+    check_given(msg!("the-reason"), &command.reason, "C3")?;
     if !(0..=limits::SCRUB_REST_MS_MAX).contains(&command.rest_ms) {
-        return Err(Refusal::invalid("a scrub rests for at most 7 days at a time").into());
+        return Err(Refusal::invalid(msg!("scrub-pause-too-long")).into());
     }
     let mut orders = read(&*decision.rows)?;
     let mut facts = BTreeMap::from([(Fact::ReasonGiven, Value::from(command.reason.as_str()))]);

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use strongroom_profile::act::Act;
 use strongroom_types::{
     DiskId, EraseList, EraseTarget, ItemId, NodeId, PrincipalId, Reason, RecordSeq, Refusal, StraySlot, VolumeId,
-    limits,
+    limits, msg,
     rows::{RowError, Rows, Table, encode},
 };
 
@@ -132,11 +132,9 @@ pub fn items(rows: &dyn Rows) -> Result<Vec<ItemId>, RowError> {
 
 pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteStrays) -> Result<RecordSeq, Stop> {
     let (node, NoteStrays { disk, slots, items, is_last }) = (decision.node()?, command);
-    let restored = restore::last(&*decision.rows)?.ok_or_else(|| Refusal::not_found("restore of this cluster"))?;
+    let restored = restore::last(&*decision.rows)?.ok_or_else(|| Refusal::not_found(msg!("the-cluster-restore")))?;
     if slots.len().max(items.len()) > STRAYS_MAX || slots.iter().any(|slot| (slot.node, slot.disk) != (node, *disk)) {
-        return Err(
-            Refusal::invalid(format!("a node names at most {STRAYS_MAX} strays at once, of its own disk")).into()
-        );
+        return Err(Refusal::invalid(msg!("orphan-report-invalid", max = STRAYS_MAX)).into());
     }
     for slot in slots {
         if STRAY_SLOTS.read(&*decision.rows, &(slot.volume, node))?.is_none_or(|known| known.epoch < slot.epoch) {
@@ -196,17 +194,17 @@ fn sign<T: minicbor::Encode<()>>(
 ) -> Result<(bool, BTreeMap<Fact, Value>), Stop> {
     let by = decision.authorize(act)?;
     if !(1..=STRAYS_MAX).contains(&list.len()) {
-        return Err(Refusal::invalid(format!("one decision is about 1 to {STRAYS_MAX} strays")).into());
+        return Err(Refusal::invalid(msg!("orphan-decision-count", max = STRAYS_MAX)).into());
     }
     access::whole_agency(&by)?;
-    check_given("the reason", reason, "C3")?;
+    check_given(msg!("the-reason"), reason, "C3")?;
     let (key, digest) = (signed_key(act), sha256(&encode(&list)));
     let mut facts = BTreeMap::from([(Fact::ReasonGiven, reason.into())]);
     let Some((first, _)) = FIRST_SIGNED.read(&*decision.rows, &key)?.filter(|(_, signed)| *signed == digest) else {
         FIRST_SIGNED.write(decision.rows, &key, &(by.id, digest));
         return Ok((false, facts));
     };
-    access::different_person(&by.id, &first, "two people decide about strays")?;
+    access::different_person(&by.id, &first, msg!("orphan-decision-needs-two-people"))?;
     FIRST_SIGNED.remove(decision.rows, &key);
     facts.insert(Fact::DecidedBy, names(&[first, by.id]).into());
     Ok((true, facts))
@@ -217,11 +215,6 @@ fn signed_key(act: Act) -> u64 {
 }
 
 fn not_listed(stray: &dyn std::fmt::Display) -> Stop {
-    Refusal::new(
-        Reason::WrongState,
-        "C3",
-        format!("{stray} is no stray"),
-        "list them again: `strongroom cluster strays`",
-    )
-    .into()
+    Refusal::new(Reason::WrongState, "C3", msg!("shard-not-orphaned", shard = stray), msg!("hint-list-orphans-again"))
+        .into()
 }

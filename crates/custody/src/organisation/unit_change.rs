@@ -17,7 +17,8 @@ use std::{
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    CaseId, DeviceId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits,
+    CaseId, DeviceId, Message, PrincipalId, Reason, RecordSeq, Refusal, Role, ToMessage, UnitId, UnixMillis, limits,
+    msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -90,12 +91,12 @@ pub enum Subject {
     Person(#[n(0)] PrincipalId),
 }
 
-impl std::fmt::Display for Subject {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+impl ToMessage for Subject {
+    fn to_message(&self) -> Message {
         match self {
-            Self::Case(case) => write!(f, "case {case}"),
-            Self::Device(device) => write!(f, "device {device}"),
-            Self::Person(person) => write!(f, "person {person}"),
+            Self::Case(case) => msg!("the-case", case),
+            Self::Device(device) => msg!("the-device", device),
+            Self::Person(person) => msg!("the-person", person),
         }
     }
 }
@@ -228,9 +229,9 @@ pub struct WithdrawUnitChange {
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeUnitChange) -> Result<RecordSeq, Stop> {
     let security = decision.authorize(Act::UnitPropose)?;
     whole_agency(&security)?;
-    check_given("the basis", &command.basis, "B10")?;
+    check_given(msg!("the-basis"), &command.basis, "B10")?;
     check(decision.rows, &command.change)?;
-    let from = not_past(command.from, decision.wall, "powers would have moved")?;
+    let from = not_past(command.from, decision.wall, msg!("unit-powers-would-have-moved"))?;
     let row = UnitChangeRow {
         change: command.change.clone(),
         from,
@@ -256,12 +257,12 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveUnitChange) 
     let mut row = waiting(decision.rows, command.proposal)?;
     if let Some(due) = row.effective_at() {
         let why = match &row.approval {
-            Some(approval) => format!("{} approved it before; it takes effect at {due}", approval.approver),
-            None => format!("a new name takes no approval; it takes effect at {due}"),
+            Some(approval) => msg!("proposal-already-approved", approver = approval.approver, time = due),
+            None => msg!("unit-rename-needs-no-approval", time = due),
         };
-        return Err(Refusal::new(Reason::WrongState, "B10", why, "withdraw it, if it is wrong").into());
+        return Err(Refusal::new(Reason::WrongState, "B10", why, msg!("hint-withdraw-wrong-rename")).into());
     }
-    different_person(&approver.id, &row.proposed_by, "the person who proposes a change of units cannot approve it")?;
+    different_person(&approver.id, &row.proposed_by, msg!("unit-change-same-person"))?;
     let role = approver.role_for(Act::UnitApprove);
     let effective_at = clock::read(decision.rows)?.t.plus_ms(WITHDRAWABLE_MS);
     let seq = decision.next_seq();
@@ -276,7 +277,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveUnitChange) 
 pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawUnitChange) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::UnitWithdraw)?;
     whole_agency(&who)?;
-    check_given("the reason", &command.reason, "G9")?;
+    check_given(msg!("the-reason"), &command.reason, "G9")?;
     let row = waiting(decision.rows, command.proposal)?;
     UNIT_CHANGES.remove(decision.rows, &row.seq);
     let mut facts = facts(&row);
@@ -286,7 +287,7 @@ pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawUnitChange
 
 fn waiting(rows: &(impl Rows + ?Sized), proposal: RecordSeq) -> Result<UnitChangeRow, Stop> {
     let found = UNIT_CHANGES.read(rows, &proposal)?;
-    found.ok_or_else(|| Refusal::not_found(format!("change of units that waits under record {proposal}")).into())
+    found.ok_or_else(|| Refusal::not_found(msg!("the-pending-unit-change", record = proposal)).into())
 }
 
 /// Every change that is not in effect yet, oldest first.
@@ -415,9 +416,9 @@ fn inherit(rows: &mut dyn Rows, from: &UnitId, main: &UnitId) -> Result<(), RowE
 /// Refuses a change that is not possible now.
 fn check(rows: &(impl Rows + ?Sized), change: &UnitChange) -> Result<(), Stop> {
     if let UnitChange::Rename(unit, name) = change {
-        check_given("the name", name, "B10")?;
+        check_given(msg!("the-unit-name"), name, "B10")?;
         if unit::live(rows, unit)?.full_name == *name {
-            return Err(Refusal::invalid(format!("unit {unit} is called so already")).into());
+            return Err(Refusal::invalid(msg!("unit-name-already-used", unit)).into());
         }
     }
     if let Some(ending) = change.ending() {
@@ -432,14 +433,14 @@ fn check_units(rows: &(impl Rows + ?Sized), change: &UnitChange, ending: Ending<
     let Ending { units, successors, .. } = ending;
     let least = if matches!(change, UnitChange::Split(..)) { 2 } else { 1 };
     if units.is_empty() || successors.len() < least || units.len() + successors.len() > max {
-        let told = format!("a {} names at least {least} successors and at most {max} units", change.name());
+        let told = msg!("unit-change-unit-count", change = Message::term(change.name()), min = least, max);
         return Err(Refusal::invalid(told).into());
     }
     let mut seen = BTreeSet::new();
     for id in units.iter().chain(successors) {
         unit::live(rows, id)?;
         if !seen.insert(id) {
-            return Err(Refusal::invalid(format!("unit {id} is named twice: a unit does not succeed itself")).into());
+            return Err(Refusal::invalid(msg!("unit-change-duplicate-unit", unit = id)).into());
         }
     }
     let main = ending.main()?;
@@ -448,7 +449,7 @@ fn check_units(rows: &(impl Rows + ?Sized), change: &UnitChange, ending: Ending<
         formers += unit::formers(rows, id)?.len();
     }
     if formers > max {
-        let told = format!("unit {main} would succeed {formers} units; one unit succeeds at most {max}");
+        let told = msg!("unit-too-many-predecessors", unit = main, count = formers, max);
         return Err(Refusal::invalid(told).into());
     }
     Ok(())
@@ -458,33 +459,36 @@ fn check_units(rows: &(impl Rows + ?Sized), change: &UnitChange, ending: Ending<
 fn check_moved(rows: &(impl Rows + ?Sized), Ending { units, successors, moved }: Ending<'_>) -> Result<(), Stop> {
     if moved.len() > limits::UNIT_MOVES_MAX {
         let max = limits::UNIT_MOVES_MAX;
-        return Err(Refusal::invalid(format!("a split names at most {max} cases, devices and people")).into());
+        return Err(Refusal::invalid(msg!("unit-split-too-many-entries", max)).into());
     }
     let mut seen = BTreeSet::new();
     for Moved { what, to } in moved {
         if !successors.contains(to) {
-            return Err(Refusal::invalid(format!("{what} goes to {to}, which is no successor of this split")).into());
+            return Err(Refusal::invalid(msg!("unit-split-target-not-successor", entry = what, unit = to)).into());
         }
         if !seen.insert(what) {
-            return Err(Refusal::invalid(format!("{what} is named twice")).into());
+            return Err(Refusal::invalid(msg!("entry-named-twice", entry = what)).into());
         }
         let unit = match what {
             Subject::Case(id) => Some(case::read(rows, id)?.unit),
             Subject::Device(id) => {
-                Some(DEVICES.read(rows, id)?.ok_or_else(|| Refusal::not_found(format!("device {id}")))?.unit)
+                Some(DEVICES.read(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-device", device = id)))?.unit)
             }
             Subject::Person(id) => {
-                PRINCIPALS.read(rows, id)?.ok_or_else(|| Refusal::not_found(format!("principal {id}")))?.unit
+                PRINCIPALS
+                    .read(rows, id)?
+                    .ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = id)))?
+                    .unit
             }
         };
         let current = unit.as_ref().map(|unit| unit::current(rows, unit)).transpose()?;
         if !current.as_ref().is_some_and(|current| units.contains(&current.id)) {
-            let whose = current.map_or_else(|| "the whole agency".to_owned(), |unit| format!("unit {}", unit.id));
+            let whose = current.map_or_else(|| msg!("the-whole-agency"), |unit| msg!("the-unit", unit = unit.id));
             return Err(Refusal::new(
                 Reason::OutsideUnit,
                 "B10",
-                format!("{what} is of {whose}, which this does not divide"),
-                "name what the unit has; a case of another unit is transferred: `strongroom case transfer`",
+                msg!("unit-split-entry-outside", entry = what, owner = whose),
+                msg!("hint-name-units-own-entries"),
             )
             .into());
         }
@@ -506,31 +510,31 @@ fn refuse_crossing(rows: &(impl Rows + ?Sized), change: &UnitChange) -> Result<(
         return Err(Refusal::new(
             Reason::WrongState,
             "B10",
-            format!(
-                "a {} of the same units waits already (record {}), proposed by {}",
-                row.change.name(),
-                row.seq,
-                row.proposed_by
+            msg!(
+                "unit-change-already-pending",
+                change = Message::term(row.change.name()),
+                record = row.seq,
+                proposer = row.proposed_by
             ),
-            format!("wait until it is in effect, or withdraw it: `strongroom unit withdraw {}`", row.seq.0),
+            msg!("hint-await-or-withdraw-change", record = row.seq.0),
         )
         .into());
     }
     if waiting.len() >= limits::UNIT_CHANGES_MAX {
         let max = limits::UNIT_CHANGES_MAX;
-        return Err(Refusal::invalid(format!("at most {max} changes of units wait at once")).into());
+        return Err(Refusal::invalid(msg!("unit-changes-too-many-pending", max)).into());
     }
     Ok(())
 }
 
 /// The time from which something holds: now if none was given. Refuses one that has passed.
-pub(crate) fn not_past(given: Option<UnixMillis>, now: UnixMillis, what: &str) -> Result<UnixMillis, Refusal> {
+pub(crate) fn not_past(given: Option<UnixMillis>, now: UnixMillis, what: Message) -> Result<UnixMillis, Refusal> {
     match given {
         Some(given) if given < now => Err(Refusal::new(
             Reason::InvalidArgument,
             "B10",
-            format!("{what} at {given}, which has passed"),
-            "leave the date out for as soon as it may; the date of the decision belongs to its words",
+            msg!("effective-time-in-past", event = what, time = given),
+            msg!("hint-omit-effective-date"),
         )),
         given => Ok(given.unwrap_or(now)),
     }
@@ -618,7 +622,10 @@ pub(crate) fn attempted(change: &UnitChange) -> BTreeMap<Fact, Value> {
         facts.insert(Fact::Successor, lines(successors));
     }
     if !moved.is_empty() {
-        let told = moved.iter().take(limits::UNIT_MOVES_MAX).map(|moved| format!("{} {}", moved.to, moved.what));
+        let told = moved
+            .iter()
+            .take(limits::UNIT_MOVES_MAX)
+            .map(|moved| format!("{} {}", moved.to, moved.what.to_message().frozen()));
         facts.insert(Fact::Moved, told.collect::<Vec<_>>().join("\n").into());
     }
     facts

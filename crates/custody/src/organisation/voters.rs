@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits,
+    Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -164,7 +164,7 @@ pub struct WithdrawVoter {
 pub fn read(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> Result<VoterChangeRow, Stop> {
     VOTER_CHANGES
         .read(rows, &newest_first(seq.0))?
-        .ok_or_else(|| Refusal::not_found(format!("replacement of a voter that record {seq} proposed")).into())
+        .ok_or_else(|| Refusal::not_found(msg!("the-voter-replacement", record = seq)).into())
 }
 
 /// The replacement that waits for its approval.
@@ -185,68 +185,62 @@ pub fn approved(rows: &(impl Rows + ?Sized)) -> Result<Vec<VoterChangeRow>, RowE
 /// # Errors
 /// `WRONG_STATE`, `ALREADY_EXISTS` or `NOT_FOUND`.
 pub fn refuse_impossible((old, new): (NodeId, NodeId), wanted: &[NodeId], now: &VotersNow) -> Result<(), Refusal> {
-    let wrong = |message: String, remedy: &str| Err(Refusal::new(Reason::WrongState, "C3", message, remedy));
+    let wrong = |message: Message, remedy: Message| Err(Refusal::new(Reason::WrongState, "C3", message, remedy));
     if wanted.is_empty() && !now.voters.contains(&old) {
-        return wrong(format!("node {old} does not vote"), "see `strongroom cluster status`: only a voter is replaced");
+        return wrong(msg!("node-not-voter", node = old), msg!("hint-replace-only-voters"));
     }
     if wanted.is_empty() && now.voters.contains(&new) {
-        return wrong(format!("node {new} votes already"), "name a node that does not");
+        return wrong(msg!("node-already-voter", node = new), msg!("hint-name-non-voter"));
     }
     let after = after((old, new), wanted, &now.voters);
     if after == now.voters {
-        return wrong("these nodes vote already".to_owned(), "see `strongroom cluster voter list`");
+        return wrong(msg!("voter-set-unchanged"), msg!("hint-see-voter-list"));
     }
     if !VOTER_COUNTS.contains(&after.len()) || after.windows(2).any(|pair| pair[0] == pair[1]) {
-        return wrong(format!("{} nodes cannot vote", after.len()), "let three or five different ones vote");
+        return wrong(msg!("voter-count-invalid", count = after.len()), msg!("hint-three-or-five-voters"));
     }
     let is_new = |node: &&NodeId| !now.voters.contains(node);
     if let Some(new) = after.iter().filter(is_new).find(|node| !now.serving.contains(node)) {
-        return wrong(format!("node {new} is not in service"), "take it in first: it registers when it starts");
+        return wrong(msg!("voter-candidate-not-in-service", node = new), msg!("hint-admit-node-first"));
     }
     // The topology accepts only voters in service, and would refuse this later.
     if let Some(other) = after.iter().find(|voter| !now.serving.contains(voter)) {
-        return wrong(
-            format!("voter {other} is not in service"),
-            "replace that one first, or take it back into service",
-        );
+        return wrong(msg!("voter-not-in-service", voter = other), msg!("hint-replace-inactive-voter-first"));
     }
     if now.unsettled {
-        return wrong(
-            "the replacement before is not cosigned yet by the voters before it".to_owned(),
-            "ask again when a checkpoint covers it: `strongroom ledger checkpoint`",
-        );
+        return wrong(msg!("voter-replacement-not-cosigned"), msg!("hint-retry-after-checkpoint"));
     }
     if now.policy.is_empty() {
         return wrong(
-            format!("there is no policy with the keys of {}", names(&after)),
-            "the name and the key of a voter are its own: register the new node with a new cosigner key",
+            msg!("voter-keys-without-policy", voters = names(&after)),
+            msg!("hint-register-new-cosigner-key"),
         );
     }
     Ok(())
 }
 
 /// The fingerprint of the next policy, from the record that approved a replacement, changed the log's key or the witnesses, or began the cluster anew.
-pub fn next_policy(record: &[u8]) -> Result<[u8; 32], String> {
-    let record = Record::from_bytes(record).map_err(|error| error.to_string())?;
+pub fn next_policy(record: &[u8]) -> Result<[u8; 32], Message> {
+    let record = Record::from_bytes(record).map_err(|error| Message::prose(error))?;
     if !matches!(record.act, Act::VoterApprove | Act::KeysChange | Act::WitnessSet | Act::ClusterRestore)
         || record.refused.is_some()
     {
-        return Err("the record is not of a voter that was replaced".to_owned());
+        return Err(msg!("record-not-voter-replacement"));
     }
     let digest = record.bytes(Fact::Policy).and_then(|bytes| bytes.try_into().ok());
-    digest.ok_or_else(|| "the record does not name a policy".to_owned())
+    digest.ok_or_else(|| msg!("record-names-no-policy"))
 }
 
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeVoter) -> Result<RecordSeq, Stop> {
     let by = decision.authorize(Act::VoterPropose)?;
     whole_agency(&by)?;
-    check_given("the reason", &command.reason, "C3")?;
+    check_given(msg!("the-reason"), &command.reason, "C3")?;
     if let Some(row) = waiting(decision.rows)? {
         return Err(Refusal::new(
             Reason::AlreadyExists,
             "C3",
-            format!("a change of voters waits (record {})", row.seq),
-            format!("approve it, or withdraw it first: `strongroom cluster voter withdraw {}`", row.seq.0),
+            msg!("voter-change-pending", record = row.seq),
+            msg!("hint-settle-pending-voter-change", record = row.seq.0),
         )
         .into());
     }
@@ -269,7 +263,7 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeVoter) -> Re
 
 pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveVoter) -> Result<RecordSeq, Stop> {
     let (by, row) = deciding(decision, Act::VoterApprove, command.change)?;
-    different_person(&by.id, &row.proposed_by, "one person proposes to replace a voter, another approves it")?;
+    different_person(&by.id, &row.proposed_by, msg!("voter-replacement-same-person"))?;
     refuse_impossible((row.old, row.new), &row.wanted, &command.now)?;
     let mut facts = facts(&row, &command.now);
     facts.insert(Fact::Proposal, row.seq.0.into());
@@ -280,7 +274,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveVoter) -> Re
 
 pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawVoter) -> Result<RecordSeq, Stop> {
     let (by, row) = deciding(decision, Act::VoterWithdraw, command.change)?;
-    check_given("the reason", &command.reason, "C3")?;
+    check_given(msg!("the-reason"), &command.reason, "C3")?;
     let facts = BTreeMap::from([
         (Fact::Node, Value::from(named(&row))),
         (Fact::Proposal, row.seq.0.into()),
@@ -294,8 +288,8 @@ fn deciding(decision: &Decision<'_>, act: Act, seq: RecordSeq) -> Result<(Princi
     whole_agency(&by)?;
     let row = read(&*decision.rows, seq)?;
     if row.end.is_some() {
-        let message = format!("the change of voters of record {} was approved or withdrawn", row.seq);
-        return Err(Refusal::new(Reason::WrongState, "C3", message, "propose it again where it is needed").into());
+        let message = msg!("voter-change-already-settled", record = row.seq);
+        return Err(Refusal::new(Reason::WrongState, "C3", message, msg!("hint-propose-again-if-needed")).into());
     }
     Ok((by, row))
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    Cite, KeyHash, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis,
+    Cite, Joint, KeyHash, Message, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -120,7 +120,7 @@ pub fn authorize(rows: &(impl Rows + ?Sized), key: &KeyHash, act: Act) -> Result
     if principal.roles.iter().any(|role| act.roles().contains(role)) {
         Ok(principal)
     } else {
-        Err(role_refused(&principal, act.name(), act.roles(), "C5").into())
+        Err(role_refused(&principal, Message::term(act.name()), act.roles(), "C5").into())
     }
 }
 
@@ -142,8 +142,8 @@ pub fn identify(rows: &(impl Rows + ?Sized), key: &KeyHash) -> Result<PrincipalR
         Some(at) => Err(Refusal::new(
             Reason::PrincipalRevoked,
             "C5",
-            format!("access of {id} ended at {at}"),
-            "the security officer can register a new principal",
+            msg!("principal-access-ended", principal = id, time = at),
+            msg!("hint-register-new-principal"),
         )
         .into()),
     }
@@ -167,8 +167,8 @@ pub fn unknown(key: &KeyHash) -> Refusal {
     Refusal::new(
         Reason::UnknownPrincipal,
         "C5",
-        format!("no principal is registered for key {}", key.short()),
-        "the security officer can register this certificate: `strongroom principal register`",
+        msg!("principal-key-unregistered", key = key.short()),
+        msg!("hint-register-certificate"),
     )
 }
 
@@ -176,8 +176,8 @@ fn replaced(id: &PrincipalId, key: &KeyHash) -> Refusal {
     Refusal::new(
         Reason::UnknownPrincipal,
         "C5",
-        format!("key {} of {id} was replaced by another", key.short()),
-        "use the certificate that was issued last",
+        msg!("principal-key-replaced", key = key.short(), principal = id),
+        msg!("hint-use-latest-certificate"),
     )
 }
 
@@ -193,8 +193,8 @@ pub fn within_unit(principal: &PrincipalRow, unit: &UnitId) -> Result<(), Refusa
     Err(Refusal::new(
         Reason::OutsideUnit,
         "C5",
-        format!("{} belongs to unit {own}, this belongs to unit {unit}", principal.id),
-        format!("ask somebody of unit {unit}"),
+        msg!("principal-outside-unit", principal = principal.id, own_unit = own, unit),
+        msg!("hint-ask-unit-member", unit),
     ))
 }
 
@@ -207,8 +207,8 @@ pub fn whole_agency(principal: &PrincipalRow) -> Result<(), Refusal> {
     Err(Refusal::new(
         Reason::OutsideUnit,
         "C5",
-        format!("{} belongs to unit {own}, this concerns the whole agency", principal.id),
-        "ask somebody who is there for the whole agency",
+        msg!("principal-not-agency-wide", principal = principal.id, unit = own),
+        msg!("hint-ask-agency-wide-person"),
     ))
 }
 
@@ -216,31 +216,31 @@ pub fn whole_agency(principal: &PrincipalRow) -> Result<(), Refusal> {
 ///
 /// # Errors
 /// `SAME_PERSON`.
-pub fn different_person(who: &PrincipalId, other: &PrincipalId, steps: &str) -> Result<(), Refusal> {
+pub fn different_person(who: &PrincipalId, other: &PrincipalId, steps: Message) -> Result<(), Refusal> {
     if who != other {
         return Ok(());
     }
     Err(Refusal::new(
         Reason::SamePerson,
         "B10",
-        format!("{who} cannot take both steps: {steps}"),
-        "another person who holds the role can",
+        msg!("steps-same-person", person = who, steps),
+        msg!("hint-ask-another-role-holder"),
     ))
 }
 
 /// `ROLE_NOT_ALLOWED`, naming the roles that would do.
 #[must_use]
-pub fn role_refused<'a>(principal: &PrincipalRow, what: &str, roles: &[Role], rule: impl Into<Cite<'a>>) -> Refusal {
-    let names = |roles: &[Role]| roles.iter().map(|role| role.name()).collect::<Vec<_>>().join(", ");
+pub fn role_refused<'a>(principal: &PrincipalRow, what: Message, roles: &[Role], rule: impl Into<Cite<'a>>) -> Refusal {
+    let names = |roles: &[Role]| Joint::Comma.terms(roles);
     let remedy = if roles.is_empty() {
-        "only the cluster itself does this".to_owned()
+        msg!("act-reserved-for-cluster")
     } else {
-        format!("somebody with one of these roles can: {}", names(roles))
+        msg!("hint-ask-permitted-role", roles = names(roles))
     };
     Refusal::new(
         Reason::RoleNotAllowed,
         rule,
-        format!("{} ({}) may not {what}", principal.id, names(&principal.roles)),
+        msg!("principal-role-not-allowed", principal = principal.id, roles = names(&principal.roles), act = what),
         remedy,
     )
 }
@@ -254,8 +254,8 @@ pub(crate) fn refuse_leaving(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> R
     Err(Refusal::new(
         Reason::WrongState,
         "B10",
-        format!("{id} leaves on {} (record {})", row.on, row.noted.seq),
-        format!("name {}, who has their posts then, or another", row.to),
+        msg!("person-leaving", person = id, date = row.on, record = row.noted.seq),
+        msg!("hint-name-leavers-successor", successor = row.to),
     )
     .into())
 }
@@ -276,8 +276,8 @@ pub fn reaches(officer: &PrincipalRow, unit: Option<&UnitId>) -> Result<(), Refu
         (None, Some(own)) => Err(Refusal::new(
             Reason::OutsideUnit,
             "C5",
-            format!("{} belongs to unit {own}, this concerns the whole agency", officer.id),
-            "ask a security officer of the agency",
+            msg!("principal-not-agency-wide", principal = officer.id, unit = own),
+            msg!("hint-ask-agency-security-officer"),
         )),
     }
 }
@@ -285,14 +285,14 @@ pub fn reaches(officer: &PrincipalRow, unit: Option<&UnitId>) -> Result<(), Refu
 pub(crate) fn active(decision: &Decision<'_>, principal: &PrincipalId) -> Result<PrincipalRow, Stop> {
     let row = PRINCIPALS
         .read(&*decision.rows, principal)?
-        .ok_or_else(|| Refusal::not_found(format!("principal {principal}")))?;
+        .ok_or_else(|| Refusal::not_found(msg!("the-principal", principal)))?;
     match row.revoked_at {
         None => Ok(row),
         Some(at) => Err(Refusal::new(
             Reason::WrongState,
             "C5",
-            format!("access of {principal} ended at {at}"),
-            "register the person under a new name",
+            msg!("principal-access-ended", principal, time = at),
+            msg!("hint-register-under-new-name"),
         )
         .into()),
     }
@@ -305,8 +305,8 @@ pub(crate) fn refuse_known_key(decision: &Decision<'_>, key: &KeyHash) -> Result
         Some(owner) => Err(Refusal::new(
             Reason::AlreadyExists,
             "C5",
-            format!("key {} belongs or belonged to {owner}", key.short()),
-            "issue a certificate with a new key",
+            msg!("principal-key-already-used", key = key.short(), owner),
+            msg!("hint-certificate-with-new-key"),
         )
         .into()),
     }

@@ -8,7 +8,7 @@
 //! ```
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
-use strongroom_types::{Reason, Refusal};
+use strongroom_types::{Reason, Refusal, msg};
 
 use crate::{
     base::{check::sha256, context::Signature},
@@ -57,8 +57,8 @@ pub fn verify<'a>(rp_id: &str, signature: &'a Signature) -> Result<Verified<'a>,
     let (challenge, origin) = read_client(client).ok_or_else(unreadable)?;
     let counter = read_authenticator(rp_id, authenticator)?;
     if !signature::is_asserted(&[authenticator, &sha256(client)].concat(), signature) {
-        let message = "the signature is not that of this passkey";
-        return Err(Refusal::new(Reason::PasskeyRefused, "C5", message, "open the page again and sign again"));
+        let message = msg!("passkey-signature-invalid");
+        return Err(Refusal::new(Reason::PasskeyRefused, "C5", message, msg!("hint-reload-and-sign-again")));
     }
     Ok(Verified { origin, challenge, counter })
 }
@@ -80,16 +80,16 @@ fn read_authenticator(rp_id: &str, data: &[u8]) -> Result<u32, Refusal> {
         return Err(unreadable());
     }
     if *host != sha256(rp_id.as_bytes()) {
-        let message = format!("the passkey was not made for {rp_id}");
-        return Err(Refusal::new(Reason::PasskeyRefused, "C5", message, "ask the security officer for an invitation"));
+        let message = msg!("passkey-wrong-relying-party", rp_id);
+        return Err(Refusal::new(Reason::PasskeyRefused, "C5", message, msg!("hint-ask-for-passkey-invitation")));
     }
     if !has(USER_PRESENT) || !has(USER_VERIFIED) {
-        let message = "the passkey signed without a touch, or without a PIN or a finger";
-        return Err(Refusal::new(Reason::PasskeyRefused, "C5", message, "give the key a PIN, and sign again"));
+        let message = msg!("passkey-user-not-verified");
+        return Err(Refusal::new(Reason::PasskeyRefused, "C5", message, msg!("hint-set-passkey-pin")));
     }
     if has(BACKUP_ELIGIBLE) || has(BACKED_UP) {
-        let message = "this passkey is synced, so there can be copies of it on other devices";
-        return Err(Refusal::new(Reason::PasskeyRefused, "C5", message, "use a USB key or Windows Hello"));
+        let message = msg!("passkey-synced");
+        return Err(Refusal::new(Reason::PasskeyRefused, "C5", message, msg!("hint-use-device-bound-passkey")));
     }
     Ok(u32::from_be_bytes(counter))
 }
@@ -98,7 +98,7 @@ fn unreadable() -> Refusal {
     Refusal::new(
         Reason::PasskeyRefused,
         "C5",
-        "what the browser sent is not a passkey's signature in the standard form",
-        "open the console in a tab of its own, in a current Chrome, Edge or Firefox",
+        msg!("passkey-assertion-malformed"),
+        msg!("hint-use-supported-browser-tab"),
     )
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    IdempotencyKey, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis,
+    IdempotencyKey, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -120,16 +120,14 @@ pub(crate) fn holding_keys(decision: &Decision<'_>) -> Result<Option<(Fact, Valu
 pub(crate) fn begin(decision: &mut Decision<'_>, command: &BeginBackup) -> Result<RecordSeq, Stop> {
     let by = decision.authorize(Act::BackupBegin)?;
     access::whole_agency(&by)?;
-    check_given("the place", &command.place, "C3")?;
+    check_given(msg!("the-place"), &command.place, "C3")?;
     if !(0..=KEEP_MS_MAX).contains(&command.keep_ms) {
-        return Err(
-            Refusal::invalid("a backup is kept for a year at most: it holds keys of what is disposed of").into()
-        );
+        return Err(Refusal::invalid(msg!("backup-retention-too-long")).into());
     }
     let known = BACKUP_FOLDERS.read(&*decision.rows, &command.folder)?;
     if known.is_none() && folders(&*decision.rows)?.len() == FOLDERS_MAX {
-        let message = format!("backups lie in {FOLDERS_MAX} folders already");
-        let remedy = "write to one of them, or destroy one and say so: `strongroom backup forget`";
+        let message = msg!("backup-too-many-folders", max = FOLDERS_MAX);
+        let remedy = msg!("hint-reuse-or-forget-backup");
         return Err(Refusal::new(Reason::WrongState, "C3", message, remedy).into());
     }
     let begun = Taken { seq: decision.next_seq(), at: decision.wall };
@@ -148,8 +146,8 @@ pub(crate) fn begin(decision: &mut Decision<'_>, command: &BeginBackup) -> Resul
 pub(crate) fn finish(decision: &mut Decision<'_>, command: &FinishBackup) -> Result<RecordSeq, Stop> {
     let mut row = folder(decision, Act::BackupFinish, &command.folder)?;
     if row.begun.seq != command.begun {
-        let message = "another backup has begun for this folder, or for a copy of it";
-        return Err(Refusal::new(Reason::WrongState, "C3", message, "write the backup again").into());
+        let message = msg!("backup-superseded-in-folder");
+        return Err(Refusal::new(Reason::WrongState, "C3", message, msg!("hint-write-backup-again")).into());
     }
     row.complete = Some(row.begun);
     row.holds_older = command.holds_older;
@@ -159,7 +157,7 @@ pub(crate) fn finish(decision: &mut Decision<'_>, command: &FinishBackup) -> Res
 
 pub(crate) fn forget(decision: &mut Decision<'_>, command: &ForgetFolder) -> Result<RecordSeq, Stop> {
     let row = folder(decision, Act::BackupForget, &command.folder)?;
-    check_given("the reason", &command.reason, "C3")?;
+    check_given(msg!("the-reason"), &command.reason, "C3")?;
     BACKUP_FOLDERS.remove(decision.rows, &command.folder);
     Ok(record(decision, Act::BackupForget, &row, (Fact::ReasonGiven, command.reason.as_str().into())))
 }
@@ -169,7 +167,7 @@ fn folder(decision: &Decision<'_>, act: Act, id: &IdempotencyKey) -> Result<Fold
     access::whole_agency(&decision.authorize(act)?)?;
     Ok(BACKUP_FOLDERS
         .read(&*decision.rows, id)?
-        .ok_or_else(|| Refusal::not_found(format!("folder of backups {id}")))?)
+        .ok_or_else(|| Refusal::not_found(msg!("the-backup-folder", folder = id)))?)
 }
 
 fn record(decision: &mut Decision<'_>, act: Act, row: &FolderRow, fact: (Fact, Value)) -> RecordSeq {

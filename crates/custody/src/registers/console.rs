@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    PrincipalId, RecordSeq, Refusal, Role, limits,
+    PrincipalId, RecordSeq, Refusal, Role, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -134,22 +134,20 @@ pub(crate) fn unlist(rows: &mut dyn Rows, principal: &PrincipalId) -> Result<(),
 
 fn check(decision: &Decision<'_>, SetConsoles { rp_id, consoles }: &SetConsoles) -> Result<(), Stop> {
     if !is_host(rp_id) {
-        return Err(Refusal::invalid("passkeys are made for a host name in lower case, never for an IP address").into());
+        return Err(Refusal::invalid(msg!("passkey-host-name-invalid")).into());
     }
     let origins: BTreeSet<_> = consoles.iter().map(|console| &console.origin).collect();
     if consoles.len() > CONSOLES_MAX || origins.len() < consoles.len() {
-        return Err(Refusal::invalid(format!("name at most {CONSOLES_MAX} addresses of consoles, each once")).into());
+        return Err(Refusal::invalid(msg!("console-address-list-invalid", max = CONSOLES_MAX)).into());
     }
     for Console { principal, origin } in consoles {
         let before = host_of(origin).and_then(|host| host.strip_suffix(rp_id.as_str()));
         if !before.is_some_and(|before| before.is_empty() || before.ends_with('.')) {
-            let message = format!(
-                "the address of {principal} must be `https://HOST[:PORT]` within {rp_id}, without `:443` or a path"
-            );
+            let message = msg!("console-address-invalid", console = principal, rp_id);
             return Err(Refusal::invalid(message).into());
         }
         if !access::active(decision, principal)?.roles.contains(&Role::Console) {
-            return Err(Refusal::invalid(format!("{principal} is not registered as a console")).into());
+            return Err(Refusal::invalid(msg!("principal-not-console", principal)).into());
         }
     }
     Ok(())

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    Assent, Cite, ItemId, KeyHash, NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis,
+    Assent, Cite, ItemId, KeyHash, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, msg,
     rows::{RowError, Rows},
 };
 
@@ -14,6 +14,7 @@ use crate::{
         cluster::{CLUSTER, ClusterRow, newest_first},
         context::{Context, Signed},
         record::{Actor, Fact, Record, Stamp, Value},
+        rules::Rules,
         step::Stop,
     },
     registers::{
@@ -37,6 +38,7 @@ pub(crate) struct Decision<'a> {
     pub(crate) rows: &'a mut dyn Rows,
     /// Wall time of the command, near the voters' median.
     pub(crate) wall: UnixMillis,
+    pub(crate) rules: Rules,
     context: &'a Context,
     stamp: Stamp,
     asked: Act,
@@ -74,6 +76,7 @@ impl<'a> Decision<'a> {
             None => None,
         };
         Ok(Self {
+            rules: Rules::read(&*rows)?,
             rows,
             wall,
             context,
@@ -100,9 +103,13 @@ impl Decision<'_> {
         let at = signed.signature.at.plus_ms(clock.trial_ms);
         let newest = NEWEST_ASSENT.read(&*self.rows, &())?.unwrap_or_default();
         if !signature::is_fresh(&clock, self.wall, newest, at) {
-            let message =
-                format!("what decides {} was signed at {}, and it is {}", assent.act(), signed.signature.at, self.wall);
-            let remedy = "decide again; where the clocks differ by more than an hour, set the one that is wrong";
+            let message = msg!(
+                "decision-signature-time-skew",
+                act = Message::term(assent.act()),
+                signed_at = signed.signature.at,
+                now = self.wall
+            );
+            let remedy = msg!("hint-decide-again-check-clocks");
             return Err(Refusal::new(Reason::AssentMissing, "C5", message, remedy).into());
         }
         let used = (principal.id.clone(), signed.key.clone());
@@ -110,8 +117,8 @@ impl Decision<'_> {
             return Err(Refusal::new(
                 Reason::IdempotencyKeyReused,
                 "C5",
-                format!("the assent with key {} was used before", signed.key),
-                "decide again: each call draws a key of its own",
+                msg!("signed-decision-replayed", key = signed.key),
+                msg!("hint-decide-with-new-key"),
             )
             .into());
         }
@@ -197,8 +204,8 @@ impl Decision<'_> {
             Actor::Client(key) => Err(Refusal::new(
                 Reason::RoleNotAllowed,
                 "C5",
-                format!("{} is done by the cluster itself, not by key {}", self.asked.name(), key.short()),
-                "",
+                msg!("cluster-act-by-foreign-key", act = Message::term(self.asked.name()), key = key.short()),
+                Message::none(),
             )),
         }
     }
@@ -271,7 +278,7 @@ impl Decision<'_> {
         mut facts: BTreeMap<Fact, Value>,
     ) -> RecordSeq {
         let seq = self.next_seq();
-        facts.insert(Fact::Message, refusal.message.as_str().into());
+        facts.insert(Fact::Message, self.rules.fact(&refusal.message));
         self.records.push(Record {
             wall: self.wall,
             stamp,
@@ -298,7 +305,7 @@ impl Decision<'_> {
         }
         let mut facts = self.subject.clone();
         facts.extend(self.console_fact());
-        facts.insert(Fact::Message, refusal.message.as_str().into());
+        facts.insert(Fact::Message, self.rules.fact(&refusal.message));
         Some(Record {
             wall: self.wall,
             stamp: self.stamp.clone(),
@@ -324,5 +331,10 @@ pub(crate) fn principal_of(rows: &dyn Rows, key: &KeyHash) -> Result<Option<Prin
 }
 
 fn only_people(node: NodeId, act: Act) -> Refusal {
-    Refusal::new(Reason::RoleNotAllowed, "C5", format!("node {node} may not {}: it takes a principal", act.name()), "")
+    Refusal::new(
+        Reason::RoleNotAllowed,
+        "C5",
+        msg!("node-act-needs-principal", node, act = Message::term(act.name())),
+        Message::none(),
+    )
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    KeyHash, Reason, RecordSeq, Refusal, Sha256Digest, UnixMillis,
+    KeyHash, Reason, RecordSeq, Refusal, Sha256Digest, UnixMillis, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -79,7 +79,7 @@ pub fn key(console: &KeyHash, token: &Sha256Digest) -> KeyHash {
 /// `LOGIN_ENDED`.
 #[must_use]
 pub fn ended() -> Refusal {
-    Refusal::new(Reason::LoginEnded, "C5", "this login has ended, or is not one of this console", "log in again")
+    Refusal::new(Reason::LoginEnded, "C5", msg!("login-ended-or-foreign"), msg!("hint-log-in-again"))
 }
 
 /// Whether a login still counts: it is open and recent, and its passkey and its console still count too.
@@ -111,8 +111,7 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenLogin) -> Result<R
 
 pub(crate) fn close(decision: &mut Decision<'_>, _: &CloseLogin) -> Result<RecordSeq, Stop> {
     decision.authorize(Act::LoginClose)?;
-    let (key, row) =
-        decision.login.clone().ok_or_else(|| Refusal::invalid("a caller with a certificate has no login"))?;
+    let (key, row) = decision.login.clone().ok_or_else(|| Refusal::invalid(msg!("certificate-caller-has-no-login")))?;
     LOGINS.write(decision.rows, &key, &LoginRow { is_closed: true, ..row });
     Ok(decision.record(Act::LoginClose, "C5", Vec::new(), BTreeMap::new()))
 }

@@ -4,7 +4,7 @@ use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::named;
 use strongroom_types::{
-    Assent, KeyHash, PrincipalId, Reason, RecordSeq, Refusal, Sha256Digest, UnixMillis,
+    Assent, KeyHash, Message, PrincipalId, Reason, RecordSeq, Refusal, Sha256Digest, UnixMillis, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -126,8 +126,8 @@ pub fn check(rows: &dyn Rows, caller: &KeyHash, assent: &Assent, signed: &Signed
         return Err(Refusal::new(
             Reason::PasskeyRefused,
             "C5",
-            format!("the passkey signed at {:?}, which is not an address of {}", console.origin, console.principal),
-            "the security officer and the head list the addresses: `strongroom passkey set-consoles`",
+            msg!("passkey-origin-not-listed", origin = Message::quoted(&console.origin), console = console.principal),
+            msg!("hint-list-console-addresses"),
         )
         .into());
     }
@@ -167,12 +167,7 @@ pub(crate) fn note_use(rows: &mut dyn Rows, touch: &Touch, at: UnixMillis, seq: 
 }
 
 pub(crate) fn unknown() -> Refusal {
-    Refusal::new(
-        Reason::PasskeyRefused,
-        "C5",
-        "this passkey is not registered, was revoked, or is somebody else's",
-        "use your other passkey, or ask the security officer",
-    )
+    Refusal::new(Reason::PasskeyRefused, "C5", msg!("passkey-not-valid-for-signer"), msg!("hint-use-other-passkey"))
 }
 
 /// The person for whom a passkey counts now.

@@ -6,7 +6,7 @@ use aws_lc_rs::signature::{
 };
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    Assent, IdempotencyKey, KeyHash, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, rows::Table,
+    Assent, IdempotencyKey, KeyHash, Message, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, msg, rows::Table,
 };
 
 use crate::base::{check, clock::ClockRow, context::Signature};
@@ -135,11 +135,8 @@ pub(crate) fn missing(assent: &Assent) -> Refusal {
     Refusal::new(
         Reason::AssentMissing,
         "C5",
-        format!(
-            "{} is signed by whoever decides it, and this is not, or it is another decision that was signed",
-            assent.act()
-        ),
-        "look at what is decided and decide again; a client of your own signs the assent: docs/clients/python.md",
+        msg!("decision-unsigned-or-mismatched", act = Message::term(assent.act())),
+        msg!("hint-review-and-sign-decision"),
     )
 }
 

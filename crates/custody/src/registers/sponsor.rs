@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use strongroom_types::{PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, rows::Table};
+use strongroom_types::{PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, msg, rows::Table};
 
 use crate::{base::step::Stop, registers::decision::Decision};
 
@@ -47,8 +47,8 @@ pub(crate) fn independent(decision: &Decision<'_>, one: &PrincipalId, other: &Pr
     Err(Refusal::new(
         Reason::SamePerson,
         "C5",
-        format!("{one} and {other} do not count as two people yet: a certificate goes back to {officer} and is not 30 days old"),
-        "let another security officer take one of the two steps, or wait",
+        msg!("people-not-yet-independent", person = one, other_person = other, officer),
+        msg!("hint-other-officer-or-wait"),
     )
     .into())
 }

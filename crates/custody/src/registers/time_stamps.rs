@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    Reason, RecordSeq, Refusal, UnixMillis,
+    Message, Reason, RecordSeq, Refusal, UnixMillis, msg,
     rows::{Key, RowError, Rows, Table},
 };
 
@@ -108,14 +108,14 @@ pub fn stamps(rows: &dyn Rows, before: Option<RecordSeq>, limit: usize) -> Resul
 pub(crate) fn set(decision: &mut Decision<'_>, command: &SetTimeAuthority) -> Result<RecordSeq, Stop> {
     access::whole_agency(&decision.authorize(Act::StampAuthority)?)?;
     let SetTimeAuthority { url, certificate, reason, impossible } = command.clone();
-    check_given("the reason", &reason, "C3")?;
+    check_given(msg!("the-reason"), &reason, "C3")?;
     let mut facts = BTreeMap::from([(Fact::ReasonGiven, reason.into())]);
     if url.is_empty() {
         AUTHORITY.remove(decision.rows, &());
     } else {
         check_url(&url)?;
         if certificate.len() > CERTIFICATE_BYTES_MAX || certificate.contains("PRIVATE KEY") {
-            return Err(Refusal::invalid("give only the authority's certificate, or the root above it").into());
+            return Err(Refusal::invalid(msg!("time-stamp-certificate-invalid")).into());
         }
         if let Some(refusal) = impossible {
             return Err(refusal.into());
@@ -130,7 +130,7 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetTimeAuthority) -> Re
 pub(crate) fn stamp(decision: &mut Decision<'_>, command: &StampCheckpoint) -> Result<RecordSeq, Stop> {
     decision.node()?;
     let Some(due) = authority(&*decision.rows)?.filter(|authority| authority.is_due(decision.wall)) else {
-        return Err(Refusal::new(Reason::WrongState, "C3", "no time-stamp is due", "").into());
+        return Err(Refusal::new(Reason::WrongState, "C3", msg!("time-stamp-not-due"), Message::none()).into());
     };
     let seq = decision.next_seq();
     AUTHORITY.write(decision.rows, &(), &TimeAuthority { stamped_at: Some(decision.wall), ..due });

@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use strongroom_types::{
-    ProfileName, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits,
+    ProfileName, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -75,7 +75,7 @@ pub struct FormerName {
 /// # Errors
 /// [`Stop`] with `NOT_FOUND`.
 pub fn known(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<UnitRow, Stop> {
-    UNITS.read(rows, id)?.ok_or_else(|| Refusal::not_found(format!("unit {id}")).into())
+    UNITS.read(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-unit", unit = id)).into())
 }
 
 /// The unit of this short name, where it has its powers: only such a unit is given anything new.
@@ -89,8 +89,8 @@ pub fn live(rows: &(impl Rows + ?Sized), id: &UnitId) -> Result<UnitRow, Stop> {
     Err(Refusal::new(
         Reason::WrongState,
         "B10",
-        format!("unit {id} ended at {} (record {})", end.at, end.seq),
-        format!("its powers went to {}: name that unit", names.join(", ")),
+        msg!("unit-ended", unit = id, time = end.at, record = end.seq),
+        msg!("hint-name-successor-unit", successors = names.join(", ")),
     )
     .into())
 }

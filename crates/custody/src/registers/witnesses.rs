@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use strongroom_profile::act::Act;
 use strongroom_types::named;
 use strongroom_types::{
-    RecordSeq, Refusal, limits,
+    RecordSeq, Refusal, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -103,7 +103,7 @@ pub fn name_of(key: &str) -> &str {
 
 pub(crate) fn set(decision: &mut Decision<'_>, command: &SetWitness) -> Result<RecordSeq, Stop> {
     access::whole_agency(&decision.authorize(Act::WitnessSet)?)?;
-    check_given("the reason", &command.reason, "C3")?;
+    check_given(msg!("the-reason"), &command.reason, "C3")?;
     if let Some(refusal) = &command.impossible {
         return Err(refusal.clone().into());
     }
@@ -132,7 +132,7 @@ pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteWitness) -> Result
     decision.node()?;
     let NoteWitness { key, standing, seen } = command.clone();
     let mut witnesses = all(&*decision.rows)?;
-    let row = witnesses.remove(&key).ok_or_else(|| Refusal::not_found("such witness"))?;
+    let row = witnesses.remove(&key).ok_or_else(|| Refusal::not_found(msg!("the-named-witness")))?;
     if standing != Standing::Gone {
         witnesses.insert(key.clone(), WitnessRow { standing, seen, seq: decision.next_seq(), ..row });
     }
@@ -148,7 +148,5 @@ pub(crate) fn check_url(url: &str) -> Result<(), Refusal> {
     if is_plain && (1..=limits::NAME_BYTES_MAX).contains(&rest.len()) {
         return Ok(());
     }
-    Err(Refusal::invalid(
-        "the address must have the form `http://HOST:PORT/PATH`; the answers are signed and need no TLS",
-    ))
+    Err(Refusal::invalid(msg!("witness-address-invalid")))
 }

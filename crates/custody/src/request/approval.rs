@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::{act::Act, acts::ActRule};
 use strongroom_types::{
-    ItemId, PrincipalId, Reason, RecordSeq, Refusal, RequestId, Role, UnixMillis, limits,
+    ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, RequestId, Role, UnixMillis, limits, msg,
     rows::{Rows, Table},
 };
 
@@ -187,9 +187,9 @@ impl ApprovalRow {
 
     /// The confirmation that an oral approval still lacks, with the person who can give it.
     #[must_use]
-    pub fn unconfirmed(&self) -> Option<String> {
+    pub fn unconfirmed(&self) -> Option<Message> {
         let oral = self.oral.as_ref().filter(|oral| oral.confirmed.is_none())?;
-        Some(format!("confirmation by {} until {} of what was said", self.approver, oral.confirm_by))
+        Some(msg!("the-oral-approval-confirmation", approver = self.approver, deadline = oral.confirm_by))
     }
 
     pub(crate) fn tell(&self, act: Act, facts: &mut BTreeMap<Fact, Value>) {
@@ -214,11 +214,11 @@ pub(crate) fn file(decision: &mut Decision<'_>, command: &FilePaper) -> Result<R
     let who = decision.authorize(Act::PaperFile)?;
     decision.about(command.form);
     let (mut row, rule) = request::pending(decision, command.request)?;
-    refuse_unless(rule.paper, "a signed form is no approval here", &rule)?;
+    refuse_unless(rule.paper, msg!("paper-approval-not-accepted"), &rule)?;
     request::check_units(decision, &who, &row)?;
     let approver = named(decision.rows, &command.approver)?;
     // The requester may file the signed form, because another person attests to it.
-    different_person(&who.id, &approver.id, "one files the form, another signed it")?;
+    different_person(&who.id, &approver.id, msg!("paper-filer-is-approver"))?;
     // The named person must be able to approve. This is checked now, so that nobody attests in vain, and again at the
     // attestation.
     request::check_deciding(decision, &approver, &row)?;
@@ -242,15 +242,14 @@ pub(crate) fn attest(decision: &mut Decision<'_>, command: &AttestPaper) -> Resu
     let who = decision.authorize(Act::PaperAttest)?;
     let (mut row, rule) = request::pending(decision, command.request)?;
     let paper = row.paper.take().filter(|paper| paper.seq == command.paper).ok_or_else(|| {
-        let message = format!("no paper {} waits with request {}", command.paper, command.request);
-        let remedy =
-            "look at what waits: `strongroom request show`; legal files a form: `strongroom request file-paper`";
+        let message = msg!("paper-not-pending", paper = command.paper, request = command.request);
+        let remedy = msg!("hint-show-or-file-paper");
         Refusal::new(Reason::WrongState, "C5", message, remedy)
     })?;
     request::check_units(decision, &who, &row)?;
     let approver = named(decision.rows, &paper.approver)?;
-    different_person(&who.id, &paper.filed_by, "one files the form, another attests")?;
-    apart(&[(&who.id, "attests"), (&approver.id, "signed it")], &row)?;
+    different_person(&who.id, &paper.filed_by, msg!("paper-attest-same-person"))?;
+    apart(&[(&who.id, Message::term("attests")), (&approver.id, msg!("to-have-signed-paper"))], &row)?;
     request::check_deciding(decision, &approver, &row)?;
     let office = request::office(decision, &approver, &row, &rule)?;
     check_form(decision, &who, &row, paper.form)?;
@@ -272,13 +271,20 @@ pub(crate) fn attest(decision: &mut Decision<'_>, command: &AttestPaper) -> Resu
 pub(crate) fn enter_oral(decision: &mut Decision<'_>, command: &EnterOral) -> Result<RequestRow, Stop> {
     let who = decision.authorize(Act::OralEnter)?;
     let (mut row, rule) = request::pending(decision, command.request)?;
-    refuse_unless(rule.urgent_oral, "an oral approval is none here", &rule)?;
-    check_given("the reason", &command.reason, &rule.source)?;
+    refuse_unless(rule.urgent_oral, msg!("oral-approval-not-accepted"), &rule)?;
+    check_given(msg!("the-reason"), &command.reason, &rule.source)?;
     check_said(command.said_at, &row, decision.wall)?;
     request::check_units(decision, &who, &row)?;
     let approver = named(decision.rows, &command.approver)?;
     let witness = named(decision.rows, &command.witness)?;
-    apart(&[(&who.id, "enters it"), (&witness.id, "heard it too"), (&approver.id, "said it")], &row)?;
+    apart(
+        &[
+            (&who.id, msg!("to-enter-oral-approval")),
+            (&witness.id, msg!("to-have-witnessed-oral-approval")),
+            (&approver.id, msg!("to-have-given-oral-approval")),
+        ],
+        &row,
+    )?;
     request::check_deciding(decision, &approver, &row)?;
     let office = request::office(decision, &approver, &row, &rule)?;
     let confirm_by = command.said_at.plus_ms(limits::ORAL_CONFIRM_MS);
@@ -313,8 +319,8 @@ pub(crate) fn confirm_oral(decision: &mut Decision<'_>, command: &ConfirmOral) -
     let waits = |approval: &ApprovalRow| approval.oral.as_ref().is_some_and(|oral| oral.confirmed.is_none());
     let own = row.approvals.iter().position(|approval| waits(approval) && approval.approver == who.id);
     let Some(at) = own.or_else(|| row.approvals.iter().position(waits)) else {
-        let message = format!("request {} has no oral approval that waits for confirmation", row.id);
-        return Err(Refusal::new(Reason::WrongState, "C5", message, "nothing needs to be done").into());
+        let message = msg!("oral-approval-not-pending", request = row.id);
+        return Err(Refusal::new(Reason::WrongState, "C5", message, msg!("hint-no-action-needed")).into());
     };
     if own.is_none() {
         confirms_as_head(&who, &row, &row.approvals[at], &rule)?;
@@ -346,12 +352,12 @@ fn confirms_as_head(
     rule: &ActRule,
 ) -> Result<(), Refusal> {
     if !who.roles.contains(&Role::Head) {
-        let what = format!("confirm what {} said of request {}", approval.approver, row.id);
-        return Err(role_refused(who, &what, &[Role::Head], &rule.source));
+        let what = msg!("to-confirm-oral-approval", approver = approval.approver, request = row.id);
+        return Err(role_refused(who, what.clone(), &[Role::Head], &rule.source));
     }
-    different_person(&who.id, &row.requester, "the requester cannot confirm the approval")?;
+    different_person(&who.id, &row.requester, msg!("oral-confirmation-by-requester"))?;
     for person in approval.people() {
-        different_person(&who.id, person, "the person who enters or hears an approval cannot confirm it")?;
+        different_person(&who.id, person, msg!("oral-confirmation-by-participant"))?;
     }
     Ok(())
 }
@@ -386,32 +392,32 @@ pub(crate) fn refuse_unconfirmed(row: &RequestRow, rule: &ActRule, now: UnixMill
     Err(Refusal::new(
         Reason::ApprovalMissing,
         &rule.source,
-        format!("request {} was approved orally by {}, and not confirmed within a day", row.id, approval.approver),
-        format!("missing: confirmation by {} or the head: `strongroom request confirm-oral`", approval.approver),
+        msg!("oral-approval-confirmation-overdue", request = row.id, approver = approval.approver),
+        msg!("hint-confirm-oral-approval", approver = approval.approver),
     ))
 }
 
-fn refuse_unless(allowed: bool, what: &str, rule: &ActRule) -> Result<(), Refusal> {
+fn refuse_unless(allowed: bool, what: Message, rule: &ActRule) -> Result<(), Refusal> {
     if allowed {
         return Ok(());
     }
     Err(Refusal::new(
         Reason::ApprovalMissing,
         &rule.source,
-        format!("{what}: the profile does not allow it"),
-        format!("missing: approval by {} in person: `strongroom request approve`", rule.approvers),
+        msg!("approval-method-not-in-profile", problem = what),
+        msg!("hint-approve-in-person", approvers = rule.approvers),
     ))
 }
 
 /// Each of these people takes their one step: none of them asked, or had a part in an approval before.
-fn apart(people: &[(&PrincipalId, &str)], row: &RequestRow) -> Result<(), Refusal> {
+fn apart(people: &[(&PrincipalId, Message)], row: &RequestRow) -> Result<(), Refusal> {
     for (at, (who, step)) in people.iter().enumerate() {
         for (other, their) in &people[..at] {
-            different_person(who, other, &format!("one {their}, another {step}"))?;
+            different_person(who, other, msg!("approval-steps-same-person", other_step = their, step))?;
         }
-        different_person(who, &row.requester, &format!("one asks, another {step}"))?;
+        different_person(who, &row.requester, msg!("approval-step-by-requester", step))?;
         for other in row.approvals.iter().flat_map(ApprovalRow::people) {
-            different_person(who, other, &format!("one had a part in an approval, another {step}"))?;
+            different_person(who, other, msg!("approval-step-by-earlier-participant", step))?;
         }
     }
     Ok(())
@@ -419,14 +425,14 @@ fn apart(people: &[(&PrincipalId, &str)], row: &RequestRow) -> Result<(), Refusa
 
 /// A person who is named: registered, with access that has not ended.
 fn named(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> Result<PrincipalRow, Stop> {
-    let row = access::principal(rows, id)?.ok_or_else(|| Refusal::not_found(format!("principal {id}")))?;
+    let row = access::principal(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = id)))?;
     match row.revoked_at {
         None => Ok(row),
         Some(at) => Err(Refusal::new(
             Reason::PrincipalRevoked,
             "C5",
-            format!("access of {id} ended at {at}"),
-            "name somebody who is there",
+            msg!("principal-access-ended", principal = id, time = at),
+            msg!("hint-name-active-person"),
         )
         .into()),
     }
@@ -435,7 +441,7 @@ fn named(rows: &(impl Rows + ?Sized), id: &PrincipalId) -> Result<PrincipalRow, 
 /// The form is a sealed item of its own, and it speaks for one request only.
 fn check_form(decision: &Decision<'_>, who: &PrincipalRow, row: &RequestRow, form: ItemId) -> Result<(), Stop> {
     if row.items.contains(&form) {
-        return Err(Refusal::invalid(format!("item {form} is part of the request, not a signed form")).into());
+        return Err(Refusal::invalid(msg!("paper-is-requested-item", item = form)).into());
     }
     let item = sealed(&*decision.rows, form)?;
     within_unit(who, &item.description.unit)?;
@@ -444,8 +450,8 @@ fn check_form(decision: &Decision<'_>, who: &PrincipalRow, row: &RequestRow, for
         Some(other) if other != row.id => Err(Refusal::new(
             Reason::AlreadyExists,
             "C5",
-            format!("form {form} was filed for request {other}"),
-            "each request has a form of its own",
+            msg!("paper-filed-for-other-request", form, request = other),
+            msg!("hint-one-form-per-request"),
         )
         .into()),
         Some(_) | None => Ok(()),
@@ -457,9 +463,7 @@ fn check_said(said_at: UnixMillis, row: &RequestRow, now: UnixMillis) -> Result<
     if said_at >= row.submitted_at && said_at <= now && now.since_ms(said_at) < limits::ORAL_CONFIRM_MS {
         return Ok(());
     }
-    Err(Refusal::invalid(format!(
-        "what was said at {said_at} was said before it was asked for, more than a day ago, or is still to be said"
-    )))
+    Err(Refusal::invalid(msg!("oral-approval-time-invalid", time = said_at)))
 }
 
 fn tell_head(decision: &mut Decision<'_>, row: &RequestRow, finding: &str) -> Result<(), Stop> {

@@ -22,7 +22,7 @@ use strongroom_profile::{
 };
 use strongroom_types::named;
 use strongroom_types::{
-    PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits,
+    Joint, Message, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -236,7 +236,7 @@ pub(crate) fn give(decision: &mut Decision<'_>, command: &GiveMandate) -> Result
     let mut row = MANDATES.read(decision.rows, &holder.id)?.unwrap_or_default();
     row.mandates.retain(|mandate| !matches!(mandate.state_name(decision.wall), "over" | "revoked"));
     if row.mandates.len() >= limits::MANDATES_MAX {
-        return Err(Refusal::invalid(format!("a person holds at most {} mandates", limits::MANDATES_MAX)).into());
+        return Err(Refusal::invalid(msg!("mandates-too-many", max = limits::MANDATES_MAX)).into());
     }
     let mandate = Mandate {
         kind: command.kind,
@@ -263,14 +263,20 @@ pub(crate) fn confirm(decision: &mut Decision<'_>, command: &ConfirmMandate) -> 
     let mandate = &mut row.mandates[at];
     let state = mandate.state_name(decision.wall);
     if state != "unconfirmed" {
-        let message = format!("{} {} of {} is {state}", mandate.kind.name(), mandate.seq, command.holder);
+        let message = msg!(
+            "mandate-wrong-state",
+            kind = Message::term(mandate.kind.name()),
+            mandate = mandate.seq,
+            holder = command.holder,
+            state = Message::term(state)
+        );
         return Err(
-            Refusal::new(Reason::WrongState, "C5", message, "only an appointment that waits is confirmed").into()
+            Refusal::new(Reason::WrongState, "C5", message, msg!("hint-confirm-only-pending-appointment")).into()
         );
     }
     within_scope(&who, &mandate.scope)?;
-    different_person(&who.id, &mandate.given_by, "the person who enters an appointment cannot confirm it")?;
-    different_person(&who.id, &command.holder, "people cannot confirm their own appointment")?;
+    different_person(&who.id, &mandate.given_by, msg!("appointment-confirmation-same-person"))?;
+    different_person(&who.id, &command.holder, msg!("appointment-self-confirmation"))?;
     let role = who.role_for(Act::MandateConfirm);
     let mut facts = facts(&command.holder, mandate);
     facts.insert(Fact::Entry, mandate.seq.0.into());
@@ -282,13 +288,19 @@ pub(crate) fn confirm(decision: &mut Decision<'_>, command: &ConfirmMandate) -> 
 
 pub(crate) fn revoke(decision: &mut Decision<'_>, command: &RevokeMandate) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::MandateRevoke)?;
-    check_given("the reason", &command.reason, "G9")?;
+    check_given(msg!("the-reason"), &command.reason, "G9")?;
     let (mut row, at) = find(decision.rows, &command.holder, command.mandate)?;
     let mandate = &mut row.mandates[at];
     let state = mandate.state_name(decision.wall);
     if matches!(state, "revoked" | "over") {
-        let message = format!("{} {} of {} is {state}", mandate.kind.name(), mandate.seq, command.holder);
-        return Err(Refusal::new(Reason::WrongState, "C5", message, "nothing needs to be done").into());
+        let message = msg!(
+            "mandate-wrong-state",
+            kind = Message::term(mandate.kind.name()),
+            mandate = mandate.seq,
+            holder = command.holder,
+            state = Message::term(state)
+        );
+        return Err(Refusal::new(Reason::WrongState, "C5", message, msg!("hint-no-action-needed")).into());
     }
     may_revoke(&who, mandate)?;
     let mut facts = facts(&command.holder, mandate);
@@ -368,44 +380,44 @@ fn refuse_unfit(
     mandate: &Mandate,
     request: &Asked<'_>,
 ) -> Result<(), Stop> {
-    let named = format!("{} {} of {holder}", mandate.kind.name(), mandate.seq);
-    let unfit = |why: String, remedy: &str| -> Result<(), Stop> {
-        let message = format!("{named} does not count for request {}: {why}", request.row.id);
+    let named = msg!("the-mandate-of-kind", kind = Message::term(mandate.kind.name()), mandate = mandate.seq, holder);
+    let unfit = |why: Message, remedy: Message| -> Result<(), Stop> {
+        let message = msg!("mandate-not-applicable", mandate = named, request = request.row.id, reason = why);
         Err(Refusal::new(Reason::RoleNotAllowed, &request.rule.source, message, remedy).into())
     };
-    let in_person = format!("the {} can decide in person: `strongroom request approve`", mandate.role);
+    let in_person = msg!("hint-role-decides-in-person", role = Message::term(mandate.role));
     let allowed = match mandate.kind {
         MandateKind::Appointment => request.rule.appointment,
         MandateKind::Delegation => request.rule.delegation,
     };
     if !allowed {
         let article = &request.rule.source.article;
-        let says = if article.is_empty() { String::new() } else { format!(": {article}") };
-        return unfit(format!("the rule lets no {} decide{says}", mandate.kind.name()), &in_person);
+        let says = if article.is_empty() { Message::none() } else { Joint::Colon.of(["", article]) };
+        return unfit(
+            msg!("mandate-kind-not-allowed", kind = Message::term(mandate.kind.name()), article = says),
+            in_person.clone(),
+        );
     }
     if mandate.kind == MandateKind::Delegation {
-        request::different_person(
-            &mandate.given_by,
-            &request.row.requester,
-            "people cannot decide on their own requests",
-        )?;
+        request::different_person(&mandate.given_by, &request.row.requester, msg!("mandate-own-request"))?;
     }
     let state = mandate.state_name(request.now);
     if state != "in force" {
-        let dates = format!("it is {state} (from {} until {})", mandate.from, mandate.until);
-        return unfit(dates, &in_person);
+        let dates =
+            msg!("mandate-not-in-force", state = Message::term(state), start = mandate.from, end = mandate.until);
+        return unfit(dates, in_person.clone());
     }
     let MandateScope { acts, unit, profile } = &mandate.scope;
     if !acts.is_empty() && !acts.contains(&request.row.act) {
-        return unfit(format!("it is not for {}", request.row.act.name()), &in_person);
+        return unfit(msg!("mandate-act-not-covered", act = Message::term(request.row.act.name())), in_person.clone());
     }
     if unit.as_ref().is_some_and(|unit| request.units.iter().any(|of| of != unit))
         || profile.as_ref().is_some_and(|profile| *profile != request.row.profile)
     {
-        return unfit("it is for other footage".to_owned(), &in_person);
+        return unfit(msg!("mandate-footage-not-covered"), in_person.clone());
     }
     if mandate.kind == MandateKind::Delegation && !still_holds(rows, mandate, request.units)? {
-        return unfit(format!("{} no longer has the right that was lent", mandate.given_by), &in_person);
+        return unfit(msg!("mandate-grantor-lost-right", grantor = mandate.given_by), in_person.clone());
     }
     Ok(())
 }
@@ -424,43 +436,46 @@ fn check_holder(
     command: &GiveMandate,
 ) -> Result<PrincipalRow, Stop> {
     let id = &command.holder;
-    let holder = access::principal(rows, id)?.ok_or_else(|| Refusal::not_found(format!("principal {id}")))?;
-    different_person(&giver.id, id, "people cannot give a mandate to themselves")?;
+    let holder =
+        access::principal(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = id)))?;
+    different_person(&giver.id, id, msg!("mandate-to-self"))?;
     let deciding = Act::RequestApprove.roles();
     if holder.revoked_at.is_some() || !holder.roles.iter().any(|role| deciding.contains(role)) {
         return Err(Refusal::new(
             Reason::InvalidArgument,
             RULE,
-            format!("{id} is nobody in charge 负责人: a mandate widens an office and gives none"),
-            "name somebody who is unit-head, legal, approver or head",
+            msg!("mandate-holder-not-in-charge", person = id),
+            msg!("hint-name-person-in-charge"),
         )
         .into());
     }
     if holder.roles.contains(&command.role) {
-        return Err(Refusal::invalid(format!("{id} is {} already", command.role)).into());
+        return Err(
+            Refusal::invalid(msg!("mandate-holder-has-role", person = id, role = Message::term(command.role))).into()
+        );
     }
     Ok(holder)
 }
 
 /// 主持工作的副职: only the head's office, by a document, for whatever the head decides.
 fn check_appointment(command: &GiveMandate) -> Result<(), Refusal> {
-    check_given("the document", &command.document, RULE)?;
+    check_given(msg!("the-document"), &command.document, RULE)?;
     if command.role != Role::Head || !command.scope.acts.is_empty() {
-        return Err(Refusal::invalid("an appointment is to the office of the head, for every act"));
+        return Err(Refusal::invalid(msg!("appointment-scope-invalid")));
     }
     Ok(())
 }
 
 /// People can delegate only a right that they hold themselves, and not one that they have under a mandate.
 fn check_delegation(giver: &PrincipalRow, command: &GiveMandate) -> Result<(), Refusal> {
-    check_text("the document", &command.document)?;
+    check_text(msg!("the-document"), &command.document)?;
     if !Act::MandateDelegate.roles().contains(&command.role) || !giver.roles.contains(&command.role) {
-        let what = format!("delegate the right of {}, which they do not hold themselves", command.role);
-        return Err(role_refused(giver, &what, &[command.role], RULE));
+        let what = msg!("to-delegate-role-not-held", role = Message::term(command.role));
+        return Err(role_refused(giver, what.clone(), &[command.role], RULE));
     }
     let acts = &command.scope.acts;
     if acts.is_empty() || acts.iter().enumerate().any(|(at, act)| acts[..at].contains(act)) {
-        return Err(Refusal::invalid("a delegation names its acts, and each once"));
+        return Err(Refusal::invalid(msg!("delegation-acts-invalid")));
     }
     Ok(())
 }
@@ -472,7 +487,7 @@ fn check_scope(
     scope: &MandateScope,
 ) -> Result<(), Stop> {
     if let Some(unit) = &scope.unit {
-        UNITS.read(rows, unit)?.ok_or_else(|| Refusal::not_found(format!("unit {unit}")))?;
+        UNITS.read(rows, unit)?.ok_or_else(|| Refusal::not_found(msg!("the-unit", unit)))?;
         within_unit(holder, unit)?;
     }
     if let Some(profile) = &scope.profile {
@@ -508,8 +523,8 @@ fn refuse_unlendable(rows: &(impl Rows + ?Sized), holder: &PrincipalRow, command
         return Err(Refusal::new(
             Reason::RoleNotAllowed,
             &rule.source,
-            format!("the text lets no {role} lend the right to decide on {}", act.name()),
-            format!("these decide in person: {}: `strongroom request approve`", who.join(" or ")),
+            msg!("delegation-not-allowed", role = Message::term(role), act = Message::term(act.name())),
+            msg!("hint-approvers-decide-in-person", approvers = Joint::Or.terms(who)),
         )
         .into());
     }
@@ -528,16 +543,13 @@ fn within_scope(who: &PrincipalRow, scope: &MandateScope) -> Result<(), Refusal>
 /// A mandate cannot begin in the past, and lasts a year at most. After that it must be given again.
 fn check_dates(command: &GiveMandate, now: UnixMillis) -> Result<UnixMillis, Refusal> {
     let from = command.from.unwrap_or(now);
-    let wrong = |message: String, remedy: &str| Err(Refusal::new(Reason::InvalidArgument, RULE, message, remedy));
+    let wrong = |message: Message, remedy: Message| Err(Refusal::new(Reason::InvalidArgument, RULE, message, remedy));
     if from < now {
-        return wrong(
-            format!("a mandate from {from} on would begin in the past"),
-            "leave the date out to begin at once",
-        );
+        return wrong(msg!("mandate-start-in-past", start = from), msg!("hint-omit-term-start"));
     }
     if command.until <= from || command.until.since_ms(from) > limits::MANDATE_MS_MAX {
-        let message = format!("a mandate from {from} until {} has no length or more than a year", command.until);
-        return wrong(message, "a longer one is given again when it ends");
+        let message = msg!("mandate-duration-invalid", start = from, end = command.until);
+        return wrong(message, msg!("hint-renew-mandate-at-end"));
     }
     Ok(from)
 }
@@ -552,15 +564,20 @@ fn may_revoke(who: &PrincipalRow, mandate: &Mandate) -> Result<(), Refusal> {
     Err(Refusal::new(
         Reason::NotYourStep,
         "C5",
-        format!("{} {} was given by {}", mandate.kind.name(), mandate.seq, mandate.given_by),
-        format!("{} can revoke it, and so can legal, head and security", mandate.given_by),
+        msg!(
+            "mandate-given-by-other",
+            kind = Message::term(mandate.kind.name()),
+            mandate = mandate.seq,
+            grantor = mandate.given_by
+        ),
+        msg!("hint-who-can-revoke-mandate", grantor = mandate.given_by),
     ))
 }
 
 fn find(rows: &(impl Rows + ?Sized), holder: &PrincipalId, mandate: RecordSeq) -> Result<(MandatesRow, usize), Stop> {
     let row = MANDATES.read(rows, holder)?.unwrap_or_default();
     let at = row.mandates.iter().position(|own| own.seq == mandate);
-    let at = at.ok_or_else(|| Refusal::not_found(format!("mandate {mandate} of {holder}")))?;
+    let at = at.ok_or_else(|| Refusal::not_found(msg!("the-mandate", mandate, holder)))?;
     Ok((row, at))
 }
 

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use minicbor::bytes::ByteVec;
 use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_types::{
-    ItemId, PrincipalId, Reason, RecordSeq, Refusal, RequestId, SessionId, Sha256Digest, UnixMillis, limits,
+    ItemId, PrincipalId, Reason, RecordSeq, Refusal, RequestId, SessionId, Sha256Digest, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -195,10 +195,8 @@ fn handing_out(rows: &dyn Rows, who: &PrincipalId, id: SessionId) -> Result<(Ses
     session::refuse_foreign(&session, id, who)?;
     let request = session.request.map(|request| request::read(rows, request)).transpose()?;
     let Some(request) = request.filter(|request| request.act != RequestAct::View) else {
-        let message = format!("session {id} is not for handing out a package");
-        return Err(
-            Refusal::new(Reason::OutsideGrant, "G8", message, "submit a request for the act that you need").into()
-        );
+        let message = msg!("session-not-for-package", session = id);
+        return Err(Refusal::new(Reason::OutsideGrant, "G8", message, msg!("hint-request-needed-act")).into());
     };
     Ok((session, request))
 }
@@ -208,7 +206,7 @@ fn handing_out(rows: &dyn Rows, who: &PrincipalId, id: SessionId) -> Result<(Ses
 /// # Errors
 /// [`Stop`] with `NOT_FOUND` if there was none.
 pub fn plan(rows: &dyn Rows, request: RequestId) -> Result<PlanRow, Stop> {
-    PACKAGE_PLANS.read(rows, &request)?.ok_or_else(|| Refusal::not_found(format!("package {request}")).into())
+    PACKAGE_PLANS.read(rows, &request)?.ok_or_else(|| Refusal::not_found(msg!("the-package", package = request)).into())
 }
 
 pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenPackage) -> Result<RecordSeq, Stop> {
@@ -221,7 +219,7 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenPackage) -> Result
     session::check_running(&*decision.rows, command.session, &session)?;
     if !(1..=limits::PACKAGE_PLAN_BYTES_MAX).contains(&command.plan.len()) {
         let most = limits::PACKAGE_PLAN_BYTES_MAX;
-        return Err(Refusal::invalid(format!("the plan of a package takes 1 to {most} bytes")).into());
+        return Err(Refusal::invalid(msg!("package-plan-size-invalid", max = most)).into());
     }
     // What was approved goes before what the executor says.
     let mut said =
@@ -246,7 +244,7 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordPackage) -> Re
         if first.request == request.id && first.bag == *bag {
             return Ok(first.seq);
         }
-        return Err(Refusal::invalid(format!("package {} is recorded with other contents", bag.digest)).into());
+        return Err(Refusal::invalid(msg!("package-contents-conflict", package = bag.digest)).into());
     }
     session::check_running(&*decision.rows, command.session, &session)?;
     let receiver = plan(&*decision.rows, request.id)?.receiver;
@@ -272,19 +270,17 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordPackage) -> Re
 pub(crate) fn receive(decision: &mut Decision<'_>, command: &ReceivePackage) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::PackageReceive)?;
     let ReceivePackage { digest, signer, signed } = command;
-    let mut row =
-        with_digest(&*decision.rows, digest)?.ok_or_else(|| Refusal::not_found(format!("package {digest}")))?;
+    let mut row = with_digest(&*decision.rows, digest)?
+        .ok_or_else(|| Refusal::not_found(msg!("the-package", package = digest)))?;
     decision.about_all(&row.bag.items);
     let request = request::read(&*decision.rows, row.request)?;
     request::check_units(decision, &who, &request)?;
-    required("the signer", signer, "C6")?;
+    required(msg!("the-package-signer"), signer, "C6")?;
     if let Some(first) = row.receipts.iter().find(|first| first.signer == *signer && first.signed == *signed) {
         return Ok(first.seq);
     }
     if row.receipts.len() >= limits::PACKAGE_RECEIPTS_MAX {
-        return Err(
-            Refusal::invalid(format!("a package takes at most {} receipts", limits::PACKAGE_RECEIPTS_MAX)).into()
-        );
+        return Err(Refusal::invalid(msg!("package-too-many-receipts", max = limits::PACKAGE_RECEIPTS_MAX)).into());
     }
     let mut items = row.bag.items.clone();
     let mut facts = request::facts(&request);
@@ -293,8 +289,8 @@ pub(crate) fn receive(decision: &mut Decision<'_>, command: &ReceivePackage) -> 
     match signed {
         Signed::ByKey(key, signature) => {
             if !is_signed(key, statement(digest, signer).as_bytes(), signature) {
-                let message = format!("this key has not signed for package {digest}");
-                let remedy = "ask the receiver for their public key, or to sign again: `strongroom package sign`";
+                let message = msg!("package-receipt-signature-invalid", package = digest);
+                let remedy = msg!("hint-get-receiver-key");
                 return Err(Refusal::new(Reason::InvalidArgument, "C6", message, remedy).into());
             }
             facts.insert(Fact::ReceiverKey, key.as_slice().into());
@@ -305,7 +301,7 @@ pub(crate) fn receive(decision: &mut Decision<'_>, command: &ReceivePackage) -> 
             within_unit(&who, &item.description.unit)?;
             refuse_quarantined(*scan, &item)?;
             if request.items.contains(scan) {
-                return Err(Refusal::invalid(format!("item {scan} is part of the request, not a signed form")).into());
+                return Err(Refusal::invalid(msg!("paper-is-requested-item", item = scan)).into());
             }
             paper::about_items(decision.rows, *scan, &items);
             items.push(*scan);
@@ -327,11 +323,11 @@ pub(crate) fn receive(decision: &mut Decision<'_>, command: &ReceivePackage) -> 
 fn check_bag(bag: &Bag, session: &SessionRow) -> Result<(), Refusal> {
     let mut left: BTreeSet<_> = session.items.iter().collect();
     if let Some(item) = bag.items.iter().find(|item| !left.remove(item)) {
-        return Err(session::outside(*item, "the session"));
+        return Err(session::outside(*item, msg!("the-current-session")));
     }
     let others_fit = if bag.count == 1 { left.is_empty() } else { u64::from(bag.count) <= left.len() as u64 + 1 };
     if bag.items.is_empty() || !(1..=bag.count).contains(&bag.number) || !others_fit {
-        return Err(Refusal::invalid("the discs of a set hold all items of the request, and each at least one"));
+        return Err(Refusal::invalid(msg!("package-disc-set-incomplete")));
     }
     Ok(())
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use strongroom_profile::{acts::ActRule, chain::Chain};
 use strongroom_types::{
-    PrincipalId, Reason, Refusal, Role, UnixMillis,
+    Joint, Message, PrincipalId, Reason, Refusal, Role, UnixMillis, msg,
     rows::{RowError, Rows},
 };
 
@@ -44,13 +44,10 @@ pub(crate) fn refuse_stuck(rows: &dyn Rows, row: &RequestRow, rule: &ActRule, no
     let (steps, roles) = told(&stuck, rule);
     let is_taken = ways.iter().flatten().any(|able| stuck.contains(&able.step) && !able.people.is_empty());
     let (reason, message) = match is_taken {
-        true => (
-            Reason::SamePerson,
-            format!("nobody is left who can {steps}: whoever asks, approves and hands out are different people"),
-        ),
-        false => (Reason::NotFound, format!("nobody but the requester is registered who can {steps}")),
+        true => (Reason::SamePerson, msg!("request-no-separate-person-left", steps)),
+        false => (Reason::NotFound, msg!("request-no-eligible-person", steps)),
     };
-    let remedy = format!("the security officer can register somebody else as {roles}");
+    let remedy = msg!("hint-register-another-role-holder", roles);
     Err(Refusal::new(reason, &rule.source, message, remedy).into())
 }
 
@@ -58,7 +55,7 @@ pub(crate) fn refuse_stuck(rows: &dyn Rows, row: &RequestRow, rule: &ActRule, no
 ///
 /// # Errors
 /// [`Stop`] where a row cannot be read.
-pub fn warnings(rows: &dyn Rows, row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Result<Vec<String>, Stop> {
+pub fn warnings(rows: &dyn Rows, row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Result<Vec<Message>, Stop> {
     if request::standing(row, rule, now) != Standing::Pending {
         return Ok(Vec::new());
     }
@@ -69,10 +66,7 @@ pub fn warnings(rows: &dyn Rows, row: &RequestRow, rule: &ActRule, now: UnixMill
             let Some(stuck) = stuck(&ways, Some((able.step, person))) else { continue };
             let (steps, roles) = told(&stuck, rule);
             let (own, _) = told(&[able.step], rule);
-            let warning = format!(
-                "if {person} were to {own}, nobody would be left who can {steps}: \
-                 another can, or somebody else is registered as {roles}"
-            );
+            let warning = msg!("request-step-would-block-others", person, own_step = own, steps, roles);
             if !warnings.contains(&warning) {
                 warnings.push(warning);
             }
@@ -82,15 +76,15 @@ pub fn warnings(rows: &dyn Rows, row: &RequestRow, rule: &ActRule, now: UnixMill
 }
 
 /// What it is to take one of these steps, and the roles that can. Handing out comes last, and is what matters.
-fn told(steps: &[Step], rule: &ActRule) -> (String, String) {
-    let names = |roles: &[Role]| roles.iter().copied().map(Role::name).collect::<Vec<_>>().join(" or ");
+fn told(steps: &[Step], rule: &ActRule) -> (Message, Message) {
+    let names = |roles: &[Role]| Joint::Or.terms(roles);
     let approving = steps.iter().map(|step| match step {
         Step::Approve(role) => Some(*role),
         Step::HandOut => None,
     });
     match approving.collect::<Option<Vec<_>>>() {
-        Some(roles) => (format!("approve as {}", names(&roles)), names(&roles)),
-        None => ("hand it out".to_owned(), names(&rule.executors)),
+        Some(roles) => (msg!("to-approve-as-role", roles = names(&roles)), names(&roles)),
+        None => (msg!("to-hand-out"), names(&rule.executors)),
     }
 }
 

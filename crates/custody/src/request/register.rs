@@ -10,7 +10,7 @@ use strongroom_profile::{
     words::check_label_name,
 };
 use strongroom_types::{
-    ItemId, Reason, Refusal, limits,
+    ItemId, Joint, Message, Reason, Refusal, limits, msg,
     rows::{RowError, Rows},
 };
 
@@ -200,19 +200,21 @@ pub(crate) fn complete(
     given: &BTreeMap<String, String>,
 ) -> Result<(), Stop> {
     if given.len() > limits::LABELS_MAX {
-        return Err(Refusal::invalid(format!("a register takes at most {} fields", limits::LABELS_MAX)).into());
+        return Err(Refusal::invalid(msg!("use-register-too-many-fields", max = limits::LABELS_MAX)).into());
     }
     for (name, text) in given {
         check_label_name(name)?;
-        check_text(name, text)?;
+        check_text(Message::text(name), text)?;
         if !rule.registered.contains(name) {
-            let message = format!("the register of request {} has no field {name:?}", row.id);
-            let remedy = format!("its fields are {}", rule.registered.join(", "));
+            let message = msg!("use-register-field-unknown", request = row.id, field = Message::quoted(name));
+            let remedy = msg!("hint-use-register-fields", fields = Joint::Comma.terms(&rule.registered));
             return Err(Refusal::new(Reason::InvalidArgument, &rule.source, message, remedy).into());
         }
         if row.fields.get(name).is_some_and(|asked| !asked.trim().is_empty()) {
-            let message = format!("request {} was approved with the field {name:?}", row.id);
-            return Err(Refusal::new(Reason::InvalidArgument, &rule.source, message, "leave it away").into());
+            let message = msg!("request-field-already-approved", request = row.id, field = Message::quoted(name));
+            return Err(
+                Refusal::new(Reason::InvalidArgument, &rule.source, message, msg!("hint-omit-approved-field")).into()
+            );
         }
     }
     refuse_outsider(rows, row, rule, given)?;
@@ -220,8 +222,13 @@ pub(crate) fn complete(
     let missing = missing(rows, row, rule, given)?;
     let Some(first) = missing.first() else { return Ok(()) };
     let forms: Vec<_> = rule.register.iter().chain(&rule.papers).map(String::as_str).collect();
-    let message = format!("{} of request {} is not filled in: {}", forms.join(", "), row.id, missing.join(", "));
-    let remedy = format!("fill it in as you hand out: `--field {first}=…`");
+    let message = msg!(
+        "use-register-incomplete",
+        forms = Joint::Comma.terms(forms),
+        request = row.id,
+        fields = Joint::Comma.terms(&missing)
+    );
+    let remedy = msg!("hint-fill-field-at-handout", field = Message::term(first));
     Err(Refusal::new(Reason::FieldMissing, &rule.source, message, remedy).into())
 }
 
@@ -234,8 +241,8 @@ pub(crate) fn refuse_known(
     let known = known(rows, row)?;
     let is_fixed = |name: &&String| known.contains(*name) && !UNLESS_SAID.contains(&name.as_str());
     let Some(name) = given.keys().find(is_fixed) else { return Ok(()) };
-    let message = format!("the cluster itself fills in the field {name:?}");
-    Err(Refusal::new(Reason::InvalidArgument, "C5", message, "leave it away").into())
+    let message = msg!("use-register-field-automatic", field = Message::quoted(name));
+    Err(Refusal::new(Reason::InvalidArgument, "C5", message, msg!("hint-omit-approved-field")).into())
 }
 
 /// Refuses somebody outside as the applicant of an act that serves the agency's own people: what leaves it takes another act, with
@@ -256,13 +263,11 @@ pub(crate) fn refuse_outsider(
         let profile = request::profile_at(rows, &row.profile, row.version)?;
         let serves = |act: &&RequestAct| profile.acts[*act].iter().any(|rule| !rule.recipients.is_empty());
         let acts: Vec<_> = profile.acts.keys().filter(serves).map(|act| format!("`--act {}`", act.name())).collect();
-        let message = format!(
-            "{said:?} is no registered person or unit, and {} serves the agency's own people alone",
-            row.act.name()
-        );
+        let message =
+            msg!("recipient-not-in-agency", recipient = Message::quoted(said), act = Message::term(row.act.name()));
         let remedy = match acts.is_empty() {
-            true => "name somebody of the agency, or their unit".to_owned(),
-            false => format!("name somebody of the agency, or their unit; others are served by {}", acts.join(", ")),
+            true => msg!("hint-name-agency-recipient"),
+            false => msg!("hint-agency-recipient-or-acts", acts = acts.join(", ")),
         };
         return Err(Refusal::new(Reason::InvalidArgument, &rule.source, message, remedy).into());
     }

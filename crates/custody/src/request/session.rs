@@ -8,8 +8,8 @@ use strongroom_profile::{
     acts::{ActRule, Over, RequestAct, StandingView},
 };
 use strongroom_types::{
-    Cite, ItemId, KeyHash, PrincipalId, Reason, RecordSeq, Refusal, RemovalId, RequestId, SessionId, UnitId,
-    UnixMillis, limits,
+    Cite, ItemId, Joint, KeyHash, Message, PrincipalId, Reason, RecordSeq, Refusal, RemovalId, RequestId, SessionId,
+    UnitId, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -139,7 +139,7 @@ pub(crate) fn about(under: &Under) -> About {
 pub(crate) fn begin(decision: &mut Decision<'_>, command: &BeginSession) -> Result<(SessionId, RecordSeq), Stop> {
     let reader = decision.authorize(act_of(&command.under))?;
     if SESSIONS.read(decision.rows, &command.session)?.is_some() {
-        return Err(Refusal::invalid("a new session takes a new id").into());
+        return Err(Refusal::invalid(msg!("session-id-reused")).into());
     }
     match &command.under {
         Under::CopyOut(id) => begin_granted(decision, command, &reader, *id, None),
@@ -192,7 +192,7 @@ pub fn check_read(
     refuse_foreign(&row, session, &reader.id)?;
     check_running(rows, session, &row)?;
     if !row.items.contains(&item) {
-        return Err(outside(item, "the session").into());
+        return Err(outside(item, msg!("the-current-session")).into());
     }
     Ok(row)
 }
@@ -205,13 +205,13 @@ pub fn check_session(rows: &(impl Rows + ?Sized), session: SessionId, item: Item
     let row = read(rows, session)?;
     let reader = PRINCIPALS
         .read(rows, &row.principal)?
-        .ok_or_else(|| Refusal::not_found(format!("principal {}", row.principal)))?;
+        .ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = row.principal)))?;
     access::authorize(rows, &reader.key, Act::SessionRead)?;
     check_running(rows, session, &row)?;
     if let Some(tombstone) = tombstone::tombstone(rows, item)? {
         return Err(tombstone.refusal(item).into());
     }
-    if row.items.contains(&item) { Ok(row) } else { Err(outside(item, "the session").into()) }
+    if row.items.contains(&item) { Ok(row) } else { Err(outside(item, msg!("the-current-session")).into()) }
 }
 
 fn begin_granted(
@@ -230,12 +230,12 @@ fn begin_granted(
     let until = granted_until(&row, &rule, decision.wall)?;
     check_requester(decision.rows, &row)?;
     if !reader.roles.iter().any(|role| rule.executors.contains(role)) {
-        let what = format!("carry out request {request}");
-        return Err(role_refused(reader, &what, &rule.executors, &rule.source).into());
+        let what = msg!("to-execute-request", request);
+        return Err(role_refused(reader, what.clone(), &rule.executors, &rule.source).into());
     }
-    different_person(&reader.id, &row.requester, "requester and executor differ")?;
+    different_person(&reader.id, &row.requester, msg!("requester-executor-same-person"))?;
     for who in row.approvals.iter().flat_map(ApprovalRow::deciders) {
-        different_person(&reader.id, who, "approver and executor differ")?;
+        different_person(&reader.id, who, msg!("approver-executor-same-person"))?;
     }
     for item in &row.items {
         let sealed = sealed(decision.rows, *item)?;
@@ -249,7 +249,7 @@ fn begin_granted(
     approval::refuse_unconfirmed(&row, &rule, decision.wall)?;
     let items = match only {
         Some(item) if row.items.contains(&item) => vec![item],
-        Some(item) => return Err(outside(item, "the grant").into()),
+        Some(item) => return Err(outside(item, msg!("the-grant")).into()),
         None => row.items.clone(),
     };
     row.uses += 1;
@@ -299,8 +299,8 @@ fn begin_standing(
         return Err(Refusal::new(
             Reason::FieldMissing,
             "C5",
-            "a view without a request takes a reason",
-            "say why: `--reason`",
+            msg!("standing-view-reason-missing"),
+            msg!("hint-pass-view-reason"),
         )
         .into());
     }
@@ -351,10 +351,10 @@ fn standing_view(
         (None, _) => "C5".into(),
     };
     let message = match narrower {
-        Some(view) => format!("{} may view {} only, and nothing says that this item is", reader.id, view.over.name()),
-        None => format!("profile {} gives {} no standing view", profile.name, reader.id),
+        Some(view) => msg!("item-outside-standing-view", person = reader.id, scope = Message::term(view.over.name())),
+        None => msg!("standing-view-not-granted", profile = profile.name, person = reader.id),
     };
-    let remedy = "submit a request to view: `strongroom request submit --act view`";
+    let remedy = msg!("hint-submit-view-request");
     Err(Refusal::new(Reason::ApprovalMissing, cite, message, remedy).into())
 }
 
@@ -370,12 +370,14 @@ fn tie(
     let (over, who) = (view.over, &reader.id);
     match over {
         Over::Unit | Over::Agency => Ok(Some(over.name().to_owned())),
-        Over::OwnActivity => Ok(activity::own_of(rows, who, item, row)?.map(|activity| format!("activity {activity}"))),
-        Over::OwnCase => Ok(case::own_of(rows, who, item)?.map(|case| format!("case {case}"))),
+        Over::OwnActivity => {
+            Ok(activity::own_of(rows, who, item, row)?.map(|activity| msg!("the-activity", activity).frozen()))
+        }
+        Over::OwnCase => Ok(case::own_of(rows, who, item)?.map(|case| msg!("the-case", case).frozen())),
         Over::Draw => Ok(draw::covers(rows, reader, &view.roles, item)?.then(|| over.name().to_owned())),
         Over::HandedOver => {
             let list = viewlist::open_with(rows, who, item, now)?;
-            Ok(list.map(|list| format!("review {} in list {}", list.document, list.seq)))
+            Ok(list.map(|list| msg!("the-review-in-list", document = list.document, list = list.seq).frozen()))
         }
     }
 }
@@ -388,8 +390,8 @@ fn of_owning_unit(reader: &PrincipalRow, unit: &UnitId, rule: &ActRule) -> Resul
     Err(Refusal::new(
         Reason::OutsideUnit,
         &rule.source,
-        format!("{} is not of unit {unit}, which owns the footage and hands it out itself", reader.id),
-        format!("somebody of unit {unit} in the executor's role can"),
+        msg!("executor-outside-owning-unit", person = reader.id, unit),
+        msg!("hint-ask-unit-executor", unit),
     ))
 }
 
@@ -440,65 +442,65 @@ fn check_act(row: &RequestRow, only: Option<ItemId>) -> Result<(), Refusal> {
     Err(Refusal::new(
         Reason::OutsideGrant,
         "G8",
-        format!("request {} is for {}: no act implies another", row.id, row.act.name()),
-        "submit a request for the act that you need",
+        msg!("request-for-other-act", request = row.id, act = Message::term(row.act.name())),
+        msg!("hint-request-needed-act"),
     ))
 }
 
 fn granted_until(row: &RequestRow, rule: &ActRule, now: UnixMillis) -> Result<UnixMillis, Refusal> {
-    let refuse = |reason, message: String, remedy: String| Err(Refusal::new(reason, &rule.source, message, remedy));
+    let refuse = |reason, message: Message, remedy: Message| Err(Refusal::new(reason, &rule.source, message, remedy));
     match &row.state {
         RequestState::Pending if now >= request::decide_by(row, rule) => refuse(
             Reason::GrantEnded,
-            format!("request {} lapsed at {}: nobody decided it", row.id, request::decide_by(row, rule)),
-            "submit another".to_owned(),
+            msg!("request-lapsed", request = row.id, time = request::decide_by(row, rule)),
+            msg!("hint-submit-another-request"),
         ),
         RequestState::Pending => {
-            let missing = request::still_missing(row, rule).join(", ");
+            let missing = Joint::Comma.of(request::still_missing(row, rule));
             refuse(
                 Reason::ApprovalMissing,
-                format!("request {} is not approved", row.id),
-                format!("missing: {missing}"),
+                msg!("request-not-approved", request = row.id),
+                msg!("hint-missing-approvals", missing),
             )
         }
         RequestState::Rejected(by, why) => refuse(
             Reason::GrantEnded,
-            format!("request {} was rejected by {by}: {why}", row.id),
-            "submit another".to_owned(),
+            msg!("request-rejected", request = row.id, person = by, reason = why),
+            msg!("hint-submit-another-request"),
         ),
         RequestState::Withdrawn(by, why) => refuse(
             Reason::GrantEnded,
-            format!("request {} was withdrawn by {by}: {why}", row.id),
-            "submit another".to_owned(),
+            msg!("request-withdrawn", request = row.id, person = by, reason = why),
+            msg!("hint-submit-another-request"),
         ),
         RequestState::Revoked(by, why) => Err(revoked(row, by, why)),
         RequestState::Lapsed(at) => refuse(
             Reason::GrantEnded,
-            format!("request {} lapsed at {at}: nobody decided it", row.id),
-            "submit another".to_owned(),
+            msg!("request-lapsed", request = row.id, time = at),
+            msg!("hint-submit-another-request"),
         ),
         RequestState::Approved(until) if request::is_over(*until, rule, now) => refuse(
             Reason::GrantEnded,
-            format!("the grant of request {} ended at {until}", row.id),
-            "submit another".to_owned(),
+            msg!("grant-expired", request = row.id, time = until),
+            msg!("hint-submit-another-request"),
         ),
         RequestState::Approved(_) if row.uses >= rule.uses => refuse(
             Reason::GrantEnded,
-            format!("the grant of request {} is spent: {} of {} uses", row.id, row.uses, rule.uses),
-            "submit another".to_owned(),
+            msg!("grant-used-up", request = row.id, used = row.uses, max = rule.uses),
+            msg!("hint-submit-another-request"),
         ),
         // A class that was set since may ask for more than was given.
         RequestState::Approved(_) if !request::still_missing(row, rule).is_empty() => refuse(
             Reason::ApprovalMissing,
-            format!("request {} was approved before its items were classified", row.id),
-            format!("missing: {}; submit another", request::still_missing(row, rule).join(", ")),
+            msg!("request-approved-before-classification", request = row.id),
+            msg!("hint-resubmit-for-missing-approvals", missing = Joint::Comma.of(request::still_missing(row, rule))),
         ),
         RequestState::Approved(until) => Ok(*until),
     }
 }
 
 pub(super) fn read(rows: &(impl Rows + ?Sized), id: SessionId) -> Result<SessionRow, Stop> {
-    SESSIONS.read(rows, &id)?.ok_or_else(|| Refusal::not_found(format!("session {id}")).into())
+    SESSIONS.read(rows, &id)?.ok_or_else(|| Refusal::not_found(msg!("the-session", session = id)).into())
 }
 
 pub(super) fn refuse_foreign(row: &SessionRow, id: SessionId, reader: &PrincipalId) -> Result<(), Refusal> {
@@ -508,16 +510,16 @@ pub(super) fn refuse_foreign(row: &SessionRow, id: SessionId, reader: &Principal
     Err(Refusal::new(
         Reason::OutsideGrant,
         "C5",
-        format!("session {id} belongs to somebody else"),
-        "begin a session of your own",
+        msg!("session-of-other-person", session = id),
+        msg!("hint-begin-own-session"),
     ))
 }
 
 pub(super) fn check_running(rows: &(impl Rows + ?Sized), id: SessionId, row: &SessionRow) -> Result<(), Stop> {
     let now = clock::read(rows)?.now();
     if row.ended.is_some() || clock::is_over(row.ends_at, SESSION_MS, now) {
-        let message = format!("session {id} has ended");
-        return Err(Refusal::new(Reason::GrantEnded, "C5", message, "begin another under the grant").into());
+        let message = msg!("session-ended", session = id);
+        return Err(Refusal::new(Reason::GrantEnded, "C5", message, msg!("hint-begin-another-session")).into());
     }
     if let Some(removal) = row.removal {
         return removal::refuse_ended(rows, removal);
@@ -539,8 +541,8 @@ pub fn refuse_taken_back(rows: &(impl Rows + ?Sized), request: &RequestRow) -> R
 
 /// An approval that was taken back ends what is read under it.
 fn revoked(request: &RequestRow, by: &PrincipalId, why: &str) -> Refusal {
-    let message = format!("request {} was revoked by {by}: {why}", request.id);
-    Refusal::new(Reason::GrantEnded, "C5", message, "somebody who still needs it can submit another")
+    let message = msg!("request-revoked", request = request.id, person = by, reason = why);
+    Refusal::new(Reason::GrantEnded, "C5", message, msg!("hint-resubmit-if-still-needed"))
 }
 
 /// The executor hands footage to the requester, for whom it was approved. If the requester's access has ended, nothing
@@ -551,14 +553,19 @@ fn check_requester(rows: &(impl Rows + ?Sized), request: &RequestRow) -> Result<
     Err(Refusal::new(
         Reason::GrantEnded,
         "C5",
-        format!("request {} was made by {}, whose access ended at {at}", request.id, request.requester),
-        "somebody who still needs it can submit another",
+        msg!("requester-access-ended", request = request.id, requester = request.requester, time = at),
+        msg!("hint-resubmit-if-still-needed"),
     )
     .into())
 }
 
 /// The refusal of an item that a grant or a session does not name.
 #[must_use]
-pub fn outside(item: ItemId, what: &str) -> Refusal {
-    Refusal::new(Reason::OutsideGrant, "G8", format!("item {item} is outside {what}"), "submit a request that names it")
+pub fn outside(item: ItemId, what: Message) -> Refusal {
+    Refusal::new(
+        Reason::OutsideGrant,
+        "G8",
+        msg!("item-outside-granted-scope", item, scope = what),
+        msg!("hint-submit-request-for-item"),
+    )
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::parts::Field;
 use strongroom_types::{
-    ItemId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis,
+    ItemId, Joint, Message, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -126,11 +126,17 @@ pub fn titled(rows: &(impl Rows + ?Sized), said: &str) -> Result<String, Stop> {
         return Ok((*title).clone());
     }
     let (message, among) = match named.is_empty() {
-        true => (format!("there is no register {said:?} of what was shown and handed out"), titles.iter().collect()),
-        false => (format!("{said:?} names more than one register"), named),
+        true => (msg!("use-register-unknown", register = Message::quoted(said)), titles.iter().collect()),
+        false => (msg!("use-register-ambiguous", register = Message::quoted(said)), named),
     };
     let among: Vec<_> = among.into_iter().map(String::as_str).collect();
-    Err(Refusal::new(Reason::NotFound, "", message, format!("one of: {}", among.join("; "))).into())
+    Err(Refusal::new(
+        Reason::NotFound,
+        "",
+        message,
+        msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(among)),
+    )
+    .into())
 }
 
 impl Use<'_> {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::{act::Act, acts::Over};
 use strongroom_types::{
-    ItemId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnixMillis, limits,
+    ItemId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -119,12 +119,13 @@ impl ViewListRow {
 pub(crate) fn give(decision: &mut Decision<'_>, command: &GiveList) -> Result<RecordSeq, Stop> {
     let giver = decision.authorize(Act::ListGive)?;
     let id = &command.viewer;
-    let viewer = access::principal(decision.rows, id)?.ok_or_else(|| Refusal::not_found(format!("principal {id}")))?;
-    different_person(&giver.id, &viewer.id, "the person who makes a list cannot be its reviewer")?;
-    check_given("the document", &command.document, "C5")?;
+    let viewer = access::principal(decision.rows, id)?
+        .ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = id)))?;
+    different_person(&giver.id, &viewer.id, msg!("view-list-same-person"))?;
+    check_given(msg!("the-document"), &command.document, "C5")?;
     check_until(command.until, decision.wall)?;
     if command.items.is_empty() || command.items.len() > limits::REQUEST_ITEMS_MAX {
-        return Err(Refusal::invalid(format!("a list names 1 to {} items", limits::REQUEST_ITEMS_MAX)).into());
+        return Err(Refusal::invalid(msg!("view-list-item-count", max = limits::REQUEST_ITEMS_MAX)).into());
     }
     let mut rule = String::new();
     for item in &command.items {
@@ -153,18 +154,19 @@ pub(crate) fn give(decision: &mut Decision<'_>, command: &GiveList) -> Result<Re
 
 pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseList) -> Result<RecordSeq, Stop> {
     let who = decision.authorize(Act::ListClose)?;
-    check_given("the result", &command.result, "C5")?;
+    check_given(msg!("the-review-result"), &command.result, "C5")?;
     let key = (command.viewer.clone(), newest_first(command.list.0));
     let row = VIEW_LISTS.read(decision.rows, &key)?;
-    let mut row = row.ok_or_else(|| Refusal::not_found(format!("list {} of {}", command.list, command.viewer)))?;
+    let mut row =
+        row.ok_or_else(|| Refusal::not_found(msg!("the-view-list", list = command.list, viewer = command.viewer)))?;
     decision.about_all(&row.items);
     if ![&row.viewer, &row.given_by].contains(&&who.id) && !who.roles.contains(&Role::Legal) {
-        let message = format!("list {} was given by {} to {}", row.seq, row.given_by, row.viewer);
-        return Err(Refusal::new(Reason::NotYourStep, "C5", message, "either of them or legal can close it").into());
+        let message = msg!("view-list-of-other-people", list = row.seq, grantor = row.given_by, viewer = row.viewer);
+        return Err(Refusal::new(Reason::NotYourStep, "C5", message, msg!("hint-who-can-close-list")).into());
     }
     if !row.is_open(decision.wall) {
-        let message = format!("list {} is closed", row.seq);
-        return Err(Refusal::new(Reason::WrongState, "C5", message, "nothing needs to be done").into());
+        let message = msg!("view-list-closed", list = row.seq);
+        return Err(Refusal::new(Reason::WrongState, "C5", message, msg!("hint-no-action-needed")).into());
     }
     let mut facts = facts(&row);
     facts.insert(Fact::Entry, row.seq.0.into());
@@ -217,20 +219,20 @@ fn check_item(
         return Err(Refusal::new(
             Reason::RoleNotAllowed,
             "C5",
-            format!("profile {} hands lists for review to nobody", profile.profile.name),
-            "whoever has a standing view needs no list; others submit a request: `strongroom request submit --act view`",
+            msg!("view-list-not-in-profile", profile = profile.profile.name),
+            msg!("hint-standing-view-or-request"),
         )
         .into());
     }
-    let what = format!("be handed a list for review under profile {}", profile.profile.name);
-    Err(role_refused(viewer, &what, &roles, "C5").into())
+    let what = msg!("to-receive-view-list", profile = profile.profile.name);
+    Err(role_refused(viewer, what.clone(), &roles, "C5").into())
 }
 
 fn check_until(until: UnixMillis, now: UnixMillis) -> Result<(), Refusal> {
     if until > now && until.since_ms(now) <= limits::MANDATE_MS_MAX {
         return Ok(());
     }
-    Err(Refusal::invalid(format!("a list is open until a time to come, for a year at most, and not until {until}")))
+    Err(Refusal::invalid(msg!("view-list-deadline-invalid", deadline = until)))
 }
 
 fn facts(row: &ViewListRow) -> BTreeMap<Fact, Value> {

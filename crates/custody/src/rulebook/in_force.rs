@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use strongroom_profile::{Profile, Source, topic::Topic};
 use strongroom_types::{
-    ProfileName, RecordSeq, Refusal, UnitId,
+    Joint, ProfileName, RecordSeq, Refusal, UnitId, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -43,8 +43,8 @@ pub fn newest_profile(
     let Some(version) = versions.newest().map(|newest| newest.version) else {
         let known: BTreeSet<_> = every(&PROFILES, rows)?.into_iter().map(|row| row.profile.name).collect();
         let known: Vec<_> = known.iter().map(|name| name.as_str()).collect();
-        let remedy = format!("one of: {}", known.join("; "));
-        return Err(Refusal { remedy, ..Refusal::not_found(format!("profile {name}")) }.into());
+        let remedy = msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known));
+        return Err(Refusal { remedy, ..Refusal::not_found(msg!("the-profile", profile = name)) }.into());
     };
     let row = PROFILES
         .read(rows, &(name.clone(), version))?

@@ -6,7 +6,7 @@
 use std::cell::Cell;
 
 use pinyin::ToPinyinMulti;
-use strongroom_types::Refusal;
+use strongroom_types::{Refusal, msg};
 
 /// Bit `n` says that the first `n` letters of a word are matched.
 type Matched = u128;
@@ -27,7 +27,7 @@ impl Word {
     pub(super) fn new(typed: &str) -> Result<Self, Refusal> {
         let letters: Vec<_> = typed.chars().map(plain).collect();
         if letters.len() > LETTERS_MAX {
-            return Err(Refusal::invalid(format!("a word of a search takes at most {LETTERS_MAX} characters")));
+            return Err(Refusal::invalid(msg!("search-word-too-long", max = LETTERS_MAX)));
         }
         let beginnings = vec![Cell::new(0); REMEMBERED];
         Ok(Self { may_be_pinyin: letters.iter().any(char::is_ascii_lowercase), letters, beginnings })

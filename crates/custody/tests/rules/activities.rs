@@ -133,7 +133,7 @@ fn a_station_sends_items_of_an_activity_that_nobody_has_opened() {
     assert!(cluster.item(1).findings.is_empty());
     let unknown = set(Moment::ActivityEnded, START, "");
     let refusal = cluster.refused("recorder", unknown, Reason::NotFound);
-    assert!(refusal.remedy.contains("activity open"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("activity open"), "{refusal:?}");
     cluster.done("recorder", open("A-7", "U1"));
     cluster.done("recorder", set(Moment::ActivityEnded, BEGUN.plus_ms(HOUR), ""));
     let report = report(&cluster);
@@ -351,7 +351,7 @@ fn r_000_19_a_reason_for_delay_counts_once_the_head_has_confirmed_it() {
     assert_eq!((asked.len(), asked[0].activity.as_ref()), (1, Some(&id("A-7"))));
     let seen = AcknowledgeNotice { unit: id("U1"), notice: asked[0].seq, opinion: "已阅".to_owned() };
     let refusal = cluster.refused("unit-head", Command::AcknowledgeNotice(seen), Reason::WrongState);
-    assert!(refusal.remedy.contains("confirm-delay A-7"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("confirm-delay A-7"), "{refusal:?}");
     let answer = confirm(&cluster, None);
     cluster.refused("recorder", answer.clone(), Reason::RoleNotAllowed);
     cluster.refused("unit-head", answer.clone(), Reason::SamePerson);
@@ -424,7 +424,7 @@ fn r_000_19_a_reason_for_delay_is_one_of_the_profiles() {
     cluster.refused("recorder", Command::SetMoment(of_day), Reason::InvalidArgument);
     let refusal = cluster.refused("recorder", back(Some("elsewhere"), ""), Reason::InvalidArgument);
     assert_eq!(refusal.rule, "R-000-19");
-    assert!(refusal.remedy.contains("away 异地执法"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("away 异地执法"), "{refusal:?}");
     cluster.done("recorder", back(None, "away"));
     let delay =
         activity(&cluster).moments_of(Moment::ReturnedToUnit)[0].delay.clone().expect("it is a reason for delay");

@@ -5,7 +5,7 @@ use strongroom_custody::{
     organisation::admission::{self, ApproveNode, Candidate, ProposeNode, WithdrawNode},
 };
 use strongroom_profile::act::Act;
-use strongroom_types::{KeyHash, NodeId, Reason, RecordSeq, Refusal};
+use strongroom_types::{KeyHash, Message, NodeId, Reason, RecordSeq, Refusal};
 
 use crate::fixture::Cluster;
 
@@ -67,7 +67,7 @@ fn c3_one_machine_is_proposed_once_and_numbers_are_not_used_again() {
     assert_eq!(admission::last_number(&cluster.rows).expect("reads"), 0);
     let seq = proposed(&mut cluster, b"a machine", 4);
     let refusal = cluster.refused("ops", propose(b"a machine", candidate(5)), Reason::AlreadyExists);
-    assert!(refusal.remedy.contains(&format!("admission approve {}", seq.0)), "{refusal:?}");
+    assert!(refusal.remedy.english().contains(&format!("admission approve {}", seq.0)), "{refusal:?}");
     cluster.done("security-2", withdraw(seq));
     assert_eq!(cluster.last_record().act, Act::NodeWithdraw);
     cluster.refused("security", approve(seq, candidate(4)), Reason::WrongState);
@@ -85,7 +85,12 @@ fn c3_one_machine_is_proposed_once_and_numbers_are_not_used_again() {
 #[test]
 fn c3_what_cannot_be_a_node_is_refused_when_it_is_proposed_and_when_it_is_approved() {
     let impossible = || {
-        let refused = Refusal::new(Reason::AlreadyExists, "", "the peer key belongs to node n1", "make a new key");
+        let refused = Refusal::new(
+            Reason::AlreadyExists,
+            "",
+            Message::prose("the peer key belongs to node n1"),
+            Message::prose("make a new key"),
+        );
         Candidate { refused: Some(refused), ..candidate(4) }
     };
     let mut cluster = Cluster::new();

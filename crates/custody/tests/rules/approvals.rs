@@ -15,7 +15,7 @@ use strongroom_custody::{
     },
 };
 use strongroom_profile::{act::Act, acts::RequestAct, equipment::DeviceType};
-use strongroom_types::{MediaType, Reason, RecordSeq, RequestId, limits};
+use strongroom_types::{Joint, MediaType, Message, Reason, RecordSeq, RequestId, limits};
 
 use crate::{
     chains::{JUDICIAL, QIDONG, SHIER, five, view, without},
@@ -66,9 +66,9 @@ fn state(cluster: &Cluster, request: RequestId) -> &'static str {
     standing(&row, &rule_of_row(&cluster.rows, &row).expect("a rule"), cluster.wall).name()
 }
 
-fn next(cluster: &Cluster, request: RequestId) -> String {
+fn next(cluster: &Cluster, request: RequestId) -> Message {
     let row = stored(cluster, request);
-    next_steps(&row, &rule_of_row(&cluster.rows, &row).expect("a rule"), cluster.wall).join("; ")
+    Joint::Semicolon.of(next_steps(&row, &rule_of_row(&cluster.rows, &row).expect("a rule"), cluster.wall))
 }
 
 fn acts(row: &RequestRow) -> Vec<&'static str> {
@@ -94,7 +94,7 @@ fn a_request_that_nobody_decides_lapses_with_a_record() {
     cluster.approve("legal", request);
     cluster.pass(3 * DAY - 1);
     assert_eq!(state(&cluster, request), "pending");
-    assert!(next(&cluster, request).contains("recorder can withdraw it"), "{}", next(&cluster, request));
+    assert!(next(&cluster, request).english().contains("recorder can withdraw it"), "{:?}", next(&cluster, request));
     cluster.pass(1);
     let record = cluster.last_record();
     assert_eq!((record.act, record.text(Fact::Request)), (Act::RequestLapse, Some("REQ-1")));
@@ -103,10 +103,13 @@ fn a_request_that_nobody_decides_lapses_with_a_record() {
     for (who, command) in [("approver", approve(request)), ("recorder", withdraw(request)), ("legal", revoke(request))]
     {
         let refusal = cluster.refused(who, command, Reason::WrongState);
-        assert!(refusal.message.contains("lapsed") && refusal.remedy.contains("submit another"), "{refusal:?}");
+        assert!(
+            refusal.message.english().contains("lapsed") && refusal.remedy.english().contains("submit another"),
+            "{refusal:?}"
+        );
     }
     let refusal = cluster.refused("custodian", view(1, request, 3), Reason::GrantEnded);
-    assert!(refusal.message.contains("lapsed"), "{refusal:?}");
+    assert!(refusal.message.english().contains("lapsed"), "{refusal:?}");
     assert_eq!(acts(&stored(&cluster, request)), ["request.submit", "request.approve", "request.lapse"]);
 }
 
@@ -117,7 +120,7 @@ fn nobody_decides_late_even_before_the_clock_has_ticked() {
     cluster.pass(3 * DAY - 30 * 1000);
     cluster.wall = cluster.wall.plus_ms(30 * 1000);
     let refusal = cluster.refused("legal", approve(request), Reason::WrongState);
-    assert!(refusal.message.contains("lapsed"), "{refusal:?}");
+    assert!(refusal.message.english().contains("lapsed"), "{refusal:?}");
     cluster.refused("custodian", view(1, request, 3), Reason::GrantEnded);
 }
 
@@ -144,7 +147,7 @@ fn whoever_asked_withdraws_while_it_waits_and_nobody_else_does() {
     let mut cluster = Cluster::with_items();
     let request = cluster.request("legal", submit(RequestAct::Copy, &[1], WHY));
     let refusal = cluster.refused("legal-2", withdraw(request), Reason::NotYourStep);
-    assert!(refusal.remedy.contains("legal can withdraw it"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("legal can withdraw it"), "{refusal:?}");
     let blank = Command::WithdrawRequest(WithdrawRequest { request, reason: " ".to_owned() });
     cluster.refused("legal", blank, Reason::FieldMissing);
     let row = cluster.requested("legal", withdraw(request));
@@ -156,7 +159,7 @@ fn whoever_asked_withdraws_while_it_waits_and_nobody_else_does() {
     let granted = cluster.request("legal", submit(RequestAct::Copy, &[1], WHY));
     cluster.approve("head", granted);
     let refusal = cluster.refused("legal", withdraw(granted), Reason::WrongState);
-    assert!(refusal.remedy.contains("can revoke it"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("can revoke it"), "{refusal:?}");
 }
 
 #[test]
@@ -168,7 +171,7 @@ fn a_grant_that_is_taken_back_ends_what_is_read_under_it_at_once() {
         cluster.done("archivist", copy_out(1, request));
         assert_eq!(reads(&cluster, "archivist", 1, 1), Ok(()));
         let refusal = cluster.refused("approver", revoke(request), Reason::NotYourStep);
-        assert!(refusal.remedy.contains("whoever approved, or legal, can revoke it"), "{refusal:?}");
+        assert!(refusal.remedy.english().contains("whoever approved, or legal, can revoke it"), "{refusal:?}");
         cluster.refused("legal-u2", revoke(request), Reason::OutsideUnit);
         let row = cluster.requested(who, revoke(request));
         assert_eq!(row.state, RequestState::Revoked(id(who), "mistaken".to_owned()));
@@ -220,7 +223,7 @@ fn a_signed_form_that_a_second_person_attests_is_the_approval_of_whoever_signed_
     let paper = row.paper.as_ref().expect("it waits").seq;
     assert_eq!(cluster.last_record().items, [item(QIDONG), item(8)]);
     assert_eq!(state(&cluster, request), "pending");
-    assert!(next(&cluster, request).contains("attestation of paper"), "{}", next(&cluster, request));
+    assert!(next(&cluster, request).english().contains("attestation of paper"), "{:?}", next(&cluster, request));
     cluster.refused("keeper Q1", view(1, request, QIDONG), Reason::ApprovalMissing);
     let row = cluster.requested("archivist", attest(request, paper));
     let [approval] = row.approvals.as_slice() else { panic!("{row:?}") };
@@ -295,11 +298,11 @@ fn a_form_is_an_item_of_its_own_and_speaks_for_one_request() {
     cluster.done("station", Command::SealOriginal(small(9, "Q1")));
     let second = cluster.requested("legal-2", file(request, 9, "head")).paper.expect("it waits").seq;
     let refusal = cluster.refused("archivist", attest(request, first), Reason::WrongState);
-    assert!(refusal.remedy.contains("request show"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("request show"), "{refusal:?}");
     cluster.requested("archivist", attest(request, second));
     let other = cluster.request("legal", submit(RequestAct::View, &[QIDONG], &JUDICIAL));
     let refusal = cluster.refused("legal-2", file(other, 9, "head"), Reason::AlreadyExists);
-    assert!(refusal.message.contains(&request.to_string()), "{refusal:?}");
+    assert!(refusal.message.english().contains(&request.to_string()), "{refusal:?}");
     cluster.requested("legal-2", file(other, 8, "head"));
 }
 
@@ -309,7 +312,7 @@ fn paper_and_word_of_mouth_count_only_where_the_profile_allows_them() {
     let request = cluster.request("legal", submit(RequestAct::Copy, &[1], WHY));
     let refusal = cluster.refused("legal-2", file(request, 2, "head"), Reason::ApprovalMissing);
     assert!(refusal.rule == "R-003-6c" && refusal.article.contains("调用单"), "it quotes the article: {refusal:?}");
-    assert!(refusal.remedy.contains("approver or head in person"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("approver or head in person"), "{refusal:?}");
     // None of the five texts lets anybody approve by word of mouth.
     let (mut cluster, request) = with_form();
     let refusal =
@@ -362,7 +365,7 @@ fn what_was_said_counts_for_a_day_and_then_waits_for_its_confirmation() {
     let row = cluster.requested("legal-2", enter(&cluster.clone(), request, "approver", "unit-head"));
     let oral = row.approvals[1].oral.clone().expect("said");
     assert_eq!((oral.confirm_by, state(&cluster, request)), (cluster.wall.plus_ms(DAY), "approved"));
-    assert!(next(&cluster, request).contains("confirmation by approver"), "{}", next(&cluster, request));
+    assert!(next(&cluster, request).english().contains("confirmation by approver"), "{:?}", next(&cluster, request));
     assert_eq!(cluster.last_record().text(Fact::Witness), Some("unit-head"));
     assert_eq!(notices(&cluster, "G1")[0].finding, "ORAL_APPROVAL", "the head is told");
     cluster.done("custodian", view(1, request, 7));
@@ -371,7 +374,7 @@ fn what_was_said_counts_for_a_day_and_then_waits_for_its_confirmation() {
     assert_eq!((record.act, record.text(Fact::Finding)), (Act::OralOverdue, Some("ORAL_UNCONFIRMED")));
     assert_eq!(notices(&cluster, "G1")[0].finding, "ORAL_UNCONFIRMED");
     let refusal = cluster.refused("archivist", view(2, request, 7), Reason::ApprovalMissing);
-    assert!(refusal.remedy.contains("confirm-oral"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("confirm-oral"), "{refusal:?}");
     for (who, reason) in [
         ("legal", Reason::RoleNotAllowed),
         ("approver-2", Reason::RoleNotAllowed),
@@ -438,7 +441,7 @@ fn nobody_speaks_for_two_in_what_was_said() {
     let (mut cluster, request) = urgent();
     cluster.requested("legal-2", enter(&cluster.clone(), request, "approver", "archivist"));
     let refusal = cluster.refused("archivist", view(1, request, 7), Reason::SamePerson);
-    assert!(refusal.message.contains("executor"), "{refusal:?}");
+    assert!(refusal.message.english().contains("executor"), "{refusal:?}");
 }
 
 #[test]
@@ -458,7 +461,7 @@ fn what_leaves_the_agency_says_to_whom_by_which_letter_and_by_whose_hand_g8_r_00
             let mut cluster = five();
             let asked = Command::SubmitRequest(submit(act, &[QIDONG], &pairs));
             let refusal = cluster.refused("legal", asked, Reason::FieldMissing);
-            assert!(refusal.remedy.contains(name), "{refusal:?}");
+            assert!(refusal.remedy.english().contains(name), "{refusal:?}");
         }
         // The register's own fields are asked for before the first byte.
         for name in ["receiving_org", "receiver"] {
@@ -466,7 +469,7 @@ fn what_leaves_the_agency_says_to_whom_by_which_letter_and_by_whose_hand_g8_r_00
             let request = cluster.request("legal", submit(act, &[QIDONG], &without(&form, name)));
             cluster.approve("head", request);
             let refusal = cluster.refused("keeper Q1", copy_out(1, request), Reason::FieldMissing);
-            assert!(refusal.message.contains(name), "{refusal:?}");
+            assert!(refusal.message.english().contains(name), "{refusal:?}");
         }
         let mut cluster = five();
         let request = cluster.request("legal", submit(act, &[QIDONG], &form));
@@ -494,12 +497,12 @@ fn a_profile_that_does_not_ask_to_whom_footage_goes_is_asked_by_g8_all_the_same(
         for name in ["recipient_kind", "letter_no", "agent_id"] {
             let asked = Command::SubmitRequest(submit(act, &[7], &without(&form, name)));
             let refusal = cluster.refused("legal", asked, Reason::FieldMissing);
-            assert!(refusal.rule == "G8" && refusal.remedy.contains(name), "{refusal:?}");
+            assert!(refusal.rule == "G8" && refusal.remedy.english().contains(name), "{refusal:?}");
         }
         let nobody = form.map(|(name, text)| (name, if name == "recipient_kind" { "friend" } else { text }));
         let refusal =
             cluster.refused("legal", Command::SubmitRequest(submit(act, &[7], &nobody)), Reason::FieldMissing);
-        assert!(refusal.rule == "G8" && refusal.remedy.contains("court"), "{refusal:?}");
+        assert!(refusal.rule == "G8" && refusal.remedy.english().contains("court"), "{refusal:?}");
         cluster.request("legal", submit(act, &[7], &form));
     }
 }
@@ -548,7 +551,7 @@ fn a_class_forbids_publishing_and_asks_for_the_head_besides_g11_r_004_17_r_004_1
     cluster.approve("approver", late);
     cluster.done("legal", classify(7, Class::TradeSecret));
     let refusal = cluster.refused("custodian", view(1, late, 7), Reason::ApprovalMissing);
-    assert!(refusal.remedy.contains("approval by head"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("approval by head"), "{refusal:?}");
     let request = cluster.request("recorder", submit(RequestAct::View, &[7], STRICT_VIEW));
     for who in ["legal", "approver"] {
         cluster.approve(who, request);
@@ -564,6 +567,6 @@ fn r_004_17_originals_are_published_by_nobody_and_that_is_said_when_it_is_asked(
     let mut cluster = Cluster::with_items();
     let ask = Command::SubmitRequest(submit(RequestAct::Publish, &[3], WHY));
     let refusal = cluster.refused("legal", ask, Reason::OutsideGrant);
-    assert!(refusal.rule == "G8" && refusal.message.contains("only a masked copy"), "{refusal:?}");
-    assert!(refusal.remedy.contains("--act copy"), "{refusal:?}");
+    assert!(refusal.rule == "G8" && refusal.message.english().contains("only a masked copy"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("--act copy"), "{refusal:?}");
 }

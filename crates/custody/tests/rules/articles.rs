@@ -177,7 +177,7 @@ fn a_work_record_says_to_whom_it_was_reported_r_002_7() {
         cause: "secrecy".to_owned(),
     }));
     let refusal = cluster.refused("recorder", command, Reason::FieldMissing);
-    assert_eq!((refusal.rule.as_str(), refusal.remedy.as_str()), ("R-002-7", "the text names: 局主管领导"));
+    assert_eq!((refusal.rule.as_str(), refusal.remedy.english().as_str()), ("R-002-7", "the text names: 局主管领导"));
 }
 
 /// What a general rule says is known for every id of one that our code cites.

@@ -133,7 +133,7 @@ fn an_assent_is_good_for_an_hour() {
     for off in [-2 * HOUR, 2 * HOUR, -400 * DAY] {
         cluster.signing = Signing::Again(signed(RecordSeq(8_000), START.plus_ms(off)));
         let refusal = cluster.refused("legal", release(), Reason::AssentMissing);
-        assert!(refusal.message.contains("was signed at"), "{refusal:?}");
+        assert!(refusal.message.english().contains("was signed at"), "{refusal:?}");
     }
     cluster.signing = Signing::Again(signed(RecordSeq(8_000), START.plus_ms(-HOUR / 2)));
     cluster.done("legal", release());

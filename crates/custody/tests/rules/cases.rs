@@ -53,7 +53,10 @@ fn g6_an_open_case_keeps_its_items_without_end() {
     cluster.pass_months(600);
     let refusal = cluster.refusal_to_dispose(1).expect("kept");
     assert_eq!((refusal.reason, refusal.rule.as_str()), (Reason::RetentionActive, "G6"));
-    assert!(refusal.message.contains("C-1") && refusal.remedy.contains("case archive"), "{refusal:?}");
+    assert!(
+        refusal.message.english().contains("C-1") && refusal.remedy.english().contains("case archive"),
+        "{refusal:?}"
+    );
     assert_eq!(cluster.refusal_to_dispose(2), None, "an item of no case is kept by its floor alone");
 }
 
@@ -168,11 +171,11 @@ fn a_case_is_opened_once_in_a_unit_that_there_is() {
 fn g6_a_case_that_was_opened_by_mistake_and_holds_nothing_is_closed_without_a_term() {
     let mut cluster = with_case();
     let refusal = cluster.refused("legal", close("C-1", Outcome::Mistaken), Reason::WrongState);
-    assert!(refusal.message.contains("items are bound"), "{refusal:?}");
+    assert!(refusal.message.english().contains("items are bound"), "{refusal:?}");
     cluster.done("legal", open("C-2", "U1"));
     cluster.done("legal", close("C-2", Outcome::Mistaken));
     let refusal = cluster.refused("legal", archive("C-2", START, None), Reason::WrongState);
-    assert!(refusal.remedy.contains("has no file"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("has no file"), "{refusal:?}");
     // Whatever is bound to it all the same is kept until the case has a file.
     cluster.done("legal", bind("C-2", &[2]));
     assert_eq!(until(&cluster, 2), None);
@@ -206,7 +209,7 @@ fn g6_a_wrong_case_number_is_corrected_and_everything_of_the_case_goes_along() {
         "a hold on the case still covers it: {keepers:?}"
     );
     let refusal = cluster.refused("legal", bind("C-1", &[2]), Reason::NotFound);
-    assert!(refusal.message.contains("has the number C-7"), "{refusal:?}");
+    assert!(refusal.message.english().contains("has the number C-7"), "{refusal:?}");
 
     // The number is free for the case that really has it, and what is bound there has nothing to do with the other.
     cluster.done("legal", open("C-1", "U1"));
@@ -222,7 +225,7 @@ fn g6_a_case_number_is_not_corrected_to_one_that_is_taken_or_while_something_els
     let mut cluster = with_case();
     cluster.done("legal", open("C-2", "U1"));
     let refusal = cluster.refused("legal", renumber("C-1", "C-2"), Reason::AlreadyExists);
-    assert!(refusal.remedy.contains("case bind C-2"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("case bind C-2"), "{refusal:?}");
     cluster.refused("legal", renumber("C-1", "C-1"), Reason::AlreadyExists);
     cluster.refused("legal", renumber("C-9", "C-8"), Reason::NotFound);
     cluster.refused("legal-u2", renumber("C-1", "C-8"), Reason::OutsideUnit);
@@ -232,5 +235,5 @@ fn g6_a_case_number_is_not_corrected_to_one_that_is_taken_or_while_something_els
     let mistake = Mistake::Binding(id("C-1"), item(1));
     cluster.done("legal", Command::ProposeCorrection(ProposeCorrection { mistake, reason: "x".to_owned() }));
     let refusal = cluster.refused("legal", renumber("C-1", "C-8"), Reason::WrongState);
-    assert!(refusal.message.contains("correction COR-1 names case C-1"), "{refusal:?}");
+    assert!(refusal.message.english().contains("correction COR-1 names case C-1"), "{refusal:?}");
 }

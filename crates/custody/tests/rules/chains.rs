@@ -106,7 +106,10 @@ fn a_judicial_view_in_qidong_goes_from_legal_to_the_head_to_the_owning_unit_r_00
     }
     cluster.approve("head", request);
     let refusal = cluster.refused("custodian", view(1, request, QIDONG), Reason::OutsideUnit);
-    assert!(refusal.rule == "R-000-25a" && refusal.remedy.contains("Q1"), "the owning unit provides: {refusal:?}");
+    assert!(
+        refusal.rule == "R-000-25a" && refusal.remedy.english().contains("Q1"),
+        "the owning unit provides: {refusal:?}"
+    );
     cluster.refused("keeper X1", view(1, request, QIDONG), Reason::OutsideUnit);
     cluster.done("keeper Q1", view(1, request, QIDONG));
 }
@@ -135,7 +138,10 @@ fn nothing_is_shown_before_the_register_is_filled_in_r_000_25a_r_002_16_r_004_18
                 cluster.done(keeper, view(1, request, of));
             } else {
                 let refusal = cluster.refused(keeper, view(1, request, of), Reason::FieldMissing);
-                assert!(refusal.message.contains("viewer") && refusal.rule.starts_with("R-00"), "{refusal:?}");
+                assert!(
+                    refusal.message.english().contains("viewer") && refusal.rule.starts_with("R-00"),
+                    "{refusal:?}"
+                );
             }
         }
     }
@@ -148,7 +154,7 @@ fn a_purpose_is_named_where_the_text_tells_several_apart() {
         [without(&JUDICIAL, "purpose"), [&without(&JUDICIAL, "purpose")[..], &[("purpose", "private")]].concat()]
     {
         let refusal = cluster.refused("legal", asked(RequestAct::View, QIDONG, &pairs), Reason::FieldMissing);
-        assert!(refusal.remedy.contains("judicial, internal_department"), "{refusal:?}");
+        assert!(refusal.remedy.english().contains("judicial, internal_department"), "{refusal:?}");
     }
     let internal =
         [("reason", "工作"), ("purpose", "internal_department"), ("viewer_dept", "监察室"), ("viewer", "王五")];
@@ -165,7 +171,10 @@ fn a_recipient_is_one_whom_the_article_names() {
     for given in [vec![], vec![("recipient_kind", "lawyer")]] {
         let pairs = [&without(&JUDICIAL, "recipient_kind")[..], &given].concat();
         let refusal = cluster.refused("legal", asked(RequestAct::View, QIDONG, &pairs), Reason::FieldMissing);
-        assert!(refusal.remedy.contains("police 公安机关, procuratorate 人民检察院, court 人民法院"), "{refusal:?}");
+        assert!(
+            refusal.remedy.english().contains("police 公安机关, procuratorate 人民检察院, court 人民法院"),
+            "{refusal:?}"
+        );
     }
 }
 
@@ -179,7 +188,7 @@ fn either_approval_alone_is_none_in_the_12th_division_r_002_16() {
         let rule = rule_of_row(&cluster.rows, &row).expect("a rule");
         // The head signs where the leader in charge is away.
         let other = if order[1] == "approver" { "approver or head" } else { "legal" };
-        assert_eq!(still_missing(&row, &rule), [format!("approval by {other}")]);
+        assert_eq!(crate::fixture::english(&still_missing(&row, &rule)), [format!("approval by {other}")]);
         let refusal = cluster.refused("keeper S1", view(1, request, SHIER), Reason::ApprovalMissing);
         assert_eq!(refusal.rule, "R-002-17");
         cluster.approve(order[1], request);
@@ -233,7 +242,10 @@ fn no_court_has_footage_as_an_internal_copy_r_003_6c() {
         let asked = submit(RequestAct::Copy, &[XIAMEN], &[("reason", "审理"), (name, outside)]);
         let refusal = cluster.refused("legal", Command::SubmitRequest(asked), Reason::InvalidArgument);
         assert_eq!(refusal.rule, "R-003-6c");
-        assert!(refusal.message.contains(outside) && refusal.remedy.contains("`--act transfer`"), "{refusal:?}");
+        assert!(
+            refusal.message.english().contains(outside) && refusal.remedy.english().contains("`--act transfer`"),
+            "{refusal:?}"
+        );
     }
     let ours = [("reason", "案件"), ("applicant", "recorder"), ("applicant_unit", "U1")];
     let request = cluster.request("legal", submit(RequestAct::Copy, &[XIAMEN], &ours));
@@ -263,7 +275,7 @@ fn r_000_22_papers_are_asked_for_without_a_register_too() {
         Command::BeginSession(BeginSession { session, under, registered })
     };
     let refusal = cluster.refused("keeper U5", copy(&[("production_method", "刻录")]), Reason::FieldMissing);
-    assert!(refusal.rule == "R-000-23" && refusal.message.contains("production_note"), "{refusal:?}");
+    assert!(refusal.rule == "R-000-23" && refusal.message.english().contains("production_note"), "{refusal:?}");
     let paper = [("production_method", "刻录"), ("purpose_of_proof", "占道经营"), ("transcript", "无")];
     cluster.done("keeper U5", copy(&paper));
 }
@@ -295,7 +307,7 @@ fn r_004_17_what_is_secret_is_published_by_nobody() {
         let mut cluster = five();
         cluster.done("legal-2", classify(of, class));
         let refusal = cluster.refused("legal", asked(RequestAct::Publish, of, &form), Reason::Restricted);
-        assert!(refusal.rule == rule && refusal.message.contains(class.name()), "{refusal:?}");
+        assert!(refusal.rule == rule && refusal.message.english().contains(class.name()), "{refusal:?}");
     }
 }
 
@@ -310,7 +322,7 @@ fn g11_a_class_that_forbids_an_act_ends_what_was_asked_before() {
     let request = cluster.request("legal", submit(RequestAct::View, &[1], &JUDICIAL));
     cluster.done("legal-2", classify(1, Class::StateSecret));
     let refusal = cluster.refused("head", approve(request), Reason::Restricted);
-    assert!(refusal.rule == "R-000-24" && refusal.message.contains("state-secret"), "{refusal:?}");
+    assert!(refusal.rule == "R-000-24" && refusal.message.english().contains("state-secret"), "{refusal:?}");
     cluster.done("legal-2", classify(1, Class::Open));
     cluster.approve("head", request);
 }
@@ -383,15 +395,15 @@ fn g11_a_class_adds_its_approvals_whenever_it_was_set() {
         let request = cluster.request("legal", submit(RequestAct::Provide, &[1], &form));
         let row = cluster.approve("approver", request);
         if classed_first {
-            assert_eq!(missing(&cluster, &row), ["approval by head"]);
+            assert_eq!(crate::fixture::english(&missing(&cluster, &row)), ["approval by head"]);
             cluster.refused("keeper U5", copy(1, request), Reason::ApprovalMissing);
             cluster.approve("head", request);
             cluster.done("keeper U5", copy(2, request));
         } else {
-            assert_eq!(missing(&cluster, &row), [""; 0]);
+            assert_eq!(crate::fixture::english(&missing(&cluster, &row)), [""; 0]);
             cluster.done("legal-2", classify(1, Class::TradeSecret));
             let refusal = cluster.refused("keeper U5", copy(1, request), Reason::ApprovalMissing);
-            assert!(refusal.remedy.contains("approval by head"), "{refusal:?}");
+            assert!(refusal.remedy.english().contains("approval by head"), "{refusal:?}");
         }
     }
 }
@@ -480,7 +492,10 @@ fn the_copy_for_ones_own_dossier_goes_through_r_000_23_r_002_15_r_004_15() {
             cluster.approve(approver, request);
             // What the cluster knows of the recording is not asked for.
             let refusal = cluster.refused(keeper, copy_out(1, request, &[]), Reason::FieldMissing);
-            assert!(!refusal.message.contains("rec_start") && !refusal.message.contains("device_no"), "{refusal:?}");
+            assert!(
+                !refusal.message.english().contains("rec_start") && !refusal.message.english().contains("device_no"),
+                "{refusal:?}"
+            );
         }
         // Whoever asked hands nothing out to themselves, approval or not.
         cluster.refused("legal", copy_out(1, request, &registered), Reason::RoleNotAllowed);
@@ -520,7 +535,7 @@ fn what_was_handed_out_is_kept_until_two_offices_release_it_r_000_25b() {
     cluster.approve("head", request);
     cluster.done("keeper Q1", copy_out(1, request, &[]));
     let refusal = cluster.refusal_to_dispose(QIDONG).expect("复制留存");
-    assert!(refusal.reason == Reason::HoldActive && refusal.message.contains("市公安局"), "{refusal:?}");
+    assert!(refusal.reason == Reason::HoldActive && refusal.message.english().contains("市公安局"), "{refusal:?}");
     // Somebody else's matter cannot take the name of a request.
     let scope = HoldScope { items: vec![item(QIDONG)], ..HoldScope::default() };
     let (authority, reason) = ("x".to_owned(), "x".to_owned());

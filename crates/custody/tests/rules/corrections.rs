@@ -69,7 +69,7 @@ fn c1_every_kind_of_mistake_is_corrected_by_two_offices_after_seven_days() {
     for (mistake, number) in mistakes.into_iter().zip(1..) {
         cluster.done("legal", propose(mistake));
         let refusal = cluster.refused("legal-2", approve(number), Reason::ApprovalMissing);
-        assert!(refusal.remedy.contains("head"), "{refusal:?}");
+        assert!(refusal.remedy.english().contains("head"), "{refusal:?}");
         cluster.done("head", approve(number));
     }
     assert_eq!(until(&cluster), None, "none is in force yet");
@@ -116,7 +116,7 @@ fn c1_a_correction_is_withdrawn_until_it_is_in_force_and_not_after() {
     cluster.done("head", approve(2));
     cluster.pass(limits::CORRECTION_MS);
     let refusal = cluster.refused("legal", withdraw(2), Reason::WrongState);
-    assert!(refusal.message.contains("in-force"), "{refusal:?}");
+    assert!(refusal.message.english().contains("in-force"), "{refusal:?}");
     cluster.done("legal", withdraw(3));
     let row = correction::read(&cluster.rows, CorrectionId(3)).expect("a row");
     assert_eq!(correction::standing(&row, cluster.wall).name(), "withdrawn");

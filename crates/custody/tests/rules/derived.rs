@@ -109,7 +109,7 @@ fn a_derived_item_is_kept_restricted_and_removed_with_its_original() {
     assert!(keeping::refuse_restricted(&cluster.rows, item(7)).is_err());
     searches::check_filed(&cluster);
     let refusal = cluster.refused("legal", removals::propose(&[3, 7, 9]), Reason::WrongState);
-    assert!(refusal.message.contains(&item(8).to_string()), "{refusal:?}");
+    assert!(refusal.message.english().contains(&item(8).to_string()), "{refusal:?}");
     cluster.done("legal", removals::propose(&[3, 7, 8, 9]));
     cluster.refused("recorder", made(10, Method::Still).into(), Reason::InDisposal);
 }
@@ -120,7 +120,7 @@ fn a_pending_removal_of_a_derived_item_does_not_let_its_original_go() {
     cluster.done("legal", RestrictItem { item: item(3), kind: Some(RestrictionKind::SuspectedSecret), reason }.into());
     cluster.done("legal", removals::propose(&[8]));
     let refusal = cluster.refused("legal", removals::propose(&[3, 7]), Reason::WrongState);
-    assert!(refusal.message.contains(&item(8).to_string()), "{refusal:?}");
+    assert!(refusal.message.english().contains(&item(8).to_string()), "{refusal:?}");
 }
 
 #[test]

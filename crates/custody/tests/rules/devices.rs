@@ -234,12 +234,12 @@ fn r_000_3_who_holds_a_device_says_what_is_on_it_before_it_goes() {
 fn r_000_3_nobody_is_cleared_who_holds_a_device_or_owes_recordings() {
     let mut cluster = held();
     let refusal = cluster.refused("custodian", clear("recorder"), Reason::DevicesOutstanding);
-    assert!(refusal.message.contains("D1 is not returned") && refusal.rule == "R-001-9", "{refusal:?}");
+    assert!(refusal.message.english().contains("D1 is not returned") && refusal.rule == "R-001-9", "{refusal:?}");
     cluster.done("recorder", give_back(2));
     cluster.refused("custodian", clear("recorder"), Reason::DevicesOutstanding);
     cluster.done("custodian", accept());
     let refusal = cluster.refused("custodian", clear("recorder"), Reason::DevicesOutstanding);
-    assert!(refusal.message.contains("recordings on D1 are not ingested"), "{refusal:?}");
+    assert!(refusal.message.english().contains("recordings on D1 are not ingested"), "{refusal:?}");
     cluster.done("custodian", dock(0, 1));
     cluster.refused("custodian", clear("recorder"), Reason::DevicesOutstanding);
     cluster.done("station", dock(0, 0));
@@ -266,7 +266,7 @@ fn r_000_3_nobody_is_cleared_who_owes_accessories() {
     cluster.done("recorder", with(Way::HandOver, Some("recorder-2"), "背夹"));
     cluster.done("recorder-2", accept());
     let refusal = cluster.refused("custodian", clear("recorder"), Reason::DevicesOutstanding);
-    assert!(refusal.message.contains("充电座、备用电池 of D1 not returned"), "{refusal:?}");
+    assert!(refusal.message.english().contains("充电座、备用电池 of D1 not returned"), "{refusal:?}");
     cluster.done("recorder-2", with(Way::Return, None, ""));
     let back = custody(&cluster).entries - 1;
     cluster.done("custodian", accept());
@@ -276,7 +276,7 @@ fn r_000_3_nobody_is_cleared_who_owes_accessories() {
     // He was never given a battery, and hands the other in later.
     cluster.done("custodian", correct(issue, "充电座、背夹"));
     let refusal = cluster.refused("custodian", clear("recorder"), Reason::DevicesOutstanding);
-    assert!(refusal.message.contains(": 充电座 of D1"), "{refusal:?}");
+    assert!(refusal.message.english().contains(": 充电座 of D1"), "{refusal:?}");
     cluster.done("custodian", correct(issue, "无"));
     cluster.done("custodian", clear("recorder"));
 }
@@ -439,7 +439,7 @@ fn r_001_9_a_named_custodian_and_dated_deputies_take_the_custodians_steps() {
     cluster.done("unit-head", name_keeper("custodian", None, None, None));
     cluster.done("unit-head", name_keeper("custodian-2", None, Some(tomorrow), Some(later)));
     let refusal = cluster.refused("custodian-2", issue("recorder"), Reason::NotYourStep);
-    assert!(refusal.remedy.starts_with("custodian or a deputy"), "{refusal:?}");
+    assert!(refusal.remedy.english().starts_with("custodian or a deputy"), "{refusal:?}");
     cluster.pass(DAY);
     cluster.done("custodian-2", issue("recorder"));
     cluster.done("custodian-2", decline("x"));
@@ -532,7 +532,7 @@ fn a_person_holds_no_more_devices_than_are_looked_at_together() {
         }
     }
     let refusal = cluster.refused("custodian", clear("recorder"), Reason::DevicesOutstanding);
-    assert!(refusal.message.contains("and 190 more"), "{refusal:?}");
+    assert!(refusal.message.english().contains("and 190 more"), "{refusal:?}");
 }
 
 #[test]

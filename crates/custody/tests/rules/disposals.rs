@@ -147,8 +147,8 @@ fn an_item_is_kept_for_each_reason_in_turn_and_goes_at_last() {
     let active = cluster.refused("archivist", propose(&[1]), Reason::RetentionActive);
     assert_eq!(active.rule, "R-000-21a");
     let until = cluster.item(1).retention.floor_until.expect("a floor");
-    assert!(active.message.contains(&until.to_string()), "{active:?}");
-    assert!(active.message.contains(&format!("record {}", cluster.item(1).seq)), "{active:?}");
+    assert!(active.message.english().contains(&until.to_string()), "{active:?}");
+    assert!(active.message.english().contains(&format!("record {}", cluster.item(1).seq)), "{active:?}");
 
     // A millisecond before its end it is kept, at its end it goes.
     cluster.pass(until.since_ms(cluster.wall) - 1);
@@ -219,7 +219,7 @@ fn each_step_is_taken_by_the_right_person_at_the_right_time() {
     cluster.refused("custodian", execute(), Reason::ApprovalMissing);
     cluster.pass(7 * DAY - 1);
     let cooling = cluster.refused("legal-2", approve(), Reason::CoolingOff);
-    assert!(cooling.message.contains("waits for objections until"), "{cooling:?}");
+    assert!(cooling.message.english().contains("waits for objections until"), "{cooling:?}");
     cluster.pass(1);
     cluster.refused("legal", approve(), Reason::SamePerson);
     cluster.refused("head", approve(), Reason::RoleNotAllowed);
@@ -447,7 +447,7 @@ fn an_executed_item_is_gone_with_its_key_and_every_call_says_so() {
     ];
     for (name, command) in gone {
         let refusal = cluster.refused(name, command, Reason::Disposed);
-        assert!(refusal.message.contains("is already disposed of: in DSP-1 at"), "{refusal:?}");
+        assert!(refusal.message.english().contains("is already disposed of: in DSP-1 at"), "{refusal:?}");
     }
     let running = strongroom_custody::request::session::check_session(&cluster.rows, session(2), item(1));
     assert!(running.is_err(), "a session that runs gets no key any more");
@@ -553,7 +553,7 @@ fn a_batch_is_closed_by_two_supervisors_when_nothing_is_left() {
     cluster.by_node(erased(2, order)).expect("said again");
     assert_eq!(cluster.records.len(), count, "said again, it is no second receipt");
     let incomplete = cluster.refused("inspector", sign(), Reason::DisposalIncomplete);
-    assert!(incomplete.message.contains("0 disks have not erased, 2 replicas"), "{incomplete:?}");
+    assert!(incomplete.message.english().contains("0 disks have not erased, 2 replicas"), "{incomplete:?}");
     for node in REPLICAS {
         cluster.apply(&strongroom_custody::Actor::Node(node), &keys_gone()).expect("takes its word");
         cluster.apply(&strongroom_custody::Actor::Node(node), &keys_gone()).expect("takes it again");

@@ -274,12 +274,15 @@ fn c7_the_same_query_twice_gives_another_sample_and_is_called_a_repetition() {
     let first = a_draw(&mut cluster);
     let again = asked(over("Q"), 30, "");
     let refusal = cluster.refused("inspector", again.clone(), Reason::WrongState);
-    assert!(refusal.message.contains("DRAW-1") && refusal.remedy.contains("draw show DRAW-1"), "{refusal:?}");
+    assert!(
+        refusal.message.english().contains("DRAW-1") && refusal.remedy.english().contains("draw show DRAW-1"),
+        "{refusal:?}"
+    );
     let first = drawn(&mut cluster, &first, 1);
 
     let refusal = cluster.refused("inspector", again, Reason::FieldMissing);
     assert_eq!(refusal.rule, "C7");
-    assert!(refusal.message.contains("DRAW-1 (completed)"), "{refusal:?}");
+    assert!(refusal.message.english().contains("DRAW-1 (completed)"), "{refusal:?}");
     let second = recorded(&mut cluster, "inspector", asked(over("Q"), 30, "第二轮"));
     assert_eq!(second.repeats, Some(first.id));
     let record = cluster.last_record();
@@ -305,7 +308,7 @@ fn c7_nothing_is_revealed_before_commitments_stand() {
     by(&mut cluster, one, commit(&row, one, share(one, 1)));
     by(&mut cluster, two, commit(&row, two, share(two, 1)));
     let refusal = refused(&mut cluster, one, reveal(&row, share(one, 1)), Reason::WrongState);
-    assert!(refusal.message.contains("not every voter has committed yet"), "{refusal:?}");
+    assert!(refusal.message.english().contains("not every voter has committed yet"), "{refusal:?}");
     let closed = by(&mut cluster, three, commit(&row, three, share(three, 1)));
     assert_eq!(closed.state.reveals_after(), Some(RecordSeq(cluster.records.len() as u64 - 1)));
     assert_eq!(cluster.last_record().text(Fact::State), Some("revealing"));
@@ -322,7 +325,7 @@ fn c7_a_voter_commits_once() {
     let again = by(&mut cluster, voter, commit(&row, voter, share(voter, 1)));
     assert_eq!((again.voters().len(), cluster.records.len()), (3, records), "said again, it is no event");
     let refusal = refused(&mut cluster, voter, commit(&row, voter, share(voter, 2)), Reason::AlreadyExists);
-    assert!(refusal.message.contains("n1"), "{refusal:?}");
+    assert!(refusal.message.english().contains("n1"), "{refusal:?}");
     assert_eq!(stands(&cluster, &row), again);
 }
 
@@ -335,7 +338,7 @@ fn c7_a_voter_that_reveals_something_else_is_refused_in_its_own_name() {
     }
     let [one, two, _] = VOTERS;
     let refusal = refused(&mut cluster, one, reveal(&row, share(one, 2)), Reason::DigestMismatch);
-    assert!(refusal.message.contains("n1"), "{refusal:?}");
+    assert!(refusal.message.english().contains("n1"), "{refusal:?}");
     // A share that another voter committed to is not its own.
     refused(&mut cluster, one, reveal(&row, share(two, 1)), Reason::DigestMismatch);
     by(&mut cluster, one, reveal(&row, share(one, 1)));
@@ -343,7 +346,7 @@ fn c7_a_voter_that_reveals_something_else_is_refused_in_its_own_name() {
     by(&mut cluster, one, reveal(&row, share(one, 1)));
     assert_eq!(cluster.records.len(), records, "said again, it is no event");
     let late = refused(&mut cluster, two, commit(&row, two, share(two, 2)), Reason::AlreadyExists);
-    assert!(late.message.contains("n2"), "{late:?}");
+    assert!(late.message.english().contains("n2"), "{late:?}");
 }
 
 #[test]
@@ -352,7 +355,7 @@ fn c7_only_the_voters_of_its_record_take_part() {
     let row = a_draw(&mut cluster);
     let stranger = NodeId(4);
     let refusal = refused(&mut cluster, stranger, commit(&row, stranger, share(stranger, 1)), Reason::RoleNotAllowed);
-    assert!(refusal.remedy.contains("n1 n2 n3"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("n1 n2 n3"), "{refusal:?}");
     refused(&mut cluster, stranger, reveal(&row, share(stranger, 1)), Reason::RoleNotAllowed);
     // And people never do, whoever they are.
     for name in ["inspector", "head", "ops", "security"] {
@@ -434,10 +437,10 @@ fn r_003_6d_who_draws_and_how_much_is_as_the_profile_says() {
     let mut cluster = agencies();
     let refusal = cluster.refused("legal", asked(over("X"), 50, ""), Reason::RoleNotAllowed);
     assert_eq!(refusal.rule, "R-003-6d");
-    assert!(refusal.article.contains("督察部门") && refusal.remedy.contains("inspector"), "{refusal:?}");
+    assert!(refusal.article.contains("督察部门") && refusal.remedy.english().contains("inspector"), "{refusal:?}");
     let refusal = cluster.refused("inspector", asked(over("X"), None, ""), Reason::FieldMissing);
     assert_eq!(refusal.rule, "R-003-6d");
-    assert!(refusal.remedy.contains("--ratio"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("--ratio"), "{refusal:?}");
     for ratio in [0, 101] {
         cluster.refused("inspector", asked(over("X"), ratio, ""), Reason::InvalidArgument);
     }
@@ -449,7 +452,7 @@ fn r_003_6d_who_draws_and_how_much_is_as_the_profile_says() {
     let mut cluster = with_profiles(&[QIDONG, &said, NEIQIU]);
     let refusal = cluster.refused("inspector", asked(over("X"), 10, ""), Reason::InvalidArgument);
     assert_eq!(refusal.rule, "R-003-6d");
-    assert!(refusal.message.contains("60 %, not 10 %"), "{refusal:?}");
+    assert!(refusal.message.english().contains("60 %, not 10 %"), "{refusal:?}");
     let row = recorded(&mut cluster, "inspector", asked(over("X"), None, ""));
     assert_eq!((row.ratio_percent, row.sample), (60, 2));
 }
@@ -464,7 +467,7 @@ fn r_004_22_the_legal_office_draws_where_the_text_names_it_and_nobody_where_no_t
     // The profile `strict` says nothing of inspection.
     cluster.done("station", Command::SealOriginal(small(30, "U2")));
     let refusal = cluster.refused("inspector", asked(over("U2"), 10, ""), Reason::ActUnspecified);
-    assert!(refusal.remedy.contains("[inspection]"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("[inspection]"), "{refusal:?}");
 }
 
 #[test]
@@ -475,7 +478,7 @@ fn c7_a_draw_names_its_period_and_follows_one_regulation() {
     cluster.refused("inspector", asked(HoldQuery::default(), 10, ""), Reason::InvalidArgument);
     let agency = HoldQuery { unit: None, ..over("Q") };
     let refusal = cluster.refused("inspector", asked(agency.clone(), 10, ""), Reason::InvalidArgument);
-    assert!(refusal.remedy.contains("--unit"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("--unit"), "{refusal:?}");
     // Rights are scoped by unit.
     cluster.refused("inspector-q", asked(agency, 10, ""), Reason::OutsideUnit);
     cluster.refused("inspector-q", asked(over("X"), 10, ""), Reason::OutsideUnit);
@@ -527,7 +530,7 @@ fn c7_a_draw_that_is_too_large_is_told_how_to_be_smaller() {
     fill(&mut cluster, limits::DRAW_SAMPLE_MAX);
     let refusal = cluster.refused("inspector", asked(over("Q"), 100, ""), Reason::InvalidArgument);
     assert_eq!(refusal.rule, "C7");
-    assert!(refusal.message.contains("1010") && refusal.remedy.contains("--from"), "{refusal:?}");
+    assert!(refusal.message.english().contains("1010") && refusal.remedy.english().contains("--from"), "{refusal:?}");
     let row = recorded(&mut cluster, "inspector", asked(over("Q"), 50, ""));
     assert_eq!((row.items, row.sample), (1010, 505));
     assert_eq!(draw::population(&cluster.rows, row.id).expect("reads").len(), 1010);

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use strongroom_custody::{
     Actor, Answer, Applied, Command, Context, Fact, Record,
     audit::{digest, replay::Replay, retained},
+    base::rules::{Rules, VERSION},
     base::{
         clock::{self, CLOCK, Reading},
         cluster::ClusterRow,
@@ -31,9 +32,9 @@ use strongroom_custody::{
 };
 use strongroom_profile::{Profile, act::Act, acts::RequestAct, equipment::DeviceType, explain::explained};
 use strongroom_types::{
-    ChunkDigest, ChunkIndex, ClusterId, ErrorKind, ItemDigest, ItemId, KeyHash, NodeId, PlacementEpoch, PrincipalId,
-    Reason, RecordSeq, Refusal, RequestId, Role, SessionId, Sha256Digest, SubtreeValue, UnitId, UnixMillis,
-    UploadEpoch, VolumeId, limits, rows::MemoryRows,
+    ChunkDigest, ChunkIndex, ClusterId, ErrorKind, ItemDigest, ItemId, KeyHash, Message, NodeId, PlacementEpoch,
+    PrincipalId, Reason, RecordSeq, Refusal, RequestId, Role, SessionId, Sha256Digest, SubtreeValue, UnitId,
+    UnixMillis, UploadEpoch, VolumeId, limits, rows::MemoryRows,
 };
 
 use crate::absurd;
@@ -251,6 +252,8 @@ impl Cluster {
     pub(crate) fn from(create: CreateCluster) -> Self {
         let mut cluster = Self::empty();
         cluster.by_node(Command::CreateCluster(Box::new(create))).expect("a cluster");
+        // `engine/tests/replay.rs` holds the older versions.
+        VERSION.write(&mut cluster.rows, &(), &Rules::NEWEST.0);
         cluster.pass(0);
         cluster
     }
@@ -419,7 +422,7 @@ impl Cluster {
             Ok(answer) => check_granted(command, answer, actor, next_seq, &records),
             Err(refusal) => {
                 assert_eq!(self.rows, before, "a refused command changed a row: {command:?}");
-                check_refused(command, refusal, actor, &records);
+                check_refused(Rules::read(&before).expect("reads"), command, refusal, actor, &records);
             }
         }
         for record in &records {
@@ -458,7 +461,7 @@ impl Cluster {
 }
 
 #[track_caller]
-fn check_refused(command: &Command, refusal: &Refusal, actor: &Actor, records: &[Record]) {
+fn check_refused(rules: Rules, command: &Command, refusal: &Refusal, actor: &Actor, records: &[Record]) {
     assert!(!refusal.message.is_empty());
     if refusal.reason.kind() == ErrorKind::TryAgain {
         assert_eq!(records, [], "\"try again\" is no event: {command:?}");
@@ -466,7 +469,7 @@ fn check_refused(command: &Command, refusal: &Refusal, actor: &Actor, records: &
     }
     let [record] = records else { panic!("{} records of one refusal: {command:?}", records.len()) };
     assert_eq!((record.refused, &record.rule), (Some(refusal.reason), &refusal.rule));
-    assert_eq!(record.text(Fact::Message), Some(refusal.message.as_str()));
+    assert_eq!(record.facts.get(&Fact::Message), Some(&rules.fact(&refusal.message)));
     assert_eq!(record.act, act_of(command));
     check_stamp(actor, record);
     for item in named_items(command) {
@@ -852,4 +855,8 @@ fn named_items(command: &Command) -> Vec<ItemId> {
 /// A unit by its short name.
 pub(crate) fn unit(name: &str) -> UnitId {
     id(name)
+}
+
+pub(crate) fn english(messages: &[Message]) -> Vec<String> {
+    messages.iter().map(Message::english).collect()
 }

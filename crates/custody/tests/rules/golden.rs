@@ -53,8 +53,8 @@ use strongroom_custody::{
 };
 use strongroom_profile::{Profile, act::Act, acts::RequestAct, equipment::DeviceType};
 use strongroom_types::{
-    BatchId, ChunkIndex, CorrectionId, DiskId, EraseList, EraseTarget, NodeId, PlacementEpoch, Reason, RecordSeq,
-    Refusal, RequestId, Role, ShardIndex, UnixMillis, UploadEpoch, VolumeId, rows::encode,
+    BatchId, ChunkIndex, CorrectionId, DiskId, EraseList, EraseTarget, Message, NodeId, PlacementEpoch, Reason,
+    RecordSeq, Refusal, RequestId, Role, ShardIndex, UnixMillis, UploadEpoch, VolumeId, rows::encode,
 };
 
 use crate::{
@@ -188,7 +188,10 @@ fn rows_are_stored_as_they_always_were() {
         line("disposals executed", &batch(BatchState::Executed, Some(execution()))),
         line("disposal_items", &listed(ItemFate::Listed)),
         line("disposal_items disposed", &listed(ItemFate::Disposed)),
-        line("disposal_items dropped", &listed(ItemFate::Dropped(Refusal::new(Reason::HoldActive, "C1", "held", "")))),
+        line(
+            "disposal_items dropped",
+            &listed(ItemFate::Dropped(Refusal::new(Reason::HoldActive, "C1", Message::prose("held"), Message::none()))),
+        ),
         line("tombstones disposed", &disposed()),
         line("tombstones expired", &Tombstone::Expired(unit("U1"), RecordSeq(4))),
         line("erase_orders", &order(Some(BatchId(2)), EraseTarget::Item(item(1)))),

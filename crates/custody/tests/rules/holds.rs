@@ -80,7 +80,7 @@ fn a_hold_beats_everything_else() {
     cluster.done("legal", on_items("H-1", &[1, 5]));
     cluster.pass_months(1100);
     assert!(is_held(&cluster, 1) && is_held(&cluster, 5) && !is_held(&cluster, 2));
-    assert!(cluster.refusal_to_dispose(1).expect("held").message.contains("公安局"));
+    assert!(cluster.refusal_to_dispose(1).expect("held").message.english().contains("公安局"));
 }
 
 #[test]
@@ -161,10 +161,10 @@ fn two_offices_release_a_hold_and_only_that_one() {
     cluster.refused("custodian", release("H-1"), Reason::RoleNotAllowed);
     let first = row(cluster.done("legal", release("H-1")));
     assert!(matches!(first.state, HoldState::Releasing(..)) && first.stands());
-    assert_eq!(hold::still_missing(&first), ["release by head"]);
+    assert_eq!(crate::fixture::english(&hold::still_missing(&first)), ["release by head"]);
     cluster.refused("legal", release("H-1"), Reason::SamePerson);
     let refusal = cluster.refused("legal-2", release("H-1"), Reason::ApprovalMissing);
-    assert!(refusal.remedy.contains("head"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("head"), "{refusal:?}");
     let second = row(cluster.done("head", release("H-1")));
     assert!(!second.stands());
     assert!(is_held(&cluster, 1), "H-2 goes on");

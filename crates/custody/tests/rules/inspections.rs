@@ -85,7 +85,7 @@ fn r_000_27_a_result_is_entered_under_the_five_heads_of_what_was_drawn_alone() {
     let first = items[0];
     let strange = (1..=30).map(item).find(|other| !items.contains(other)).expect("one that was not drawn");
     let refusal = cluster.refused("inspector", entered(good(of, strange)), Reason::NotFound);
-    assert!(refusal.message.contains("neither drawn nor named"), "{refusal:?}");
+    assert!(refusal.message.english().contains("neither drawn nor named"), "{refusal:?}");
     type Change = fn(&mut RecordResult);
     let cases: [(Change, Reason); 6] = [
         (|row| drop(row.heads.remove("devices")), Reason::FieldMissing),
@@ -174,7 +174,7 @@ fn what_is_to_be_put_right_is_answered_for_or_becomes_a_finding() {
     assert_eq!(told(&cluster, Kind::Rectify), "recorder");
     assert_eq!(told(&cluster, Kind::UrgeRectification), "");
     let refusal = cluster.refused("custodian", answered(of, items[0], first, "已培训"), Reason::NotYourStep);
-    assert!(refusal.message.contains("recorder does"), "{refusal:?}");
+    assert!(refusal.message.english().contains("recorder does"), "{refusal:?}");
     cluster.refused("recorder", answered(of, items[0], first, " "), Reason::FieldMissing);
     cluster.refused("recorder", answered(of, items[0], RecordSeq(1), "x"), Reason::NotFound);
     cluster.done("recorder", answered(of, items[0], first, "已培训"));
@@ -292,7 +292,7 @@ fn r_000_9_r_000_15_an_inspector_may_judge_what_a_recording_should_show() {
         result
     };
     let refusal = cluster.refused("inspector", entered(judged("weather", true)), Reason::InvalidArgument);
-    assert!(refusal.remedy.contains("notice 事先告知当事人"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("notice 事先告知当事人"), "{refusal:?}");
     // What is missing is a problem like others, and has to be named.
     cluster.refused("inspector", entered(judged("notice", false)), Reason::FieldMissing);
     let unsaid = RecordResult { problem: "未告知录音录像".to_owned(), ..judged("事先告知", false) };

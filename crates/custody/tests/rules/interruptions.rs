@@ -110,7 +110,7 @@ fn r_000_13_without_a_voice_note_it_takes_a_report_and_a_written_statement() {
     statement(&mut cluster, 8, "U2");
     let base = || interruption("device_fault", 20, 30);
     let refusal = cluster.refused("recorder", told(base()), Reason::StatementMissing);
-    assert!(refusal.remedy.contains("the gap stays open"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("the gap stays open"), "{refusal:?}");
     let only = RecordInterruption { statement: Some(item(9)), ..base() };
     cluster.refused("recorder", told(only.clone()), Reason::StatementMissing);
     let only_told = RecordInterruption { reported_to: "队长".to_owned(), ..base() };
@@ -259,7 +259,7 @@ fn causes_are_what_the_profile_says_and_no_list_of_ours_r_000_13() {
     );
     let mut cluster = interrupted_under(&own, "patrol");
     let refusal = cluster.refused("recorder", voiced("battery_low", ""), Reason::InvalidArgument);
-    assert_eq!((refusal.rule.as_str(), refusal.remedy.as_str()), ("R-X-1", "one of: flood 洪水"));
+    assert_eq!((refusal.rule.as_str(), refusal.remedy.english().as_str()), ("R-X-1", "one of: flood 洪水"));
     cluster.done("recorder", voiced("flood", ""));
 
     let mut cluster = interrupted_under(SILENT, "patrol");

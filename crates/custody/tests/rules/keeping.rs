@@ -112,7 +112,7 @@ fn g7_a_trigger_keeps_without_end_and_cannot_be_set_twice() {
     let refusal = cluster.refusal_to_dispose(1).expect("kept");
     assert_eq!((refusal.reason, refusal.rule.as_str()), (Reason::RetentionActive, "G7"));
     let refusal = cluster.refused("legal", trigger(1, "t2"), Reason::AlreadyExists);
-    assert!(refusal.message.contains("t2"), "{refusal:?}");
+    assert!(refusal.message.english().contains("t2"), "{refusal:?}");
     cluster.done("legal", trigger(1, "t4"));
     let triggers = cluster.kept(1).into_iter().filter(|kept| matches!(kept.by, Keeper::Trigger(..))).count();
     assert_eq!(triggers, 2);
@@ -156,7 +156,7 @@ fn what_keeps_an_item_is_told_by_the_article_of_its_own_text() {
         assert!(reasons.iter().any(tells), "{reasons:?}");
         if rule != "R-004-RET" {
             let refusal = cluster.refusal_to_dispose(1).expect("kept");
-            assert!(refusal.rule == rule && refusal.message.contains(words), "{refusal:?}");
+            assert!(refusal.rule == rule && refusal.message.english().contains(words), "{refusal:?}");
         }
     }
 }
@@ -220,7 +220,7 @@ fn g7_where_a_text_names_no_circumstance_a_hold_is_what_keeps_footage() {
         cluster.done("station", sealed_in(Some("A-7"), 1));
         for command in [trigger(1, "瞎写的词"), trigger_visit(1, "complaint")] {
             let refusal = cluster.refused("legal", command, Reason::InvalidArgument);
-            assert!(refusal.remedy.contains("hold place"), "{refusal:?}");
+            assert!(refusal.remedy.english().contains("hold place"), "{refusal:?}");
         }
         assert!(retention::effective_until(&cluster.kept(1)).is_some(), "it is kept for its period");
     }
@@ -261,7 +261,10 @@ fn c1_a_mistaken_trigger_of_a_visit_is_corrected_by_any_item_of_it() {
     let withdraw = WithdrawCorrection { correction: CorrectionId(1), reason: "没有错".to_owned() };
     cluster.done("head", Command::WithdrawCorrection(withdraw));
     cluster.done("legal", propose());
-    assert_eq!(cluster.last_record().text(Fact::Before), Some("trigger other_important of activity A-7"));
+    assert_eq!(
+        cluster.last_record().message(Fact::Before).expect("a message").english(),
+        "trigger other_important of activity A-7"
+    );
     cluster.done("head", Command::ApproveCorrection(ApproveCorrection { correction: CorrectionId(2) }));
     assert_eq!(retention::effective_until(&cluster.kept(1)), None, "seven days have to pass");
     cluster.pass_months(12);
@@ -352,7 +355,7 @@ fn a_restricted_item_is_viewed_in_a_lawful_chain_only() {
     cluster.done("recorder", view(1));
     cluster.done("custodian", restrict(1, Some(RestrictionKind::PersonalInformation)));
     let refusal = cluster.refused("recorder", view(2), Reason::Restricted);
-    assert!(refusal.remedy.contains("request submit"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("request submit"), "{refusal:?}");
     assert_eq!(retention::effective_until(&cluster.kept(1)), Some(START.plus_months_rounded_up(6)), "it stays stored");
     cluster.refused("head", restrict(1, None), Reason::RoleNotAllowed);
     cluster.done("legal", restrict(1, None));
@@ -366,7 +369,7 @@ fn g11_a_class_is_raised_by_many_and_lowered_by_the_legal_office() {
     let mut cluster = Cluster::with_items();
     cluster.done("custodian", classify(1, Class::TradeSecret));
     let refusal = cluster.refused("custodian", classify(1, Class::Open), Reason::RoleNotAllowed);
-    assert!(refusal.message.contains("trade-secret"), "{refusal:?}");
+    assert!(refusal.message.english().contains("trade-secret"), "{refusal:?}");
     cluster.done("custodian", classify(1, Class::StateSecret));
     cluster.done("legal", classify(1, Class::PersonalPrivacy));
     let row = keeping::read(&cluster.rows, item(1)).expect("reads");

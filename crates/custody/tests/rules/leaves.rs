@@ -174,12 +174,12 @@ fn r_000_3_nobody_leaves_who_owes_a_device_or_recordings() {
     };
     step(&mut cluster, "wang", Way::Issue, Some("sun"), None, "sun");
     let refusal = cluster.refused("security", leave("sun", "li", None), Reason::DevicesOutstanding);
-    assert!(refusal.message.contains("sun cannot leave: D1 is not returned"), "{refusal:?}");
+    assert!(refusal.message.english().contains("sun cannot leave: D1 is not returned"), "{refusal:?}");
     let told = against(&cluster.rows, &id("security"), &leaving("sun", "li", None)).expect("reads");
     assert_eq!(told, Some(refusal));
     step(&mut cluster, "sun", Way::Return, None, Some(2), "wang");
     let refusal = cluster.refused("security", leave("sun", "li", None), Reason::DevicesOutstanding);
-    assert!(refusal.message.contains("recordings on D1"), "{refusal:?}");
+    assert!(refusal.message.english().contains("recordings on D1"), "{refusal:?}");
 }
 
 #[test]
@@ -198,7 +198,10 @@ fn r_000_3_what_is_owed_at_the_date_is_a_finding_and_access_ends_all_the_same() 
         })
     };
     let refusal = cluster.refused("wang", offer("sun"), Reason::WrongState);
-    assert!(refusal.message.contains("sun leaves on") && refusal.remedy.contains("li"), "{refusal:?}");
+    assert!(
+        refusal.message.english().contains("sun leaves on") && refusal.remedy.english().contains("li"),
+        "{refusal:?}"
+    );
     cluster.done("security", stay("sun"));
     cluster.done("wang", offer("sun"));
     cluster.done("security", leave("sun", "li", Some(date)));
@@ -284,16 +287,16 @@ fn b10_what_cannot_be_is_refused_with_what_would_mend_it() {
         ("security", stay("wang"), Reason::NotFound, "wang"),
     ] {
         let refusal = cluster.refused(by, command, reason);
-        assert!(refusal.message.contains(told), "{told}: {refusal:?}");
+        assert!(refusal.message.english().contains(told), "{told}: {refusal:?}");
         assert!(reason == Reason::NotFound || !refusal.remedy.is_empty(), "{refusal:?}");
     }
     let empty = LeavePrincipal { reason: " ".to_owned(), ..leaving("wang", "li", None) };
     cluster.refused("security", Command::LeavePrincipal(empty), Reason::FieldMissing);
     cluster.done("security", leave("wang", "li", Some(START.plus_ms(DAY))));
     let refusal = cluster.refused("security", leave("wang", "li", None), Reason::WrongState);
-    assert!(refusal.remedy.contains("principal stay wang"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("principal stay wang"), "{refusal:?}");
     let refusal = cluster.refused("security", leave("li", "custodian", None), Reason::WrongState);
-    assert!(refusal.message.contains("wang leaves too"), "a chain of successors has an end: {refusal:?}");
+    assert!(refusal.message.english().contains("wang leaves too"), "a chain of successors has an end: {refusal:?}");
     cluster.refused("zhao", keep("U1", "wang", None, [None, None]), Reason::WrongState);
     cluster.done("security", stay("wang"));
     assert_eq!(cluster.last_record().text(Fact::State), Some("stays"));
@@ -309,7 +312,7 @@ fn b10_an_office_that_decides_is_never_left_empty() {
         Command::RevokePrincipal(RevokePrincipal { principal: id("jack"), reason: "left".to_owned() }),
     );
     let refusal = cluster.refused("security", leave("head", "legal", None), Reason::WrongState);
-    assert!(refusal.message.contains("nobody but head is head"), "{refusal:?}");
+    assert!(refusal.message.english().contains("nobody but head is head"), "{refusal:?}");
     cluster.done("security", leave("zhao", "li", Some(START.plus_ms(DAY))));
     // The cluster's own unit head reaches U1 too; without that one qian is the last.
     cluster.done(
@@ -317,7 +320,7 @@ fn b10_an_office_that_decides_is_never_left_empty() {
         Command::RevokePrincipal(RevokePrincipal { principal: id("unit-head"), reason: "left".to_owned() }),
     );
     let refusal = cluster.refused("security", leave("qian", "li", None), Reason::WrongState);
-    assert!(refusal.message.contains("unit U1"), "{refusal:?}");
+    assert!(refusal.message.english().contains("unit U1"), "{refusal:?}");
 }
 
 #[test]

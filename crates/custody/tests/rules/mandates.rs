@@ -80,7 +80,7 @@ fn a_deputy_who_is_appointed_counts_as_the_head_once_a_second_person_has_seen_th
     assert_eq!(cluster.last_record().text(Fact::Document), Some("任字〔2026〕7号"));
     let request = judicial(&mut cluster);
     let refusal = cluster.refused("approver", approve(request), Reason::RoleNotAllowed);
-    assert!(refusal.message.contains("unconfirmed") && refusal.rule == "R-000-25a", "{refusal:?}");
+    assert!(refusal.message.english().contains("unconfirmed") && refusal.rule == "R-000-25a", "{refusal:?}");
     cluster.refused("security", confirm("approver", mandate), Reason::RoleNotAllowed);
     cluster.done("legal-2", confirm("approver", mandate));
     cluster.refused("head", confirm("approver", mandate), Reason::WrongState);
@@ -107,8 +107,8 @@ fn a_lent_right_counts_where_the_text_says_so_and_nowhere_else_r_000_26_r_000_25
     for command in [approve(request), Command::RejectRequest(RejectRequest { request, reason: "x".to_owned() })] {
         let refusal = cluster.refused("unit-head", command, Reason::RoleNotAllowed);
         assert_eq!(refusal.rule, "R-000-25a");
-        assert!(refusal.message.contains("局主要领导批准"), "the refusal quotes the article: {refusal:?}");
-        assert!(refusal.remedy.contains("head"), "{refusal:?}");
+        assert!(refusal.message.english().contains("局主要领导批准"), "the refusal quotes the article: {refusal:?}");
+        assert!(refusal.remedy.english().contains("head"), "{refusal:?}");
     }
     let neiqiu = cluster.request("legal", submit(RequestAct::View, &[crate::chains::NEIQIU], &JUDICIAL));
     assert_eq!(cluster.refused("unit-head", approve(neiqiu), Reason::RoleNotAllowed).rule, "R-004-18");
@@ -142,7 +142,10 @@ fn a_mandate_counts_from_its_date_to_its_date_and_within_its_scope_r_000_26() {
             cluster.approve("unit-head", request);
         } else {
             let refusal = cluster.refused("unit-head", approve(request), Reason::RoleNotAllowed);
-            assert!(refusal.rule == "R-000-26" && refusal.message.contains("delegation"), "{name}: {refusal:?}");
+            assert!(
+                refusal.rule == "R-000-26" && refusal.message.english().contains("delegation"),
+                "{name}: {refusal:?}"
+            );
         }
     }
 }
@@ -156,7 +159,7 @@ fn a_right_that_the_text_lets_nobody_lend_is_refused_at_once_r_003_6c() {
         let lent = GiveMandate { scope, role: Role::Approver, ..delegation("unit-head", &cluster) };
         let refusal = cluster.refused("approver", Command::GiveMandate(lent), Reason::RoleNotAllowed);
         assert_eq!(refusal.rule, "R-003-6c");
-        assert!(refusal.remedy.contains("approver or head"), "the head may sign too: {refusal:?}");
+        assert!(refusal.remedy.english().contains("approver or head"), "the head may sign too: {refusal:?}");
     }
 }
 
@@ -169,7 +172,7 @@ fn nobody_lends_what_they_do_not_hold_and_nothing_lent_is_lent_on_r_000_26() {
     let lent = delegation("unit-head", &cluster);
     // The approver is head by appointment, and may not lend that; nor may whoever was lent it.
     let refusal = cluster.refused("approver", Command::GiveMandate(lent.clone()), Reason::RoleNotAllowed);
-    assert!(refusal.rule == "C5" && refusal.message.contains("do not hold"), "{refusal:?}");
+    assert!(refusal.rule == "C5" && refusal.message.english().contains("do not hold"), "{refusal:?}");
     give(&mut cluster, "head", lent.clone());
     let on = delegation("jack", &cluster);
     cluster.refused("unit-head", Command::GiveMandate(on), Reason::RoleNotAllowed);
@@ -232,7 +235,7 @@ fn a_mandate_ends_when_it_is_revoked_or_its_giver_has_gone() {
         let mandate = give(&mut cluster, "head", lent);
         let request = internal(&mut cluster);
         let refusal = cluster.refused("approver", revoke("unit-head", mandate), Reason::NotYourStep);
-        assert!(refusal.remedy.contains("head can revoke it"), "{refusal:?}");
+        assert!(refusal.remedy.english().contains("head can revoke it"), "{refusal:?}");
         cluster.refused("head", revoke("unit-head", RecordSeq(1)), Reason::NotFound);
         match how {
             "by its giver" => cluster.done("head", revoke("unit-head", mandate)),
@@ -244,7 +247,7 @@ fn a_mandate_ends_when_it_is_revoked_or_its_giver_has_gone() {
             }
         };
         let refusal = cluster.refused("unit-head", approve(request), Reason::RoleNotAllowed);
-        assert!(refusal.message.contains("delegation"), "{how}: {refusal:?}");
+        assert!(refusal.message.english().contains("delegation"), "{how}: {refusal:?}");
         if how != "its giver has gone" {
             cluster.refused("head", revoke("unit-head", mandate), Reason::WrongState);
         }

@@ -133,8 +133,8 @@ fn c2_an_outage_that_a_wrong_clock_recorded_is_corrected_and_t_stays() {
     let record = lab.cluster.last_record();
     assert_eq!((record.act, record.rule.as_str()), (Act::CorrectionPropose, "C2"));
     assert_eq!(record.text(Fact::Mistake), Some("outages"));
-    assert_eq!(record.text(Fact::Before), Some(&*format!("record {seq}: {YEARS} ms")));
-    assert_eq!(record.text(Fact::After), Some(&*format!("record {seq}: 0 ms")));
+    assert_eq!(record.message(Fact::Before).expect("a message").english(), format!("record {seq}: {YEARS} ms"));
+    assert_eq!(record.message(Fact::After).expect("a message").english(), format!("record {seq}: 0 ms"));
     lab.cluster.done("head", approve(1));
     assert_eq!(lab.state(1), "approved");
     let before = lab.clock().t;
@@ -165,7 +165,10 @@ fn c2_an_outage_that_clocks_set_back_hid_is_added() {
     lab.set_clocks(0);
     assert!(lab.is_frozen(), "three days that nobody measured");
     let refusal = lab.cluster.refused("legal", propose(right(&[(None, DAY)])), Reason::ClockUntrusted);
-    assert!(refusal.message.contains("1440 minutes") && refusal.remedy.contains("cluster clock"), "{refusal:?}");
+    assert!(
+        refusal.message.english().contains("1440 minutes") && refusal.remedy.english().contains("cluster clock"),
+        "{refusal:?}"
+    );
     lab.cluster.done("head", propose(right(&[(None, 3 * DAY)])));
     lab.cluster.done("legal", approve(1));
     lab.pass(limits::CORRECTION_MS);
@@ -184,7 +187,7 @@ fn c2_a_correction_is_refused_where_the_sum_would_not_fit_the_wall_clocks() {
     // Clocks that are behind are set right first: nothing thaws while compliance time waits for them.
     lab.set_clocks(-2 * DAY);
     let refusal = lab.with_good_signer().refused("legal", propose(right(&[(Some(seq), 0)])), Reason::ClockUntrusted);
-    assert!(refusal.message.contains("waits") && refusal.rule == "C2", "{refusal:?}");
+    assert!(refusal.message.english().contains("waits") && refusal.rule == "C2", "{refusal:?}");
 }
 
 #[test]
@@ -201,7 +204,7 @@ fn c2_neither_one_office_nor_those_who_run_the_machines_correct_the_clock() {
     lab.cluster.refused("ops", approve(1), Reason::RoleNotAllowed);
     lab.cluster.refused("legal-u2", withdraw(1), Reason::OutsideUnit);
     let refusal = lab.cluster.refused("head", wanted(), Reason::AlreadyExists);
-    assert!(refusal.remedy.contains("COR-1"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("COR-1"), "{refusal:?}");
     lab.cluster.done("head", withdraw(1));
     assert_eq!(OUTAGE_CORRECTION.read(&lab.cluster.rows, &()).expect("reads"), None);
     lab.cluster.refused("head", approve(1), Reason::WrongState);

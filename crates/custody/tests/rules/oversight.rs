@@ -229,7 +229,7 @@ fn r_003_6c_a_register_is_found_by_a_part_of_its_title_and_one_that_is_not_there
     assert_eq!(titled("retrieval_slip").expect("by its name"), "retrieval_slip");
     for said in ["随案光盘标注", " "] {
         let Err(Stop::Refused(refusal)) = titled(said) else { panic!("{said:?} is no register") };
-        assert!(refusal.reason == Reason::NotFound && refusal.remedy.contains("调用单"), "{refusal:?}");
+        assert!(refusal.reason == Reason::NotFound && refusal.remedy.english().contains("调用单"), "{refusal:?}");
     }
 }
 
@@ -343,7 +343,7 @@ fn r_000_29_r_002_21_what_the_office_decided_about_somebody_stands_in_the_trail(
         let enter = |row: EnterConsequence| Command::EnterConsequence(Box::new(row));
         let visit = || About::Activity(id("A-7"));
         let refusal = cluster.refused("legal", enter(entered(visit(), "罚款", None)), Reason::InvalidArgument);
-        assert!(refusal.rule == rule && refusal.remedy.contains("责令作出书面检查"), "{refusal:?}");
+        assert!(refusal.rule == rule && refusal.remedy.english().contains("责令作出书面检查"), "{refusal:?}");
         let unsaid = EnterConsequence { decided_by: String::new(), ..entered(visit(), "通报批评", None) };
         assert_eq!(cluster.refused("legal", enter(unsaid), Reason::FieldMissing).rule, rule);
         cluster.refused("recorder", enter(entered(visit(), "通报批评", None)), Reason::RoleNotAllowed);

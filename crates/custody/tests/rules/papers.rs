@@ -18,7 +18,7 @@ fn extend(number: u8, days: i64) -> Command {
 
 /// Why an item has to be kept.
 fn kept(cluster: &Cluster, number: u8) -> Option<(Reason, String)> {
-    cluster.refusal_to_dispose(number).map(|refusal| (refusal.reason, refusal.message))
+    cluster.refusal_to_dispose(number).map(|refusal| (refusal.reason, refusal.to_string()))
 }
 
 #[test]

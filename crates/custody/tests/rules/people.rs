@@ -38,7 +38,7 @@ fn copy() -> Command {
 fn warned(cluster: &Cluster, request: RequestId) -> Vec<String> {
     let row = request::read(&cluster.rows, request).expect("reads");
     let rule = request::rule_of_row(&cluster.rows, &row).expect("a rule");
-    people::warnings(&cluster.rows, &row, &rule, cluster.wall).expect("reads")
+    crate::fixture::english(&people::warnings(&cluster.rows, &row, &rule, cluster.wall).expect("reads"))
 }
 
 #[test]
@@ -58,7 +58,7 @@ fn c5_a_request_that_nobody_could_finish_is_refused_when_it_is_made() {
     ] {
         let mut cluster = office(people);
         let refusal = cluster.refused("a", copy(), reason);
-        assert!(refusal.message.contains(step) && refusal.remedy.contains(remedy), "{refusal:?}");
+        assert!(refusal.message.english().contains(step) && refusal.remedy.english().contains(remedy), "{refusal:?}");
         let roles = vec![Archivist, Head];
         let register = RegisterPrincipal { principal: id("c"), key: key("c"), roles, unit: None };
         cluster.done("security", Command::RegisterPrincipal(register));

@@ -175,8 +175,8 @@ fn what_took_effect_cannot_be_withdrawn() {
 fn what_cannot_be_proposed_approved_or_withdrawn_is_refused() {
     let broken = DEV.replace("months = 6", "months = 0").replace("uses = 10", "uses = 0");
     let refusal = Cluster::new().refused("security", propose(&broken), Reason::InvalidArgument);
-    assert_eq!(refusal.message.lines().count(), 3, "every mistake is told: {}", refusal.message);
-    assert!(refusal.message.contains("line 6, column 10: floor.months"), "{}", refusal.message);
+    assert_eq!(refusal.message.english().lines().count(), 3, "every mistake is told: {}", refusal.message.english());
+    assert!(refusal.message.english().contains("line 6, column 10: floor.months"), "{refusal}");
     let long = "x".repeat(limits::TEXT_BYTES_MAX + 1);
     let mut cluster = Cluster::new();
     let seq = proposed(&mut cluster, &dev("months = 12"));
@@ -195,7 +195,7 @@ fn what_cannot_be_proposed_approved_or_withdrawn_is_refused() {
     }
     cluster.done("head", approve("dev", seq));
     let refusal = cluster.refused("legal", approve("dev", seq), Reason::WrongState);
-    assert!(refusal.message.contains("head approved it before"), "{refusal:?}");
+    assert!(refusal.message.english().contains("head approved it before"), "{refusal:?}");
 }
 
 #[test]
@@ -233,7 +233,7 @@ fn a_higher_floor_lengthens_what_is_stored_and_touches_no_item() {
 fn a_lower_floor_is_for_later_items_and_says_so() {
     let mut cluster = Cluster::with_items();
     let refusal = cluster.refused("security", propose(&dev("months = 3")), Reason::PolicyLoosenRefused);
-    assert!(refusal.rule == "G3" && refusal.remedy.contains("future-items-only"), "{refusal:?}");
+    assert!(refusal.rule == "G3" && refusal.remedy.english().contains("future-items-only"), "{refusal:?}");
     enforce(&mut cluster, "dev", &dev("months = 3\nfuture-items-only = true"));
     assert_eq!(kept_until(&cluster, 1), Some(START.plus_months_rounded_up(6)), "what is stored keeps its floor");
     cluster.done("station", Command::SealOriginal(small(7, "U1")));
@@ -273,7 +273,7 @@ fn what_stored_items_may_rest_on_cannot_be_dropped() {
     let class = NEIQIU.replace("code = \"trade_secret\"", "code = \"business\"");
     for (toml, rule, what) in [(trigger, "G7", "major_complex"), (class, "G11", "trade_secret")] {
         let refusal = cluster.refused("security", propose(&toml), Reason::PolicyLoosenRefused);
-        assert!(refusal.rule == rule && refusal.message.contains(what), "{refusal:?}");
+        assert!(refusal.rule == rule && refusal.message.english().contains(what), "{refusal:?}");
     }
     let evidence = NEIQIU.replace("[evidence]\nunspecified = true", "[evidence]\ninterpreted = true");
     assert_ne!(evidence, NEIQIU);

@@ -16,7 +16,7 @@ use strongroom_custody::{
     tick::{AdvanceClock, Tick},
 };
 use strongroom_profile::{act::Act, acts::RequestAct, equipment::DeviceType};
-use strongroom_types::{NodeId, Reason, RecordSeq, Refusal, Role, limits, rows::MemoryRows};
+use strongroom_types::{Message, NodeId, Reason, RecordSeq, Refusal, Role, limits, rows::MemoryRows};
 
 use crate::{
     fixture::{Cluster, DAY, MINUTE, START, created, id, item, key, session, submit, unit},
@@ -76,7 +76,7 @@ fn c5_whoever_runs_audits_or_registers_neither_sees_footage_nor_approves() {
     ] {
         let refusal = cluster.refused("security", register("new", &roles, None), Reason::RoleNotAllowed);
         assert_eq!(refusal.rule, "C5");
-        assert!(named.iter().all(|role| refusal.message.contains(role)), "{refusal:?}");
+        assert!(named.iter().all(|role| refusal.message.english().contains(role)), "{refusal:?}");
     }
     cluster.done("security", register("machines", &[Role::Ops, Role::Security, Role::Auditor], None));
 }
@@ -240,7 +240,7 @@ fn a_refusal_at_the_edge_is_recorded_as_it_was_answered() {
     assert_eq!(record.items, [item(8)]);
     let stranger = NoteRefusal {
         key: None,
-        refusal: Refusal::new(Reason::Unauthenticated, "R-001-15", "no certificate", ""),
+        refusal: Refusal::new(Reason::Unauthenticated, "R-001-15", Message::prose("no certificate"), Message::none()),
         item: None,
         ..note
     };

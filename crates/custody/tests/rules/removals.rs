@@ -253,7 +253,7 @@ fn b10_a_state_secret_leaves_by_every_step_and_nothing_that_kept_it_is_lost() {
     cluster.done("archivist", ended(1, false));
     let early = signed_by(&cluster, 7);
     let refusal = cluster.refused("archivist", early, Reason::WrongState);
-    assert!(refusal.message.contains("not handed over yet"), "{refusal:?}");
+    assert!(refusal.message.english().contains("not handed over yet"), "{refusal:?}");
     cluster.done("archivist", begin(2));
     cluster.done("archivist", ended(2, true));
     let file = signed_by(&cluster, 7);
@@ -281,7 +281,7 @@ fn b10_a_state_secret_leaves_by_every_step_and_nothing_that_kept_it_is_lost() {
 
     // Whoever asks for it is told where it is.
     let hold = cluster.refused("legal", on_items("later", &[1]), Reason::Removed);
-    assert!(hold.message.contains("transferred to carrier JM-2026-014 of 市国家保密局 in RMV-1"), "{hold:?}");
+    assert!(hold.message.english().contains("transferred to carrier JM-2026-014 of 市国家保密局 in RMV-1"), "{hold:?}");
     cluster.refused("legal", bind("C-1", &[2]), Reason::Removed);
 }
 
@@ -292,7 +292,7 @@ fn b10_a_removal_is_complete_only_when_nothing_is_left_and_no_copy_is_open() {
     assert_eq!(row(&cluster).copies_open, 2, "the proposer's and what the ledger tells of");
     let refusal = cluster.refused("inspector", close(), Reason::DisposalIncomplete);
     assert!(
-        refusal.message.contains("2 disks have not erased, 2 replicas may hold keys, 2 copies are open"),
+        refusal.message.english().contains("2 disks have not erased, 2 replicas may hold keys, 2 copies are open"),
         "{refusal:?}"
     );
     for disk in 1..=2 {
@@ -323,10 +323,10 @@ fn b10_a_removal_is_complete_only_when_nothing_is_left_and_no_copy_is_open() {
     cluster.refused("legal", close(), Reason::RoleNotAllowed);
     cluster.done("inspector", close());
     cluster.refused("inspector", close(), Reason::SamePerson);
-    assert_eq!(row(&cluster).still_missing(), ["signature of supervisor unit-head"]);
+    assert_eq!(crate::fixture::english(&row(&cluster).still_missing()), ["signature of supervisor unit-head"]);
     cluster.done("unit-head", close());
     assert_eq!(row(&cluster).state, RemovalState::Closed);
-    assert_eq!(row(&cluster).still_missing(), Vec::<String>::new());
+    assert_eq!(crate::fixture::english(&row(&cluster).still_missing()), Vec::<String>::new());
     cluster.refused("inspector", close(), Reason::WrongState);
 }
 
@@ -334,10 +334,13 @@ fn b10_a_removal_is_complete_only_when_nothing_is_left_and_no_copy_is_open() {
 fn b10_what_is_no_restricted_state_secret_is_refused() {
     let mut cluster = Cluster::with_items();
     let open = cluster.refused("legal", propose(&[1]), Reason::WrongState);
-    assert!(open.message.contains("is not restricted") && open.remedy.contains("item restrict"), "{open:?}");
+    assert!(
+        open.message.english().contains("is not restricted") && open.remedy.english().contains("item restrict"),
+        "{open:?}"
+    );
     cluster.done("legal", restrict(1, RestrictionKind::PersonalInformation));
     let private = cluster.refused("legal", propose(&[1]), Reason::WrongState);
-    assert!(private.message.contains("restricted as personal-information and classed open"), "{private:?}");
+    assert!(private.message.english().contains("restricted as personal-information and classed open"), "{private:?}");
     let classify = |class| Command::ClassifyItem(ClassifyItem { item: item(1), class, basis: "鉴定".to_owned() });
     cluster.done("legal", classify(Class::TradeSecret));
     cluster.refused("legal", propose(&[1]), Reason::WrongState);
@@ -412,23 +415,23 @@ fn b10_each_step_is_taken_by_the_right_person_in_the_right_order() {
     cluster.done("legal", propose(&[1]));
     for command in [begin(1), execute(), signature(&[0; 64])] {
         let refusal = cluster.refused("archivist", command, Reason::ApprovalMissing);
-        assert!(refusal.message.contains("missing: approval by secrecy, approval by head"), "{refusal:?}");
+        assert!(refusal.message.english().contains("missing: approval by secrecy, approval by head"), "{refusal:?}");
     }
     // The head never comes before the secrecy office.
     let early = cluster.refused("head", approve(), Reason::RoleNotAllowed);
-    assert!(early.message.contains("secrecy is next"), "{early:?}");
+    assert!(early.message.english().contains("secrecy is next"), "{early:?}");
     cluster.refused("legal", approve(), Reason::RoleNotAllowed);
     cluster.done("secrecy", approve());
     let record = cluster.last_record();
     assert_eq!((record.act, record.text(Fact::Role)), (Act::SecretApprove, Some("secrecy")));
     cluster.refused("secrecy", approve(), Reason::RoleNotAllowed);
     let refusal = cluster.refused("archivist", execute(), Reason::ApprovalMissing);
-    assert!(refusal.message.contains("missing: approval by head"), "{refusal:?}");
+    assert!(refusal.message.english().contains("missing: approval by head"), "{refusal:?}");
     cluster.done("head", approve());
     cluster.refused("head", approve(), Reason::WrongState);
     // Before the receiver has signed, nothing is executed.
     let unsigned = cluster.refused("archivist", execute(), Reason::SignatureInvalid);
-    assert!(unsigned.message.contains("missing: hand-over by archivist, signature of 李四"), "{unsigned:?}");
+    assert!(unsigned.message.english().contains("missing: hand-over by archivist, signature of 李四"), "{unsigned:?}");
     cluster.done("archivist", begin(1));
     cluster.done("archivist", ended(1, true));
     cluster.refused("archivist", execute(), Reason::SignatureInvalid);
@@ -506,7 +509,7 @@ fn b10_only_the_receivers_signature_over_these_digests_is_taken() {
         ("none", Vec::new()),
     ] {
         let refusal = cluster.refused("archivist", signature(&wrong), Reason::SignatureInvalid);
-        assert!(refusal.message.contains("is not the signature of 李四"), "{name}: {refusal:?}");
+        assert!(refusal.message.english().contains("is not the signature of 李四"), "{name}: {refusal:?}");
     }
     assert_ne!(one_digest, other);
     assert_eq!(row(&cluster).state, RemovalState::Approved);
@@ -523,7 +526,7 @@ fn b10_a_removal_can_be_withdrawn_until_it_is_executed() {
         for command in [begin(5), execute()] {
             let refusal = cluster.by("archivist", command).expect_err(name);
             assert_eq!(refusal.reason, Reason::WrongState, "{name}");
-            assert!(refusal.message.contains("withdrawn by secrecy: 已解密"), "{name}: {refusal:?}");
+            assert!(refusal.message.english().contains("withdrawn by secrecy: 已解密"), "{name}: {refusal:?}");
         }
         assert!(keeps(&cluster, 1), "{name}");
         assert_eq!(DISPOSAL_BY_ITEM.read(&cluster.rows, &item(1)).expect("reads"), None, "{name}");
@@ -618,7 +621,7 @@ fn b10_a_disposal_cannot_take_this_path_and_numbers_are_of_one_kind() {
         Command::ProposeDisposal(ProposeDisposal { items: vec![of(number)], basis: "到期鉴定".to_owned() })
     };
     let refusal = cluster.refused("archivist", propose_batch(1), Reason::InDisposal);
-    assert!(refusal.message.contains("is in removal RMV-1 already"), "{refusal:?}");
+    assert!(refusal.message.english().contains("is in removal RMV-1 already"), "{refusal:?}");
     let Answer::Disposal(row) = cluster.done("archivist", propose_batch(2)) else { panic!("no batch") };
     assert_eq!(row.id, BatchId(2));
     cluster.refused(
@@ -627,7 +630,7 @@ fn b10_a_disposal_cannot_take_this_path_and_numbers_are_of_one_kind() {
         Reason::NotFound,
     );
     let refusal = cluster.refused("legal", propose(&[2]), Reason::InDisposal);
-    assert!(refusal.message.contains("is in batch DSP-2 already"), "{refusal:?}");
+    assert!(refusal.message.english().contains("is in batch DSP-2 already"), "{refusal:?}");
 }
 
 #[test]
@@ -638,7 +641,7 @@ fn b10_who_has_to_finish_a_removal_does_not_leave() {
     };
     let mut cluster = signed(&[1]);
     let refusal = cluster.refused("security", leave("archivist", "archivist-2"), Reason::WrongState);
-    assert!(refusal.message.contains("executes or supervises the removal RMV-1"), "{refusal:?}");
+    assert!(refusal.message.english().contains("executes or supervises the removal RMV-1"), "{refusal:?}");
     cluster.done("archivist", execute());
     cluster.refused("security", leave("inspector", "legal"), Reason::WrongState);
     cluster.done("security", leave("archivist", "archivist-2"));

@@ -86,7 +86,7 @@ fn what_cannot_be_asked_for_is_refused_with_what_is_missing() {
         assert_eq!(first, RequestId(1), "{name} used a number up");
     }
     let field = Cluster::with_items().refused("unit-head", copy(&[3], &[WHY]), Reason::FieldMissing);
-    assert!(field.remedy.contains("--field produced-by="), "{field:?}");
+    assert!(field.remedy.english().contains("--field produced-by="), "{field:?}");
 }
 
 #[test]
@@ -133,7 +133,7 @@ fn all_approvals_are_needed_where_all_are_in_either_order() {
         assert_eq!(row.state, RequestState::Pending);
         assert_eq!(cluster.last_record().text(Fact::State), Some("pending"));
         let rule = rule_of_row(&cluster.rows, &row).expect("a rule");
-        assert_eq!(still_missing(&row, &rule), [format!("approval by {}", order[1])]);
+        assert_eq!(crate::fixture::english(&still_missing(&row, &rule)), [format!("approval by {}", order[1])]);
         // Another holder of the same role adds nothing.
         cluster.refused(&format!("{}-2", order[0]), approve(request), Reason::RoleNotAllowed);
         let row = cluster.approve(order[1], request);
@@ -170,7 +170,7 @@ fn only_a_role_of_the_chain_decides() {
     for who in ["unit-head", "legal-2"] {
         for command in [approve(request), reject(request, "no")] {
             let refusal = cluster.refused(who, command, Reason::RoleNotAllowed);
-            assert!(refusal.remedy.contains("approver, head"), "{refusal:?}");
+            assert!(refusal.remedy.english().contains("approver, head"), "{refusal:?}");
         }
     }
     let other =
@@ -195,7 +195,7 @@ fn what_is_decided_stays_decided() {
     for (request, state) in [(rejected, "rejected"), (approved, "approved")] {
         for command in [approve(request), reject(request, "again")] {
             let refusal = cluster.refused("approver", command, Reason::WrongState);
-            assert!(refusal.message.contains(state), "{refusal:?}");
+            assert!(refusal.message.english().contains(state), "{refusal:?}");
         }
     }
 }

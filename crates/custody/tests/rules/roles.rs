@@ -32,14 +32,14 @@ fn a_role_gets_through_exactly_where_the_table_names_it() {
             let outcome = cluster.clone().by(role.name(), command.clone());
             // People bring in papers at a desk, and no footage.
             let stopped = outcome.as_ref().is_err_and(|refusal| {
-                refusal.reason == Reason::RoleNotAllowed && !refusal.message.contains("bring in recordings")
+                refusal.reason == Reason::RoleNotAllowed && !refusal.message.english().contains("bring in recordings")
             });
             assert_eq!(!stopped, act.roles().contains(&role), "{role}, {}: {outcome:?}", act.name());
             if let Err(refusal) = outcome
                 && stopped
             {
-                assert!(refusal.message.contains(role.name()), "{refusal:?}");
-                assert!(act.roles().iter().all(|able| refusal.remedy.contains(able.name())), "{refusal:?}");
+                assert!(refusal.message.english().contains(role.name()), "{refusal:?}");
+                assert!(act.roles().iter().all(|able| refusal.remedy.english().contains(able.name())), "{refusal:?}");
             }
         }
     }
@@ -98,7 +98,7 @@ fn an_unknown_key_gets_nothing_and_is_recorded_by_its_hash() {
     for command in samples::of_clients() {
         let mut cluster = Cluster::new();
         let refusal = cluster.refused("nobody", command, Reason::UnknownPrincipal);
-        assert!(refusal.remedy.contains("principal register"), "{refusal:?}");
+        assert!(refusal.remedy.english().contains("principal register"), "{refusal:?}");
         let stamp = &cluster.last_record().stamp;
         assert_eq!((&stamp.principal, stamp.key), (&None, Some(key("nobody"))));
     }
@@ -124,7 +124,7 @@ fn a_replaced_key_is_refused_by_its_owners_name_and_the_new_one_works() {
     cluster.done("security", Command::RotatePrincipal(rotate));
     let label = || Command::LabelItem(LabelItem { item: item(1), name: "place".to_owned(), value: "gate".to_owned() });
     let refusal = cluster.refused("legal", label(), Reason::UnknownPrincipal);
-    assert!(refusal.message.contains("of legal was replaced"), "{refusal:?}");
+    assert!(refusal.message.english().contains("of legal was replaced"), "{refusal:?}");
     assert_eq!(cluster.last_record().stamp.principal, Some(id("legal")), "the record knows whose key it was");
     cluster.done("legal again", label());
     assert_eq!(cluster.last_record().stamp.principal, Some(id("legal")));

@@ -78,7 +78,7 @@ fn r_000_13_a_cause_is_given_by_its_words_and_one_that_is_two_is_asked_back() {
     };
     cluster.refused("recorder", stopped("电量不足"), Reason::StatementMissing);
     let refusal = cluster.refused("recorder", stopped("不足"), Reason::InvalidArgument);
-    assert!(refusal.remedy.contains("battery_low 电量不足; storage_full 存储空间不足"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("battery_low 电量不足; storage_full 存储空间不足"), "{refusal:?}");
     cluster.refused("auditor", stopped("不足"), Reason::RoleNotAllowed);
 }
 
@@ -147,7 +147,7 @@ fn r_000_25a_a_form_is_filled_in_under_the_names_of_the_register() {
     assert_eq!(row.fields, fields(&expected));
     let bare = submit(RequestAct::View, &[1], &[("使用目的", "办理相关案件"), ("接收对象", "法院")]);
     let refusal = cluster.refused("legal", Command::SubmitRequest(bare), Reason::FieldMissing);
-    assert_eq!(refusal.message, "these fields are empty: reason, letter_no", "all that is missing, at once");
+    assert_eq!(refusal.message.english(), "these fields are empty: reason, letter_no", "all that is missing, at once");
     let twice = submit(RequestAct::View, &[1], &[("reason", "a"), ("事由", "b"), ("purpose", "judicial")]);
     cluster.refused("legal", Command::SubmitRequest(twice), Reason::InvalidArgument);
 }

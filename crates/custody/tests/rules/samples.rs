@@ -84,7 +84,7 @@ use strongroom_custody::{
 use strongroom_profile::{act::Act, acts::RequestAct, equipment::DeviceType};
 use strongroom_types::{
     BatchId, ChunkIndex, CorrectionId, DiskId, DrawCommitment, DrawId, DrawShare, EraseList, EraseTarget, KeyHash,
-    NodeId, PlacementEpoch, Reason, RecordSeq, Refusal, RemovalId, RequestId, Role, Sha256Digest, ShardIndex,
+    Message, NodeId, PlacementEpoch, Reason, RecordSeq, Refusal, RemovalId, RequestId, Role, Sha256Digest, ShardIndex,
     StraySlot, TreeHash, UnixMillis, VolumeId,
 };
 
@@ -693,7 +693,7 @@ pub(crate) fn of_nodes() -> Vec<Command> {
             call: "DeleteItem".to_owned(),
             source: "192.0.2.7".to_owned(),
             count: 3,
-            refusal: Refusal::new(Reason::NoSuchAct, "G1", "nobody deletes an item", ""),
+            refusal: Refusal::new(Reason::NoSuchAct, "G1", Message::prose("nobody deletes an item"), Message::none()),
             item: Some(item(8)),
         }),
         Command::ExpireUploads(ExpireUploads { limit: 10 }),

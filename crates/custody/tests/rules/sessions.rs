@@ -107,14 +107,14 @@ fn nothing_is_handed_out_before_every_approval_and_the_refusal_says_whose() {
         [("missing: approval by legal, approval by approver", "legal"), ("missing: approval by approver", "approver")]
     {
         let refusal = cluster.refused("archivist", copy_out(1, request), Reason::ApprovalMissing);
-        assert_eq!((refusal.remedy.as_str(), refusal.rule.as_str()), (remedy, "R-002-17"));
+        assert_eq!((refusal.remedy.english().as_str(), refusal.rule.as_str()), (remedy, "R-002-17"));
         assert_eq!(cluster.last_record().items, [item(3)]);
         cluster.done(then, Command::ApproveRequest(ApproveRequest { request }));
     }
     cluster.done("archivist", copy_out(1, request));
     let any = cluster.request("legal", submit(RequestAct::Copy, &[1], WHY));
     let refusal = cluster.refused("archivist", copy_out(2, any), Reason::ApprovalMissing);
-    assert_eq!(refusal.remedy, "missing: approval by approver or head");
+    assert_eq!(refusal.remedy.english(), "missing: approval by approver or head");
     let reason = "no basis".to_owned();
     cluster.done("head", Command::RejectRequest(RejectRequest { request: any, reason }));
     cluster.refused("archivist", copy_out(2, any), Reason::GrantEnded);
@@ -130,7 +130,7 @@ fn a_grant_is_spent_by_its_uses() {
     cluster.done("custodian", view(1, request, 3));
     cluster.done("archivist", view(2, request, 3));
     let refusal = cluster.refused("archivist", view(3, request, 3), Reason::GrantEnded);
-    assert!(refusal.message.contains("2 of 2"), "{refusal:?}");
+    assert!(refusal.message.english().contains("2 of 2"), "{refusal:?}");
     assert_eq!(reads(&cluster, "custodian", 1, 3), Ok(()), "a session that was begun goes on");
 }
 
@@ -185,7 +185,7 @@ fn the_executor_is_neither_requester_nor_approver_and_holds_the_role() {
     cluster.refused("jack", copy_out(1, approved), Reason::SamePerson);
     for who in ["custodian", "unit-head", "legal-2"] {
         let refusal = cluster.refused(who, copy_out(1, approved), Reason::RoleNotAllowed);
-        assert!(refusal.remedy.contains("archivist"), "{refusal:?}");
+        assert!(refusal.remedy.english().contains("archivist"), "{refusal:?}");
     }
     cluster.refused("archivist-u2", copy_out(1, approved), Reason::OutsideUnit);
     cluster.done("archivist", copy_out(1, approved));
@@ -235,7 +235,7 @@ fn a_grant_ends_with_the_access_of_whoever_asked_for_it() {
     assert_eq!(reads(&cluster, "archivist", 1, 1), Err(Reason::GrantEnded));
     assert!(matches!(check_session(&cluster.rows, session(1), item(1)), Err(Stop::Refused(_))), "no key is unwrapped");
     let refusal = cluster.refused("archivist", copy_out(2, copy), Reason::GrantEnded);
-    assert!(refusal.message.contains("legal"), "{refusal:?}");
+    assert!(refusal.message.english().contains("legal"), "{refusal:?}");
     cluster.refused("archivist", begin(3, Under::View(view, item(1))), Reason::GrantEnded);
     cluster.done("archivist", finish(1));
 }

@@ -161,10 +161,13 @@ fn b10_what_cannot_be_is_refused_with_what_would_mend_it() {
     cluster.refused("head-u1", offer("C-1", "U9"), Reason::NotFound);
     cluster.refused("head-u1", offer("C-9", "U4"), Reason::NotFound);
     let refusal = cluster.refused("head-u4", take("C-1", RecordSeq(1)), Reason::WrongState);
-    assert!(refusal.remedy.contains("case transfer"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("case transfer"), "{refusal:?}");
     let seq = give(&mut cluster, "head-u1", "C-1", "U4");
     let refusal = cluster.refused("head-u1", offer("C-1", "U2"), Reason::WrongState);
-    assert!(refusal.message.contains("U4") && refusal.message.contains(&format!("record {seq}")), "{refusal:?}");
+    assert!(
+        refusal.message.english().contains("U4") && refusal.message.english().contains(&format!("record {seq}")),
+        "{refusal:?}"
+    );
     cluster.refused("head-u4", take("C-1", RecordSeq(seq.0 + 1)), Reason::WrongState);
     cluster.refused("head-u2", take("C-1", seq), Reason::OutsideUnit);
     cluster.refused("head-u1", take("C-1", seq), Reason::OutsideUnit);
@@ -211,7 +214,7 @@ fn g3_between_profiles_the_longer_retention_wins_and_stays_when_the_case_moves_o
     cluster.pass_months(7);
     let refusal = cluster.refusal_to_dispose(1).expect("kept");
     assert_eq!((refusal.reason, refusal.rule.as_str()), (Reason::RetentionActive, "G3"));
-    assert!(refusal.message.contains("strict") && refusal.message.contains("C-1"), "{refusal:?}");
+    assert!(refusal.message.english().contains("strict") && refusal.message.english().contains("C-1"), "{refusal:?}");
     cluster.pass_months(7);
     assert_eq!(cluster.refusal_to_dispose(1), None);
 }
@@ -260,7 +263,7 @@ fn a_case_is_offered_so_often_and_no_more() {
         cluster.done("head-u4", decline("C-1", seq));
     }
     let refusal = cluster.refused("head-u1", offer("C-1", "U4"), Reason::InvalidArgument);
-    assert!(refusal.message.contains("at most"), "{refusal:?}");
+    assert!(refusal.message.english().contains("at most"), "{refusal:?}");
 }
 
 #[test]

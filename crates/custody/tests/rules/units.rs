@@ -251,7 +251,7 @@ fn b10_a_change_waits_for_its_date() {
     assert!(UNITS.read(&cluster.rows, &unit("U1")).expect("reads").expect("there").ended.is_some());
     let past = cluster.wall.plus_ms(-1);
     let refusal = cluster.refused("security", propose(abolish("U3", "U4"), Some(past)), Reason::InvalidArgument);
-    assert!(refusal.message.contains("has passed"), "{refusal:?}");
+    assert!(refusal.message.english().contains("has passed"), "{refusal:?}");
 }
 
 #[test]
@@ -260,7 +260,7 @@ fn b10_a_new_name_takes_one_person_and_the_old_one_stays() {
     let before = unit::known(&cluster.rows, &unit("U1")).expect("known").full_name;
     let seq = proposed(&mut cluster, rename("U1", "综合执法一中队"));
     let refusal = cluster.refused("head", approve(seq), Reason::WrongState);
-    assert!(refusal.message.contains("takes no approval"), "{refusal:?}");
+    assert!(refusal.message.english().contains("takes no approval"), "{refusal:?}");
     cluster.pass(1);
     assert_eq!(unit::known(&cluster.rows, &unit("U1")).expect("known").full_name, "综合执法一中队");
     let names = unit::former_names(&cluster.rows, &unit("U1")).expect("reads");
@@ -322,7 +322,7 @@ fn b10_what_cannot_be_is_refused_with_what_would_mend_it() {
         (rename("U3", "新名"), Reason::WrongState, "U3 ended"),
     ] {
         let refusal = cluster.refused("security", propose(change.clone(), None), reason);
-        assert!(refusal.message.contains(told), "{refusal:?}");
+        assert!(refusal.message.english().contains(told), "{refusal:?}");
         assert!(matches!(plan(&cluster.rows, &change), Err(Stop::Refused(found)) if found == refusal));
     }
 }
@@ -335,7 +335,7 @@ fn b10_of_one_unit_one_change_waits_and_none_goes_to_a_unit_that_is_about_to_end
         [abolish("U1", "U3"), abolish("U4", "U1"), abolish("U4", "U3"), merge(&["U3"], "U1"), rename("U1", "新名")]
     {
         let refusal = cluster.refused("security", propose(change, None), Reason::WrongState);
-        assert!(refusal.remedy.contains(&format!("unit withdraw {}`", seq.0)), "{refusal:?}");
+        assert!(refusal.remedy.english().contains(&format!("unit withdraw {}`", seq.0)), "{refusal:?}");
     }
     proposed(&mut cluster, abolish("U3", "U4"));
     cluster.done("head", withdraw(seq));
@@ -347,7 +347,7 @@ fn b10_a_unit_that_has_ended_is_given_nothing_new_but_its_footage_is_always_take
     let mut cluster = staffed();
     effect(&mut cluster, abolish("U1", "U3"));
     let refusal = cluster.refused("legal", open("C-3", "U1"), Reason::WrongState);
-    assert!(refusal.remedy.contains("U3"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("U3"), "{refusal:?}");
     let register = RegisterPrincipal {
         principal: id("new"),
         key: key("new"),

@@ -137,7 +137,7 @@ fn what_is_not_completely_received_is_not_sealed() {
     cluster.refused("station", Command::Seal(seal_of(0)), Reason::WrongState);
     cluster.by_node(Command::CommitProgress(progress(1, 0, 0, 16))).expect("commits");
     let refusal = cluster.refused("station", Command::Seal(seal_of(16 * CHUNK)), Reason::WrongState);
-    assert!(refusal.message.contains(&(16 * CHUNK).to_string()), "{refusal:?}");
+    assert!(refusal.message.english().contains(&(16 * CHUNK).to_string()), "{refusal:?}");
     cluster.refused("station", Command::Seal(Seal { item: item(2), ..seal_of(0) }), Reason::NotFound);
 }
 

@@ -143,7 +143,7 @@ fn the_reviewer_views_the_list_of_a_case_that_was_handed_over_r_003_5d() {
     cluster.refused("legal-2", standing(2, XIAMEN), Reason::ApprovalMissing);
     cluster.refused("archivist", close("legal", list), Reason::RoleNotAllowed);
     let refusal = cluster.refused("recorder", close("legal", list), Reason::NotYourStep);
-    assert!(refusal.remedy.contains("either of them"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("either of them"), "{refusal:?}");
     cluster.done("legal", close("legal", list));
     assert_eq!(cluster.last_record().text(Fact::Outcome), Some("完整、规范"));
     cluster.refused("legal", close("legal", list), Reason::WrongState);
@@ -222,5 +222,5 @@ fn each_text_gives_the_standing_views_that_it_gives_and_001_and_002_none_r_001_1
 #[test]
 fn r_004_22_where_nobody_is_handed_lists_the_refusal_says_what_is_done_instead() {
     let refusal = five().refused("unit-head", give("legal", &[NEIQIU], 30), Reason::RoleNotAllowed);
-    assert!(refusal.remedy.contains("standing view needs no list"), "{refusal:?}");
+    assert!(refusal.remedy.english().contains("standing view needs no list"), "{refusal:?}");
 }

@@ -110,7 +110,7 @@ fn c1_a_trigger_of_two_visits_is_corrected_for_each_of_them_once() {
     cluster.done("legal", propose(1, seq));
     assert_eq!(corrected(&cluster), [Some(1), Some(2)], "the first correction stays that of the first visit");
     let refusal = cluster.refused("legal", propose(3, seq), Reason::AlreadyExists);
-    assert!(refusal.message.contains("COR-2"), "{refusal:?}");
+    assert!(refusal.message.english().contains("COR-2"), "{refusal:?}");
     cluster.done("head", withdraw(2));
     assert_eq!(corrected(&cluster), [Some(1), None]);
     // Whichever visit is free is corrected, whatever the order of their names.

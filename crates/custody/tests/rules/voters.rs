@@ -78,7 +78,7 @@ fn c3_neither_one_person_nor_another_office_replaces_a_voter() {
     }
     cluster.refused("security-u2", approve(change, now()), Reason::OutsideUnit);
     let refusal = cluster.refused("ops", propose(OLD, NEW, now()), Reason::AlreadyExists);
-    assert!(refusal.remedy.contains(&format!("voter withdraw {}", change.0)), "{refusal:?}");
+    assert!(refusal.remedy.english().contains(&format!("voter withdraw {}", change.0)), "{refusal:?}");
     cluster.done("security-2", withdraw(change));
     assert_eq!(cluster.last_record().act, Act::VoterWithdraw);
     cluster.refused("security", approve(change, now()), Reason::WrongState);
@@ -103,7 +103,10 @@ fn c3_what_cannot_be_is_refused_when_it_is_proposed_and_when_it_is_approved() {
         (OLD, NEW, none.clone(), "no policy"),
     ] {
         let refusal = Cluster::new().refused("ops", propose(old, new, state), Reason::WrongState);
-        assert!(refusal.message.contains(told) && refusal.rule == "C3" && !refusal.remedy.is_empty(), "{refusal:?}");
+        assert!(
+            refusal.message.english().contains(told) && refusal.rule == "C3" && !refusal.remedy.is_empty(),
+            "{refusal:?}"
+        );
     }
     for state in [gone, draining, unsettled, none] {
         let mut cluster = Cluster::new();
@@ -135,7 +138,7 @@ fn c3_three_voters_become_five_and_three_again_in_the_same_way() {
         (&[1, 2, 3, 4, 9], "n9 is not in service"),
     ] {
         let refusal = Cluster::new().refused("ops", resize(wanted, all.clone()), Reason::WrongState);
-        assert!(refusal.message.contains(told) && !refusal.remedy.is_empty(), "{refusal:?}");
+        assert!(refusal.message.english().contains(told) && !refusal.remedy.is_empty(), "{refusal:?}");
     }
 }
 

@@ -27,7 +27,7 @@ use strongroom_custody::{
 use strongroom_ledger::{KeyName, VerifierKey};
 use strongroom_topology::{self as topology, NodeRow, NodeState};
 use strongroom_types::{
-    ClusterId, DiskId, EraseList, EraseTarget, NodeId, Reason, Refusal, limits,
+    ClusterId, DiskId, EraseList, EraseTarget, Message, NodeId, Reason, Refusal, argument, limits, msg,
     rows::{Overlay, RowError, Rows},
 };
 
@@ -101,7 +101,7 @@ pub(super) fn filled_in(
     }
     if let Of::NoteCertificate(told) = command {
         let is_node = topology::read::node(rows, told.node)?.is_some_and(|node| node.state != NodeState::Removed);
-        let gone = || Refusal::not_found(format!("node {}", told.node));
+        let gone = || Refusal::not_found(msg!("the-node", node = told.node));
         return Ok(if is_node { Ok(None) } else { Err(gone()) });
     }
     if let Of::NoteErasure(told) = command {
@@ -194,8 +194,8 @@ fn taken_name(rows: &dyn Rows, new: &topology::Registration) -> Result<Option<Re
     let others = living(rows)?.into_iter().filter(|node| node.id != new.id);
     let mut taken = others.filter_map(|node| {
         let name = hosts.shared(&Hosts::of(&node.client_address, &node.labels))?;
-        let message = format!("clients reach {} by the name {name}, which this machine asks for", node.id);
-        let remedy = "say `strongroom node init` there again, with names of its own";
+        let message = msg!("admission-name-taken", node = node.id, name);
+        let remedy = msg!("hint-reinit-with-own-names");
         Some(Refusal::new(Reason::AlreadyExists, "C3", message, remedy))
     });
     Ok(taken.next())
@@ -207,13 +207,13 @@ pub(super) fn registration_of(
     node: NodeId,
     request: &[u8],
 ) -> Result<Result<topology::Registration, Refusal>, RowError> {
-    let Some(cluster) = CLUSTER.read(rows, &())? else { return Ok(Err(Refusal::not_found("cluster"))) };
+    let Some(cluster) = CLUSTER.read(rows, &())? else { return Ok(Err(Refusal::not_found(Message::term("cluster")))) };
     let request = match NodeRequest::from_bytes(request) {
         Ok(request) => request,
         Err(error) => return Ok(Err(Refusal::invalid(error))),
     };
     let named = cluster.origin.parse::<KeyName>().and_then(|origin| request.registration(node, &origin));
-    Ok(named.map_err(|error| Refusal::invalid(error.to_string())))
+    Ok(named.map_err(|error| Refusal::invalid(argument!(error))))
 }
 
 /// What custody has to know of voters to let one be replaced by another, or their number change.
@@ -258,13 +258,13 @@ fn signer(
     disk: Option<DiskId>,
 ) -> Result<Result<String, Refusal>, RowError> {
     let Actor::Node(speaks) = actor else {
-        return Ok(Err(only_nodes("speak for themselves, their disks and replicas")));
+        return Ok(Err(only_nodes(msg!("to-report-own-state"))));
     };
     let (Some(cluster), Some(node)) = (cluster::CLUSTER.read(rows, &())?, topology::read::node(rows, *speaks)?) else {
-        return Ok(Err(Refusal::not_found(format!("node {speaks}"))));
+        return Ok(Err(Refusal::not_found(msg!("the-node", node = speaks))));
     };
     if let Some(disk) = disk.filter(|disk| node.disks.iter().all(|own| own.id != *disk)) {
-        return Ok(Err(Refusal::not_found(format!("disk {disk} of {speaks}"))));
+        return Ok(Err(Refusal::not_found(msg!("the-disk-of-node", disk, node = speaks))));
     }
     let is_signed = node
         .clock_vkey
@@ -273,6 +273,6 @@ fn signer(
     Ok(if is_signed {
         Ok(node.clock_vkey)
     } else {
-        Err(Refusal::invalid(format!("what {speaks} says is not signed by its registered key")))
+        Err(Refusal::invalid(msg!("node-report-signature-invalid", node = speaks)))
     })
 }

@@ -18,7 +18,7 @@ use strongroom_topology::{
     self as topology, AbsentShards, AwayNote, AwaySays, DiskState, LeftPlace, NodeState, NodeUpdate, Part, SpreadStep,
 };
 use strongroom_types::{
-    EraseTarget, ItemId, NodeId, RecordSeq, Refusal, UnixMillis, limits,
+    EraseTarget, ItemId, Message, NodeId, RecordSeq, Refusal, UnixMillis, limits,
     rows::{RowError, Rows},
 };
 
@@ -65,18 +65,18 @@ pub(super) fn follow_up(
     if let strongroom_custody::Command::ChangeMachine(change) = command
         && let Err(refusal) = change_machine(rows, change)?
     {
-        return Err(RowError::Corrupt { table: "nodes", detail: refusal.message });
+        return Err(RowError::Corrupt { table: "nodes", detail: refusal.to_string() });
     }
     if let strongroom_custody::Command::ApplyPlan(plan) = command
         && let Err(refusal) = apply_plan(rows, plan)?
     {
-        return Err(RowError::Corrupt { table: "nodes", detail: refusal.message });
+        return Err(RowError::Corrupt { table: "nodes", detail: refusal.to_string() });
     }
     if let strongroom_custody::Command::AdoptStrays(adopted) = command
         && !strays::adoption_waits(rows)?
         && let Err(refusal) = topology::apply(rows, &topology::Command::AdoptSlots(adopted.slots.clone()))?
     {
-        return Err(RowError::Corrupt { table: "volumes", detail: refusal.message });
+        return Err(RowError::Corrupt { table: "volumes", detail: refusal.to_string() });
     }
     if let strongroom_custody::Command::ReleaseSlots(ReleaseSlots { list: Some(list) }) = command {
         let place = |target: &EraseTarget| match *target {
@@ -178,7 +178,7 @@ fn replace_voter(rows: &mut dyn Rows, approved: &ApproveVoter) -> Result<(), Row
     let corrupt = |detail: String| RowError::Corrupt { table: voters::VOTER_CHANGES.name, detail };
     let change = voters::read(rows, approved.change).map_err(|stop| match stop {
         Stop::Rows(error) => error,
-        Stop::Refused(refusal) => corrupt(refusal.message),
+        Stop::Refused(refusal) => corrupt(refusal.to_string()),
     })?;
     let Some(end) = &change.end else { return Err(corrupt(format!("{} is not decided", change.seq))) };
     let before = policies::current(rows)?.ok_or_else(|| corrupt("there is no cluster".to_owned()))?;
@@ -189,18 +189,18 @@ fn replace_voter(rows: &mut dyn Rows, approved: &ApproveVoter) -> Result<(), Row
     // The record of the approval says it; custody has looked at what the topology would refuse.
     match topology::apply(rows, &topology::Command::SetVoters { voters })? {
         Ok(_) => Ok(()),
-        Err(refusal) => Err(corrupt(refusal.message)),
+        Err(refusal) => Err(corrupt(refusal.to_string())),
     }
 }
 
 /// Gives the votes to those whom two people named after most voters were lost, and keeps what may be on disks of after this state.
 fn begin_anew(rows: &mut dyn Rows, seq: RecordSeq, plan: &RestorePlan) -> Result<(), RowError> {
-    let corrupt = |refusal: Refusal| RowError::Corrupt { table: POLICY_CHANGES.name, detail: refusal.message };
+    let corrupt = |refusal: Refusal| RowError::Corrupt { table: POLICY_CHANGES.name, detail: refusal.to_string() };
     // A replacement that nobody cosigned never will be.
     for change in policies::changes(rows)?.into_iter().filter(|change| !change.counts()) {
         POLICY_CHANGES.remove(rows, &change.seq);
     }
-    let before = policies::current(rows)?.ok_or_else(|| corrupt(Refusal::not_found("cluster")))?;
+    let before = policies::current(rows)?.ok_or_else(|| corrupt(Refusal::not_found(Message::term("cluster"))))?;
     let row = PolicyChangeRow { seq, before, after: plan.policy.clone(), settled: None, restored: Some(true) };
     POLICY_CHANGES.write(rows, &seq, &row);
     topology::apply(rows, &topology::Command::SetVoters { voters: plan.voters.clone() })?.map_err(corrupt)?;
@@ -212,7 +212,8 @@ fn begin_anew(rows: &mut dyn Rows, seq: RecordSeq, plan: &RestorePlan) -> Result
 
 /// Registers a node that was approved, or its new keys. The record of the approval says it; it was tried before.
 fn take_in(rows: &mut dyn Rows, approved: &ApproveNode) -> Result<(), RowError> {
-    let corrupt = |refusal: Refusal| RowError::Corrupt { table: admission::ADMISSIONS.name, detail: refusal.message };
+    let corrupt =
+        |refusal: Refusal| RowError::Corrupt { table: admission::ADMISSIONS.name, detail: refusal.to_string() };
     let row = admission::read(&*rows, approved.admission).map_err(|stop| match stop {
         Stop::Rows(error) => error,
         Stop::Refused(refusal) => corrupt(refusal),

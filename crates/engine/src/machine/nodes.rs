@@ -2,13 +2,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use strongroom_custody::{Actor, Fact, Record, Stamp, Value, base::clock, ingest::upload, item::manifest::ManifestRun};
+use strongroom_custody::{
+    Actor, Fact, Record, Stamp, Value,
+    base::{clock, rules::Rules},
+    ingest::upload,
+    item::manifest::ManifestRun,
+};
 use strongroom_profile::act::Act;
 use strongroom_topology::{
     self as topology, AwayNote, AwaySays, Part, RepairReport, ScrubReport, ScrubRow, ShardFault, SlotMove,
 };
 use strongroom_types::{
-    ItemId, NodeId, Reason, Refusal, UnixMillis,
+    ItemId, Message, NodeId, Reason, Refusal, UnixMillis, msg,
     rows::{Overlay, RowError, Rows},
 };
 
@@ -25,7 +30,7 @@ pub(super) fn decide_topology(
 ) -> Result<Outcome, RowError> {
     let node = match &envelope.actor {
         Actor::Node(node) => *node,
-        Actor::Client(_) => return refuse(rows, envelope, only_nodes("change the topology")),
+        Actor::Client(_) => return refuse(rows, envelope, only_nodes(msg!("to-change-topology"))),
     };
     if let Some(refusal) = not_its_own(rows, node, command)? {
         return refuse(rows, envelope, refusal);
@@ -73,7 +78,7 @@ pub(super) fn node_says(
 pub(super) fn raise_rules(rows: &mut dyn Rows, envelope: &Envelope) -> Result<(), RowError> {
     let Some((before, now)) = rules::raise(rows)? else { return Ok(()) };
     let Actor::Node(by) = &envelope.actor else { return Ok(()) };
-    let facts = BTreeMap::from([(Fact::State, format!("rules {before} to {now}").into())]);
+    let facts = BTreeMap::from([(Fact::State, Rules(before).fact(&msg!("state-rules-raised", before, now)))]);
     let record = node_change(*by, clock::read(rows)?.bounded_wall(envelope.wall), Act::NodeChange, Vec::new(), facts);
     append(rows, &envelope.seed, &[record])
 }
@@ -97,7 +102,8 @@ fn change_topology(
             None => rows.remove(table, &key),
         }
     }
-    let records: Vec<_> = applied.events.iter().map(|event| event_record(event, node, wall)).collect();
+    let rules = Rules::read(rows)?;
+    let records: Vec<_> = applied.events.iter().map(|event| event_record(rules, event, node, wall)).collect();
     append(rows, &envelope.seed, &records)?;
     Ok(Outcome::Done(Answer::Topology(applied.answer)))
 }
@@ -107,28 +113,28 @@ fn change_topology(
 /// is said to have given it. What becomes of nodes and disks is decided by operators, and a slot moves as it was planned, on
 /// the word of the node that has its shards then.
 fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Result<Option<Refusal>, RowError> {
-    let refusal = |what: &str, remedy: &str| Some(Refusal::new(Reason::RoleNotAllowed, "C3", what, remedy));
+    let refusal = |what, remedy| Some(Refusal::new(Reason::RoleNotAllowed, "C3", what, remedy));
     Ok(match command {
         topology::Command::SetVoters { voters } if !is_first_or_same(rows, voters)? => {
-            let remedy = "two people replace a voter: `strongroom cluster voter replace`";
-            refusal("no node says who votes, once somebody does", remedy)
+            let remedy = msg!("hint-two-people-replace-voter");
+            refusal(msg!("node-cannot-set-voters"), remedy)
         }
         topology::Command::RegisterNode(new) if !may_register(rows, new.id)? => {
-            let remedy = "two people take a node in: `strongroom cluster admit`";
-            refusal("no node takes another in, once there are voters", remedy)
+            let remedy = msg!("hint-two-people-admit-node");
+            refusal(msg!("node-cannot-admit-node"), remedy)
         }
         topology::Command::SetNodeState { .. }
         | topology::Command::SetDiskState { .. }
         | topology::Command::NoteAway(AwayNote { says: AwaySays::LostIn(_), .. }) => {
-            refusal("no node says what becomes of nodes and disks", "operators drain them: `strongroom cluster drain`")
+            refusal(msg!("node-cannot-decide-drain"), msg!("hint-operators-drain"))
         }
         topology::Command::ReplaceKeys(_) => {
-            refusal("no node gives another its keys", "two people do: `strongroom cluster admit --keys-of`")
+            refusal(msg!("node-cannot-replace-node-keys"), msg!("hint-two-people-rekey-node"))
         }
-        topology::Command::AddVolumeBytes { .. } => refusal("what a volume holds, manifests say", ""),
-        topology::Command::ForgetLeft { .. } => refusal("places are released by a record", ""),
+        topology::Command::AddVolumeBytes { .. } => refusal(msg!("volume-usage-from-manifests"), Message::none()),
+        topology::Command::ForgetLeft { .. } => refusal(msg!("place-release-needs-record"), Message::none()),
         topology::Command::SteerSpread(_) => {
-            refusal("no node says when slots spread", "operators do: `strongroom cluster spread start`")
+            refusal(msg!("node-cannot-control-rebalance"), msg!("hint-operators-start-rebalance"))
         }
         topology::Command::LeaveOldPlace(place) => {
             let rows = topology::moves::old_places(rows, place.volume)?;
@@ -136,20 +142,20 @@ fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Resu
             if rows.iter().all(is_its_own) {
                 return Ok(None);
             }
-            refusal("an old place is left on the word of the node that has the slot", "")
+            refusal(msg!("old-place-release-wrong-node"), Message::none())
         }
-        topology::Command::AdoptSlots(_) => refusal("two people decide about strays", ""),
-        topology::Command::BeginAnew => refusal("two people decide that a cluster begins anew", ""),
-        topology::Command::UpdateNode(_) => refusal("what a node is, it says itself, and signs it", ""),
-        topology::Command::NoteAbsentShards(_) => refusal("what a chunk counted without, its manifest says", ""),
+        topology::Command::AdoptSlots(_) => refusal(msg!("orphan-decision-needs-two-people"), Message::none()),
+        topology::Command::BeginAnew => refusal(msg!("restore-decision-needs-two-people"), Message::none()),
+        topology::Command::UpdateNode(_) => refusal(msg!("node-update-needs-own-signature"), Message::none()),
+        topology::Command::NoteAbsentShards(_) => refusal(msg!("absent-shards-from-manifest"), Message::none()),
         topology::Command::NoteShardFault(ShardFault { reporter, .. }) if *reporter != by => {
-            Some(only_nodes("report bad shards, and each in its own name"))
+            Some(only_nodes(msg!("to-report-bad-shards")))
         }
         topology::Command::SettleRepairs(RepairReport { node, .. })
         | topology::Command::NoteScrub(ScrubReport { node, .. })
             if *node != by =>
         {
-            Some(only_nodes("speak for themselves, their disks and replicas"))
+            Some(only_nodes(msg!("to-report-own-state")))
         }
         topology::Command::MoveSlot(SlotMove { volume, .. }) | topology::Command::EndMove { volume, .. } => {
             let planned = topology::moves::of_volume(rows, *volume)?;
@@ -157,7 +163,7 @@ fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Resu
             if planned.map_or(is_end, |planned| planned.to.node == by) {
                 return Ok(None);
             }
-            refusal("a slot moves as planned, and its new node says so", "")
+            refusal(msg!("slot-move-not-as-planned"), Message::none())
         }
         topology::Command::SetVoters { .. }
         | topology::Command::RegisterNode(_)
@@ -198,7 +204,12 @@ fn fault_not_of_a_chunk(rows: &dyn Rows, told: &ShardFault) -> Result<Option<Ref
     if is_kept && run.as_ref().is_some_and(is_of) {
         return Ok(None);
     }
-    Ok(Some(Refusal::not_found(format!("chunk {} of item {} in volume {}", told.chunk, told.item, told.volume))))
+    Ok(Some(Refusal::not_found(msg!(
+        "the-chunk-in-volume",
+        chunk = told.chunk,
+        item = told.item,
+        volume = told.volume
+    ))))
 }
 
 /// Whether a granted command of this kind leaves a record; then its refusal leaves one as well. Where chunks go is
@@ -234,7 +245,7 @@ pub(super) const fn is_recorded(command: &topology::Command) -> bool {
     }
 }
 
-fn event_record(event: &topology::Event, by: NodeId, wall: UnixMillis) -> Record {
+fn event_record(rules: Rules, event: &topology::Event, by: NodeId, wall: UnixMillis) -> Record {
     use topology::Event;
     let text = |nodes: &[NodeId]| nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(" ");
     let facts: BTreeMap<Fact, Value> = match event {
@@ -252,22 +263,29 @@ fn event_record(event: &topology::Event, by: NodeId, wall: UnixMillis) -> Record
         ]),
         Event::NodeUpdated { node, disks } => BTreeMap::from([
             (Fact::Node, node.to_string().into()),
-            (Fact::State, format!("{} disks", disks.len()).into()),
+            (Fact::State, rules.fact(&msg!("state-disk-count", count = disks.len()))),
         ]),
-        Event::NodeStateChanged { node, from, to } => {
-            BTreeMap::from([(Fact::Node, node.to_string().into()), (Fact::State, format!("{from} to {to}").into())])
-        }
+        Event::NodeStateChanged { node, from, to } => BTreeMap::from([
+            (Fact::Node, node.to_string().into()),
+            (Fact::State, rules.fact(&msg!("state-changed", from = Message::term(from), to = Message::term(to)))),
+        ]),
         Event::VoterSetChanged { from, to } => BTreeMap::from([
             (Fact::Node, text(to).into()),
-            (Fact::State, format!("voters, before {}", text(from)).into()),
+            (Fact::State, rules.fact(&msg!("state-voters-changed", voters = text(from)))),
         ]),
-        Event::ClassDefined { name, promise, widest } => {
-            BTreeMap::from([(Fact::State, format!("class {name}: {promise}, {widest}").into())])
-        }
-        Event::PartLost { part, since } => part_facts(part, format!("lost, away since {since}")),
-        Event::PartBack { part } => part_facts(part, "back".to_owned()),
+        Event::ClassDefined { name, promise, widest } => BTreeMap::from([(
+            Fact::State,
+            rules.fact(&msg!(
+                "state-class-defined",
+                class = name,
+                durability = Message::term(promise),
+                scheme = widest
+            )),
+        )]),
+        Event::PartLost { part, since } => part_facts(part, rules.fact(&msg!("state-lost-since", time = since))),
+        Event::PartBack { part } => part_facts(part, "back".into()),
         Event::DiskStateChanged { node, disk, state } => {
-            part_facts(&Part { node: *node, disk: Some(*disk) }, state.to_string())
+            part_facts(&Part { node: *node, disk: Some(*disk) }, state.to_string().into())
         }
         Event::SlotsSpread { since } => {
             BTreeMap::from([(Fact::State, "slots have spread".into()), (Fact::From, (*since).into())])
@@ -275,7 +293,16 @@ fn event_record(event: &topology::Event, by: NodeId, wall: UnixMillis) -> Record
         Event::ShardFaultFound(bad) => BTreeMap::from([
             (Fact::Node, bad.node.to_string().into()),
             (Fact::Finding, bad.kind.name().into()),
-            (Fact::State, format!("chunk {} {} slot {} disk {}", bad.chunk, bad.volume, bad.slot, bad.disk).into()),
+            (
+                Fact::State,
+                rules.fact(&msg!(
+                    "state-shard-place",
+                    chunk = bad.chunk,
+                    volume = bad.volume,
+                    slot = bad.slot,
+                    disk = bad.disk
+                )),
+            ),
         ]),
         Event::ShardsMended { node, disk, shards, items: _ } => BTreeMap::from([
             (Fact::Node, node.to_string().into()),
@@ -324,8 +351,8 @@ const fn node_change(
 }
 
 /// What a record says of a node or disk.
-fn part_facts(part: &Part, state: String) -> BTreeMap<Fact, Value> {
-    let mut facts = BTreeMap::from([(Fact::Node, part.node.to_string().into()), (Fact::State, state.into())]);
+fn part_facts(part: &Part, state: Value) -> BTreeMap<Fact, Value> {
+    let mut facts = BTreeMap::from([(Fact::Node, part.node.to_string().into()), (Fact::State, state)]);
     facts.extend(part.disk.map(|disk| (Fact::Disk, disk.as_bytes().as_slice().into())));
     facts
 }

@@ -8,7 +8,7 @@ use strongroom_custody::organisation::{
 };
 use strongroom_topology::{self as topology, ClassRow};
 use strongroom_types::{
-    Reason, Refusal,
+    Joint, Reason, Refusal, argument, msg,
     rows::{RowError, Rows},
 };
 
@@ -47,27 +47,27 @@ pub fn apply_plan(rows: &mut dyn Rows, told: &ApplyPlan) -> Result<Result<(), Re
 /// Refuses a plan for another cluster than that of now, and says what is different.
 fn is_the_same(planned_for: &[String], now: &[String]) -> Result<(), Refusal> {
     let [before, after] = [planned_for, now].map(|lines| lines.iter().collect::<BTreeSet<_>>());
-    let gone = before.difference(&after).map(|line| format!("no longer {line}"));
-    let new = after.difference(&before).map(|line| format!("now {line}"));
+    let gone = before.difference(&after).map(|line| msg!("plan-line-removed", line));
+    let new = after.difference(&before).map(|line| msg!("plan-line-added", line));
     let differences: Vec<_> = gone.chain(new).take(NAMED_MAX).collect();
     if differences.is_empty() {
         return Ok(());
     }
-    let message = format!("the cluster has changed since it was planned: {}", differences.join(", "));
-    Err(Refusal::new(Reason::WrongState, "C3", message, "plan again: `strongroom cluster plan`"))
+    let message = msg!("cluster-plan-outdated", differences = Joint::Comma.of(differences));
+    Err(Refusal::new(Reason::WrongState, "C3", message, msg!("hint-plan-cluster-again")))
 }
 
 /// A class as it is to be. What is not said stays.
 fn class_row(rows: &dyn Rows, class: &PlannedClass) -> Result<Result<ClassRow, Refusal>, RowError> {
-    let invalid = |error: &dyn std::fmt::Display| Refusal::invalid(error.to_string());
-    let (name, widest) = match (class.name.parse(), class.scheme.parse()) {
-        (Ok(name), Ok(widest)) => (name, widest),
-        (Err(error), _) => return Ok(Err(invalid(&error))),
-        (_, Err(error)) => return Ok(Err(invalid(&error))),
-    };
+    let (name, widest) =
+        match (class.name.parse::<topology::ClassName>(), class.scheme.parse::<strongroom_types::ErasureScheme>()) {
+            (Ok(name), Ok(widest)) => (name, widest),
+            (Err(error), _) => return Ok(Err(Refusal::invalid(argument!(error)))),
+            (_, Err(error)) => return Ok(Err(Refusal::invalid(argument!(error)))),
+        };
     let Some(known) = topology::read::class(rows, &name)? else {
-        return Ok(Err(Refusal::not_found(format!("class {name}"))));
+        return Ok(Err(Refusal::not_found(msg!("the-storage-class", class = name))));
     };
-    let promise = if class.promise.is_empty() { Ok(known.promise) } else { class.promise.parse() };
-    Ok(promise.map(|promise| ClassRow { name, promise, widest }).map_err(|error| invalid(&error)))
+    let promise = if class.promise.is_empty() { Ok(known.promise) } else { class.promise.parse::<topology::Promise>() };
+    Ok(promise.map(|promise| ClassRow { name, promise, widest }).map_err(|error| Refusal::invalid(argument!(error))))
 }

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use strongroom_codec::{seal::ItemKey, wrap::WrappedKey};
 use strongroom_custody::{self as custody, Actor};
 use strongroom_engine::{Answer, Catalog, Command, Idempotency, Snapshot, ingest::Announced, memory::MemoryCatalog};
-use strongroom_types::{ItemId, NodeId, Reason, Refusal, Role, SessionId, UploadEpoch, limits::CHUNK_BYTES};
+use strongroom_types::{ItemId, Message, NodeId, Reason, Refusal, Role, SessionId, UploadEpoch, limits::CHUNK_BYTES};
 
 use crate::cluster::{Cluster, client, description};
 use crate::footage;
@@ -34,7 +34,12 @@ impl Catalog for Watched {
     async fn submit(&self, actor: Actor, command: Command, once: Option<Idempotency>) -> Result<Answer, Refusal> {
         let is_progress = matches!(command, Command::Custody(custody::Command::CommitProgress(_)));
         if is_progress && !self.has_leader.swap(true, Ordering::Relaxed) {
-            return Err(Refusal::new(Reason::NoLeader, "", "there is no leader", "try again"));
+            return Err(Refusal::new(
+                Reason::NoLeader,
+                "",
+                Message::prose("there is no leader"),
+                Message::prose("try again"),
+            ));
         }
         self.committed.fetch_add(1, Ordering::Relaxed);
         self.catalog.submit(actor, command, once).await
@@ -112,7 +117,7 @@ async fn waiting_for_nodes_writes_nothing() {
     for _ in 0..3 {
         let refused = engine.resume_upload(station.clone(), opened.item).await.err().expect("one district is left");
         assert_eq!(refused.reason, Reason::PromiseUnmet);
-        assert!(refused.remedy.contains("bring back n1"), "{refused:?}");
+        assert!(refused.remedy.english().contains("bring back n1"), "{refused:?}");
     }
     assert_eq!(catalog.committed.load(Ordering::Relaxed), committed, "entries of the log");
     assert!(cluster.catalog.state() == state, "something was written");

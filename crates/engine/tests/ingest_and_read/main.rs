@@ -366,7 +366,7 @@ async fn without_two_districts_nothing_is_acknowledged_and_the_refusal_says_what
     }
     let refused = cluster.ingest(&engine, &footage(100)).await.expect_err("one district is left");
     assert_eq!(refused.reason, Reason::PromiseUnmet, "{refused:?}");
-    assert!(refused.message.contains("district"), "{refused:?}");
+    assert!(refused.message.english().contains("district"), "{refused:?}");
 }
 
 #[tokio::test]

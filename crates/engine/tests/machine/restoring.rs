@@ -144,7 +144,7 @@ fn c3_whom_a_security_officer_has_just_given_a_key_begins_nothing_anew() {
     };
     order.signatures = both(&order, 29);
     let refusal = outcome(&cluster, &order).expect_err("the key is new");
-    assert!(refusal.message.contains("less than 30 days"), "{refusal:?}");
+    assert!(refusal.message.english().contains("less than 30 days"), "{refusal:?}");
     order.signatures = both(&order, 31);
     assert!(outcome(&cluster, &order).is_ok());
 }

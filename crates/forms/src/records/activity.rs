@@ -5,7 +5,7 @@ use strongroom_proto::{
     activity::{Activity, Exemption, Interruption, ShowActivityRequest, Statement},
     convert,
 };
-use strongroom_types::Refusal;
+use strongroom_types::{Refusal, msg};
 
 use super::{Reader, length};
 use crate::{
@@ -31,7 +31,7 @@ pub(super) async fn facts(reader: &mut Reader<'_>, kind: Kind, id: &str) -> Resu
         false => report.exemptions.iter().map(exemption).collect(),
     };
     if facts.rows.is_empty() {
-        return Err(Refusal::invalid(format!("activity {id} has no entry for this form: record it first")).into());
+        return Err(Refusal::invalid(msg!("activity-form-entry-missing", activity = id)).into());
     }
     Ok(facts)
 }

@@ -1,6 +1,7 @@
 //! A batch of disposal, and a hold that forbids one.
 
 use strongroom_i18n::chinese;
+use strongroom_proto::typed;
 use strongroom_proto::{
     catalog::{Item, ShowItemRequest},
     convert,
@@ -38,7 +39,13 @@ pub(super) async fn of_disposal(reader: &mut Reader<'_>, id: &str) -> Result<Fac
             row.extend(item.map_or_else(|| values! { free: "无法核查" }, |item| of_kept(&item, &batch)));
         }
         if let Some(verdict) = listed.dropped {
-            row.insert("free".to_owned(), format!("已移出批次：{}", chinese::said(&verdict.message)));
+            row.insert(
+                "free".to_owned(),
+                format!(
+                    "已移出批次：{}",
+                    strongroom_i18n::Lang::Zh.say(&typed::read(&verdict.message, verdict.message_typed.as_ref()))
+                ),
+            );
         }
         facts.rows.push(row);
     }

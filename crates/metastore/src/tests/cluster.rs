@@ -158,7 +158,7 @@ async fn a_command_cut_from_the_log_is_unknown_and_never_proposed_again() {
     cluster.cuts.heal();
     let lost = in_time("the lost command is answered", lost).await.unwrap();
     let Err(ProposeError::Unknown { detail }) = &lost else { panic!("{lost:?}") };
-    assert!(detail.contains("does not lead"), "it was not cut but timed out: {detail}");
+    assert!(detail.english().contains("does not lead"), "it was not cut but timed out: {detail:?}");
     in_time("the old leader follows", cluster.store(old).wait_applied(answer.log_index, DEADLINE)).await.unwrap();
     cluster.agree().await;
     assert_eq!(row(cluster.store(old), "count"), None, "the command was proposed again");
@@ -483,7 +483,10 @@ async fn a_voter_that_is_alone_waits_for_room_and_does_not_end() {
     let before = store.metrics().last_log_index;
     FREE_BYTES.store(1 << 20, Ordering::Relaxed);
     let refused = store.propose("put a 2").await.unwrap_err();
-    assert!(matches!(&refused, ProposeError::NoLeader { detail, .. } if detail.contains("make room")), "{refused}");
+    assert!(
+        matches!(&refused, ProposeError::NoLeader { detail, .. } if detail.english().contains("make room")),
+        "{refused}"
+    );
     assert_eq!(store.metrics().last_log_index, before, "nothing was written");
     store.read_index().await.unwrap();
     FREE_BYTES.store(u64::MAX, Ordering::Relaxed);

@@ -9,7 +9,7 @@ use rustls::crypto::aws_lc_rs;
 use rustls::pki_types::{CertificateDer, UnixTime, pem::PemObject};
 use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use sha2::{Digest, Sha256};
-use strongroom_types::{ClusterId, KeyHash, UnixMillis};
+use strongroom_types::{ClusterId, KeyHash, Message, UnixMillis, msg};
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer, X509Certificate};
 use x509_parser::x509::X509Name;
@@ -87,7 +87,7 @@ pub fn keys_of_authorities(pem: &[u8]) -> Result<KeyHash, PkiError> {
         .map(|der| key_hash_of_certificate(&der.map_err(not_a_certificate)?))
         .collect::<Result<Vec<_>, _>>()?;
     match keys.as_slice() {
-        [] => Err(not_a_certificate("there is none")),
+        [] => Err(not_a_certificate(msg!("none-present").into_error())),
         [one] => Ok(*one),
         several => Ok(KeyHash::new(
             Sha256::digest(several.iter().map(KeyHash::as_bytes).copied().collect::<Vec<_>>().concat()).into(),
@@ -129,7 +129,7 @@ pub(super) fn parse(pem_or_der: &[u8]) -> Result<Certificate, PkiError> {
     let (facts, hosts, spki) = {
         let (rest, x509) = X509Certificate::from_der(&der).map_err(not_a_certificate)?;
         if !rest.is_empty() {
-            return Err(not_a_certificate("there are bytes behind it"));
+            return Err(not_a_certificate(msg!("certificate-trailing-bytes").into_error()));
         }
         let spki = x509.tbs_certificate.subject_pki.raw.to_vec();
         let facts = CertificateFacts {
@@ -228,7 +228,7 @@ fn hosts(x509: &X509Certificate<'_>) -> Result<Vec<String>, PkiError> {
         .map(|name| match name {
             GeneralName::DNSName(host) => Ok((*host).to_owned()),
             GeneralName::IPAddress(bytes) => address(bytes),
-            other => Err(not_a_certificate(format!("it has a name that we do not issue: {other}"))),
+            other => Err(not_a_certificate(msg!("certificate-name-kind-unknown", name = other).into_error())),
         })
         .collect()
 }
@@ -239,10 +239,10 @@ fn address(bytes: &[u8]) -> Result<String, PkiError> {
     } else if let Ok(v6) = <[u8; 16]>::try_from(bytes) {
         Ok(std::net::Ipv6Addr::from(v6).to_string())
     } else {
-        Err(not_a_certificate("it has an IP address of a strange length"))
+        Err(not_a_certificate(msg!("certificate-address-length").into_error()))
     }
 }
 
-fn not_a_certificate(why: impl std::fmt::Display) -> PkiError {
-    PkiError::NotACertificate(why.to_string())
+fn not_a_certificate(why: impl std::error::Error + 'static) -> PkiError {
+    PkiError::NotACertificate(Message::of_error(&why))
 }

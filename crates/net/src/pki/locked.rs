@@ -3,6 +3,7 @@
 use pkcs8::{
     EncryptedPrivateKeyInfo, LineEnding, PrivateKeyInfo, SecretDocument, der::pem::PemLabel as _, pkcs5::pbes2,
 };
+use strongroom_types::Message;
 
 use super::{PkiError, PrivateKeyPem};
 
@@ -15,7 +16,7 @@ impl PrivateKeyPem {
     /// # Errors
     /// [`PkiError::NotAKey`] where it is locked already.
     pub fn locked(&self, passphrase: &str, random: [u8; 32]) -> Result<Self, PkiError> {
-        let wrong = |error: pkcs8::Error| PkiError::NotAKey(error.to_string());
+        let wrong = |error: pkcs8::Error| PkiError::NotAKey(Message::prose(error));
         let (_, plain) = SecretDocument::from_pem(self.expose()).map_err(|error| wrong(error.into()))?;
         let (salt, iv) = random.split_at(16);
         let iv = iv.try_into().expect("half of 32 bytes");
@@ -39,7 +40,7 @@ impl PrivateKeyPem {
     /// # Errors
     /// [`PkiError::WrongPassphrase`], or [`PkiError::NotAKey`] where it is none.
     pub fn unlock(pem: &str, passphrase: &str) -> Result<Self, PkiError> {
-        let wrong = |error: pkcs8::Error| PkiError::NotAKey(error.to_string());
+        let wrong = |error: pkcs8::Error| PkiError::NotAKey(Message::prose(error));
         let (_, locked) = SecretDocument::from_pem(pem).map_err(|error| wrong(error.into()))?;
         let locked = EncryptedPrivateKeyInfo::try_from(locked.as_bytes()).map_err(wrong)?;
         let plain = locked.decrypt(passphrase).map_err(|_| PkiError::WrongPassphrase)?;

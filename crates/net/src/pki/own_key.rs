@@ -5,6 +5,7 @@ use rcgen::{
     PublicKeyData as _,
 };
 use rustls::pki_types::{CertificateSigningRequestDer, SubjectPublicKeyInfoDer, pem::PemObject as _};
+use strongroom_types::Message;
 use x509_parser::certification_request::X509CertificationRequest;
 use x509_parser::prelude::FromDer as _;
 use zeroize::Zeroizing;
@@ -28,7 +29,7 @@ impl OwnKey {
     /// # Errors
     /// [`PkiError::NotAKey`] where it is none.
     pub fn load(pem: &str) -> Result<Self, PkiError> {
-        KeyPair::from_pem(pem).map(Self).map_err(|error| PkiError::NotAKey(error.to_string()))
+        KeyPair::from_pem(pem).map(Self).map_err(|error| PkiError::NotAKey(Message::prose(error)))
     }
 
     /// The private half in PEM.

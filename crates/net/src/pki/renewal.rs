@@ -9,7 +9,7 @@ use rcgen::{
     BasicConstraints, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
     SubjectPublicKeyInfo,
 };
-use strongroom_types::{NodeId, UnixMillis};
+use strongroom_types::{Message, NodeId, UnixMillis, msg};
 use zeroize::Zeroizing;
 
 use super::{Authority, AuthorityKind, CertificateUse, PkiError, Validity, certificate};
@@ -60,9 +60,9 @@ impl Renewal {
         if facts.subject != COMMON_NAME || facts.usage != CertificateUse::Authority {
             return Err(PkiError::NotAnAuthority { subject: facts.subject });
         }
-        let start = pem.find("-----BEGIN PRIVATE KEY").ok_or_else(|| PkiError::NotAKey("there is none".to_owned()))?;
+        let start = pem.find("-----BEGIN PRIVATE KEY").ok_or_else(|| PkiError::NotAKey(msg!("none-present")))?;
         let (certificate_pem, key_pem) = pem.split_at(start);
-        let key = KeyPair::from_pem(key_pem).map_err(|error| PkiError::NotAKey(error.to_string()))?;
+        let key = KeyPair::from_pem(key_pem).map_err(|error| PkiError::NotAKey(Message::prose(error)))?;
         if certificate::key_hash_of_spki(&rcgen::PublicKeyData::subject_public_key_info(&key)) != facts.key_hash {
             return Err(PkiError::KeyMismatch { subject: facts.subject });
         }

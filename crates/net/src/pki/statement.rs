@@ -2,6 +2,7 @@
 
 use rcgen::{KeyPair, PKCS_ED25519, PublicKeyData as _, SigningKey as _};
 use rustls::pki_types::{CertificateDer, SubjectPublicKeyInfoDer, pem::PemObject};
+use strongroom_types::{Message, msg};
 use x509_parser::prelude::{FromDer, X509Certificate};
 use x509_parser::x509::SubjectPublicKeyInfo;
 
@@ -27,7 +28,7 @@ impl StatementKey {
     /// # Errors
     /// [`PkiError::NotAKey`] where it is none, or not of Ed25519.
     pub fn load(pem: &str) -> Result<Self, PkiError> {
-        let key = KeyPair::from_pem(pem).map_err(|error| PkiError::NotAKey(error.to_string()))?;
+        let key = KeyPair::from_pem(pem).map_err(|error| PkiError::NotAKey(Message::prose(error)))?;
         if key.algorithm() == &PKCS_ED25519 { Ok(Self(key)) } else { Err(not_ed25519()) }
     }
 
@@ -65,7 +66,7 @@ impl StatementKey {
 /// # Errors
 /// [`PkiError::NotAKey`] where it is neither, or of another kind.
 pub fn statement_key_of(pem: &[u8]) -> Result<[u8; 32], PkiError> {
-    let wrong = |error: &dyn std::fmt::Display| PkiError::NotAKey(error.to_string());
+    let wrong = |error: &dyn std::fmt::Display| PkiError::NotAKey(Message::prose(error));
     if let Ok(der) = CertificateDer::from_pem_slice(pem) {
         let (_, certificate) = X509Certificate::from_der(&der).map_err(|error| wrong(&error))?;
         return key_of(&certificate.tbs_certificate.subject_pki);
@@ -83,7 +84,7 @@ fn key_of(spki: &SubjectPublicKeyInfo<'_>) -> Result<[u8; 32], PkiError> {
 }
 
 fn not_ed25519() -> PkiError {
-    PkiError::NotAKey("statements are signed with Ed25519 keys".to_owned())
+    PkiError::NotAKey(msg!("statement-key-not-ed25519"))
 }
 
 #[cfg(test)]

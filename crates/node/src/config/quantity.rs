@@ -2,6 +2,8 @@
 
 use std::{str::FromStr, time::Duration};
 
+use strongroom_types::{Message, ToMessage, msg};
+
 /// A duration such as `250ms`, `2s`, `5m` or `1h`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Span(pub Duration);
@@ -11,19 +13,20 @@ pub struct Span(pub Duration);
 pub struct ByteSize(pub u64);
 
 /// Text that is no quantity.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{text:?} is not a {what}: write a whole number and a unit, such as {example}")]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, ToMessage)]
+#[message("config-quantity-invalid", text = Message::quoted(text), kind = Message::term(what), examples = example)]
 pub struct QuantityError {
     text: String,
     what: &'static str,
-    example: &'static str,
+    example: Message,
 }
 
 impl FromStr for Span {
     type Err = QuantityError;
 
     fn from_str(text: &str) -> Result<Self, QuantityError> {
-        let wrong = || QuantityError { text: text.to_owned(), what: "duration", example: "250ms, 2s, 5m or 1h" };
+        let wrong =
+            || QuantityError { text: text.to_owned(), what: "duration", example: msg!("the-duration-examples") };
         let (number, unit) = split(text).ok_or_else(wrong)?;
         let ms_per_unit = match unit {
             "ms" => 1,
@@ -40,7 +43,7 @@ impl FromStr for ByteSize {
     type Err = QuantityError;
 
     fn from_str(text: &str) -> Result<Self, QuantityError> {
-        let wrong = || QuantityError { text: text.to_owned(), what: "size", example: "64MiB, 200GiB or 4TiB" };
+        let wrong = || QuantityError { text: text.to_owned(), what: "size", example: msg!("the-size-examples") };
         let (number, unit) = split(text).ok_or_else(wrong)?;
         let bytes_per_unit = match unit {
             "KiB" => 1 << 10,

@@ -19,7 +19,7 @@ use strongroom_proto::{
     },
     convert,
 };
-use strongroom_types::{ItemId, Reason, Refusal, limits, rows::Rows};
+use strongroom_types::{ItemId, Reason, Refusal, limits, msg, rows::Rows};
 use tonic::{Request, Response, Status};
 
 use super::service::service;
@@ -59,7 +59,7 @@ async fn begin_copy_out(caller: Caller, asked: BeginCopyOutRequest) -> Result<Be
         (Some(request), None) => Under::CopyOut(request),
         (None, Some(removal)) => Under::Removal(removal),
         (Some(_), Some(_)) | (None, None) => {
-            return Err(Refusal::invalid("a request or a removal must be named, and not both").into());
+            return Err(Refusal::invalid(msg!("access-needs-request-or-removal")).into());
         }
     };
     let begun = caller
@@ -113,7 +113,7 @@ async fn read(caller: Caller, asked: ReadRequest) -> Result<Answers<ReadResponse
 }
 
 fn granted(caller: &Caller, rows: &Snapshot, item: ItemId) -> Result<GrantedItem, Stop> {
-    let row = ITEMS.read(&**rows, &item)?.ok_or_else(|| Refusal::not_found(format!("sealed item {item}")))?;
+    let row = ITEMS.read(&**rows, &item)?.ok_or_else(|| Refusal::not_found(msg!("the-sealed-item", item)))?;
     let receipt = match caller.engine().receipt_now(rows, item) {
         Ok(receipt) => receipt.into(),
         Err(refusal) if refusal.reason == Reason::ReceiptPending => Bytes::new(),

@@ -39,7 +39,7 @@ use strongroom_proto::{
     convert,
 };
 use strongroom_types::{
-    ActivityId, RecordSeq, Refusal, UnitId, UnixMillis,
+    ActivityId, Joint, Message, RecordSeq, Refusal, UnitId, UnixMillis, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -150,7 +150,7 @@ fn correction(asked: CorrectActivityRequest) -> Result<CorrectActivity, Refusal>
         }
         "document" => Corrected::Document(document(convert::required("document", asked.document)?)?),
         "officers" => Corrected::Officers(officers(asked.officers)),
-        other => return Err(Refusal::invalid(format!("field: {other:?} cannot be corrected"))),
+        other => return Err(Refusal::invalid(msg!("activity-field-not-correctable", field = Message::quoted(other)))),
     };
     Ok(CorrectActivity { activity, to, reason: asked.reason })
 }
@@ -193,7 +193,14 @@ fn activity_id(text: &str) -> Result<ActivityId, Refusal> {
 
 /// One of a few words.
 fn named<T>(field: &str, text: &str, from_name: fn(&str) -> Option<T>, names: &[&str]) -> Result<T, Refusal> {
-    from_name(text).ok_or_else(|| Refusal::invalid(format!("{field}: {text:?} is not one of {}", names.join(", "))))
+    from_name(text).ok_or_else(|| {
+        Refusal::invalid(msg!(
+            "activity-field-choice-unknown",
+            field,
+            text = Message::quoted(text),
+            choices = Joint::Comma.terms(names)
+        ))
+    })
 }
 
 fn officers(officers: Vec<WireOfficer>) -> Vec<Officer> {
@@ -277,7 +284,7 @@ fn fits(asked: &ListActivitiesRequest, report: &ActivityReport) -> bool {
 
 fn late(look: &Look<'_>, asked: ListLateRequest) -> Result<ListLateResponse, Stop> {
     if !asked.month.is_empty() && format!("{}-01T00:00:00", asked.month).parse::<UnixMillis>().is_err() {
-        return Err(Refusal::invalid(format!("month: {:?} is not written as 2026-12", asked.month)).into());
+        return Err(Refusal::invalid(msg!("activity-month-invalid", month = Message::quoted(&asked.month))).into());
     }
     let (page, now) = (Page::of(asked.page_size, &asked.page_token), look.now()?);
     let unit = OfUnit::asked(look, &asked.unit_id)?;

@@ -24,7 +24,7 @@ use strongroom_proto::{
     },
     convert,
 };
-use strongroom_types::{KeyHash, PrincipalId, ProfileName, Refusal, UnitId, rows::Rows};
+use strongroom_types::{Joint, KeyHash, Message, PrincipalId, ProfileName, Refusal, UnitId, msg, rows::Rows};
 
 use super::{
     service::service,
@@ -64,7 +64,7 @@ service! { AdminService, caller, asked;
 async fn registered(caller: &Caller, id: PrincipalId, command: impl Into<Command>) -> Result<Principal, Stop> {
     caller.record(command).await?;
     let row = PRINCIPALS.read(&*caller.rows().await?, &id)?;
-    Ok(principal_message(&row.ok_or_else(|| Refusal::not_found(format!("principal {id}")))?))
+    Ok(principal_message(&row.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = id)))?))
 }
 
 fn principals(look: &Look<'_>, _: ListPrincipalsRequest) -> Result<ListPrincipalsResponse, Stop> {
@@ -146,7 +146,7 @@ fn registration(asked: &RegisterPrincipalRequest) -> Result<RegisterPrincipal, R
 }
 
 fn key_hash(certificate: &Bytes) -> Result<KeyHash, Refusal> {
-    key_hash_of_certificate(certificate).map_err(|error| Refusal::invalid(format!("certificate: {error}")))
+    key_hash_of_certificate(certificate).map_err(|error| Refusal::invalid(msg!("certificate-field-invalid", error)))
 }
 
 fn principal_id(text: &str) -> Result<PrincipalId, Refusal> {
@@ -164,9 +164,13 @@ fn new_unit(asked: Option<Unit>) -> Result<AddUnit, Refusal> {
 
 fn device(asked: Option<Device>) -> Result<AddDevice, Refusal> {
     let asked = convert::required("device", asked)?;
-    let kinds = || DeviceType::ALL.map(DeviceType::name).join(", ");
+    let kinds = || Joint::Comma.terms(DeviceType::ALL.map(DeviceType::name));
     let device_type = DeviceType::from_name(&asked.device_type).ok_or_else(|| {
-        Refusal::invalid(format!("device.device_type: {:?} is not one of {}", asked.device_type, kinds()))
+        Refusal::invalid(msg!(
+            "device-type-field-unknown",
+            device_type = Message::quoted(&asked.device_type),
+            choices = kinds()
+        ))
     })?;
     Ok(AddDevice {
         device: convert::parsed("device.device_id", &asked.device_id)?,

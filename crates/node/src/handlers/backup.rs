@@ -21,7 +21,9 @@ use strongroom_proto::{
     convert,
 };
 use strongroom_topology::{NodeState, read};
-use strongroom_types::{DiskId, IdempotencyKey, Reason, RecordSeq, Refusal, limits, rows::RowError};
+use strongroom_types::{
+    DiskId, IdempotencyKey, Message, Reason, RecordSeq, Refusal, argument, limits, msg, rows::RowError,
+};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
@@ -90,12 +92,12 @@ async fn take(caller: Caller, asked: TakeBackupRequest) -> Result<Answers<TakeBa
     node.catalog.checkpoint_covers(begun.seq.0 + 1, CHECKPOINT_PATIENCE_MS).await;
     let changes = {
         let rows = caller.rows().await?;
-        restore::people(&*rows).map_err(|refusal| not_given(&refusal.message))?;
+        restore::people(&*rows).map_err(|refusal| not_given(refusal.message))?;
         policies::count(&*rows)?
     };
-    let backup = node.metastore.backup(key, SNAPSHOT_PATIENCE).await.map_err(|error| not_given(&error))?;
+    let backup = node.metastore.backup(key, SNAPSHOT_PATIENCE).await.map_err(|error| not_given(argument!(error)))?;
     if policies::count(&*caller.rows().await?)? != changes || node.catalog.backup_key()?.kek() != kek {
-        return Err(not_given(&"the voters of now have cosigned no checkpoint").into());
+        return Err(not_given(msg!("current-voters-without-checkpoint")).into());
     }
     let parts = backup.parts().map(|(name, size_bytes)| BackupPart { name: name.to_vec().into(), size_bytes });
     let head = BackupHead {
@@ -114,7 +116,7 @@ async fn take(caller: Caller, asked: TakeBackupRequest) -> Result<Answers<TakeBa
             pieces.blocking_send(Ok(TakeBackupResponse { head: None, data: piece.into() })).map_err(io::Error::other)
         };
         if let Err(error) = backup.send(|name| !present.contains(&name[..]), send)
-            && pieces.blocking_send(Err(status_of(&not_given(&error)))).is_ok()
+            && pieces.blocking_send(Err(status_of(&not_given(argument!(error))))).is_ok()
         {
             tracing::error!(%error, "a snapshot could not be read for a backup");
         }
@@ -123,13 +125,8 @@ async fn take(caller: Caller, asked: TakeBackupRequest) -> Result<Answers<TakeBa
     Ok(Box::pin(until_stalled(first.chain(ReceiverStream::new(queue)), Duration::from_millis(limits::READ_STALL_MS))))
 }
 
-fn not_given(error: &dyn std::fmt::Display) -> Refusal {
-    Refusal::new(
-        Reason::NoLeader,
-        "",
-        format!("this node gives no backup now: {error}"),
-        "try again, or ask another node",
-    )
+fn not_given(error: Message) -> Refusal {
+    Refusal::new(Reason::NoLeader, "", msg!("node-backup-unavailable", error), msg!("hint-retry-or-another-node"))
 }
 
 fn folder(row: FolderRow) -> BackupFolder {
@@ -171,25 +168,24 @@ fn listed_strays(look: &Look<'_>, _: ListStraysRequest) -> Result<ListStraysResp
 }
 
 /// What `cluster status` has to say of strays and backups. A cluster that never had a backup is not reminded.
-pub(super) fn concerns(look: &Look<'_>) -> Result<Vec<String>, RowError> {
+pub(super) fn concerns(look: &Look<'_>) -> Result<Vec<Message>, RowError> {
     let mut concerns = Vec::new();
     if let count @ 1.. = strays::slots(look.rows)?.len() {
-        let message =
-            format!("{count} slots lie elsewhere than the restored metadata says: `strongroom cluster strays`");
+        let message = msg!("restored-slots-misplaced", count);
         concerns.push(message);
     }
     let Some(newest) = backups::newest(look.rows)? else {
-        let message = "no backup is known to be complete: write one";
-        concerns.extend(backups::folders(look.rows)?.first().map(|_| message.to_owned()));
+        let message = msg!("cluster-lacks-complete-backup");
+        concerns.extend(backups::folders(look.rows)?.first().map(|_| message));
         return Ok(concerns);
     };
     let days = look.now()?.since_ms(newest.at) / (24 * 3600 * 1000);
     if days >= OLD_DAYS {
-        let message = format!("the newest backup is {days} days old");
+        let message = msg!("newest-backup-old", days);
         concerns.push(message);
     } else if policies::changes(look.rows)?.last().is_some_and(|change| change.seq > newest.seq) {
-        let message = "voters or their keys have changed since the newest backup: write another";
-        concerns.push(message.to_owned());
+        let message = msg!("backup-predates-voter-change");
+        concerns.push(message);
     }
     Ok(concerns)
 }

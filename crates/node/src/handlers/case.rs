@@ -18,6 +18,7 @@ use strongroom_custody::{
     registers::access::within_unit,
 };
 use strongroom_profile::act::Act;
+use strongroom_proto::typed;
 use strongroom_proto::{
     case::{
         AnswerCaseRequest, Archive as WireArchive, ArchiveCaseRequest, BindCaseRequest, Binding, Case,
@@ -28,7 +29,7 @@ use strongroom_proto::{
     },
     convert,
 };
-use strongroom_types::{CaseId, ItemId, RecordSeq, Refusal, limits};
+use strongroom_types::{CaseId, ItemId, Joint, RecordSeq, Refusal, limits, msg};
 
 use super::{
     page::{Page, key_end},
@@ -106,12 +107,14 @@ fn bindings(look: &Look<'_>, asked: ListCaseItemsRequest) -> Result<ListCaseItem
     let page = Page::of(asked.page_size, &asked.page_token);
     let (bindings, next_page_token) = page.fill(look.rows, &CASE_ITEMS, &id, |key, row| {
         let item = ItemId::new(key_end(&CASE_ITEMS, key)?);
+        let gone = item::tombstone::tombstone(look.rows, item)?.map(|gone| gone.told()).unwrap_or_default();
         Ok(Some(Binding {
             item_id: item.into(),
             by: row.by.to_string(),
             record_seq: row.seq.0,
             correction_id: text(row.corrected),
-            gone: item::tombstone::tombstone(look.rows, item)?.map(|gone| gone.told()).unwrap_or_default(),
+            gone: gone.english(),
+            gone_typed: typed::one(&gone),
         }))
     })?;
     Ok(ListCaseItemsResponse { bindings, next_page_token })
@@ -215,7 +218,7 @@ pub(super) fn term(months: u32, permanent: bool) -> Result<Option<Term>, Refusal
         (0, false) => Ok(None),
         (0, true) => Ok(Some(Term::Permanent)),
         (months, false) => Ok(Some(Term::Months(months))),
-        (_, true) => Err(Refusal::invalid("a term is either a number of months or permanent")),
+        (_, true) => Err(Refusal::invalid(msg!("case-term-months-or-permanent"))),
     }
 }
 
@@ -228,9 +231,10 @@ pub(super) const fn wire_term(term: Term) -> (u32, bool) {
 
 fn outcome(outcome: WireOutcome) -> Result<Outcome, Refusal> {
     match outcome {
-        WireOutcome::Unspecified => {
-            Err(Refusal::invalid(format!("outcome: say {}", Outcome::ALL.map(Outcome::name).join(", "))))
-        }
+        WireOutcome::Unspecified => Err(Refusal::invalid(msg!(
+            "case-outcome-field-invalid",
+            outcomes = Joint::Comma.terms(Outcome::ALL.map(Outcome::name))
+        ))),
         WireOutcome::NotFiled => Ok(Outcome::NotFiled),
         WireOutcome::Withdrawn => Ok(Outcome::Withdrawn),
         WireOutcome::NotPunished => Ok(Outcome::NotPunished),

@@ -27,6 +27,7 @@ use strongroom_custody::{
     registers::equipment::DEVICES,
 };
 use strongroom_profile::act::Act;
+use strongroom_proto::typed;
 use strongroom_proto::{
     catalog::{
         ClassifyItemRequest, ExplainItemRequest, ExplainItemResponse, ExtendItemRequest, Item, LabelActivityRequest,
@@ -37,7 +38,7 @@ use strongroom_proto::{
     convert,
 };
 use strongroom_types::{
-    ActivityId, DeviceId, ItemId, MediaType, Reason, RecordSeq, Refusal, UnixMillis, limits,
+    ActivityId, DeviceId, ItemId, MediaType, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{MemoryRows, RowError, Rows},
 };
 
@@ -107,7 +108,8 @@ service! { CatalogService, caller, asked;
     release_quarantine(ReleaseQuarantineRequest) => {
         let item = item_id(&asked.item_id)?;
         let record_seq = caller.record(ReleaseQuarantine { item, reason: asked.reason }).await?;
-        Response { record_seq, missing: quarantine::release_missing(&*caller.rows().await?, item)? }
+let missing = quarantine::release_missing(&*caller.rows().await?, item)?;
+        Response { record_seq, missing: typed::english(&missing), missing_typed: typed::all(&missing) }
     };
 }
 
@@ -334,7 +336,7 @@ fn missing(id: ItemId) -> RowError {
 fn history(look: &Look<'_>, id: ItemId) -> Result<ListItemRecordsResponse, Stop> {
     let rows = look.rows;
     // Records of an item can be read for good, even when the item is gone.
-    let unit = item::unit_of(rows, id)?.ok_or_else(|| Refusal::not_found(format!("sealed item {id}")))?;
+    let unit = item::unit_of(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-sealed-item", item = id)))?;
     reaches_item(rows, &look.principal, id, &unit)?;
     let (mut records, mut bytes, mut after) = (Vec::new(), 0, None::<Vec<u8>>);
     loop {
@@ -351,8 +353,8 @@ fn history(look: &Look<'_>, id: ItemId) -> Result<ListItemRecordsResponse, Stop>
                 return Err(Refusal::new(
                     Reason::Overloaded,
                     "",
-                    format!("the history of item {id} does not fit one answer"),
-                    "an auditor can read it from the ledger: `strongroom ledger records`",
+                    msg!("item-history-too-large", item = id),
+                    msg!("hint-read-history-from-ledger"),
                 )
                 .into());
             }

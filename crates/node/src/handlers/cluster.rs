@@ -39,12 +39,13 @@ use strongroom_proto::cluster::{
 use strongroom_proto::cluster::{
     ApproveKeysRequest, ListSamplesRequest, ProposeKeysRequest, ShowKeysRequest, WithdrawKeysRequest,
 };
+use strongroom_proto::typed;
 use strongroom_topology::{
     DiskState, Hindrance, NodeRow, NodeState, RepairRow, ScrubCounts, ScrubPlace, ScrubRow, VolumeRow, VolumeState,
     faults, read, scrubs, voters as topology_voters,
 };
 use strongroom_types::{
-    NodeId, Reason, RecordSeq, Refusal, VolumeId, limits,
+    Message, NodeId, Reason, RecordSeq, Refusal, VolumeId, argument, limits, msg,
     rows::{RowError, Rows},
 };
 
@@ -145,7 +146,9 @@ async fn plan(caller: Caller, asked: PlanVoterRequest) -> Result<PlanVoterRespon
     let refusal = refusal.or_else(|| refuse_silent(&caller.edge.node, &after).err());
     if let Some(refusal) = refusal {
         planned.reason = refusal.reason.name().to_owned();
-        (planned.rule, planned.message, planned.remedy) = (refusal.rule, refusal.message, refusal.remedy);
+        (planned.message, planned.message_typed) = (refusal.message.english(), typed::one(&refusal.message));
+        (planned.remedy, planned.remedy_typed) = (refusal.remedy.english(), typed::one(&refusal.remedy));
+        planned.rule = refusal.rule;
     }
     Ok(planned)
 }
@@ -174,8 +177,8 @@ fn refuse_silent(node: &Node, after: &[NodeId]) -> Result<(), Refusal> {
     if 2 * answering > after.len() || after.is_empty() {
         return Ok(());
     }
-    let what = format!("{answering} of the {} voters to come answer", after.len());
-    Err(Refusal::new(Reason::WrongState, "C3", what, "start those that do not, or let others vote"))
+    let what = msg!("proposed-voters-unreachable", reachable = answering, voters = after.len());
+    Err(Refusal::new(Reason::WrongState, "C3", what, msg!("hint-start-or-replace-voters")))
 }
 
 /// Who votes afterwards and did not before.
@@ -186,12 +189,13 @@ fn joining(before: &[NodeId], after: &[NodeId]) -> Vec<NodeId> {
 pub(super) fn status(look: &Look<'_>, _: ShowStatusRequest) -> Result<ShowStatusResponse, Stop> {
     let Look { rows, node, .. } = *look;
     let raft = node.metastore.metrics();
-    let cluster = CLUSTER.read(rows, &())?.ok_or_else(|| Refusal::not_found("cluster"))?;
+    let cluster = CLUSTER.read(rows, &())?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?;
     let clock = clock::read(rows)?;
     let counters = COUNTERS.read(rows, &())?.unwrap_or_default();
     let nodes = read::nodes(rows)?;
     let (risks, repair_queue) = (machines::risks(rows, &machines::out_now(node, &nodes))?, faults::queued(rows)?);
     let shown = nodes.iter().filter(|row| row.state != NodeState::Removed);
+    let concerns = machines::concerns(look, &nodes, &risks, repair_queue)?;
     let shown = shown.map(|row| node_status(node, rows, row, &raft)).collect::<Result<Vec<_>, _>>()?;
     let rules_version = rules::version(rows)?;
     Ok(ShowStatusResponse {
@@ -212,7 +216,8 @@ pub(super) fn status(look: &Look<'_>, _: ShowStatusRequest) -> Result<ShowStatus
         trial: cluster.trial,
         repairing_since_unix_ms: faults::repairing_since(rows)?.map_or(0, |since| since.0),
         repair_queue,
-        concerns: machines::concerns(look, &nodes, &risks, repair_queue)?,
+        concerns: typed::english(&concerns),
+        concerns_typed: typed::all(&concerns),
         fingerprint: node.fingerprint.clone(),
         risks,
     })
@@ -274,8 +279,8 @@ fn planned_voters(
     let after = voters::after(replaced, &wanted, &now.voters);
     let numbers = |voters: &[NodeId]| voters.iter().map(|voter| voter.0).collect::<Vec<_>>();
     let (voters_before, voters_after) = (numbers(&now.voters), numbers(&after));
-    let before = policies::current(rows)?.ok_or_else(|| Refusal::not_found("cluster"))?;
-    let before = Policy::parse_canonical(&before).map_err(|error| Refusal::invalid(error.to_string()))?;
+    let before = policies::current(rows)?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?;
+    let before = Policy::parse_canonical(&before).map_err(|error| Refusal::invalid(argument!(error)))?;
     let planned = PlanVoterResponse {
         policy_before: Bytes::copy_from_slice(before.fingerprint().as_bytes()),
         policy_after: if now.policy.is_empty() { Bytes::new() } else { Bytes::copy_from_slice(&now.policy_digest) },
@@ -367,7 +372,7 @@ fn voter_change(row: &VoterChangeRow, under_way: Option<RecordSeq>) -> VoterChan
 
 fn shown_clock(look: &Look<'_>, _: ShowClockRequest) -> Result<ShowClockResponse, Stop> {
     let rows = look.rows;
-    let cluster = CLUSTER.read(rows, &())?.ok_or_else(|| Refusal::not_found("cluster"))?;
+    let cluster = CLUSTER.read(rows, &())?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?;
     let clock = clock::read(rows)?;
     let outages = OUTAGES.scan(rows, &(), None, SHOWN_MAX)?;
     Ok(ShowClockResponse {

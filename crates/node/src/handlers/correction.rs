@@ -16,6 +16,7 @@ use strongroom_custody::{
     },
 };
 use strongroom_profile::act::Act;
+use strongroom_proto::typed;
 use strongroom_proto::{
     convert,
     correction::{
@@ -90,8 +91,10 @@ fn planned(look: &Look<'_>, asked: PlanOutagesRequest) -> Result<PlanOutagesResp
         Err(refusal) => PlanOutagesResponse {
             reason: refusal.reason.name().to_owned(),
             rule: refusal.rule,
-            message: refusal.message,
-            remedy: refusal.remedy,
+            message: refusal.message.english(),
+            message_typed: typed::one(&refusal.message),
+            remedy: refusal.remedy.english(),
+            remedy_typed: typed::one(&refusal.remedy),
             ..shown
         },
     })

@@ -32,7 +32,7 @@ use strongroom_proto::{
         Tie as WireTie, device_service_server::DeviceService,
     },
 };
-use strongroom_types::{DeviceId, PrincipalId, Refusal, UnitId, UnixMillis, rows::Key};
+use strongroom_types::{DeviceId, PrincipalId, Refusal, UnitId, UnixMillis, msg, rows::Key};
 
 use super::{
     page::{Page, key_end},
@@ -138,12 +138,12 @@ fn device_id(text: &str) -> Result<DeviceId, Refusal> {
 }
 
 fn percent(number: u32) -> Result<u8, Refusal> {
-    u8::try_from(number).map_err(|_| Refusal::invalid("battery_percent: a battery holds 0 to 100 percent"))
+    u8::try_from(number).map_err(|_| Refusal::invalid(msg!("device-battery-field-invalid")))
 }
 
 /// The device, where the caller's unit covers it.
 fn own(look: &Look<'_>, id: &DeviceId) -> Result<DeviceRow, Stop> {
-    let row = DEVICES.read(look.rows, id)?.ok_or_else(|| Refusal::not_found(format!("device {id}")))?;
+    let row = DEVICES.read(look.rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-device", device = id)))?;
     within_unit(&look.principal, &row.unit)?;
     Ok(row)
 }
@@ -220,7 +220,8 @@ fn provisions(look: &Look<'_>, asked: ListProvisionsRequest) -> Result<ListProvi
 
 fn ties(look: &Look<'_>, person: PrincipalId) -> Result<ListTiesResponse, Stop> {
     let rows = look.rows;
-    let row = PRINCIPALS.read(rows, &person)?.ok_or_else(|| Refusal::not_found(format!("principal {person}")))?;
+    let row =
+        PRINCIPALS.read(rows, &person)?.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = person)))?;
     if let Some(unit) = row.unit.as_ref().filter(|_| look.principal.id != person) {
         within_unit(&look.principal, unit)?;
     }

@@ -14,6 +14,7 @@ use strongroom_custody::{
 };
 use strongroom_engine::disposal::certificate;
 use strongroom_profile::act::Act;
+use strongroom_proto::typed;
 use strongroom_proto::{
     convert,
     disposal::{
@@ -24,7 +25,7 @@ use strongroom_proto::{
         close_lost_request::Lost, disposal_service_server::DisposalService,
     },
 };
-use strongroom_types::{BatchId, ItemId, NodeId, PrincipalId, Refusal, UnitId, limits};
+use strongroom_types::{BatchId, ItemId, NodeId, PrincipalId, Refusal, UnitId, limits, msg};
 
 use super::{
     page::Page,
@@ -92,14 +93,14 @@ fn keeper(lost: Option<Lost>) -> Result<Keeper, Refusal> {
     match lost {
         Some(Lost::DiskId(disk)) => convert::fixed("disk_id", &disk).map(Keeper::Disk),
         Some(Lost::ReplicaNodeId(node)) => Ok(Keeper::Replica(NodeId(node))),
-        None => Err(Refusal::invalid("a disk or a replica must be named")),
+        None => Err(Refusal::invalid(msg!("disposal-disk-or-replica-required"))),
     }
 }
 
 fn plan(look: &Look<'_>, asked: PlanDisposalRequest) -> Result<PlanDisposalResponse, Stop> {
     let (rows, max, named) = (look.rows, limits::DISPOSAL_ITEMS_MAX, asked.item_ids.len());
     if named > max {
-        return Err(Refusal::invalid(format!("a batch names at most {max} items, not {named}")).into());
+        return Err(Refusal::invalid(msg!("disposal-batch-over-limit", max, count = named)).into());
     }
     let now = disposal::now(rows)?;
     let planned = |id: &ItemId| {
@@ -208,8 +209,10 @@ fn verdict(refusal: &Refusal) -> Verdict {
     Verdict {
         reason: refusal.reason.name().to_owned(),
         rule: refusal.rule.clone(),
-        message: refusal.message.clone(),
-        remedy: refusal.remedy.clone(),
+        message: refusal.message.english(),
+        message_typed: typed::one(&refusal.message),
+        remedy: refusal.remedy.english(),
+        remedy_typed: typed::one(&refusal.remedy),
     }
 }
 

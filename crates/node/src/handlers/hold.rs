@@ -19,6 +19,7 @@ use strongroom_custody::{
 };
 use strongroom_engine::{Snapshot, catalog::broken};
 use strongroom_profile::act::Act;
+use strongroom_proto::typed;
 use strongroom_proto::{
     convert,
     hold::{
@@ -243,6 +244,7 @@ fn message(row: &HoldRow) -> Hold {
         HoldState::Releasing(first, why) => (WireState::Releasing, vec![step(first)], why.clone()),
         HoldState::Released(first, second, why) => (WireState::Released, vec![step(first), step(second)], why.clone()),
     };
+    let missing = hold::still_missing(row);
     Hold {
         hold_id: row.id.to_string(),
         authority: row.authority.clone(),
@@ -257,7 +259,8 @@ fn message(row: &HoldRow) -> Hold {
         state: state.into(),
         release_steps: steps,
         release_reason: reason,
-        missing: hold::still_missing(row),
+        missing: typed::english(&missing),
+        missing_typed: typed::all(&missing),
         removed_items: Vec::new(),
         activities: row.activities,
     }

@@ -31,7 +31,7 @@ use strongroom_proto::{
         identity_service_server::IdentityService,
     },
 };
-use strongroom_types::{KeyHash, PrincipalId, RecordSeq, Refusal, Role, Sha256Digest, rows::Rows};
+use strongroom_types::{KeyHash, Message, PrincipalId, RecordSeq, Refusal, Role, Sha256Digest, msg, rows::Rows};
 
 use super::{
     page::Page,
@@ -209,7 +209,7 @@ fn require(look: &Look<'_>, act: Act, roles: &[Role]) -> Result<(), Refusal> {
     if look.principal.roles.iter().any(|role| roles.contains(role)) {
         return Ok(());
     }
-    Err(access::role_refused(&look.principal, act.name(), roles, "C5"))
+    Err(access::role_refused(&look.principal, Message::term(act.name()), roles, "C5"))
 }
 
 /// Whether a person is within the caller's unit.
@@ -229,7 +229,7 @@ fn person(text: &str) -> Result<PrincipalId, Refusal> {
 
 fn code(digits: &str) -> Result<Sha256Digest, Refusal> {
     if digits.len() != 12 || !digits.bytes().all(|digit| digit.is_ascii_digit()) {
-        return Err(Refusal::invalid("the code of an invitation has twelve digits"));
+        return Err(Refusal::invalid(msg!("invitation-code-wrong-length")));
     }
     Ok(Sha256Digest::new(Sha256::digest(digits).into()))
 }

@@ -13,6 +13,7 @@ use strongroom_proto::inbox::{
     AskHelpRequest, CloseHelpRequest, InboxEntry, ListInboxRequest, ListInboxResponse,
     inbox_service_server::InboxService,
 };
+use strongroom_proto::typed;
 use strongroom_types::RecordSeq;
 
 use super::{
@@ -53,7 +54,8 @@ fn message(mut entry: Entry) -> InboxEntry {
     InboxEntry {
         kind: entry.kind.name().to_owned(),
         subject: entry.subject,
-        text: entry.text,
+        text: if entry.concern.is_empty() { entry.text } else { entry.concern.english() },
+        text_typed: typed::one(&entry.concern),
         detail: entry.detail,
         from: text(entry.from),
         unit_id: text(entry.unit),

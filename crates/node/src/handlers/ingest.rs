@@ -24,7 +24,7 @@ use strongroom_proto::{
         upload_response::Part,
     },
 };
-use strongroom_types::{ItemId, Reason, Refusal, limits};
+use strongroom_types::{ItemId, Reason, Refusal, limits, msg};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status, Streaming};
@@ -64,7 +64,7 @@ service! { IngestService, caller, asked;
 
 async fn open(caller: Caller, asked: OpenUploadRequest) -> Result<OpenUploadResponse, Stop> {
     if asked.size_bytes.is_some_and(|size| size > limits::ORIGINAL_BYTES_MAX) {
-        let told = format!("size_bytes: an original takes at most {} bytes", limits::ORIGINAL_BYTES_MAX);
+        let told = msg!("upload-size-field-too-large", max = limits::ORIGINAL_BYTES_MAX);
         return Err(Refusal::invalid(told).into());
     }
     let description = description(asked.original)?;
@@ -83,7 +83,7 @@ async fn upload(caller: Caller, mut messages: Streaming<UploadRequest>) -> Resul
             convert::fixed("header.item_id", &header.item_id).map_err(refused)?
         }
         Some(upload_request::Part::Data(_) | upload_request::Part::Seal(_)) | None => {
-            return Err(refused(Refusal::invalid("the first message of an upload is its header")));
+            return Err(refused(Refusal::invalid(msg!("upload-header-not-first"))));
         }
     };
     let slot = caller.edge.streams.uploads.take(caller.key).map_err(refused)?;
@@ -223,7 +223,7 @@ impl Seal {
     /// Of the upload that the stream is of.
     fn of(item: ItemId, mut asked: SealRequest) -> Result<Self, Refusal> {
         if convert::fixed::<ItemId>("seal.item_id", &asked.item_id)? != item {
-            return Err(Refusal::invalid("seal.item_id: a stream seals its own upload"));
+            return Err(Refusal::invalid(msg!("upload-seal-item-mismatch")));
         }
         let idempotency = convert::required("seal.idempotency_key", idempotency_of(&mut asked)?)?;
         Ok(Self { size_bytes: asked.size_bytes, announced: announced(&asked.blake3, &asked.sha256)?, idempotency })
@@ -262,8 +262,7 @@ async fn receive_all(
                 continue;
             }
             Some(_) => {
-                let order = "an upload is one header, then data, then at most one seal";
-                return Err(status_of(&Refusal::invalid(order)));
+                return Err(status_of(&Refusal::invalid(msg!("upload-messages-out-of-order"))));
             }
         };
         metrics::bytes_in(data.data.len());
@@ -276,7 +275,7 @@ async fn receive_all(
 }
 
 fn taken_over() -> Refusal {
-    Refusal::new(Reason::UploadSuperseded, "", "a newer stream took over the upload", "go on with the newer stream")
+    Refusal::new(Reason::UploadSuperseded, "", msg!("upload-taken-by-newer-stream"), msg!("hint-continue-newer-stream"))
 }
 
 const fn response(part: Part) -> UploadResponse {
@@ -291,9 +290,7 @@ async fn next(messages: &mut Streaming<UploadRequest>) -> Result<Option<upload_r
     match message {
         None => Ok(None),
         Some(UploadRequest { part: Some(part) }) => Ok(Some(part)),
-        Some(UploadRequest { part: None }) => {
-            Err(status_of(&Refusal::invalid("a message has neither header nor data")))
-        }
+        Some(UploadRequest { part: None }) => Err(status_of(&Refusal::invalid(msg!("upload-message-empty")))),
     }
 }
 
@@ -301,11 +298,8 @@ fn within_message(data: UploadData) -> Result<UploadData, Status> {
     if data.data.len() <= limits::CHUNK_BYTES {
         return Ok(data);
     }
-    let refusal = Refusal::invalid(format!(
-        "data: a message holds at most {} bytes, this one {}",
-        limits::CHUNK_BYTES,
-        data.data.len()
-    ));
+    let refusal =
+        Refusal::invalid(msg!("upload-message-too-large", max = limits::CHUNK_BYTES, bytes = data.data.len()));
     Err(status_of(&refusal))
 }
 

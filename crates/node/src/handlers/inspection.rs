@@ -29,7 +29,7 @@ use strongroom_proto::{
         enter_consequence_request::About as WireAbout, inspection_service_server::InspectionService,
     },
 };
-use strongroom_types::{DrawId, NodeId, RecordSeq, Refusal, UnixMillis, limits};
+use strongroom_types::{DrawId, NodeId, RecordSeq, Refusal, UnixMillis, limits, msg};
 
 use super::{
     hold,
@@ -149,13 +149,13 @@ fn inspection_of(of: Option<InspectionRef>) -> Result<InspectionOf, Refusal> {
     match (of.draw_id.is_empty(), of.target_record_seq) {
         (false, 0) => Ok(InspectionOf::Draw(convert::parsed("draw_id", &of.draw_id)?)),
         (true, seq) if seq > 0 => Ok(InspectionOf::Target(RecordSeq(seq))),
-        (_, _) => Err(Refusal::invalid("an inspection is named by its draw or by its record, one of the two")),
+        (_, _) => Err(Refusal::invalid(msg!("inspection-needs-draw-or-record"))),
     }
 }
 
 fn result(asked: RecordResultRequest) -> Result<RecordResult, Refusal> {
     if asked.heads.len() > limits::LABELS_MAX {
-        return Err(Refusal::invalid(format!("a result has at most {} heads", limits::LABELS_MAX)));
+        return Err(Refusal::invalid(msg!("inspection-result-too-many-criteria", max = limits::LABELS_MAX)));
     }
     let head = |(code, head): (String, HeadResult)| (code, inspection::HeadResult { met: head.met, note: head.note });
     let rectification = |asked: Rectification| {
@@ -270,7 +270,7 @@ fn query(query: Option<DrawQuery>) -> Result<HoldQuery, Refusal> {
     let DrawQuery { unit_id, device_id, activity_id, labels, from_unix_ms, to_unix_ms } =
         convert::required("query", query)?;
     if labels.len() > limits::LABELS_MAX {
-        return Err(Refusal::invalid(format!("a query names at most {} labels", limits::LABELS_MAX)));
+        return Err(Refusal::invalid(msg!("query-too-many-labels", max = limits::LABELS_MAX)));
     }
     hold::query(Query { unit_id, device_id, activity_id, labels, from_unix_ms, to_unix_ms })
 }

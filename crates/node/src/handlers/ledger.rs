@@ -1,7 +1,7 @@
 //! The ledger for auditors and outsiders: what it returns verifies offline.
 
 use bytes::Bytes;
-use prost::Message;
+use prost::Message as _;
 use strongroom_custody::{
     Fact, Record,
     audit::{digest, retained},
@@ -28,7 +28,7 @@ use strongroom_proto::{
     },
 };
 use strongroom_types::{
-    Reason, RecordSeq, Refusal,
+    Message, Reason, RecordSeq, Refusal, msg,
     rows::{RowError, Rows},
 };
 
@@ -71,7 +71,7 @@ fn consistency(look: &Look<'_>, asked: ProveConsistencyRequest) -> Result<ProveC
 }
 
 fn policy(look: &Look<'_>, _: FetchPolicyRequest) -> Result<FetchPolicyResponse, Stop> {
-    let policy = policies::current(look.rows)?.ok_or_else(|| Refusal::not_found("cluster"))?;
+    let policy = policies::current(look.rows)?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?;
     Ok(FetchPolicyResponse { policy: policy.into() })
 }
 
@@ -98,7 +98,7 @@ fn digests(look: &Look<'_>, asked: ListDigestsRequest) -> Result<ListDigestsResp
 }
 
 fn digest_record(rows: &dyn Rows, seq: RecordSeq) -> Result<Record, Stop> {
-    let absent = || Refusal::not_found(format!("retention digest with record {seq}"));
+    let absent = || Refusal::not_found(msg!("the-retention-digest-record", record = seq));
     let (_, record) = record::read(rows, seq)?.ok_or_else(absent)?;
     if record.act == Act::LedgerDigest && record.refused.is_none() { Ok(record) } else { Err(absent().into()) }
 }
@@ -123,8 +123,9 @@ fn rows(look: &Look<'_>, asked: ListRetainedRequest) -> Result<ListRetainedRespo
 }
 
 fn newest(rows: &dyn Rows) -> Result<CheckpointRow, Stop> {
-    let none =
-        || Refusal::new(Reason::ReceiptPending, "C3", "there is no cosigned checkpoint yet", "ask again in a moment");
+    let none = || {
+        Refusal::new(Reason::ReceiptPending, "C3", msg!("cosigned-checkpoint-none-yet"), msg!("hint-ask-again-shortly"))
+    };
     Ok(CHECKPOINT.read(rows, &())?.ok_or_else(none)?)
 }
 
@@ -145,10 +146,10 @@ fn list(look: &Look<'_>, asked: ListRecordsRequest) -> Result<ListRecordsRespons
 }
 
 fn ledger_record(rows: &dyn Rows, seq: RecordSeq) -> Result<LedgerRecord, RowError> {
-    let catalog::Record { seq: _, wall_unix_ms, actor, act, result, rule, facts, record, salt } =
+    let catalog::Record { seq: _, wall_unix_ms, actor, act, result, rule, facts, facts_typed, record, salt } =
         record::message(rows, seq)?;
     let leaf = leaf(rows, seq)?.to_bytes().into();
-    Ok(LedgerRecord { seq: seq.0, wall_unix_ms, actor, act, result, rule, facts, record, salt, leaf })
+    Ok(LedgerRecord { seq: seq.0, wall_unix_ms, actor, act, result, rule, facts, facts_typed, record, salt, leaf })
 }
 
 /// A `.tlog-proof` file under the newest checkpoint.
@@ -156,14 +157,14 @@ fn inclusion(look: &Look<'_>, asked: ProveInclusionRequest) -> Result<ProveInclu
     let (rows, seq) = (look.rows, RecordSeq(asked.seq));
     let checkpoint = newest(rows)?;
     if seq.0 >= tree::size(rows)? {
-        return Err(Refusal::not_found(format!("record {seq}")).into());
+        return Err(Refusal::not_found(msg!("the-ledger-record", record = seq)).into());
     }
     if seq.0 >= checkpoint.size {
         return Err(Refusal::new(
             Reason::ReceiptPending,
             "C3",
-            format!("record {seq} is not yet covered by a cosigned checkpoint"),
-            "ask again in a moment",
+            msg!("record-awaits-cosigned-checkpoint", record = seq),
+            msg!("hint-ask-again-shortly"),
         )
         .into());
     }
@@ -183,6 +184,6 @@ fn leaf(rows: &dyn Rows, seq: RecordSeq) -> Result<Leaf, RowError> {
 fn stop(error: TreeError) -> Stop {
     match error {
         TreeError::Rows(error) => Stop::Rows(error),
-        other => Stop::Refused(Refusal::invalid(other.to_string())),
+        other => Stop::Refused(Refusal::invalid(Message::prose(other))),
     }
 }

@@ -12,6 +12,7 @@ use strongroom_custody::{
     },
 };
 use strongroom_engine::machine;
+use strongroom_proto::typed;
 use strongroom_proto::{
     cluster::{
         ApplyPlanRequest, AwayMachine, ChangeMachineRequest, ClassRisk, MovingSlot, PlanMachineRequest,
@@ -28,7 +29,7 @@ use strongroom_topology::{
     spread::{self, Ahead},
 };
 use strongroom_types::{
-    DiskId, KeyHash, NodeId, Reason, Refusal, UnixMillis, limits,
+    DiskId, KeyHash, Message, NodeId, Reason, Refusal, UnixMillis, limits, msg,
     rows::{Overlay, RowError, Rows},
 };
 
@@ -73,7 +74,7 @@ fn change_of(change: &str, lost_in_ms: u64) -> Result<MachineChange, Refusal> {
         "spread" => Ok(MachineChange::Spread),
         "rest-spread" => Ok(MachineChange::RestSpread(lost_in_ms)),
         "end-spread" => Ok(MachineChange::EndSpread),
-        _ => Err(Refusal::invalid(format!("{change:?} is no change of a node: drain, undrain, remove or lost"))),
+        _ => Err(Refusal::invalid(msg!("node-change-unknown", change = Message::quoted(change)))),
     }
 }
 
@@ -85,13 +86,13 @@ fn refuse_answering(node: &Node, id: NodeId, disk: Option<DiskId>) -> Result<(),
     let Some(answer) = node.beats.fresh(id, node.boottime_ms()) else { return Ok(()) };
     let state = |disk: DiskId| answer.disks.iter().find(|told| told.disk_id == disk.as_bytes().as_slice());
     let message = match disk {
-        None => format!("node {id} answers"),
+        None => msg!("node-still-reachable", node = id),
         Some(disk) if state(disk).is_some_and(|told| told.state != FAILED) => {
-            format!("disk {} of node {id} can be read", disk.short())
+            msg!("disk-still-readable", disk = disk.short(), node = id)
         }
         Some(_) => return Ok(()),
     };
-    Err(Refusal::new(Reason::WrongState, "C3", message, "drain it: `strongroom cluster drain`"))
+    Err(Refusal::new(Reason::WrongState, "C3", message, msg!("hint-run-cluster-drain")))
 }
 
 /// The plan that is to be carried out. The rules refuse it where it says lost what answers.
@@ -143,8 +144,10 @@ pub(super) fn plan(look: &Look<'_>, mut asked: PlanMachineRequest) -> Result<Pla
         return Ok(PlanMachineResponse {
             reason: refusal.reason.name().to_owned(),
             rule: refusal.rule,
-            message: refusal.message,
-            remedy: refusal.remedy,
+            message: refusal.message.english(),
+            message_typed: typed::one(&refusal.message),
+            remedy: refusal.remedy.english(),
+            remedy_typed: typed::one(&refusal.remedy),
             ..PlanMachineResponse::default()
         });
     }
@@ -177,7 +180,7 @@ pub(super) fn plan(look: &Look<'_>, mut asked: PlanMachineRequest) -> Result<Pla
 fn join(rows: &mut dyn Rows, seen: &mut PlanMoves, joining: &[PlannedNodes]) -> Result<(), Stop> {
     let count = joining.iter().map(|planned| planned.node_count).fold(0, u32::saturating_add);
     if count > PLANNED_NODES_MAX {
-        return Err(Refusal::invalid(format!("at most {PLANNED_NODES_MAX} nodes are planned at once")).into());
+        return Err(Refusal::invalid(msg!("plan-too-many-nodes", max = PLANNED_NODES_MAX)).into());
     }
     for planned in joining {
         for _ in 0..planned.node_count {
@@ -312,10 +315,10 @@ pub(super) fn stop(look: &Look<'_>, asked: PlanStopRequest, unanswered: Vec<Node
     };
     let living: Vec<_> = nodes.iter().filter(|row| row.state != NodeState::Removed).collect();
     if let Some(id) = asked.node_ids.iter().find(|id| living.iter().all(|row| row.id.0 != **id)) {
-        return Err(Refusal::not_found(format!("node {}", NodeId(*id))).into());
+        return Err(Refusal::not_found(msg!("the-node", node = NodeId(*id))).into());
     }
     if !asked.district.is_empty() && living.iter().all(|row| row.district.as_str() != asked.district) {
-        return Err(Refusal::not_found(format!("district {}", asked.district)).into());
+        return Err(Refusal::not_found(msg!("the-district", district = asked.district)).into());
     }
     let stopped: BTreeSet<_> = living.iter().copied().filter(named).map(|row| row.id).collect();
     let gone: BTreeSet<_> = silent(node, &nodes).into_iter().chain(unanswered).chain(stopped.iter().copied()).collect();
@@ -329,19 +332,25 @@ pub(super) fn stop(look: &Look<'_>, asked: PlanStopRequest, unanswered: Vec<Node
         bad_shards += faults::bad_on_node(rows, row.id)?;
     }
     if bad_shards > 0 {
-        concerns.push(format!("{bad_shards} bad shards wait for repair"));
+        concerns.push(msg!("bad-shards-await-repair", count = bad_shards));
     }
     let voters: Vec<_> = nodes.iter().filter(|row| row.voter).map(|row| row.id).collect();
     let left = voters.iter().filter(|voter| !gone.contains(voter)).count();
     if 2 * left <= voters.len() {
-        let message = format!("{left} of {} voters are left, and nothing can be written", voters.len());
+        let message = msg!("voter-quorum-lost", remaining = left, voters = voters.len());
         concerns.insert(0, message);
     }
     let possible = concerns.is_empty();
     if !possible {
-        concerns.extend(gone.difference(&stopped).map(|id| format!("node {id} does not answer")));
+        concerns.extend(gone.difference(&stopped).map(|id| msg!("health-node-unreachable", node = id)));
     }
-    Ok(PlanStopResponse { possible, nodes: texts(&stopped), concerns, risks })
+    Ok(PlanStopResponse {
+        possible,
+        nodes: texts(&stopped),
+        concerns: typed::english(&concerns),
+        concerns_typed: typed::all(&concerns),
+        risks,
+    })
 }
 
 /// What cannot be read now: nodes that do not answer, and disks of the others that have failed or build their index.
@@ -402,14 +411,14 @@ fn class_risk(rows: &dyn Rows, risk: moves::ClassRisk) -> Result<ClassRisk, RowE
 }
 
 /// What would be wrong with footage, the worst first.
-pub(super) fn concerns_of(risks: &[ClassRisk]) -> Vec<String> {
+pub(super) fn concerns_of(risks: &[ClassRisk]) -> Vec<Message> {
     let mut concerns = Vec::new();
     for risk in risks.iter().filter(|risk| risk.unreadable_volumes > 0) {
-        let message = format!("{} volumes of class {} cannot be read", risk.unreadable_volumes, risk.class_name);
+        let message = msg!("class-volumes-unreadable", count = risk.unreadable_volumes, class = risk.class_name);
         concerns.push(message);
     }
     for risk in risks.iter().filter(|risk| risk.new_scheme.is_empty()) {
-        let message = format!("class {} takes no footage: too few nodes are there for its promise", risk.class_name);
+        let message = msg!("class-ingest-too-few-nodes", class = risk.class_name);
         concerns.push(message);
     }
     concerns
@@ -421,12 +430,12 @@ pub(super) fn concerns(
     nodes: &[NodeRow],
     risks: &[ClassRisk],
     bad_shards: u64,
-) -> Result<Vec<String>, RowError> {
+) -> Result<Vec<Message>, RowError> {
     let Look { rows, node, .. } = *look;
     let mut concerns = concerns_of(risks);
     for risk in risks {
         if let Some(count @ 1..) = risk.volumes_by_spares.first() {
-            let message = format!("{count} volumes of class {} survive no further loss", risk.class_name);
+            let message = msg!("class-volumes-without-redundancy", count, class = risk.class_name);
             concerns.push(message);
         }
     }
@@ -436,46 +445,47 @@ pub(super) fn concerns(
     let voters = nodes.iter().filter(|row| row.voter).count();
     let left = nodes.iter().filter(|row| row.voter && !silent.contains(&row.id)).count();
     if left < voters && 2 * left.saturating_sub(1) <= voters {
-        let message = format!("{left} of {voters} voters answer, and with one less nothing can be written");
+        let message = msg!("voter-quorum-at-risk", reachable = left, voters);
         concerns.push(message);
     }
     if voters == 1 && nodes.iter().filter(|row| row.state != NodeState::Removed).count() >= 3 {
-        let message = "only one node votes, and without it nothing can be written: let three vote";
-        concerns.push(message.to_owned());
+        let message = msg!("health-single-voter");
+        concerns.push(message);
     }
     for id in silent {
-        let message = if is_lost(&id) { format!("node {id} is lost") } else { format!("node {id} does not answer") };
+        let message =
+            if is_lost(&id) { msg!("health-node-lost", node = id) } else { msg!("health-node-unreachable", node = id) };
         concerns.push(message);
     }
     for NodeRow { id, .. } in nodes.iter().filter(|row| row.voter && row.state == NodeState::Draining) {
-        let message = format!("node {id} cannot leave while it votes: `strongroom cluster voter replace`");
+        let message = msg!("leaving-node-still-voter", node = id);
         concerns.push(message);
     }
     for row in nodes {
         let Some(answer) = node.beats.fresh(row.id, node.boottime_ms()) else { continue };
         let idle = answer.disks.iter().filter(|disk| !disk.why.is_empty() && disk.state != REMOVED).count();
         if idle > 0 {
-            let message = format!("{idle} disks of node {} take no shards", row.id);
+            let message = msg!("node-disks-not-writable", count = idle, node = row.id);
             concerns.push(message);
         }
         concerns.extend(running_out(row.id, &answer, node.system.clock.wall()));
     }
     if clock::trusted(&clock::read(rows)?).is_err() {
-        let message = "the clocks disagree, so nothing is disposed of: `strongroom cluster clock`";
-        concerns.push(message.to_owned());
+        let message = msg!("clock-skew-blocks-disposal");
+        concerns.push(message);
     }
     let waiting = moves::waiting(rows, &jobs::seen(node))?;
     let stuck = waiting.iter().filter(|one| one.is_stuck()).count();
     if stuck > 0 {
-        let message = format!("slots of {stuck} volumes have no place to go: add nodes");
+        let message = msg!("slot-moves-without-target", count = stuck);
         concerns.push(message);
     }
     if waiting.len() > stuck {
-        let message = format!("slots of {} volumes go elsewhere", waiting.len() - stuck);
+        let message = msg!("slot-moves-in-progress", count = waiting.len() - stuck);
         concerns.push(message);
     }
     if bad_shards > 0 {
-        let message = format!("{bad_shards} bad shards wait for repair");
+        let message = msg!("bad-shards-await-repair", count = bad_shards);
         concerns.push(message);
     }
     concerns.extend(super::backup::concerns(look)?);
@@ -485,28 +495,28 @@ pub(super) fn concerns(
 }
 
 /// What will stop a node soon unless somebody acts.
-fn running_out(id: NodeId, answer: &PingResponse, now: UnixMillis) -> Vec<String> {
+fn running_out(id: NodeId, answer: &PingResponse, now: UnixMillis) -> Vec<Message> {
     let mut concerns = Vec::new();
     // Of the room that footage has: a disk may share its file system.
     let is_tight = |disk: &&PingDisk| disk.why.is_empty() && disk.free_bytes < disk.used_bytes / 9;
     if let count @ 1.. = answer.disks.iter().filter(is_tight).count() {
-        let message = format!("{count} disks of node {id} are more than 90 % full");
+        let message = msg!("node-disks-nearly-full", count, node = id);
         concerns.push(message);
     }
     if (1..limits::METADATA_ROOM_FOR_UPLOADS).contains(&answer.metadata_free_bytes) {
-        let message = format!("node {id} has little room left for metadata");
+        let message = msg!("node-metadata-space-low", node = id);
         concerns.push(message);
     }
     let end = UnixMillis(answer.certificates_end_unix_ms);
     if end.0 > 0 && end.since_ms(now) < RENEWED_BY_MS {
-        let message = format!("a certificate of {id} ends at {end} and was not renewed: its log says why");
+        let message = msg!("node-certificate-not-renewed", node = id, time = end);
         concerns.push(message);
     }
     concerns
 }
 
 /// Which releases run, where they are several: an upgrade that is not done.
-fn mixed_releases(node: &Node, nodes: &[NodeRow]) -> Option<String> {
+fn mixed_releases(node: &Node, nodes: &[NodeRow]) -> Option<Message> {
     let mut releases = BTreeMap::<_, Vec<_>>::new();
     for row in nodes.iter().filter(|row| row.state != NodeState::Removed) {
         let Some(answer) = node.beats.fresh(row.id, node.boottime_ms()) else { continue };
@@ -514,7 +524,7 @@ fn mixed_releases(node: &Node, nodes: &[NodeRow]) -> Option<String> {
         releases.entry(release).or_default().push(row.id.to_string());
     }
     let told: Vec<_> = releases.iter().map(|(release, nodes)| format!("{release} ({})", nodes.join(" "))).collect();
-    (told.len() > 1).then(|| format!("nodes run several releases: {}", told.join(", ")))
+    (told.len() > 1).then(|| msg!("node-releases-mixed", releases = told.join(", ")))
 }
 
 #[cfg(test)]
@@ -532,7 +542,10 @@ mod tests {
             let disks = vec![PingDisk { used_bytes: 90, free_bytes, ..Default::default() }];
             let answer = PingResponse { disks, metadata_free_bytes, certificates_end_unix_ms, ..Default::default() };
             let said = running_out(NodeId(1), &answer, UnixMillis(0));
-            assert!(said.len() == usize::from(!expected.is_empty()) && said.concat().contains(expected), "{said:?}");
+            assert!(
+                said.len() == usize::from(!expected.is_empty()) && typed::english(&said).concat().contains(expected),
+                "{said:?}"
+            );
         }
     }
 }

@@ -18,6 +18,7 @@ use strongroom_custody::{
     request::mandate::Mandate,
 };
 use strongroom_profile::act::Act;
+use strongroom_proto::typed;
 use strongroom_proto::{
     convert,
     organisation::{
@@ -28,7 +29,7 @@ use strongroom_proto::{
         organisation_service_server::OrganisationService, unit_change::Change as WireKind,
     },
 };
-use strongroom_types::{DeviceId, PrincipalId, RecordSeq, Refusal, Role, UnitId};
+use strongroom_types::{DeviceId, PrincipalId, RecordSeq, Refusal, Role, UnitId, msg};
 
 use super::{
     service::service,
@@ -85,7 +86,8 @@ fn tasks(look: &Look<'_>, asked: ListTasksRequest) -> Result<ListTasksResponse, 
     let (rows, id) = (look.rows, named.unwrap_or_else(|| look.principal.id.clone()));
     let to = convert::optional_parsed("to_principal_id", &asked.to_principal_id)?;
     let on = convert::optional_instant("on_unix_ms", asked.on_unix_ms)?;
-    let person = access::principal(rows, &id)?.ok_or_else(|| Refusal::not_found(format!("principal {id}")))?;
+    let person =
+        access::principal(rows, &id)?.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = id)))?;
     access::reaches(&look.principal, person.unit.as_ref())?;
     let noted = LEAVES.read(rows, &id)?;
     let decidable = leave::decidable(rows, &person)?.into_iter().map(|request| task("decide", &request, ""));
@@ -97,9 +99,11 @@ fn tasks(look: &Look<'_>, asked: ListTasksRequest) -> Result<ListTasksResponse, 
     let notices = notices.iter().map(|row| notice_task(look, row)).collect::<Result<Vec<_>, _>>()?;
     let leaving = to.map(|to| LeavePrincipal { person: id, on, to, reason: String::new() });
     let against = leaving.map(|leaving| leave::against(rows, &look.principal.id, &leaving)).transpose()?.flatten();
+    let refusal = against.map(|refusal| refusal.message).unwrap_or_default();
     Ok(ListTasksResponse {
         tasks: by_name(&leave::tasks(rows, &person)?).into_iter().chain(decidable).chain(notices).collect(),
-        refusal: text(against.map(|refusal| refusal.message)),
+        refusal: refusal.english(),
+        refusal_typed: typed::one(&refusal),
         leaves_unix_ms: noted.as_ref().map(|row| row.on.0),
         successor_id: text(noted.as_ref().map(|row| &row.to)),
         left: noted.is_some_and(|row| row.left.is_some()),

@@ -28,7 +28,7 @@ use strongroom_proto::{
         ReceivePackageRequest, ReceiverReceipt, RecordPackageRequest, package_service_server::PackageService,
     },
 };
-use strongroom_types::{CaseId, ItemId, RecordSeq, Refusal, RequestId, SessionId, Sha256Digest, rows::Rows};
+use strongroom_types::{CaseId, ItemId, RecordSeq, Refusal, RequestId, SessionId, Sha256Digest, msg, rows::Rows};
 
 use super::{
     access,
@@ -149,7 +149,7 @@ fn item_proofs(look: &Look<'_>, asked: FetchItemProofsRequest) -> Result<FetchIt
     let (id, item) = (convert::fixed("session_id", &asked.session_id)?, convert::fixed("item_id", &asked.item_id)?);
     let request = package::readable(look.rows, &look.principal.id, id)?;
     if !request.items.contains(&item) {
-        return Err(session::outside(item, "the session").into());
+        return Err(session::outside(item, msg!("the-current-session")).into());
     }
     let proofs = packages::item_proofs(look.rows, request.id, item, RecordSeq(asked.from_record_seq))?;
     Ok(FetchItemProofsResponse {
@@ -164,7 +164,7 @@ fn signed(asked: &ReceivePackageRequest) -> Result<Signed, Refusal> {
     match (scan, <[u8; 32]>::try_from(&asked.receiver_key[..])) {
         (Some(scan), Err(_)) if asked.signature.is_empty() => Ok(Signed::OnPaper(scan)),
         (None, Ok(key)) => Ok(Signed::ByKey(key, asked.signature.to_vec().into())),
-        (Some(_) | None, _) => Err(Refusal::invalid("a receipt is a scan, or a signature with a key of 32 bytes")),
+        (Some(_) | None, _) => Err(Refusal::invalid(msg!("package-acknowledgement-form-invalid"))),
     }
 }
 

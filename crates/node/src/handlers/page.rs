@@ -10,7 +10,7 @@ use strongroom_custody::{
 };
 use strongroom_proto::convert;
 use strongroom_types::{
-    Refusal, UnitId, limits,
+    Refusal, UnitId, limits, msg,
     rows::{Key, RowError, Rows, Table},
 };
 
@@ -80,7 +80,7 @@ impl Page {
         let mut after = self.after.clone();
         // A token from before the list would begin with rows that are not the caller's to see.
         if after.as_ref().is_some_and(|token| !token.starts_with(&within.to_bytes())) {
-            return Err(Refusal::invalid("page_token: it is of another list").into());
+            return Err(Refusal::invalid(msg!("page-token-wrong-list")).into());
         }
         let (mut shown, mut bytes) = (Vec::new(), 0);
         'scan: loop {
@@ -122,7 +122,7 @@ impl OfUnit {
         let unit = convert::optional_parsed("unit_id", unit_id)?.or_else(|| look.principal.unit.clone());
         if let Some(unit) = &unit {
             // A name that was mistyped is no empty list.
-            UNITS.read(look.rows, unit)?.ok_or_else(|| Refusal::not_found(format!("unit {unit}")))?;
+            UNITS.read(look.rows, unit)?.ok_or_else(|| Refusal::not_found(msg!("the-unit", unit)))?;
             within_unit(&look.principal, unit)?;
         }
         Ok(Self(unit))

@@ -10,6 +10,7 @@ use strongroom_custody::{
 };
 use strongroom_engine::{Snapshot, catalog::broken};
 use strongroom_profile::{Profile, act::Act};
+use strongroom_proto::typed;
 use strongroom_proto::{
     convert,
     profile::{
@@ -18,7 +19,7 @@ use strongroom_proto::{
         WithdrawProfileRequest, profile_service_server::ProfileService,
     },
 };
-use strongroom_types::{ProfileName, RecordSeq, Refusal, UnitId, limits, rows::Rows};
+use strongroom_types::{Message, ProfileName, RecordSeq, Refusal, ToMessage, UnitId, limits, msg, rows::Rows};
 
 use super::{admin::small, service::service, wire::text};
 use crate::edge::{Caller, Look, unexpected};
@@ -45,7 +46,7 @@ service! { ProfileService, caller, asked;
 async fn propose(caller: Caller, asked: ProposeProfileRequest) -> Result<ProposeProfileResponse, Stop> {
     // Refuse a text that is too long here, before it is written to every voter's log.
     if asked.toml.len() > strongroom_profile::TEXT_BYTES_MAX {
-        let told = format!("toml takes at most {} bytes", strongroom_profile::TEXT_BYTES_MAX);
+        let told = msg!("profile-toml-field-too-long", max = strongroom_profile::TEXT_BYTES_MAX);
         return Err(Refusal::invalid(told).into());
     }
     let name = Profile::from_toml(&asked.toml).ok().map(|profile| profile.name);
@@ -61,7 +62,7 @@ async fn waiting(caller: &Caller, profile: &ProfileName) -> Result<Proposal, Sto
 /// What a preview counts is of every unit, so it is for those who are there for all of them.
 fn proposed(look: &Look<'_>, asked: PreviewProfileRequest) -> Result<Profile, Stop> {
     whole_agency(&look.principal)?;
-    Profile::from_toml(&asked.toml).map_err(|mistakes| Refusal::invalid(mistakes.to_string()).into())
+    Profile::from_toml(&asked.toml).map_err(|mistakes| Refusal::invalid(mistakes.to_message()).into())
 }
 
 fn proposals(look: &Look<'_>, _: ListProposalsRequest) -> Result<ListProposalsResponse, Stop> {
@@ -83,8 +84,16 @@ fn preview(rows: &Snapshot, profile: &Profile) -> Result<PreviewProfileResponse,
         }
     }
     let (version, refusal) = match proposal::check_next(rows, profile) {
-        Ok(version) => (small(version), String::new()),
-        Err(Stop::Refused(refusal)) => (0, format!("{}: {}; {}", refusal.reason, refusal.message, refusal.remedy)),
+        Ok(version) => (small(version), Message::none()),
+        Err(Stop::Refused(refusal)) => (
+            0,
+            msg!(
+                "profile-preview-refusal",
+                reason = Message::term(refusal.reason),
+                message = refusal.message,
+                remedy = refusal.remedy
+            ),
+        ),
         Err(stop @ Stop::Rows(_)) => return Err(stop),
     };
     let effects = |(unit, effects): (UnitId, Effects)| UnitEffects {
@@ -95,7 +104,13 @@ fn preview(rows: &Snapshot, profile: &Profile) -> Result<PreviewProfileResponse,
         ending_count: effects.ending,
     };
     let units = preview.units.into_iter().map(effects).collect();
-    Ok(PreviewProfileResponse { name: profile.name.to_string(), version, units, refusal })
+    Ok(PreviewProfileResponse {
+        name: profile.name.to_string(),
+        version,
+        units,
+        refusal: refusal.english(),
+        refusal_typed: typed::one(&refusal),
+    })
 }
 
 fn name(text: &str) -> Result<ProfileName, Refusal> {

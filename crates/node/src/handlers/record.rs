@@ -7,7 +7,7 @@ use strongroom_custody::{Record, Stamp, base::record::Fact, keeping};
 use strongroom_ledger::tree::{self, StoredRecord};
 use strongroom_proto::catalog;
 use strongroom_types::{
-    ItemId, RecordSeq,
+    ItemId, Message, RecordSeq,
     rows::{RowError, Rows},
 };
 
@@ -56,6 +56,7 @@ pub(super) fn message(rows: &dyn Rows, seq: RecordSeq) -> Result<catalog::Record
         act: record.act.name().to_owned(),
         result: record.refused.map_or("done", |reason| reason.name()).to_owned(),
         facts: facts(&record),
+        facts_typed: typed_facts(&record),
         rule: record.rule,
         record: stored.record.into(),
         salt: Bytes::copy_from_slice(stored.salt.as_bytes()),
@@ -71,9 +72,21 @@ fn actor(stamp: &Stamp) -> String {
     }
 }
 
+/// The facts of a record that are messages, by name.
+pub(super) fn messages(record: &Record) -> impl Iterator<Item = (String, Message)> {
+    record.facts.keys().filter_map(|fact| Some((fact.name().to_owned(), record.message(*fact)?)))
+}
+
+pub(super) fn typed_facts(record: &Record) -> BTreeMap<String, strongroom_proto::message::Message> {
+    // A sentence of rules version 1 would only be sent twice.
+    let typed = messages(record).filter(|(_, message)| !matches!(message, Message::Prose(_)));
+    typed.map(|(name, message)| (name, (&message).into())).collect()
+}
+
 fn facts(record: &Record) -> BTreeMap<String, String> {
     let mut facts: BTreeMap<_, _> =
         record.facts.iter().map(|(fact, value)| (fact.name().to_owned(), value.to_string())).collect();
+    facts.extend(messages(record).map(|(name, message)| (name, message.english())));
     if let Some(node) = record.stamp.node {
         facts.entry("by_node".to_owned()).or_insert_with(|| node.to_string());
     }

@@ -38,7 +38,7 @@ use strongroom_proto::{
         report_service_server::ReportService,
     },
 };
-use strongroom_types::{ItemId, RecordSeq, Refusal, RequestId, SessionId, UnitId, UnixMillis, rows::Key};
+use strongroom_types::{ItemId, RecordSeq, Refusal, RequestId, SessionId, UnitId, UnixMillis, msg, rows::Key};
 
 use self::walk::{Among, Period, Place};
 use super::{
@@ -231,7 +231,8 @@ fn trail(look: &Look<'_>, asked: ListTrailRequest) -> Result<ListTrailResponse, 
     let (steps, next_page_token) = match convert::required("subject", asked.subject)? {
         Subject::ItemId(id) => {
             let id: ItemId = convert::fixed("item_id", &id)?;
-            let unit = item::unit_of(rows, id)?.ok_or_else(|| Refusal::not_found(format!("sealed item {id}")))?;
+            let unit =
+                item::unit_of(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-sealed-item", item = id)))?;
             reaches_item(rows, &look.principal, id, &unit)?;
             known(look, &trail::of_item(rows, id, now)?, &period, &place)?
         }
@@ -242,14 +243,14 @@ fn trail(look: &Look<'_>, asked: ListTrailRequest) -> Result<ListTrailResponse, 
         }
         Subject::DeviceId(id) => {
             let row = DEVICES.read(rows, &convert::parsed("device_id", &id)?)?;
-            let row = row.ok_or_else(|| Refusal::not_found(format!("device {id}")))?;
+            let row = row.ok_or_else(|| Refusal::not_found(msg!("the-device", device = id)))?;
             within_unit(&look.principal, &row.unit)?;
             let is_of = |one: &Counted| one.device.as_ref() == Some(&row.id);
             searched(look, row.id.as_str(), Some(&row.unit), &period, place, is_of)?
         }
         Subject::PrincipalId(id) => {
             let row = PRINCIPALS.read(rows, &convert::parsed("principal_id", &id)?)?;
-            let row = row.ok_or_else(|| Refusal::not_found(format!("principal {id}")))?;
+            let row = row.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = id)))?;
             let own = |unit| within_unit(&look.principal, unit);
             row.unit.as_ref().map_or_else(|| whole_agency(&look.principal), own)?;
             searched(look, &id, row.unit.as_ref(), &period, place, |one| one.person == id)?
@@ -310,6 +311,7 @@ fn step(look: &Look<'_>, seq: RecordSeq, record: &Record) -> Result<TrailStep, S
         value => Some((fact.name().to_owned(), value.to_string())).filter(|(_, text)| !text.is_empty()),
     };
     let mut facts: BTreeMap<_, _> = record.facts.iter().filter_map(for_people).collect();
+    facts.extend(record::messages(record).map(|(name, message)| (name, message.english())));
     record::hide_words(look, &record.items, &mut facts)?;
     // A form is told field by field.
     if let Some(form) = facts.remove(Fact::Form.name()) {
@@ -328,6 +330,7 @@ fn step(look: &Look<'_>, seq: RecordSeq, record: &Record) -> Result<TrailStep, S
         rule: record.rule.clone(),
         finding: String::new(),
         facts,
+        facts_typed: record::typed_facts(record),
     })
 }
 

@@ -17,6 +17,7 @@ use strongroom_custody::{
     },
 };
 use strongroom_profile::{act::Act, acts::RequestAct};
+use strongroom_proto::typed;
 use strongroom_proto::{
     convert,
     request::{
@@ -28,7 +29,7 @@ use strongroom_proto::{
         request_service_server::RequestService,
     },
 };
-use strongroom_types::{ItemId, PrincipalId, RecordSeq, Refusal, RequestId, Role, UnitId, UnixMillis, rows::Rows};
+use strongroom_types::{ItemId, PrincipalId, RecordSeq, Refusal, RequestId, Role, UnitId, UnixMillis, msg, rows::Rows};
 
 use super::{
     page::Page,
@@ -193,7 +194,9 @@ fn in_full(rows: &dyn Rows, row: &RequestRow, now: UnixMillis) -> Result<Request
     let rule = request::rule_of_row(rows, row)?;
     let to_register = register::missing(rows, row, &rule, &BTreeMap::new())?;
     let mut told = message(rows, row, now)?;
-    told.next.extend(people::warnings(rows, row, &rule, now)?);
+    let warnings = people::warnings(rows, row, &rule, now)?;
+    told.next.extend(typed::english(&warnings));
+    told.next_typed.extend(typed::all(&warnings));
     Ok(Request { to_register, ..told })
 }
 
@@ -216,6 +219,7 @@ fn message(rows: &dyn Rows, row: &RequestRow, now: UnixMillis) -> Result<Request
         item_id: step.item.map(Into::into).unwrap_or_default(),
     });
     let executors: Vec<_> = rule.executors.iter().copied().map(Role::name).collect();
+    let next = request::next_steps(row, &rule, now);
     Ok(Request {
         request_id: row.id.to_string(),
         act: wire_act(row.act).into(),
@@ -225,14 +229,16 @@ fn message(rows: &dyn Rows, row: &RequestRow, now: UnixMillis) -> Result<Request
         requester: row.requester.to_string(),
         submitted_at_unix_ms: row.submitted_at.0,
         approvals: approvals.collect(),
-        missing,
+        missing: typed::english(&missing),
+        missing_typed: typed::all(&missing),
         valid_until_unix_ms: valid_until,
         uses: row.uses,
         uses_max: rule.uses,
         executor_role: executors.join(", "),
         rejection,
         decide_by_unix_ms: request::decide_by(row, &rule).0,
-        next: request::next_steps(row, &rule, now),
+        next: typed::english(&next),
+        next_typed: typed::all(&next),
         to_register: Vec::new(),
         steps: steps.collect(),
         paper: row.paper.as_ref().map(|paper| Paper {
@@ -288,7 +294,7 @@ fn request_id(text: &str) -> Result<RequestId, Refusal> {
 
 fn act(act: WireAct) -> Result<RequestAct, Refusal> {
     match act {
-        WireAct::Unspecified => Err(Refusal::invalid("act: say view, copy, transfer, provide or publish")),
+        WireAct::Unspecified => Err(Refusal::invalid(msg!("request-act-field-invalid"))),
         WireAct::View => Ok(RequestAct::View),
         WireAct::Copy => Ok(RequestAct::Copy),
         WireAct::Transfer => Ok(RequestAct::Transfer),

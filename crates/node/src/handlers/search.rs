@@ -24,7 +24,7 @@ use strongroom_proto::{
         search_service_server::SearchService,
     },
 };
-use strongroom_types::{Refusal, Role, UnitId, limits, rows::Key};
+use strongroom_types::{Refusal, Role, UnitId, limits, msg, rows::Key};
 
 use super::{
     catalog::item_message,
@@ -96,7 +96,7 @@ fn count(look: &Look<'_>, asked: CountItemsRequest) -> Result<CountItemsResponse
     let count = match u16::try_from(asked.days) {
         Ok(0) => 31,
         Ok(count @ ..=366) => count,
-        Ok(_) | Err(_) => return Err(Refusal::invalid("at most 366 days are counted at once").into()),
+        Ok(_) | Err(_) => return Err(Refusal::invalid(msg!("search-too-many-days")).into()),
     };
     let last = convert::optional_instant("last_day_unix_ms", asked.last_day_unix_ms)?.map_or_else(|| look.now(), Ok)?;
     let days = search::days(look.rows, &units(look, &asked.unit_id)?, last, count)?;
@@ -160,7 +160,7 @@ fn units(look: &Look<'_>, unit_id: &str) -> Result<Vec<UnitId>, Stop> {
 fn page_of(size: u32, token: &[u8]) -> Result<Page, Refusal> {
     let from = Position::ending(token).unwrap_or_default();
     if !token.is_empty() && from.to_bytes() != token {
-        return Err(Refusal::invalid("page_token: it is of another list"));
+        return Err(Refusal::invalid(msg!("page-token-wrong-list")));
     }
     Ok(Page::new(from, page::size(size)))
 }

@@ -21,6 +21,7 @@ use strongroom_custody::{
 };
 use strongroom_engine::removal as copies_of;
 use strongroom_profile::act::Act;
+use strongroom_proto::typed;
 use strongroom_proto::{
     convert,
     secret::{
@@ -31,7 +32,7 @@ use strongroom_proto::{
         ShowRemovalResponse, WithdrawRemovalRequest, secret_service_server::SecretService,
     },
 };
-use strongroom_types::{ItemId, Refusal, RemovalId, Role, limits};
+use strongroom_types::{ItemId, Message, Refusal, RemovalId, Role, limits, msg};
 
 use super::{
     disposal::{disk_id, supervisors, visible},
@@ -64,7 +65,7 @@ service! { SecretService, caller, asked;
     };
     file_signature(FileSignatureRequest) => {
         if asked.signature.len() != 64 {
-            return Err(Refusal::invalid("signature: takes 64 bytes").into());
+            return Err(Refusal::invalid(msg!("signature-field-wrong-length")).into());
         }
         let signature = RemovalStep::FileSignature(asked.signature.to_vec().into());
         Response { removal: step(&caller, &asked.removal_id, signature).await? }
@@ -116,7 +117,7 @@ fn proposal(asked: ProposeRemovalRequest) -> Result<ProposeRemoval, Refusal> {
         form: RemovalForm {
             organ: form.organ,
             receiver: form.receiver,
-            receiver_key: key.map_err(|_| Refusal::invalid("form.receiver_key: takes 32 bytes"))?,
+            receiver_key: key.map_err(|_| Refusal::invalid(msg!("receiver-key-wrong-length")))?,
             carrier: form.carrier,
             basis: form.basis,
         },
@@ -131,7 +132,7 @@ fn removal_id(text: &str) -> Result<RemovalId, Refusal> {
 
 fn few(ids: &[Bytes]) -> Result<Vec<ItemId>, Refusal> {
     if ids.len() > limits::REMOVAL_ITEMS_MAX {
-        return Err(Refusal::invalid(format!("a removal names at most {} items", limits::REMOVAL_ITEMS_MAX)));
+        return Err(Refusal::invalid(msg!("removal-items-over-limit", max = limits::REMOVAL_ITEMS_MAX)));
     }
     items(ids)
 }
@@ -157,8 +158,10 @@ fn verdict(refusal: Refusal) -> RemovalVerdict {
     RemovalVerdict {
         reason: refusal.reason.name().to_owned(),
         rule: refusal.rule,
-        message: refusal.message,
-        remedy: refusal.remedy,
+        message: refusal.message.english(),
+        message_typed: typed::one(&refusal.message),
+        remedy: refusal.remedy.english(),
+        remedy_typed: typed::one(&refusal.remedy),
     }
 }
 
@@ -178,7 +181,7 @@ fn show(look: &Look<'_>, id: RemovalId) -> Result<ShowRemovalResponse, Stop> {
     if row.is_open() {
         copies.extend(copies_of::copies(rows, id)?.into_iter().map(|at| found(&at)));
     }
-    let cluster = CLUSTER.read(rows, &())?.ok_or_else(|| Refusal::not_found("cluster"))?.cluster;
+    let cluster = CLUSTER.read(rows, &())?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?.cluster;
     let statement = removal::statement_of(rows, cluster, &row)?.to_bytes();
     let parts = erasure::parts(rows, removal::number(id), None, limits::PAGE_ROWS_MAX)?;
     Ok(ShowRemovalResponse {
@@ -193,7 +196,7 @@ fn show(look: &Look<'_>, id: RemovalId) -> Result<ShowRemovalResponse, Stop> {
 fn certificate(look: &Look<'_>, id: RemovalId) -> Result<FetchRemovalCertificateResponse, Stop> {
     visible(&look.principal, &removal::read(look.rows, id)?.units)?;
     if !sees_restricted(&look.principal) {
-        return Err(role_refused(&look.principal, "see the certificate of a removal", &SEE_FORM, "B10").into());
+        return Err(role_refused(&look.principal, msg!("to-read-removal-certificate"), &SEE_FORM, "B10").into());
     }
     Ok(FetchRemovalCertificateResponse { certificate: copies_of::certificate(look.rows, id)?.into() })
 }
@@ -227,6 +230,7 @@ fn message(row: &RemovalRow, sees: bool) -> Removal {
         carrier: row.form.carrier.clone(),
         basis: row.form.basis.clone(),
     };
+    let missing = if sees { row.still_missing() } else { Vec::new() };
     Removal {
         removal_id: row.id.to_string(),
         state: row.state.name().to_owned(),
@@ -245,7 +249,8 @@ fn message(row: &RemovalRow, sees: bool) -> Removal {
         replicas_pending: execution.map_or(0, |of| of.replicas_pending),
         copies: row.copies,
         copies_open: row.copies_open,
-        missing: if sees { row.still_missing() } else { Vec::new() },
+        missing: typed::english(&missing),
+        missing_typed: typed::all(&missing),
         withdrawn_by,
         withdrawn_reason: if sees { withdrawn_reason } else { String::new() },
     }

@@ -11,7 +11,8 @@ use strongroom_engine::witnesses::COSIGNED;
 use strongroom_proto::ledger::{
     ListTimeStampsRequest, ListTimeStampsResponse, ListWitnessesRequest, ListWitnessesResponse, TimeStamp, Witness,
 };
-use strongroom_types::{RecordSeq, rows::RowError};
+use strongroom_proto::typed;
+use strongroom_types::{Message, RecordSeq, msg, rows::RowError};
 
 use crate::edge::Look;
 
@@ -22,9 +23,11 @@ pub(super) fn list(look: &Look<'_>, _: ListWitnessesRequest) -> Result<ListWitne
     let cosigned = COSIGNED.read(look.rows, &())?.unwrap_or_default();
     let shown = |(key, row): (String, WitnessRow)| {
         let (cosigned_size, at) = cosigned.get(&key).copied().unwrap_or_default();
+        let trouble = trouble(&key, &row).unwrap_or_default();
         Witness {
             name: witnesses::name_of(&key).to_owned(),
-            trouble: trouble(&key, &row).unwrap_or_default(),
+            trouble: trouble.english(),
+            trouble_typed: typed::one(&trouble),
             state: row.standing.name().to_owned(),
             record_seq: row.seq.0,
             cosigned_at_unix_ms: at.0,
@@ -50,29 +53,23 @@ pub(super) fn stamps(look: &Look<'_>, asked: ListTimeStampsRequest) -> Result<Li
 }
 
 /// What `cluster status` has to say of them.
-pub(super) fn concerns(look: &Look<'_>) -> Result<Vec<String>, RowError> {
+pub(super) fn concerns(look: &Look<'_>) -> Result<Vec<Message>, RowError> {
     let mut concerns: Vec<_> = witnesses::all(look.rows)?.iter().filter_map(|(key, row)| trouble(key, row)).collect();
     let now = look.now()?;
     if let Some(late) = time_stamps::authority(look.rows)?.filter(|authority| authority.is_late(now)) {
-        let message = format!("{} has given no time-stamp today: the leader's log says why", late.url);
+        let message = msg!("daily-timestamp-missing", url = late.url);
         concerns.push(message);
     }
     Ok(concerns)
 }
 
-fn trouble(key: &str, WitnessRow { url, standing, seen, seq }: &WitnessRow) -> Option<String> {
+fn trouble(key: &str, WitnessRow { url, standing, seen, seq }: &WitnessRow) -> Option<Message> {
     let (name, had) = (witnesses::name_of(key), seq.0);
     Some(match standing {
         Standing::New | Standing::Cosigns | Standing::Gone => return None,
-        Standing::Silent => format!("witness {name} gives no cosignature at {url}: the leader's log says why"),
-        Standing::Distrusts => format!(
-            "witness {name} does not know the present keys of this cluster: give its keeper the policy for `strongroom witness trust`"
-        ),
-        Standing::RolledBack => format!(
-            "the ledger was rolled back: witness {name} had cosigned {seen} records when it had only {had}. Tell the security officer and the auditor (`docs/operate/witnesses.md`)"
-        ),
-        Standing::Forked => format!(
-            "the ledger has forked: its first {seen} records are not those that witness {name} cosigned. Tell the security officer and the auditor (`docs/operate/witnesses.md`)"
-        ),
+        Standing::Silent => msg!("witness-cosignature-missing", witness = name, url),
+        Standing::Distrusts => msg!("witness-policy-outdated", witness = name),
+        Standing::RolledBack => msg!("witness-reports-ledger-rollback", witness = name, cosigned = seen, size = had),
+        Standing::Forked => msg!("witness-reports-ledger-fork", cosigned = seen, witness = name),
     })
 }

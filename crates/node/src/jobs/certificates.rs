@@ -78,7 +78,7 @@ async fn renew_in_time(node: &Node) {
 
 /// Puts the next certificate in place, where the present one ends before long.
 async fn renew(node: &Node, files: &Arc<CertificateFiles>) -> Result<(), String> {
-    let now = node.real_time().map_err(|refusal| refusal.message)?;
+    let now = node.real_time().map_err(|refusal| refusal.to_string())?;
     if files.facts().not_after.since_ms(now) > pki::RENEWED_BEFORE_MS {
         return Ok(());
     }
@@ -97,7 +97,7 @@ async fn renew(node: &Node, files: &Arc<CertificateFiles>) -> Result<(), String>
 /// Makes it where this node is able to, or asks one voter after the other.
 async fn ask(node: &Node, shown: &str, key: &[u8]) -> Result<String, String> {
     if node.renewing.is_able() {
-        return node.renew(node.id, shown, key).await.map_err(|refusal| refusal.message);
+        return node.renew(node.id, shown, key).await.map_err(|refusal| refusal.to_string());
     }
     let mut why = "no voter is known".to_owned();
     for voter in node.directory.others(node.id).iter().filter(|other| other.voter) {
@@ -105,7 +105,7 @@ async fn ask(node: &Node, shown: &str, key: &[u8]) -> Result<String, String> {
         let request = RenewCertificateRequest { certificate: shown.to_owned(), public_key: key.to_vec().into() };
         match tokio::time::timeout(DEADLINE, client.renew_certificate(request)).await {
             Ok(Ok(answer)) => return Ok(answer.into_inner().certificate),
-            Ok(Err(said)) => why = format!("{}: {}", voter.id, status::to_refusal(&said).message),
+            Ok(Err(said)) => why = format!("{}: {}", voter.id, status::to_refusal(&said)),
             Err(_) => why = format!("{} did not answer in time", voter.id),
         }
     }

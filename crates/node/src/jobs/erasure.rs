@@ -15,7 +15,7 @@ use strongroom_custody::{
 use strongroom_engine::{Catalog, catalog::broken, disposal::permit_proof};
 use strongroom_profile::act::Act;
 use strongroom_shardstore::{DiskKeeper, DiskStat, DiskState, Erasure, PermitError};
-use strongroom_types::{DiskId, ErrorKind, RecordSeq, Refusal, limits};
+use strongroom_types::{DiskId, ErrorKind, RecordSeq, Refusal, limits, msg};
 
 use super::{
     each_disk,
@@ -171,8 +171,8 @@ async fn record_refused_permit(node: &Node, disk: DiskId, order: RecordSeq, erro
     let refusal = Refusal::new(
         error.reason(),
         "C4",
-        format!("disk {disk} refused the permit of record {order}: {error}"),
-        "an operator must look at this node",
+        msg!("disk-refused-erasure-permit", disk, record = order, error),
+        msg!("hint-operator-inspect-node"),
     );
     if refusal.reason.kind() == ErrorKind::TryAgain {
         return;

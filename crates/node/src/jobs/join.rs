@@ -84,7 +84,7 @@ async fn tell(node: &Node, request: &JoinRequest) -> Answer {
             Ok(Err(said)) => {
                 let refusal = status::to_refusal(&said);
                 if refusal.reason.kind() == ErrorKind::RefusedByPolicy {
-                    return Answer::Refused(format!("{}: {}", refusal.message, refusal.remedy));
+                    return Answer::Refused(format!("{refusal}: {}", refusal.remedy.english()));
                 }
                 tracing::debug!(peer_id = %other.id, error = said.message(), "not taken in");
             }

@@ -21,7 +21,7 @@ use strongroom_ledger::{Policy, TreeHead, tree};
 use strongroom_metastore::FatalHook;
 use strongroom_shardstore::PermitError;
 use strongroom_types::{
-    DiskId, Reason, Refusal,
+    DiskId, Message, Reason, Refusal, msg,
     rows::{RowError, Rows},
 };
 
@@ -62,8 +62,8 @@ async fn compare(node: &Node) -> Result<Option<String>, Refusal> {
         node.catalog.read().await?;
     }
     if lead_past_restore(node).await? {
-        let what = "the cluster began anew, and its voters have not cosigned that yet";
-        return Err(Refusal::new(Reason::NoLeader, "C3", what, ""));
+        let what = msg!("restore-not-cosigned");
+        return Err(Refusal::new(Reason::NoLeader, "C3", what, Message::none()));
     }
     for (disk, newest) in verified(node) {
         let what = match standing(&*node.catalog.read_here()?, newest).map_err(|error| broken(&error))? {

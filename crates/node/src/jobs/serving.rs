@@ -4,6 +4,7 @@
 use std::{sync::Arc, time::Duration};
 
 use strongroom_custody::base::cluster::CLUSTER;
+use strongroom_types::{Message, msg};
 use tonic_health::{ServingStatus, server::HealthReporter};
 
 use crate::node::Node;
@@ -15,7 +16,7 @@ pub(super) async fn run(node: Arc<Node>, health: HealthReporter) {
     loop {
         let waits_for = waits_for(&node);
         let serving = waits_for.is_none();
-        node.ready.waits_for(waits_for);
+        node.ready.waits_for(waits_for.as_ref().map(Message::frozen));
         if said != Some(serving) {
             health.set_service_status("", status(serving)).await;
             tracing::info!(node_id = %node.id, serving, "node's health");
@@ -30,21 +31,21 @@ pub(crate) const fn status(serving: bool) -> ServingStatus {
 }
 
 /// What keeps this node from serving, in words for people; nothing where it serves.
-fn waits_for(node: &Node) -> Option<String> {
+fn waits_for(node: &Node) -> Option<Message> {
     let view = node.metastore.view();
     if node.metastore.metrics().leader.is_none() {
         let nodes = node.directory.nodes();
         let voters: Vec<_> = nodes.iter().filter(|row| row.voter).map(|row| row.id.to_string()).collect();
         let voters = voters.join(" ");
         return Some(if node.history.is_known() {
-            format!("most of the voters have to run and reach each other: {voters}")
+            msg!("startup-awaits-voter-quorum", voters)
         } else {
             // A node without metadata asks them whether it ever voted.
-            format!("at its first start a node asks the voters, which have to run and reach each other: {voters}")
+            msg!("first-start-awaits-voters", voters)
         });
     }
     if !CLUSTER.read(&*view.rows(), &()).is_ok_and(|row| row.is_some()) {
-        return Some("the cluster's metadata is on its way to this node".to_owned());
+        return Some(msg!("startup-receiving-metadata"));
     }
-    (!node.settled.is_known()).then(|| "the metadata is compared with the disks of this node".to_owned())
+    (!node.settled.is_known()).then(|| msg!("startup-checking-metadata"))
 }

@@ -23,7 +23,7 @@ use strongroom_metastore::{
     offline::Replica,
     signers::ClusterSigners,
 };
-use strongroom_types::NodeId;
+use strongroom_types::{NodeId, msg};
 
 use crate::{Config, run};
 
@@ -46,7 +46,8 @@ impl<R: Read, F: Fn(&PartName) -> io::Result<R>> Source<F> {
     pub fn unpack(self, genesis: &Path, node: NodeId, folder: &Path) -> anyhow::Result<u64> {
         let (signers, settings) = (ClusterSigners::new(&run::read_genesis(genesis)?, None)?, settings_in(folder, node));
         backup::load(&settings, (Arc::new(MachineApplier), &signers), &self.key, self.contents, self.part)?;
-        let replica = Replica::open(&settings, Arc::new(MachineApplier))?.context("there is no metadata")?;
+        let replica =
+            Replica::open(&settings, Arc::new(MachineApplier))?.context(msg!("node-metadata-absent").into_error())?;
         // Without these, no plan could be made of it.
         replica.at_end(|rows| restore::people(&*rows))?.map_err(super::refused)?;
         Ok(replica.at_end(|rows| tree::size(&*rows))??)
@@ -58,7 +59,10 @@ impl<R: Read, F: Fn(&PartName) -> io::Result<R>> Source<F> {
     /// As [`Self::unpack`], and where the node runs.
     pub fn load(self, config: &Config) -> anyhow::Result<u64> {
         let own = super::open_own(config);
-        ensure!(!matches!(own, Err(OpenError::Store(StoreError::InUse))), "{} runs: stop it first", config.node);
+        ensure!(
+            !matches!(own, Err(OpenError::Store(StoreError::InUse))),
+            msg!("node-must-be-stopped", node = config.node).into_error()
+        );
         let draft = config.meta_dir.with_file_name("meta-loading");
         delete(&draft)?;
         let records = self.unpack(&config.genesis, config.node, &draft)?;
@@ -70,9 +74,12 @@ impl<R: Read, F: Fn(&PartName) -> io::Result<R>> Source<F> {
             ensure!(
                 own.at_end(|rows| tree::root(&*rows, common))??
                     == loaded.at_end(|rows| tree::root(&*rows, common))??,
-                "this node has another ledger than the backup. If it was started after the loss, move {} and {} away, and run the same again",
-                config.meta_dir.display(),
-                config.keys.guard.display()
+                msg!(
+                    "backup-node-ledger-mismatch",
+                    metadata_path = config.meta_dir.display(),
+                    guard_path = config.keys.guard.display()
+                )
+                .into_error()
             );
         }
         discard(config)?;
@@ -90,7 +97,7 @@ pub fn take_up(config: &Config) -> anyhow::Result<()> {
     // The guard may be on another file system.
     let draft = config.keys.guard.with_extension("new");
     let copied = fs::copy(&loaded.guard_file, &draft).and_then(|_| File::open(&draft)?.sync_all());
-    copied.with_context(|| format!("could not write {}", draft.display()))?;
+    copied.with_context(|| msg!("path-write-failed", path = draft.display()).into_error())?;
     move_durably(&draft, &config.keys.guard)?;
     move_durably(&loaded.dir, &config.meta_dir)
 }

@@ -24,7 +24,7 @@ use strongroom_shardstore::{
     self as shardstore, Disk, DiskConfig, ExpectedMarker, GetError, MarkerError, StoreSettings,
 };
 use strongroom_topology::{NodeState, read};
-use strongroom_types::{DiskId, ItemId, RecordSeq, ShardIndex, rows::Rows};
+use strongroom_types::{DiskId, ItemId, Message, RecordSeq, ShardIndex, argument, msg, rows::Rows};
 use tokio::runtime::Handle;
 
 use crate::{Config, run};
@@ -36,7 +36,7 @@ pub struct Report {
     pub records: Option<u64>,
     pub disks: BTreeMap<DiskId, Counts>,
     /// What is wrong with a disk or with metadata as a whole, by its folder.
-    pub troubles: Vec<(PathBuf, String)>,
+    pub troubles: Vec<(PathBuf, Message)>,
     /// Items with a shard that is missing or bad.
     pub damaged: BTreeSet<ItemId>,
     /// Those of them that cannot be read, even if all disks that were not looked at are good.
@@ -80,19 +80,24 @@ pub fn check(
     let paths: BTreeSet<_> = nodes.iter().flat_map(|node| &node.disks).map(|disk| &disk.path).chain(disks).collect();
     let of_disks = paths.iter().filter_map(|path| Some(Disk::read_marker(path).ok()?.cluster));
     let of_nodes = nodes.iter().filter_map(|node| Some(run::read_genesis(&node.genesis).ok()?.create.cluster.cluster));
-    ensure!(of_disks.chain(of_nodes).collect::<BTreeSet<_>>().len() <= 1, "these folders are of several clusters");
+    ensure!(
+        of_disks.chain(of_nodes).collect::<BTreeSet<_>>().len() <= 1,
+        msg!("fsck-folders-mixed-clusters").into_error()
+    );
 
     let mut check =
         Check { disks: BTreeMap::new(), absent: BTreeSet::new(), report: Report::default(), progress, done: (0, 0) };
     let mut newest = None::<Replica>;
     for node in nodes {
         let checked = match super::open_own(node) {
-            Err(OpenError::Store(StoreError::InUse)) => bail!("{} runs: stop it first", node.node),
+            Err(OpenError::Store(StoreError::InUse)) => {
+                bail!(msg!("node-must-be-stopped", node = node.node).into_error())
+            }
             opened => opened.map_err(Into::into).and_then(checked_replica),
         };
         match checked {
             Ok(replica) => newest = newest.into_iter().chain([replica]).max_by_key(Replica::end),
-            Err(error) => check.trouble(&node.meta_dir, format!("{error:#}")),
+            Err(error) => check.trouble(&node.meta_dir, crate::message_of(&error)),
         }
     }
     paths.into_iter().try_for_each(|path| check.open_disk(path))?;
@@ -105,8 +110,8 @@ pub fn check(
 }
 
 fn checked_replica(replica: Option<Replica>) -> anyhow::Result<Replica> {
-    let replica = replica.context("there is no metadata")?;
-    ensure!(replica.has_its_digest()?, "the rows do not add up to their digest");
+    let replica = replica.context(msg!("node-metadata-absent").into_error())?;
+    ensure!(replica.has_its_digest()?, msg!("fsck-rows-digest-mismatch").into_error());
     replica.at_end(|rows| check_ledger(&*rows))??;
     Ok(replica)
 }
@@ -114,18 +119,19 @@ fn checked_replica(replica: Option<Replica>) -> anyhow::Result<Replica> {
 fn check_ledger(rows: &dyn Rows) -> anyhow::Result<()> {
     let (head, mut frontier) = (tree::head(rows)?, Frontier::default());
     for seq in (0..head.size).map(RecordSeq) {
-        let leaf = tree::leaf(rows, seq)?.with_context(|| format!("record {seq} does not fit the ledger"))?;
+        let leaf =
+            tree::leaf(rows, seq)?.with_context(|| msg!("fsck-record-ledger-mismatch", record = seq).into_error())?;
         let stored = tree::record(rows, seq)?;
         let fits = stored.is_none_or(|stored| commitment::commit(&stored.salt, &stored.record) == leaf.commitment);
-        ensure!(fits, "record {seq} does not fit the ledger");
+        ensure!(fits, msg!("fsck-record-ledger-mismatch", record = seq).into_error());
         frontier.push(leaf.hash());
     }
-    ensure!(frontier.head() == head, "the records are not those that the voters signed");
+    ensure!(frontier.head() == head, msg!("fsck-records-signature-mismatch").into_error());
     if let Some(checkpoint) = CHECKPOINT.read(rows, &())? {
         let policy =
             policies::of_checkpoint(rows, checkpoint.size)?.1.context("there is no cluster in this metadata")?;
         let signed = policy.verify(&checkpoint.note)?.head();
-        ensure!(tree::root(rows, signed.size)? == signed.root, "the records are not those that the voters signed");
+        ensure!(tree::root(rows, signed.size)? == signed.root, msg!("fsck-records-signature-mismatch").into_error());
     }
     Ok(())
 }
@@ -142,22 +148,25 @@ impl Check<'_> {
         });
         match opened {
             Err(shardstore::OpenError::Marker(MarkerError::InUse { .. })) => {
-                bail!("{} is in use: stop its node first", path.display())
+                bail!(msg!("fsck-folder-in-use", path = path.display()).into_error())
             }
-            Err(error) => self.trouble(path, error.to_string()),
+            Err(error) => self.trouble(path, argument!(error)),
             Ok(disk) => {
                 if let Err(error) = Disk::read_trust(path) {
-                    self.trouble(path, error.to_string());
+                    self.trouble(path, argument!(error));
                 }
                 let recovered = disk.recovery();
                 let cut = recovered.damaged.iter().map(|range| &range.segment).chain(&recovered.segments_missing);
                 for segment in cut.collect::<BTreeSet<_>>() {
-                    self.trouble(path, format!("segment {segment} is missing or has lost records"));
+                    self.trouble(path, msg!("fsck-segment-missing-or-damaged", segment));
                 }
                 let extra = disk.stat().shards;
                 self.done.1 += extra;
                 self.report.disks.insert(disk.id(), Counts { path: path.to_owned(), extra, ..Counts::default() });
-                ensure!(self.disks.insert(disk.id(), disk).is_none(), "{} is a copy of another disk", path.display());
+                ensure!(
+                    self.disks.insert(disk.id(), disk).is_none(),
+                    msg!("fsck-disk-duplicate", path = path.display()).into_error()
+                );
             }
         }
         Ok(())
@@ -184,7 +193,7 @@ impl Check<'_> {
                     continue;
                 };
                 let path = node.named_disks.iter().find(|(_, id)| *id == disk).map_or(&node.file, |(path, _)| path);
-                let message = format!("disk {disk} of {} is missing", row.id);
+                let message = msg!("fsck-disk-missing", disk, node = row.id);
                 self.report.troubles.push((path.clone(), message));
                 self.report.disks.insert(disk, Counts { path: path.clone(), ..Counts::default() });
                 self.absent.insert(disk);
@@ -200,7 +209,7 @@ impl Check<'_> {
         for (id, disk) in &self.disks {
             let Ok(verified) = disk.trusted() else { continue };
             if verified.size > 0 && tree::root(rows, verified.size).ok() != Some(verified.root) {
-                let message = format!("it has verified a ledger of {} records that this metadata lacks", verified.size);
+                let message = msg!("fsck-disk-ahead-of-metadata", size = verified.size);
                 self.report.troubles.push((self.report.disks[id].path.clone(), message));
             }
         }
@@ -275,7 +284,7 @@ impl Check<'_> {
         }
     }
 
-    fn trouble(&mut self, path: &Path, what: String) {
+    fn trouble(&mut self, path: &Path, what: Message) {
         self.report.troubles.push((path.to_owned(), what));
     }
 }

@@ -22,7 +22,7 @@ use strongroom_metastore::{
     offline::LogEnd,
 };
 use strongroom_shardstore::Disk;
-use strongroom_types::{NodeId, TreeHash, rows::Rows};
+use strongroom_types::{Message, NodeId, TreeHash, msg, rows::Rows};
 
 use super::backup::move_durably;
 use crate::{Config, run};
@@ -76,7 +76,7 @@ pub fn plan(configs: Vec<Config>) -> anyhow::Result<Option<Plan>> {
     let nodes = open_all(configs)?;
     let newest = |by: fn(&OldReplica) -> Option<LogEnd>| {
         let found = nodes.values().rev().filter_map(|node| Some((by(&node.replica)?, node)));
-        found.max_by_key(|(end, _)| *end).ok_or_else(|| unapplied("no node has applied its log"))
+        found.max_by_key(|(end, _)| *end).ok_or_else(|| unapplied(msg!("migration-log-never-applied")))
     };
     let ((applied, source), (end, longest)) = (newest(OldReplica::applied)?, newest(OldReplica::end)?);
     let members = source.replica.members();
@@ -87,7 +87,7 @@ pub fn plan(configs: Vec<Config>) -> anyhow::Result<Option<Plan>> {
     // Whatever was committed is in the newest log of any majority. What is beyond a majority's reach, nobody was answered for.
     let undecided = longest.replica.commands(applied.index + 1..=committed_max);
     if !undecided.is_some_and(|commands| commands.iter().all(|command| rules::is_housekeeping(command))) {
-        return Err(unapplied(&format!("the log of {} has entries that no node has applied", longest.config.node)));
+        return Err(unapplied(msg!("migration-log-has-unapplied", node = longest.config.node)));
     }
     let (migrated, changes) = source.replica.try_out(|rows, leader| {
         nodes.values().filter(|node| node.mark.is_none()).try_for_each(|node| node.check_verified(rows))?;
@@ -95,10 +95,7 @@ pub fn plan(configs: Vec<Config>) -> anyhow::Result<Option<Plan>> {
     })?;
     let name = changes.name();
     if let Some(other) = nodes.values().find(|node| node.mark.as_ref().is_some_and(|mark| *mark != name)) {
-        bail!(
-            "{} was migrated from another state or by another release: see \"Data version 1\" in docs/operate/upgrade.md",
-            other.config.node
-        );
+        bail!(msg!("migration-of-other-state", node = other.config.node).into_error());
     }
     let unnamed = members.voters.union(&members.learners).copied().filter(|node| !nodes.contains_key(node)).collect();
     let (source, log_index, dropped) = (source.config.node, applied.index, end.index.saturating_sub(applied.index));
@@ -126,7 +123,8 @@ impl Plan {
             let is_written = !node.config.meta_dir.exists();
             if !is_written || migration::mark(&draft(&node.config))? != Some(self.changes.name()) {
                 let written = source.write(&self.changes, &node.replica, &draft(&node.config));
-                written.with_context(|| format!("could not write {}", draft(&node.config).display()))?;
+                written
+                    .with_context(|| msg!("path-write-failed", path = draft(&node.config).display()).into_error())?;
             }
         }
         let configs: Vec<_> = self.left().map(|node| &node.config).collect();
@@ -149,10 +147,7 @@ fn reach_of_majority(nodes: &BTreeMap<NodeId, OldNode>, voters: &BTreeSet<NodeId
     let named = voters.iter().filter_map(|voter| nodes.get(voter));
     let mut ends: Vec<_> = named.map(|node| node.replica.end().map_or(0, |end| end.index)).collect();
     let (named, all) = (ends.len(), voters.len());
-    ensure!(
-        named > all / 2,
-        "only {named} of {all} voters are named with their old metadata: name the folders of all nodes"
-    );
+    ensure!(named > all / 2, msg!("migration-voters-missing", count = named, voters = all).into_error());
     ends.sort_unstable();
     Ok(ends[(all - 1) / 2])
 }
@@ -163,8 +158,8 @@ fn open_all(configs: Vec<Config>) -> anyhow::Result<BTreeMap<NodeId, OldNode>> {
     for config in configs {
         let (node, genesis) = (config.node, run::read_genesis(&config.genesis)?.digest());
         let (first, its_genesis) = *cluster.get_or_insert((node, genesis));
-        ensure!(genesis == its_genesis, "{node} is of another cluster than {first}");
-        ensure!(!nodes.contains_key(&node), "{node} is named twice");
+        ensure!(genesis == its_genesis, msg!("migration-other-cluster", node, first).into_error());
+        ensure!(!nodes.contains_key(&node), msg!("migration-node-named-twice", node).into_error());
         nodes.extend(OldNode::open(config)?.map(|old| (node, old)));
     }
     Ok(nodes)
@@ -178,16 +173,20 @@ impl OldNode {
             (true, false) => &config.meta_dir,
             (false, true) if mark.is_some() || !config.meta_dir.exists() => &kept,
             (_, true) => bail!(
-                "{} and {} are both there: move away the one that is not the metadata of {node}",
-                config.meta_dir.display(),
-                kept.display()
+                msg!(
+                    "migration-two-metadata-folders",
+                    path = config.meta_dir.display(),
+                    other_path = kept.display(),
+                    node
+                )
+                .into_error()
             ),
         };
         let lock = File::open(folder.with_file_name("."))?;
-        lock.try_lock().with_context(|| format!("another process migrates {node}"))?;
+        lock.try_lock().with_context(|| msg!("migration-already-running", node).into_error())?;
         let replica = match OldReplica::open(&MetastoreConfig::new(folder, node, &config.keys.guard)) {
-            Err(OpenError::Store(StoreError::InUse)) => bail!("{node} runs: stop it first"),
-            opened => opened.with_context(|| format!("could not read {}", folder.display()))?,
+            Err(OpenError::Store(StoreError::InUse)) => bail!(msg!("node-must-be-stopped", node).into_error()),
+            opened => opened.with_context(|| msg!("path-unreadable", path = folder.display()).into_error())?,
         };
         Ok(Some(Self { config, replica, mark, _lock: lock }))
     }
@@ -198,18 +197,15 @@ impl OldNode {
         let trusts = self.config.disks.iter().filter_map(|disk| Disk::read_trust(&disk.path).ok().flatten());
         for head in trusts.map(|trust| trust.newest).chain(cosigned).filter(|head| head.size > 0) {
             if head.size > tree::size(rows)? || tree::root(rows, head.size)? != head.root {
-                return Err(unapplied(&format!("{} has verified records that are in no state", self.config.node)));
+                return Err(unapplied(msg!("migration-verified-records-absent", node = self.config.node)));
             }
         }
         Ok(())
     }
 }
 
-fn unapplied(what: &str) -> anyhow::Error {
-    anyhow::anyhow!(
-        "{what}. Only the release that wrote the log can apply it: start the cluster with that release, let it come to rest, stop it \
-         in order, and migrate again"
-    )
+fn unapplied(what: Message) -> anyhow::Error {
+    anyhow::anyhow!(msg!("migration-needs-old-release", problem = what).into_error())
 }
 
 fn draft(config: &Config) -> PathBuf {

@@ -23,7 +23,7 @@ use strongroom_proto::{
     status,
 };
 use strongroom_topology::{self as topology, NodeRow, Registration, read};
-use strongroom_types::{NodeId, Reason, Refusal};
+use strongroom_types::{Message, NodeId, Reason, Refusal, msg};
 use tonic::{Request, Response, Status, Streaming};
 
 use super::caller;
@@ -100,7 +100,7 @@ impl MetaService for Meta {
         request: Request<ConfirmKeyStepRequest>,
     ) -> Result<Response<ConfirmKeyStepResponse>, Status> {
         let step = minicbor::decode(&request.get_ref().step_cbor)
-            .map_err(|error| status::from_refusal(&Refusal::invalid(format!("step_cbor: {error}"))))?;
+            .map_err(|error| status::from_refusal(&Refusal::invalid(msg!("key-step-undecodable", error))))?;
         let signed = self.node.confirm_key_step(&step).await;
         respond(signed.map(|signature| ConfirmKeyStepResponse { signature: signature.into() }))
     }
@@ -135,14 +135,14 @@ impl MetaService for Meta {
     async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinResponse>, Status> {
         let identity = identity_of(&request)?;
         let registration: Registration = minicbor::decode(&request.get_ref().node_row_cbor)
-            .map_err(|error| status::from_refusal(&Refusal::invalid(format!("node_row_cbor: {error}"))))?;
+            .map_err(|error| status::from_refusal(&Refusal::invalid(msg!("join-registration-undecodable", error))))?;
         if registration.peer_key != identity.key {
             self.refusals.peer(identity.address.ip(), PeerFault::JoinsAsAnother);
             return Err(status::from_refusal(&Refusal::new(
                 Reason::RoleNotAllowed,
                 "",
-                "a node asks for itself: the registration names another key than the certificate",
-                "register with the node's own peer certificate",
+                msg!("registration-certificate-key-mismatch"),
+                msg!("hint-use-own-peer-certificate"),
             )));
         }
         let JoinRequest { signed_registration: signed, begins_anew, .. } = request.into_inner();
@@ -185,7 +185,7 @@ impl Meta {
         if self.follows(node) {
             return Ok(node);
         }
-        let refusal = Refusal::new(Reason::RoleNotAllowed, "", format!("{node} is no voter and cannot lead"), "");
+        let refusal = Refusal::new(Reason::RoleNotAllowed, "", msg!("non-voter-cannot-lead", node), Message::none());
         let who = "a node asks for what only voters do: it got its vote while this one was away, or was taken over";
         tracing::error!(error = %refusal, "{who}");
         Err(status::from_refusal(&refusal))
@@ -200,18 +200,22 @@ impl Meta {
     /// one of its kind it would be a majority of what is over.
     fn hear_of_restore(&self, plan: &RestorePlan) -> Result<(), Refusal> {
         let node = &self.node;
-        let remedy =
-            "keep its metadata for inquiry, and say `strongroom node restore` there, with the order that people signed";
+        let remedy = msg!("hint-keep-metadata-restore-node");
         if node.metastore.may_lead(node.id) && !plan.voters.contains(&node.id) {
-            abort_process(&format!(
-                "the cluster began anew without the vote of {}, from a ledger of {} records, because most of its voters were lost: {}. \
-                 This node must not go on with what it has: {remedy}",
-                node.id, plan.size, plan.reason
-            ));
+            abort_process(
+                &msg!(
+                    "restore-excluded-this-voter",
+                    node = node.id,
+                    ledger_size = plan.size,
+                    reason = plan.reason,
+                    remedy
+                )
+                .english(),
+            );
         }
         let metrics = node.metastore.metrics();
         if metrics.last_log_index > plan.index && metrics.term < plan.next_term {
-            let what = format!("{} holds entries that the cluster which began anew does not have", node.id);
+            let what = msg!("restore-node-has-extra-entries", node = node.id);
             return Err(Refusal::new(Reason::WrongState, "C3", what, remedy));
         }
         Ok(())
@@ -230,9 +234,8 @@ impl Meta {
             return Ok(());
         }
         if !begins_anew {
-            let what =
-                format!("{} voted before the cluster began anew, and still has its metadata of then", registration.id);
-            let remedy = "say `strongroom node restore` there, with the order that people signed";
+            let what = msg!("restore-former-voter-stale-metadata", node = registration.id);
+            let remedy = msg!("hint-run-node-restore");
             return Err(Refusal::new(Reason::RoleNotAllowed, "C3", what, remedy));
         }
         let command = strongroom_custody::Command::ReturnNode(ReturnNode { node: registration.id });
@@ -261,14 +264,13 @@ impl Meta {
             // A node that takes another's number is refused by the topology, and recorded. A stranger could fill the ledger so.
             Some(_) if is_a_node => topology::Command::RegisterNode(registration).into(),
             Some(_) => {
-                let what = format!("{} is registered with other keys", registration.id);
-                let remedy = "where it drew new ones, security approves them: `strongroom cluster admission list`; where this is another machine, \
-                              write its admission anew, for its own number";
+                let what = msg!("node-registered-keys-differ", node = registration.id);
+                let remedy = msg!("hint-approve-keys-or-readmit");
                 return Err(Refusal::new(Reason::RoleNotAllowed, "C3", what, remedy));
             }
             None => {
-                let what = format!("{} is not approved yet", registration.id);
-                let remedy = "ops propose its request and security approves it: `strongroom cluster admit`; it joins by itself then";
+                let what = msg!("node-admission-pending", node = registration.id);
+                let remedy = msg!("hint-admit-node");
                 return Err(Refusal::new(Reason::RoleNotAllowed, "C3", what, remedy));
             }
         };

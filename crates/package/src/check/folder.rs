@@ -6,6 +6,8 @@ use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
+use strongroom_types::msg;
+
 use super::Fault;
 use crate::{FileDigests, bag};
 
@@ -39,7 +41,7 @@ impl Folder {
             for entry in fs::read_dir(folder)? {
                 count += 1;
                 if count > ENTRIES_MAX {
-                    return Err(io::Error::other("too many files for a package"));
+                    return Err(io::Error::other(msg!("package-too-many-files").into_error()));
                 }
                 let entry = entry?;
                 // A name that is no UTF-8 must not pass for another: no real name has a NUL.

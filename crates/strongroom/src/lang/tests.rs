@@ -8,6 +8,7 @@ use strongroom_custody::base::record::Fact;
 use strongroom_i18n::{Lang, WORDS, agency, json};
 use strongroom_profile::{Profile, words};
 use strongroom_proto::admin::{AgencyWords, Word};
+use strongroom_types::Message;
 
 use super::sources::Literal;
 use super::*;
@@ -91,66 +92,9 @@ fn all_help_has_its_chinese() {
     compare(&help(&crate::arguments::Arguments::command()), &help::Texts::read().english(), "help.txt");
 }
 
-/// Crates whose messages reach people. Messages of other crates are only for the logs of nodes.
-const SPEAKING: &[&str] = &[
-    "types",
-    "proto",
-    "codec",
-    "profile",
-    "custody",
-    "topology",
-    "engine",
-    "forms",
-    "package",
-    "net",
-    "node",
-    "metastore",
-    "ledger",
-];
-/// Crates that fail with a `Failure`, or show things under heads. All of them speak, and their error types are shown.
-const WITH_FAILURES: &[&str] =
+/// Crates that show things under heads.
+const WITH_HEADS: &[&str] =
     &["i18n", "client", "cli", "verify", "export", "bootstrap", "devcluster", "terminal", "admin", "strongroom"];
-/// Of these also what their error types say.
-const ERRORS_SHOWN: [&str; 4] = ["types", "forms", "package", "net"];
-
-/// Whether people read it as a message or hint; others may be a part of one.
-fn is_message(name: &str, literal: &Literal) -> bool {
-    let is_in = |call: &str| literal.within.iter().any(|within| within.starts_with(call));
-    let is_talk = ["expect", "tracing", "debug!", "info!", "warn!", "error!", "assert"].into_iter().any(is_in);
-    let is_told = is_in("Refusal::")
-        || ((ERRORS_SHOWN.contains(&name) || WITH_FAILURES.contains(&name))
-            && literal.within.iter().any(|within| within == "error"))
-        || (WITH_FAILURES.contains(&name) && ["Failure::", "Self::failed", "hint", "tell"].into_iter().any(is_in));
-    let is_statement =
-        ["let message =", "let remedy =", "let hint ="].iter().any(|start| literal.before.contains(start));
-    // Commands that people are to type are the same in both languages.
-    let prose: String = literal.text.replace("{}", "").split('`').step_by(2).collect();
-    let is_word = |word: &&str| word.chars().filter(char::is_ascii_lowercase).count() > 1;
-    (is_told || is_statement) && !is_talk && prose.split(' ').filter(is_word).count() > 1
-}
-
-#[test]
-fn all_messages_have_their_chinese() {
-    let (mut messages, mut all) = (BTreeMap::new(), BTreeSet::new());
-    for &name in SPEAKING.iter().chain(WITH_FAILURES) {
-        for literal in sources::literals(name) {
-            all.insert(literal.text.clone());
-            if is_message(name, &literal) {
-                messages.insert(literal.text, literal.place);
-            }
-        }
-    }
-    let (known, torn) = chinese::sentences();
-    let missing: Vec<_> = messages
-        .iter()
-        .filter(|(text, _)| !known.contains(*text))
-        .map(|(text, place)| format!("{place}\t{text}"))
-        .collect();
-    assert!(missing.is_empty(), "sentences.txt has no Chinese for:\n{}", missing.join("\n"));
-    let stale: Vec<_> = known.difference(&all).map(String::as_str).collect();
-    assert!(stale.is_empty(), "sentences.txt has Chinese for what nobody says any more:\n{}", stale.join("\n"));
-    assert!(torn.is_empty(), "the Chinese names values that are not there: {torn:?}");
-}
 
 /// Whether it heads a column, or names a fact.
 fn is_head(literal: &Literal) -> bool {
@@ -169,7 +113,7 @@ fn is_head(literal: &Literal) -> bool {
 
 #[test]
 fn all_heads_have_their_chinese() {
-    let mut heads: Vec<_> = WITH_FAILURES.iter().flat_map(|name| sources::literals(name)).filter(is_head).collect();
+    let mut heads: Vec<_> = WITH_HEADS.iter().flat_map(|name| sources::literals(name)).filter(is_head).collect();
     heads.iter_mut().for_each(|head| head.text = head.text.split('=').next().unwrap_or_default().to_owned());
     assert!(heads.len() > 400, "the sources are read wrongly: {} heads", heads.len());
     let known = |head: &str| WORDS.iter().any(|(english, _)| *english == head);
@@ -274,7 +218,7 @@ fn what_is_shown_is_said_and_what_people_typed_stays() {
             "资料 I 仍须保存：法院 提出的暂缓销毁 H 有效（存证条目 #4）".into(),
         ),
     ] {
-        assert_eq!(Lang::Zh.say(&english), expected);
+        assert_eq!(Lang::Zh.say(&Message::prose(english)), expected);
     }
 }
 
@@ -296,7 +240,7 @@ pub(super) fn agencies() -> Vec<AgencyWords> {
     profiles.into_iter().map(agency).collect()
 }
 
-/// What nodes said in the tests of the rules, each kind of message once, with the values that it had there.
+/// What nodes of rules version 1 said in the tests of the rules, each kind of message once, with the values that it had there.
 const HEARD: &str = include_str!("heard.txt");
 
 /// Names in it, of people, profiles and sections: people are called after their roles there.
@@ -305,10 +249,10 @@ const NAMES: &str = "recorder station custodian unit-head legal archivist approv
     neiqiu-weijian shier-shi-zhujian floor evidence confidentiality inspection trade_secret major_complex";
 
 #[test]
-fn what_nodes_say_is_chinese_throughout() {
+fn what_version_1_recorded_is_chinese_throughout() {
     agency::learn_by(agencies);
     let mixed = HEARD.lines().filter_map(|heard| {
-        let said = Lang::Zh.say(heard);
+        let said = Lang::Zh.say(&Message::prose(heard));
         let english = strongroom_testkit::chinese::english_in(&said, NAMES)?;
         Some(format!("{english}: {heard}\n\t{said}"))
     });

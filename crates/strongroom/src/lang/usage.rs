@@ -4,6 +4,7 @@ use std::error::Error as _;
 
 use clap::Error;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
+use strongroom_types::Message;
 
 use super::chinese;
 
@@ -11,7 +12,10 @@ use super::chinese;
 pub(crate) fn told(error: &Error) -> String {
     let of = |kind| error.get(kind).map(values).unwrap_or_default();
     let (argument, value) = (of(ContextKind::InvalidArg).join("、"), of(ContextKind::InvalidValue).join("、"));
-    let why = error.source().map(|error| format!("：{}", chinese::said(&error.to_string()))).unwrap_or_default();
+    let why = error
+        .source()
+        .map(|error| format!("：{}", strongroom_i18n::Lang::Zh.say(&Message::of_error(error))))
+        .unwrap_or_default();
     let what = match error.kind() {
         ErrorKind::MissingRequiredArgument => {
             format!("缺少必填参数：\n  {}", of(ContextKind::InvalidArg).join("\n  "))

@@ -101,8 +101,8 @@ fn an_impossible_promise_is_refused_with_what_is_missing_and_whom_to_bring_back(
         let mut rows = cluster(districts, promise, widest);
         let refusal = refuse(&mut rows, &ensure_command(avoid));
         assert_eq!(refusal.reason, Reason::PromiseUnmet);
-        assert!(refusal.message.contains(message), "{:?} lacks {message:?}", refusal.message);
-        assert!(refusal.remedy.contains(remedy), "{:?} lacks {remedy:?}", refusal.remedy);
+        assert!(refusal.message.english().contains(message), "{:?} lacks {message:?}", refusal.message);
+        assert!(refusal.remedy.english().contains(remedy), "{:?} lacks {remedy:?}", refusal.remedy);
     }
 }
 
@@ -114,7 +114,7 @@ fn a_node_that_drains_or_has_no_disk_in_service_is_named_in_the_remedy() {
     update.disks[0].state = DiskState::Failed;
     accept(&mut rows, &Command::UpdateNode(update));
     let refusal = refuse(&mut rows, &ensure_command(&[]));
-    assert_eq!(refusal.remedy, "bring back n1 (draining), n2 (no disk in service), or register more nodes");
+    assert_eq!(refusal.remedy.english(), "bring back n1 (draining), n2 (no disk in service), or register more nodes");
 }
 
 #[test]
@@ -136,7 +136,7 @@ fn a_disk_that_takes_nothing_leaves_its_node_to_the_others() {
     let both = [disk(lost.node.0, 0), disk(lost.node.0, 1)];
     let refusal = refuse(&mut rows, &avoiding(&both));
     let expected = format!("bring back {} (its disks are full or failed), or register more nodes", lost.node);
-    assert_eq!(refusal.remedy, expected);
+    assert_eq!(refusal.remedy.english(), expected);
 }
 
 #[test]
@@ -377,13 +377,13 @@ fn a_node_is_drained_only_when_it_holds_no_slot_and_does_not_vote() {
     accept(&mut rows, &set_state(node, NodeState::Draining));
 
     let refusal = refuse(&mut rows, &set_state(node, NodeState::Drained));
-    assert!(refusal.message.contains("is a voter"), "{refusal}");
+    assert!(refusal.message.english().contains("is a voter"), "{refusal}");
     let other = NodeId(if node == 1 { 2 } else { 1 });
     let applied = accept(&mut rows, &Command::SetVoters { voters: vec![other] });
     assert_eq!(applied.events, [Event::VoterSetChanged { from: vec![NodeId(node)], to: vec![other] }]);
 
     let refusal = refuse(&mut rows, &set_state(node, NodeState::Drained));
-    assert!(refusal.message.contains("still holds 1 slots"), "{refusal}");
+    assert!(refusal.message.english().contains("still holds 1 slots"), "{refusal}");
     let to = free_slot_in_the_district_of(&rows, &volume, node);
     accept(&mut rows, &move_command(&volume, position, to));
     accept(&mut rows, &set_state(node, NodeState::Drained));

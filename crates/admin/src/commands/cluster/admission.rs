@@ -17,7 +17,7 @@ use strongroom_net::pki::AuthorityKind;
 use strongroom_proto::cluster::{ListAdmissionsRequest, ProposeNodeRequest, WithdrawNodeRequest};
 use strongroom_terminal::session::Globals;
 use strongroom_terminal::shown;
-use strongroom_types::{NodeId, RecordSeq, spoken};
+use strongroom_types::{NodeId, RecordSeq, msg, spoken};
 
 use crate::compared::Compared;
 use crate::passphrase::Passphrase;
@@ -92,12 +92,7 @@ pub(super) async fn propose(
     output.show(&json, |page| {
         page.thing(&json, &["proposal", "node", "names for clients=hosts", "district", "fingerprint"]);
         page.line("");
-        page.line(output.pick(
-            "Next: security compares the fingerprint by phone and approves: strongroom cluster admission approve PROPOSAL. \
-             Where the authorities' keys are: strongroom cluster admission write REQUEST --node NODE --from DIR",
-            "下一步：由安全管理员电话核对指纹后批准：strongroom cluster admission approve 提案编号。\
-             在保管证书颁发机构密钥处执行：strongroom cluster admission write 入网申请 --node 节点 --from 文件夹",
-        ));
+        page.line(output.say(&msg!("hint-approve-and-write-admission")));
     })
 }
 
@@ -117,17 +112,15 @@ impl Admission {
         let genesis = Genesis::from_bytes(&genesis).map_err(Failure::failed)?;
         // The same disks are the same machine, with new keys.
         if genesis.nodes.iter().any(|first| first.id == node && first.disks != asked.disks) {
-            return Err(Failure::usage(format!("{node} is a node that the cluster began with"))
-                .hint("name the number that `strongroom cluster admit` answered"));
+            return Err(
+                Failure::usage(msg!("admission-node-is-original", node)).hint(msg!("hint-use-admitted-node-number"))
+            );
         }
         refuse_taken(&genesis, node, &asked)?;
         let shown = json!({ "node": node.to_string(), "hosts": asked.hosts().0 });
         output.talk_page(|page| page.thing(&shown, &["node", "names for clients=hosts"]));
-        let question = output.pick(
-            "are these its names, and is that the fingerprint that its administrator reads out by phone? [y/N]",
-            "名称无误，且指纹与该机器管理员在电话中读出的一致吗？[y 一致 / N 不一致]",
-        );
-        compared.check(globals, "fingerprint", &asked.fingerprint(), question)?;
+        let question = output.say(&msg!("confirm-node-names-and-fingerprint"));
+        compared.check(globals, "fingerprint", &asked.fingerprint(), &question)?;
         let authority = |kind| load_authority(&from.join("authorities"), kind, &passphrase.on_demand(output));
         let (clients, peers) = (authority(AuthorityKind::Client)?, authority(AuthorityKind::Peer)?);
         let admitting = Admitting { clients: &clients, peers: &peers, genesis: &genesis, now: now()? };
@@ -182,11 +175,8 @@ fn refuse_taken(genesis: &Genesis, own: NodeId, asked: &NodeRequest) -> Result<(
     let hosts = asked.hosts();
     for node in genesis.nodes.iter().filter(|node| node.id != own && !genesis.create.cluster.trial) {
         if let Some(name) = hosts.shared(&Hosts::of(&node.client_address, &node.labels)) {
-            return Err(Failure::failed(format!(
-                "clients reach {} by the name {name}, which this machine asks for",
-                node.id
-            ))
-            .hint("say `strongroom node init` there again, with names of its own"));
+            return Err(Failure::failed(msg!("admission-name-taken", node = node.id, name))
+                .hint(msg!("hint-reinit-with-own-names")));
         }
     }
     Ok(())

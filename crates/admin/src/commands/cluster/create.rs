@@ -24,7 +24,7 @@ use strongroom_terminal::output::Output;
 use strongroom_terminal::profile_file;
 use strongroom_terminal::session::Globals;
 use strongroom_topology::Promise;
-use strongroom_types::{ErasureScheme, NodeId, PrincipalId, Role};
+use strongroom_types::{ErasureScheme, Joint, Message, NodeId, PrincipalId, Role, argument, msg, with_causes};
 
 use crate::passphrase::Passphrase;
 
@@ -73,23 +73,19 @@ struct Plan {
     profiles: Vec<(Profile, String)>,
     promise: Promise,
     voters: Vec<usize>,
-    warnings: Vec<String>,
+    warnings: Vec<Message>,
 }
 
 impl Create {
     pub(crate) fn run(self, globals: &Globals) -> Result<(), Failure> {
         let output = globals.output();
         if self.to.exists() {
-            return Err(Failure::failed(format!("{} is there already", self.to.display())).hint(
-                "a cluster is created once: if its nodes have joined, go on with it; otherwise say another --to DIR",
-            ));
+            return Err(Failure::failed(msg!("path-already-exists", path = self.to.display()))
+                .hint(msg!("hint-cluster-created-once")));
         }
         let plan = self.plan()?;
         plan.tell(output);
-        globals.agree(output.pick(
-            "has each fingerprint been compared by phone, and is the cluster to be made so? [y/N]",
-            "各指纹是否均已通过电话核对，并按此创建集群？[y 创建 / N 不创建]",
-        ))?;
+        globals.agree(&output.say(&msg!("confirm-cluster-creation")))?;
         let passphrase = self.passphrase.choose(output)?;
         let system = clock::system()?;
         let founder = Founder::draw(&self.name, &system)?;
@@ -124,42 +120,34 @@ impl Create {
         refuse_other_versions(&requests)?;
         let districts: Vec<_> = requests.iter().map(|request| request.district.clone()).collect();
         let promise = plan::promise(&districts, self.scheme).ok_or_else(|| {
-            Failure::usage(format!(
-                "{} nodes cannot survive the loss of one with scheme {}",
-                requests.len(),
-                self.scheme
-            ))
-            .hint(format!(
-                "{} takes at least {} nodes; 1+1 takes two",
-                self.scheme,
-                self.scheme.parity() + 1
+            Failure::usage(msg!("scheme-too-few-nodes", count = requests.len(), scheme = self.scheme)).hint(msg!(
+                "hint-scheme-minimum-nodes",
+                scheme = self.scheme,
+                min = self.scheme.parity() + 1
             ))
         })?;
         let count = self.voters.unwrap_or_else(|| plan::usual_voters(requests.len()));
         if ![1, 3, 5].contains(&count) || count > requests.len() {
-            return Err(Failure::usage(format!("{count} of {} nodes cannot vote: 1, 3 or 5 do", requests.len())));
+            return Err(Failure::usage(msg!("cluster-voter-count-invalid", voters = count, nodes = requests.len())));
         }
         let mut profiles = Vec::<(Profile, String)>::new();
         for file in &self.profiles {
             let (text, profile) = profile_file::checked(file)?;
             if profiles.iter().any(|(known, _)| known.name == profile.name) {
-                return Err(Failure::usage(format!("profile {} is given twice", profile.name)));
+                return Err(Failure::usage(msg!("profile-given-twice", profile = profile.name)));
             }
             profiles.push((profile, text));
         }
         let voters = plan::voters(&districts, count);
         let mut warnings = unresolved(&requests);
         if let Some(district) = plan::decisive_district(&districts, &voters) {
-            warnings
-                .push(format!("half of the voters or more stand in district {district}: its loss stops all writes"));
+            warnings.push(msg!("voters-concentrated-in-district", district));
         }
         if count == 1 {
-            warnings.push("one node votes: while it is down, nothing is written".to_owned());
+            warnings.push(msg!("cluster-single-voter"));
         }
         if self.security.len() == 1 {
-            warnings.push(
-                "there is one security officer: if that key is lost, nobody can register anybody any more".to_owned(),
-            );
+            warnings.push(msg!("cluster-single-security-officer"));
         }
         Ok(Plan { people: self.people()?, requests, profiles, promise, voters, warnings })
     }
@@ -170,8 +158,12 @@ impl Create {
         for (file, role) in files.chain(self.ops.iter().map(|file| (file, Role::Ops))) {
             let person = read_person(file, role)?;
             if let Some(known) = people.iter().find(|known| known.key == person.key || known.id == person.id) {
-                return Err(Failure::usage(format!("{} and {} are one person, or have one name", known.id, person.id))
-                    .hint("security and ops watch each other: each key and each name is one person's"));
+                return Err(Failure::usage(msg!(
+                    "cluster-person-duplicate",
+                    first_person = known.id,
+                    second_person = person.id
+                ))
+                .hint(msg!("hint-separate-security-and-ops")));
             }
             people.push(person);
         }
@@ -190,17 +182,17 @@ impl Person {
 fn read_person(file: &Path, role: Role) -> Result<Person, Failure> {
     let pem = std::fs::read(file).map_err(Failure::file("read", file))?;
     let asked = pki::asked(&pem).map_err(|error| {
-        Failure::caused_by(format!("could not use {}", file.display()), &error)
-            .hint("each person makes their own: `strongroom identity new NAME`, and sends you NAME.request")
+        Failure::caused_by(msg!("file-unusable", path = file.display()), with_causes!(error))
+            .hint(msg!("hint-each-creates-own-identity"))
     })?;
     if !signature::can_sign(&asked.key) {
-        return Err(Failure::failed(format!("the key in {} cannot sign decisions", file.display()))
-            .hint("take an elliptic key: `strongroom identity new NAME` draws one"));
+        return Err(Failure::failed(msg!("identity-key-cannot-sign", path = file.display()))
+            .hint(msg!("hint-use-elliptic-key")));
     }
     let stem = || file.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let name = asked.name.unwrap_or_else(stem);
     let id = name.parse::<PrincipalId>();
-    let id = id.map_err(|error| Failure::usage(format!("{}: {error}", file.display())))?;
+    let id = id.map_err(|error| Failure::usage(Joint::Colon.of([argument!(file.display()), argument!(error)])))?;
     Ok(Person { id, role, key: asked.key })
 }
 
@@ -211,10 +203,8 @@ fn refuse_alike(files: &[PathBuf], requests: &[NodeRequest]) -> Result<(), Failu
         for key in [&request.peer_key[..], &request.cosigner_key, &request.sealing_key] {
             if let Some(first) = known.insert(key, file) {
                 let message =
-                    format!("{} and {} come from one machine, or from copies of one", first.display(), file.display());
-                return Err(Failure::failed(message).hint(
-                    "name each request once; on a copied machine delete the folder of the node and say `strongroom node init` again",
-                ));
+                    msg!("node-requests-same-machine", first_path = first.display(), second_path = file.display());
+                return Err(Failure::failed(message).hint(msg!("hint-reinit-copied-machine")));
             }
         }
     }
@@ -222,10 +212,9 @@ fn refuse_alike(files: &[PathBuf], requests: &[NodeRequest]) -> Result<(), Failu
     for (at, (file, hosts)) in named.iter().enumerate() {
         let taken = named[..at].iter().find_map(|(first, known)| Some((first, hosts.shared(known)?)));
         if let Some((first, name)) = taken {
-            let message = format!("{} and {} both have the name {name}", first.display(), file.display());
-            return Err(Failure::failed(message).hint(
-                "clients know a node by its name, so each needs its own: say `strongroom node init` again on one of them, with another --address or --name",
-            ));
+            let message =
+                msg!("node-requests-same-name", first_path = first.display(), second_path = file.display(), name);
+            return Err(Failure::failed(message).hint(msg!("hint-give-nodes-distinct-names")));
         }
     }
     Ok(())
@@ -234,13 +223,18 @@ fn refuse_alike(files: &[PathBuf], requests: &[NodeRequest]) -> Result<(), Failu
 fn refuse_other_versions(requests: &[NodeRequest]) -> Result<(), Failure> {
     let ours = env!("CARGO_PKG_VERSION");
     let Some(other) = requests.iter().find(|request| request.version != ours) else { return Ok(()) };
-    let message = format!("{} was prepared with version {}, and this is {ours}", other.client_address, other.version);
-    Err(Failure::failed(message).hint("install one version everywhere, and say `strongroom node init` again there"))
+    let message = msg!(
+        "node-request-version-mismatch",
+        address = other.client_address,
+        version = other.version,
+        own_version = ours
+    );
+    Err(Failure::failed(message).hint(msg!("hint-install-one-version")))
 }
 
 /// Names that this machine cannot resolve. It may be kept apart from the network, so this is only said. All are looked up at
 /// once: one that nobody answers takes many seconds.
-fn unresolved(requests: &[NodeRequest]) -> Vec<String> {
+fn unresolved(requests: &[NodeRequest]) -> Vec<Message> {
     let looked_up: Vec<bool> = std::thread::scope(|scope| {
         let look_up = |request: &NodeRequest| {
             let address = request.client_address.clone();
@@ -250,11 +244,7 @@ fn unresolved(requests: &[NodeRequest]) -> Vec<String> {
         looking.into_iter().map(|one| one.join().unwrap_or(false)).collect()
     });
     let unknown = requests.iter().zip(looked_up).filter(|(_, is_known)| !is_known);
-    unknown
-        .map(|(request, _)| {
-            format!("this machine cannot resolve {}: clients and all nodes have to", request.client_address)
-        })
-        .collect()
+    unknown.map(|(request, _)| msg!("node-address-unresolvable", address = request.client_address)).collect()
 }
 
 impl Plan {
@@ -289,7 +279,7 @@ impl Plan {
             page.line("");
             page.thing(&promise, &["survives", "profile=profiles"]);
             for warning in &self.warnings {
-                page.tell(format!("careful: {warning}"));
+                page.tell(msg!("cluster-create-warning", warning));
             }
         });
     }

@@ -21,7 +21,7 @@ use strongroom_net::pki;
 use strongroom_proto::cluster::{ProposeKeysRequest, ShowKeysRequest, WithdrawKeysRequest};
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
-use strongroom_types::RecordSeq;
+use strongroom_types::{Message, RecordSeq, msg, with_causes};
 use zeroize::Zeroizing;
 
 use crate::compared::{Compared, machines};
@@ -90,13 +90,9 @@ impl Keys {
             Self::Draw { to } => draw(globals, &to),
             Self::Seal { shares, request, to, compared } => {
                 let (kek, request) = (key_of(&shares)?, read_request(&request)?);
-                compared.check(globals, "fingerprint", &request.fingerprint(), machines(globals.output()))?;
+                compared.check(globals, "fingerprint", &request.fingerprint(), &machines(globals.output()))?;
                 NextKeys::write(&to, &request, &kek)?;
-                show(
-                    globals,
-                    &kek,
-                    "next, that voter takes the file, and ops propose it: `strongroom node take-keys`, `strongroom cluster keys propose`",
-                )
+                show(globals, &kek, msg!("hint-take-and-propose-keys"))
             }
             Self::Propose { file, reason } => {
                 let keys = NextKeys::public(&file)?;
@@ -119,22 +115,23 @@ impl Keys {
 fn draw(globals: &Globals, to: &Path) -> Result<(), Failure> {
     make_folder(to)?;
     if to.read_dir().map_err(Failure::file("read", to))?.next().is_some() {
-        return Err(Failure::failed(format!("{} is there already", to.display()))
-            .hint("recovery shares are never overwritten: name a new folder"));
+        return Err(
+            Failure::failed(msg!("path-already-exists", path = to.display())).hint(msg!("hint-new-folder-for-shares"))
+        );
     }
     let system = clock::system()?;
     let kek = KeyEncryptionKey::generate(system.draw());
     let shares = shares::split(&kek, SHARES_NEEDED, SHARES, |bytes| (system.random)(bytes))
-        .map_err(|error| Failure::caused_by("could not make the recovery shares", &error))?;
+        .map_err(|error| Failure::caused_by(msg!("recovery-shares-creation-failed"), with_causes!(error)))?;
     for share in &shares {
         let page = Zeroizing::new(share_page(globals.output().lang, share.index(), &share.to_text()));
         pki::write_secret(&to.join(format!("share-{}.txt", share.index())), page.as_bytes())?;
     }
     File::open(to.join("..")).and_then(|above| above.sync_all()).map_err(Failure::file("write", to))?;
-    show(globals, &kek, "next, print the shares, and seal their key for a voter: `strongroom cluster keys seal`")
+    show(globals, &kek, msg!("hint-print-shares-seal-key"))
 }
 
-fn show(globals: &Globals, kek: &KeyEncryptionKey, next: &str) -> Result<(), Failure> {
+fn show(globals: &Globals, kek: &KeyEncryptionKey, next: Message) -> Result<(), Failure> {
     let json = json!({ "key": kek.id().to_string(), "fingerprint": key_ring::public(kek).fingerprint() });
     globals.output().show(&json, |page| {
         page.thing(&json, &["key", "fingerprint of the keys=fingerprint"]);
@@ -146,13 +143,10 @@ async fn approve(globals: &Globals, proposal: RecordSeq, compared: &Compared) ->
     let client = globals.client(Usual::Security)?;
     let rotations = client.ask(ShowKeysRequest {}).await?.rotations;
     let rotation = rotations.iter().find(|rotation| rotation.record_seq == proposal.0).ok_or_else(|| {
-        Failure::failed(format!("record {proposal} proposes no keys")).hint("see `strongroom cluster keys list`")
+        Failure::failed(msg!("record-not-key-proposal", record = proposal)).hint(msg!("hint-see-keys-list"))
     })?;
-    let question = globals.output().pick(
-        "is that the fingerprint that the keeper of the new recovery shares reads out, and are they in their safes? [y/N]",
-        "与新恢复份额保管人读出的指纹一致，且份额已存入保险柜吗？[y 是 / N 否]",
-    );
-    compared.check(globals, "fingerprint of the keys", &rotation.fingerprint, question)?;
+    let question = globals.output().say(&msg!("confirm-new-recovery-shares"));
+    compared.check(globals, "fingerprint of the keys", &rotation.fingerprint, &question)?;
     let record = client.approve_keys(proposal, &rotation.fingerprint).await?.record_seq;
     shown::done(globals, "proposal", proposal.0, record)
 }
@@ -161,11 +155,12 @@ async fn list(globals: &Globals) -> Result<(), Failure> {
     let json = json::of(&globals.client(Usual::Ops)?.ask(ShowKeysRequest {}).await?);
     globals.output().show(&json, |page| {
         page.thing(&json, &["key in force=key"]);
-        let columns = ["proposal=record", "key", "state", "wrapped anew", "damaged keys", "reason", "proposed by", "approved by"];
+        let columns =
+            ["proposal=record", "key", "state", "wrapped anew", "damaged keys", "reason", "proposed by", "approved by"];
         page.things(&json["rotations"], &columns);
         page.things(&json["peer_authorities"], &["node", "trusted authorities=trusts", "issuer"]);
         if json["rotations"][0]["state"] == "approved" {
-            page.tell("most voters do not hold the new keys yet; one of them has to be given the file: `strongroom node take-keys`");
+            page.tell(msg!("voters-lack-new-keys"));
         }
     })
 }

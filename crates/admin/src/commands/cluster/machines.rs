@@ -12,11 +12,12 @@ use strongroom_i18n::{Lang, json};
 use strongroom_proto::cluster::{
     ChangeMachineRequest, PlanMachineRequest, PlanMachineResponse, PlanStopRequest, ShowRepairRequest,
 };
+use strongroom_proto::typed;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::parse::patience;
 use strongroom_terminal::session::Globals;
 use strongroom_terminal::shown;
-use strongroom_types::{DiskId, NodeId};
+use strongroom_types::{DiskId, Joint, NodeId, msg};
 
 use super::plans::{self, Plan};
 use super::risks::{show_plan, show_risks, without_place};
@@ -157,10 +158,7 @@ async fn spread(globals: &Globals, client: &Client, step: Option<Spread>) -> Res
         Some(Spread::Start { reason }) => {
             let plan = PlanMachineRequest { change: "spread".to_owned(), ..Default::default() };
             if client.ask(plan).await?.moving_volumes == 0 {
-                globals.output().talk(globals.output().pick(
-                    "nothing has to move: disks are about even, or their volumes still take footage",
-                    "无需迁移：各磁盘大致均衡，或者其中的卷仍在写入",
-                ));
+                globals.output().talk(globals.output().say(&msg!("rebalance-nothing-to-move")));
             }
             ("spread", 0, reason)
         }
@@ -253,7 +251,7 @@ async fn ok_to_stop(globals: &Globals, client: &Client, what: &[String], wait: D
     let nodes: Vec<_> = what.iter().filter_map(|name| name.parse::<NodeId>().ok()).collect();
     let districts: Vec<_> = what.iter().filter(|name| name.parse::<NodeId>().is_err()).collect();
     let ([] | [_]) = districts.as_slice() else {
-        return Err(Failure::usage("name nodes, or one district"));
+        return Err(Failure::usage(msg!("hint-name-nodes-or-district")));
     };
     let district = districts.first().map_or_else(String::new, |name| (*name).clone());
     let request = PlanStopRequest { node_ids: nodes.iter().map(|node| node.0).collect(), district };
@@ -263,30 +261,29 @@ async fn ok_to_stop(globals: &Globals, client: &Client, what: &[String], wait: D
     while !planned.possible && began.elapsed() < wait {
         if told != planned.concerns {
             told.clone_from(&planned.concerns);
-            told.iter().for_each(|concern| output.talk(output.lang.say(concern)));
+            typed::read_all(&told, &planned.concerns_typed).iter().for_each(|concern| output.talk(output.say(concern)));
         }
         tokio::time::sleep(LOOK_PERIOD).await;
         planned = client.ask(request.clone()).await?;
     }
     output.show(&json::of(&planned), |page| {
         if planned.possible {
-            page.tell("everything goes on without them");
+            page.tell(msg!("nodes-safe-to-stop"));
         }
-        planned.concerns.iter().for_each(|concern| page.tell(concern));
+        typed::read_all(&planned.concerns, &planned.concerns_typed).into_iter().for_each(|concern| page.tell(concern));
         show_risks(page, &planned.risks);
     })?;
-    if planned.possible { Ok(()) } else { Err(Failure::failed("do not stop them now")) }
+    if planned.possible { Ok(()) } else { Err(Failure::failed(msg!("hint-keep-nodes-running"))) }
 }
 
 /// The first line of the status: whether anybody has to look, and why.
-pub(crate) fn health(output: Output, concerns: &[String]) -> String {
-    let said: Vec<_> = concerns.iter().map(|concern| output.lang.say(concern)).collect();
-    match (output.lang, said.is_empty()) {
-        (Lang::En, true) => "healthy".to_owned(),
-        (Lang::Zh, true) => "运行正常".to_owned(),
-        (Lang::En, false) => format!("needs attention: {}", said.join("; ")),
-        (Lang::Zh, false) => format!("需要处理：{}", said.join("；")),
-    }
+pub(crate) fn health(output: Output, status: &strongroom_proto::cluster::ShowStatusResponse) -> String {
+    let concerns = typed::read_all(&status.concerns, &status.concerns_typed);
+    output.say(&if concerns.is_empty() {
+        msg!("cluster-healthy")
+    } else {
+        msg!("cluster-needs-attention", concerns = Joint::Semicolon.of(concerns))
+    })
 }
 
 /// A pause that ends by itself.

@@ -12,7 +12,7 @@ use strongroom_proto::ledger::{
 };
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
-use strongroom_types::{Refusal, UnixMillis};
+use strongroom_types::{Refusal, UnixMillis, msg};
 
 /// What can be done about witnesses.
 #[derive(Debug, Subcommand)]
@@ -83,7 +83,7 @@ impl Witness {
             Self::Remove { name, reason } => {
                 let named =
                     listed.iter().filter(|witness| witness.name == name).max_by_key(|witness| witness.record_seq);
-                let key = named.ok_or_else(|| Refusal::not_found("such witness"))?.key.clone();
+                let key = named.ok_or_else(|| Refusal::not_found(msg!("the-named-witness")))?.key.clone();
                 SetWitnessRequest { key, reason, ..Default::default() }
             }
             Self::List => {
@@ -96,7 +96,7 @@ impl Witness {
         globals.output().show(&json, |page| {
             page.thing(&json, &["record"]);
             if is_step {
-                page.tell("the policy has a new fingerprint now: hand out what `strongroom ledger policy` shows, and write a backup");
+                page.tell(msg!("hint-distribute-new-policy"));
             }
         })
     }
@@ -143,7 +143,7 @@ async fn show_stamps(globals: &Globals, limit: usize, to: Option<&Path>) -> Resu
     let json = json!({ "address": listed.address, "stamps": stamps });
     globals.output().show(&json, |page| {
         if listed.address.is_empty() {
-            page.tell("no time-stamp authority is named: `strongroom cluster time-authority set`");
+            page.tell(msg!("time-authority-not-set"));
         }
         page.thing(&json, &["address"]);
         page.things(&json["stamps"], &["at", "stamped size", "record"]);

@@ -13,7 +13,7 @@ use strongroom_proto::cluster::{
 };
 use strongroom_terminal::parse::pair;
 use strongroom_terminal::session::Globals;
-use strongroom_types::{DiskId, DistrictName, NodeId};
+use strongroom_types::{DiskId, DistrictName, Message, NodeId, argument, msg};
 
 use super::risks::show_plan;
 
@@ -75,7 +75,7 @@ impl Plan {
         }
         let classes: Vec<_> = self.class.iter().map(|(name, scheme)| format!("{name}={scheme}")).collect();
         if changes.is_empty() && classes.is_empty() && self.add.is_empty() {
-            return Err(Failure::usage("nothing is planned").hint("say --drain n3, for example, or --spread"));
+            return Err(Failure::usage(msg!("plan-has-no-changes")).hint(msg!("hint-name-plan-change")));
         }
         let request = PlanMachineRequest {
             changes: changes.iter().map(|change| read_change(change)).collect::<Result<_, _>>()?,
@@ -88,30 +88,20 @@ impl Plan {
         show_plan(globals, &planned)?;
         let output = globals.output();
         if planned.reason.is_empty() && !classes.is_empty() {
-            output.talk(output.pick(
-                "Careful: the parity shards of a class are never lowered again. K+M takes (K+M)/K times the room of the footage.",
-                "请注意：存储等级的校验分片数一经提高，不能再降低。K+M 方案占用的空间为资料大小的 (K+M)/K 倍。",
-            ));
+            output.talk(output.say(&msg!("parity-increase-irreversible")));
         }
         let Some(to) = self.to else { return Ok(()) };
         if !planned.reason.is_empty() {
-            return Err(Failure::failed("no plan was written"));
+            return Err(Failure::failed(msg!("plan-not-written")));
         }
         if is_for_later {
-            return Err(Failure::failed("a plan with nodes that are not there yet cannot be carried out")
-                .hint("take them in first: `strongroom cluster admit`; then plan again without --add"));
+            return Err(Failure::failed(msg!("plan-nodes-not-admitted")).hint(msg!("hint-admit-nodes-then-replan")));
         }
         let file =
             PlanFile { cluster: client.cluster().to_string(), planned_for: planned.planned_for, changes, classes };
-        let text = toml::to_string(&file).map_err(|error| Failure::failed(error.to_string()))?;
+        let text = toml::to_string(&file).map_err(|error| Failure::failed(argument!(error)))?;
         fs::write(&to, text).map_err(Failure::file("write", &to))?;
-        output.talk(output.lang.pair(
-            to.display(),
-            output.pick(
-                "nothing has changed yet; `strongroom cluster apply` does it",
-                "尚未作任何变更；执行 `strongroom cluster apply` 后生效",
-            ),
-        ));
+        output.talk(output.lang.pair(to.display(), output.say(&msg!("hint-apply-cluster-plan"))));
         Ok(())
     }
 }
@@ -119,10 +109,10 @@ impl Plan {
 /// Carries out a plan.
 pub(crate) async fn apply(globals: &Globals, client: &Client, file: &Path, reason: String) -> Result<(), Failure> {
     let text = fs::read_to_string(file).map_err(Failure::file("read", file))?;
-    let plan: PlanFile =
-        toml::from_str(&text).map_err(|error| Failure::failed(format!("{} is no plan: {error}", file.display())))?;
+    let plan: PlanFile = toml::from_str(&text)
+        .map_err(|error| Failure::failed(msg!("plan-file-invalid", path = file.display(), error)))?;
     if plan.cluster != client.cluster().to_string() {
-        return Err(Failure::failed("the plan is for another cluster"));
+        return Err(Failure::failed(msg!("plan-wrong-cluster")));
     }
     let request = ApplyPlanRequest {
         changes: plan.changes.iter().map(|change| read_change(change)).collect::<Result<_, _>>()?,
@@ -143,14 +133,14 @@ fn named(name: &str, nodes: &[NodeStatus]) -> Result<Vec<String>, Failure> {
     }
     let here: Vec<_> = nodes.iter().filter(|node| node.district == name).map(|node| node.name.clone()).collect();
     if here.is_empty() {
-        return Err(Failure::usage(format!("{name:?} is neither a node nor a district")));
+        return Err(Failure::usage(msg!("plan-target-unknown", name = Message::quoted(name))));
     }
     Ok(here)
 }
 
 /// Reads `drain n3`, `drain n3/DISK` or `spread`.
 fn read_change(text: &str) -> Result<PlannedChange, Failure> {
-    let wrong = || Failure::usage(format!("{text:?} is no change of a plan"));
+    let wrong = || Failure::usage(msg!("plan-change-invalid", text = Message::quoted(text)));
     let Some((change, whom)) = text.split_once(' ') else {
         return Ok(PlannedChange { change: text.to_owned(), ..Default::default() });
     };
@@ -162,13 +152,13 @@ fn read_change(text: &str) -> Result<PlannedChange, Failure> {
 
 /// Reads `evidence=6+3`.
 fn read_class(text: &str) -> Result<PlannedClass, Failure> {
-    let (class_name, scheme) = pair(text).map_err(Failure::usage)?;
+    let (class_name, scheme) = pair(text).map_err(|error| Failure::usage(error.0))?;
     Ok(PlannedClass { class_name, promise: String::new(), scheme })
 }
 
 /// Reads `d4=2x8TiB`.
-fn joining(text: &str) -> Result<PlannedNodes, String> {
-    let told = || "write DISTRICT=COUNTxSIZE, such as d4=2x8TiB".to_owned();
+fn joining(text: &str) -> Result<PlannedNodes, strongroom_types::message::MessageError> {
+    let told = || msg!("hint-planned-nodes-format").into_error();
     let (district, of) = pair(text)?;
     let (count, size) = of.split_once(['x', '×']).ok_or_else(told)?;
     let district: DistrictName = district.parse().map_err(|_| told())?;

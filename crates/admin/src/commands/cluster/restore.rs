@@ -19,7 +19,7 @@ use strongroom_net::tls::CertificateFiles;
 use strongroom_node::Config;
 use strongroom_node::offline::{self, Planning, Wanted};
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_types::NodeId;
+use strongroom_types::{Message, NodeId, msg, with_causes};
 use zeroize::Zeroizing;
 
 use crate::survey::shown;
@@ -97,10 +97,12 @@ impl Plan {
             Planning::Here(planned) => *planned,
             Planning::There(node, key) => {
                 write_key(&self.to, &kek, &key)?;
-                return Err(Failure::failed(format!("{node} has newer metadata than {}", config.node)).hint(format!(
-                    "say the same on {node}; the key that it needs is in {}, sealed for it",
-                    self.to.display()
-                )));
+                return Err(Failure::failed(msg!(
+                    "restore-newer-metadata-elsewhere",
+                    newer_node = node,
+                    local_node = config.node
+                ))
+                .hint(msg!("hint-restore-on-newer-node", node, path = self.to)));
             }
         };
         let kek = KeyEncryptionKey::from_bytes(*kek);
@@ -120,11 +122,9 @@ impl Plan {
             page.things(&json["nodes"], &["node", "records", "log position=entry", "trouble"]);
             page.thing(&json, &["restored from=from", "records", "records missing=missing", "voters", "file"]);
             if let Some(by) = &planned.missed_by {
-                page.tell(format!(
-                    "careful: {by} knows of more than any of these machines holds; whoever signs gives that up"
-                ));
+                page.tell(msg!("restore-loses-known-records", source = by));
             }
-            page.tell("next, two people sign it: `strongroom cluster restore sign`");
+            page.tell(msg!("hint-sign-restore-next"));
         })
     }
 
@@ -134,10 +134,14 @@ impl Plan {
         let sent = sent.and_then(|key| Some(Zeroizing::new(<[u8; 32]>::try_from(key.as_slice()).ok()?)));
         match (&self.key_encryption_key, &config.keys.voter, sent) {
             (Some(path), ..) => read_seed(path),
-            (None, Some(keys), None) => Ok(Zeroizing::new(*strongroom_node::key_files::in_force(config, &keys.kek).map_err(of_node)?.expose())),
+            (None, Some(keys), None) => {
+                Ok(Zeroizing::new(*strongroom_node::key_files::in_force(config, &keys.kek).map_err(of_node)?.expose()))
+            }
             (None, _, Some(sent)) => Ok(sent),
-            (None, None, None) => Err(Failure::usage(format!("{} never voted, and has no key that opens footage", config.node))
-                .hint("say it on a voter, where one is left; otherwise name the key's file, which recovery shares give: --key-encryption-key FILE")),
+            (None, None, None) => {
+                Err(Failure::usage(msg!("restore-node-lacks-key", node = config.node))
+                    .hint(msg!("hint-use-voter-or-key")))
+            }
         }
     }
 }
@@ -147,7 +151,7 @@ const KEY_FOR_PLAN: &[u8] = b"strongroom key for a restore plan";
 
 fn write_key(path: &Path, kek: &[u8; 32], receiver: &[u8; 32]) -> Result<(), Failure> {
     let sealed = sealed::seal(receiver, kek, KEY_FOR_PLAN)
-        .map_err(|error| Failure::caused_by("could not seal the key", &error))?;
+        .map_err(|error| Failure::caused_by(msg!("restore-key-seal-failed"), with_causes!(error)))?;
     Letter::RestoreKey.write(path, &[], &sealed)
 }
 
@@ -155,7 +159,7 @@ fn sign(globals: &Globals, path: &Path) -> Result<(), Failure> {
     let mut file = RestoreFile::read(path)?;
     let (context, output) = (globals.context()?, globals.output());
     if context.cluster != file.cluster {
-        return Err(Failure::usage(format!("{} is of another cluster than your context", path.display())));
+        return Err(Failure::usage(msg!("restore-order-context-mismatch", path = path.display())));
     }
     let (name, identity) = context.identity(globals.identity_in(&context, Usual::Security))?;
     let at = clock::now()?;
@@ -163,30 +167,31 @@ fn sign(globals: &Globals, path: &Path) -> Result<(), Failure> {
     for sentence in signing::told(&text) {
         output.talk(output.lang.say(&sentence));
     }
-    globals.agree(output.pick("do you decide so? [y/N]", "是否作出上述决定？[y 是 / N 否]"))?;
+    globals.agree(&output.say(&msg!("confirm-restore-decision")))?;
     let pem = Zeroizing::new(std::fs::read_to_string(&identity.key).map_err(Failure::file("read", &identity.key))?);
     let files = CertificateFiles::open(&identity.certificate, &identity.key)
-        .map_err(|error| Failure::caused_by("could not use your certificate", &error))?;
-    let value = files.sign(text.as_bytes()).map_err(|error| Failure::caused_by("could not sign", &error))?;
+        .map_err(|error| Failure::caused_by(msg!("restore-signer-certificate-unusable"), with_causes!(error)))?;
+    let value = files
+        .sign(text.as_bytes())
+        .map_err(|error| Failure::caused_by(msg!("restore-signing-failed"), with_causes!(error)))?;
     let signature =
         Signature { public_key: OwnKey::load(&pem)?.public().into(), value: value.into(), at, passkey: None };
     file.sign(signature).map_err(|why| {
-        Failure::failed(format!("this signature does not count: {why}"))
-            .hint("the order stays as it was: have it signed by a security officer or an operator of the cluster")
+        Failure::failed(msg!("restore-signature-invalid", reason = why)).hint(msg!("hint-restore-eligible-signers"))
     })?;
     let signers = file.signers();
     file.write(path)?;
     let json = json!({
         "signed_by": name,
         "signed": file.order.signatures.len(),
-        "missing": signers.as_ref().err(),
+        "missing": signers.as_ref().err().map(Message::english),
         "file": path.display().to_string(),
     });
     output.show(&json, |page| {
         page.thing(&json, &["signed by", "file"]);
         match &signers {
-            Ok(_) => page.tell("next, say it on every machine: `strongroom node restore`"),
-            Err(missing) => page.tell(format!("it does not count yet: {missing}")),
+            Ok(_) => page.tell(msg!("hint-restore-every-machine")),
+            Err(missing) => page.tell(msg!("restore-signatures-pending", missing)),
         }
     })
 }

@@ -5,9 +5,11 @@ use strongroom_client::Failure;
 use strongroom_i18n::table::Page;
 use strongroom_i18n::{Lang, json};
 use strongroom_proto::cluster::{ClassRisk, PlanMachineResponse};
+use strongroom_proto::typed;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::Globals;
 use strongroom_terminal::shown;
+use strongroom_types::msg;
 
 pub(crate) fn show_plan(globals: &Globals, planned: &PlanMachineResponse) -> Result<(), Failure> {
     let mut json = json::of(planned);
@@ -15,7 +17,9 @@ pub(crate) fn show_plan(globals: &Globals, planned: &PlanMachineResponse) -> Res
     let output = globals.output();
     output.show(&json, |page| {
         if !planned.reason.is_empty() {
-            page.line(shown::refused(output.lang, [&planned.reason, &planned.rule, &planned.message, &planned.remedy]));
+            let message = typed::read(&planned.message, planned.message_typed.as_ref());
+            let remedy = typed::read(&planned.remedy, planned.remedy_typed.as_ref());
+            page.line(shown::refused(output.lang, [&planned.reason, &planned.rule], message, remedy));
             return;
         }
         page.thing(&json, &["volumes that move=moving_volumes", "size=moving_bytes", "lasts=lasts_ms"]);
@@ -28,7 +32,7 @@ pub(crate) fn show_plan(globals: &Globals, planned: &PlanMachineResponse) -> Res
         show_risks(page, &planned.risks);
         if planned.risks_afterwards != planned.risks {
             page.line("");
-            page.line(output.pick("Afterwards:", "完成后："));
+            page.line(output.say(&msg!("label-risks-after-change")));
             show_risks(page, &planned.risks_afterwards);
         }
     })
@@ -56,29 +60,18 @@ fn fullness(output: Output, planned: &PlanMachineResponse) -> String {
     let percent = |permille: u64| format!("{}.{} %", permille / 10, permille % 10);
     let [fullest, emptiest] = [planned.fullest_permille, planned.emptiest_permille].map(percent);
     let [fullest_then, emptiest_then] = [planned.fullest_then_permille, planned.emptiest_then_permille].map(percent);
-    match output.lang {
-        Lang::En => format!(
-            "The fullest disk carries {fullest} of its size and the emptiest {emptiest}; afterwards {fullest_then} and {emptiest_then}."
-        ),
-        Lang::Zh => {
-            format!("目前最满的磁盘已用 {fullest}，最空的 {emptiest}；完成后分别为 {fullest_then} 和 {emptiest_then}。")
-        }
-    }
+    output.lang.say(&msg!(
+        "disk-usage-before-and-after",
+        fullest,
+        emptiest,
+        fullest_after = fullest_then,
+        emptiest_after = emptiest_then
+    ))
 }
 
 /// Slots that would have to go, and cannot.
 pub(super) fn without_place(output: Output, volumes: u64) -> String {
-    match output.lang {
-        Lang::En => format!(
-            "Careful: there is no place for slots of {volumes} volumes. A place is a node that answers, has no slot of that volume, \
-             is in a district where the promise is kept, and has a disk with room for the slot and an eighth more. \
-             Until there is one the slots stay where they are, and their node cannot be removed."
-        ),
-        Lang::Zh => format!(
-            "请注意：{volumes} 个卷的槽位没有可去之处，接收节点须能应答、未存放同一卷的槽位、所在机房区域符合存储等级的承诺，\
-             且有一块磁盘的可用空间比槽位大八分之一。在此之前槽位留在原处，其节点不能移除。"
-        ),
-    }
+    output.lang.say(&msg!("slots-without-move-target", volume_count = volumes))
 }
 
 fn by_spares(unreadable: u64, counts: &[u64]) -> Vec<String> {

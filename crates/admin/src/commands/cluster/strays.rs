@@ -7,7 +7,7 @@ use strongroom_i18n::json;
 use strongroom_proto::backup::{AdoptStraysRequest, DisposeStraysRequest, ListStraysRequest, ListStraysResponse};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_types::NodeId;
+use strongroom_types::{NodeId, msg};
 
 /// What can be decided about strays.
 #[derive(Debug, Subcommand)]
@@ -54,11 +54,7 @@ pub(super) async fn run(globals: &Globals, step: Option<Strays>) -> Result<(), F
     let json = json!({ "record": record, "decided": !waits });
     output.show(&json, |page| {
         page.thing(&json, &["record"]);
-        page.tell(if waits {
-            "nothing happens until a second person has run the same command"
-        } else {
-            "two people have decided it; `strongroom cluster strays` shows whether there are more"
-        });
+        page.tell(if waits { msg!("orphans-second-person-pending") } else { msg!("orphans-decision-complete") });
     })
 }
 
@@ -66,14 +62,14 @@ fn show(output: Output, listed: &ListStraysResponse) -> Result<(), Failure> {
     let json = json::of(listed);
     output.show(&json, |page| {
         page.things(&json["slots"], &["volume", "slot", "node", "disk"]);
-        page.tell(format!("slots that can be adopted: {}", listed.slots.len()));
-        page.tell(format!("items that the metadata does not know: {}", listed.item_ids.len()));
+        page.tell(msg!("orphans-adoptable-slot-count", count = listed.slots.len()));
+        page.tell(msg!("orphans-unknown-item-count", count = listed.item_ids.len()));
         listed.item_ids.iter().for_each(|item| page.line(format!("  {}", hex::encode(item))));
-for disk in &listed.absent_disk_ids {
-page.tell(format!("disk {} has failed or was taken out, and is not waited for. If it is gone for good, adopt first, then say so: `strongroom cluster lost`", hex::encode(disk)));
-}
+        for disk in &listed.absent_disk_ids {
+            page.tell(msg!("orphan-scan-disk-skipped", disk = hex::encode(disk)));
+        }
         for node in &listed.waiting_node_ids {
-            page.tell(format!("{} has not looked through all its disks yet", NodeId(*node)));
+            page.tell(msg!("orphan-scan-incomplete", node = NodeId(*node)));
         }
     })
 }

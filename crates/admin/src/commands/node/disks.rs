@@ -14,7 +14,7 @@ use strongroom_node::config::RawDisk;
 use strongroom_node::{Config, RawConfig};
 use strongroom_shardstore::{Disk, DiskMarker};
 use strongroom_terminal::session::Globals;
-use strongroom_types::DiskId;
+use strongroom_types::{DiskId, msg, with_causes};
 
 /// A node closes a disk within this time after the cluster has removed it.
 const NOTICED: Duration = Duration::from_secs(5);
@@ -26,7 +26,7 @@ pub(super) fn add(globals: &Globals, folder: &Path, file: &Path) -> Result<(), F
     let (mut raw, config) = load(file)?;
     let genesis = fs::read(&config.genesis).map_err(Failure::file("read", &config.genesis))?;
     let genesis = Genesis::from_bytes(&genesis)
-        .map_err(|error| Failure::failed(format!("could not use {}: {error}", config.genesis.display())))?;
+        .map_err(|error| Failure::failed(msg!("file-unusable-with-error", path = config.genesis.display(), error)))?;
     let cluster = &genesis.create.cluster;
     let marker = |disk| DiskMarker {
         format_version: DiskMarker::FORMAT_VERSION,
@@ -45,8 +45,9 @@ pub(super) fn add(globals: &Globals, folder: &Path, file: &Path) -> Result<(), F
         _ if is_named => return Err(named_already(folder)),
         _ => {
             let disk = DiskId::new(clock::system()?.draw());
-            Disk::format(folder, &marker(disk))
-                .map_err(|error| Failure::caused_by(format!("could not make {} a disk", folder.display()), &error))?;
+            Disk::format(folder, &marker(disk)).map_err(|error| {
+                Failure::caused_by(msg!("disk-setup-failed", path = folder.display()), with_causes!(error))
+            })?;
             disk
         }
     };
@@ -72,9 +73,7 @@ pub(super) fn refuse_in_use(folder: &Path) -> Result<(), Failure> {
     if is_closed_within(folder, NOTICED) {
         return Ok(());
     }
-    Err(Failure::failed(format!("the node still uses {}", folder.display())).hint(
-        "first `strongroom cluster drain` and `strongroom cluster remove`, each with --disk; if the disk has failed, say --failed",
-    ))
+    Err(Failure::failed(msg!("disk-still-in-use", path = folder.display())).hint(msg!("hint-drain-and-remove-disk")))
 }
 
 pub(super) fn remove(globals: &Globals, folder: &Path, file: &Path) -> Result<(), Failure> {
@@ -83,19 +82,24 @@ pub(super) fn remove(globals: &Globals, folder: &Path, file: &Path) -> Result<()
         raw.disks.remove(index);
         rewrite(file, &raw, |text| without_disk(text, index)).map_err(Failure::file("write", file))?;
     } else if !Disk::read_marker(folder).is_ok_and(|marker| marker.node == config.node) {
-        return Err(Failure::failed(format!("{} names no disk at {}", file.display(), folder.display())));
+        return Err(Failure::failed(msg!(
+            "disk-not-configured",
+            config_path = file.display(),
+            disk_path = folder.display()
+        )));
     }
     if !is_closed_within(folder, CLOSED) {
-        return Err(Failure::failed(format!("the node still uses {}", folder.display()))
-            .hint("the disk may hang: look at the log of the node, and say the same again"));
+        return Err(
+            Failure::failed(msg!("disk-still-in-use", path = folder.display())).hint(msg!("hint-check-hung-disk"))
+        );
     }
     let json = json!({ "folder": folder.display().to_string(), "file": file.display().to_string() });
-    globals.output().show(&json, |page| page.tell(format!("{} can be unmounted", folder.display())))
+    globals.output().show(&json, |page| page.tell(msg!("disk-safe-to-unmount", path = folder.display())))
 }
 
 fn load(file: &Path) -> Result<(RawConfig, Config), Failure> {
     let loaded = RawConfig::read(file).and_then(|raw| Ok((raw.clone(), raw.check(file)?)));
-    loaded.map_err(|error| Failure::caused_by("could not read the configuration", &error))
+    loaded.map_err(|error| Failure::caused_by(msg!("node-config-unreadable"), with_causes!(error)))
 }
 
 /// Two such disks would count the same room twice, and go together when one is unmounted or emptied.
@@ -103,13 +107,12 @@ fn refuse_nested(config: &Config, folder: &Path) -> Result<(), Failure> {
     let is_disk = |above: &&Path| position(config, above).is_some() || Disk::read_marker(above).is_ok();
     let path = whole(folder);
     let Some(disk) = path.ancestors().skip(1).find(is_disk) else { return Ok(()) };
-    Err(Failure::failed(format!("{} lies inside the disk {}", folder.display(), disk.display()))
-        .hint("mount the new disk at a folder of its own"))
+    Err(Failure::failed(msg!("disk-inside-another-disk", path = folder.display(), disk = disk.display()))
+        .hint(msg!("hint-mount-disk-separately")))
 }
 
 fn named_already(folder: &Path) -> Failure {
-    Failure::failed(format!("the configuration already names a disk at {}", folder.display()))
-        .hint("if that disk is no longer there, take it out first: `strongroom node remove-disk`")
+    Failure::failed(msg!("disk-already-configured", path = folder.display())).hint(msg!("hint-remove-old-disk-first"))
 }
 
 fn position(config: &Config, folder: &Path) -> Option<usize> {

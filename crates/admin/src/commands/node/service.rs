@@ -11,6 +11,7 @@ use strongroom_devcluster::folder::{DevNode, NodeFolder};
 use strongroom_devcluster::process;
 use strongroom_node::Config;
 use strongroom_terminal::output::Output;
+use strongroom_types::{Message, msg, with_causes};
 use tokio::time::{Instant, sleep};
 
 const LOOK_PERIOD: Duration = Duration::from_millis(250);
@@ -37,12 +38,10 @@ pub(crate) fn start(home: &Home) -> Result<(), Failure> {
 
 /// Waits until the node is in service, and says what it waits for whenever that changes.
 pub(crate) async fn wait(home: &Home, output: Output) -> Result<(), Failure> {
-    let config = Config::load(&home.config()).map_err(|error| Failure::caused_by("could not start", &error))?;
+    let config =
+        Config::load(&home.config()).map_err(|error| Failure::caused_by(msg!("start-failed"), with_causes!(error)))?;
     let Some(address) = config.listen.metrics else {
-        output.talk(output.pick(
-            "node.toml names no listen.metrics, so nobody can ask the node whether it is in service; its log says it",
-            "node.toml 未设置 listen.metrics，无法询问节点是否就绪；请查看日志",
-        ));
+        output.talk(output.say(&msg!("node-readiness-needs-metrics")));
         return Ok(());
     };
     let node = described(home)?;
@@ -53,17 +52,25 @@ pub(crate) async fn wait(home: &Home, output: Output) -> Result<(), Failure> {
         match look(address) {
             Some((true, _)) => return Ok(()),
             Some((false, waits_for)) if waits_for != told => {
-                output.talk(output.lang.pair(output.pick("waits", "等待"), output.lang.say(&waits_for)));
+                output.talk(
+                    output
+                        .lang
+                        .pair(output.say(&msg!("label-node-waiting")), output.lang.say(&Message::prose(&waits_for))),
+                );
                 told = waits_for;
             }
             Some(_) => {}
             None if !is_of_systemd() && process::running(&folder).is_none() => {
-                return Err(Failure::failed(format!("{} ended; the end of its log:{}", node.name, folder.log_tail()))
-                    .hint(format!("all of it is in {}", folder.log().display())));
+                return Err(Failure::failed(msg!(
+                    "node-exited-with-log",
+                    node = node.name,
+                    log_tail = folder.log_tail()
+                ))
+                .hint(msg!("hint-see-full-node-log", path = folder.log().display())));
             }
             None if started.elapsed() > START_PATIENCE => {
-                return Err(Failure::failed(format!("{} does not answer at {address}", node.name))
-                    .hint("`systemctl status strongroom` and `journalctl -u strongroom` say why"));
+                return Err(Failure::failed(msg!("node-service-not-answering", node = node.name, address))
+                    .hint(msg!("hint-check-systemd-status")));
             }
             None => {}
         }
@@ -84,7 +91,8 @@ fn look(address: SocketAddr) -> Option<(bool, String)> {
 
 /// The node as the commands that run processes know it.
 fn described(home: &Home) -> Result<DevNode, Failure> {
-    let config = Config::load(&home.config()).map_err(|error| Failure::caused_by("could not start", &error))?;
+    let config =
+        Config::load(&home.config()).map_err(|error| Failure::caused_by(msg!("start-failed"), with_causes!(error)))?;
     let request = home.request()?;
     Ok(DevNode {
         name: config.node.to_string(),

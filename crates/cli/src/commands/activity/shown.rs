@@ -32,7 +32,7 @@ pub(super) fn late(globals: &Globals) -> [&'static str; 12] {
         "late.state=state",
         "due",
         "came",
-        globals.output().pick("delay", "delay=delay_words"),
+        globals.output().lang.pick("delay", "delay=delay_words"),
         "delay.by=delay_by",
         "delay.state=delay_state",
         "confirmed by=delay_answered_by",
@@ -53,7 +53,7 @@ pub(super) fn report(report: &ActivityReport) -> Value {
 
 /// One activity, whole.
 pub(super) fn show(globals: &Globals, report: &Value) -> Result<(), Failure> {
-    let delay = globals.output().pick("delay", "delay=delay_words");
+    let delay = globals.output().lang.pick("delay", "delay=delay_words");
     globals.output().show(report, |page| {
         page.thing(
             report,

@@ -9,6 +9,7 @@ use strongroom_client::{Failure, IngestedItem, SealedAs, file_name};
 use strongroom_i18n::Lang;
 use strongroom_i18n::units::short_size;
 use strongroom_terminal::output::Output;
+use strongroom_types::msg;
 
 use super::options::Ingest;
 
@@ -25,7 +26,7 @@ const NAMES_SHOWN: usize = 5;
 pub(super) fn title(output: Output, files: &[PathBuf]) -> String {
     match files {
         [one] => one.file_name().unwrap_or_default().to_string_lossy().into_owned(),
-        files => format!("{} {}", files.len(), output.pick("files", "个文件")),
+        files => format!("{} {}", files.len(), output.say(&msg!("label-files-after-count"))),
     }
 }
 
@@ -33,25 +34,22 @@ pub(super) fn title(output: Output, files: &[PathBuf]) -> String {
 pub(super) fn skipped(output: Output, skipped: &BTreeMap<Why, Vec<PathBuf>>) {
     for (why, paths) in skipped {
         let (what, names) = match why {
-            Why::Ours => (output.pick("our own receipts", "本工具的回执"), false),
-            Why::System => (output.pick("of an operating system", "操作系统文件"), true),
-            Why::Proof => (output.pick("signatures, which go with their files", "签名文件，随原件入库"), false),
-            Why::Special => (output.pick("links and the like", "链接等特殊文件"), true),
+            Why::Ours => (output.say(&msg!("label-skipped-own-receipts")), false),
+            Why::System => (output.say(&msg!("label-skipped-system-files")), true),
+            Why::Proof => (output.say(&msg!("label-skipped-signature-files")), false),
+            Why::Special => (output.say(&msg!("label-skipped-special-files")), true),
         };
         let names = if names { paths.iter().map(|path| file_name::shown(path)).collect() } else { Vec::new() };
         let names = if names.is_empty() { String::new() } else { output.lang.pair("", some(output, &names)) };
         let count = paths.len();
-        output.talk(match output.lang {
-            Lang::En => format!("left out {count} ({what}){names}"),
-            Lang::Zh => format!("略过 {count} 个（{what}）{names}"),
-        });
+        output.talk(output.lang.say(&msg!("ingest-files-skipped", count, kind = what, names)));
     }
 }
 
 /// Shows what became of each file, then what somebody should look at.
 pub(super) fn outcomes(output: Output, asked: &Ingest, outcomes: &[Outcome]) -> Result<(), Failure> {
     if outcomes.is_empty() {
-        output.talk(output.pick("there is nothing to ingest", "没有需要入库的文件"));
+        output.talk(output.say(&msg!("ingest-no-files")));
     }
     let rows: Vec<_> = outcomes.iter().filter_map(|outcome| outcome.ended.as_ref().ok()).map(row).collect();
     output.show(&outcomes.iter().map(|outcome| outcome_json(asked, outcome)).collect(), |page| {
@@ -63,10 +61,7 @@ pub(super) fn outcomes(output: Output, asked: &Ingest, outcomes: &[Outcome]) -> 
     if outcomes.len() > 1 {
         let before = items().filter(|(_, item)| item.already_ingested).count();
         let (ingested, failed) = (rows.len() - before, outcomes.len() - rows.len());
-        output.talk(match output.lang {
-            Lang::En => format!("{ingested} ingested, {before} were there before, {failed} failed"),
-            Lang::Zh => format!("新入库 {ingested}，此前已入库 {before}，失败 {failed}"),
-        });
+        output.talk(output.lang.say(&msg!("ingest-outcome-counts", ingested, already_ingested = before, failed)));
     }
     let mut notes: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (outcome, item) in items() {
@@ -95,7 +90,7 @@ fn some(output: Output, names: &[String]) -> String {
     let shown = names.iter().take(NAMES_SHOWN).cloned().collect::<Vec<_>>().join(", ");
     match names.len().checked_sub(NAMES_SHOWN) {
         None | Some(0) => shown,
-        Some(more) => format!("{shown}{} {more}", output.pick(" and more:", " 等，另有")),
+        Some(more) => format!("{shown}{} {more}", output.say(&msg!("label-more-names-count"))),
     }
 }
 
@@ -113,61 +108,28 @@ fn row(item: &IngestedItem) -> Vec<String> {
 fn notes_of(output: Output, asked: &Ingest, item: &IngestedItem) -> Vec<String> {
     let mut notes = Vec::new();
     if item.lost_as.is_some() {
-        notes.push(output.pick(
-            "sent again: the cluster no longer knew it, as happens after a restore from a backup. Its old receipt is kept as `*.receipt.lost`",
-            "已重新上传：集群中已没有该资料（如从备份恢复之后）。原入库回执保留为 `*.receipt.lost`",
-        ).to_owned());
+        notes.push(output.say(&msg!("ingest-lost-item-resent")).to_owned());
     }
     if item.is_gone {
-        notes.push(output.pick(
-            "not sent again: the item was disposed of or removed since. Ask the custodian what is to become of this copy",
-            "未重新上传：该资料此后已销毁或已涉密移交。本副本如何处理，请询问管理员",
-        ).to_owned());
+        notes.push(output.say(&msg!("ingest-erased-item-not-resent")).to_owned());
     }
     if item.sealed_as.quarantined {
-        notes.push(output.pick(
-            "in quarantine: no device is registered under this number. The footage is kept and receipted, and cannot be used \
-             until the custodian and the head of the unit release it: `strongroom item release-quarantine ITEM --reason …`. \
-             If the number was mistyped, `strongroom item label ITEM device=NUMBER` puts the right one beside it",
-            "隔离待核：该设备编号未登记。资料已入库并出具回执，须经管理员和部门负责人共同解除隔离后方可使用：\
-             `strongroom item release-quarantine ITEM --reason …`；编号输错的，可用 `strongroom item label ITEM device=编号` 注明正确编号",
-        ).to_owned());
+        notes.push(output.say(&msg!("ingest-quarantined-unregistered-device")).to_owned());
     }
     if item.size_bytes == 0 {
-        notes.push(
-            output
-                .pick(
-                    "empty: the device wrote nothing to this file. It is kept as it is",
-                    "空文件：设备未写入任何内容，已按原样留存",
-                )
-                .to_owned(),
-        );
+        notes.push(output.say(&msg!("ingest-empty-file-kept")).to_owned());
     }
     let odd: Vec<_> = item.sealed_as.findings.iter().filter(|name| *name != "UNREGISTERED_DEVICE").cloned().collect();
     if !odd.is_empty() && !item.already_ingested {
         let odd = output.lang.value("findings", &odd.join(" "));
-        notes.push(output.lang.pair(output.pick("taken as it is, with a finding", "已按原样入库，并记录异常"), odd));
+        notes.push(output.lang.pair(output.say(&msg!("ingest-accepted-with-finding")), odd));
     }
     if item.already_ingested {
         for Difference { what, sealed, given } in differences(asked, &item.sealed_as) {
-            notes.push(match output.lang {
-                Lang::En => format!(
-                    "nothing was changed: it is in the cluster already, sealed with {what} {sealed}, and you say {given}. \
-                     What is sealed stays as it is; `strongroom item label ITEM {what}={given}` puts the right one beside it"
-                ),
-                Lang::Zh => format!(
-                    "未作任何更改：该文件此前已入库，入库时 {what} 为 {sealed}，本次为 {given}。入库内容不可更改；\
-                     可用 `strongroom item label ITEM {what}={given}` 注明正确内容"
-                ),
-            });
+            notes.push(output.lang.say(&msg!("ingest-sealed-field-differs", field = what, sealed, given)));
         }
     }
-    notes.extend(item.copy_of.as_ref().map(|path| {
-        format!(
-            "{} {path}",
-            output.pick("the same original, and so the same item, as", "与下列文件为同一原件，属同一份资料：")
-        )
-    }));
+    notes.extend(item.copy_of.as_ref().map(|path| format!("{} {path}", output.say(&msg!("ingest-duplicate-of-file")))));
     notes
 }
 
@@ -207,7 +169,7 @@ fn outcome_json(asked: &Ingest, outcome: &Outcome) -> Value {
         Err(failure) => {
             return json!({
                 "file": file,
-                "error": failure.message(),
+                "error": failure.message().english(),
                 "reason": failure.reason().map(|reason| reason.to_string()),
             });
         }

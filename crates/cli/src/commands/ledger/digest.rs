@@ -6,6 +6,7 @@ use strongroom_i18n::json;
 use strongroom_proto::ledger::{ListDigestsRequest, ListRecordsRequest, RetentionDigest};
 use strongroom_terminal::session::Globals;
 use strongroom_terminal::shown;
+use strongroom_types::msg;
 use strongroom_verify::auditor::{Auditor, check_record};
 
 /// Which digests.
@@ -30,8 +31,7 @@ impl Digest {
             Self::Latest => {
                 let newest = auditor.client.ask(ListDigestsRequest { before_seq: 0, page_size: 1 }).await?.digests;
                 let newest = newest.first().ok_or_else(|| {
-                    Failure::failed("no digest was recorded yet")
-                        .hint("the first tick of the compliance clock records one")
+                    Failure::failed(msg!("ledger-digest-not-recorded")).hint(msg!("hint-digest-at-first-tick"))
                 })?;
                 check(auditor, newest).await?;
                 let facts = ["record=seq", "when", "compliance clock=clock", "rows", "digest"];
@@ -65,12 +65,12 @@ async fn check(auditor: &Auditor, digest: &RetentionDigest) -> Result<(), Failur
         // Whoever may only prove sees the digest all the same: `ledger prove` shows its record's leaf.
         Err(_) => return Ok(()),
     };
-    let record = page.records.first().ok_or_else(|| Failure::failed("the node has no record of its digest"))?;
+    let record = page.records.first().ok_or_else(|| Failure::failed(msg!("ledger-digest-record-missing")))?;
     check_record(record)?;
     let said = record.facts.get("digest").map(String::as_str);
     if record.seq == digest.seq && record.act == "ledger.digest" && said == Some(&hex::encode(&digest.digest)) {
         Ok(())
     } else {
-        Err(Failure::failed(format!("record #{} does not say this digest", digest.seq)))
+        Err(Failure::failed(msg!("ledger-digest-record-mismatch", record = digest.seq)))
     }
 }

@@ -17,6 +17,7 @@ use serde_json::json;
 use strongroom_client::Failure;
 use strongroom_proto::ledger::{ListRecordsRequest, ListRetainedRequest};
 use strongroom_terminal::session::Globals;
+use strongroom_types::msg;
 use strongroom_verify::auditor::{Auditor, check_record};
 
 /// Records and rows that are asked for at once.
@@ -83,7 +84,7 @@ impl<'a> Lines<'a> {
 pub(super) async fn records(globals: &Globals, auditor: &Auditor, to: &Path) -> Result<(), Failure> {
     let (note, verified) = auditor.newest().await?;
     let mut lines = Lines::create(to)?;
-    let checkpoint = String::from_utf8(note).map_err(|_| Failure::failed("the checkpoint is no text"))?;
+    let checkpoint = String::from_utf8(note).map_err(|_| Failure::failed(msg!("checkpoint-not-text")))?;
     lines.write(&HeadLine { checkpoint })?;
     let bar = globals.output().counter("records", verified.head().size);
     let mut next = 0;
@@ -95,7 +96,11 @@ pub(super) async fn records(globals: &Globals, auditor: &Auditor, to: &Path) -> 
         for record in &page {
             check_record(record)?;
             if record.seq != next {
-                return Err(Failure::failed(format!("asked for record #{next}, got #{}", record.seq)));
+                return Err(Failure::failed(msg!(
+                    "ledger-export-unexpected-record",
+                    expected_record = next,
+                    record = record.seq
+                )));
             }
             next += 1;
             lines.write(&RecordLine {
@@ -111,7 +116,7 @@ pub(super) async fn records(globals: &Globals, auditor: &Auditor, to: &Path) -> 
     lines.finish()?;
     let size = verified.head().size;
     if next < size {
-        return Err(Failure::failed(format!("the checkpoint covers {size} records, the node gave {next}")));
+        return Err(Failure::failed(msg!("ledger-export-count-mismatch", expected = size, count = next)));
     }
     let output = globals.output();
     output.show(&json!({ "to": to.display().to_string(), "records": next, "checkpoint_size": size }), |page| {
@@ -130,7 +135,7 @@ pub(super) async fn rows(globals: &Globals, auditor: &Auditor, to: &Path) -> Res
     loop {
         let page = auditor.client.ask(ListRetainedRequest { after: after.clone(), page_size: PAGE }).await?;
         if page.ledger_size < size {
-            return Err(Failure::failed("a node answered that is behind the one before it").hint("ask again"));
+            return Err(Failure::failed(msg!("ledger-export-node-behind")).hint(msg!("hint-retry-ledger-export")));
         }
         size = page.ledger_size;
         let last = page.rows.last().map(|row| row.key.clone()).filter(|_| !page.is_last);

@@ -18,8 +18,8 @@ use strongroom_ledger::{Frontier, Policy, SignedCheckpoint, TreeHead};
 use strongroom_proto::ledger::LedgerRecord;
 use strongroom_terminal::session::Globals;
 use strongroom_terminal::shown::or_empty;
-use strongroom_types::RecordSeq;
 use strongroom_types::rows::TableId;
+use strongroom_types::{RecordSeq, msg, with_causes};
 use strongroom_verify::auditor::check_record;
 use strongroom_verify::receipts;
 
@@ -74,15 +74,9 @@ impl Recompute {
                 ("passkey signatures", or_empty(Some(found.passkey_signatures).filter(|count| *count > 0))),
                 ("rows compared", found.compared.map_or_else(String::new, |count| count.to_string())),
             ]);
-            page.line(output.pick(
-                "Every digest is what the records before it come to.",
-                "每一个保存状态摘要均与其之前的全部条目推算结果一致。",
-            ));
+            page.line(output.say(&msg!("recompute-digests-match")));
             if found.compared.is_some() {
-                page.line(output.pick(
-                    "Every row of the node is what the records come to.",
-                    "节点上每一行均与全部条目推算结果一致。",
-                ));
+                page.line(output.say(&msg!("recompute-rows-match")));
             }
         })
     }
@@ -113,17 +107,12 @@ fn recompute(records: &Path, rows: Option<&Path>, policy: Option<&str>) -> Resul
     }
     while audit.follow_next()? {}
     if audit.next < audit.head.size {
-        return Err(Failure::failed(format!(
-            "the checkpoint covers {} records, and there are {}: the end is missing",
-            audit.head.size, audit.next
-        )));
+        return Err(Failure::failed(msg!("ledger-export-truncated", expected = audit.head.size, count = audit.next)));
     }
     if let Some(seq) = audit.replay.unmigrated() {
-        return Err(Failure::failed(format!(
-            "the digest of record #{} leaves out attached items and papers, as data version 1 did, and no migration follows it",
-            seq.0
-        ))
-        .hint("if the cluster has data version 1, migrate it and export again; otherwise its rows were changed"));
+        return Err(
+            Failure::failed(msg!("recompute-migration-missing", record = seq.0)).hint(msg!("hint-migrate-and-export"))
+        );
     }
     Ok(Found {
         records: audit.next,
@@ -139,8 +128,10 @@ fn recompute(records: &Path, rows: Option<&Path>, policy: Option<&str>) -> Resul
 impl<'a> Audit<'a> {
     fn begin(path: &'a Path, policy: Option<&str>) -> Result<Self, Failure> {
         let mut records = JsonLines::open(path)?;
-        let head: HeadLine = records.next()?.ok_or_else(|| Failure::failed(format!("{} is empty", path.display())))?;
-        let unreadable = |error: &dyn std::error::Error| Failure::caused_by("could not verify the checkpoint", error);
+        let head: HeadLine = records.next()?.ok_or_else(|| Failure::failed(msg!("file-empty", path)))?;
+        let unreadable = |error: &dyn std::error::Error| {
+            Failure::caused_by(msg!("checkpoint-verification-failed"), with_causes!(error))
+        };
         let head = match policy {
             Some(policy) => {
                 let policy = Policy::parse_canonical(policy).map_err(|error| unreadable(&error))?;
@@ -160,11 +151,17 @@ impl<'a> Audit<'a> {
         self.check_head()?;
         let Some(line) = self.records.next::<RecordLine>()? else { return Ok(false) };
         if line.seq != self.next {
-            return Err(Failure::failed(format!("record #{} is missing: #{} comes instead", self.next, line.seq)));
+            return Err(Failure::failed(msg!(
+                "ledger-export-record-missing",
+                expected_record = self.next,
+                record = line.seq
+            )));
         }
         let bytes = |text: &str| {
             let decoded = hex::decode(text);
-            decoded.map_err(|error| Failure::caused_by(format!("could not read record #{}", line.seq), &error))
+            decoded.map_err(|error| {
+                Failure::caused_by(msg!("ledger-export-record-unreadable", record = line.seq), with_causes!(error))
+            })
         };
         let record = LedgerRecord {
             seq: line.seq,
@@ -175,18 +172,16 @@ impl<'a> Audit<'a> {
         };
         let leaf = check_record(&record)?;
         if record.record.is_empty() {
-            return Err(Failure::failed(format!(
-                "record #{} was erased: what decides retention cannot be followed past it",
-                line.seq
-            )));
+            return Err(Failure::failed(msg!("recompute-record-erased", record = line.seq)));
         }
         self.frontier.push(leaf.hash());
-        let record = Record::from_bytes(&record.record)
-            .map_err(|error| Failure::caused_by(format!("could not read record #{}", line.seq), &error))?;
+        let record = Record::from_bytes(&record.record).map_err(|error| {
+            Failure::caused_by(msg!("ledger-export-record-unreadable", record = line.seq), with_causes!(error))
+        })?;
         let compared = self
             .replay
             .follow(RecordSeq(line.seq), leaf.clock, &record)
-            .map_err(|error| Failure::caused_by("could not recompute", &error))?;
+            .map_err(|error| Failure::caused_by(msg!("ledger-recompute-failed"), with_causes!(error)))?;
         if let Some(compared) = compared {
             if !compared.agrees() {
                 return Err(self.differs(&compared));
@@ -201,9 +196,11 @@ impl<'a> Audit<'a> {
     fn check_head(&self) -> Result<(), Failure> {
         let ours = self.frontier.head();
         if self.next == self.head.size && ours.root != self.head.root {
-            return Err(Failure::failed(format!(
-                "the first {} records are not those of the checkpoint: its root is {}, theirs {}",
-                self.next, self.head.root, ours.root
+            return Err(Failure::failed(msg!(
+                "recompute-root-mismatch",
+                count = self.next,
+                checkpoint_root = self.head.root,
+                computed_root = ours.root
             )));
         }
         Ok(())
@@ -213,14 +210,17 @@ impl<'a> Audit<'a> {
     fn compare(&mut self, page: &RowsLine) -> Result<u64, Failure> {
         while self.next < page.ledger_size && self.follow_next()? {}
         if self.next != page.ledger_size {
-            return Err(Failure::failed(format!(
-                "the rows are of {} records, and the records end with {}",
-                page.ledger_size, self.next
+            return Err(Failure::failed(msg!(
+                "recompute-rows-ahead-of-records",
+                ledger_size = page.ledger_size,
+                count = self.next
             ))
-            .hint("export the records after the rows: `strongroom ledger export`"));
+            .hint(msg!("hint-export-records-after-rows")));
         }
-        let bytes =
-            |text: &str| hex::decode(text).map_err(|error| Failure::caused_by("could not read the rows", &error));
+        let bytes = |text: &str| {
+            hex::decode(text)
+                .map_err(|error| Failure::caused_by(msg!("recompute-rows-unreadable"), with_causes!(error)))
+        };
         let (after, last) = (bytes(&page.after)?, page.last.as_deref().map(bytes).transpose()?);
         let rows = page.rows.iter().map(|(key, value)| Ok((bytes(key)?, bytes(value)?)));
         let rows = rows.collect::<Result<Vec<_>, Failure>>()?;
@@ -232,32 +232,33 @@ impl<'a> Audit<'a> {
 
     fn differs(&self, compared: &Compared) -> Failure {
         let since = self.digests.last().map_or_else(
-            || "it is the first digest".to_owned(),
-            |agreed| format!("that of record #{} agrees", agreed.seq.0),
+            || msg!("recompute-first-digest"),
+            |agreed| msg!("recompute-earlier-digest-agrees", record = agreed.seq.0),
         );
-        Failure::failed(format!(
-            "the digest of record #{} is not what the records before it come to; {since}. It says {} rows, {}; they come to \
-             {}, {}",
-            compared.seq.0,
-            compared.recorded_rows,
-            hex::encode(compared.recorded),
-            compared.replayed_rows,
-            hex::encode(compared.replayed)
+        Failure::failed(msg!(
+            "recompute-digest-mismatch",
+            record = compared.seq.0,
+            last_agreement = since,
+            recorded_rows = compared.recorded_rows,
+            recorded_digest = hex::encode(compared.recorded),
+            replayed_rows = compared.replayed_rows,
+            replayed_digest = hex::encode(compared.replayed)
         ))
-        .hint("take the rows of each node and compare them: `strongroom ledger rows`, then `--rows`; they name the row")
+        .hint(msg!("hint-compare-node-rows"))
     }
 }
 
 fn row_differs(difference: &RowDifference, size: u64) -> Failure {
     let table = TableId(difference.key.first().copied().unwrap_or_default());
     let told = |value: &Option<Vec<u8>>| {
-        value.as_ref().map_or_else(|| "no such row".to_owned(), |value| retained::words(table, value))
+        value.as_ref().map_or_else(|| msg!("recompute-row-absent"), |value| retained::words(table, value))
     };
-    Failure::failed(format!(
-        "row {} differs after {size} records. The records say: {}. The node holds: {}",
-        retained::key_words(&difference.key),
-        told(&difference.recorded),
-        told(&difference.found)
+    Failure::failed(msg!(
+        "recompute-row-mismatch",
+        key = retained::key_words(&difference.key),
+        count = size,
+        recorded = told(&difference.recorded),
+        found = told(&difference.found)
     ))
 }
 
@@ -295,7 +296,10 @@ impl<'a> JsonLines<'a> {
         let line = line.map_err(Failure::file("read", self.path))?;
         let read = serde_json::from_str(&line);
         read.map(Some).map_err(|error| {
-            Failure::caused_by(format!("could not read {}, line {}", self.path.display(), self.line), &error)
+            Failure::caused_by(
+                msg!("recompute-line-unreadable", path = self.path.display(), line = self.line),
+                with_causes!(error),
+            )
         })
     }
 }

@@ -9,7 +9,7 @@ use strongroom_engine::receipt::CustodyRecords;
 use strongroom_export::{Archive, Made, Package, disc_bytes};
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_types::RequestId;
+use strongroom_types::{RequestId, msg};
 use strongroom_verify::receipts;
 
 /// Which package to make, and on what.
@@ -48,10 +48,7 @@ impl Make {
     pub(super) async fn run(&self, globals: &Globals) -> Result<(), Failure> {
         if self.no_forms {
             let output = globals.output();
-            output.talk(output.pick(
-                "a request that is first packed without forms stays without them: forms then take a new request",
-                "首次制作时不含文书的，该申请此后的证据材料包均不含文书；如需文书，须另行申请",
-            ));
+            output.talk(output.say(&msg!("package-without-forms-warning")));
         }
         let told = |made: &Made| {
             json!({

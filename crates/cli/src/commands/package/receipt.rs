@@ -18,7 +18,7 @@ use strongroom_proto::convert;
 use strongroom_proto::package::{ListPackagesRequest, ReceivePackageRequest};
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
-use strongroom_types::{ItemId, Refusal, Sha256Digest};
+use strongroom_types::{ItemId, Refusal, Sha256Digest, msg};
 use strongroom_verify::package::check_folder;
 
 use crate::scans;
@@ -70,7 +70,7 @@ struct Received {
 impl Sign {
     pub(super) fn run(self, globals: &Globals) -> Result<(), Failure> {
         if self.to.exists() {
-            return Err(Failure::usage(format!("{} is there already", self.to.display())));
+            return Err(Failure::usage(msg!("path-already-exists", path = self.to.display())));
         }
         let key = StatementKey::load(&fs::read_to_string(&self.key).map_err(Failure::file("read", &self.key))?)?;
         check_folder(&globals.output(), &CustodyRecords, &self.package)?;
@@ -102,7 +102,7 @@ impl Receive {
     }
 
     fn signed_by(&self, key: &Path) -> Result<ReceivePackageRequest, Failure> {
-        let unreadable = || Failure::usage(format!("{} was not written by `package sign`", self.file.display()));
+        let unreadable = || Failure::usage(msg!("package-signature-file-invalid", path = self.file.display()));
         let received: Received = serde_json::from_slice(&read(&self.file)?).map_err(|_| unreadable())?;
         Ok(ReceivePackageRequest {
             digest: hex::decode(received.digest).map_err(|_| unreadable())?.into(),
@@ -116,7 +116,7 @@ impl Receive {
     /// The package is looked up first: a mistyped digest must leave no item behind.
     async fn store_scan(&self, globals: &Globals, client: &Client, digest: Sha256Digest) -> Result<ItemId, Failure> {
         let listed = client.list(ListPackagesRequest { digest: digest.into(), ..Default::default() }, 1).await?;
-        let package = listed.rows.first().ok_or_else(|| Refusal::not_found(format!("package {digest}")))?;
+        let package = listed.rows.first().ok_or_else(|| Refusal::not_found(msg!("the-package", package = digest)))?;
         let unit = scans::unit_of(client, convert::parsed("request_id", &package.request_id)?).await?;
         scans::paper(globals, client, self.state.station()?, &self.file, unit, [].into()).await
     }

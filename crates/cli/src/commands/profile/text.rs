@@ -8,6 +8,7 @@ use encoding_rs::{Encoding, GB18030, UTF_8};
 use serde_json::{Value, json};
 use strongroom_client::Failure;
 use strongroom_profile::quotations::Quotation;
+use strongroom_types::msg;
 
 /// No regulation is longer.
 const TEXT_MIB_MAX: u64 = 4;
@@ -26,8 +27,8 @@ pub(super) fn read(file: &Path) -> Result<String, Failure> {
     };
     let is_document = |text: &str| text.contains('\0') || text.starts_with("%PDF") || text.starts_with("{\\rtf");
     text.filter(|text| is_whole && !is_document(text)).ok_or_else(|| {
-        Failure::failed(format!("{} is not plain text of at most {TEXT_MIB_MAX} MiB", file.display()))
-            .hint("save the regulation as a .txt file")
+        Failure::failed(msg!("regulation-file-invalid", path = file.display(), max_mib = TEXT_MIB_MAX))
+            .hint(msg!("hint-save-regulation-as-text"))
     })
 }
 
@@ -40,7 +41,9 @@ pub(super) fn json(quotations: &[Quotation]) -> Value {
 pub(super) fn verdict(quotations: &[Quotation]) -> Result<(), Failure> {
     match quotations.iter().filter(|one| one.missing.is_some()).count() {
         0 => Ok(()),
-        missing => Err(Failure::failed(format!("the text lacks {missing} of {} quotations", quotations.len()))
-            .hint("compare them with the text letter by letter, punctuation included")),
+        missing => {
+            Err(Failure::failed(msg!("regulation-quotations-missing", count = missing, total = quotations.len()))
+                .hint(msg!("hint-compare-quotations")))
+        }
     }
 }

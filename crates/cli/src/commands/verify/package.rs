@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use strongroom_i18n::table::Page;
 use strongroom_package::check::Report;
 use strongroom_terminal::output::Output;
+use strongroom_types::msg;
 use strongroom_verify::package::plain;
 use strongroom_verify::receipts;
 
@@ -13,14 +14,14 @@ pub(super) fn show(page: &mut Page, output: Output, report: &Report) {
     let facts = &report.facts;
     for (path, seal) in &report.items {
         let kind = match seal.derived {
-            Some(_) => output.pick("derived, NOT an original; sealed", "派生资料，非原件，入库于"),
-            None => output.pick("original, sealed", "原件，入库于"),
+            Some(_) => output.say(&msg!("label-derived-item-sealed-at")),
+            None => output.say(&msg!("label-original-sealed-at")),
         };
         let at = output.lang.value("sealed at", &seal.sealed_at.to_string());
         page.line(format!("  {}  {kind} {at}", plain(path)));
         // The maker chose the path, with the device and the time in it. These are the seal's.
         let start = output.lang.value("sealed at", &seal.recorded_start.to_string());
-        let label = output.pick("name, device and start as sealed:", "入库时的文件名、设备、摄录开始时间：");
+        let label = output.say(&msg!("label-sealed-name-device-start"));
         page.line(plain(&format!("    {label} {}  {}  {start}", seal.file_name, seal.device)));
     }
     let voters = report.checkpoint.cosigned_by().iter().filter(|by| by.is_voter);
@@ -36,23 +37,20 @@ pub(super) fn show(page: &mut Page, output: Output, report: &Report) {
         ("trial", if facts.trial { "yes".to_owned() } else { String::new() }),
     ]);
     if facts.bags > 1 {
-        page.tell(format!("this is part {} of a set of {}", facts.bag, facts.bags));
+        page.tell(msg!("package-part-of-set", part = facts.bag, total = facts.bags));
     }
     if report.witnesses.is_empty() {
-        page.tell("no outside witness has cosigned");
+        page.tell(msg!("package-not-cosigned"));
     }
     for (by, key) in &report.witnesses {
-        page.tell(format!("outside witness {} cosigned at {}", by.name, by.time));
-        let label = output.pick(
-            "the name is the agency's word; ask the witness whether this is its key:",
-            "名称由出具机关提供，请向见证方核对其公钥：",
-        );
+        page.tell(msg!("package-witness-cosigned", witness = by.name, time = by.time));
+        let label = output.say(&msg!("hint-confirm-witness-key"));
         page.line(format!("  {label} {key}"));
     }
     for stamp in &report.stamps {
-        page.tell(format!("time-stamped at {} by {}", stamp.time, plain(&stamp.signer)));
+        page.tell(msg!("timestamp-issued-by", time = stamp.time, signer = plain(&stamp.signer)));
         if !stamp.is_trusted {
-            page.tell("who made this time-stamp is not proved without `--authority-certificate`");
+            page.tell(msg!("timestamp-signer-unverified"));
         }
     }
 }

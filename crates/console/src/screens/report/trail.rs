@@ -22,7 +22,11 @@ pub(super) async fn show(v: &Visit) -> Answer {
     let mut sheet = Sheet::new(&t!(v, "责任倒查 {id}", "Trail of {id}"), &heads);
     for step in steps {
         let what = if step.act.is_empty() { v.value("figure", &step.finding) } else { v.value("act", &step.act) };
-        let facts = step.facts.iter().filter(|(_, value)| *value != id).map(|(name, value)| v.fact(name, value));
+        let facts = step
+            .facts
+            .iter()
+            .filter(|(_, value)| *value != id)
+            .map(|(name, value)| v.fact(name, value, &step.facts_typed));
         let facts: Vec<_> = facts.map(|(name, value)| v.lang.pair(name, value)).collect();
         let texts =
             [time::full(step.at_unix_ms), step.by, what, v.value("result", &step.result), facts.join(v.t("；", "; "))];

@@ -11,7 +11,7 @@ use strongroom_profile::{
 use strongroom_proto::catalog::Item;
 use strongroom_proto::convert::required;
 use strongroom_proto::request::SubmitRequestRequest;
-use strongroom_types::Role;
+use strongroom_types::{Joint, Role};
 
 use super::{ACTS, address_of};
 use crate::form::{Field, Form};
@@ -142,7 +142,7 @@ fn approvers(v: &Visit, rule: &ActRule) -> String {
     if missing.is_empty() {
         t!(v, "无须审批，登记即可", "none: it is only registered")
     } else {
-        v.say(&missing.join("; "))
+        v.say(&Joint::Semicolon.of(&missing))
     }
 }
 

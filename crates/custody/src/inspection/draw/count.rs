@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use minicbor::bytes::ByteVec;
 use strongroom_types::{
-    ItemId, PrincipalId, ProfileName, Reason, Refusal, UnitId, UnixMillis, limits,
+    ItemId, PrincipalId, ProfileName, Reason, Refusal, UnitId, UnixMillis, limits, msg,
     rows::{Key, RowError, Rows, Table},
 };
 
@@ -84,7 +84,7 @@ impl Walk {
     pub fn begin(rows: &(impl Rows + ?Sized), query: &HoldQuery) -> Result<Self, Stop> {
         let unit = match &query.unit {
             Some(unit) if UNITS.read(rows, unit)?.is_none() => {
-                return Err(Refusal::not_found(format!("unit {unit}")).into());
+                return Err(Refusal::not_found(msg!("the-unit", unit)).into());
             }
             Some(unit) => Some(unit.clone()),
             None => unit_after(rows, None)?,
@@ -218,12 +218,12 @@ fn going_on(
 fn begin(decision: &Decision<'_>, inspector: &PrincipalId, query: &HoldQuery) -> Result<(u64, CountRow), Stop> {
     let standing = standing(&*decision.rows)?;
     if standing.iter().filter(|(_, row)| row.inspector == *inspector).count() >= COUNTS_OF_ONE_MAX {
-        let message = format!("the items of {COUNTS_OF_ONE_MAX} draws of {inspector} are being counted");
-        return Err(Refusal::new(Reason::Overloaded, "C7", message, "try again in a few minutes").into());
+        let message = msg!("draw-counting-inspector-limit", max = COUNTS_OF_ONE_MAX, inspector);
+        return Err(Refusal::new(Reason::Overloaded, "C7", message, msg!("hint-retry-draw-count-later")).into());
     }
     if standing.len() >= limits::DRAWS_OPEN_MAX {
-        let message = format!("the items of {} draws are being counted, as many as may", standing.len());
-        return Err(Refusal::new(Reason::Overloaded, "C7", message, "try again in a few minutes").into());
+        let message = msg!("draw-counting-cluster-limit", count = standing.len());
+        return Err(Refusal::new(Reason::Overloaded, "C7", message, msg!("hint-retry-draw-count-later")).into());
     }
     let number = standing.last().map_or(1, |(newest, _)| newest + 1);
     let (since, walk) = (clock::read(&*decision.rows)?.t, Walk::begin(&*decision.rows, query)?);
@@ -256,9 +256,7 @@ fn too_many(found: u64) -> Refusal {
     Refusal::new(
         Reason::InvalidArgument,
         "C7",
-        format!(
-            "a draw looks at most at {looked} items and selects from at most {items}; {found} were found until then"
-        ),
-        "draw for each unit, or for shorter periods: `--unit`, `--from`, `--to`",
+        msg!("draw-population-too-large", max_scanned = looked, max_population = items, count = found),
+        msg!("hint-split-draw"),
     )
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    CaseId, HoldId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits,
+    CaseId, HoldId, ItemId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -69,11 +69,11 @@ pub fn current(rows: &(impl Rows + ?Sized), id: &CaseId) -> Result<CaseId, RowEr
 
 pub(crate) fn correct(decision: &mut Decision<'_>, command: &RenumberCase) -> Result<RecordSeq, Stop> {
     let (by, mut row) = case::subject(decision, Act::CaseRenumber, &command.case)?;
-    check_given("the reason", &command.reason, "G6")?;
+    check_given(msg!("the-reason"), &command.reason, "G6")?;
     let (wrong, right) = (&command.case, &command.number);
     if CASES.read(decision.rows, right)?.is_some() {
-        let remedy = format!("bind the items to it: `strongroom case bind {right}`; correct their binding to {wrong}");
-        return Err(Refusal::new(Reason::AlreadyExists, "G6", format!("case {right} exists already"), remedy).into());
+        let remedy = msg!("hint-rebind-to-correct-case", right_case = right, wrong_case = wrong);
+        return Err(Refusal::new(Reason::AlreadyExists, "G6", msg!("case-already-exists", case = right), remedy).into());
     }
     let bindings = bindings(decision.rows, &row)?;
     refuse_named(decision.rows, &row, &bindings)?;
@@ -114,7 +114,7 @@ fn bindings(rows: &dyn Rows, row: &CaseRow) -> Result<Vec<(ItemId, BindingRow)>,
     let found = CASE_ITEMS.scan(rows, &row.id, None, limits::BATCH_ITEMS_MAX + 1)?;
     if found.len() > limits::BATCH_ITEMS_MAX {
         let max = limits::BATCH_ITEMS_MAX;
-        return Err(Refusal::invalid(format!("a number is corrected of a case with at most {max} items")).into());
+        return Err(Refusal::invalid(msg!("case-renumber-too-many-items", max)).into());
     }
     let item = |(key, binding): (Vec<u8>, BindingRow)| match key.last_chunk() {
         Some(item) => Ok((ItemId::new(*item), binding)),
@@ -128,15 +128,15 @@ fn refuse_named(rows: &dyn Rows, row: &CaseRow, bindings: &[(ItemId, BindingRow)
     let of_bindings = bindings.iter().find_map(|(_, binding)| binding.corrected);
     let correction = of_bindings.or_else(|| row.archives.iter().find_map(|archived| archived.corrected));
     let named_by = match correction {
-        Some(correction) => format!("correction {correction}"),
-        None if !transfer::of_case(rows, &row.id)?.is_empty() => "a transfer to another unit".to_owned(),
+        Some(correction) => msg!("the-correction", correction),
+        None if !transfer::of_case(rows, &row.id)?.is_empty() => msg!("the-case-transfer"),
         None => return Ok(()),
     };
     Err(Refusal::new(
         Reason::WrongState,
         "G6",
-        format!("{named_by} names case {} by this number", row.id),
-        "open a case with the right number and bind the items to it: `strongroom case open`",
+        msg!("case-number-still-referenced", reference = named_by, case = row.id),
+        msg!("hint-open-correctly-numbered-case"),
     )
     .into())
 }

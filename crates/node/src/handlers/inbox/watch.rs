@@ -10,6 +10,7 @@ use strongroom_custody::{
 use strongroom_ledger::tree;
 use strongroom_profile::inbox::Kind;
 use strongroom_proto::cluster::ShowStatusRequest;
+use strongroom_proto::typed;
 use strongroom_types::{ErrorKind, PrincipalId, RecordSeq, Role, UnixMillis, limits};
 
 use super::super::{cluster, record};
@@ -37,8 +38,9 @@ pub(super) fn add(look: &Look<'_>, inbox: &mut Inbox) -> Result<(), Stop> {
 
 fn machines(look: &Look<'_>) -> Result<Vec<Entry>, Stop> {
     let status = cluster::status(look, ShowStatusRequest {})?;
-    let concern = |text| Entry { text, ..Entry::new(Kind::TendMachines, &"") };
-    let mut entries: Vec<_> = status.concerns.into_iter().map(concern).collect();
+    let concern = |concern| Entry { concern, ..Entry::new(Kind::TendMachines, &"") };
+    let mut entries: Vec<_> =
+        typed::read_all(&status.concerns, &status.concerns_typed).into_iter().map(concern).collect();
     for node in status.nodes {
         let idle = node.disks.into_iter().filter(|disk| !disk.why.is_empty() && disk.state != "removed");
         entries.extend(idle.map(|disk| Entry { text: disk.why, ..Entry::new(Kind::ChangeDisk, &node.name) }));

@@ -13,7 +13,7 @@ use strongroom_custody::{
 use strongroom_ledger::tree;
 use strongroom_proto::convert;
 use strongroom_types::{
-    RecordSeq, Refusal, UnitId, UnixMillis, limits,
+    RecordSeq, Refusal, UnitId, UnixMillis, limits, msg,
     rows::{Key, RowError, Rows},
 };
 
@@ -34,7 +34,7 @@ impl Period {
         let from = convert::optional_instant("from_unix_ms", from)?;
         let to = convert::optional_instant("to_unix_ms", to)?;
         if from.zip(to).is_some_and(|(from, to)| from >= to) {
-            return Err(Refusal::invalid("a period ends after it begins"));
+            return Err(Refusal::invalid(msg!("report-period-end-before-start")));
         }
         Ok(Self { from, to })
     }
@@ -83,7 +83,7 @@ const RECORDS: u8 = 1;
 
 impl Place {
     pub(super) fn of(size: u32, token: &[u8]) -> Result<Self, Refusal> {
-        let other = || Refusal::invalid("page_token: it is of another list");
+        let other = || Refusal::invalid(msg!("page-token-wrong-list"));
         let at = match token.split_first() {
             None => At::Start,
             Some((&ACTIVITIES, key)) => At::Activities(key.to_vec()),

@@ -1,0 +1,56 @@
+//! The version of the rules that a cluster decides by, and what differs between versions.
+//!
+//! | version | change |
+//! |---|---|
+//! | 1 | Records hold English sentences. |
+//! | 2 | Records hold message ids with arguments, so that wording is no part of the rules. |
+
+use strongroom_types::{
+    Message, Refusal, msg,
+    rows::{RowError, Rows, Table, encode},
+};
+
+use crate::base::record::Value;
+
+/// The version that counts. Absent: 1.
+pub const VERSION: Table<(), u32> = Table::new(215, "rules_version");
+
+/// A version of the rules.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Rules(pub u32);
+
+impl Rules {
+    /// The newest version that this program knows.
+    pub const NEWEST: Self = Self(2);
+
+    /// The version by which the cluster decides now.
+    ///
+    /// # Errors
+    /// [`RowError`] where the row cannot be read.
+    pub fn read(rows: &(impl Rows + ?Sized)) -> Result<Self, RowError> {
+        Ok(Self(VERSION.read(rows, &())?.unwrap_or(1)))
+    }
+
+    /// A message as the value of a fact. [`crate::Record::message`] reads it back.
+    #[must_use]
+    pub fn fact(self, message: &Message) -> Value {
+        match self.stored(message) {
+            Message::Prose(sentence) => Value::Text(sentence.into()),
+            typed => Value::Bytes(encode(&typed).into()),
+        }
+    }
+
+    /// A refusal as a row holds it.
+    #[must_use]
+    pub fn refusal(self, refusal: Refusal) -> Refusal {
+        Refusal { message: self.stored(&refusal.message), remedy: self.stored(&refusal.remedy), ..refusal }
+    }
+
+    fn stored(self, message: &Message) -> Message {
+        if self.0 < 2 {
+            return Message::prose(message.frozen());
+        }
+        // An update of a library can reword its errors.
+        message.clone().map(&|part| if matches!(part, Message::Prose(_)) { msg!("not-recorded") } else { part })
+    }
+}

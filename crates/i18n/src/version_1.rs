@@ -1,0 +1,141 @@
+//! Finds the message in a sentence of rules version 1, so that old records and old nodes read well in Chinese.
+//!
+//! This is the only place that matches finished English, and its table never changes. It can take a name for a term,
+//! so its result is only shown, and nothing is decided by it.
+
+use strongroom_types::{
+    Joint, Message, UnixMillis,
+    message::version_1::{WORDINGS, Wording, joint},
+    msg,
+};
+
+use crate::chinese;
+
+/// How deep sentences are looked for in sentences.
+const DEPTH_MAX: usize = 6;
+/// Parts of `a: b: c` that can be one sentence.
+const CHAIN_PARTS_MAX: usize = 4;
+/// Longer text is shown as it is.
+const TEXT_BYTES_MAX: usize = 64 << 10;
+
+/// The message that version 1 words so. Parts that are not in its table stay text.
+#[must_use]
+pub fn recognise(english: &str) -> Message {
+    if english.len() > TEXT_BYTES_MAX { Message::text(english) } else { Reader(DEPTH_MAX).any(english) }
+}
+
+/// With the depth that is left.
+#[derive(Clone, Copy)]
+struct Reader(usize);
+
+impl Reader {
+    fn any(self, text: &str) -> Message {
+        if text.contains('\n') {
+            return self.whole(text).unwrap_or_else(|| Joint::Line.of(text.split('\n').map(|line| self.any(line))));
+        }
+        self.whole(text).or_else(|| self.clauses(text)).unwrap_or_else(|| value(text))
+    }
+
+    /// `a; b`, where at least one is known.
+    fn clauses(self, text: &str) -> Option<Message> {
+        let parts: Vec<_> =
+            text.split("; ").map(|part| (part, self.whole(part).or_else(|| self.chain(part)))).collect();
+        let is_known = parts.iter().any(|(_, known)| known.is_some());
+        is_known
+            .then(|| Joint::Semicolon.of(parts.into_iter().map(|(part, known)| known.unwrap_or_else(|| value(part)))))
+    }
+
+    /// `a: b: c`, where at least one is known. A sentence can have a colon of its own.
+    fn chain(self, text: &str) -> Option<Message> {
+        let parts: Vec<_> = text.split(": ").collect();
+        let (mut links, mut next, mut is_known) = (Vec::new(), 0, false);
+        while next < parts.len() {
+            let mut ends = (next + 1..=parts.len().min(next + CHAIN_PARTS_MAX)).rev();
+            let found = ends.find_map(|end| Some((end, self.whole(&parts[next..end].join(": "))?)));
+            is_known |= found.is_some();
+            let (end, link) = found.unwrap_or_else(|| (next + 1, value(parts[next])));
+            links.push(link);
+            next = end;
+        }
+        is_known.then(|| Joint::Colon.of(links))
+    }
+
+    /// A text that is known in all its parts.
+    fn whole(self, text: &str) -> Option<Message> {
+        let list = |between: &Joint| {
+            let parts = text.contains(joint(*between)).then(|| text.split(joint(*between)))?;
+            Some(between.of(parts.map(|part| self.one(part)).collect::<Option<Vec<_>>>()?))
+        };
+        // Known parts with commas between them are a list, and not the value of a sentence that has no comma.
+        let has_comma = |(_, wording, _): Match<'_>| wording.around.iter().any(|own| own.contains(", "));
+        let is_row = !text.contains([';', ':', '(']) && !closest(text).next().is_some_and(has_comma);
+        let row = is_row.then(|| list(&Joint::Comma)).flatten();
+        let joints = [Joint::Semicolon, Joint::Comma, Joint::Or, Joint::And, Joint::Space];
+        row.or_else(|| self.one(text)).or_else(|| joints.iter().find_map(list))
+    }
+
+    fn one(self, text: &str) -> Option<Message> {
+        let inner = Self(self.0.checked_sub(1)?);
+        let os_error = || {
+            let code: i32 = text.strip_suffix(')')?.rsplit_once(" (os error ")?.1.parse().ok()?;
+            (!text.contains(": ")).then(|| msg!("os-error", code, text))
+        };
+        let phrase = || closest(text).find_map(|found| inner.phrase(found));
+        chinese::term(text).map(|_| Message::term(text)).or_else(os_error).or_else(phrase)
+    }
+
+    fn phrase(self, (id, wording, values): Match<'_>) -> Option<Message> {
+        // Brackets and commas alone are no sign of a sentence of ours.
+        let has_words = wording.around.iter().any(|own| own.contains(|letter: char| letter.is_ascii_alphabetic()));
+        let argument = |(name, text): (&&'static str, &str)| {
+            let read = match name.chars().next_back() {
+                Some('*') if has_words || text.is_empty() => self.any(text),
+                Some('*') => self.whole(text)?,
+                Some('?') => Message::text(text.strip_prefix('"')?.strip_suffix('"')?),
+                _ => value(text),
+            };
+            Some((name.trim_end_matches(['*', '?']).into(), read))
+        };
+        let is_ours = has_words || wording.arguments.iter().any(|name| name.ends_with('*'));
+        let arguments = wording.arguments.iter().zip(values).map(argument);
+        is_ours.then(|| Some(Message::phrase(id, arguments.collect::<Option<_>>()?)))?
+    }
+}
+
+/// An id, its wording, and the text at each of its arguments.
+type Match<'a> = (&'static str, &'static Wording, Vec<&'a str>);
+
+/// The wordings that fit, those with the most text of their own first.
+fn closest(text: &str) -> impl Iterator<Item = Match<'_>> {
+    let own_bytes = |wording: &Wording| wording.around.iter().map(String::len).sum::<usize>();
+    let fitting = WORDINGS.iter().filter_map(|(id, wording)| Some((*id, wording, values(wording, text)?)));
+    // Several sentences, and a place before its mistake, are read part by part.
+    let is_one = |(_, wording, values): &Match<'_>| {
+        let mut early = values.iter().take(values.len().saturating_sub(1).max(1));
+        let begins_with_place = wording.around[0].is_empty() && early.any(|value| value.contains(": "));
+        own_bytes(wording) > 0 && !begins_with_place && !values.iter().any(|it| it.contains("; ") || it.contains('\n'))
+    };
+    let mut found: Vec<_> = fitting.filter(is_one).collect();
+    found.sort_by_key(|(_, wording, values)| (std::cmp::Reverse(own_bytes(wording)), values.len()));
+    found.into_iter()
+}
+
+fn values<'a>(wording: &Wording, text: &'a str) -> Option<Vec<&'a str>> {
+    let (first, others) = wording.around.split_first()?;
+    let rest = text.strip_prefix(first.as_str())?;
+    let Some((last, middle)) = others.split_last() else { return rest.is_empty().then(Vec::new) };
+    let (mut rest, mut values) = (rest.strip_suffix(last.as_str())?, Vec::new());
+    for between in middle {
+        // Of two values with nothing between them, the first takes all.
+        let (value, after) = if between.is_empty() { (rest, "") } else { rest.split_once(between.as_str())? };
+        values.push(value);
+        rest = after;
+    }
+    values.push(rest);
+    Some(values)
+}
+
+fn value(text: &str) -> Message {
+    let time = text.parse().ok().filter(|time: &UnixMillis| time.to_string() == text);
+    time.map_or_else(|| Message::text(text), Message::Time)
+}

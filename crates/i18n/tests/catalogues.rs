@@ -1,0 +1,127 @@
+//! The code and the catalogues agree: every message has its sentence in each language, with the arguments that it gives.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    path::{Path, PathBuf},
+};
+
+use fluent_syntax::ast::{Entry, Expression, InlineExpression, Pattern, PatternElement};
+use proc_macro2::{TokenStream, TokenTree};
+use strongroom_types::message::version_1::WORDINGS;
+
+type Names = BTreeSet<String>;
+
+/// A place in the code that makes a message.
+struct Use {
+    file: PathBuf,
+    id: String,
+    arguments: Names,
+}
+
+fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+}
+
+fn uses_in(path: &Path, found: &mut Vec<Use>) {
+    if path.is_dir() {
+        fs::read_dir(path).expect("a folder").for_each(|entry| uses_in(&entry.expect("an entry").path(), found));
+    } else if path.extension().is_some_and(|ending| ending == "rs") {
+        scan(path, fs::read_to_string(path).expect("a source").parse().expect("Rust"), found);
+    }
+}
+
+/// Finds `msg!("id", …)` and `#[message("id", …)]`.
+fn scan(file: &Path, tokens: TokenStream, found: &mut Vec<Use>) {
+    let tokens: Vec<_> = tokens.into_iter().collect();
+    for (index, token) in tokens.iter().enumerate() {
+        let TokenTree::Group(group) = token else { continue };
+        let is_message = match &tokens[..index] {
+            [.., TokenTree::Ident(name), TokenTree::Punct(mark)] => name == "msg" && mark.as_char() == '!',
+            [TokenTree::Ident(name)] => name == "message",
+            _ => false,
+        };
+        let inner: Vec<_> = group.stream().into_iter().collect();
+        let mut parts = inner.split(|token| matches!(token, TokenTree::Punct(mark) if mark.as_char() == ','));
+        if is_message && let Some([TokenTree::Literal(id)]) = parts.next() {
+            let arguments = parts.filter_map(|part| Some(part.first()?.to_string())).collect();
+            found.push(Use { file: file.to_owned(), id: id.to_string().trim_matches('"').to_owned(), arguments });
+        }
+        scan(file, group.stream(), found);
+    }
+}
+
+fn uses() -> Vec<Use> {
+    let mut found = Vec::new();
+    uses_in(&root().join("crates"), &mut found);
+    assert!(found.len() > 2000, "the sources are read wrongly: {} messages", found.len());
+    found
+}
+
+fn variables(pattern: &Pattern<&str>) -> Names {
+    let of_inline = |inline: &InlineExpression<&str>| match inline {
+        InlineExpression::VariableReference { id } => Some(id.name.to_owned()),
+        InlineExpression::StringLiteral { .. } => None,
+        other => panic!("this test does not know {other:?}"),
+    };
+    let of_element = |element: &PatternElement<&str>| match element {
+        PatternElement::TextElement { .. } => Names::new(),
+        PatternElement::Placeable { expression: Expression::Inline(inline) } => of_inline(inline).into_iter().collect(),
+        PatternElement::Placeable { expression: Expression::Select { selector, variants } } => {
+            variants.iter().flat_map(|variant| variables(&variant.value)).chain(of_inline(selector)).collect()
+        }
+    };
+    pattern.elements.iter().flat_map(of_element).collect()
+}
+
+/// The ids of a catalogue with the arguments that their sentences show.
+fn catalogue(language: &str) -> BTreeMap<String, Names> {
+    let source = fs::read_to_string(root().join(format!("locales/{language}.ftl"))).expect("a catalogue");
+    let entries = fluent_syntax::parser::parse(source.as_str()).map_err(|(_, errors)| errors).expect("Fluent").body;
+    let sentence = |entry: &Entry<&str>| match entry {
+        Entry::Message(message) => Some((message.id.name.to_owned(), variables(message.value.as_ref()?))),
+        _ => None,
+    };
+    entries.iter().filter_map(sentence).collect()
+}
+
+#[test]
+fn every_message_has_its_sentence_and_its_arguments_in_each_language() {
+    let (uses, mut wrong) = (uses(), Vec::new());
+    for language in ["en", "zh"] {
+        let sentences = catalogue(language);
+        for Use { file, id, arguments } in &uses {
+            // English has the system's own text, and Chinese chooses by the code.
+            let fits = |shown: &Names| shown == arguments || (id == "os-error" && shown.is_subset(arguments));
+            if !sentences.get(id).is_some_and(fits) {
+                wrong.push(format!(
+                    "{}: {id} {arguments:?}; {language}.ftl has {:?}",
+                    file.display(),
+                    sentences.get(id)
+                ));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+fn the_catalogues_have_the_same_ids_and_none_that_is_unused() {
+    let (english, chinese) = (catalogue("en"), catalogue("zh"));
+    let ids = |catalogue: &BTreeMap<String, Names>| catalogue.keys().cloned().collect::<Names>();
+    assert_eq!(ids(&english).symmetric_difference(&ids(&chinese)).collect::<Vec<_>>(), Vec::<&String>::new());
+    let used: Names = uses().into_iter().map(|one| one.id).collect();
+    let unused: Vec<_> =
+        english.keys().filter(|id| !used.contains(*id) && !WORDINGS.contains_key(id.as_str())).collect();
+    assert!(unused.is_empty(), "no code makes {unused:?}, and no ledger can hold them");
+}
+
+/// Ledgers hold these ids, and version 1 words its records with these arguments.
+#[test]
+fn what_version_1_can_say_keeps_its_ids_and_arguments() {
+    let english = catalogue("en");
+    for (id, wording) in WORDINGS.iter() {
+        let frozen: Names = wording.arguments.iter().map(|name| name.trim_end_matches(['*', '?']).to_owned()).collect();
+        assert_eq!(english.get(*id), Some(&frozen), "{id}");
+    }
+}

@@ -1,0 +1,153 @@
+//! Turns messages into sentences with a Fluent catalogue. English is here, because logs and errors need it everywhere.
+
+use std::{cell::Cell, sync::LazyLock};
+
+use fluent_bundle::{FluentArgs, FluentResource, FluentValue, concurrent::FluentBundle};
+
+use super::{Joint, Message, Phrase, version_1};
+use crate::{Role, UnixMillis};
+
+/// `locales/en.ftl`.
+pub static ENGLISH: LazyLock<Catalogue> =
+    LazyLock::new(|| Catalogue::new("en", &[include_str!("../../../../locales/en.ftl")]));
+
+/// Fluent holds numbers as `f64`, which is exact up to this.
+const EXACT_MAX: u64 = 1 << 53;
+
+/// The sentences of one language.
+pub struct Catalogue(FluentBundle<FluentResource>);
+
+impl Catalogue {
+    /// Reads Fluent sources.
+    ///
+    /// # Panics
+    /// If a source has a syntax error, or defines an id again.
+    #[must_use]
+    pub fn new(language: &str, sources: &[&str]) -> Self {
+        let mut bundle = FluentBundle::new_concurrent(vec![language.parse().expect("a language tag")]);
+        // Terminals print the isolation marks as boxes, and both languages run left to right.
+        bundle.set_use_isolating(false);
+        for source in sources {
+            let resource = FluentResource::try_new((*source).to_owned()).map_err(|(_, errors)| errors);
+            bundle.add_resource(resource.expect("a catalogue is Fluent")).expect("a catalogue has each id once");
+        }
+        Self(bundle)
+    }
+
+    /// The text of an entry without arguments, or of one of its attributes.
+    #[must_use]
+    pub fn word(&self, id: &str, attribute: Option<&str>) -> Option<&str> {
+        let entry = self.0.get_message(id)?;
+        let pattern = attribute.map_or_else(|| entry.value(), |name| Some(entry.get_attribute(name)?.value()))?;
+        match self.0.format_pattern(pattern, None, &mut Vec::new()) {
+            std::borrow::Cow::Borrowed(text) => Some(text),
+            std::borrow::Cow::Owned(_) => None,
+        }
+    }
+
+    /// None if the id is unknown, or if the sentence needs an argument that the phrase lacks.
+    fn sentence(&self, phrase: &Phrase, text_of: impl Fn(&Message) -> String) -> Option<String> {
+        let pattern = self.0.get_message(&phrase.id)?.value()?;
+        let value = |argument: &Message| match argument {
+            Message::Number(number) if number.unsigned_abs() < EXACT_MAX => FluentValue::from(*number),
+            other => text_of(other).into(),
+        };
+        let arguments: FluentArgs<'_> = phrase.arguments.iter().map(|(name, it)| (name.as_ref(), value(it))).collect();
+        let mut errors = Vec::new();
+        let sentence = self.0.format_pattern(pattern, Some(&arguments), &mut errors).into_owned();
+        errors.is_empty().then_some(sentence)
+    }
+}
+
+/// How a language writes messages. The defaults are those of English.
+pub trait Language {
+    fn catalogue(&self) -> &Catalogue;
+
+    fn term(&self, code: &str) -> String {
+        code.to_owned()
+    }
+
+    fn quoted(&self, text: &str) -> String {
+        format!("{text:?}")
+    }
+
+    fn time(&self, time: UnixMillis) -> String {
+        time.to_string()
+    }
+
+    fn prose(&self, english: &str) -> String {
+        english.to_owned()
+    }
+
+    fn joint(&self, joint: Joint) -> &str {
+        version_1::joint(joint)
+    }
+
+    /// The text of an argument as it goes into a sentence.
+    fn argument(&self, argument: &Message) -> String {
+        self.render(argument)
+    }
+
+    /// A phrase that the catalogue does not know, such as one of a newer release, is shown as its id and arguments.
+    fn render(&self, message: &Message) -> String {
+        match message {
+            Message::Phrase(phrase) => {
+                let sentence = self.catalogue().sentence(phrase, |argument| self.argument(argument));
+                sentence.unwrap_or_else(|| version_1::spelled_out(phrase, |argument| self.render(argument)))
+            }
+            Message::Text(text) => text.to_string(),
+            Message::Quoted(text) => self.quoted(text),
+            Message::Term(code) => self.term(code),
+            Message::Number(number) => number.to_string(),
+            Message::Time(time) => self.time(*time),
+            Message::List(joint, parts) => {
+                parts.iter().map(|part| self.render(part)).collect::<Vec<_>>().join(self.joint(*joint))
+            }
+            Message::Prose(english) => self.prose(english),
+        }
+    }
+}
+
+struct English;
+
+thread_local!(static RENDERINGS: Cell<u64> = const { Cell::new(0) });
+
+impl Language for English {
+    fn catalogue(&self) -> &Catalogue {
+        RENDERINGS.set(RENDERINGS.get() + 1);
+        &ENGLISH
+    }
+}
+
+/// How often this thread has read the English catalogue. A test shows by it that the rules never do.
+#[must_use]
+pub fn english_renderings() -> u64 {
+    RENDERINGS.get()
+}
+
+impl Message {
+    /// The message in today's English: for logs, JSON and callers that do not read ids. Never store it in a row.
+    #[must_use]
+    pub fn english(&self) -> String {
+        English.render(self)
+    }
+
+    /// The roles that the message names: as arguments, or in the attribute `.roles` of its entries in `en.ftl`.
+    #[must_use]
+    pub fn roles(&self) -> Vec<Role> {
+        let names = self.parts().into_iter().filter_map(|part| match part {
+            Self::Term(code) => Some(&**code),
+            Self::Phrase(phrase) => ENGLISH.word(&phrase.id, Some("roles")),
+            _ => None,
+        });
+        let names: Vec<_> = names.flat_map(|names| names.split(' ')).collect();
+        Role::ALL.into_iter().filter(|role| names.contains(&role.name())).collect()
+    }
+
+    /// Whether this program has a sentence for every phrase in the message.
+    #[must_use]
+    pub fn is_known(&self) -> bool {
+        let is_known = |phrase: &Phrase| ENGLISH.sentence(phrase, |_| String::new()).is_some();
+        self.parts().into_iter().all(|part| if let Self::Phrase(phrase) = part { is_known(phrase) } else { true })
+    }
+}

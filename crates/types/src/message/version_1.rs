@@ -1,0 +1,86 @@
+//! The wording of rules version 1, whose records hold English sentences. Nothing here may change: a replica that words
+//! one refusal differently gets another ledger than the others.
+//!
+//! A line of `version_1.txt` is an id and a sentence between double quotes. `{name}` is an argument; a `*` behind the
+//! name says that it can be a term or a phrase, and a `?` that it is quoted.
+
+use std::{collections::BTreeMap, sync::LazyLock};
+
+use super::{Joint, Message, Phrase};
+
+/// A sentence, cut at its arguments.
+pub struct Wording {
+    /// One more than there are arguments.
+    pub around: Vec<String>,
+    /// Each with its `*` or `?`.
+    pub arguments: Vec<&'static str>,
+}
+
+/// Every sentence by its id.
+pub static WORDINGS: LazyLock<BTreeMap<&str, Wording>> = LazyLock::new(|| TABLE.lines().map(wording).collect());
+
+const TABLE: &str = include_str!("version_1.txt");
+
+fn wording(line: &'static str) -> (&'static str, Wording) {
+    let (id, sentence) = line.strip_suffix('"').and_then(|line| line.split_once(" \"")).expect("an id and a sentence");
+    let pieces = || sentence.split(['{', '}']);
+    let unescaped = |text: &str| text.replace("\\n", "\n").replace("\\(", "{").replace("\\)", "}");
+    (
+        id,
+        Wording {
+            around: pieces().step_by(2).map(unescaped).collect(),
+            arguments: pieces().skip(1).step_by(2).collect(),
+        },
+    )
+}
+
+/// The message as version 1 words it. A phrase that came later is written as its id and arguments.
+#[must_use]
+pub fn text(message: &Message) -> String {
+    match message {
+        Message::Phrase(phrase) => sentence(phrase).unwrap_or_else(|| spelled_out(phrase, text)),
+        Message::Text(text) | Message::Term(text) | Message::Prose(text) => text.to_string(),
+        Message::Quoted(text) => format!("{text:?}"),
+        Message::Number(number) => number.to_string(),
+        Message::Time(time) => time.to_string(),
+        Message::List(between, parts) => parts.iter().map(text).collect::<Vec<_>>().join(joint(*between)),
+    }
+}
+
+fn sentence(phrase: &Phrase) -> Option<String> {
+    let Wording { around, arguments } = WORDINGS.get(phrase.id.as_ref())?;
+    let mut sentence = around[0].clone();
+    for (argument, after) in arguments.iter().zip(&around[1..]) {
+        let (_, value) = phrase.arguments.iter().find(|(name, _)| name == argument.trim_end_matches(['*', '?']))?;
+        sentence = sentence + &text(value) + after;
+    }
+    Some(sentence)
+}
+
+pub(super) fn spelled_out(phrase: &Phrase, text: impl Fn(&Message) -> String) -> String {
+    let arguments: Vec<_> = phrase.arguments.iter().map(|(name, value)| format!("{name}: {}", text(value))).collect();
+    if arguments.is_empty() { phrase.id.to_string() } else { format!("{} ({})", phrase.id, arguments.join(", ")) }
+}
+
+/// What stands between the parts of a list.
+#[must_use]
+pub const fn joint(joint: Joint) -> &'static str {
+    match joint {
+        Joint::Nothing => "",
+        Joint::Space => " ",
+        Joint::Comma => ", ",
+        Joint::Semicolon => "; ",
+        Joint::Colon => ": ",
+        Joint::And => " and ",
+        Joint::Or => " or ",
+        Joint::Line => "\n",
+    }
+}
+
+impl Message {
+    /// The wording of version 1, for stored text whose form is part of a format.
+    #[must_use]
+    pub fn frozen(&self) -> String {
+        text(self)
+    }
+}
