@@ -5,6 +5,7 @@
 
 mod migration;
 mod rolling;
+mod wording;
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
