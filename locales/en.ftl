@@ -1447,6 +1447,12 @@ sign-quarantine-release = you release item { $item } from quarantine
 sign-unrecognized-statement-field = it says as { $field }: { $text }
 label-table-empty = (none)
 hint-duration-format = write a length such as 3d, 4h30m or 0s
+stored-approver = { $person } ({ $role })
+stored-basis-review = review { $document } in list { $list }
+stored-basis-appointment = appointment by { $person }
+stored-basis-delegation = delegation by { $person }
+stored-mandate = { $record } as { $role } until { $until }
+device-offer = { $way }: { $from } → { $to }
 
 ## engine
 
@@ -1739,6 +1745,8 @@ player-listen-failed = could not listen on loopback
 player-serve-failed = could not serve the player
 playback-interrupted = the player gets no more
 read-offset-mismatch = it sent { $length } bytes at { $offset }, asked for those at { $expected_offset }
+failure-cites-general-rule = general rule { $rule }
+failure-cites-rule = rule { $rule }
 
 ## forms
 
@@ -2299,6 +2307,13 @@ hint-pass-item-flag = pass --item ITEM or --items-from FILE
 request-unit-unreadable = could not read the unit of the request
 station-state-folder-missing = there is no folder for the station's state
 hint-pass-state-folder = pass --state DIR, or set HOME
+mistaken-extension = extension #{ $record } { $item }
+mistaken-trigger = trigger #{ $record } { $item }
+mistaken-binding = binding { $case } { $item }
+mistaken-archive-permanent = archive #{ $record } { $case } → { $date } permanent
+mistaken-archive-term = archive #{ $record } { $case } → { $date } { $months } months
+mistaken-outage = outage #{ $record } → { $length }
+mistaken-outage-unrecorded = unrecorded → { $length }
 
 ## devcluster
 
@@ -2563,3 +2578,10 @@ peer-authority-wrong-node = { $path } is not for { $node }
 hint-use-current-certificate-file = nothing was changed: take the file that was made of the present certificate of this node
 hint-restart-for-peer-authority = start the node again; `strongroom cluster keys list` shows when all nodes have taken this step
 peer-certificate-not-of-cluster = { $path } is not the certificate that a node of this cluster shows to other nodes
+risk-unreadable = unreadable: { $count }
+risk-volumes-with-spares = { $count } with { $spares } to spare
+risk-items-with-spares = { $count } with { $spares } to spare
+risk-more-not-counted = more not counted
+disk-state-and-usage = { $disk } { $state }: { $used } used, { $free } free
+the-issuer-of-clients = client authority of { $cluster }
+the-issuer-of-peers = peer authority of { $cluster }

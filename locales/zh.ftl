@@ -1427,6 +1427,12 @@ sign-quarantine-release = 您将解除资料 { $item } 的隔离
 sign-unrecognized-statement-field = { $field }：{ $text }
 label-table-empty = （无）
 hint-duration-format = 请写时长，如 3d、4h30m 或 0s
+stored-approver = { $person }（{ $role }）
+stored-basis-review = 案审 { $document }，查阅清单 { $list }
+stored-basis-appointment = 任命，授予人 { $person }
+stored-basis-delegation = 授权，授予人 { $person }
+stored-mandate = { $record }（{ $role }），至 { $until }
+device-offer = { $way }：{ $from } → { $to }
 
 ## engine
 
@@ -1719,6 +1725,8 @@ player-listen-failed = 无法在本机回环地址监听
 player-serve-failed = 无法向播放器提供数据
 playback-interrupted = 播放中断
 read-offset-mismatch = 节点从 { $offset } 处发来 { $length } 字节，所需起点为 { $expected_offset }
+failure-cites-general-rule = 系统通用规则 { $rule }
+failure-cites-rule = 条款 { $rule }
 
 ## forms
 
@@ -2276,6 +2284,13 @@ hint-pass-item-flag = 请写 --item 资料 或 --items-from 文件
 request-unit-unreadable = 无法读取申请所属单位
 station-state-folder-missing = 没有存放采集站状态的文件夹
 hint-pass-state-folder = 请写 --state 文件夹，或设置 HOME
+mistaken-extension = 延长保存 #{ $record } { $item }
+mistaken-trigger = 长期保存情形 #{ $record } { $item }
+mistaken-binding = 关联入案 { $case } { $item }
+mistaken-archive-permanent = 案卷归档 #{ $record } { $case } → { $date } 永久
+mistaken-archive-term = 案卷归档 #{ $record } { $case } → { $date } { $months } 个月
+mistaken-outage = 中断 #{ $record } → { $length }
+mistaken-outage-unrecorded = 未记录的中断 → { $length }
 
 ## devcluster
 
@@ -2540,3 +2555,10 @@ peer-authority-wrong-node = { $path } 不是给 { $node } 的
 hint-use-current-certificate-file = 未作任何改动：请使用依据本节点现有证书生成的文件
 hint-restart-for-peer-authority = 请重新启动节点；全部节点是否已完成这一步，见 `strongroom cluster keys list`
 peer-certificate-not-of-cluster = { $path } 不是本集群节点之间使用的证书
+risk-unreadable = 无法读取：{ $count }
+risk-volumes-with-spares = { $count } 个卷还能承受 { $spares } 处损失
+risk-items-with-spares = { $count } 份资料还能承受 { $spares } 处损失
+risk-more-not-counted = 其余未统计
+disk-state-and-usage = { $disk } { $state }：已用 { $used }，可用 { $free }
+the-issuer-of-clients = 集群 { $cluster } 的客户端颁发机构
+the-issuer-of-peers = 集群 { $cluster } 的对等颁发机构

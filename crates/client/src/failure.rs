@@ -144,19 +144,7 @@ impl Failure {
         // Writing to a string does not fail.
         let _ = writeln!(text, "{label}{colon}{}", lang.say(&self.message).trim_start());
         if let Some(reason) = self.reason {
-            let _ = write!(text, "{}{colon}", lang.say(&msg!("label-failure-why")));
-            // In Chinese what the reason means in general stands before its name.
-            // Whoever checks the agency's text must not look there for a rule of ours.
-            let is_general = rule::words(&self.rule).is_some();
-            text += &match (lang, self.rule.as_str()) {
-                (Lang::En, "") => reason.to_string(),
-                (Lang::En, rule) if is_general => format!("{reason} (general rule {rule})"),
-                (Lang::En, rule) => format!("{reason} (rule {rule})"),
-                (Lang::Zh, "") => format!("{}（{reason}）", reason.chinese()),
-                (Lang::Zh, rule) if is_general => format!("{}（{reason}，系统通用规则 {rule}）", reason.chinese()),
-                (Lang::Zh, rule) => format!("{}（{reason}，条款 {rule}）", reason.chinese()),
-            };
-            text.push('\n');
+            let _ = writeln!(text, "{}{colon}{}", lang.say(&msg!("label-failure-why")), self.why(lang, reason));
         }
         if let Some(words) = self.words(lang) {
             let general = "系统通用规则（不是本机关制度的条文）";
@@ -167,6 +155,23 @@ impl Failure {
             let _ = writeln!(text, "{}{colon}{}", lang.say(&msg!("label-failure-hint")), lang.say(&self.hint));
         }
         text
+    }
+
+    /// What the reason means, then its name and the rule. In English the name says what it means.
+    fn why(&self, lang: Lang, reason: Reason) -> String {
+        let meaning = lang.value("result", reason.name());
+        let name = (meaning != reason.name()).then(|| reason.name().to_owned());
+        let cited = match self.rule.as_str() {
+            "" => None,
+            // Whoever checks the agency's text must not look there for a rule of ours.
+            id if rule::words(id).is_some() => Some(msg!("failure-cites-general-rule", rule = id)),
+            id => Some(msg!("failure-cites-rule", rule = id)),
+        };
+        let more: Vec<_> = name.into_iter().chain(cited.map(|cited| lang.say(&cited))).collect();
+        if more.is_empty() {
+            return meaning;
+        }
+        format!("{meaning}{}", lang.in_brackets(more.join(&lang.say(&msg!("label-comma-separator")))))
     }
 
     /// The words of the rule: the article of the agency's text, or else those of a general rule in the reader's

@@ -251,7 +251,7 @@ fn back(v: &Visit) -> Markup {
 
 fn heading(v: &Visit, reason: Reason) -> String {
     match v.lang {
-        Lang::Zh => reason.chinese().to_owned(),
+        Lang::Zh => v.value("result", reason.name()),
         Lang::En if reason == Reason::InvalidArgument => "Please check what was given".to_owned(),
         Lang::En => words::capital(&v.value("result", reason.name())),
     }

@@ -37,7 +37,7 @@ impl Visit {
         short_times(&for_browsers(&self.lang.say(remedy)))
     }
 
-    /// A code under its head in `values.txt`: `value("state", "pending")`, `value("act", "item.seal")`.
+    /// A code under its head in `zh-words.ftl`: `value("state", "pending")`, `value("act", "item.seal")`.
     pub(crate) fn value(&self, head: &str, code: &str) -> String {
         match self.lang {
             Lang::En if code.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_') => {

@@ -1,22 +1,22 @@
-//! Chinese: messages by `locales/zh.ftl`, and the words that stand under a head of a table by `values.txt`. Names, numbers
-//! and what people typed are shown as they are.
+//! Chinese: messages by `locales/zh.ftl`, and the words that stand under a head of a table by `locales/zh-words.ftl`.
+//! Names, numbers and what people typed are shown as they are.
 
-use std::sync::{LazyLock, OnceLock};
+mod stored;
+
+use std::sync::LazyLock;
 
 use strongroom_profile::words::is_code;
 use strongroom_types::{
-    Joint, Message, Reason, UnixMillis,
+    Joint, Message, UnixMillis,
     message::{Catalogue, Language},
 };
 
-use super::agency;
-use super::{phrases::Phrases, version_1};
+use super::words::{Section, WORDS};
+use super::{agency, version_1};
 
 /// `locales/zh.ftl`.
 pub static CHINESE: LazyLock<Catalogue> =
     LazyLock::new(|| Catalogue::new("zh", &[include_str!("../../../locales/zh.ftl")]));
-
-const VALUES: &str = include_str!("values.txt");
 
 /// Heads of ends: at midnight a day ends, and none begins.
 const ENDS: [&str; 9] = [
@@ -42,42 +42,6 @@ const LENGTHS: [&str; 8] = [
     "set ahead",
     "unexplained",
 ];
-
-struct Tables {
-    sections: Vec<Section>,
-}
-
-/// The words under some heads.
-struct Section {
-    heads: Vec<&'static str>,
-    words: Phrases,
-}
-
-impl Section {
-    /// Whether messages stand there too.
-    fn has_messages(&self) -> bool {
-        self.heads.contains(&"…")
-    }
-}
-
-impl Tables {
-    fn get() -> &'static Self {
-        static TABLES: OnceLock<Tables> = OnceLock::new();
-        TABLES.get_or_init(|| Self { sections: sections(VALUES) })
-    }
-}
-
-/// `[head, head]` begins the words of these heads; a head may name its table too, as in `[volume.state]`.
-fn sections(text: &'static str) -> Vec<Section> {
-    let heads = |line: &'static str| line.strip_prefix('[')?.strip_suffix(']').filter(|heads| !heads.contains(" => "));
-    let lines: Vec<_> = text.lines().collect();
-    let starts = (0..lines.len()).filter(|at| heads(lines[*at]).is_some());
-    let section = |at: usize| {
-        let words = lines[at + 1..].iter().copied().take_while(|line| heads(line).is_none());
-        Section { heads: heads(lines[at]).unwrap_or_default().split(", ").collect(), words: Phrases::read(words) }
-    };
-    starts.map(section).collect()
-}
 
 /// A message in Chinese.
 pub(crate) fn render(message: &Message) -> String {
@@ -152,13 +116,9 @@ impl Language for Chinese {
 
 /// The word for a code: the agency's for a role, the glossary's, or the agency's for a code of its own.
 pub(crate) fn term(code: &str) -> Option<&str> {
-    let word = || Tables::get().sections.iter().find_map(|section| section.words.word(code));
+    let word = || WORDS.of(code).next();
     let ours = agency::role(code).or_else(word).or_else(|| reason(code));
     ours.or_else(|| agency::named(code)).or_else(|| choice(code))
-}
-
-fn said(english: &str) -> String {
-    render(&Message::prose(english))
 }
 
 /// A cell under `head`, which may be named `table.head`. Only what is expected there is said: a person may be called `legal`.
@@ -168,7 +128,7 @@ pub fn value(head: &str, text: &str) -> String {
         return span(text);
     }
     let sections_of =
-        |name: &str| Tables::get().sections.iter().filter(|section| section.heads.contains(&name)).collect::<Vec<_>>();
+        |name: &str| WORDS.sections.iter().filter(|section| section.heads.contains(&name)).collect::<Vec<_>>();
     let plain = if ENDS.contains(&name) { end(text) } else { cell(text) };
     let is_word = plain == text || text == YES;
     // What stands under a head of its own table comes before what stands under every head of that name.
@@ -176,21 +136,25 @@ pub fn value(head: &str, text: &str) -> String {
     if sections.is_empty() || !is_word {
         return plain;
     }
-    let again = |text: &str| Some(value(head, text)).filter(|said| said != text).unwrap_or_else(|| said(text));
     let has_offices = sections.iter().any(|section| section.heads.contains(&"role"));
     let office = |text: &str| has_offices.then(|| agency::role(text))?.map(str::to_owned);
-    let own = |text: &str| sections.iter().find_map(|section| section.words.say(text, again, cell));
+    let own = |text: &str| {
+        let of = |section: &&Section| {
+            section.words.get(text).map(|word| (*word).to_owned()).or_else(|| stored::say(section.heads[0], text))
+        };
+        sections.iter().find_map(of)
+    };
     let word = |text: &str| own(text).or_else(|| reason(text).map(str::to_owned));
     let one = |text: &str| office(text).or_else(|| word(text));
-    let rest = || if sections.iter().any(|section| section.has_messages()) { said(text) } else { plain };
+    let rest =
+        || if sections.iter().any(|section| section.has_messages()) { render(&Message::prose(text)) } else { plain };
     list(text, one).or_else(|| one(text)).unwrap_or_else(rest)
 }
 
 /// The code among `known` that is shown by this word, or by words of which it is a part that no other's have.
 pub fn code(known: &[String], said: &str) -> Option<String> {
     let named = |fits: &dyn Fn(&str) -> bool| {
-        let shown =
-            |code: &str| Tables::get().sections.iter().any(|section| section.words.word(code).is_some_and(fits));
+        let shown = |code: &str| WORDS.of(code).any(fits);
         let mut named = known.iter().filter(|code| shown(code));
         named.next().filter(|_| named.next().is_none()).cloned()
     };
@@ -200,11 +164,11 @@ pub fn code(known: &[String], said: &str) -> Option<String> {
 
 /// A value of the command line by the word that may be typed for it.
 pub fn word_for(code: &str) -> &str {
-    Tables::get().sections.iter().find_map(|section| section.words.word(code)).unwrap_or(code)
+    WORDS.of(code).next().unwrap_or(code)
 }
 
 fn reason(text: &str) -> Option<&'static str> {
-    Reason::from_name(text).map(Reason::chinese)
+    WORDS.reasons.get(text).copied()
 }
 
 /// The words of a choice that is told as its code and its words: either may be typed.
@@ -281,9 +245,4 @@ fn span(text: &str) -> String {
     }
     let named = [('d', "天"), ('h', "小时"), ('m', "分钟"), ('s', "秒")];
     named.into_iter().fold(text.to_owned(), |text, (unit, word)| text.replace(unit, word))
-}
-
-/// Every word that stands under some head.
-pub fn words() -> std::collections::BTreeSet<String> {
-    Tables::get().sections.iter().flat_map(|section| section.words.english()).collect()
 }

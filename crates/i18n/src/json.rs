@@ -12,7 +12,7 @@ use prost_reflect::{
 };
 use serde_json::{Map, Value};
 use strongroom_profile::words::Of;
-use strongroom_types::{NodeId, UnixMillis};
+use strongroom_types::{NodeId, UnixMillis, msg};
 
 use crate::units::{length_text, short_size, size};
 use crate::{Lang, agency};
@@ -213,8 +213,9 @@ impl Teller<'_> {
             }
             Value::Object(offer) if name == "offer" => {
                 let part = |name: &str| Self { lang: Lang::En, ..self }.text(name, &offer[name]);
-                let to = Some(part("to")).filter(|to| !to.is_empty()).unwrap_or_else(|| "store".to_owned());
-                format!("{}: {} → {to}", part("way"), part("by"))
+                let to = Some(part("to")).filter(|to| !to.is_empty());
+                let to = to.map_or_else(|| msg!("the-device-store"), strongroom_types::Message::text);
+                self.lang.say(&msg!("device-offer", way = self.lang.value("way", &part("way")), from = part("by"), to))
             }
             // What people or records have named: the names are to be used again as they are.
             Value::Object(named) if MAPS.iter().any(|(map, _)| *map == name) => {

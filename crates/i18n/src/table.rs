@@ -19,6 +19,11 @@ impl Page {
         page.text
     }
 
+    /// The language of the page.
+    pub const fn lang(&self) -> Lang {
+        self.lang
+    }
+
     /// A line.
     pub fn line(&mut self, line: impl AsRef<str>) {
         self.text.push_str(line.as_ref());

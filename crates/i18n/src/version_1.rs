@@ -24,6 +24,11 @@ pub fn recognise(english: &str) -> Message {
     if english.len() > TEXT_BYTES_MAX { Message::text(english) } else { Reader(DEPTH_MAX).any(english) }
 }
 
+/// The entry among `ids` that version 1 words so.
+pub(crate) fn one_of(ids: &[&str], english: &str) -> Option<Message> {
+    closest(english).filter(|(id, ..)| ids.contains(id)).find_map(|found| Reader(DEPTH_MAX).phrase(found))
+}
+
 /// With the depth that is left.
 #[derive(Clone, Copy)]
 struct Reader(usize);

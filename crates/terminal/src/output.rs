@@ -33,6 +33,11 @@ pub struct Output {
 }
 
 impl Output {
+    /// The language of data: JSON stays English.
+    pub fn data_lang(self) -> Lang {
+        if self.format == Format::Json { Lang::En } else { self.lang }
+    }
+
     /// Prints `json`, or what `text` makes, whichever was asked for.
     pub fn show(self, json: &Value, text: impl FnOnce(&mut Page)) -> Result<(), Failure> {
         match self.format {
@@ -51,9 +56,7 @@ impl Output {
 
     /// Prints things as a list: as JSON, as a table with these columns, or as CSV.
     pub fn things(self, things: &[Value], columns: &[&'static str]) -> Result<(), Failure> {
-        // JSON stays English.
-        let lang = if self.format == Format::Json { Lang::En } else { self.lang };
-        let (heads, rows) = table::cells(lang, things, columns);
+        let (heads, rows) = table::cells(self.data_lang(), things, columns);
         self.list(&Value::from(things), &heads, &rows)
     }
 

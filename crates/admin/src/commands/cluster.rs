@@ -27,7 +27,7 @@ use strongroom_proto::typed;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown;
-use strongroom_types::{DiskId, NodeId, RecordSeq, limits, msg};
+use strongroom_types::{DiskId, Joint, Message, NodeId, RecordSeq, limits, msg};
 
 use admission::Admission;
 use machines::{Machine, Pause, health};
@@ -381,7 +381,7 @@ async fn show_status(globals: &Globals, client: &Client) -> Result<(), Failure> 
             ],
         );
         for (node, status) in json["nodes"].as_array_mut().into_iter().flatten().zip(&status.nodes) {
-            node["disks"] = disks(status).into();
+            node["disks"] = output.say(&disks(output, status)).into();
         }
         let columns =
             ["node=name", "district", "state", "raft role", "applied=applied_index", "bad shards", "disks", "address"];
@@ -486,12 +486,14 @@ fn what_mends(output: Output, clock: &ShowClockResponse, behind_ms: i64, unexpla
 }
 
 /// The disks of a node in a few words.
-fn disks(node: &NodeStatus) -> String {
+fn disks(output: Output, node: &NodeStatus) -> Message {
+    let size = |bytes| output.lang.value("size", &short_size(bytes));
     let disk = |disk: &DiskStatus| {
         let id = DiskId::try_from(&disk.disk_id[..]).map(|id| id.short()).unwrap_or_default();
-        format!("{id} {}: {} used, {} free", disk.state, short_size(disk.used_bytes), short_size(disk.free_bytes))
+        let (used, free) = (size(disk.used_bytes), size(disk.free_bytes));
+        msg!("disk-state-and-usage", disk = id, state = Message::term(&disk.state), used, free)
     };
-    node.disks.iter().map(disk).collect::<Vec<_>>().join("; ")
+    Joint::Semicolon.of(node.disks.iter().map(disk))
 }
 
 /// Disks that take no shards, and that of the metadata where it is nearly full.

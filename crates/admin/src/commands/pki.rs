@@ -16,7 +16,7 @@ use strongroom_net::pki::{
     self, Authority, AuthorityKind, CertificateFacts, CertificateUse, Issued, IssuedBy, Renewal, SERVER_DAYS, Validity,
 };
 use strongroom_terminal::session::Globals;
-use strongroom_types::{ClusterId, NodeId, msg};
+use strongroom_types::{ClusterId, Message, NodeId, msg};
 
 use crate::compared::{Compared, machines};
 use crate::passphrase::Passphrase;
@@ -310,15 +310,15 @@ fn create_folder(path: &Path) -> Result<(), Failure> {
 
 fn show(globals: &Globals, file: &Path, facts: &CertificateFacts) -> Result<(), Failure> {
     let issuer = match &facts.issuer {
-        IssuedBy::Authority { kind: AuthorityKind::Client, cluster } => format!("client authority of {cluster}"),
-        IssuedBy::Authority { kind: AuthorityKind::Peer, cluster } => format!("peer authority of {cluster}"),
-        IssuedBy::Other(name) => name.clone(),
+        IssuedBy::Authority { kind: AuthorityKind::Client, cluster } => msg!("the-issuer-of-clients", cluster),
+        IssuedBy::Authority { kind: AuthorityKind::Peer, cluster } => msg!("the-issuer-of-peers", cluster),
+        IssuedBy::Other(name) => Message::text(name),
     };
     let json = json!({
         "file": file.display().to_string(),
         "subject": facts.subject,
         "use": usage(facts.usage),
-        "issuer": issuer,
+        "issuer": issuer.english(),
         "not_before": facts.not_before.to_string(),
         "not_after": facts.not_after.to_string(),
         "key_hash": facts.key_hash.to_string(),
@@ -328,7 +328,7 @@ fn show(globals: &Globals, file: &Path, facts: &CertificateFacts) -> Result<(), 
             ("file", file.display().to_string()),
             ("subject", facts.subject.clone()),
             ("certificate.kind", usage(facts.usage).to_owned()),
-            ("issuer", issuer.clone()),
+            ("issuer", globals.output().say(&issuer)),
             ("good from", facts.not_before.to_string()),
             ("good until", facts.not_after.to_string()),
             ("key", facts.key_hash.to_string()),

@@ -5,8 +5,8 @@ use bytes::Bytes;
 use clap::Subcommand;
 use serde_json::{Value, json};
 use strongroom_client::Failure;
-use strongroom_i18n::json;
 use strongroom_i18n::units::{self, length_text};
+use strongroom_i18n::{Lang, json};
 use strongroom_proto::correction::mistake::Kind;
 use strongroom_proto::correction::{
     ApproveCorrectionRequest, Archive, Binding, Correction as WireCorrection, ListCorrectionsRequest, Mark, Mistake,
@@ -16,7 +16,7 @@ use strongroom_proto::correction::{
 use strongroom_proto::typed;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::{parse, shown};
-use strongroom_types::{CaseId, CorrectionId, ItemId, UnixMillis, msg};
+use strongroom_types::{CaseId, CorrectionId, ItemId, Joint, Message, UnixMillis, msg};
 
 /// What can be done with corrections.
 #[derive(Debug, Subcommand)]
@@ -179,6 +179,7 @@ impl Correction {
             }
             Self::List => {
                 let columns = ["correction", "state", "mistake", "proposed by=proposed", "in force from=in_force"];
+                let told = |correction: &WireCorrection| told(globals.output().data_lang(), correction);
                 return shown::list_as(globals, &client, ListCorrectionsRequest::default(), usize::MAX, &columns, told)
                     .await;
             }
@@ -193,40 +194,40 @@ impl Correction {
             "withdrawn by=withdrawn",
             "in force from=in_force",
         ];
-        globals.output().thing(&told(&correction.unwrap_or_default()), &facts)
+        globals.output().thing(&told(globals.output().data_lang(), &correction.unwrap_or_default()), &facts)
     }
 }
 
 /// A correction, with its mistake in words.
-fn told(correction: &WireCorrection) -> Value {
+fn told(lang: Lang, correction: &WireCorrection) -> Value {
     let mut told = json::of(correction);
-    told["mistake"] = correction.mistake.as_ref().and_then(|mistake| mistake.kind.as_ref()).map(mistake_text).into();
+    let kind = correction.mistake.as_ref().and_then(|mistake| mistake.kind.as_ref());
+    told["mistake"] = kind.map(|kind| lang.say(&mistake_message(lang, kind))).into();
     told
 }
 
-fn mistake_text(mistake: &Kind) -> String {
+fn mistake_message(lang: Lang, mistake: &Kind) -> Message {
     let item = |item: &Bytes| hex::encode(item);
     match mistake {
-        Kind::Extension(mark) => format!("extension #{} {}", mark.record_seq, item(&mark.item_id)),
-        Kind::Trigger(mark) => format!("trigger #{} {}", mark.record_seq, item(&mark.item_id)),
-        Kind::Binding(binding) => format!("binding {} {}", binding.case_id, item(&binding.item_id)),
+        Kind::Extension(mark) => msg!("mistaken-extension", record = mark.record_seq, item = item(&mark.item_id)),
+        Kind::Trigger(mark) => msg!("mistaken-trigger", record = mark.record_seq, item = item(&mark.item_id)),
+        Kind::Binding(binding) => msg!("mistaken-binding", case = binding.case_id, item = item(&binding.item_id)),
         Kind::Archive(archive) => {
-            let months = msg!("the-months", months = archive.term_months).frozen();
-            let term = if archive.permanent { "permanent" } else { &months };
-            format!(
-                "archive #{} {} → {} {term}",
-                archive.record_seq,
-                archive.case_id,
-                shown::time(archive.date_unix_ms)
-            )
+            let (record, case) = (archive.record_seq, &archive.case_id);
+            let date = lang.value("date", &shown::time(archive.date_unix_ms));
+            if archive.permanent {
+                msg!("mistaken-archive-permanent", record, case, date)
+            } else {
+                msg!("mistaken-archive-term", record, case, date, months = archive.term_months)
+            }
         }
-        Kind::Outages(wrong) => {
-            let one = |right: &RightOutage| {
-                let name = right.record_seq.map_or_else(|| "unrecorded".to_owned(), |seq| format!("outage #{seq}"));
-                format!("{name} → {}", length_text(right.right_ms))
-            };
-            wrong.outages.iter().map(one).collect::<Vec<_>>().join(", ")
-        }
+        Kind::Outages(wrong) => Joint::Comma.of(wrong.outages.iter().map(|right| {
+            let length = lang.value("corrected by", &length_text(right.right_ms));
+            match right.record_seq {
+                Some(record) => msg!("mistaken-outage", record, length),
+                None => msg!("mistaken-outage-unrecorded", length),
+            }
+        })),
     }
 }
 

@@ -204,7 +204,7 @@ impl Disposal {
             Self::List { open, limit } => {
                 let request = ListDisposalsRequest { open_only: open, ..Default::default() };
                 let columns =
-                    ["batch", "state", "proposed by=proposal.principal", "items=item_count", "units", "basis"];
+                    ["batch", "state", "proposed by=proposal.principal", "items=item_count", "units", "disposal.basis"];
                 return shown::list(globals, &client, request, limit, &columns).await;
             }
             Self::Certificate { batch, to } => {
@@ -239,7 +239,7 @@ async fn show(globals: &Globals, client: &Client, batch: BatchId) -> Result<(), 
     let batch = json::of(&client.ask(ShowDisposalRequest { disposal_id: batch.to_string() }).await?);
     globals.output().show(&batch, |page| {
         batch_page(page, &batch);
-        page.things(&batch["items"], &["item", "unit", "fate", "basis", "verdict.why=dropped.message"]);
+        page.things(&batch["items"], &["item", "unit", "fate", "disposal.basis", "verdict.why=dropped.message"]);
         shown::parts(page, &batch["parts"]);
     })
 }
@@ -250,7 +250,7 @@ fn batch_page(page: &mut Page, batch: &Value) {
         &[
             "batch",
             "state",
-            "basis",
+            "disposal.basis",
             "items=item_count",
             "units",
             "proposed=proposal",

@@ -299,7 +299,7 @@ impl Secret {
 const REMOVAL: [&str; 22] = [
     "removal",
     "state",
-    "basis=form.basis",
+    "removal.basis=form.basis",
     "receiving organ=form.organ",
     "receiver=form.receiver",
     "receiver's key=form.receiver_key",

@@ -16,7 +16,7 @@ use strongroom_i18n::units::size;
 use strongroom_package::{CertificateVerdict, ReceiptVerdict, RemovalVerdict, Trust};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::Globals;
-use strongroom_types::{ItemDigest, ItemId, Message, PrincipalId, RecordSeq, Sha256Digest, UnixMillis, msg};
+use strongroom_types::{ItemDigest, ItemId, Joint, Message, PrincipalId, RecordSeq, Sha256Digest, UnixMillis, msg};
 use strongroom_verify::package::plain;
 use strongroom_verify::paths::{Certified, Checked, Found, Verification};
 use strongroom_verify::receipts;
@@ -176,12 +176,11 @@ fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
 
 fn receipt_facts(page: &mut Page, verdict: &ReceiptVerdict) {
     let facts = &verdict.facts;
-    let cosigners: Vec<_> = verdict
-        .checkpoint
-        .cosigned_by()
-        .iter()
-        .map(|by| format!("{} {}", by.name.as_str().rsplit('/').next().unwrap_or_default(), by.time))
-        .collect();
+    let lang = page.lang();
+    let cosigners = Joint::Comma.of(verdict.checkpoint.cosigned_by().iter().map(|by| {
+        let name = by.name.as_str().rsplit('/').next().unwrap_or_default();
+        format!("{name} {}", lang.value("when", &by.time.to_string()))
+    }));
     let (from, method, tool) =
         facts.derived.clone().map(|(from, method, tool)| (from.to_string(), method, tool)).unwrap_or_default();
     page.facts(&[
@@ -198,7 +197,7 @@ fn receipt_facts(page: &mut Page, verdict: &ReceiptVerdict) {
         ("unit", facts.unit.to_string()),
         ("record", verdict.seq.to_string()),
         ("checkpoint", verdict.checkpoint.head().size.to_string()),
-        ("cosigned by", cosigners.join(", ")),
+        ("cosigned by", lang.say(&cosigners)),
         ("cluster", facts.cluster.to_string()),
         ("trial", if facts.trial { "yes".to_owned() } else { String::new() }),
     ]);

@@ -5,10 +5,11 @@ use std::ffi::OsString;
 
 use clap::CommandFactory as _;
 use strongroom_custody::base::record::Fact;
-use strongroom_i18n::{Lang, WORDS, agency, json};
+use strongroom_i18n::words::WORDS;
+use strongroom_i18n::{Lang, agency, json};
 use strongroom_profile::{Profile, words};
 use strongroom_proto::admin::{AgencyWords, Word};
-use strongroom_types::Message;
+use strongroom_types::{Message, Reason};
 
 use super::sources::Literal;
 use super::*;
@@ -29,8 +30,14 @@ fn the_first_variable_that_is_set_decides() {
 }
 
 #[test]
-fn the_table_of_words_is_sorted_and_names_each_once() {
-    assert!(WORDS.is_sorted_by(|a, b| a.0 < b.0));
+fn every_reason_has_a_meaning_of_its_own() {
+    let names = Reason::ALL.iter().map(|reason| reason.name().to_owned()).collect();
+    compare(&names, &WORDS.reasons.keys().cloned().collect(), "zh-words.ftl");
+    assert_eq!(WORDS.reasons.values().collect::<BTreeSet<_>>().len(), Reason::ALL.len());
+}
+
+#[test]
+fn english_shows_a_head_as_it_is() {
     assert_eq!((Lang::Zh.word("receipt"), Lang::En.word("receipt")), ("入库回执", "receipt"));
 }
 
@@ -116,7 +123,7 @@ fn all_heads_have_their_chinese() {
     let mut heads: Vec<_> = WITH_HEADS.iter().flat_map(|name| sources::literals(name)).filter(is_head).collect();
     heads.iter_mut().for_each(|head| head.text = head.text.split('=').next().unwrap_or_default().to_owned());
     assert!(heads.len() > 400, "the sources are read wrongly: {} heads", heads.len());
-    let known = |head: &str| WORDS.iter().any(|(english, _)| *english == head);
+    let known = |head: &str| WORDS.heads.contains_key(head);
     let is_known = |head: &str| known(head) || head.rsplit_once('.').is_some_and(|(_, name)| known(name));
     let missing =
         heads.iter().filter(|head| !is_known(&head.text)).map(|head| format!("{}\t{}", head.place, head.text));
@@ -168,9 +175,8 @@ fn all_words_of_states_and_kinds_have_their_chinese() {
     };
     let words: BTreeMap<_, _> = ENUMS.iter().flat_map(of).map(|literal| (literal.text, literal.place)).collect();
     assert!(words.len() > 250, "the sources are read wrongly: {} words", words.len());
-    let known = chinese::words();
     let words = words.into_iter().chain(json::words().map(|word| (word, "proto/".to_owned())));
-    let missing = words.filter(|(word, _)| !word.is_empty() && !known.contains(word));
+    let missing = words.filter(|(word, _)| !word.is_empty() && WORDS.of(word).next().is_none());
     assert_eq!(missing.collect::<Vec<_>>(), Vec::new());
 }
 
@@ -191,7 +197,15 @@ fn what_is_shown_is_said_and_what_people_typed_stays() {
         ("size", "4.00 MiB (4194304 B)", "4.00 MiB（4194304 字节）"),
         ("file", "approved", "approved"),
         ("reason", "the state: of things", "the state: of things"),
-        ("covers", "2 items, [unit=U1 from=2026-03-01T00:00:00.000+08:00]", "2 份资料、单位=U1、起=2026-03-01 00:00"),
+        ("covers", "unit=U1 from=2026-03-01T00:00:00.000+08:00", "单位=U1、起=2026-03-01 00:00"),
+        ("basis", "delegation by head", "授权，授予人 head"),
+        ("disposal.basis", "case closed", "case closed"),
+        ("copy.place", "carrier K1 of RM-1", "RM-1 的涉密载体 K1"),
+        ("copy.place", "legal", "legal"),
+        ("follows it", "hold H1", "暂缓销毁 H1"),
+        ("facts", "way=issue", "方式=领用"),
+        ("facts", "7 as head until 2026-03-01T09:30:00.000+08:00", "7（局主要负责人），至 2026-03-01 09:30"),
+        ("rejection", "head: legal", "head：legal"),
         ("clock behind wall", "1d2h", "1天2小时"),
         ("result", "APPROVAL_MISSING", "尚缺审批"),
     ] {

@@ -9,7 +9,7 @@ use strongroom_proto::typed;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::Globals;
 use strongroom_terminal::shown;
-use strongroom_types::msg;
+use strongroom_types::{Joint, Message, msg};
 
 pub(crate) fn show_plan(globals: &Globals, planned: &PlanMachineResponse) -> Result<(), Failure> {
     let mut json = json::of(planned);
@@ -40,12 +40,18 @@ pub(crate) fn show_plan(globals: &Globals, planned: &PlanMachineResponse) -> Res
 
 /// What the volumes of each class survive.
 pub(crate) fn show_risks(page: &mut Page, risks: &[ClassRisk]) {
+    let lang = page.lang();
     let told = |risk: &ClassRisk| {
         let mut told = json::of(risk);
-        told["spares"] = by_spares(risk.unreadable_volumes, &risk.volumes_by_spares).join(", ").into();
-        let mut items = by_spares(risk.unreadable_items, &risk.weakened_items_by_spares);
-        items.extend(risk.more_items.then(|| "more not counted".to_owned()));
-        told["items"] = items.join(", ").into();
+        let volumes = by_spares(risk.unreadable_volumes, &risk.volumes_by_spares, |count, spares| {
+            msg!("risk-volumes-with-spares", count, spares)
+        });
+        told["spares"] = lang.say(&Joint::Comma.of(volumes)).into();
+        let mut items = by_spares(risk.unreadable_items, &risk.weakened_items_by_spares, |count, spares| {
+            msg!("risk-items-with-spares", count, spares)
+        });
+        items.extend(risk.more_items.then(|| msg!("risk-more-not-counted")));
+        told["items"] = lang.say(&Joint::Comma.of(items)).into();
         told
     };
     let risks: Value = risks.iter().map(told).collect();
@@ -74,8 +80,8 @@ pub(super) fn without_place(output: Output, volumes: u64) -> String {
     output.lang.say(&msg!("slots-without-move-target", volume_count = volumes))
 }
 
-fn by_spares(unreadable: u64, counts: &[u64]) -> Vec<String> {
-    let unreadable = (unreadable > 0).then(|| format!("unreadable: {unreadable}"));
+fn by_spares(unreadable: u64, counts: &[u64], told: fn(u64, usize) -> Message) -> Vec<Message> {
+    let unreadable = (unreadable > 0).then(|| msg!("risk-unreadable", count = unreadable));
     let counts = counts.iter().enumerate().filter(|(_, count)| **count > 0);
-    unreadable.into_iter().chain(counts.map(|(spares, count)| format!("{count} with {spares} to spare"))).collect()
+    unreadable.into_iter().chain(counts.map(|(spares, count)| told(*count, spares))).collect()
 }

@@ -19,7 +19,7 @@ use strongroom_proto::ledger::LedgerRecord;
 use strongroom_terminal::session::Globals;
 use strongroom_terminal::shown::or_empty;
 use strongroom_types::rows::TableId;
-use strongroom_types::{RecordSeq, msg, with_causes};
+use strongroom_types::{Message, RecordSeq, msg, with_causes};
 use strongroom_verify::auditor::check_record;
 use strongroom_verify::receipts;
 
@@ -66,9 +66,10 @@ impl Recompute {
         let output = globals.output();
         output.show(&told(&found), |page| {
             let trust = if found.trusted { "trusted" } else { "self-consistent" };
+            let trust = output.lang.in_brackets(output.say(&Message::term(trust)));
             page.facts(&[
                 ("records", found.records.to_string()),
-                ("checkpoint", format!("{} ({trust})", found.checkpoint)),
+                ("checkpoint", format!("{}{trust}", found.checkpoint)),
                 ("digests", found.digests.len().to_string()),
                 ("rows", found.rows.to_string()),
                 ("passkey signatures", or_empty(Some(found.passkey_signatures).filter(|count| *count > 0))),

@@ -1,0 +1,83 @@
+//! Values that records hold and nodes send in small fixed forms, such as `P12M` or `li (legal)`. A form is read only under
+//! its own head, and what people typed in it stays as it is.
+
+use strongroom_types::{Message, Role, msg};
+
+use super::{cell, instant, render};
+use crate::{Lang, version_1, words::WORDS};
+
+/// `text` in Chinese, if it has a form of the section that begins with `head`.
+pub(super) fn say(head: &str, text: &str) -> Option<String> {
+    // A row of values is read one by one.
+    if text.contains("; ") || text.contains('\n') {
+        return None;
+    }
+    let message = match head {
+        "approved by" => approver(text),
+        "basis" => basis(text),
+        "copy.place" => version_1::one_of(&COPIES, text),
+        "covers" => condition(text),
+        "facts" => mandate(text).or_else(|| detail(text)),
+        "floor" => floor(text),
+        "follows it" => version_1::one_of(&KEEPERS, text),
+        "found" => found(text),
+        "rejection" => text.split_once(": ").map(|(by, reason)| Message::text(Lang::Zh.pair(by, reason))),
+        _ => None,
+    };
+    message.as_ref().map(render)
+}
+
+/// Where the cluster knows a copy to be. People name other places in their own words.
+const COPIES: [&str; 4] = ["the-copy-at-station", "the-copy-handed-out", "the-copy-on-carrier", "the-copy-on-disc"];
+
+/// What keeps an item.
+const KEEPERS: [&str; 5] = ["the-case", "the-hold", "the-profile", "the-retention-extension-by-person", "the-trigger"];
+
+/// `li (legal)`.
+fn approver(text: &str) -> Option<Message> {
+    let (person, role) = text.strip_suffix(')')?.rsplit_once(" (")?;
+    Some(msg!("stored-approver", person, role = Message::term(role.parse::<Role>().ok()?)))
+}
+
+/// Why somebody could view or approve.
+fn basis(text: &str) -> Option<Message> {
+    let review = || text.strip_prefix("review ")?.split_once(" in list ");
+    let review = review().map(|(document, list)| msg!("stored-basis-review", document, list));
+    review
+        .or_else(|| Some(msg!("stored-basis-appointment", person = text.strip_prefix("appointment by ")?)))
+        .or_else(|| Some(msg!("stored-basis-delegation", person = text.strip_prefix("delegation by ")?)))
+        .or_else(|| version_1::one_of(&["the-activity", "the-case"], text))
+}
+
+/// `unit=U1`, in a query. Other names are those of labels.
+fn condition(text: &str) -> Option<Message> {
+    let (name, value) = text.split_once('=')?;
+    let is_ours = ["unit", "device", "activity", "from", "to"].contains(&name);
+    let name = WORDS.heads.get(name).filter(|_| is_ours).map_or(name, |word| word);
+    Some(Message::text(format!("{name}={}", cell(value))))
+}
+
+/// `17 as head until TIME`.
+fn mandate(text: &str) -> Option<Message> {
+    let (record, rest) = text.split_once(" as ")?;
+    let (role, until) = rest.split_once(" until ").filter(|(_, until)| instant(until).is_some())?;
+    Some(msg!("stored-mandate", record, role = Message::term(role), until = cell(until)))
+}
+
+/// `way=issue`.
+fn detail(text: &str) -> Option<Message> {
+    let (name, value) = text.split_once('=')?;
+    let value = if ["way", "shows_time"].contains(&name) { render(&Message::term(value)) } else { cell(value) };
+    Some(Message::text(format!("{}={value}", WORDS.pairs.get(name).map_or(name, |word| word))))
+}
+
+/// `P12M`.
+fn floor(text: &str) -> Option<Message> {
+    Some(msg!("the-months", months = text.strip_prefix('P')?.strip_suffix('M')?.parse::<u32>().ok()?))
+}
+
+/// `not met: NOTE`.
+fn found(text: &str) -> Option<Message> {
+    let (result, note) = text.split_once(": ").filter(|(result, _)| ["met", "not met"].contains(result))?;
+    Some(Message::text(Lang::Zh.pair(super::value("found", result), note)))
+}
