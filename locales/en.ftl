@@ -1453,6 +1453,27 @@ stored-basis-appointment = appointment by { $person }
 stored-basis-delegation = delegation by { $person }
 stored-mandate = { $record } as { $role } until { $until }
 device-offer = { $way }: { $from } → { $to }
+general-rule-g1 = an original is never changed; whatever is made from it is another item
+general-rule-g2 = a period is a floor; what has reached its end is only put forward for appraisal
+general-rule-g3 = the longest period that applies counts, and it only grows
+general-rule-g4 = a period starts at the seal, whatever the device's clock says
+general-rule-g5 = periods are calendar months of Beijing time
+general-rule-g6 = evidence is kept as long as the case file
+general-rule-g7 = long-term has no end
+general-rule-g8 = view, copy, transfer, provide and publish are five acts, none implied by another; whoever asks, approves and hands out are three people
+general-rule-g9 = every refusal and every attempt is recorded
+general-rule-g10 = no private copy: a device is cleared only against a receipt
+general-rule-g11 = a class of confidentiality asks for further approvals
+general-rule-g12 = a disc never replaces the copy in the cluster
+general-rule-b9 = system, security and audit administrators are kept apart
+general-rule-b10 = everyday rules: one step for each person, and corrections are appended
+general-rule-c1 = retention only grows, and what is sealed stays as it is
+general-rule-c2 = the compliance clock, which a majority of voters advances, decides expiry alone
+general-rule-c3 = the ledger is appended to and cosigned by a majority of voters
+general-rule-c4 = disposal is the only delete: proposed, waited for, approved by two offices, supervised by two people, verified by each disk
+general-rule-c5 = registered before it is seen; a grant has items, uses and an end
+general-rule-c6 = packages are complete in themselves
+general-rule-c7 = nobody steers a draw, and anybody draws it again
 
 ## engine
 
@@ -1747,6 +1768,8 @@ playback-interrupted = the player gets no more
 read-offset-mismatch = it sent { $length } bytes at { $offset }, asked for those at { $expected_offset }
 failure-cites-general-rule = general rule { $rule }
 failure-cites-rule = rule { $rule }
+failure-general-rule-says = it says: { $words }
+failure-article-says = it says: { $words }
 
 ## forms
 
@@ -1820,6 +1843,9 @@ witness-refused-rollback = refused a ledger of { $size } records after cosigning
 witness-refused-inconsistent-ledger = refused a ledger of { $size } records that does not begin with the { $cosigned } cosigned here: it has forked, unless somebody changed the proof
 witness-refused-same-size-fork = refused a second ledger of { $size } records: it has forked, and the voters signed both
 witness-state-damaged = { $path } is damaged, so this witness cosigns nothing
+trust-self-consistent = self-consistent only: no policy was given to check against the receipt's own, { $policy }
+trust-under-policy = trusted under the given policy { $policy }
+trust-after-voter-changes = trusted under the given policy { $policy }, after { $count } changes of the voters
 
 ## node
 
@@ -2585,3 +2611,33 @@ risk-more-not-counted = more not counted
 disk-state-and-usage = { $disk } { $state }: { $used } used, { $free } free
 the-issuer-of-clients = client authority of { $cluster }
 the-issuer-of-peers = peer authority of { $cluster }
+demo-step-cluster = A cluster of six nodes in three districts
+demo-step-ingest = The station ingests three recordings
+demo-without-ffmpeg = ffmpeg is not at hand: random bytes stand in for video
+demo-receipts-verified = each receipt was verified and lies beside its file; only then may a device be cleared
+demo-step-receipt = A receipt proves itself offline, bit for bit
+demo-try-flipped-bit = one bit of the file flipped
+demo-step-refusals = Nobody reads or deletes on their own
+demo-try-copy-unapproved = the archivist copies out before anybody approved
+demo-try-approve-own = the requester approves their own request
+demo-try-delete = somebody calls DeleteItem
+demo-step-copy = Requested, approved, handed out: by three people
+demo-step-package = A package that a court checks without the cluster
+demo-step-district = A whole district is lost; work goes on
+demo-district-back = the district is back
+demo-step-tamper = An intruder changes a stored byte; no reader ever sees it
+demo-shard-read-around = read around it
+demo-shard-repaired = made good again out of the other shards
+demo-shard-being-repaired = its repair is under way
+demo-step-ledger = The auditor checks the ledger without trusting it
+demo-step-console = The same in a browser, with sample footage, cases and requests
+demo-console-people = `head` has requests to sign, `legal` may view footage, `archivist` has a copy to hand out, `ops` sees the machines
+demo-step-next = Where to look next
+demo-how-to-keep = `strongroom demo --keep` leaves all of this running; `strongroom dev up --dir D` makes an empty cluster
+disks-share-file-system = careful: { $first } and { $second } are on one file system, and fail together
+hint-after-create-fingerprint = Read the cluster fingerprint out to everybody who joins, people and machines: they are asked to compare it.
+hint-after-create-admissions = 1. admissions/ — carry each file to its machine, and say there: strongroom node join nN.admission
+hint-after-create-people = 2. people/ — send each file to its person, who says: strongroom identity accept NAME.welcome
+hint-after-create-shares = 3. recovery-shares/ — print each, seal it into a safe of its own, and delete the files
+hint-after-create-folder = 4. then copy what is left of the folder to two media that lie in a safe, and delete it here: new nodes and new people need its authorities/
+volumes-move-elsewhere = { $size } of { $volumes } volumes move elsewhere; that takes about { $lasts }

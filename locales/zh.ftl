@@ -1433,6 +1433,27 @@ stored-basis-appointment = 任命，授予人 { $person }
 stored-basis-delegation = 授权，授予人 { $person }
 stored-mandate = { $record }（{ $role }），至 { $until }
 device-offer = { $way }：{ $from } → { $to }
+general-rule-g1 = 原始音像记录不得改动；由其制作的均为另一份资料
+general-rule-g2 = 期限是最低期限；届满只提请鉴定，不自动销毁
+general-rule-g3 = 几种期限同时适用的，按最长的保存；期限只延长、不缩短
+general-rule-g4 = 保存期限自封存时起算，不以设备时间为准
+general-rule-g5 = 期限按北京时间的日历月计算
+general-rule-g6 = 作为证据的，与案卷保存期限相同
+general-rule-g7 = 长期保存没有终止日期
+general-rule-g8 = 查阅、复制调取、移送、对外提供、公开是五种行为，互不包含；申请、批准、办理须由不同的人
+general-rule-g9 = 每次拒绝和每次尝试都有记录
+general-rule-g10 = 不得私自留存；凭回执方可清空设备
+general-rule-g11 = 涉密资料须提高审批层级
+general-rule-g12 = 光盘不能代替集群中的保存
+general-rule-b9 = 系统、安全、审计三员分立，互不兼任
+general-rule-b10 = 日常办理的通用规则：一事一人一环节，更正只追加、不涂改
+general-rule-c1 = 保存期限规则：只能延长，封存后不得改动
+general-rule-c2 = 合规时钟由多数投票节点推进，只决定期限
+general-rule-c3 = 存证日志只追加，由多数投票节点会签
+general-rule-c4 = 销毁是唯一的删除：提议、公示、两级批准、两人监销、逐盘核验许可
+general-rule-c5 = 申请与审批规则：先登记、后查阅，批准有范围、次数和期限
+general-rule-c6 = 证据材料包规则
+general-rule-c7 = 抽查规则：样本不能挑选，人人可以复算
 
 ## engine
 
@@ -1727,6 +1748,8 @@ playback-interrupted = 播放中断
 read-offset-mismatch = 节点从 { $offset } 处发来 { $length } 字节，所需起点为 { $expected_offset }
 failure-cites-general-rule = 系统通用规则 { $rule }
 failure-cites-rule = 条款 { $rule }
+failure-general-rule-says = 系统通用规则（不是本机关制度的条文）：{ $words }
+failure-article-says = 条文：{ $words }
 
 ## forms
 
@@ -1800,6 +1823,9 @@ witness-refused-rollback = 已拒绝联署：存证日志只有 { $size } 条，
 witness-refused-inconsistent-ledger = 已拒绝联署：存证日志共 { $size } 条，其开头与此前联署的 { $cosigned } 条不同。除非有人改动了证明，否则日志已分叉
 witness-refused-same-size-fork = 已拒绝联署：出现另一份同为 { $size } 条的存证日志。日志已分叉，且两份均有表决节点签名
 witness-state-damaged = { $path } 已损坏，此见证方不再联署
+trust-self-consistent = 仅自身一致：未提供信任策略，无法核对回执自带的策略 { $policy }
+trust-under-policy = 可信：符合所给信任策略 { $policy }
+trust-after-voter-changes = 可信：符合所给信任策略 { $policy }，其间表决节点变更 { $count } 次
 
 ## node
 
@@ -2562,3 +2588,33 @@ risk-more-not-counted = 其余未统计
 disk-state-and-usage = { $disk } { $state }：已用 { $used }，可用 { $free }
 the-issuer-of-clients = 集群 { $cluster } 的客户端颁发机构
 the-issuer-of-peers = 集群 { $cluster } 的对等颁发机构
+demo-step-cluster = 六个节点、三个机房区域的集群
+demo-step-ingest = 采集站接入三段录像
+demo-without-ffmpeg = 未找到 ffmpeg，以随机数据代替录像
+demo-receipts-verified = 每份入库回执均已验证并存放在文件旁；此后方可清空设备
+demo-step-receipt = 入库回执可离线验证，逐位一致
+demo-try-flipped-bit = 翻转文件中的一位
+demo-step-refusals = 任何人不得擅自读取或删除
+demo-try-copy-unapproved = 档案管理员在未获批准前复制
+demo-try-approve-own = 申请人批准自己的申请
+demo-try-delete = 有人调用 DeleteItem
+demo-step-copy = 申请、审批、提供由三人分别办理
+demo-step-package = 制作证据材料包，法院无需连接集群即可核验
+demo-step-district = 整个机房区域中断，业务不停
+demo-district-back = 机房区域已恢复
+demo-step-tamper = 入侵者改动存储的一个字节，读者永远看不到
+demo-shard-read-around = 读取时已绕开
+demo-shard-repaired = 已用其余分片修复
+demo-shard-being-repaired = 正在修复
+demo-step-ledger = 审计员无需信任即可核查存证日志
+demo-step-console = 在浏览器中办理：附示例资料、案件和申请
+demo-console-people = 局主要负责人有申请待签，法制部门可以查阅资料，档案管理员有副本待提供，系统管理员可以看运行状况
+demo-step-next = 接下来
+demo-how-to-keep = `strongroom demo --keep` 保留现场继续运行；`strongroom dev up --dir D` 新建空集群
+disks-share-file-system = 请注意：{ $first } 与 { $second } 位于同一文件系统，会同时失效
+hint-after-create-fingerprint = 请向每位加入者（人员及机器管理员）读出集群指纹：加入时需要核对。
+hint-after-create-admissions = 1. admissions/ — 将各文件送至对应机器，并在该机器执行：strongroom node join nN.admission
+hint-after-create-people = 2. people/ — 将各文件发给本人，由本人执行：strongroom identity accept 姓名.welcome
+hint-after-create-shares = 3. recovery-shares/ — 逐份打印、密封，分别存入不同的保险柜，然后删除文件
+hint-after-create-folder = 4. 最后将文件夹其余内容复制到两份介质并存入保险柜，然后在本机删除：新增节点和人员时需要其中的 authorities/
+volumes-move-elsewhere = { $volumes } 个卷的 { $size } 将迁往别处，约需 { $lasts }

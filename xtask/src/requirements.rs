@@ -20,7 +20,7 @@ pub const LIST: &str = "docs/requirements.txt";
 /// The page that is made.
 pub const PAGE: &str = "docs/reference/rules.md";
 
-const GENERAL_RULES: &str = "crates/types/src/rule.rs";
+const ENGLISH: &str = include_str!("../../locales/en.ftl");
 const REASONS: &str = "crates/types/src/reason.rs";
 
 const HEAD: &str = "\
@@ -63,7 +63,7 @@ pub(crate) struct Test<'a> {
 pub fn page(files: &[SourceFile]) -> String {
     let text_of = |path: &str| files.iter().find(|file| file.path == path).map_or("", |file| file.text.as_str());
     let mut page = HEAD.to_owned();
-    for (id, words) in general_rules(text_of(GENERAL_RULES)) {
+    for (id, words) in general_rules() {
         let _ = writeln!(page, "- **{id}**: {words}");
     }
     page.push_str("\n## Refusal reasons\n\n");
@@ -87,12 +87,10 @@ pub fn page(files: &[SourceFile]) -> String {
     page
 }
 
-/// Id and English words of each general rule, from the table of (id, Chinese, English) in its source.
-fn general_rules(source: &str) -> Vec<(&str, String)> {
-    let table = source.split_once("const WORDS").and_then(|(_, rest)| rest.split("\n];").next()).unwrap_or_default();
-    let literals: Vec<&str> = table.split('"').skip(1).step_by(2).collect();
-    let joined = |literal: &str| literal.split("\\\n").map(str::trim_start).collect();
-    literals.chunks_exact(3).map(|rule| (rule[0], joined(rule[2]))).collect()
+/// Id and English words of each general rule.
+fn general_rules() -> impl Iterator<Item = (String, &'static str)> {
+    let entries = ENGLISH.lines().filter_map(|line| line.strip_prefix("general-rule-")?.split_once(" = "));
+    entries.map(|(id, words)| (id.to_uppercase(), words))
 }
 
 /// Name and documentation of each line of `reasons!`.
@@ -293,17 +291,18 @@ mod tests {
         assert!(check(&files).is_empty(), "the page that was made is the right one");
         files[0].text = CODE.replace("G6", "G7");
         assert_eq!(check(&files).len(), 1, "a test that is gone leaves a requirement bare");
-        files.push(SourceFile::new(REASONS, "reasons! {\n    /// New.\n    1 New \"NEW\" Fix \"新\";\n}"));
+        files.push(SourceFile::new(REASONS, "reasons! {\n    /// New.\n    1 New \"NEW\" Fix;\n}"));
         assert_eq!(check(&files).len(), 2, "a new reason leaves the page out of date");
     }
 
     #[test]
     fn the_page_defines_general_rules_reasons_and_articles() {
         let mut files = files("G6 | S | case term\nR-000-5 | DS | live upload | later: segments\n");
-        files.push(SourceFile::new(GENERAL_RULES, "const WORDS = &[\n(\"B9\", \"分立\", \"kept \\\n  apart\"),\n];"));
-        files.push(SourceFile::new(REASONS, "reasons! {\n    /// One\n    /// two.\n    1 A \"AN_ID\" Fix \"甲\";\n}"));
+        files.push(SourceFile::new(REASONS, "reasons! {\n    /// One\n    /// two.\n    1 A \"AN_ID\" Fix;\n}"));
         let page = page(&files);
-        for line in ["- **B9**: kept apart", "- `AN_ID`: One two.", "- R-000-5 (DS): live upload. *Not built.*"] {
+        for line in
+            ["- **G7**: long-term has no end", "- `AN_ID`: One two.", "- R-000-5 (DS): live upload. *Not built.*"]
+        {
             assert!(page.lines().any(|each| each == line), "{line} in {page}");
         }
     }

@@ -147,9 +147,12 @@ impl Failure {
             let _ = writeln!(text, "{}{colon}{}", lang.say(&msg!("label-failure-why")), self.why(lang, reason));
         }
         if let Some(words) = self.words(lang) {
-            let general = "系统通用规则（不是本机关制度的条文）";
-            let head = lang.pick("it says", if self.article.is_empty() { general } else { "条文" });
-            let _ = writeln!(text, "{head}{colon}{words}");
+            let told = if self.article.is_empty() {
+                msg!("failure-general-rule-says", words)
+            } else {
+                msg!("failure-article-says", words)
+            };
+            let _ = writeln!(text, "{}", lang.say(&told));
         }
         if !self.hint.is_empty() {
             let _ = writeln!(text, "{}{colon}{}", lang.say(&msg!("label-failure-hint")), lang.say(&self.hint));
@@ -177,12 +180,12 @@ impl Failure {
     /// The words of the rule: the article of the agency's text, or else those of a general rule in the reader's
     /// language. None if the message says them already. A general rule is explained only if it refuses, and not if the
     /// request itself has a mistake. The `C` rules are whole chapters, whose words would not explain a single refusal.
-    fn words(&self, lang: Lang) -> Option<&str> {
+    fn words(&self, lang: Lang) -> Option<String> {
         let refuses = self.reason.is_some_and(|reason| reason.kind() == ErrorKind::RefusedByPolicy);
         let decides = refuses && !self.rule.starts_with('C');
-        let general = || rule::words(&self.rule).filter(|_| decides).map(|(zh, en)| lang.pick(en, zh));
-        let words = Some(self.article.as_str()).filter(|article| !article.is_empty()).or_else(general)?;
-        (!self.message.english().contains(words)).then_some(words)
+        let general = || rule::words(&self.rule).filter(|_| decides).map(|words| lang.say(&words));
+        let words = Some(self.article.clone()).filter(|article| !article.is_empty()).or_else(general)?;
+        (!self.message.english().contains(&words)).then_some(words)
     }
 }
 

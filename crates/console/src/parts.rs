@@ -65,8 +65,8 @@ pub(crate) fn law(v: &Visit, rule: &str, article: &str) -> Markup {
     html! {
         @if !article.is_empty() {
             blockquote.law { p lang="zh-CN" { "“" (article) "”" } small { (rule) } }
-        } @else if let Some((zh, en)) = strongroom_types::rule::words(rule) {
-            blockquote.law { p { (v.t(zh, en)) } small { (v.t("通用规则 ", "General rule ")) (rule) } }
+        } @else if let Some(words) = strongroom_types::rule::words(rule) {
+            blockquote.law { p { (v.lang.say(&words)) } small { (v.t("通用规则 ", "General rule ")) (rule) } }
         }
     }
 }

@@ -93,16 +93,11 @@ pub fn verify_proof<T: Provable>(
 
 /// How far a verdict can be believed, in the reader's language.
 pub fn trust_text(lang: Lang, trust: Trust) -> String {
-    match (lang, trust) {
-        (Lang::En, trust) => trust.to_string(),
-        (Lang::Zh, Trust::SelfConsistent { policy }) => {
-            format!("仅自身一致：未提供信任策略，无法核对回执自带的策略 {policy}")
-        }
-        (Lang::Zh, Trust::Trusted { policy, voter_changes: 0 }) => format!("可信：符合所给信任策略 {policy}"),
-        (Lang::Zh, Trust::Trusted { policy, voter_changes }) => {
-            format!("可信：符合所给信任策略 {policy}，其间表决节点变更 {voter_changes} 次")
-        }
-    }
+    lang.say(&match trust {
+        Trust::SelfConsistent { policy } => msg!("trust-self-consistent", policy),
+        Trust::Trusted { policy, voter_changes: 0 } => msg!("trust-under-policy", policy),
+        Trust::Trusted { policy, voter_changes } => msg!("trust-after-voter-changes", policy, count = voter_changes),
+    })
 }
 
 /// Whether a policy from elsewhere was met.

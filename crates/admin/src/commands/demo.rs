@@ -29,7 +29,7 @@ use strongroom_proto::request::{Act, SubmitRequestRequest};
 use strongroom_terminal::output::{Output, may_colour};
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::signals;
-use strongroom_types::{ErasureScheme, ItemId, MediaType, Reason, RequestId, msg, with_causes};
+use strongroom_types::{ErasureScheme, ItemId, MediaType, Message, Reason, RequestId, msg, with_causes};
 use strongroom_verify::auditor::Auditor;
 use strongroom_verify::package::check_folder;
 use strongroom_verify::receipts;
@@ -157,7 +157,7 @@ impl<'a> Story<'a> {
     async fn begin(globals: &Globals, stage: &'a Stage, output: Output) -> Result<Self, Failure> {
         let scheme = ErasureScheme::new(4, 2).expect("within bounds");
         let plan = Plan::new(NODES, DISTRICTS, scheme, create::default_profiles())?;
-        head(output, 1, "A cluster of six nodes in three districts", "六个节点、三个机房区域的集群")?;
+        head(output, 1, &msg!("demo-step-cluster"))?;
         let cluster = create::create(&stage.cluster(), &plan, &clock::system()?)?;
         start::bring_up(&cluster, &output).await?;
         for node in cluster.nodes() {
@@ -173,21 +173,15 @@ impl<'a> Story<'a> {
     }
 
     async fn ingest_footage(&mut self) -> Result<(), Failure> {
-        self.next("The station ingests three recordings", "采集站接入三段录像")?;
+        self.next(&msg!("demo-step-ingest"))?;
         for number in 1..=RECORDINGS {
             let recording = footage::make(&self.stage.root.join("footage"), number, &clock::system()?)?;
             if number == 1 && !recording.is_video {
-                self.say(
-                    "ffmpeg is not at hand: random bytes stand in for video",
-                    "未找到 ffmpeg，以随机数据代替录像",
-                )?;
+                self.say(&msg!("demo-without-ffmpeg"))?;
             }
             self.ingest(recording).await?;
         }
-        self.say(
-            "each receipt was verified and lies beside its file; only then may a device be cleared",
-            "每份入库回执均已验证并存放在文件旁；此后方可清空设备",
-        )
+        self.say(&msg!("demo-receipts-verified"))
     }
 
     async fn ingest(&mut self, recording: Recording) -> Result<(), Failure> {
@@ -221,12 +215,16 @@ impl<'a> Story<'a> {
     }
 
     fn verify_offline(&mut self) -> Result<(), Failure> {
-        self.next("A receipt proves itself offline, bit for bit", "入库回执可离线验证，逐位一致")?;
+        self.next(&msg!("demo-step-receipt"))?;
         let (recording, item) = self.first();
         let receipt = receipts::path_of(&recording.path);
         let verdict = receipts::verify_files(&CustodyRecords, &receipt, Some(&recording.path), Some(&self.policy))?;
         let cosigners = verdict.checkpoint.cosigned_by().len();
-        self.print(&format!("   SHA-256 {}\n   {}\n", item.sha256, verdict.trust))?;
+        self.print(&format!(
+            "   SHA-256 {}\n   {}\n",
+            item.sha256,
+            receipts::trust_text(self.output.lang, verdict.trust)
+        ))?;
         self.print(&format!(
             "   {} #{} / {}, {} {cosigners}\n",
             self.output.say(&msg!("label-ledger-record")),
@@ -240,37 +238,31 @@ impl<'a> Story<'a> {
         bytes[middle] ^= 1;
         fs::write(&forged, &bytes).map_err(Failure::file("write", &forged))?;
         let refused = receipts::verify_files(&CustodyRecords, &receipt, Some(&forged), Some(&self.policy));
-        self.said_no("one bit of the file flipped", "翻转文件中的一位", refused.map(|_| ()), None)
+        self.said_no(&msg!("demo-try-flipped-bit"), refused.map(|_| ()), None)
     }
 
     /// What is refused, and the request that comes of it.
     async fn refusals(&mut self) -> Result<RequestId, Failure> {
-        self.next("Nobody reads or deletes on their own", "任何人不得擅自读取或删除")?;
+        self.next(&msg!("demo-step-refusals"))?;
         let item = self.first().1.item;
         let legal = self.client("legal")?;
         let request = submit(&legal, item).await?;
         let to = self.stage.root.join("copy-refused");
         let refused = self.client("archivist")?.copy_out(request, &BTreeMap::new(), &to, |_| {}).await;
         self.said_no(
-            "the archivist copies out before anybody approved",
-            "档案管理员在未获批准前复制",
+            &msg!("demo-try-copy-unapproved"),
             refused.map(|_| ()).map_err(Failure::from),
             Some(Reason::ApprovalMissing),
         )?;
         let refused = legal.approve_request(request).await;
-        self.said_no(
-            "the requester approves their own request",
-            "申请人批准自己的申请",
-            refused.map(|_| ()).map_err(Failure::from),
-            None,
-        )?;
+        self.said_no(&msg!("demo-try-approve-own"), refused.map(|_| ()).map_err(Failure::from), None)?;
         let refused = delete::attempt(&self.context, Some("security"), item).await?;
-        self.said_no("somebody calls DeleteItem", "有人调用 DeleteItem", Err(refused), Some(Reason::NoSuchAct))?;
+        self.said_no(&msg!("demo-try-delete"), Err(refused), Some(Reason::NoSuchAct))?;
         Ok(request)
     }
 
     async fn approved_copy(&mut self, request: RequestId) -> Result<(), Failure> {
-        self.next("Requested, approved, handed out: by three people", "申请、审批、提供由三人分别办理")?;
+        self.next(&msg!("demo-step-copy"))?;
         let approved = self.client("approver")?.approve_request(request).await?.request.unwrap_or_default();
         self.print(&format!(
             "   {request}: {} → {}\n",
@@ -281,7 +273,7 @@ impl<'a> Story<'a> {
     }
 
     async fn make_a_package(&mut self, request: RequestId) -> Result<(), Failure> {
-        self.next("A package that a court checks without the cluster", "制作证据材料包，法院无需连接集群即可核验")?;
+        self.next(&msg!("demo-step-package"))?;
         let archivist = Globals { identity: Some("archivist".to_owned()), ..self.globals.clone() };
         let package = Package::plain(request, self.stage.root.join("package"));
         let client = archivist.client(Usual::Archivist)?;
@@ -294,7 +286,7 @@ impl<'a> Story<'a> {
     }
 
     async fn lose_a_district(&mut self) -> Result<(), Failure> {
-        self.next("A whole district is lost; work goes on", "整个机房区域中断，业务不停")?;
+        self.next(&msg!("demo-step-district"))?;
         let lost: Vec<_> = self.cluster.nodes().filter(|node| node.node.district == LOST_DISTRICT).collect();
         let names: Vec<_> = lost.iter().map(|node| node.node.name.clone()).collect();
         for node in &lost {
@@ -312,14 +304,11 @@ impl<'a> Story<'a> {
             process::start(&node)?;
         }
         health::wait(&self.cluster, &names, BACK_PATIENCE).await?;
-        self.say("the district is back", "机房区域已恢复")
+        self.say(&msg!("demo-district-back"))
     }
 
     async fn flip_a_byte(&mut self) -> Result<(), Failure> {
-        self.next(
-            "An intruder changes a stored byte; no reader ever sees it",
-            "入侵者改动存储的一个字节，读者永远看不到",
-        )?;
+        self.next(&msg!("demo-step-tamper"))?;
         let item = self.first().1.item;
         let (node, tampered) = self
             .cluster
@@ -341,13 +330,13 @@ impl<'a> Story<'a> {
         self.copy_and_compare(request, 0, "copy-after-tampering").await?;
         let fact = |record: &Record, name: &str| record.facts.get(name).cloned().unwrap_or_default();
         let Some(found) = self.record_of(item, "shard.fault").await? else {
-            return self.say("read around it", "读取时已绕开");
+            return self.say(&msg!("demo-shard-read-around"));
         };
         let (node, fault) = (fact(&found, "node"), fact(&found, "finding"));
         self.print(&format!("   {}: {node}, {fault}\n", self.output.say(&msg!("label-shard-fault-identified"))))?;
         match self.record_of(item, "shard.mend").await? {
-            Some(_) => self.say("made good again out of the other shards", "已用其余分片修复"),
-            None => self.say("its repair is under way", "正在修复"),
+            Some(_) => self.say(&msg!("demo-shard-repaired")),
+            None => self.say(&msg!("demo-shard-being-repaired")),
         }
     }
 
@@ -369,7 +358,7 @@ impl<'a> Story<'a> {
     }
 
     async fn check_the_ledger(&mut self, early: TreeHead) -> Result<(), Failure> {
-        self.next("The auditor checks the ledger without trusting it", "审计员无需信任即可核查存证日志")?;
+        self.next(&msg!("demo-step-ledger"))?;
         let auditor = Auditor::connect(&self.context, Some("auditor"))?;
         let (_, newest) = auditor.newest().await?;
         self.print(&format!(
@@ -416,22 +405,16 @@ impl<'a> Story<'a> {
     }
 
     async fn open_the_console(&mut self) -> Result<(), Failure> {
-        self.next(
-            "The same in a browser, with sample footage, cases and requests",
-            "在浏览器中办理：附示例资料、案件和申请",
-        )?;
+        self.next(&msg!("demo-step-console"))?;
         samples::add(&self.cluster).await?;
         console::bring_up(&self.cluster, &Passphrase::default().on_demand(self.output)).await?;
         let origin = console::origins(&self.cluster).into_iter().next().unwrap_or_default();
         self.print(&format!("   {origin}\n   {}\n", console::way_in(self.output.lang)))?;
-        self.say(
-            "`head` has requests to sign, `legal` may view footage, `archivist` has a copy to hand out, `ops` sees the machines",
-            "局主要负责人有申请待签，法制部门可以查阅资料，档案管理员有副本待提供，系统管理员可以看运行状况",
-        )
+        self.say(&msg!("demo-console-people"))
     }
 
     fn end(&self, took: Duration) -> Result<(), Failure> {
-        head(self.output, self.step + 1, "Where to look next", "接下来")?;
+        head(self.output, self.step + 1, &msg!("demo-step-next"))?;
         if self.stage.keep {
             self.print(&format!("   export STRONGROOM_CONTEXT={}\n", self.cluster.context_file().display()))?;
             for line in ["strongroom item list", "strongroom cluster status", "strongroom ledger records"] {
@@ -439,10 +422,7 @@ impl<'a> Story<'a> {
             }
             self.print(&format!("   strongroom dev down --delete --dir {}\n", self.cluster.root().display()))?;
         } else {
-            self.say(
-                "`strongroom demo --keep` leaves all of this running; `strongroom dev up --dir D` makes an empty cluster",
-                "`strongroom demo --keep` 保留现场继续运行；`strongroom dev up --dir D` 新建空集群",
-            )?;
+            self.say(&msg!("demo-how-to-keep"))?;
         }
         self.print(&format!("   {:.1} s\n", took.as_secs_f64()))
     }
@@ -466,15 +446,9 @@ impl<'a> Story<'a> {
     }
 
     /// Shows a refusal, which must have come, and for the reason that was expected.
-    fn said_no(
-        &self,
-        en: &str,
-        zh: &str,
-        outcome: Result<(), Failure>,
-        expected: Option<Reason>,
-    ) -> Result<(), Failure> {
+    fn said_no(&self, action: &Message, outcome: Result<(), Failure>, expected: Option<Reason>) -> Result<(), Failure> {
         let Err(refused) = outcome else {
-            return Err(Failure::failed(msg!("demo-action-not-refused", action = self.output.lang.pick(en, zh))));
+            return Err(Failure::failed(msg!("demo-action-not-refused", action)));
         };
         if expected.is_some() && refused.reason() != expected {
             return Err(refused);
@@ -483,7 +457,7 @@ impl<'a> Story<'a> {
         let rule = if refused.rule().is_empty() { String::new() } else { format!(" · {}", refused.rule()) };
         self.print(&format!(
             "   ✗ {}\n     {}{why}{rule}\n",
-            self.output.lang.pick(en, zh),
+            self.output.say(action),
             self.output.say(refused.message())
         ))
     }
@@ -497,13 +471,13 @@ impl<'a> Story<'a> {
         Ok(Client::connect(&self.context, Some(identity))?)
     }
 
-    fn next(&mut self, en: &str, zh: &str) -> Result<(), Failure> {
+    fn next(&mut self, text: &Message) -> Result<(), Failure> {
         self.step += 1;
-        head(self.output, self.step, en, zh)
+        head(self.output, self.step, text)
     }
 
-    fn say(&self, en: &str, zh: &str) -> Result<(), Failure> {
-        self.print(&format!("   {}\n", self.output.lang.pick(en, zh)))
+    fn say(&self, text: &Message) -> Result<(), Failure> {
+        self.print(&format!("   {}\n", self.output.say(text)))
     }
 
     fn print(&self, text: &str) -> Result<(), Failure> {
@@ -515,8 +489,8 @@ fn has_visitor() -> bool {
     io::stdin().is_terminal() && io::stdout().is_terminal()
 }
 
-fn head(output: Output, step: u32, en: &str, zh: &str) -> Result<(), Failure> {
-    let text = output.lang.pick(en, zh);
+fn head(output: Output, step: u32, text: &Message) -> Result<(), Failure> {
+    let text = output.say(text);
     if may_colour() {
         output.print(&format!("\n\u{1b}[1m{step}. {text}\u{1b}[0m\n"))
     } else {

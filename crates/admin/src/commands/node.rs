@@ -272,13 +272,7 @@ impl Init {
         let output = globals.output();
         let place = self.place()?;
         for (first, second) in on_one_device(&place.disks) {
-            let (first, second) = (first.display(), second.display());
-            output.talk(match output.lang {
-                strongroom_i18n::Lang::En => {
-                    format!("careful: {first} and {second} are on one file system, and fail together")
-                }
-                strongroom_i18n::Lang::Zh => format!("请注意：{first} 与 {second} 位于同一文件系统，会同时失效"),
-            });
+            output.talk(output.say(&msg!("disks-share-file-system", first, second)));
         }
         let (home, system) = (Home::at(&self.to), clock::system()?);
         let told = format!("{}, {}: {} disks", place.client_address, place.district, place.disks.len());

@@ -17,7 +17,6 @@ use strongroom_client::Failure;
 use strongroom_custody::organisation::register::RegisterPrincipal;
 use strongroom_custody::registers::signature;
 use strongroom_engine::{NodeRequest, System};
-use strongroom_i18n::Lang;
 use strongroom_net::pki::{self, Authority, CertificateUse};
 use strongroom_profile::Profile;
 use strongroom_terminal::output::Output;
@@ -110,7 +109,7 @@ impl Create {
         output.show(&json, |page| {
             page.thing(&json, &["cluster", "cluster fingerprint=fingerprint", "policy fingerprint", "data=folder"]);
             page.line("");
-            next_steps(output.lang).iter().for_each(|line| page.line(line));
+            next_steps().into_iter().for_each(|step| page.tell(step));
         })
     }
 
@@ -358,21 +357,12 @@ fn write_authority(folder: &Path, authority: &Authority, passphrase: &str, syste
     Ok(pki::write_public(&folder.join(format!("{stem}.pem")), authority.certificate_pem())?)
 }
 
-fn next_steps(lang: Lang) -> [&'static str; 5] {
-    match lang {
-        Lang::En => [
-            "Read the cluster fingerprint out to everybody who joins, people and machines: they are asked to compare it.",
-            "1. admissions/ — carry each file to its machine, and say there: strongroom node join nN.admission",
-            "2. people/ — send each file to its person, who says: strongroom identity accept NAME.welcome",
-            "3. recovery-shares/ — print each, seal it into a safe of its own, and delete the files",
-            "4. then copy what is left of the folder to two media that lie in a safe, and delete it here: new nodes and new people need its authorities/",
-        ],
-        Lang::Zh => [
-            "请向每位加入者（人员及机器管理员）读出集群指纹：加入时需要核对。",
-            "1. admissions/ — 将各文件送至对应机器，并在该机器执行：strongroom node join nN.admission",
-            "2. people/ — 将各文件发给本人，由本人执行：strongroom identity accept 姓名.welcome",
-            "3. recovery-shares/ — 逐份打印、密封，分别存入不同的保险柜，然后删除文件",
-            "4. 最后将文件夹其余内容复制到两份介质并存入保险柜，然后在本机删除：新增节点和人员时需要其中的 authorities/",
-        ],
-    }
+fn next_steps() -> [Message; 5] {
+    [
+        msg!("hint-after-create-fingerprint"),
+        msg!("hint-after-create-admissions"),
+        msg!("hint-after-create-people"),
+        msg!("hint-after-create-shares"),
+        msg!("hint-after-create-folder"),
+    ]
 }

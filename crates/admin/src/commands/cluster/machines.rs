@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use clap::{Args, Subcommand};
 use serde_json::json;
 use strongroom_client::{Client, Failure};
+use strongroom_i18n::json;
 use strongroom_i18n::units::{length, length_text, short_size};
-use strongroom_i18n::{Lang, json};
 use strongroom_proto::cluster::{
     ChangeMachineRequest, PlanMachineRequest, PlanMachineResponse, PlanStopRequest, ShowRepairRequest,
 };
@@ -206,10 +206,7 @@ impl Which {
 fn told(output: Output, planned: &PlanMachineResponse) -> String {
     let (volumes, size) = (planned.moving_volumes, short_size(planned.moving_bytes));
     let lasts = length_text(i64::try_from(planned.lasts_ms).unwrap_or(i64::MAX));
-    match output.lang {
-        Lang::En => format!("{size} of {volumes} volumes move elsewhere; that takes about {lasts}"),
-        Lang::Zh => format!("{volumes} 个卷的 {size} 将迁往别处，约需 {}", output.lang.value("lasts", &lasts)),
-    }
+    output.say(&msg!("volumes-move-elsewhere", size, volumes, lasts = output.lang.value("lasts", &lasts)))
 }
 
 async fn repair(globals: &Globals, client: &Client) -> Result<(), Failure> {
