@@ -2046,7 +2046,6 @@ disc-differs-from-image = the disc differs from its image at byte { $offset }
 package-keeps-first-contents = this package was begun before: names, forms and histories stay as they were then
 package-begun-without-forms = this package was begun without forms and gets none: forms take a new request
 hint-rerun-to-resume-export = run the same command again: it goes on, and spends no second use
-label-package-timestamp-failed = the package has no time-stamp:{" "}
 package-already-in-folder = { $path } holds the package of { $request } already
 hint-choose-empty-folder = choose an empty folder
 package-space-insufficient = the package needs { $needed }, and { $path } has { $free } free
@@ -2060,6 +2059,7 @@ hint-request-fewer-items = ask for fewer items in one request
 package-plan-unreadable = could not read the plan of the package
 item-exceeds-disc = item { $item } needs a disc of { $size }
 time-stamp-request-failed = could not get a time-stamp from { $url }
+package-left-without-timestamp = the package has no time-stamp: { $error }
 
 ## terminal
 
@@ -2218,7 +2218,6 @@ label-inspection-not-met = not met
 label-inspection-result-separator = ;{" "}
 label-inspection-result-pending = no result yet
 inspection-results-complete = complete: every item has a result
-label-items-without-result = items have no result yet
 trigger-keeps-whole-activity = Everything of the activity is kept, also what is uploaded later.
 trigger-keeps-only-item = Only this item is kept.
 trigger-keeps-item-without-activity = Only this item is kept: it belongs to no activity.
@@ -2274,14 +2273,9 @@ passkey-console-syntax-invalid = a console is given as `NAME=https://HOST`
 passkey-list-awaits-second-office = { $person } has signed this list; it is in force when the other office signs the same
 hint-act-as-new-principal = their key is here: `--as { $person }` acts as them
 profile-no-pending-version = no version of { $profile } waits
-label-approved-by = approved by
-label-takes-effect-at = takes effect at
 label-comma-separator = ,{" "}
-label-proposed-by = proposed by
-label-proposal-record = record
 label-profile-left-open = left open, so nothing is guessed:
 profile-topic-not-mentioned = the file does not mention it
-label-quotations-found = quotations found in the text
 label-quotation-not-found = not in the text
 label-stricter-reading = (the text is silent: the stricter reading)
 regulation-file-invalid = { $path } is not plain text of at most { $max_mib } MiB
@@ -2315,11 +2309,7 @@ verify-disposal-complete = disposed of, and nothing is left
 verify-removal-complete = transferred to a classified carrier, and nothing is left
 verify-package-intact = every file is as recorded, every item as sealed
 verify-record-content-absent = record { $record } is in the ledger, but this file does not show what it says
-label-files-as-listed = files as listed
 verify-step-line = {"  "}{ $step } by { $person } at { $time } (#{ $record })
-label-derived-item-sealed-at = derived, NOT an original; sealed
-label-original-sealed-at = original, sealed
-label-sealed-name-device-start = name, device and start as sealed:
 package-part-of-set = this is part { $part } of a set of { $total }
 package-not-cosigned = no outside witness has cosigned
 package-witness-cosigned = outside witness { $witness } cosigned at { $time }
@@ -2340,6 +2330,15 @@ mistaken-archive-permanent = archive #{ $record } { $case } → { $date } perman
 mistaken-archive-term = archive #{ $record } { $case } → { $date } { $months } months
 mistaken-outage = outage #{ $record } → { $length }
 mistaken-outage-unrecorded = unrecorded → { $length }
+profile-version-approved-by = @{ $version } approved by { $person }, takes effect at { $time }
+profile-version-proposed-by = @{ $version } proposed by { $person }, record { $record }
+profile-quotations-found = quotations found in the text: { $found }/{ $total }
+verify-files-as-listed = { $path }: { $count } files as listed
+verify-derived-item-sealed = { $path }  derived, NOT an original; sealed { $time }
+verify-original-sealed = { $path }  original, sealed { $time }
+verify-item-as-sealed = name, device and start as sealed: { $name }  { $device }  { $start }
+ingest-progress = { $done } / { $count } files, { $sent } / { $size }
+inspection-items-without-result = { $count } items have no result yet
 
 ## devcluster
 
@@ -2367,8 +2366,7 @@ hint-kill-dev-process = `strongroom dev kill { $process }` ends it at once
 dev-process-signal-failed = could not signal { $process } (process { $pid })
 dev-own-executable-not-found = could not find this program
 request-number-unreadable = could not read the request's number
-label-node-processes = node processes
-label-starting-nodes = starting
+dev-starting-nodes = starting: { $count } node processes
 
 ## admin
 
@@ -2477,17 +2475,9 @@ demo-temp-folder-failed = could not make a temporary folder
 demo-folder-not-empty = { $path } is not empty
 label-voter = voter
 label-learner = learner
-label-ledger-record = ledger record
-label-cosigning-voter-count = voters cosigned:
 demo-package-verified = verified; its digest is in the ledger:
 demo-shard-not-found = no stored shard of the item was found
 label-shard-fault-identified = found and named
-label-checkpoint-size = checkpoint of
-label-trust-policy = policy
-label-seal-record = the seal, record
-label-included-in-ledger-size = is in the ledger of
-label-older-ledger-size = the ledger of
-label-prefix-of-newer-ledger = is unchanged at the beginning of that of
 label-recorded-refusal-count = refusals on record:
 demo-refusals-not-recorded = the refusals of this demo are not on the ledger
 demo-copy-count-mismatch = { $request } gave { $count } files, not one
@@ -2641,3 +2631,7 @@ hint-after-create-people = 2. people/ — send each file to its person, who says
 hint-after-create-shares = 3. recovery-shares/ — print each, seal it into a safe of its own, and delete the files
 hint-after-create-folder = 4. then copy what is left of the folder to two media that lie in a safe, and delete it here: new nodes and new people need its authorities/
 volumes-move-elsewhere = { $size } of { $volumes } volumes move elsewhere; that takes about { $lasts }
+demo-receipt-in-ledger = ledger record #{ $record } / { $size }, voters cosigned: { $cosigners }
+demo-newest-checkpoint = checkpoint of { $size } · policy { $policy }
+demo-seal-included = the seal, record #{ $record } is in the ledger of { $size }
+demo-ledger-consistent = the ledger of { $older } is unchanged at the beginning of that of { $newer }

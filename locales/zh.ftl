@@ -2023,7 +2023,6 @@ disc-differs-from-image = 光盘与镜像在第 { $offset } 字节处不一致
 package-keeps-first-contents = 该证据材料包此前已制作过：文件名、文书和记录均以首次制作时为准
 package-begun-without-forms = 该证据材料包首次制作时不含文书，本次也不含；如需文书，须另行申请
 hint-rerun-to-resume-export = 再次运行同一命令即可继续，不另计使用次数
-label-package-timestamp-failed = 证据材料包未加盖时间戳：
 package-already-in-folder = { $path } 中已有 { $request } 的证据材料包
 hint-choose-empty-folder = 请选择空文件夹
 package-space-insufficient = 证据材料包需要 { $needed }，而 { $path } 仅剩 { $free }
@@ -2037,6 +2036,7 @@ hint-request-fewer-items = 请减少每份申请的资料数量
 package-plan-unreadable = 无法读取证据材料包的制作方案
 item-exceeds-disc = 资料 { $item } 需要容量为 { $size } 的光盘
 time-stamp-request-failed = 未能从 { $url } 取得时间戳
+package-left-without-timestamp = 证据材料包未加盖时间戳：{ $error }
 
 ## terminal
 
@@ -2195,7 +2195,6 @@ label-inspection-not-met = 不符合
 label-inspection-result-separator = ；
 label-inspection-result-pending = 尚无结果
 inspection-results-complete = 已完成：每件均有结果
-label-items-without-result = 件尚无结果
 trigger-keeps-whole-activity = 该执法活动的全部资料长期保存，包括以后上传的。
 trigger-keeps-only-item = 仅保存本条资料。
 trigger-keeps-item-without-activity = 仅保存本条资料：它不属于任何执法活动。
@@ -2251,14 +2250,9 @@ passkey-console-syntax-invalid = 控制台的写法为 `NAME=https://HOST`
 passkey-list-awaits-second-office = { $person } 已签署以下清单，另一方签署相同内容后生效
 hint-act-as-new-principal = 其密钥在本机：用 `--as { $person }` 即可以其身份办理
 profile-no-pending-version = { $profile } 没有待生效版本
-label-approved-by = 批准人
-label-takes-effect-at = 生效时间
 label-comma-separator = ，
-label-proposed-by = 提出人
-label-proposal-record = 存证条目
 label-profile-left-open = 未规定，不作推定：
 profile-topic-not-mentioned = 文件未提及
-label-quotations-found = 原文中找到的引文
 label-quotation-not-found = 原文中没有
 label-stricter-reading = （原文未写，从严解释）
 regulation-file-invalid = { $path } 不是纯文本，或超过 { $max_mib } MiB
@@ -2292,11 +2286,7 @@ verify-disposal-complete = 已销毁，无残留
 verify-removal-complete = 已移交涉密载体，无残留
 verify-package-intact = 全部文件与登记时一致，全部资料与入库时一致
 verify-record-content-absent = 条目 { $record } 确在存证日志中，但本文件不含其内容
-label-files-as-listed = 个文件与清单一致
 verify-step-line = {"  "}{ $time }  { $person }  { $step }（#{ $record }）
-label-derived-item-sealed-at = 派生资料，非原件，入库于
-label-original-sealed-at = 原件，入库于
-label-sealed-name-device-start = 入库时的文件名、设备、摄录开始时间：
 package-part-of-set = 这是第 { $part } 份，全套共 { $total } 份
 package-not-cosigned = 没有外部见证方联署
 package-witness-cosigned = 外部见证方 { $witness } 于{ $time }联署
@@ -2317,6 +2307,15 @@ mistaken-archive-permanent = 案卷归档 #{ $record } { $case } → { $date } �
 mistaken-archive-term = 案卷归档 #{ $record } { $case } → { $date } { $months } 个月
 mistaken-outage = 中断 #{ $record } → { $length }
 mistaken-outage-unrecorded = 未记录的中断 → { $length }
+profile-version-approved-by = @{ $version } 批准人 { $person }，生效时间 { $time }
+profile-version-proposed-by = @{ $version } 提出人 { $person }，存证条目 { $record }
+profile-quotations-found = 原文中找到的引文：{ $found }/{ $total }
+verify-files-as-listed = { $path }：{ $count } 个文件与清单一致
+verify-derived-item-sealed = { $path }  派生资料，非原件，入库于 { $time }
+verify-original-sealed = { $path }  原件，入库于 { $time }
+verify-item-as-sealed = 入库时的文件名、设备、摄录开始时间： { $name }  { $device }  { $start }
+ingest-progress = { $done } / { $count } 个文件, { $sent } / { $size }
+inspection-items-without-result = { $count } 件尚无结果
 
 ## devcluster
 
@@ -2344,8 +2343,7 @@ hint-kill-dev-process = `strongroom dev kill { $process }` 可立即终止
 dev-process-signal-failed = 无法向 { $process }（进程 { $pid }）发送信号
 dev-own-executable-not-found = 无法找到本程序
 request-number-unreadable = 无法读取申请编号
-label-node-processes = 个节点进程
-label-starting-nodes = 正在启动
+dev-starting-nodes = 正在启动：{ $count } 个节点进程
 
 ## admin
 
@@ -2454,17 +2452,9 @@ demo-temp-folder-failed = 无法创建临时文件夹
 demo-folder-not-empty = { $path } 不是空文件夹
 label-voter = 表决节点
 label-learner = 学习节点
-label-ledger-record = 存证条目
-label-cosigning-voter-count = 联署节点数：
 demo-package-verified = 核验通过，校验值已记入存证日志：
 demo-shard-not-found = 未找到该资料的分片
 label-shard-fault-identified = 已发现并指明
-label-checkpoint-size = 校验点条目数
-label-trust-policy = 信任策略
-label-seal-record = 入库条目
-label-included-in-ledger-size = 包含于日志，条目数
-label-older-ledger-size = 条目数
-label-prefix-of-newer-ledger = 的旧日志原样位于新日志开头，新日志条目数
 label-recorded-refusal-count = 已记录的拒绝次数：
 demo-refusals-not-recorded = 本次演示的拒绝记录不在存证日志中
 demo-copy-count-mismatch = { $request } 应得到一个文件，实得 { $count } 个
@@ -2618,3 +2608,7 @@ hint-after-create-people = 2. people/ — 将各文件发给本人，由本人�
 hint-after-create-shares = 3. recovery-shares/ — 逐份打印、密封，分别存入不同的保险柜，然后删除文件
 hint-after-create-folder = 4. 最后将文件夹其余内容复制到两份介质并存入保险柜，然后在本机删除：新增节点和人员时需要其中的 authorities/
 volumes-move-elsewhere = { $volumes } 个卷的 { $size } 将迁往别处，约需 { $lasts }
+demo-receipt-in-ledger = 存证条目 #{ $record } / { $size }, 联署节点数： { $cosigners }
+demo-newest-checkpoint = 校验点条目数 { $size } · 信任策略 { $policy }
+demo-seal-included = 入库条目 #{ $record } 包含于日志，条目数 { $size }
+demo-ledger-consistent = 条目数 { $older } 的旧日志原样位于新日志开头，新日志条目数 { $newer }

@@ -132,8 +132,7 @@ impl Package {
             if !opened.time_authority_url.is_empty() {
                 let certificate = opened.time_authority_certificate.as_bytes();
                 if let Err(failure) = stamp::stamp(&made.folder, &opened.time_authority_url, certificate).await {
-                    let without = reporter.say(&msg!("label-package-timestamp-failed"));
-                    reporter.note(&format!("{without}{}", reporter.lang().say(failure.message())));
+                    reporter.note(&reporter.say(&msg!("package-left-without-timestamp", error = failure.message())));
                 }
             }
             if let Some(papers) = &plan.papers {

@@ -225,12 +225,11 @@ impl<'a> Story<'a> {
             item.sha256,
             receipts::trust_text(self.output.lang, verdict.trust)
         ))?;
-        self.print(&format!(
-            "   {} #{} / {}, {} {cosigners}\n",
-            self.output.say(&msg!("label-ledger-record")),
-            verdict.seq.0,
-            verdict.checkpoint.head().size,
-            self.output.say(&msg!("label-cosigning-voter-count")),
+        self.say(&msg!(
+            "demo-receipt-in-ledger",
+            record = verdict.seq.0,
+            size = verdict.checkpoint.head().size,
+            cosigners
         ))?;
         let forged = self.stage.root.join("forged.bin");
         let mut bytes = fs::read(&recording.path).map_err(Failure::file("read", &recording.path))?;
@@ -361,30 +360,12 @@ impl<'a> Story<'a> {
         self.next(&msg!("demo-step-ledger"))?;
         let auditor = Auditor::connect(&self.context, Some("auditor"))?;
         let (_, newest) = auditor.newest().await?;
-        self.print(&format!(
-            "   {} {} · {} {}\n",
-            self.output.say(&msg!("label-checkpoint-size")),
-            newest.head().size,
-            self.output.say(&msg!("label-trust-policy")),
-            newest.policy()
-        ))?;
+        self.say(&msg!("demo-newest-checkpoint", size = newest.head().size, policy = newest.policy()))?;
         let seq = self.first().1.record;
         let (_, _, checkpoint) = auditor.prove_inclusion(seq).await?;
-        self.print(&format!(
-            "   {} #{} {} {}\n",
-            self.output.say(&msg!("label-seal-record")),
-            seq.0,
-            self.output.say(&msg!("label-included-in-ledger-size")),
-            checkpoint.head().size
-        ))?;
+        self.say(&msg!("demo-seal-included", record = seq.0, size = checkpoint.head().size))?;
         auditor.prove_consistency(early, newest.head()).await?;
-        self.print(&format!(
-            "   {} {} {} {}\n",
-            self.output.say(&msg!("label-older-ledger-size")),
-            early.size,
-            self.output.say(&msg!("label-prefix-of-newer-ledger")),
-            newest.head().size
-        ))?;
+        self.say(&msg!("demo-ledger-consistent", older = early.size, newer = newest.head().size))?;
         let refused = self.refused_records().await?;
         self.print(&format!("   {} {refused}\n", self.output.say(&msg!("label-recorded-refusal-count"))))?;
         if refused == 0 {

@@ -143,8 +143,7 @@ impl Run<'_> {
                 }
                 _ = ticks.tick(), if !io::stderr().is_terminal() => {
                     let (done, sent) = (outcomes.len(), short_size(self.bar.position()));
-                    let files = output.say(&msg!("label-files-after-count"));
-                    output.talk(format!("{done} / {count} {files}, {sent} / {}", short_size(size_bytes)));
+                    output.talk(output.say(&msg!("ingest-progress", done, count, sent, size = short_size(size_bytes))));
                 }
             }
         }

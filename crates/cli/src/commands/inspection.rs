@@ -246,7 +246,7 @@ fn show_sheet(globals: &Globals, name: &str, sheet: &ShowSheetResponse) -> Resul
             page.table(&heads, &rows);
             page.line(match sheet.missing_count {
                 0 => output.say(&msg!("inspection-results-complete")).to_owned(),
-                missing => format!("{missing} {}", output.say(&msg!("label-items-without-result"))),
+                missing => output.say(&msg!("inspection-items-without-result", count = missing)),
             });
         }),
         strongroom_terminal::output::Format::Json | strongroom_terminal::output::Format::Csv => {

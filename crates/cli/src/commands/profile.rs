@@ -194,20 +194,13 @@ fn show_proposal(output: Output, proposal: &Proposal) -> Result<(), Failure> {
 /// Where a version that waits stands, in words.
 fn state(output: Output, proposal: &Proposal) -> String {
     let Proposal { version, proposed_by, approved_by, record_seq, .. } = proposal;
-    match proposal.effective_at_unix_ms {
+    output.say(&match proposal.effective_at_unix_ms {
         Some(at) => {
-            let (by, from) = (output.say(&msg!("label-approved-by")), output.say(&msg!("label-takes-effect-at")));
-            format!(
-                "@{version} {by} {approved_by}{}{from} {}",
-                output.say(&msg!("label-comma-separator")),
-                shown::time(at)
-            )
+            let time = shown::time(at);
+            msg!("profile-version-approved-by", version, person = approved_by, time)
         }
-        None => {
-            let (by, record) = (output.say(&msg!("label-proposed-by")), output.say(&msg!("label-proposal-record")));
-            format!("@{version} {by} {proposed_by}{}{record} {record_seq}", output.say(&msg!("label-comma-separator")))
-        }
-    }
+        None => msg!("profile-version-proposed-by", version, person = proposed_by, record = record_seq),
+    })
 }
 
 fn proposal_json(proposal: &Proposal) -> Value {
@@ -239,8 +232,7 @@ fn show_checked(output: Output, profile: &profile::Profile, quotations: Option<&
         let Some(quotations) = quotations else { return };
         let found = quotations.iter().filter(|one| one.missing.is_none()).count();
         page.line("");
-        let head = output.say(&msg!("label-quotations-found"));
-        page.line(output.lang.pair(head, format!("{found}/{}", quotations.len())));
+        page.tell(msg!("profile-quotations-found", found, total = quotations.len()));
         for (place, missing) in quotations.iter().filter_map(|one| Some((&one.place, one.missing.as_ref()?))) {
             page.line(output.lang.pair(place, output.say(&msg!("label-quotation-not-found"))));
             page.line(format!("    {missing}"));

@@ -167,8 +167,7 @@ fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
             page.line(receipts::trust_text(lang, Trust::Trusted { policy: checkpoint.policy(), voter_changes: 0 }));
         }
         Ok(Found::Sums(count)) => {
-            let told = format!("{count} {}", output.say(&msg!("label-files-as-listed")));
-            page.line(lang.pair(format!("✓ {path}"), told));
+            page.line(format!("✓ {}", output.say(&msg!("verify-files-as-listed", path, count))));
         }
         Err(failure) => page.line(format!("✗ {}", failure.clone().shortened(FINDINGS_SHOWN).told(lang).trim_end())),
     }

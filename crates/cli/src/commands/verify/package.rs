@@ -13,16 +13,16 @@ use crate::proofs::{cosigned_json, stamp_json};
 pub(super) fn show(page: &mut Page, output: Output, report: &Report) {
     let facts = &report.facts;
     for (path, seal) in &report.items {
-        let kind = match seal.derived {
-            Some(_) => output.say(&msg!("label-derived-item-sealed-at")),
-            None => output.say(&msg!("label-original-sealed-at")),
+        let (path, time) = (plain(path), output.lang.value("sealed at", &seal.sealed_at.to_string()));
+        let sealed = match seal.derived {
+            Some(_) => msg!("verify-derived-item-sealed", path, time),
+            None => msg!("verify-original-sealed", path, time),
         };
-        let at = output.lang.value("sealed at", &seal.sealed_at.to_string());
-        page.line(format!("  {}  {kind} {at}", plain(path)));
+        page.line(format!("  {}", output.say(&sealed)));
         // The maker chose the path, with the device and the time in it. These are the seal's.
         let start = output.lang.value("sealed at", &seal.recorded_start.to_string());
-        let label = output.say(&msg!("label-sealed-name-device-start"));
-        page.line(plain(&format!("    {label} {}  {}  {start}", seal.file_name, seal.device)));
+        let as_sealed = msg!("verify-item-as-sealed", name = seal.file_name, device = seal.device, start);
+        page.line(plain(&format!("    {}", output.say(&as_sealed))));
     }
     let voters = report.checkpoint.cosigned_by().iter().filter(|by| by.is_voter);
     let voters: Vec<_> = voters.filter_map(|by| by.name.as_str().rsplit('/').next()).collect();
