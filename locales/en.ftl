@@ -1770,6 +1770,11 @@ failure-cites-general-rule = general rule { $rule }
 failure-cites-rule = rule { $rule }
 failure-general-rule-says = it says: { $words }
 failure-article-says = it says: { $words }
+stream-ended-early = the stream ended before everything was received
+node-fell-silent = the node fell silent
+call-unanswered-within = no answer within { $deadline }
+upload-not-accepted-in-time = the upload was not accepted in time
+upload-stands-still = the upload stands still
 
 ## forms
 
@@ -2027,6 +2032,20 @@ hint-another-node-or-wait = ask another node, or try again in a moment
 read-stream-idle-timeout = nothing was taken for too long; read on from where it stopped
 original-mutation-call-unsupported = there is no call { $call }: originals are never deleted or changed by a call; disposal is a reviewed batch
 hint-use-disposal-process = an expired item is proposed for disposal, reviewed and approved by two offices
+restore-node-without-metadata = { $node } holds no metadata: { $trouble }
+metadata-without-cluster = there is no cluster in this metadata
+restore-survey-unreadable = could not read a survey
+restore-survey-of-other-cluster = the survey of { $node } is of another cluster
+restore-registered-key-unreadable = could not read a registered key
+restore-survey-not-signed = the survey of { $node } is not signed by that node
+restore-item-key-unreadable = could not read an item's key
+restore-first-node-must-vote = { $node } has to vote: the cluster begins anew with what it holds
+restore-first-node-out-of-service = { $node } is not in service, and cannot vote
+restore-own-node-unregistered = this node is not registered
+path-move-failed = could not move { $path }
+restore-key-of-other-cluster = this key-encryption key does not open the footage of this cluster: take that of a voter, or recovery shares of this cluster
+restore-voter-not-surveyed = { $node } cannot vote: survey it, and look whether it has metadata
+restore-ledgers-differ = { $node } has verified another ledger of { $count } records: somebody changed one of the two. Keep everything as it is, and find out who did it before anything begins anew
 
 ## export
 
@@ -2339,6 +2358,10 @@ verify-original-sealed = { $path }  original, sealed { $time }
 verify-item-as-sealed = name, device and start as sealed: { $name }  { $device }  { $start }
 ingest-progress = { $done } / { $count } files, { $sent } / { $size }
 inspection-items-without-result = { $count } items have no result yet
+hint-write-name-and-unit = say what and where: NAME=UNIT
+hint-write-name-and-number = write NAME:NUMBER
+hint-write-item-and-seconds = write ITEM@SECONDS, such as 3f…@12.5
+hint-write-place-and-keeper = say PLACE=WHO MUST DESTROY IT
 
 ## devcluster
 

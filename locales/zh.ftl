@@ -1750,6 +1750,11 @@ failure-cites-general-rule = 系统通用规则 { $rule }
 failure-cites-rule = 条款 { $rule }
 failure-general-rule-says = 系统通用规则（不是本机关制度的条文）：{ $words }
 failure-article-says = 条文：{ $words }
+stream-ended-early = 数据尚未收完，传输即已结束
+node-fell-silent = 节点不再应答
+call-unanswered-within = { $deadline } 内没有应答
+upload-not-accepted-in-time = 上传未能及时获得受理
+upload-stands-still = 上传停滞不前
 
 ## forms
 
@@ -2004,6 +2009,20 @@ hint-another-node-or-wait = 请改用其他节点，或稍后重试
 read-stream-idle-timeout = 过久没有读取数据；请从中断处继续
 original-mutation-call-unsupported = 没有调用 { $call }：任何调用都不能删除或改动原件；销毁须按批次审批
 hint-use-disposal-process = 到期资料经提出、鉴定，由两个岗位批准后销毁
+restore-node-without-metadata = { $node } 没有元数据：{ $trouble }
+metadata-without-cluster = 该元数据中没有集群
+restore-survey-unreadable = 无法读取清点文件
+restore-survey-of-other-cluster = { $node } 的清点文件属于另一集群
+restore-registered-key-unreadable = 无法读取已登记的密钥
+restore-survey-not-signed = { $node } 的清点文件不是该节点签名的
+restore-item-key-unreadable = 无法读取资料的密钥
+restore-first-node-must-vote = { $node } 须参与表决：集群以其保存的内容重建
+restore-first-node-out-of-service = { $node } 不在用，不能参与表决
+restore-own-node-unregistered = 本节点未登记
+path-move-failed = 无法移动 { $path }
+restore-key-of-other-cluster = 该密钥加密密钥打不开本集群的资料：请使用表决节点的密钥，或本集群的恢复份额
+restore-voter-not-surveyed = { $node } 不能参与表决：请清点该节点，并查看其有无元数据
+restore-ledgers-differ = { $node } 验证过另一份含 { $count } 个条目的存证日志：两者之一已被改动。请保持现状，查明改动者后再重建
 
 ## export
 
@@ -2316,6 +2335,10 @@ verify-original-sealed = { $path }  原件，入库于 { $time }
 verify-item-as-sealed = 入库时的文件名、设备、摄录开始时间： { $name }  { $device }  { $start }
 ingest-progress = { $done } / { $count } 个文件, { $sent } / { $size }
 inspection-items-without-result = { $count } 件尚无结果
+hint-write-name-and-unit = 请写明对象和去向：名称=单位
+hint-write-name-and-number = 请写“姓名:执法证号”
+hint-write-item-and-seconds = 请写“资料编号@秒数”，如 3f…@12.5
+hint-write-place-and-keeper = 请写“地点=销毁责任人”
 
 ## devcluster
 

@@ -18,6 +18,7 @@ use strongroom_proto::rpc;
 use strongroom_types::{Message, ToMessage, msg};
 use tonic::{Request, Status};
 
+use crate::broken;
 use crate::call::{Attempts, Client, Endpoint};
 use crate::error::ClientError;
 pub use folder::{Backups, Stored};
@@ -120,7 +121,7 @@ impl Run<'_> {
     /// Has one node take a backup, and stores its parts.
     async fn fetch(&mut self, client: &Client, endpoint: &Endpoint) -> Result<BackupHead, Broken> {
         let wrong = || BackupError::from(ClientError::protocol(msg!("backup-differs-from-manifest")));
-        let early = || Status::unavailable("the stream ended before everything was received");
+        let early = broken::ended_early;
         let call = rpc::listen(endpoint.channel.clone(), Request::new(self.request.clone()));
         let mut stream = in_time(call).await?.into_inner();
         let head = in_time(stream.message()).await?.ok_or_else(early)?.head;
@@ -162,5 +163,5 @@ pub fn size_bytes(head: &BackupHead) -> u64 {
 
 async fn in_time<T>(answer: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
     let answer = tokio::time::timeout(SILENCE_MAX, answer).await;
-    answer.unwrap_or_else(|_| Err(Status::deadline_exceeded("the node fell silent")))
+    answer.unwrap_or_else(|_| Err(broken::fell_silent()))
 }

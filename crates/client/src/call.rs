@@ -19,6 +19,7 @@ use tonic::metadata::{Binary, MetadataMap, MetadataValue};
 use tonic::transport::Channel;
 use tonic::{Code, Request, Response, Status};
 
+use crate::broken;
 use crate::context::Context;
 use crate::decision::Decision;
 use crate::error::ClientError;
@@ -369,9 +370,9 @@ impl Client {
                     status
                 }
                 // An attempt that the end of patience breaks off says less than the answer before it.
-                Err(_) => {
-                    said_before.unwrap_or_else(|| Status::deadline_exceeded(format!("no answer within {deadline:?}")))
-                }
+                Err(_) => said_before.unwrap_or_else(|| {
+                    broken::timed_out(msg!("call-unanswered-within", deadline = format!("{deadline:?}")))
+                }),
             };
             said = Some(status.clone());
             self.recover(&mut attempts, &endpoint, &status).await?;
@@ -592,6 +593,7 @@ mod tests {
             (refused(Reason::Overloaded), Verdict::Later),
             (Status::unavailable("connection refused"), Verdict::Elsewhere),
             (Status::deadline_exceeded("x"), Verdict::Elsewhere),
+            (broken::ended_early(), Verdict::Elsewhere),
             (Status::unimplemented("x"), Verdict::Final),
             (Status::from_error("broken pipe".into()), Verdict::Elsewhere),
         ] {

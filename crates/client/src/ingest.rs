@@ -43,6 +43,7 @@ use tokio::sync::mpsc;
 use tokio::time::Instant;
 use tonic::{Status, Streaming};
 
+use crate::broken;
 use crate::call::{Attempts, Client, Endpoint, PAUSE_LONGEST};
 use crate::error::{ClientError, ExitKind};
 use reading::{Reader, Sending};
@@ -761,7 +762,7 @@ impl Ingest<'_> {
         let (answers, first) = match begun.await {
             Ok(Ok(begun)) => begun,
             Ok(Err(status)) => return Ok(StreamEnd::Broken(status)),
-            Err(_) => return Ok(StreamEnd::Broken(Status::deadline_exceeded("the upload was not accepted in time"))),
+            Err(_) => return Ok(StreamEnd::Broken(broken::timed_out(msg!("upload-not-accepted-in-time")))),
         };
         let from = match first.and_then(|message| message.part) {
             Some(Told::Accepted(accepted)) => accepted.offset_bytes,
@@ -1060,7 +1061,7 @@ async fn listen(
             Ok(Ok(None)) => return Ok(Listened::Broken(ended_early())),
             Ok(Err(status)) => return Ok(Listened::Broken(status)),
             Err(_) if moved.elapsed() >= patience.min(STREAM_STALL_MAX) => {
-                return Ok(Listened::Broken(Status::deadline_exceeded("the upload stands still")));
+                return Ok(Listened::Broken(broken::timed_out(msg!("upload-stands-still"))));
             }
             // The node is there, and what it waits for is the rest of the cluster.
             Err(_) if moved.elapsed() >= QUIET_MAX => progress(IngestProgress::Waiting { reason: None }),
@@ -1099,11 +1100,11 @@ fn item_of(facts: &ReceiptFacts, receipt: Bytes, receipt_path: Option<PathBuf>) 
 
 /// Why the cluster takes nothing at the moment, where it said so.
 fn reason_of(status: &Status) -> Option<Reason> {
-    (!status.details().is_empty()).then(|| to_refusal(status).reason)
+    (std::error::Error::source(status).is_none() && !status.details().is_empty()).then(|| to_refusal(status).reason)
 }
 
 fn ended_early() -> Status {
-    Status::unavailable("the stream ended before everything was received")
+    broken::ended_early()
 }
 
 fn too_much(bytes: u64, total: u64) -> ClientError {

@@ -12,6 +12,7 @@ pub mod error;
 pub mod failure;
 pub mod report;
 
+mod broken;
 mod call;
 mod decision;
 mod login;

@@ -12,6 +12,7 @@ use strongroom_proto::rpc;
 use strongroom_types::{ItemId, SessionId, msg};
 use tonic::{Status, Streaming};
 
+use crate::broken;
 use crate::call::{Attempts, Client, Endpoint};
 use crate::error::ClientError;
 
@@ -65,7 +66,7 @@ impl Reading {
                     return self.take(message).map(Some);
                 }
                 Ok(None) => {
-                    let early = Status::unavailable("the stream ended before everything was received");
+                    let early = broken::ended_early();
                     self.client.recover(&mut attempts, &endpoint, &early).await?;
                 }
                 Err(status) => self.client.recover(&mut attempts, &endpoint, &status).await?,
@@ -98,5 +99,5 @@ impl Reading {
 async fn within<T>(attempts: &Attempts, answer: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
     tokio::time::timeout(SILENCE_MAX.min(attempts.time_left()), answer)
         .await
-        .unwrap_or_else(|_| Err(Status::deadline_exceeded("the node fell silent")))
+        .unwrap_or_else(|_| Err(broken::fell_silent()))
 }

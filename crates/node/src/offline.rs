@@ -28,7 +28,7 @@ use strongroom_metastore::{
 use strongroom_shardstore::{Disk, DiskTrust};
 use strongroom_topology::{NodeRow, NodeState, read};
 use strongroom_types::{
-    ClusterId, IdempotencyKey, ItemId, Joint, NodeId, Refusal, TreeHash, msg,
+    ClusterId, IdempotencyKey, ItemId, Joint, Message, NodeId, Refusal, TreeHash, msg,
     rows::{Rows, encode},
 };
 
@@ -217,7 +217,11 @@ pub enum Planning {
 /// Where another node holds more, somebody has verified another ledger, or keys do not fit.
 pub fn plan(config: &Config, sealing_key: [u8; 32], wanted: Wanted) -> anyhow::Result<Planning> {
     let (own, signed) = survey(config, sealing_key)?;
-    let Some(newest) = own.metadata else { bail!("{} holds no metadata: {}", own.node, own.trouble) };
+    let Some(newest) = own.metadata else {
+        bail!(
+            msg!("restore-node-without-metadata", node = own.node, trouble = Message::prose(&own.trouble)).into_error()
+        )
+    };
     let replica = open(config)?.context(msg!("node-metadata-absent").into_error())?;
     replica.at_end(|rows| planned(&*rows, (&own, newest), signed, wanted))?
 }
@@ -245,7 +249,7 @@ fn planned(
     opens_items(rows, &wanted.kek)?;
 
     let voters = choose(rows, own.node, newest, &surveys, &wanted.voters)?;
-    let before = policies::current(rows)?.context("there is no cluster in this metadata")?;
+    let before = policies::current(rows)?.context(msg!("metadata-without-cluster").into_error())?;
     let before = Policy::parse_canonical(&before)?;
     let log = restore::log_key(before.origin(), &wanted.kek, wanted.key.as_str()).map_err(refused)?;
     let policy = restore::policy_of(rows, log.verifier().clone(), &voters).map_err(refused)?;
@@ -277,9 +281,9 @@ fn planned(
 
 /// A survey, where the node that it is of signed it.
 fn verified(rows: &dyn Rows, own: &Survey, form: &[u8]) -> anyhow::Result<Survey> {
-    let signed: Signed = minicbor::decode(form).context("could not read a survey")?;
-    let survey: Survey = minicbor::decode(&signed.survey).context("could not read a survey")?;
-    ensure!(survey.cluster == own.cluster, "the survey of {} is of another cluster", survey.node);
+    let signed: Signed = minicbor::decode(form).context(msg!("restore-survey-unreadable").into_error())?;
+    let survey: Survey = minicbor::decode(&signed.survey).context(msg!("restore-survey-unreadable").into_error())?;
+    ensure!(survey.cluster == own.cluster, msg!("restore-survey-of-other-cluster", node = survey.node).into_error());
     let Some(row) = read::node(rows, survey.node)? else {
         // It may have joined after this state. Its word cannot be checked, so it gets no key and no vote.
         let end = |survey: &Survey| survey.metadata.map(|held| held.end);
@@ -292,9 +296,9 @@ fn verified(rows: &dyn Rows, own: &Survey, form: &[u8]) -> anyhow::Result<Survey
             ..survey
         });
     };
-    let key: VerifierKey = row.clock_vkey.parse().context("could not read a registered key")?;
+    let key: VerifierKey = row.clock_vkey.parse().context(msg!("restore-registered-key-unreadable").into_error())?;
     let is_signed = key.verifies_statement(&[DOMAIN, &signed.survey].concat(), &signed.signature);
-    ensure!(is_signed, "the survey of {} is not signed by that node", survey.node);
+    ensure!(is_signed, msg!("restore-survey-not-signed", node = survey.node).into_error());
     Ok(survey)
 }
 
@@ -320,10 +324,7 @@ fn longest(
             let root = tree::root(rows, ledger.size)?;
             ensure!(
                 root == ledger.root,
-                "{} has verified another ledger of {} records: somebody changed one of the two. Keep everything as it is, and find \
-                 out who did it before anything begins anew",
-                ledger.by,
-                ledger.size
+                msg!("restore-ledgers-differ", node = ledger.by, count = ledger.size).into_error()
             );
         }
     }
@@ -337,12 +338,9 @@ fn opens_items(rows: &dyn Rows, kek: &KeyEncryptionKey) -> anyhow::Result<()> {
         bail!(msg!("restore-needs-rotated-key", error = refusal.message).into_error());
     }
     for (key, wrapped) in ITEM_KEYS.scan(rows, &(), None, 1)? {
-        let item = ItemId::try_from(key.as_slice()).ok().context("could not read an item's key")?;
+        let item = ItemId::try_from(key.as_slice()).ok().context(msg!("restore-item-key-unreadable").into_error())?;
         let wrapped: WrappedKey = minicbor::decode(&wrapped)?;
-        ensure!(
-            ring.open(rows, item, &wrapped).is_ok(),
-            "this key-encryption key does not open the footage of this cluster: take that of a voter, or recovery shares of this cluster"
-        );
+        ensure!(ring.open(rows, item, &wrapped).is_ok(), msg!("restore-key-of-other-cluster").into_error());
     }
     Ok(())
 }
@@ -361,18 +359,15 @@ fn choose(
     let follows = |survey: &&Survey| survey.metadata.is_some_and(|held| held.end.index >= newest.purged);
     let mut able: Vec<&NodeRow> = surveys.iter().filter(follows).filter_map(|survey| row(survey.node)).collect();
     if !wanted.is_empty() {
-        ensure!(wanted.contains(&first), "{first} has to vote: the cluster begins anew with what it holds");
+        ensure!(wanted.contains(&first), msg!("restore-first-node-must-vote", node = first).into_error());
         for node in wanted {
-            ensure!(
-                able.iter().any(|row| row.id == *node),
-                "{node} cannot vote: survey it, and look whether it has metadata"
-            );
+            ensure!(able.iter().any(|row| row.id == *node), msg!("restore-voter-not-surveyed", node).into_error());
         }
         able.retain(|row| wanted.contains(&row.id));
         return Ok(able.iter().map(|row| row.id).collect());
     }
     let mut chosen: Vec<&NodeRow> = able.iter().copied().filter(|row| row.id == first).collect();
-    ensure!(!chosen.is_empty(), "{first} is not in service, and cannot vote");
+    ensure!(!chosen.is_empty(), msg!("restore-first-node-out-of-service", node = first).into_error());
     let count = if able.len() >= VOTERS { VOTERS } else { 1 };
     while chosen.len() < count {
         let is_new = |row: &&NodeRow| !chosen.iter().any(|known| known.id == row.id);
@@ -404,8 +399,12 @@ pub fn begin(config: &Config, order: &RestoreOrder) -> anyhow::Result<()> {
     if let Outcome::Refused(refusal) = tried? {
         return Err(refused(refusal));
     }
-    let address =
-        config.peer_addresses.get(&config.node).cloned().or(address?).context("this node is not registered")?;
+    let address = config
+        .peer_addresses
+        .get(&config.node)
+        .cloned()
+        .or(address?)
+        .context(msg!("restore-own-node-unregistered").into_error())?;
     let after = LogEnd { term: plan.term, index: plan.index };
     replica.begin_anew(NewGroup { address, term: plan.next_term, after, command: encode(&command).into() })?;
     Ok(())

@@ -12,7 +12,7 @@ use strongroom_proto::activity::{self, ListActivitiesRequest, ShowActivityReques
 use strongroom_terminal::clock::at;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{done, or_empty};
-use strongroom_types::{ActivityId, ItemId, PrincipalId, UnitId, UnixMillis, argument};
+use strongroom_types::{ActivityId, ItemId, PrincipalId, UnitId, UnixMillis, argument, message::MessageError, msg};
 
 /// What can be done with activities.
 #[derive(Debug, Subcommand)]
@@ -525,14 +525,15 @@ fn document(name: String, start: Option<UnixMillis>, end: Option<UnixMillis>) ->
 }
 
 /// `name:number`, cut at the last colon: no certificate number holds one.
-fn officer(text: &str) -> Result<(String, String), String> {
+fn officer(text: &str) -> Result<(String, String), MessageError> {
     let cut = text.rsplit_once([':', '：']).map(|(name, number)| (name.trim().to_owned(), number.trim().to_owned()));
-    cut.filter(|(name, number)| !name.is_empty() && !number.is_empty()).ok_or_else(|| "write NAME:NUMBER".to_owned())
+    cut.filter(|(name, number)| !name.is_empty() && !number.is_empty())
+        .ok_or_else(|| msg!("hint-write-name-and-number").into_error())
 }
 
 /// `item@seconds`, with up to three decimals.
-fn voice_note(text: &str) -> Result<(ItemId, u64), String> {
-    let form = || "write ITEM@SECONDS, such as 3f…@12.5".to_owned();
+fn voice_note(text: &str) -> Result<(ItemId, u64), MessageError> {
+    let form = || msg!("hint-write-item-and-seconds").into_error();
     let (item, seconds) = text.split_once('@').ok_or_else(form)?;
     let (whole, decimals) = seconds.split_once('.').unwrap_or((seconds, ""));
     let digits = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit());
@@ -540,7 +541,7 @@ fn voice_note(text: &str) -> Result<(ItemId, u64), String> {
         return Err(form());
     }
     let ms = format!("{whole}{decimals:0<3}").parse().map_err(|_| form())?;
-    Ok((item.parse().map_err(|error| format!("{error}"))?, ms))
+    Ok((item.parse::<ItemId>().map_err(|error| argument!(error))?, ms))
 }
 
 #[cfg(test)]

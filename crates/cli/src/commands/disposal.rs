@@ -16,7 +16,7 @@ use strongroom_proto::disposal::{
 };
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, or_empty, tell_of_more};
-use strongroom_types::{BatchId, DiskId, ItemId, NodeId, PrincipalId, limits, msg};
+use strongroom_types::{BatchId, DiskId, ItemId, NodeId, PrincipalId, id::IdError, limits, msg};
 
 use crate::items;
 
@@ -165,9 +165,9 @@ pub(crate) struct CloseLost {
     reason: String,
 }
 
-fn item_with_basis(text: &str) -> Result<(ItemId, String), String> {
+fn item_with_basis(text: &str) -> Result<(ItemId, String), IdError> {
     let (item, basis) = text.split_once('=').unwrap_or((text, ""));
-    Ok((item.parse().map_err(|error: strongroom_types::id::IdError| error.to_string())?, basis.to_owned()))
+    Ok((item.parse()?, basis.to_owned()))
 }
 
 impl Disposal {

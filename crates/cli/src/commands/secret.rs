@@ -22,7 +22,9 @@ use strongroom_terminal::clock::at;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, ids, or_empty};
-use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, RemovalId, UnixMillis, msg, with_causes};
+use strongroom_types::{
+    ActivityId, DeviceId, ItemId, PrincipalId, RemovalId, UnixMillis, message::MessageError, msg, with_causes,
+};
 
 use crate::copied::{self, Bars};
 
@@ -226,8 +228,8 @@ pub(crate) struct Copies {
     note: Option<String>,
 }
 
-fn copy_at(text: &str) -> Result<(String, String), String> {
-    let (place, keeper) = text.rsplit_once('=').ok_or("say PLACE=WHO MUST DESTROY IT")?;
+fn copy_at(text: &str) -> Result<(String, String), MessageError> {
+    let (place, keeper) = text.rsplit_once('=').ok_or_else(|| msg!("hint-write-place-and-keeper"))?;
     Ok((place.to_owned(), keeper.to_owned()))
 }
 

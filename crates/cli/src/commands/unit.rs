@@ -3,7 +3,7 @@
 use clap::{Args, Subcommand};
 use serde_json::Value;
 use strongroom_client::{Client, Failure};
-use strongroom_i18n::json;
+use strongroom_i18n::{Lang, json};
 use strongroom_proto::organisation::moved::What;
 use strongroom_proto::organisation::unit_change::Change;
 use strongroom_proto::organisation::{self, Abolish, Merge, Moved, Rename, Split, UnitChange, WaitingUnitChange};
@@ -11,7 +11,10 @@ use strongroom_proto::{admin, device};
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{done, or_empty, some};
-use strongroom_types::{CaseId, DeviceId, Joint, Message, PrincipalId, ProfileName, UnitId, UnixMillis, msg};
+use strongroom_types::{
+    CaseId, DeviceId, Joint, Message, PrincipalId, ProfileName, ToMessage, UnitId, UnixMillis, message::MessageError,
+    msg,
+};
 
 /// What can be done with units.
 #[derive(Debug, Subcommand)]
@@ -155,13 +158,10 @@ pub(crate) struct Terms {
 }
 
 /// `NAME=UNIT`. Numbers of cases may hold any sign, so the last one divides.
-fn pair<T>(text: &str) -> Result<(T, UnitId), String>
-where
-    T: std::str::FromStr<Err: std::fmt::Display>,
-{
-    let (name, unit) = text.rsplit_once('=').ok_or("say what and where: NAME=UNIT")?;
-    let told = |error: &dyn std::fmt::Display| error.to_string();
-    Ok((name.parse().map_err(|error| told(&error))?, unit.parse().map_err(|error| told(&error))?))
+fn pair<T: std::str::FromStr<Err: ToMessage>>(text: &str) -> Result<(T, UnitId), MessageError> {
+    let (name, unit) = text.rsplit_once('=').ok_or_else(|| msg!("hint-write-name-and-unit"))?;
+    let name = name.parse::<T>().map_err(|error| error.to_message())?;
+    Ok((name, unit.parse::<UnitId>().map_err(|error| error.to_message())?))
 }
 
 impl Unit {
@@ -240,7 +240,9 @@ impl Unit {
                     "approved by",
                     "in force from=effective_at",
                 ];
-                globals.output().things(&changes.iter().map(waiting).collect::<Vec<_>>(), &columns)
+                let output = globals.output();
+                let changes: Vec<_> = changes.iter().map(|change| waiting(output.data_lang(), change)).collect();
+                output.things(&changes, &columns)
             }
             Self::Approve { record } => {
                 let request =
@@ -323,7 +325,7 @@ const UNIT: [&str; 7] =
     ["unit", "full name=name", "agency", "profile", "good from=from", "good until=until", "successor=successors"];
 
 /// The change as one word, the units that it is about, their successors, and what else there is to say.
-fn told(change: Option<&UnitChange>) -> [String; 4] {
+fn told(lang: Lang, change: Option<&UnitChange>) -> [String; 4] {
     let moved = |moved: &Moved| {
         let what = match &moved.what {
             Some(What::CaseId(case)) => msg!("the-case", case),
@@ -342,15 +344,15 @@ fn told(change: Option<&UnitChange>) -> [String; 4] {
             "split".to_owned(),
             split.unit_id.clone(),
             split.successor_ids.join(" "),
-            Joint::Semicolon.of(split.moved.iter().map(moved)).english(),
+            lang.say(&Joint::Semicolon.of(split.moved.iter().map(moved))),
         ],
         Some(Change::Abolish(abolish)) => ["abolish", &abolish.unit_id, &abolish.successor_id, ""].map(str::to_owned),
         None => Default::default(),
     }
 }
 
-fn waiting(waiting: &WaitingUnitChange) -> Value {
-    let (mut json, [kind, units, successors, details]) = (json::of(waiting), told(waiting.change.as_ref()));
+fn waiting(lang: Lang, waiting: &WaitingUnitChange) -> Value {
+    let (mut json, [kind, units, successors, details]) = (json::of(waiting), told(lang, waiting.change.as_ref()));
     json["change"] = kind.into();
     json["units"] = units.into();
     json["successors"] = some(&successors).into();

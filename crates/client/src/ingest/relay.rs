@@ -17,6 +17,7 @@ use tonic::{Status, Streaming};
 
 use super::wire::{self, Outgoing};
 use super::{PIECES_AHEAD, ended_early};
+use crate::broken;
 use crate::call::{Attempts, Client};
 use crate::error::ClientError;
 
@@ -99,5 +100,5 @@ async fn next(answers: &mut Streaming<UploadResponse>) -> Result<Told, Status> {
 }
 
 async fn in_time<T>(work: impl Future<Output = T>) -> Result<T, Status> {
-    tokio::time::timeout(SILENCE_MAX, work).await.map_err(|_| Status::deadline_exceeded("the node fell silent"))
+    tokio::time::timeout(SILENCE_MAX, work).await.map_err(|_| broken::fell_silent())
 }

@@ -23,7 +23,7 @@ use strongroom_metastore::{
     offline::Replica,
     signers::ClusterSigners,
 };
-use strongroom_types::{NodeId, msg};
+use strongroom_types::{Message, NodeId, msg};
 
 use crate::{Config, run};
 
@@ -126,7 +126,9 @@ fn settings_in(folder: &Path, node: NodeId) -> MetastoreConfig {
 
 fn delete(folder: &Path) -> anyhow::Result<()> {
     if folder.exists() {
-        fs::remove_dir_all(folder).with_context(|| format!("could not delete {}", folder.display()))?;
+        fs::remove_dir_all(folder).with_context(|| {
+            msg!("path-operation-failed", action = Message::term("delete"), path = folder).into_error()
+        })?;
     }
     Ok(())
 }
@@ -137,5 +139,5 @@ fn delete(folder: &Path) -> anyhow::Result<()> {
 /// Those of the file system.
 pub fn move_durably(from: &Path, to: &Path) -> anyhow::Result<()> {
     let moved = fs::rename(from, to).and_then(|()| File::open(to.with_file_name("."))?.sync_all());
-    moved.with_context(|| format!("could not move {}", from.display()))
+    moved.with_context(|| msg!("path-move-failed", path = from).into_error())
 }

@@ -129,7 +129,7 @@ fn check_ledger(rows: &dyn Rows) -> anyhow::Result<()> {
     ensure!(frontier.head() == head, msg!("fsck-records-signature-mismatch").into_error());
     if let Some(checkpoint) = CHECKPOINT.read(rows, &())? {
         let policy =
-            policies::of_checkpoint(rows, checkpoint.size)?.1.context("there is no cluster in this metadata")?;
+            policies::of_checkpoint(rows, checkpoint.size)?.1.context(msg!("metadata-without-cluster").into_error())?;
         let signed = policy.verify(&checkpoint.note)?.head();
         ensure!(tree::root(rows, signed.size)? == signed.root, msg!("fsck-records-signature-mismatch").into_error());
     }
