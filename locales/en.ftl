@@ -1474,6 +1474,7 @@ general-rule-c4 = disposal is the only delete: proposed, waited for, approved by
 general-rule-c5 = registered before it is seen; a grant has items, uses and an end
 general-rule-c6 = packages are complete in themselves
 general-rule-c7 = nobody steers a draw, and anybody draws it again
+device-offer-to-store = store
 
 ## engine
 

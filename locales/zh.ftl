@@ -1454,6 +1454,7 @@ general-rule-c4 = 销毁是唯一的删除：提议、公示、两级批准、�
 general-rule-c5 = 申请与审批规则：先登记、后查阅，批准有范围、次数和期限
 general-rule-c6 = 证据材料包规则
 general-rule-c7 = 抽查规则：样本不能挑选，人人可以复算
+device-offer-to-store = 库房
 
 ## engine
 

@@ -214,7 +214,7 @@ impl Teller<'_> {
             Value::Object(offer) if name == "offer" => {
                 let part = |name: &str| Self { lang: Lang::En, ..self }.text(name, &offer[name]);
                 let to = Some(part("to")).filter(|to| !to.is_empty());
-                let to = to.map_or_else(|| msg!("the-device-store"), strongroom_types::Message::text);
+                let to = to.map_or_else(|| msg!("device-offer-to-store"), strongroom_types::Message::text);
                 self.lang.say(&msg!("device-offer", way = self.lang.value("way", &part("way")), from = part("by"), to))
             }
             // What people or records have named: the names are to be used again as they are.
