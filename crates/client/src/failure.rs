@@ -1,6 +1,5 @@
 //! How an operation fails: one clear message, then why, then what can mend it, and the exit code that says which kind.
 
-use std::error::Error;
 use std::fmt::Write as _;
 use std::io;
 use std::path::Path;

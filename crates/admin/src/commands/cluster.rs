@@ -16,8 +16,8 @@ use std::time::Duration;
 use clap::Subcommand;
 use serde_json::{Value, json};
 use strongroom_client::{Client, Failure};
+use strongroom_i18n::json;
 use strongroom_i18n::units::{length, length_text, short_size};
-use strongroom_i18n::{Lang, json};
 use strongroom_proto::cluster::{
     AdvanceClockRequest, DiskStatus, ListSamplesRequest, ListScrubsRequest, ListScrubsResponse,
     ListVoterChangesRequest, NodeStatus, Outage, PlanVoterRequest, PlanVoterResponse, ProposeVoterRequest,

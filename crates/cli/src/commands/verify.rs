@@ -10,7 +10,6 @@ use clap::Args;
 use serde_json::{Value, json};
 use strongroom_client::Failure;
 use strongroom_engine::receipt::CustodyRecords;
-use strongroom_i18n::Lang;
 use strongroom_i18n::table::Page;
 use strongroom_i18n::units::size;
 use strongroom_package::{CertificateVerdict, ReceiptVerdict, RemovalVerdict, Trust};

@@ -193,7 +193,7 @@ fn what_is_shown_is_said_and_what_people_typed_stays() {
         ("sealed at", "2026-03-01T09:30:00.123+08:00", "2026-03-01 09:30"),
         ("recorded start", "2026-03-01T09:30:05.000+08:00", "2026-03-01 09:30:05"),
         ("due", "2026-12-17T00:00:00.000+08:00", "2026-12-16 24时"),
-        ("kept until", "never (dev@1)", "长期保存（不设期限）（dev@1）"),
+        ("kept until", "never", "长期保存（不设期限）"),
         ("size", "4.00 MiB (4194304 B)", "4.00 MiB（4194304 字节）"),
         ("file", "approved", "approved"),
         ("reason", "the state: of things", "the state: of things"),

@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 use strongroom_client::Failure;
+use strongroom_i18n::json;
 use strongroom_i18n::table::Page;
-use strongroom_i18n::{Lang, json};
 use strongroom_proto::cluster::{ClassRisk, PlanMachineResponse};
 use strongroom_proto::typed;
 use strongroom_terminal::output::Output;
