@@ -8,6 +8,7 @@
 //! after a power cut the next run comes to the same, and does what is left.
 
 use std::{
+    cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
     fs::File,
     path::PathBuf,
@@ -74,11 +75,9 @@ pub fn plan(configs: Vec<Config>) -> anyhow::Result<Option<Plan>> {
         return Ok(None);
     }
     let nodes = open_all(configs)?;
-    let newest = |by: fn(&OldReplica) -> Option<LogEnd>| {
-        let found = nodes.values().rev().filter_map(|node| Some((by(&node.replica)?, node)));
-        found.max_by_key(|(end, _)| *end).ok_or_else(|| unapplied(msg!("migration-log-never-applied")))
-    };
-    let ((applied, source), (end, longest)) = (newest(OldReplica::applied)?, newest(OldReplica::end)?);
+    let (applied, source) = source(&nodes)?;
+    let ends = nodes.values().rev().filter_map(|node| Some((node.replica.end()?, node)));
+    let (end, longest) = ends.max_by_key(|(end, _)| *end).unwrap_or((applied, source));
     let members = source.replica.members();
     let mut committed_max = u64::MAX;
     for voters in &members.sets {
@@ -100,6 +99,31 @@ pub fn plan(configs: Vec<Config>) -> anyhow::Result<Option<Plan>> {
     let unnamed = members.voters.union(&members.learners).copied().filter(|node| !nodes.contains_key(node)).collect();
     let (source, log_index, dropped) = (source.config.node, applied.index, end.index.saturating_sub(applied.index));
     Ok(Some(Plan { source, log_index, dropped, migrated, unnamed, nodes, changes }))
+}
+
+/// The node whose state all get, and the last entry in that state. It is the newest, unless an earlier run took another,
+/// which some node may have by now.
+fn source(nodes: &BTreeMap<NodeId, OldNode>) -> anyhow::Result<(LogEnd, &OldNode)> {
+    let mut states: Vec<_> = nodes.values().filter_map(|node| Some((node.replica.applied()?, node))).collect();
+    states.sort_by_key(|(applied, _)| Reverse(*applied));
+    let newest = *states.first().ok_or_else(|| unapplied(msg!("migration-log-never-applied")))?;
+    let mut taken = nodes.values().find_map(|node| Some((node, node.mark.clone()?)));
+    let members = newest.1.replica.members();
+    if members.voters.union(&members.learners).any(|member| !nodes.contains_key(member)) {
+        // A finished draft shows that a node which is not named may have been switched over.
+        for node in nodes.values() {
+            taken = taken.or(migration::mark(&draft(&node.config))?.map(|mark| (node, mark)));
+        }
+    }
+    let Some((marked, mark)) = taken else { return Ok(newest) };
+    for (applied, node) in states {
+        let (_, changes) =
+            node.replica.try_out(|rows, leader| anyhow::Ok(rules::migrate(rows, leader, applied.index)?))?;
+        if changes.name() == mark {
+            return Ok((applied, node));
+        }
+    }
+    bail!(msg!("migration-source-not-named", node = marked.config.node).into_error())
 }
 
 impl Plan {

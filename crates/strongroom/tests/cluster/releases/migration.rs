@@ -101,6 +101,32 @@ fn a_node_that_was_left_out_is_migrated_while_the_others_run() {
     stored.is_whole();
 }
 
+/// The stored cluster, with only n2 at the newest entry.
+fn with_one_node_ahead() -> tempfile::TempDir {
+    let folder = extract("ce1cbef");
+    let state = |node: &str| folder.path().join(format!("cluster/nodes/{node}/data/meta/state"));
+    fs::remove_dir_all(state("n1")).expect("removes");
+    for (name, bytes) in files(&state("n4")) {
+        fs::create_dir_all(state("n1").join(&name).parent().expect("a folder")).expect("creates");
+        fs::write(state("n1").join(name), bytes).expect("writes");
+    }
+    folder
+}
+
+#[test]
+fn after_a_power_cut_no_other_state_is_taken_while_a_switched_node_is_left_out() {
+    let folder = with_one_node_ahead();
+    let root = folder.path();
+    say(BINARY.as_ref(), root, &migrate(&NODES));
+    // As if the power had failed when only n2 was switched over.
+    for data in ["n1", "n3", "n4"].map(|node| root.join(format!("cluster/nodes/{node}/data"))) {
+        fs::rename(data.join("meta"), data.join("meta-migrating")).expect("moves");
+        fs::rename(data.join("meta-version-1"), data.join("meta")).expect("moves");
+    }
+    refused(root, &migrate(&["n1", "n3", "n4"]), "name the folders of all nodes");
+    assert_eq!(say(BINARY.as_ref(), root, &migrate(&NODES))["source"], "n2");
+}
+
 #[test]
 fn a_migration_survives_a_power_cut_at_any_write_or_sync() {
     let (trial, mut random) = (Trial::new(), Random::new(1));
