@@ -5,7 +5,7 @@
 
 as-given = { $message }
 list-rest = and { $count } more
-not-recorded = (a library's wording, which is not recorded)
+not-recorded = (details are not recorded)
 os-error = { $text }
 the-seconds = { $seconds }s
 
@@ -1155,6 +1155,7 @@ the-node = node { $node }
 node-disk-unknown = node { $node } has no disk { $disk }
 hint-see-cluster-status = see `strongroom cluster status`
 class-durability-cannot-weaken = class { $class } has durability policy { $durability } with { $scheme } and cannot be weakened to { $new_durability } with { $new_scheme }
+durability-unknown = { $name } is not a durability policy; the policies are { $known }
 hint-keep-parity-count = name a scheme with at least as many parity shards
 class-limit-reached = class { $class } would be one more than { $max }
 hint-use-existing-class = use one of the classes that exist
@@ -1512,6 +1513,10 @@ to-report-node-address = say where a node is
 to-publish-checkpoint = publish a checkpoint
 act-reserved-for-nodes = only nodes { $action }
 checkpoint-unverified = the checkpoint does not verify: { $error }
+restore-record-unreadable = a record of the restore order cannot be read: { $error }
+node-keys-unnamed = the node's keys cannot be named: { $error }
+time-stamp-checkpoint-invalid = the checkpoint of the time-stamp does not verify: { $error }
+policy-invalid = the trust policy cannot be made: { $error }
 checkpoint-of-other-ledger = the checkpoint of size { $size } is not of this ledger
 idempotency-key-reused = idempotency key { $key } was used before for another request
 hint-new-idempotency-key = generate a new key for a new request
@@ -1993,6 +1998,7 @@ fsck-disk-ahead-of-metadata = it has verified a ledger of { $size } records that
 migration-log-never-applied = no node has applied its log
 migration-log-has-unapplied = the log of { $node } has entries that no node has applied
 migration-of-other-state = { $node } was migrated from another state or by another release: see "Data version 1" in docs/operate/upgrade.md
+migration-source-not-named = an earlier run gave { $node } a state that none of these nodes has: name the folders of all nodes, and use the same release
 migration-voters-missing = only { $count } of { $voters } voters are named with their old metadata: name the folders of all nodes
 migration-other-cluster = { $node } is of another cluster than { $first }
 migration-node-named-twice = { $node } is named twice

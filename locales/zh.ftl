@@ -4,7 +4,7 @@
 
 as-given = { $message }
 list-rest = 另有 { $count } 项
-not-recorded = （程序库的原文，不予记录）
+not-recorded = （详情不予记录）
 os-error =
     { $code ->
         [2] 没有该文件或文件夹
@@ -1135,6 +1135,7 @@ the-node = 节点 { $node }
 node-disk-unknown = 节点 { $node } 没有磁盘 { $disk }
 hint-see-cluster-status = 见 `strongroom cluster status`
 class-durability-cannot-weaken = 存储等级 { $class } 现为 { $scheme }（{ $durability }），不能降为 { $new_scheme }（{ $new_durability }）
+durability-unknown = 没有持久性策略“{ $name }”；可选：{ $known }
 hint-keep-parity-count = 请选择校验分片数不少于现有的方案
 class-limit-reached = 存储等级 { $class } 将超出上限 { $max }
 hint-use-existing-class = 请使用已有存储等级
@@ -1492,6 +1493,10 @@ to-report-node-address = 报告节点的地址
 to-publish-checkpoint = 发布日志校验点
 act-reserved-for-nodes = 只有节点可以{ $action }
 checkpoint-unverified = 日志校验点未通过验证：{ $error }
+restore-record-unreadable = 无法读取重建令中的存证条目：{ $error }
+node-keys-unnamed = 无法为节点密钥命名：{ $error }
+time-stamp-checkpoint-invalid = 时间戳所附的日志校验点未通过验证：{ $error }
+policy-invalid = 无法生成信任策略：{ $error }
 checkpoint-of-other-ledger = 条目数为 { $size } 的日志校验点不属于本存证日志
 idempotency-key-reused = 幂等键 { $key } 已用于另一请求
 hint-new-idempotency-key = 新请求请使用新的幂等键
@@ -1972,6 +1977,7 @@ fsck-disk-ahead-of-metadata = 该磁盘核验过 { $size } 条的存证日志，
 migration-log-never-applied = 没有节点执行过其日志
 migration-log-has-unapplied = { $node } 的日志中有任何节点均未执行的日志项
 migration-of-other-state = { $node } 是由另一状态或另一程序版本迁移的：请见 docs/operate/upgrade.md 中的“Data version 1”
+migration-source-not-named = 此前一次迁移为 { $node } 选定的状态不在这些节点中：请指定全部节点的文件夹，并使用同一程序版本
 migration-voters-missing = 仅指定了 { $count } 个存有原有元数据的表决节点（共 { $voters } 个）：请指定全部节点的文件夹
 migration-other-cluster = { $node } 与 { $first } 不属于同一集群
 migration-node-named-twice = 重复指定了 { $node }

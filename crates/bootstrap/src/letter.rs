@@ -115,7 +115,7 @@ impl Letter {
         let found = lines.next_if(|line| line.starts_with("STRONGROOM "));
         let kind = found.and_then(|mark| Self::ALL.into_iter().find(|kind| kind.mark() == mark));
         if kind != Some(self) {
-            let found = kind.map_or(msg!("the-unknown-file-kind"), Self::what);
+            let found = kind.map_or_else(|| msg!("the-unknown-file-kind"), Self::what);
             let message = msg!("file-kind-mismatch", path = path.display(), kind = found);
             return Err(Failure::usage(message).hint(msg!("hint-file-kind-needed", kind = self.what())));
         }

@@ -128,12 +128,12 @@ mod tests {
         };
         let both = ["n1".to_owned(), "n2".to_owned()];
         let mut status = ShowStatusResponse { nodes: vec![node("n1", "healthy")], ..ShowStatusResponse::default() };
-        assert_eq!(fault(&status, &both).as_deref(), Some("there is no leader"));
+        assert_eq!(fault(&status, &both).map(|why| why.english()).as_deref(), Some("there is no leader"));
         status.leader = "n1".to_owned();
-        assert_eq!(fault(&status, &both).as_deref(), Some("1 of 2 nodes are registered"));
+        assert_eq!(fault(&status, &both).map(|why| why.english()).as_deref(), Some("1 of 2 nodes are registered"));
         assert_eq!(fault(&status, &both[..1]), None, "n2 may have been removed");
         status.nodes.push(node("n2", "unreachable"));
-        assert_eq!(fault(&status, &both).as_deref(), Some("n2 is unreachable"));
+        assert_eq!(fault(&status, &both).map(|why| why.english()).as_deref(), Some("n2 is unreachable"));
         assert_eq!(fault(&status, &both[..1]), None, "nobody asked for n2");
     }
 }

@@ -16,7 +16,7 @@ use strongroom_profile::act::Act;
 use strongroom_shardstore::restore::check_order;
 use strongroom_topology as topology;
 use strongroom_types::{
-    Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnixMillis, argument, limits, msg,
+    Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnixMillis, limits, msg,
     rows::{Overlay, RowError, Rows, encode},
 };
 use zeroize::Zeroizing;
@@ -58,7 +58,8 @@ pub fn policy_of(rows: &dyn Rows, log: VerifierKey, voters: &[NodeId]) -> Result
     }
     let (_, before) = policies::of_checkpoint(rows, u64::MAX).map_err(|error| broken(&error))?;
     let witnesses = before.map(|policy| policy.outside().to_vec()).unwrap_or_default();
-    Policy::new(log, keys, witnesses, OutsideRule::Optional).map_err(|error| Refusal::invalid(argument!(error)))
+    Policy::new(log, keys, witnesses, OutsideRule::Optional)
+        .map_err(|error| Refusal::invalid(msg!("policy-invalid", error)))
 }
 
 /// The registrations of everybody who may decide that the cluster begins anew, proved under the policy of now.
@@ -174,7 +175,7 @@ fn impossible(rows: &dyn Rows, order: &RestoreOrder) -> Result<Option<Refusal>, 
     }
     let next = match Policy::parse_canonical(&plan.policy) {
         Ok(next) => next,
-        Err(error) => return wrong(argument!(error)),
+        Err(error) => return wrong(msg!("policy-invalid", error)),
     };
     if next.origin() != before.origin() || next.outside() != before.outside() || !is_of(rows, &next, plan)? {
         return wrong(msg!("restore-policy-voters-mismatch"));

@@ -14,7 +14,7 @@ use strongroom_custody::{
 use strongroom_ledger::{Policy, VerifierKey};
 use strongroom_topology::read;
 use strongroom_types::{
-    ItemId, Message, NodeId, Reason, Refusal, argument, msg,
+    ItemId, Message, NodeId, Reason, Refusal, msg,
     rows::{RowError, Rows, encode},
 };
 
@@ -104,7 +104,7 @@ pub(crate) fn now(rows: &dyn Rows, told: &StepKeys) -> Result<Result<KeysNow, Re
                 policy_digest: *next.fingerprint().as_bytes(),
                 wrapped: Vec::new(),
             }),
-            Err(error) => Err(Refusal::invalid(argument!(error))),
+            Err(error) => Err(Refusal::invalid(msg!("policy-invalid", error))),
         }),
         KeyWork::Rewrap(batch) => {
             let (kek, mut wrapped) = (KekId::new(told.step.keys.kek), Vec::new());

@@ -145,8 +145,10 @@ pub fn verified_stamp(rows: &dyn Rows, told: &StampCheckpoint) -> Result<StampCh
         time_stamps::authority(rows)?.ok_or_else(|| Refusal::not_found(msg!("the-time-stamp-authority")))?;
     let authority =
         Authority::from_pem(authority.certificate.as_bytes()).map_err(|error| Refusal::invalid(argument!(error)))?;
-    let head =
-        settled_policy(rows)?.verify(&told.checkpoint).map_err(|error| Refusal::invalid(argument!(error)))?.head();
+    let head = settled_policy(rows)?
+        .verify(&told.checkpoint)
+        .map_err(|error| Refusal::invalid(msg!("time-stamp-checkpoint-invalid", error)))?
+        .head();
     let digest = Sha256Digest::new(Sha256::digest(told.checkpoint.as_slice()).into());
     let stamp = stamp::verify(&told.reply, &digest, None, Some(&authority))
         .map_err(|error| Refusal::invalid(argument!(error)))?;
@@ -176,5 +178,5 @@ fn next_policy(rows: &dyn Rows, told: &SetWitness) -> Result<Option<String>, Sto
         }
         (false, false) => outside.push(key),
     }
-    Ok(Some(policy.with_outside(outside).map_err(|error| Refusal::invalid(argument!(error)))?.to_string()))
+    Ok(Some(policy.with_outside(outside).map_err(|error| Refusal::invalid(msg!("policy-invalid", error)))?.to_string()))
 }

@@ -45,7 +45,13 @@ const LENGTHS: [&str; 8] = [
 
 /// A message in Chinese.
 pub(crate) fn render(message: &Message) -> String {
-    let text = Chinese.render(message);
+    let unmarked = |text: Box<str>| text.replace(SEAM, "\u{fffd}").into();
+    let text = Chinese.render(&message.clone().map(&|part| match part {
+        Message::Text(text) => Message::Text(unmarked(text)),
+        Message::Term(code) => Message::Term(unmarked(code)),
+        Message::Prose(english) => Message::Prose(unmarked(english)),
+        other => other,
+    }));
     let is_chinese = |letter: Option<char>| letter.is_some_and(|letter| letter >= '\u{2e80}');
     // The catalogue puts a space beside an argument that can be Latin. Between Chinese words it is dropped.
     let join = |mut joined: String, next: &str| {

@@ -8,7 +8,7 @@ use std::{
 
 use fluent_syntax::ast::{Entry, Expression, InlineExpression, Pattern, PatternElement};
 use proc_macro2::{TokenStream, TokenTree};
-use strongroom_types::message::version_1::WORDINGS;
+use strongroom_types::message::{REPEATS_MAX, version_1::WORDINGS};
 
 type Names = BTreeSet<String>;
 
@@ -114,6 +114,21 @@ fn the_catalogues_have_the_same_ids_and_none_that_is_unused() {
     let unused: Vec<_> =
         english.keys().filter(|id| !used.contains(*id) && !WORDINGS.contains_key(id.as_str())).collect();
     assert!(unused.is_empty(), "no code makes {unused:?}, and no ledger can hold them");
+}
+
+/// `Message::is_bounded` counts on this.
+#[test]
+fn no_sentence_repeats_an_argument_more_than_the_limit() {
+    for file in ["locales/en.ftl", "locales/zh.ftl", "crates/types/src/message/version_1.txt"] {
+        for line in fs::read_to_string(root().join(file)).expect("reads").lines() {
+            let mut holes = line
+                .split('{')
+                .skip(1)
+                .filter_map(|rest| Some(rest.split_once('}')?.0))
+                .filter(|hole| !hole.contains('"'));
+            assert!(holes.all(|hole| line.matches(&format!("{{{hole}}}")).count() <= REPEATS_MAX), "{line}");
+        }
+    }
 }
 
 /// Ledgers hold these ids, and version 1 words its records with these arguments.

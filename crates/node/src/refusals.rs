@@ -213,7 +213,7 @@ mod tests {
     }
 
     fn refusal(reason: Reason) -> Refusal {
-        Refusal::new(reason, "C5", Message::prose("no"), Message::none())
+        Refusal::new(reason, "C5", strongroom_types::Message::prose("no"), Default::default())
     }
 
     #[tokio::test]

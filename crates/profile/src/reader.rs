@@ -594,5 +594,5 @@ fn kind(value: &DeValue<'_>) -> Message {
 fn cut_message(what: Message) -> Message {
     let whole = what.frozen();
     let short = cut(&whole);
-    if short == whole { what } else { Message::prose(short) }
+    if short == whole { what } else { Message::text(short) }
 }

@@ -47,7 +47,7 @@ pub fn english(messages: &[Message]) -> Vec<String> {
 /// an id that this program lacks.
 #[must_use]
 pub fn read(english: &str, typed: Option<&wire::Message>) -> Message {
-    let known = typed.and_then(decoded).filter(Message::is_known);
+    let known = typed.and_then(decoded).filter(|message| message.is_bounded() && message.is_known());
     known.unwrap_or_else(|| if english.is_empty() { Message::none() } else { Message::prose(english) })
 }
 

@@ -2,7 +2,7 @@
 
 use std::{fmt, str::FromStr};
 
-use strongroom_types::{DistrictName, ErasureScheme, NodeId};
+use strongroom_types::{DistrictName, ErasureScheme, Joint, Message, NodeId, ToMessage};
 
 /// The loss that a class's chunks survive. The loss of any one node is survived in every class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, minicbor::Encode, minicbor::Decode)]
@@ -31,8 +31,8 @@ impl Promise {
 }
 
 /// Text that names no promise.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{0:?} is not a promise; promises are {all}", all = Promise::ALL.map(Promise::name).join(", "))]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, ToMessage)]
+#[message("durability-unknown", name = Message::quoted(_0), known = Joint::Comma.of(Promise::ALL.map(Promise::name)))]
 pub struct PromiseError(String);
 
 impl fmt::Display for Promise {

@@ -14,7 +14,7 @@ use std::{borrow::Cow, error::Error, fmt};
 
 pub use catalogue::{Catalogue, ENGLISH, Language, english_renderings};
 pub use convert::{MessageError, ToMessage, specialise};
-pub use stored::DEPTH_MAX;
+pub use stored::{DEPTH_MAX, REPEATS_MAX};
 
 use crate::{UnixMillis, named};
 

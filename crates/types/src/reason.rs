@@ -210,8 +210,15 @@ struct StoredRefusal {
     #[cbor(default, skip_if = "crate::is_default")]
     record_seq: u64,
     /// Message and remedy, unless the sentences say all.
-    #[n(6)]
+    #[cbor(n(6), default, skip_if = "Option::is_none", decode_with = "if_readable")]
     typed: Option<(Message, Message)>,
+}
+
+/// A leader of version 1 takes a command whatever this field holds, so it must not stop a replica.
+fn if_readable<C>(from: &mut Decoder<'_>, _: &mut C) -> Result<Option<(Message, Message)>, decode::Error> {
+    let typed = from.probe().decode().ok().flatten();
+    from.skip()?;
+    Ok(typed)
 }
 
 impl<C> minicbor::Encode<C> for Refusal {

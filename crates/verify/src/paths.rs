@@ -110,7 +110,7 @@ impl Verification {
         let elsewhere = elsewhere.transpose()?;
         let authority = self.authority_certificate.as_deref().map(read_authority).transpose()?;
         let mut all = Vec::new();
-        let digests = self.digests(reporter)?;
+        let digests = self.digests()?;
         for path in &self.paths {
             let packages = packages_at(path);
             if packages.is_empty() {
@@ -148,7 +148,7 @@ impl Verification {
         Ok(all)
     }
 
-    fn digests(&self, reporter: &dyn Reporter) -> Result<Vec<Sha256Digest>, Failure> {
+    fn digests(&self) -> Result<Vec<Sha256Digest>, Failure> {
         let mistake = msg!("package-digest-malformed");
         self.digests.iter().map(|typed| digits(typed).parse().map_err(|_| Failure::usage(mistake.clone()))).collect()
     }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use clap::Subcommand;
 use strongroom_client::{Client, Context, Failure, IdentityFiles};
-use strongroom_i18n::{Lang, json};
+use strongroom_i18n::json;
 use strongroom_proto::admin::{
     ListPrincipalsRequest, RegisterPrincipalRequest, RevokePrincipalRequest, RotatePrincipalRequest,
 };

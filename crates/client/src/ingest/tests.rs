@@ -1,7 +1,5 @@
 use std::fs;
 
-use strongroom_types::Message;
-
 use super::*;
 use crate::file;
 use crate::testing::{CLUSTER, MIB, NOW, PATIENCE, Running, Silent, footage, verify};

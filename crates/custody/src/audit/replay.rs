@@ -546,7 +546,7 @@ fn file_statement(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
 
 /// A signed form stands behind the items of its request.
 fn file_paper(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
-    let (paper, items) = said.record.items.split_last().ok_or(msg!("replay-form-missing"))?;
+    let (paper, items) = said.record.items.split_last().ok_or_else(|| msg!("replay-form-missing"))?;
     items.iter().try_for_each(|item| replay.put(&ITEMS_BY_PAPER, &(*paper, *item), item))
 }
 

@@ -308,7 +308,11 @@ pub(crate) fn note_refusal(decision: &mut Decision<'_>, command: &NoteRefusal) -
         (Fact::Count, command.count.into()),
     ]);
     let items = command.item.into_iter().collect();
-    Ok(decision.record_refused(stamp, command.act, &command.refusal, items, facts))
+    // Any wording in it came with the command, so every replica has the same.
+    let as_text = |part| if let Message::Prose(text) = part { Message::Text(text) } else { part };
+    let refusal =
+        strongroom_types::Refusal { message: command.refusal.message.clone().map(&as_text), ..command.refusal.clone() };
+    Ok(decision.record_refused(stamp, command.act, &refusal, items, facts))
 }
 
 fn principal_facts(principal: &PrincipalId, key: &KeyHash) -> BTreeMap<Fact, Value> {

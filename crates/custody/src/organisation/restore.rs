@@ -16,7 +16,7 @@ use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
     Assent, ClusterId, IdempotencyKey, KeyHash, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, RestoreTerms,
-    Role, TreeHash, UnixMillis, argument, limits, msg,
+    Role, TreeHash, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table, encode},
 };
 
@@ -201,12 +201,12 @@ pub fn last(rows: &(impl Rows + ?Sized)) -> Result<Option<RestoreRow>, RowError>
 /// # Errors
 /// What does not read.
 pub fn order_of(record: &[u8]) -> Result<Option<RestoreOrder>, Message> {
-    let record = Record::from_bytes(record).map_err(|error| Message::prose(error))?;
+    let record = Record::from_bytes(record).map_err(Message::prose)?;
     if record.act != Act::ClusterRestore || record.refused.is_some() {
         return Ok(None);
     }
-    let order = record.bytes(Fact::RestoreOrder).ok_or(msg!("restore-record-without-order"))?;
-    minicbor::decode(order).map(Some).map_err(|error| Message::prose(error))
+    let order = record.bytes(Fact::RestoreOrder).ok_or_else(|| msg!("restore-record-without-order"))?;
+    minicbor::decode(order).map(Some).map_err(Message::prose)
 }
 
 /// Somebody who may sign, as records say.
@@ -255,7 +255,8 @@ impl People {
         signature: &Signature,
     ) -> Result<(&PrincipalId, &Known), Message> {
         let key = KeyHash::new(sha256(&signature.public_key));
-        let (who, known) = self.0.iter().find(|(_, known)| known.key == key).ok_or(msg!("restore-signer-unknown"))?;
+        let (who, known) =
+            self.0.iter().find(|(_, known)| known.key == key).ok_or_else(|| msg!("restore-signer-unknown"))?;
         if !signature::is_signed(&key, &plan.assent().text(cluster, &plan.key, signature.at), signature) {
             return Err(msg!("restore-signature-mismatch", signer = who));
         }
@@ -350,7 +351,8 @@ pub(crate) fn restore(decision: &mut Decision<'_>, command: &RestoreCluster) -> 
 fn signers_now(decision: &Decision<'_>, order: &RestoreOrder) -> Result<Vec<PrincipalId>, Stop> {
     let cluster = decision.cluster()?.cluster;
     let records = order.people.iter().map(|shown| Record::from_bytes(&shown.record));
-    let records = records.collect::<Result<Vec<_>, _>>().map_err(|error| wrong(argument!(error)))?;
+    let records =
+        records.collect::<Result<Vec<_>, _>>().map_err(|error| wrong(msg!("restore-record-unreadable", error)))?;
     let signers = order.signers(cluster, &records).map_err(wrong)?;
     for signature in &order.signatures {
         let principal = access::identify(&*decision.rows, &KeyHash::new(sha256(&signature.public_key)))?;

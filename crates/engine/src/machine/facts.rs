@@ -27,7 +27,7 @@ use strongroom_custody::{
 use strongroom_ledger::{KeyName, VerifierKey};
 use strongroom_topology::{self as topology, NodeRow, NodeState};
 use strongroom_types::{
-    ClusterId, DiskId, EraseList, EraseTarget, Message, NodeId, Reason, Refusal, argument, limits, msg,
+    ClusterId, DiskId, EraseList, EraseTarget, Message, NodeId, Reason, Refusal, limits, msg,
     rows::{Overlay, RowError, Rows},
 };
 
@@ -213,7 +213,7 @@ pub(super) fn registration_of(
         Err(error) => return Ok(Err(Refusal::invalid(error))),
     };
     let named = cluster.origin.parse::<KeyName>().and_then(|origin| request.registration(node, &origin));
-    Ok(named.map_err(|error| Refusal::invalid(argument!(error))))
+    Ok(named.map_err(|error| Refusal::invalid(msg!("node-keys-unnamed", error))))
 }
 
 /// What custody has to know of voters to let one be replaced by another, or their number change.

@@ -16,7 +16,9 @@ pub(super) fn field<'a>(lang: Lang, thing: &'a Value, name: &str) -> Cow<'a, Val
         return Cow::Borrowed(english);
     }
     let read = |english: &Value, typed: &Value| {
-        message(typed).filter(Message::is_known).unwrap_or_else(|| Message::prose(english.as_str().unwrap_or_default()))
+        message(typed)
+            .filter(|message| message.is_bounded() && message.is_known())
+            .unwrap_or_else(|| Message::prose(english.as_str().unwrap_or_default()))
     };
     Cow::Owned(match english {
         Value::Array(all) => {

@@ -159,7 +159,8 @@ fn verdict(refusal: Refusal) -> RemovalVerdict {
         reason: refusal.reason.name().to_owned(),
         rule: refusal.rule,
         message: refusal.message.english(),
-        message_typed: typed::one(&refusal.message),
+        // A thousand verdicts must fit into one answer, beside their English.
+        message_typed: typed::one(&refusal.message.clone().shortened(100)),
         remedy: refusal.remedy.english(),
         remedy_typed: typed::one(&refusal.remedy),
     }

@@ -86,7 +86,8 @@ to_message! {
     TryFromSliceError => |error| Message::prose(error);
     UnixMillis => |time| Message::Time(*time);
     Duration => |length| msg!("the-seconds", seconds = (length.as_millis() as f64) / 1000.0);
-    u8, u16, u32, i32, i64 => |number| Message::Number((*number).into());
+    i64 => |number| Message::Number(*number);
+    u8, u16, u32, i32 => |number| Message::Number((*number).into());
     u64, usize => |number| i64::try_from(*number).map_or_else(|_| Message::text(number), Message::Number);
     io::Error => |error| match (error.raw_os_error(), error.get_ref()) {
         (Some(code), _) => msg!("os-error", code, text = Message::prose(error)),

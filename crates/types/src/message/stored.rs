@@ -8,6 +8,39 @@ use super::Message;
 /// How deep messages can be nested. Reading is recursive, so input must not choose the depth.
 pub const DEPTH_MAX: usize = 32;
 
+/// How often a sentence of a catalogue may show one argument.
+pub const REPEATS_MAX: usize = 3;
+/// Of a message that comes from outside, as text.
+const TEXT_BYTES_MAX: usize = 16 << 20;
+/// More than any sentence has of its own.
+const SENTENCE_BYTES: usize = 1024;
+
+impl Message {
+    /// Whether it is safe to render. Sentences that repeat an argument, nested in each other, make gigabytes of a kilobyte.
+    #[must_use]
+    pub fn is_bounded(&self) -> bool {
+        self.text_bytes_max() <= TEXT_BYTES_MAX
+    }
+
+    fn text_bytes_max(&self) -> usize {
+        match self {
+            Self::Phrase(phrase) => {
+                let arguments =
+                    phrase.arguments.iter().map(|(name, value)| value.text_bytes_max().saturating_add(name.len()));
+                arguments
+                    .fold(phrase.id.len(), usize::saturating_add)
+                    .saturating_mul(REPEATS_MAX)
+                    .saturating_add(SENTENCE_BYTES)
+            }
+            Self::List(_, parts) => {
+                parts.iter().map(|part| part.text_bytes_max().saturating_add(8)).fold(0, usize::saturating_add)
+            }
+            Self::Text(text) | Self::Quoted(text) | Self::Term(text) | Self::Prose(text) => text.len(),
+            Self::Number(_) | Self::Time(_) => 32,
+        }
+    }
+}
+
 const PHRASE: u8 = 0;
 const QUOTED: u8 = 1;
 const TERM: u8 = 2;
@@ -33,7 +66,9 @@ impl<C> Encode<C> for Message {
 
 impl<'b, C> Decode<'b, C> for Message {
     fn decode(from: &mut Decoder<'b>, _: &mut C) -> Result<Self, decode::Error> {
-        read(from, DEPTH_MAX)
+        Some(read(from, DEPTH_MAX)?)
+            .filter(Self::is_bounded)
+            .ok_or_else(|| decode::Error::message("a message is too long"))
     }
 }
 

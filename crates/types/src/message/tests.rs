@@ -1,7 +1,7 @@
 use std::io;
 
 use super::*;
-use crate::{Reason, Refusal, Role, rows::encode, with_causes};
+use crate::{Reason, Refusal, Role, msg, rows::encode, with_causes};
 
 fn every_kind() -> Message {
     let values = [Message::quoted("q"), Message::term("legal"), Message::Time(UnixMillis(7)), Message::prose("p")];
@@ -30,6 +30,18 @@ fn input_cannot_choose_the_depth() {
     assert!(minicbor::decode::<Message>(&nested(DEPTH_MAX - 1)).is_ok());
     for depth in [DEPTH_MAX, 1_000_000] {
         assert!(minicbor::decode::<Message>(&nested(depth)).is_err());
+    }
+}
+
+#[test]
+fn a_small_message_cannot_ask_for_a_huge_text() {
+    let bomb = (0..30).fold(Message::text("x"), |max, _| msg!("hold-scope-too-large", max));
+    assert!(minicbor::decode::<Message>(&encode(&bomb)).is_err());
+    for typed in [encode(&(&bomb, Message::none())), encode(&"no pair of messages")] {
+        let mut stored = encode(&(Reason::HoldActive, "C5", "the sentence", "", "", 0, ()));
+        stored.pop();
+        let refusal: Refusal = minicbor::decode(&[stored, typed].concat()).expect("an old leader has taken it");
+        assert_eq!(refusal.message, Message::prose("the sentence"));
     }
 }
 

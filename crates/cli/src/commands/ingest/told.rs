@@ -6,7 +6,6 @@ use std::path::PathBuf;
 use serde_json::{Value, json};
 use strongroom_client::card::Why;
 use strongroom_client::{Failure, IngestedItem, SealedAs, file_name};
-use strongroom_i18n::Lang;
 use strongroom_i18n::units::short_size;
 use strongroom_terminal::output::Output;
 use strongroom_types::msg;

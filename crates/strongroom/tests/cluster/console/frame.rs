@@ -9,7 +9,7 @@ use strongroom_console::route::{self, Kind, Route};
 use strongroom_console::{ConsoleError, Settings};
 use strongroom_net::tls::CertificateFiles;
 use strongroom_testkit::wait_for;
-use strongroom_types::Role;
+use strongroom_types::{Message, Role};
 
 use crate::console::visitor::{Page, Visitor, encoded};
 use crate::console::world::{World, block_on};
@@ -239,7 +239,7 @@ fn other_machines_are_served_by_tls_only(world: &World) {
         tls,
         identity: Some("console".to_owned()),
         trial_identities: false,
-        verify_receipt: Arc::new(|_| Err("none is fetched".to_owned())),
+        verify_receipt: Arc::new(|_| Err(Message::text("none is fetched"))),
     };
     let context = || Context::load(&world.cluster.file("context.toml")).expect("a context");
     let listen = || block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).expect("a port");
