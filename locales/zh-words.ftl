@@ -638,6 +638,7 @@ values-term = term
 values-trouble = trouble, …
 
 values-state = state
+    .data__version__1__to__3 = 数据版本由 1 迁移至 3
     .unspecified = 未注明
     .open = 办理中
     .closed = 已办结
@@ -977,7 +978,6 @@ values-labels = labels
     .late = 逾期标注
     .overdue = 逾期未标注
 
-values-rejection = rejection
 
 values-due = due, labels due
 

@@ -47,7 +47,7 @@ shows preservation gaps_open
 step "an inspection of the twelve kinds is recorded and stored the same day, with a gap of 20 minutes (R-000-7, R-000-14, R-000-19)"
 
 # 第十九条: 连续工作、异地执法……返回单位后24小时内
-refused recorder INVALID_ARGUMENT R-000-19 activity return A-1 --at "$(ago 3)" --delay elsewhere
+refused recorder INVALID_ARGUMENT R-000-19 activity return A-1 --at "$(ago 3)" --delay traffic
 run recorder activity return A-1 --at "$(ago 3)" --delay 异地执法
 returned=$(value record)
 run recorder activity show A-1

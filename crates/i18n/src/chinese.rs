@@ -50,6 +50,18 @@ pub(crate) fn render(message: &Message) -> String {
         Message::Text(text) => Message::Text(unmarked(text)),
         Message::Term(code) => Message::Term(unmarked(code)),
         Message::Prose(english) => Message::Prose(unmarked(english)),
+        Message::Phrase(mut phrase) => {
+            // English quotes the name of a form's field. Chinese has the agency's word for it.
+            for (name, value) in &mut phrase.arguments {
+                if let Message::Quoted(field) = value
+                    && name == "field"
+                    && term(field).is_some()
+                {
+                    *value = Message::term(field);
+                }
+            }
+            Message::Phrase(phrase)
+        }
         other => other,
     }));
     let is_chinese = |letter: Option<char>| letter.is_some_and(|letter| letter >= '\u{2e80}');
@@ -132,6 +144,10 @@ pub fn value(head: &str, text: &str) -> String {
     let name = head.rsplit_once('.').map_or(head, |(_, name)| name);
     if LENGTHS.contains(&name) {
         return span(text);
+    }
+    // The person, then what they typed.
+    if name == "rejection" {
+        return text.replacen(": ", "：", 1);
     }
     let sections_of =
         |name: &str| WORDS.sections.iter().filter(|section| section.heads.contains(&name)).collect::<Vec<_>>();

@@ -262,6 +262,6 @@ mod tests {
         );
         let gone =
             Assent::execute_disposal(BatchId(7), &["李某".parse().expect("a name"), "王某".parse().expect("a name")]);
-        assert_eq!(zh(&gone), "您将执行销毁 DSP-7；监督人：李某；监督人：王某；执行后资料不能恢复");
+        assert_eq!(zh(&gone), "您将执行销毁 DSP-7；监销人：李某；监销人：王某；执行后资料不能恢复");
     }
 }

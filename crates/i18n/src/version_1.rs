@@ -15,6 +15,10 @@ use crate::chinese;
 const DEPTH_MAX: usize = 6;
 /// Parts of `a: b: c` that can be one sentence.
 const CHAIN_PARTS_MAX: usize = 4;
+/// Phrases that end in a reason, which can have clauses.
+const NESTING: [&str; 3] = ["batch-nothing-disposable", "disposal-blocked-by-footage", "item-still-retained"];
+/// Phrases that are appended to others.
+const ENDINGS: [&str; 2] = ["list-and-more", "the-kept-by-option"];
 /// Longer text is shown as it is.
 const TEXT_BYTES_MAX: usize = 64 << 10;
 
@@ -45,7 +49,9 @@ impl Reader {
     fn clauses(self, text: &str) -> Option<Message> {
         let parts: Vec<_> =
             text.split("; ").map(|part| (part, self.whole(part).or_else(|| self.chain(part)))).collect();
-        let is_known = parts.iter().any(|(_, known)| known.is_some());
+        // A term alone is no sign of a sentence of ours: people type `legal` and `head` too.
+        let is_known =
+            parts.iter().flat_map(|(_, known)| known).flat_map(Message::parts).any(|part| part.id().is_some());
         is_known
             .then(|| Joint::Semicolon.of(parts.into_iter().map(|(part, known)| known.unwrap_or_else(|| value(part)))))
     }
@@ -76,7 +82,15 @@ impl Reader {
         let is_row = !text.contains([';', ':', '(']) && !closest(text).next().is_some_and(has_comma);
         let row = is_row.then(|| list(&Joint::Comma)).flatten();
         let joints = [Joint::Semicolon, Joint::Comma, Joint::Or, Joint::And, Joint::Space];
-        row.or_else(|| self.one(text)).or_else(|| joints.iter().find_map(list))
+        let inner = Self(self.0.checked_sub(1)?);
+        let first_of = |fits: fn(&Match<'_>) -> bool| fitting(text).filter(fits).find_map(|found| inner.phrase(found));
+        // A semicolon can stand within a sentence, between two, or in what a person typed: they are tried in that order.
+        let around_clauses =
+            || first_of(|(_, wording, _)| !has_words(wording)).or_else(|| first_of(|(id, ..)| NESTING.contains(id)));
+        row.or_else(|| self.one(text))
+            .or_else(|| text.contains("; ").then(around_clauses).flatten())
+            .or_else(|| joints.iter().find_map(list))
+            .or_else(|| first_of(|(_, wording, _)| !wording.around[0].is_empty()))
     }
 
     fn one(self, text: &str) -> Option<Message> {
@@ -86,17 +100,36 @@ impl Reader {
             (!text.contains(": ")).then(|| msg!("os-error", code, text))
         };
         let phrase = || closest(text).find_map(|found| inner.phrase(found));
-        chinese::term(text).map(|_| Message::term(text)).or_else(os_error).or_else(phrase)
+        chinese::term(text)
+            .map(|_| Message::term(text))
+            .or_else(os_error)
+            .or_else(|| inner.with_ending(text))
+            .or_else(phrase)
+    }
+
+    /// A known text that goes on with a fragment, such as ` and 3 more`.
+    fn with_ending(self, text: &str) -> Option<Message> {
+        ENDINGS.iter().find_map(|id| {
+            let wording = WORDINGS.get(id)?;
+            let (before, ending) = text.split_at(text.rfind(&wording.around[0])?);
+            Some(Joint::Nothing.of([self.one(before)?, self.phrase((id, wording, values(wording, ending)?))?]))
+        })
     }
 
     fn phrase(self, (id, wording, values): Match<'_>) -> Option<Message> {
         // Brackets and commas alone are no sign of a sentence of ours.
-        let has_words = wording.around.iter().any(|own| own.contains(|letter: char| letter.is_ascii_alphabetic()));
+        let has_words = has_words(wording);
+        let subject = values.first().copied().unwrap_or_default();
         let argument = |(name, text): (&&'static str, &str)| {
             let read = match name.chars().next_back() {
+                // A state with its holder, or a node with its state.
+                _ if id == "with-remark" && *name == "subject" && chinese::term(text).is_some() => Message::term(text),
+                Some('*') if id == "with-remark" && chinese::term(subject).is_some() => Message::text(text),
                 Some('*') if has_words || text.is_empty() => self.any(text),
                 Some('*') => self.whole(text)?,
+                Some('?') if *name == "field?" => Message::term(text.strip_prefix('"')?.strip_suffix('"')?),
                 Some('?') => Message::text(text.strip_prefix('"')?.strip_suffix('"')?),
+                _ if !has_words && text.contains(' ') => return None,
                 _ => value(text),
             };
             Some((name.trim_end_matches(['*', '?']).into(), read))
@@ -111,18 +144,25 @@ impl Reader {
 type Match<'a> = (&'static str, &'static Wording, Vec<&'a str>);
 
 /// The wordings that fit, those with the most text of their own first.
-fn closest(text: &str) -> impl Iterator<Item = Match<'_>> {
+fn fitting(text: &str) -> impl Iterator<Item = Match<'_>> {
     let own_bytes = |wording: &Wording| wording.around.iter().map(String::len).sum::<usize>();
-    let fitting = WORDINGS.iter().filter_map(|(id, wording)| Some((*id, wording, values(wording, text)?)));
-    // Several sentences, and a place before its mistake, are read part by part.
-    let is_one = |(_, wording, values): &Match<'_>| {
+    let all = WORDINGS.iter().filter(|(_, wording)| own_bytes(wording) > 0);
+    let mut found: Vec<_> = all.filter_map(|(id, wording)| Some((*id, wording, values(wording, text)?))).collect();
+    found.sort_by_key(|(_, wording, values)| (std::cmp::Reverse(own_bytes(wording)), values.len()));
+    found.into_iter().filter(|(.., values)| !values.iter().any(|value| value.contains('\n')))
+}
+
+/// Those of them that take no other sentence for a value, nor a place that stands before its mistake.
+fn closest(text: &str) -> impl Iterator<Item = Match<'_>> {
+    fitting(text).filter(|(_, wording, values)| {
         let mut early = values.iter().take(values.len().saturating_sub(1).max(1));
         let begins_with_place = wording.around[0].is_empty() && early.any(|value| value.contains(": "));
-        own_bytes(wording) > 0 && !begins_with_place && !values.iter().any(|it| it.contains("; ") || it.contains('\n'))
-    };
-    let mut found: Vec<_> = fitting.filter(is_one).collect();
-    found.sort_by_key(|(_, wording, values)| (std::cmp::Reverse(own_bytes(wording)), values.len()));
-    found.into_iter()
+        !begins_with_place && !values.iter().any(|value| value.contains("; "))
+    })
+}
+
+fn has_words(wording: &Wording) -> bool {
+    wording.around.iter().any(|own| own.contains(|letter: char| letter.is_ascii_alphabetic()))
 }
 
 fn values<'a>(wording: &Wording, text: &'a str) -> Option<Vec<&'a str>> {
@@ -132,7 +172,12 @@ fn values<'a>(wording: &Wording, text: &'a str) -> Option<Vec<&'a str>> {
     let (mut rest, mut values) = (rest.strip_suffix(last.as_str())?, Vec::new());
     for between in middle {
         // Of two values with nothing between them, the first takes all.
-        let (value, after) = if between.is_empty() { (rest, "") } else { rest.split_once(between.as_str())? };
+        let (value, after) = match between.as_str() {
+            "" => (rest, ""),
+            // An article before the bracket can have brackets of its own.
+            " (" if !has_words(wording) => rest.rsplit_once(" (")?,
+            between => rest.split_once(between)?,
+        };
         values.push(value);
         rest = after;
     }

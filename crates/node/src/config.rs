@@ -317,7 +317,7 @@ struct Check<'a> {
 
 impl Check<'_> {
     fn wrong(&self, key: impl Into<String>, what: Message) -> ConfigError {
-        ConfigError::Value { file: self.file.to_owned(), key: key.into(), what: what }
+        ConfigError::Value { file: self.file.to_owned(), key: key.into(), what }
     }
 
     fn that(&self, right: bool, key: &str, what: impl FnOnce() -> Message) -> Result<(), ConfigError> {

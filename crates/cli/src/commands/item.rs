@@ -309,7 +309,7 @@ async fn explain(globals: &Globals, client: &Client, item: ItemId) -> Result<(),
     let mut json = json::of(&explained);
     json["item"] = item.to_string().into();
     let output = globals.output();
-    let columns = ["rule", globals.output().lang.pick("why=text_en", "why=text_zh"), "kept until=until", "record"];
+    let columns = ["rule", "why=text_en", "kept until=until", "record"];
     if let (Format::Csv, Some(reasons)) = (output.format, json["reasons"].as_array()) {
         return output.things(reasons, &columns);
     }

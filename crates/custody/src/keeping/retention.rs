@@ -97,6 +97,8 @@ pub struct KeepReason {
     pub text_zh: String,
     /// In English.
     pub text_en: String,
+    /// The same for readers, which is not stored.
+    pub message: Message,
     /// Until when; none where it has no end.
     pub until: Option<UnixMillis>,
     /// Record that set it.
@@ -439,6 +441,7 @@ fn told(rows: &(impl Rows + ?Sized), item: &ItemRow, one: Kept) -> Result<KeepRe
                 rule: source.rule,
                 text_zh,
                 text_en: text_en.frozen(),
+                message: text_en,
                 until: one.until,
                 seq: one.seq,
             });
@@ -476,14 +479,23 @@ fn told(rows: &(impl Rows + ?Sized), item: &ItemRow, one: Kept) -> Result<KeepRe
         ),
         Keeper::Footage(footage, by) => {
             let kept = told(rows, &listed(rows, footage)?, Kept { by: *by, until: one.until, seq: one.seq })?;
+            let message = msg!("retention-by-footage", footage, reason = kept.message);
             return Ok(KeepReason {
                 text_zh: format!("与所涉资料 {footage} 同期保存：{}", kept.text_zh),
-                text_en: msg!("retention-by-footage", footage, reason = kept.text_en).frozen(),
+                text_en: message.frozen(),
+                message,
                 ..kept
             });
         }
     };
-    Ok(KeepReason { rule: rule.to_owned(), text_zh, text_en: text_en.frozen(), until: one.until, seq: one.seq })
+    Ok(KeepReason {
+        rule: rule.to_owned(),
+        text_zh,
+        text_en: text_en.frozen(),
+        message: text_en,
+        until: one.until,
+        seq: one.seq,
+    })
 }
 
 /// What the floor rests on, and what it says in Chinese and in English.

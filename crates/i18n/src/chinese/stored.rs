@@ -21,7 +21,7 @@ pub(super) fn say(head: &str, text: &str) -> Option<String> {
         "floor" => floor(text),
         "follows it" => version_1::one_of(&KEEPERS, text),
         "found" => found(text),
-        "rejection" => text.split_once(": ").map(|(by, reason)| Message::text(Lang::Zh.pair(by, reason))),
+        "state" => version_1::one_of(&STATES, text),
         _ => None,
     };
     message.as_ref().map(render)
@@ -29,6 +29,16 @@ pub(super) fn say(head: &str, text: &str) -> Option<String> {
 
 /// Where the cluster knows a copy to be. People name other places in their own words.
 const COPIES: [&str; 4] = ["the-copy-at-station", "the-copy-handed-out", "the-copy-on-carrier", "the-copy-on-disc"];
+
+/// What records of rules version 1 say of nodes and disks.
+const STATES: [&str; 6] = [
+    "state-class-defined",
+    "state-disk-count",
+    "state-lost-since",
+    "state-rules-raised",
+    "state-shard-place",
+    "state-voters-changed",
+];
 
 /// What keeps an item.
 const KEEPERS: [&str; 5] = ["the-case", "the-hold", "the-profile", "the-retention-extension-by-person", "the-trigger"];
@@ -66,7 +76,8 @@ fn mandate(text: &str) -> Option<Message> {
 
 /// `way=issue`.
 fn detail(text: &str) -> Option<Message> {
-    let (name, value) = text.split_once('=')?;
+    // A name in Chinese was translated already, and what follows it may be typed text.
+    let (name, value) = text.split_once('=').filter(|(name, _)| name.is_ascii())?;
     let value = if ["way", "shows_time"].contains(&name) { render(&Message::term(value)) } else { cell(value) };
     Some(Message::text(format!("{}={value}", WORDS.pairs.get(name).map_or(name, |word| word))))
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use prost::Message;
+use prost::Message as _;
 use strongroom_custody::{
     base::{cluster::newest_first, step::Stop},
     disposal::{self, removal},
@@ -38,7 +38,7 @@ use strongroom_proto::{
     convert,
 };
 use strongroom_types::{
-    ActivityId, DeviceId, ItemId, MediaType, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
+    ActivityId, DeviceId, ItemId, MediaType, Message, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{MemoryRows, RowError, Rows},
 };
 
@@ -155,6 +155,7 @@ fn explain(look: &Look<'_>, id: ItemId) -> Result<ExplainItemResponse, Stop> {
         rule: reason.rule,
         text_zh: reason.text_zh,
         text_en: reason.text_en,
+        text_en_typed: typed::one(&reason.message),
         until_unix_ms: reason.until.map(|until| until.0),
         record_seq: reason.seq.0,
     };
@@ -224,6 +225,7 @@ fn followed(look: &Look<'_>, id: ItemId, gone: &RemovedItem) -> Result<Explained
         .map(|one| KeepReason {
             rule: one.rule,
             text_zh: one.text_zh,
+            message: Message::prose(&one.text_en),
             text_en: one.text_en,
             until: one.until,
             seq: one.seq,

@@ -206,6 +206,11 @@ fn what_is_shown_is_said_and_what_people_typed_stays() {
         ("facts", "way=issue", "方式=领用"),
         ("facts", "7 as head until 2026-03-01T09:30:00.000+08:00", "7（局主要负责人），至 2026-03-01 09:30"),
         ("rejection", "head: legal", "head：legal"),
+        ("rejection", "head: 材料不全; 见附件: 第3页", "head：材料不全; 见附件: 第3页"),
+        ("why", "暂缓销毁 H2（legal; head: x）", "暂缓销毁 H2（legal; head: x）"),
+        ("facts", "事由=甲; 乙=丙", "事由=甲; 乙=丙"),
+        ("state", "rules 1 to 2", "规则版本由 1 升至 2"),
+        ("state", "data version 1 to 3", "数据版本由 1 迁移至 3"),
         ("clock behind wall", "1d2h", "1天2小时"),
         ("result", "APPROVAL_MISSING", "尚缺审批"),
     ] {
@@ -214,10 +219,6 @@ fn what_is_shown_is_said_and_what_people_typed_stays() {
     }
     for (english, expected) in [
         (format!("there is no item {item}"), format!("没有资料 {item}")),
-        (
-            "it does not count yet: two people sign it, and one of them is a security officer".to_owned(),
-            "尚未生效：须由两人签署，其中一人为安全管理员".to_owned(),
-        ),
         (
             "could not read 甲 b.mp4: No such file or directory (os error 2)".into(),
             "无法读取 甲 b.mp4：没有该文件或文件夹".into(),

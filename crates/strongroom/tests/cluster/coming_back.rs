@@ -233,7 +233,7 @@ fn c3_all_voters_but_one_are_gone_and_one_comes_back() {
         .expect("the page says it");
     machines.done("n2", "systemctl start strongroom");
     let log = |node: &str| fs::read_to_string(cluster.file(&format!("nodes/{node}/node.log"))).expect("a log");
-    wait_for("its end", || log("n2").contains("the cluster began anew without the vote of n2"));
+    wait_for("its end", || log("n2").contains("the cluster was restored without the vote of n2"));
     machines.done("n2", &commands);
     wait_for("a learner", || roles(&cluster).get("n2").is_some_and(|role| role == "learner"));
     assert_eq!(voters(&cluster), now);

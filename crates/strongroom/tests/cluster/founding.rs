@@ -246,7 +246,7 @@ fn the_machines_join(town: &Town, machines: &[Machine], found: &Path) {
     let words = ["node", "join", &own, "--to", &home, "--no-start", "--fingerprint", &town.fingerprint()];
     let told = town.failed("n1", &words);
     assert!(
-        told.contains("is not empty") && told.contains("notes.txt") && told.contains("say the same again"),
+        told.contains("is not empty") && told.contains("notes.txt") && told.contains("run the same command again"),
         "{told}"
     );
     assert!(in_the_way.exists() && town.path("n1").join("a/strongroom-disk.cbor").exists());

@@ -46,7 +46,8 @@ fn two_builds_that_differ_only_in_wording_run_in_one_cluster() {
     let to = cluster.path("copy").display().to_string();
     for (node, wording) in [("n1", "is NOT approved"), ("n2", "is not approved")] {
         let context = cluster.context_of(&[node]);
-        cluster.run_in(&context, &["--as", "archivist", "copy-out", &request, "--to", &to]);
+        let refused = cluster.run_in(&context, &["--as", "archivist", "copy-out", &request, "--to", &to]);
+        assert_eq!(refused.status.code(), Some(3), "{refused:?}");
         // The client shows a refusal in its own words; the English of a record is the node's.
         let history = cluster.run_in(&context, &["--output", "json", "item", "history", &item]);
         assert!(String::from_utf8_lossy(&history.stdout).contains(wording), "{node}: {history:?}");
@@ -54,7 +55,7 @@ fn two_builds_that_differ_only_in_wording_run_in_one_cluster() {
     let refused = refusals(&cluster, &item);
     assert_eq!(refused.len(), 2, "{refused:?}");
     assert_eq!(refused[0]["facts_typed"]["message"]["phrase"]["id"], "request-not-approved");
-    let chinese = cluster.run(&["--lang", "zh", "item", "history", &item]);
+    let chinese = cluster.run(&["--lang", "zh", "--as", "auditor", "ledger", "records"]);
     assert!(String::from_utf8_lossy(&chinese.stdout).contains(&format!("申请 {request} 尚未批准")), "{chinese:?}");
 
     // With n3 away, a checkpoint needs the signatures of both builds.
