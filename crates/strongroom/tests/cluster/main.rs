@@ -10,6 +10,7 @@ mod backups;
 mod clocks;
 mod cluster;
 mod coming_back;
+mod compat;
 mod console;
 mod crashes;
 mod damage;
