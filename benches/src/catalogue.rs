@@ -31,7 +31,7 @@ const MADE_FILE: &str = "items-made";
 /// Rows of a list, as the command line shows them.
 const LIST_ROWS: usize = 100;
 const DAY_MS: i64 = 24 * 3600 * 1000;
-const PATIENCE: Duration = Duration::from_secs(600);
+const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// What was measured, each figure under its key.
 pub(crate) type Figures = Vec<(&'static str, f64)>;
@@ -212,7 +212,7 @@ impl<'a> Sealer<'a> {
     async fn through_two_snapshots(&mut self) -> Result<Vec<Duration>> {
         let (start, before, mut waits) = (Instant::now(), self.snapshots()?, Vec::new());
         while self.snapshots()?.iter().zip(&before).any(|(now, before)| *now < before + 2) {
-            ensure!(start.elapsed() < PATIENCE, "not every voter has made two snapshots");
+            ensure!(start.elapsed() < TIMEOUT, "not every voter has made two snapshots");
             for _ in 0..100 {
                 let asked = Instant::now();
                 self.seal(1).await?;

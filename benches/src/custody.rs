@@ -36,8 +36,8 @@ use crate::{Scale, client, one_worker, say};
 
 /// Batches under way at once: one is decided while the next is written and sent.
 const UNDER_WAY: usize = 4;
-const PATIENCE: Duration = Duration::from_secs(120);
-const LOOK_PERIOD: Duration = Duration::from_millis(5);
+const TIMEOUT: Duration = Duration::from_secs(120);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// What was measured.
 #[derive(Clone, Copy, Debug)]
@@ -236,8 +236,8 @@ async fn hold(nodes: &[Client], case: &CaseId, item: ItemId) -> Result<Duration>
     let explain = ExplainItemRequest { item_id: item.into() };
     for node in nodes {
         while !node.ask(explain.clone()).await?.reasons.iter().any(|reason| reason.text_en.contains(hold.as_str())) {
-            ensure!(start.elapsed() < PATIENCE, "the hold is not in force on every node");
-            tokio::time::sleep(LOOK_PERIOD).await;
+            ensure!(start.elapsed() < TIMEOUT, "the hold is not in force on every node");
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
     Ok(start.elapsed())

@@ -27,9 +27,9 @@ const MIB: f64 = (1 << 20) as f64;
 const STATIONS: usize = 4;
 /// Room for metadata and for the paced ingests.
 const SPARE_BYTES: u64 = 5 << 30;
-const LOOK_PERIOD: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Without progress for this long, the run ends.
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 /// Nodes tell each other once a second how far they are. So the error of an ETA is a share of at least this time.
 const LEFT_S_MIN: f64 = 5.0;
 
@@ -137,8 +137,8 @@ pub(crate) fn measure(binary: &Path, scale: Scale, node_mib: u32) -> Result<Repa
         ensure!(Held::by(&ops, "n6").await?.user_bytes == 0, "volumes still name the lost node");
         let start = Instant::now();
         while !Held::by(&ops, "n7").await?.is_there {
-            ensure!(start.elapsed() < PATIENCE, "the new node has fewer shards than its volumes have chunks");
-            sleep(LOOK_PERIOD).await;
+            ensure!(start.elapsed() < TIMEOUT, "the new node has fewer shards than its volumes have chunks");
+            sleep(POLL_INTERVAL).await;
         }
 
         replace(&cluster, "n7", capacity_bytes).await?;
@@ -172,8 +172,8 @@ async fn replace(cluster: &Cluster, node: &str, capacity_bytes: u64) -> Result<(
     let start = Instant::now();
     // It is refused while the last answer of that node is fresh.
     while !cluster.run(&["cluster", "lost", node, "--reason", "a bench"]).status.success() {
-        ensure!(start.elapsed() < PATIENCE, "{node} cannot be declared lost");
-        sleep(LOOK_PERIOD).await;
+        ensure!(start.elapsed() < TIMEOUT, "{node} cannot be declared lost");
+        sleep(POLL_INTERVAL).await;
     }
     say(&format!("repair: {node} is lost"));
     Ok(())
@@ -204,12 +204,12 @@ async fn rebuild_alone(cluster: &Cluster, ops: &Client, lost: &Held) -> Result<A
     let (bytes, mut etas, mut progress_at) = (told.left_bytes, Vec::new(), start);
     ensure!(bytes > 0, "nothing was lost");
     while !is_whole(&told) {
-        sleep(LOOK_PERIOD).await;
+        sleep(POLL_INTERVAL).await;
         let before = std::mem::replace(&mut told, ops.ask(ShowRepairRequest {}).await?);
         if told.left_bytes < before.left_bytes {
             progress_at = Instant::now();
         }
-        ensure!(progress_at.elapsed() < PATIENCE, "the repair stands still: {told:?}");
+        ensure!(progress_at.elapsed() < TIMEOUT, "the repair stands still: {told:?}");
         if told.left_bytes <= bytes - bytes / 10 {
             etas.push((start.elapsed(), Duration::from_millis(told.left_ms)));
         }
@@ -231,8 +231,8 @@ async fn rebuild_beside(ops: &Client, stations: &Arc<Stations>, gap: Duration) -
     let mut before = look().await?;
     while before.moves.iter().all(|one| one.done_bytes == 0) {
         ensure!(!is_whole(&before), "the repair was over before an ingest could begin: raise --node-mib");
-        ensure!(asked.elapsed() < PATIENCE, "the repair does not begin: {before:?}");
-        sleep(LOOK_PERIOD).await;
+        ensure!(asked.elapsed() < TIMEOUT, "the repair does not begin: {before:?}");
+        sleep(POLL_INTERVAL).await;
         before = look().await?;
     }
     let start = Instant::now();
@@ -300,7 +300,7 @@ impl Stations {
         let file = self.folder.path().join(format!("{number}.mp4"));
         std::os::unix::fs::symlink(by.to_string(), &file)?;
         let station = Arc::new(Station::new(file.with_extension("station")));
-        let options = IngestOptions { patience: PATIENCE, ..IngestOptions::new(station) };
+        let options = IngestOptions { patience: TIMEOUT, ..IngestOptions::new(station) };
         let (original, verify) = (client::original(&file)?, client::verifier(&self.context)?);
         self.clients[by].ingest_file(&file, &original, &options, &verify, |_| {}).await?;
         Ok((by, start.elapsed()))

@@ -7,14 +7,14 @@
 
 mod deletes;
 mod dependencies;
-mod floors;
+mod layers;
 mod leftovers;
 mod links;
+mod module_order;
 mod modules;
 mod named_tests;
 mod profiles;
 mod proto;
-mod rooms;
 mod size;
 
 use std::fmt;
@@ -64,14 +64,14 @@ pub struct Report {
 /// Where the repository's shape is not what a check can read.
 pub fn run(repository: &Repository) -> Result<Report> {
     let files = &repository.files;
-    let mut findings = floors::check(&repository.metadata)?;
+    let mut findings = layers::check(&repository.metadata)?;
     findings.extend(modules::check(files));
     findings.extend(deletes::check(files));
     findings.extend(leftovers::check(files));
     findings.extend(links::check(files, &repository.paths));
     findings.extend(proto::check(files));
     findings.extend(profiles::check(files));
-    findings.extend(rooms::check(files));
+    findings.extend(module_order::check(files));
     findings.extend(dependencies::check(files)?);
     findings.extend(requirements::check(files));
     findings.extend(api::check(files));

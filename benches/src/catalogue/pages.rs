@@ -12,7 +12,7 @@ use strongroom_proto::{
 };
 use strongroom_testkit::{Cluster, Random};
 
-use super::{DAY_MS, PATIENCE, agency, percentile_ms};
+use super::{DAY_MS, TIMEOUT, agency, percentile_ms};
 use crate::Scale;
 
 /// What one unit does in a month. Each activity has two recordings.
@@ -116,7 +116,7 @@ fn fetch(port: &str, who: &str, address: &str) -> Result<String> {
     let cookie = format!("session-{port}=trial.{}.bench", hex::encode(who));
     let head =
         format!("GET {address} HTTP/1.1\r\nHost: localhost:{port}\r\nCookie: {cookie}\r\nConnection: close\r\n\r\n");
-    stream.set_read_timeout(Some(PATIENCE))?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
     stream.write_all(head.as_bytes())?;
     stream.read_to_string(&mut page)?;
     Ok(page)

@@ -10,7 +10,7 @@ use strongroom_engine::{Genesis, NodeRequest, System, genesis};
 use strongroom_ledger::{KeyName, LogKey, OutsideRule, Policy, VerifierKey};
 use strongroom_net::pki::{self, Authority, AuthorityKind, Renewal};
 use strongroom_profile::Profile;
-use strongroom_topology::{ClassRow, Promise};
+use strongroom_topology::{ClassRow, DurabilityPolicy};
 use strongroom_types::rows::encode;
 use strongroom_types::{ClusterId, ErasureScheme, NodeId, UnixMillis, msg, with_causes};
 use zeroize::Zeroizing;
@@ -23,7 +23,7 @@ pub const SHARES_NEEDED: u8 = 2;
 pub const SHARES: u8 = 3;
 
 /// Everything that is drawn for a cluster.
-pub struct Founder {
+pub struct FirstNode {
     pub cluster: ClusterId,
     pub clients: Authority,
     pub peers: Authority,
@@ -37,7 +37,7 @@ pub struct Terms {
     /// Whether all its keys lie in one place: nothing in it is evidence then.
     pub trial: bool,
     pub scheme: ErasureScheme,
-    pub promise: Promise,
+    pub promise: DurabilityPolicy,
     /// Each agency's, which gets the unit `U1` and so on.
     pub profiles: Vec<(Profile, String)>,
     pub devices: Vec<AddDevice>,
@@ -47,14 +47,14 @@ pub struct Terms {
 }
 
 /// A cluster that its nodes can begin.
-pub struct Founded {
+pub struct Bootstrapped {
     pub genesis: Genesis,
     pub policy: Policy,
     /// In the order of the requests.
     pub admissions: Vec<Admission>,
 }
 
-impl Founder {
+impl FirstNode {
     /// Draws keys and authorities. The name stands in receipts and policies.
     pub fn draw(name: &str, system: &System) -> Result<Self, Failure> {
         let (now, cluster) = (system.clock.wall(), ClusterId::new(system.draw()));
@@ -71,7 +71,7 @@ impl Founder {
     }
 
     /// Makes the genesis file, and the admission of each machine that asks. Nodes are counted in this order.
-    pub fn found(&self, terms: Terms, requests: &[NodeRequest]) -> Result<Founded, Failure> {
+    pub fn found(&self, terms: Terms, requests: &[NodeRequest]) -> Result<Bootstrapped, Failure> {
         let id = |position: usize| NodeId(u64::try_from(position + 1).expect("a count of nodes"));
         let nodes =
             requests.iter().enumerate().map(|(position, request)| request.registration(id(position), &self.origin));
@@ -104,7 +104,7 @@ impl Founder {
             admitting.admit(request, id(position), keys)
         });
         let admissions = admissions.collect::<Result<_, Failure>>()?;
-        Ok(Founded { genesis, policy, admissions })
+        Ok(Bootstrapped { genesis, policy, admissions })
     }
 
     /// The key-encryption key in parts: [`SHARES_NEEDED`] of them give it back.

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use strongroom_topology::Promise;
+use strongroom_topology::DurabilityPolicy;
 use strongroom_types::{DistrictName, ErasureScheme};
 
 /// The strongest promise that nodes in these districts can keep, with the scheme or a narrower one of the same parity.
-pub fn promise(districts: &[DistrictName], scheme: ErasureScheme) -> Option<Promise> {
+pub fn promise(districts: &[DistrictName], scheme: ErasureScheme) -> Option<DurabilityPolicy> {
     let needed = scheme.parity() + 1;
     let counts = by_district(districts);
     let spread: usize = counts.values().map(|nodes| nodes.len().min(needed - 1)).sum();
     if counts.len() > 1 && spread >= needed {
-        Some(Promise::SurviveDistrict)
+        Some(DurabilityPolicy::SurviveDistrict)
     } else if districts.len() >= needed {
-        Some(Promise::SurviveNode)
+        Some(DurabilityPolicy::SurviveNode)
     } else {
         None
     }
@@ -64,13 +64,13 @@ mod tests {
     #[test]
     fn the_promise_is_the_strongest_that_the_nodes_can_keep() {
         for (nodes, scheme, expected) in [
-            ("a b c a b c", "4+2", Some(Promise::SurviveDistrict)),
-            ("a a a a a a", "4+2", Some(Promise::SurviveNode)),
-            ("a b a b", "2+2", Some(Promise::SurviveDistrict)),
-            ("a b c", "4+2", Some(Promise::SurviveDistrict)),
-            ("a b a", "4+2", Some(Promise::SurviveDistrict)),
-            ("a b", "1+1", Some(Promise::SurviveDistrict)),
-            ("a a", "1+1", Some(Promise::SurviveNode)),
+            ("a b c a b c", "4+2", Some(DurabilityPolicy::SurviveDistrict)),
+            ("a a a a a a", "4+2", Some(DurabilityPolicy::SurviveNode)),
+            ("a b a b", "2+2", Some(DurabilityPolicy::SurviveDistrict)),
+            ("a b c", "4+2", Some(DurabilityPolicy::SurviveDistrict)),
+            ("a b a", "4+2", Some(DurabilityPolicy::SurviveDistrict)),
+            ("a b", "1+1", Some(DurabilityPolicy::SurviveDistrict)),
+            ("a a", "1+1", Some(DurabilityPolicy::SurviveNode)),
             ("a b", "4+2", None),
             ("a", "1+1", None),
         ] {

@@ -25,7 +25,7 @@ pub use folder::{Backups, Stored};
 use folder::{Draft, Kind, order_of};
 
 /// Without a complete part for this long, from any node, it ends.
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 /// A node that says nothing for this long is given up. It writes a snapshot before its first message.
 const SILENCE_MAX: Duration = Duration::from_secs(150);
 
@@ -96,7 +96,7 @@ impl Client {
         }
         let request =
             TakeBackupRequest { folder_id: folder_id.clone(), place, keep_ms, present_parts: before.of_use() };
-        let mut run = Run { folder, request, attempts: Attempts::new(PATIENCE, 1), fetched_bytes: 0, progress };
+        let mut run = Run { folder, request, attempts: Attempts::new(TIMEOUT, 1), fetched_bytes: 0, progress };
         let head = loop {
             let endpoint = self.endpoint()?;
             match run.fetch(self, &endpoint).await {

@@ -11,8 +11,8 @@ use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
 use strongroom_net::tuning::NetTuning;
 use strongroom_proto::cluster::{ShowStatusRequest, ShowStatusResponse};
 use strongroom_proto::rpc::{self, Call, Paged};
-use strongroom_proto::{ASSENT_HEADER, LOGIN_HEADER, NODES_HEADER, TRIAL_HEADER, convert, status};
-use strongroom_types::{Assent, ClusterId, IdempotencyKey, Message, Refusal, UnixMillis, limits, msg};
+use strongroom_proto::{DECISION_HEADER, LOGIN_HEADER, NODES_HEADER, TRIAL_HEADER, convert, status};
+use strongroom_types::{ClusterId, DecisionText, IdempotencyKey, Message, Refusal, UnixMillis, limits, msg};
 use tokio::time::Instant;
 use tonic::codegen::BoxFuture;
 use tonic::metadata::{Binary, MetadataMap, MetadataValue};
@@ -278,7 +278,7 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn agree<Q: Call>(&self, assent: &Assent, mut request: Q) -> Result<Q::Answer, ClientError> {
+    pub async fn agree<Q: Call>(&self, assent: &DecisionText, mut request: Q) -> Result<Q::Answer, ClientError> {
         let key = give_key(&mut request).expect("what is decided changes something");
         let signature = self.sign(assent, &convert::parsed("idempotency_key", key).map_err(ClientError::Refused)?)?;
         self.inner.settings.changed.store(true, Ordering::Relaxed);
@@ -338,14 +338,14 @@ impl Client {
             .map_err(|status| ClientError::Refused(status::to_refusal(&status)))
     }
 
-    fn sign(&self, assent: &Assent, key: &IdempotencyKey) -> Result<Signature, ClientError> {
+    fn sign(&self, assent: &DecisionText, key: &IdempotencyKey) -> Result<Signature, ClientError> {
         let time = self.inner.settings.time.now();
         let text = assent.text(self.inner.cluster, key, time);
         if let Some(confirm) = &self.inner.settings.confirm {
             confirm(&text).map_err(ClientError::Refused)?;
         }
         let signature = self.inner.certificate.sign(text.as_bytes())?;
-        Ok((ASSENT_HEADER, MetadataValue::from_bytes(&[&time.0.to_be_bytes(), &signature[..]].concat())))
+        Ok((DECISION_HEADER, MetadataValue::from_bytes(&[&time.0.to_be_bytes(), &signature[..]].concat())))
     }
 
     async fn attempt<A>(&self, sending: Duration, send: &Sending<'_, A>) -> Result<A, ClientError> {

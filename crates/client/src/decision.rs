@@ -15,8 +15,8 @@ use strongroom_proto::{
     profile, request, secret,
 };
 use strongroom_types::{
-    Assent, BatchId, ItemId, KeyHash, MandateTerms, MistakeTerms, NodeId, PrincipalId, RecordSeq, Refusal, RemovalId,
-    RequestId, Role, Sha256Digest, UnixMillis, msg,
+    BatchId, DecisionText, ItemId, KeyHash, MandateTerms, MistakeTerms, NodeId, PrincipalId, RecordSeq, Refusal,
+    RemovalId, RequestId, Role, Sha256Digest, UnixMillis, msg,
 };
 
 use crate::call::Client;
@@ -29,7 +29,7 @@ pub trait Decision: Call {
     ///
     /// # Errors
     /// A refusal that names the field which cannot be read.
-    fn assent(&self) -> Result<Assent, Refusal>;
+    fn assent(&self) -> Result<DecisionText, Refusal>;
 }
 
 /// Any request that is signed: a [`Decision`], or one whose text needs a look at the cluster.
@@ -38,7 +38,7 @@ pub trait Signable: Call + Sync {
     fn assent_by<'a>(&'a self, client: &'a Client) -> LookedUp<'a>;
 }
 
-type LookedUp<'a> = Pin<Box<dyn Future<Output = Result<Assent, ClientError>> + Send + 'a>>;
+type LookedUp<'a> = Pin<Box<dyn Future<Output = Result<DecisionText, ClientError>> + Send + 'a>>;
 
 macro_rules! looked_up {
     ($($request:ty: |$asked:ident, $client:ident| $assent:expr;)*) => {
@@ -56,31 +56,31 @@ looked_up! {
         let request = parsed("request_id", &asked.request_id).map_err(ClientError::Refused)?;
         let shown = client.show_request(request).await?;
         let items = items(shown.item_ids.iter())?;
-        Assent::approve_request(request, &shown.requester, act_name(shown.act()), items, &shown.fields)
+        DecisionText::approve_request(request, &shown.requester, act_name(shown.act()), items, &shown.fields)
     };
     disposal::ApproveDisposalRequest: |asked, client| {
         let batch = parsed("disposal_id", &asked.disposal_id).map_err(ClientError::Refused)?;
         let shown = client.ask(disposal::ShowDisposalRequest { disposal_id: asked.disposal_id.clone() }).await?.items;
         let listed = items(shown.iter().map(|item| &item.item_id))?;
-        Assent::approve_disposal(batch, listed.into_iter().zip(shown.iter().map(|item| item.basis.as_str())))
+        DecisionText::approve_disposal(batch, listed.into_iter().zip(shown.iter().map(|item| item.basis.as_str())))
     };
     secret::ApproveRemovalRequest: |asked, client| {
         let removal = parsed("removal_id", &asked.removal_id).map_err(ClientError::Refused)?;
         let (statement, receiver_key) = client.removal_statement(removal).await?;
-        Assent::approve_removal(removal, &statement, &receiver_key)
+        DecisionText::approve_removal(removal, &statement, &receiver_key)
     };
     secret::ExecuteRemovalRequest: |asked, client| {
         let removal = parsed("removal_id", &asked.removal_id).map_err(ClientError::Refused)?;
         let supervisors = people(&asked.supervisors).map_err(ClientError::Refused)?;
         let (statement, receiver_key) = client.removal_statement(removal).await?;
-        Assent::execute_removal(removal, &statement, &receiver_key, &supervisors)
+        DecisionText::execute_removal(removal, &statement, &receiver_key, &supervisors)
     };
 }
 
 macro_rules! decisions {
     ($($request:ty: |$asked:ident| $assent:expr;)*) => {
         $(impl Decision for $request {
-            fn assent(&self) -> Result<Assent, Refusal> {
+            fn assent(&self) -> Result<DecisionText, Refusal> {
                 let $asked = self;
                 Ok($assent)
             }
@@ -95,73 +95,73 @@ macro_rules! decisions {
 }
 
 decisions! {
-    admin::RegisterPrincipalRequest: |asked| Assent::register_principal(
+    admin::RegisterPrincipalRequest: |asked| DecisionText::register_principal(
         &parsed("principal_id", &asked.principal_id)?,
         &key_of(&asked.certificate)?,
         &asked.roles.iter().map(|role| parsed("roles", role)).collect::<Result<Vec<_>, _>>()?,
         optional_parsed("unit_id", &asked.unit_id)?.as_ref(),
     );
-    admin::RotatePrincipalRequest: |asked| Assent::rotate_principal(
+    admin::RotatePrincipalRequest: |asked| DecisionText::rotate_principal(
         &parsed("principal_id", &asked.principal_id)?,
         &key_of(&asked.certificate)?,
     );
-    ledger::SetWitnessRequest: |asked| Assent::set_witness(&asked.key, &asked.address, &asked.reason);
-    ledger::SetTimeAuthorityRequest: |asked| Assent::set_time_authority(
+    ledger::SetWitnessRequest: |asked| DecisionText::set_witness(&asked.key, &asked.address, &asked.reason);
+    ledger::SetTimeAuthorityRequest: |asked| DecisionText::set_time_authority(
         &asked.address,
         &Sha256Digest::new(Sha256::digest(&asked.certificate).into()),
         &asked.reason,
     );
-    backup::AdoptStraysRequest: |asked| Assent::adopt_strays(&stray_slots(&asked.slots)?, &asked.reason);
-    backup::DisposeStraysRequest: |asked| Assent::dispose_strays(
+    backup::AdoptStraysRequest: |asked| DecisionText::adopt_strays(&stray_slots(&asked.slots)?, &asked.reason);
+    backup::DisposeStraysRequest: |asked| DecisionText::dispose_strays(
         &asked.item_ids.iter().map(|item| fixed("item_ids", item)).collect::<Result<Vec<_>, _>>()?,
         &asked.reason,
     );
-    case::ArchiveCaseRequest: |asked| Assent::archive_case(
+    case::ArchiveCaseRequest: |asked| DecisionText::archive_case(
         &parsed("case_id", &asked.case_id)?,
         UnixMillis(asked.date_unix_ms),
         (!asked.permanent).then_some(asked.term_months),
     );
     catalog::ReleaseQuarantineRequest: |asked| {
-        Assent::release_quarantine(fixed("item_id", &asked.item_id)?, &asked.reason)
+        DecisionText::release_quarantine(fixed("item_id", &asked.item_id)?, &asked.reason)
     };
     correction::ProposeCorrectionRequest: |asked| {
         let kind = required("mistake", asked.mistake.clone().and_then(|mistake| mistake.kind))?;
-        Assent::propose_correction(&mistake_terms(kind)?, &asked.reason)
+        DecisionText::propose_correction(&mistake_terms(kind)?, &asked.reason)
     };
     correction::ApproveCorrectionRequest: |asked| {
-        Assent::approve_correction(parsed("correction_id", &asked.correction_id)?)
+        DecisionText::approve_correction(parsed("correction_id", &asked.correction_id)?)
     };
     disposal::ExecuteDisposalRequest: |asked| {
-        Assent::execute_disposal(parsed("disposal_id", &asked.disposal_id)?, &people(&asked.supervisors)?)
+        DecisionText::execute_disposal(parsed("disposal_id", &asked.disposal_id)?, &people(&asked.supervisors)?)
     };
-    disposal::SignDisposalRequest: |asked| Assent::sign_disposal(parsed("disposal_id", &asked.disposal_id)?);
+    disposal::SignDisposalRequest: |asked| DecisionText::sign_disposal(parsed("disposal_id", &asked.disposal_id)?);
     disposal::CloseLostRequest: |asked| match &asked.lost {
         Some(disposal::close_lost_request::Lost::DiskId(disk)) => {
-            Assent::lose_disk(fixed("disk_id", disk)?, &asked.reason)
+            DecisionText::lose_disk(fixed("disk_id", disk)?, &asked.reason)
         }
         Some(disposal::close_lost_request::Lost::ReplicaNodeId(node)) => {
-            Assent::lose_replica(NodeId(*node), &asked.reason)
+            DecisionText::lose_replica(NodeId(*node), &asked.reason)
         }
         None => return Err(Refusal::invalid(msg!("lost-target-not-given"))),
     };
-    hold::ReleaseHoldRequest: |asked| Assent::release_hold(&parsed("hold_id", &asked.hold_id)?, &asked.reason);
-    identity::SetConsolesRequest: |asked| Assent::set_consoles(
+    hold::ReleaseHoldRequest: |asked| DecisionText::release_hold(&parsed("hold_id", &asked.hold_id)?, &asked.reason);
+    identity::SetConsolesRequest: |asked| DecisionText::set_consoles(
         &asked.rp_id,
         asked.consoles.iter().map(|console| (console.origin.as_str(), console.principal_id.as_str())),
     );
-    identity::OpenLoginRequest: |asked| Assent::open_login(&fixed("token_sha256", &asked.token_sha256)?);
-    identity::InvitePasskeyRequest: |asked| Assent::invite_passkey(
+    identity::OpenLoginRequest: |asked| DecisionText::open_login(&fixed("token_sha256", &asked.token_sha256)?);
+    identity::InvitePasskeyRequest: |asked| DecisionText::invite_passkey(
         &parsed("principal_id", &asked.principal_id)?,
         &Sha256Digest::new(Sha256::digest(&asked.code).into()),
     );
     identity::OfferPasskeyRequest: |asked| {
-        Assent::offer_passkey(&parsed("principal_id", &asked.principal_id)?, &asked.public_key, &asked.credential_id)
+        DecisionText::offer_passkey(&parsed("principal_id", &asked.principal_id)?, &asked.public_key, &asked.credential_id)
     };
     identity::RegisterPasskeyRequest: |asked| {
-        Assent::register_passkey(&parsed("principal_id", &asked.principal_id)?, &fixed("key_hash", &asked.key_hash)?)
+        DecisionText::register_passkey(&parsed("principal_id", &asked.principal_id)?, &fixed("key_hash", &asked.key_hash)?)
     };
     identity::ConfirmPasskeyRequest: |asked| {
-        Assent::confirm_passkey(&parsed("principal_id", &asked.principal_id)?, &fixed("key_hash", &asked.key_hash)?)
+        DecisionText::confirm_passkey(&parsed("principal_id", &asked.principal_id)?, &fixed("key_hash", &asked.key_hash)?)
     };
     mandate::AppointDeputyRequest: |asked| mandate_terms(
         None,
@@ -171,7 +171,7 @@ decisions! {
         &asked.document,
     )?;
     mandate::ConfirmAppointmentRequest: |asked| {
-        Assent::confirm_mandate(&parsed("holder", &asked.holder)?, RecordSeq(asked.mandate_record_seq))
+        DecisionText::confirm_mandate(&parsed("holder", &asked.holder)?, RecordSeq(asked.mandate_record_seq))
     };
     mandate::DelegateRightRequest: |asked| mandate_terms(
         Some(parsed("role", &asked.role)?),
@@ -180,23 +180,23 @@ decisions! {
         (asked.from_unix_ms, asked.until_unix_ms),
         &asked.document,
     )?;
-    organisation::ApproveUnitChangeRequest: |asked| Assent::approve_unit_change(RecordSeq(asked.proposal_record_seq));
-    profile::ProposeProfileRequest: |asked| Assent::propose_profile(&asked.toml);
+    organisation::ApproveUnitChangeRequest: |asked| DecisionText::approve_unit_change(RecordSeq(asked.proposal_record_seq));
+    profile::ProposeProfileRequest: |asked| DecisionText::propose_profile(&asked.toml);
     profile::ApproveProfileRequest: |asked| {
-        Assent::approve_profile(&parsed("name", &asked.name)?, RecordSeq(asked.proposal_record_seq))
+        DecisionText::approve_profile(&parsed("name", &asked.name)?, RecordSeq(asked.proposal_record_seq))
     };
     request::AttestPaperRequest: |asked| {
-        Assent::attest_paper(parsed("request_id", &asked.request_id)?, RecordSeq(asked.paper_record_seq))
+        DecisionText::attest_paper(parsed("request_id", &asked.request_id)?, RecordSeq(asked.paper_record_seq))
     };
-    request::EnterOralApprovalRequest: |asked| Assent::enter_oral(
+    request::EnterOralApprovalRequest: |asked| DecisionText::enter_oral(
         parsed("request_id", &asked.request_id)?,
         &parsed("approver", &asked.approver)?,
         &parsed("witness", &asked.witness)?,
         UnixMillis(asked.said_at_unix_ms),
         &asked.reason,
     );
-    request::ConfirmOralApprovalRequest: |asked| Assent::confirm_oral(parsed("request_id", &asked.request_id)?);
-    secret::CloseRemovalRequest: |asked| Assent::close_removal(parsed("removal_id", &asked.removal_id)?);
+    request::ConfirmOralApprovalRequest: |asked| DecisionText::confirm_oral(parsed("request_id", &asked.request_id)?);
+    secret::CloseRemovalRequest: |asked| DecisionText::close_removal(parsed("removal_id", &asked.removal_id)?);
 }
 
 fn key_of(certificate: &[u8]) -> Result<KeyHash, Refusal> {
@@ -240,9 +240,9 @@ fn mandate_terms(
     scope: Option<&mandate::Scope>,
     (from, until): (Option<i64>, i64),
     document: &str,
-) -> Result<Assent, Refusal> {
+) -> Result<DecisionText, Refusal> {
     let scope = scope.cloned().unwrap_or_default();
-    Ok(Assent::give_mandate(&MandateTerms {
+    Ok(DecisionText::give_mandate(&MandateTerms {
         is_appointment: role.is_none(),
         holder: &parsed("holder", holder)?,
         role: role.unwrap_or(Role::Head),
@@ -330,7 +330,7 @@ impl Client {
         let found = found
             .ok_or_else(|| ClientError::Refused(Refusal::not_found(msg!("the-proposed-node", record = proposal))))?;
         let node = parsed("node", &found.node).map_err(ClientError::Refused)?;
-        let assent = Assent::approve_node(proposal, node, &found.request);
+        let assent = DecisionText::approve_node(proposal, node, &found.request);
         let approve = cluster::ApproveNodeRequest { proposal_record_seq: proposal.0, ..Default::default() };
         self.agree(&assent, approve).await
     }
@@ -345,7 +345,7 @@ impl Client {
         fingerprint: &str,
     ) -> Result<cluster::ApproveKeysResponse, ClientError> {
         let approve = cluster::ApproveKeysRequest { proposal_record_seq: proposal.0, ..Default::default() };
-        self.agree(&Assent::approve_keys(proposal, fingerprint), approve).await
+        self.agree(&DecisionText::approve_keys(proposal, fingerprint), approve).await
     }
 
     /// Approves that a voter is replaced, by the record of its proposal.
@@ -359,8 +359,8 @@ impl Client {
             .ok_or_else(|| ClientError::Refused(Refusal::not_found(msg!("the-replacement-proposal", proposal))))?;
         let wanted: Vec<_> = change.voter_node_ids.iter().copied().map(NodeId).collect();
         let assent = match wanted.is_empty() {
-            true => Assent::approve_voter(proposal, NodeId(change.old_node_id), NodeId(change.new_node_id)),
-            false => Assent::approve_voters(proposal, &wanted),
+            true => DecisionText::approve_voter(proposal, NodeId(change.old_node_id), NodeId(change.new_node_id)),
+            false => DecisionText::approve_voters(proposal, &wanted),
         };
         let approve = cluster::ApproveVoterRequest { proposal_record_seq: proposal.0, ..Default::default() };
         self.agree(&assent, approve).await

@@ -116,7 +116,7 @@ pub(crate) fn beside(path: &Path, suffix: &str) -> PathBuf {
 /// set back, unlike that of the last write; on a card the two are the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) struct Look {
+pub(crate) struct FileState {
     pub(crate) size_bytes: u64,
     modified_s: i64,
     modified_ns: i64,
@@ -124,7 +124,7 @@ pub(crate) struct Look {
     changed_ns: i64,
 }
 
-impl Look {
+impl FileState {
     pub(crate) fn of(metadata: &Metadata) -> Self {
         Self {
             size_bytes: metadata.len(),

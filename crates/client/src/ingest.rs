@@ -60,7 +60,7 @@ const ACCEPT_MAX: Duration = Duration::from_secs(90);
 /// A stream in which nothing moves for this long is given up for another.
 const STREAM_STALL_MAX: Duration = Duration::from_secs(300);
 /// How often a stream that says nothing is looked at.
-const LOOK_PERIOD: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// An upload that does not move for longer is said to wait.
 const QUIET_MAX: Duration = Duration::from_secs(10);
 /// Each stream that a node accepts is a record of the ledger. After some that came to nothing, the next one waits for this long.
@@ -1033,7 +1033,7 @@ async fn listen(
     let (mut moved, mut sent_before) = (Instant::now(), sending.sent_bytes());
     let mut patience = course.attempts.patience_left();
     loop {
-        let answer = tokio::time::timeout(LOOK_PERIOD, answers.message()).await;
+        let answer = tokio::time::timeout(POLL_INTERVAL, answers.message()).await;
         let sent = sending.sent_bytes();
         if sent != sent_before {
             (moved, sent_before) = (Instant::now(), sent);

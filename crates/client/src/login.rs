@@ -10,7 +10,7 @@ use strongroom_proto::{
     identity::{Assertion, OpenLoginRequest, PlanSigningRequest, PlanSigningResponse, WhoAmIRequest},
     rpc::Call,
 };
-use strongroom_types::{Assent, ErrorKind, IdempotencyKey, Sha256Digest, msg};
+use strongroom_types::{DecisionText, ErrorKind, IdempotencyKey, Sha256Digest, msg};
 use tonic::metadata::MetadataValue;
 
 use crate::{call::Client, decision::Signable, error::ClientError};
@@ -18,7 +18,7 @@ use crate::{call::Client, decision::Signable, error::ClientError};
 /// Nodes that are asked for the text of a decision at one time.
 const ASKED_AT_ONCE: usize = 4;
 /// How long each of them is tried.
-const NODE_PATIENCE: Duration = Duration::from_secs(8);
+const NODE_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// The secret of a login. It counts only together with the certificate of the console that opened the login.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -67,7 +67,7 @@ pub fn invitation_code() -> String {
 #[derive(Clone, Debug)]
 pub struct Agreed {
     /// What is signed.
-    pub assent: Assent,
+    pub assent: DecisionText,
     /// At least two, unless the client knows only one node. They are of two districts if two districts answer.
     pub witnesses: Vec<Witness>,
 }
@@ -81,7 +81,7 @@ pub struct Witness {
     pub district: String,
 }
 
-type Asking<'a> = dyn Fn(Client) -> BoxFuture<'a, Result<Assent, ClientError>> + Send + Sync + 'a;
+type Asking<'a> = dyn Fn(Client) -> BoxFuture<'a, Result<DecisionText, ClientError>> + Send + Sync + 'a;
 
 impl Client {
     /// The text that decides `request`, as two nodes tell it. Nothing is decided.
@@ -93,7 +93,7 @@ impl Client {
     }
 
     async fn agreed(&self, ask: &Asking<'_>) -> Result<Agreed, ClientError> {
-        let mut nodes = self.each_node(NODE_PATIENCE).into_iter();
+        let mut nodes = self.each_node(NODE_TIMEOUT).into_iter();
         let mut asked = FuturesUnordered::new();
         let (mut agreed, mut failure) = (None::<Agreed>, None);
         loop {
@@ -134,7 +134,7 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError`].
-    pub async fn plan_signing(&self, assent: &Assent) -> Result<PlanSigningResponse, ClientError> {
+    pub async fn plan_signing(&self, assent: &DecisionText) -> Result<PlanSigningResponse, ClientError> {
         let (act, subject) = (assent.act().to_owned(), assent.subject().to_owned());
         self.ask(PlanSigningRequest { act, subject, roles: assent.roles() }).await
     }
@@ -158,8 +158,8 @@ impl Client {
 
 async fn witnessed(
     node: Client,
-    assent: BoxFuture<'_, Result<Assent, ClientError>>,
-) -> Result<(Assent, Witness), ClientError> {
+    assent: BoxFuture<'_, Result<DecisionText, ClientError>>,
+) -> Result<(DecisionText, Witness), ClientError> {
     let told = node.ask(WhoAmIRequest {}).await?;
     Ok((assent.await?, Witness { node: told.node, district: told.district }))
 }

@@ -46,7 +46,7 @@ use crate::{Client, ClientSettings, Context, ContextFile, IdentityFiles, Receipt
 pub(crate) const NOW: UnixMillis = UnixMillis(1_780_000_000_000);
 pub(crate) const CLUSTER: ClusterId = ClusterId::new([1; 16]);
 /// Nothing in a test takes longer unless it is broken.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
 pub(crate) const MIB: u64 = 1 << 20;
 /// The fake commits progress this often.
 const COMMIT_BYTES: u64 = 2 * MIB;
@@ -595,7 +595,7 @@ impl Running {
     }
 
     pub(crate) fn client(&self) -> Client {
-        self.client_with(PATIENCE)
+        self.client_with(TIMEOUT)
     }
 
     pub(crate) fn client_with(&self, patience: Duration) -> Client {

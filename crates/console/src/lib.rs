@@ -71,7 +71,7 @@ use tokio::net::TcpListener;
 use crate::console::Console;
 
 /// How long a call is tried: longer than an election, and shorter than people wait for a page.
-const PATIENCE: Duration = Duration::from_secs(15);
+const TIMEOUT: Duration = Duration::from_secs(15);
 /// How often the files of certificates are looked at for renewed ones.
 const CERTIFICATES_PERIOD: Duration = Duration::from_secs(60);
 
@@ -155,7 +155,7 @@ fn console_of(settings: &Settings, context: &Context) -> Result<Console, Console
     let site = guard::Site::of(&settings.origin).filter(|site| site.is_secure == settings.tls.is_some());
     let site = site.ok_or_else(|| ConsoleError::Origin(settings.origin.clone()))?;
     let connect = |identity| {
-        let calling = ClientSettings { patience: PATIENCE, nodes: Some(Arc::default()), ..Default::default() };
+        let calling = ClientSettings { patience: TIMEOUT, nodes: Some(Arc::default()), ..Default::default() };
         Client::connect_with(context, identity, calling)
     };
     let mut trial_clients = BTreeMap::new();

@@ -39,7 +39,7 @@ const HEAD_BYTES_MAX: usize = 128 << 10;
 const FORM_BYTES_MAX: usize = 1 << 20;
 const FORM_FIELDS_MAX: usize = 4096;
 /// How long a browser may take for the handshake, for a head, and for a form.
-const SENDING_PATIENCE: Duration = Duration::from_secs(30);
+const SENDING_TIMEOUT: Duration = Duration::from_secs(30);
 /// The pause after a connection could not be taken, as when no more files can be opened.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 
@@ -82,11 +82,11 @@ async fn converse(router: Router, stream: TcpStream, tls: Option<TlsAcceptor>, _
     stream.set_nodelay(true).ok()?;
     let stream = Impatient::new(stream);
     let stream: Box<dyn Connection> = match tls {
-        Some(tls) => Box::new(timeout(SENDING_PATIENCE, tls.accept(stream)).await.ok()?.ok()?),
+        Some(tls) => Box::new(timeout(SENDING_TIMEOUT, tls.accept(stream)).await.ok()?.ok()?),
         None => Box::new(stream),
     };
     let mut http = auto::Builder::new(TokioExecutor::new()).http1_only();
-    http.http1().timer(TokioTimer::new()).header_read_timeout(SENDING_PATIENCE).max_buf_size(HEAD_BYTES_MAX);
+    http.http1().timer(TokioTimer::new()).header_read_timeout(SENDING_TIMEOUT).max_buf_size(HEAD_BYTES_MAX);
     http.serve_connection(TokioIo::new(stream), TowerToHyperService::new(router)).await.ok()
 }
 
@@ -135,7 +135,7 @@ async fn answer(v: &mut Visit, handler: Option<&Handler>, body: Body) -> Answer 
     }
     let mut form = bytes::Bytes::new();
     if v.request.method == Method::POST {
-        match timeout(SENDING_PATIENCE, axum::body::to_bytes(body, FORM_BYTES_MAX)).await {
+        match timeout(SENDING_TIMEOUT, axum::body::to_bytes(body, FORM_BYTES_MAX)).await {
             Ok(Ok(sent)) if sent.split(|byte| *byte == b'&').count() <= FORM_FIELDS_MAX => form = sent,
             Ok(_) | Err(_) => return refused::too_large(v),
         }

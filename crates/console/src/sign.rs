@@ -8,7 +8,7 @@ use maud::{Markup, Render, html};
 use strongroom_client::{Agreed, Signable};
 use strongroom_i18n::signing;
 use strongroom_proto::identity::{Assertion, Console};
-use strongroom_types::{Assent, IdempotencyKey, ItemId, UnixMillis};
+use strongroom_types::{DecisionText, IdempotencyKey, ItemId, UnixMillis};
 
 use crate::guard::{self, Site};
 use crate::reply::{Answer, Page, Stop};
@@ -161,7 +161,7 @@ pub(crate) struct Text {
 }
 
 impl Text {
-    pub(crate) fn of(v: &Visit, assent: &Assent) -> Self {
+    pub(crate) fn of(v: &Visit, assent: &DecisionText) -> Self {
         let (key, time) = (guard::random().parse().expect("hexadecimal digits are a name"), v.client.now());
         Self { text: assent.text(v.client.cluster(), &key, time), key, time }
     }
@@ -214,11 +214,11 @@ pub(crate) fn signed(v: &Visit) -> Result<(IdempotencyKey, Assertion), Stop> {
 }
 
 /// The digest of what is decided, without key and time. Its first eight digits are the check code.
-fn matter(assent: &Assent) -> String {
+fn matter(assent: &DecisionText) -> String {
     guard::digest([assent.act()].into_iter().chain(assent.lines().iter().flat_map(|(name, value)| [*name, value])))
 }
 
-fn items_of(assent: &Assent) -> Vec<Bytes> {
+fn items_of(assent: &DecisionText) -> Vec<Bytes> {
     let lines = assent.lines().iter().filter(|(name, _)| *name == "item");
     lines.filter_map(|(_, line)| line.split(' ').next()?.parse::<ItemId>().ok()).map(Bytes::from).collect()
 }

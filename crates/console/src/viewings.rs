@@ -14,7 +14,7 @@ use strongroom_proto::access::{EndSessionRequest, GrantedItem};
 use strongroom_types::{ErrorKind, SessionId, UnixMillis};
 use tokio::time::Instant;
 
-const LOOK_PERIOD: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The open sessions, each with the instant at which it is ended.
 #[derive(Default)]
@@ -75,7 +75,7 @@ impl Viewings {
     /// Ends sessions when their time has come. It never returns.
     pub(crate) async fn watch(&self) {
         loop {
-            tokio::time::sleep(LOOK_PERIOD).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
             let now = Instant::now();
             let over: Vec<_> =
                 self.lock().values().filter(|(_, end)| *end <= now).map(|(one, _)| self.end(Arc::clone(one))).collect();

@@ -36,7 +36,7 @@ const FILLED_BYTES_MAX: usize = 8000;
 /// So many calls of one page are under way at once.
 const CALLS_AT_ONCE: usize = 8;
 /// A page does not wait longer for the menu's count.
-const COUNT_PATIENCE: Duration = Duration::from_secs(1);
+const COUNT_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(crate) struct Visit {
     pub(crate) console: Arc<Console>,
@@ -324,7 +324,7 @@ impl Visit {
         if let Some(count) = self.console.sessions.inbox_count(&self.me.name) {
             return count;
         }
-        let inbox = tokio::time::timeout(COUNT_PATIENCE, self.ask(ListInboxRequest {})).await;
+        let inbox = tokio::time::timeout(COUNT_TIMEOUT, self.ask(ListInboxRequest {})).await;
         let count = inbox.ok().and_then(Result::ok).map_or(0, |inbox| inbox.entries.len());
         self.note_inbox_count(count);
         count

@@ -7,14 +7,14 @@ use strongroom_types::{
 };
 
 use crate::{
-    assent,
+    aliases,
     audit::digest,
     base::{context::Context, record::Record, step::Stop},
     command::{Answer, Command},
     organisation::place::{self, Place},
     registers::decision::Decision,
-    said,
     search::filing,
+    signed_decision,
 };
 
 /// What a command came to.
@@ -33,12 +33,12 @@ pub struct Applied {
 pub fn apply(rows: &mut dyn Rows, context: &Context, command: &Command) -> Result<Applied, RowError> {
     let mut overlay = Overlay::new(&*rows);
     let mut decision = Decision::new(&mut overlay, context, command.act(), command.about())?;
-    let signed = assent::asked(&*decision.rows, command)?;
+    let signed = signed_decision::asked(&*decision.rows, command)?;
     let place = match &signed {
         Some(assent) => place::of(&*decision.rows, assent.act(), assent.subject(), &assent.roles())?,
         None => Place::Anywhere,
     };
-    let decided = decision.check_assent(signed.as_ref()).and_then(|()| match said::in_codes(&decision, command)? {
+    let decided = decision.check_assent(signed.as_ref()).and_then(|()| match aliases::in_codes(&decision, command)? {
         Some(coded) => coded.decide(&mut decision),
         None => command.decide(&mut decision),
     });

@@ -63,19 +63,19 @@ use crate::{
     organisation::{
         admission::{self, ApproveNode, ProposeNode, WithdrawNode},
         certificates::{self, NoteAuthorities, NoteCertificate},
-        disown::{self, DisownAssent},
+        disown::{self, DisownDecision},
         enrolment::{self, ConfirmPasskey, InvitePasskey, OfferPasskey, RegisterPasskey, RevokePasskey},
         genesis::{self, CreateCluster},
         help::{self, AskHelp, CloseHelp},
         leave::{self, LeavePrincipal, StayPrincipal},
         machines::{self, ChangeMachine},
+        orphans::{self, AdoptOrphans, DisposeOrphans, NoteOrphans},
         plans::{self, ApplyPlan},
         proposal::{self, ApproveProfile, ProposeProfile, WithdrawProfile},
         register::{self, AddDevice, AddUnit, NoteRefusal, RegisterPrincipal, RevokePrincipal, RotatePrincipal},
         restore::{self, RestoreCluster, ReturnNode},
         rotation::{self, ApproveKeys, ProposeKeys, StepKeys, WithdrawKeys},
         scrub::{self, SteerScrub},
-        strays::{self, AdoptStrays, DisposeStrays, NoteStrays},
         unit_change::{self, ApproveUnitChange, ProposeUnitChange, WithdrawUnitChange},
         voters::{self, ApproveVoter, ProposeVoter, WithdrawVoter},
     },
@@ -318,9 +318,9 @@ commands! {
         {set => []; ReasonGiven = first(&set.reason, limits::NAME_BYTES_MAX)}, time_stamps::set => Recorded;
     403 StampCheckpoint(StampCheckpoint) StampCheckpoint [], time_stamps::stamp => Recorded;
     404 NoteSm3(NoteSm3) ItemSm3 [item], sm3::note => Recorded;
-    243 NoteStrays(NoteStrays) StrayNote [], strays::note => Recorded;
-    244 AdoptStrays(Box<AdoptStrays>) StrayAdopt [], strays::adopt => Recorded;
-    245 DisposeStrays(DisposeStrays) StrayDispose [items ..ERASE_TARGETS_MAX], strays::dispose => Recorded;
+    243 NoteOrphans(NoteOrphans) OrphanNote [], orphans::note => Recorded;
+    244 AdoptOrphans(Box<AdoptOrphans>) OrphanAdopt [], orphans::adopt => Recorded;
+    245 DisposeOrphans(DisposeOrphans) OrphanDispose [items ..ERASE_TARGETS_MAX], orphans::dispose => Recorded;
     195 ReleaseSlots(ReleaseSlots) SlotRelease [], erasure::release => Recorded;
     207 NoteCertificate(NoteCertificate) CertificateRenew
         {note => []; Node = note.node.to_string()}, certificates::note => Recorded;
@@ -342,7 +342,7 @@ commands! {
     305 RegisterPasskey(RegisterPasskey) PasskeyRegister [Principal person], enrolment::register => Recorded;
     306 RevokePasskey(RevokePasskey) PasskeyRevoke
         {revoke => []; Key = revoke.key.as_bytes().as_slice()}, enrolment::revoke => Recorded;
-    307 DisownAssent(DisownAssent) AssentDisown [Corrects assent], disown::disown => Recorded;
+    307 DisownDecision(DisownDecision) AssentDisown [Corrects assent], disown::disown => Recorded;
     308 ConfirmPasskey(ConfirmPasskey) PasskeyConfirm [Principal person], enrolment::confirm => Recorded;
 }
 

@@ -19,7 +19,6 @@ use strongroom_types::{
 };
 
 use crate::{
-    assent,
     base::{
         clock,
         context::Context,
@@ -30,6 +29,7 @@ use crate::{
     command::Command,
     registers::{access::PrincipalRow, decision::Decision},
     request::RequestRow,
+    signed_decision,
 };
 
 /// What looking through one list may cost, in short rows read in order.
@@ -259,7 +259,7 @@ impl<'a> Desk<'a> {
             }
             Err(stop @ Stop::Rows(_)) => return Err(stop),
         }
-        entry.needs_signature = assent::asked(self.rows, &step)?.is_some();
+        entry.needs_signature = signed_decision::asked(self.rows, &step)?.is_some();
         self.add(entry, step.act());
         Ok(())
     }

@@ -17,7 +17,7 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
-use crate::{base::step::Stop, rulebook::floors::Retention};
+use crate::{base::step::Stop, rulebook::minimum_retention::Retention};
 
 /// Sealed items.
 pub const ITEMS: Table<ItemId, ItemRow> = Table::new(8, "items");

@@ -38,9 +38,9 @@ pub mod tick;
 
 pub mod command;
 
-pub mod said;
+pub mod aliases;
 
-pub mod assent;
+pub mod signed_decision;
 
 pub mod apply;
 

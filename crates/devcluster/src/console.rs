@@ -28,8 +28,8 @@ use crate::{node, ports};
 
 const NAMES: [&str; 2] = ["console", "console-2"];
 const PORT_FILE: &str = "port";
-const UP_PATIENCE: Duration = Duration::from_secs(60);
-const LOOK_PERIOD: Duration = Duration::from_millis(50);
+const UP_TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// One console's folder.
 pub struct ConsoleFolder {
@@ -71,7 +71,7 @@ pub async fn bring_up(cluster: &DevFolder, passphrase: &AskPassphrase<'_>) -> Re
     list(cluster).await?;
     for console in all(cluster) {
         process::start(&console)?;
-        if !timeout(UP_PATIENCE, console.comes_up()).await.unwrap_or(false) {
+        if !timeout(UP_TIMEOUT, console.comes_up()).await.unwrap_or(false) {
             return Err(Failure::failed(msg!("dev-console-start-failed", origin = console.origin()))
                 .hint(msg!("hint-see-process-log", path = console.log().display())));
         }
@@ -127,7 +127,7 @@ impl ConsoleFolder {
             stream.read_u8().await
         };
         loop {
-            sleep(LOOK_PERIOD).await;
+            sleep(POLL_INTERVAL).await;
             let (has_answered, runs) = (answers().await.is_ok(), process::running(self).is_some());
             if has_answered || !runs {
                 return runs;

@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use strongroom_bootstrap::authority::{file_stem, write_new};
-use strongroom_bootstrap::cluster::{Founder, Terms};
+use strongroom_bootstrap::cluster::{FirstNode, Terms};
 use strongroom_bootstrap::home::{make_folder, write_over};
 use strongroom_bootstrap::plan;
 use strongroom_client::{ContextFile, Failure, IdentityFiles};
@@ -16,7 +16,7 @@ use strongroom_engine::System;
 use strongroom_net::pki;
 use strongroom_profile::Profile;
 use strongroom_profile::equipment::DeviceType;
-use strongroom_topology::Promise;
+use strongroom_topology::DurabilityPolicy;
 use strongroom_types::{DistrictName, ErasureScheme, Role, UnitId, msg};
 
 use super::folder::{DevFile, DevFolder};
@@ -36,7 +36,7 @@ pub struct Plan {
     /// District of each node.
     districts: Vec<DistrictName>,
     scheme: ErasureScheme,
-    promise: Promise,
+    promise: DurabilityPolicy,
     profiles: Vec<(Profile, String)>,
 }
 
@@ -89,7 +89,7 @@ pub fn create(root: &Path, plan: &Plan, system: &System) -> Result<DevFolder, Fa
     let mut machines = prepared.collect::<Result<Vec<_>, Failure>>()?;
     let requests: Vec<_> = machines.iter().map(|machine| machine.request.clone()).collect();
 
-    let founder = Founder::draw("strongroom.local", system)?;
+    let founder = FirstNode::draw("strongroom.local", system)?;
     let voters = plan::voters(&plan.districts, plan::usual_voters(requests.len()));
     let terms = Terms {
         trial: true,
@@ -125,7 +125,7 @@ fn device() -> AddDevice {
 }
 
 /// The authorities, and one identity for each role, named as the role.
-fn write_identities(root: &Path, founder: &Founder) -> Result<Vec<RegisterPrincipal>, Failure> {
+fn write_identities(root: &Path, founder: &FirstNode) -> Result<Vec<RegisterPrincipal>, Failure> {
     let folder = root.join("pki");
     make_folder(&folder)?;
     for authority in [&founder.clients, &founder.peers] {
@@ -148,7 +148,7 @@ fn write_identities(root: &Path, founder: &Founder) -> Result<Vec<RegisterPrinci
     people.collect()
 }
 
-fn write_shares(root: &Path, founder: &Founder, system: &System) -> Result<(), Failure> {
+fn write_shares(root: &Path, founder: &FirstNode, system: &System) -> Result<(), Failure> {
     let folder = root.join("recovery-shares");
     make_folder(&folder)?;
     for (index, text) in founder.recovery_shares(system)? {
@@ -157,7 +157,7 @@ fn write_shares(root: &Path, founder: &Founder, system: &System) -> Result<(), F
     Ok(())
 }
 
-fn write_context(root: &Path, founder: &Founder, endpoints: Vec<String>) -> Result<(), Failure> {
+fn write_context(root: &Path, founder: &FirstNode, endpoints: Vec<String>) -> Result<(), Failure> {
     let folder = Path::new("identities");
     let files = |role: Role| {
         let name = role.name();

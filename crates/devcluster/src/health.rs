@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::folder::DevFolder;
 use super::process;
 
-const LOOK_PERIOD: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// One look may take this long.
 const LOOK_DEADLINE: Duration = Duration::from_secs(2);
 
@@ -40,7 +40,7 @@ pub async fn wait(cluster: &DevFolder, names: &[String], patience: Duration) -> 
                 ))
                 .hint(msg!("hint-see-process-log", path = observer.log().display())));
             }
-            sleep(LOOK_PERIOD).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
     ensure_running(cluster, names)
@@ -54,7 +54,7 @@ pub async fn wait_opened(cluster: &DevFolder, names: &[String], patience: Durati
         while Instant::now() < deadline
             && !timeout(LOOK_DEADLINE, answers(&node.node.metrics)).await.is_ok_and(|read| read.is_ok())
         {
-            sleep(LOOK_PERIOD).await;
+            sleep(POLL_INTERVAL).await;
             ensure_running(cluster, names)?;
         }
     }

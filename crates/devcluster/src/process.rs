@@ -15,7 +15,7 @@ use crate::sys;
 
 pub use crate::sys::Signal;
 
-const LOOK_PERIOD: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// No process takes longer to load its program.
 const EXEC_TIMEOUT: Duration = Duration::from_secs(30);
 const PID_FILE: &str = "pid";
@@ -87,7 +87,7 @@ pub async fn end(process: &dyn Process, signal: Signal, patience: Duration) -> R
             return Err(Failure::failed(msg!("dev-process-stop-timeout", process = name, pid, timeout = patience))
                 .hint(msg!("hint-kill-dev-process", process = name)));
         }
-        sleep(LOOK_PERIOD).await;
+        sleep(POLL_INTERVAL).await;
     }
     Ok(true)
 }
@@ -104,7 +104,7 @@ pub fn kill_now(processes: impl Iterator<Item = impl Process>) {
         if pids.iter().all(|pid| is_gone(*pid)) {
             break;
         }
-        std::thread::sleep(LOOK_PERIOD);
+        std::thread::sleep(POLL_INTERVAL);
     }
 }
 

@@ -10,7 +10,7 @@ use crate::folder::DevFolder;
 use crate::{health, process};
 
 /// A cluster must be in service after this long.
-pub const UP_PATIENCE: Duration = Duration::from_secs(90);
+pub const UP_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Starts what does not run and waits until all is in service. What this started and could not bring up, it ends.
 pub async fn bring_up(cluster: &DevFolder, reporter: &dyn Reporter) -> Result<(), Failure> {
@@ -19,7 +19,7 @@ pub async fn bring_up(cluster: &DevFolder, reporter: &dyn Reporter) -> Result<()
     reporter.note(&reporter.say(&msg!("dev-starting-nodes", count = down.len())));
     let started = down.iter().try_for_each(|node| process::start(node).map(|_| ()));
     let outcome = match started {
-        Ok(()) => health::wait(cluster, &names, UP_PATIENCE).await,
+        Ok(()) => health::wait(cluster, &names, UP_TIMEOUT).await,
         Err(failure) => Err(failure),
     };
     if outcome.is_err() {

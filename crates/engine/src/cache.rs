@@ -3,7 +3,7 @@
 use std::sync::{Arc, PoisonError, RwLock};
 
 use strongroom_custody::Actor;
-use strongroom_topology::{self as topology, ClassName, Promise, VolumeRow, read};
+use strongroom_topology::{self as topology, ClassName, DurabilityPolicy, VolumeRow, read};
 use strongroom_types::{
     DiskId, DistrictName, NodeId, Reason, Refusal, limits, msg,
     rows::{Overlay, Rows},
@@ -22,7 +22,7 @@ pub struct OpenVolume {
     /// Node and district of each slot.
     pub places: Vec<(NodeId, DistrictName)>,
     /// What its class promises.
-    pub promise: Promise,
+    pub promise: DurabilityPolicy,
 }
 
 impl OpenVolume {

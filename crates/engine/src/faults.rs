@@ -135,7 +135,7 @@ impl Engine {
     ///
     /// # Errors
     /// `INTERNAL` where this node's rows cannot be read.
-    pub fn forget_mended_faults(&self) -> Result<(), Refusal> {
+    pub fn forget_repaired_faults(&self) -> Result<(), Refusal> {
         let rows = self.catalog.read_here()?;
         // What cannot be looked up stays.
         self.faults

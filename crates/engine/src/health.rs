@@ -17,7 +17,7 @@ const SLOW_MS: i64 = 30_000;
 
 /// What speaks against a peer or one of its disks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Doubt {
+enum Suspicion {
     /// The peer did not answer. Its next answer ends this.
     Silent(NodeId),
     /// The disk is full or failed, or its node says that it takes no shards; the others of the node do. A node may not know
@@ -53,57 +53,57 @@ impl Avoided {
 #[derive(Debug, Default)]
 pub struct Health {
     /// Boot time at which each doubt ends.
-    doubts: Mutex<BTreeMap<Doubt, i64>>,
+    doubts: Mutex<BTreeMap<Suspicion, i64>>,
 }
 
 impl Health {
     /// Notes that a call to `node` failed or took too long. Answers whether that is news, as the next two do.
     pub fn failed(&self, node: NodeId, boottime_ms: i64) -> bool {
-        self.doubt(Doubt::Silent(node), boottime_ms, AVOID_MS)
+        self.doubt(Suspicion::Silent(node), boottime_ms, AVOID_MS)
     }
 
     /// Notes that a disk takes no shards.
     pub fn refused(&self, disk: DiskId, boottime_ms: i64) -> bool {
-        self.doubt(Doubt::Refused(disk), boottime_ms, AVOID_MS)
+        self.doubt(Suspicion::Refused(disk), boottime_ms, AVOID_MS)
     }
 
     /// Notes that a put to `node` took far longer than the same chunk's puts to others.
     pub fn lagged(&self, node: NodeId, boottime_ms: i64) -> bool {
-        self.doubt(Doubt::Slow(node), boottime_ms, SLOW_MS)
+        self.doubt(Suspicion::Slow(node), boottime_ms, SLOW_MS)
     }
 
     /// Notes that a disk was asked for a shard, and neither gave it nor said that it has none.
     pub(crate) fn unread(&self, disk: DiskId, boottime_ms: i64) {
-        self.doubt(Doubt::Unread(disk), boottime_ms, AVOID_MS);
+        self.doubt(Suspicion::Unread(disk), boottime_ms, AVOID_MS);
     }
 
     /// Whether a disk lately failed to say what it has.
     pub(crate) fn is_unread(&self, disk: DiskId, boottime_ms: i64) -> bool {
-        self.is_doubted(Doubt::Unread(disk), boottime_ms)
+        self.is_doubted(Suspicion::Unread(disk), boottime_ms)
     }
 
     /// Notes that `node` answered.
     pub fn answered(&self, node: NodeId) {
-        self.lock().remove(&Doubt::Silent(node));
+        self.lock().remove(&Suspicion::Silent(node));
     }
 
     /// Notes that a shard became durable there.
     pub fn stored(&self, slot: Slot) {
         let mut doubts = self.lock();
-        doubts.remove(&Doubt::Silent(slot.node));
-        doubts.remove(&Doubt::Refused(slot.disk));
+        doubts.remove(&Suspicion::Silent(slot.node));
+        doubts.remove(&Suspicion::Refused(slot.disk));
     }
 
     /// Whether `node` seems to answer.
     #[must_use]
     pub fn is_up(&self, node: NodeId, boottime_ms: i64) -> bool {
-        !self.is_doubted(Doubt::Silent(node), boottime_ms)
+        !self.is_doubted(Suspicion::Silent(node), boottime_ms)
     }
 
     /// Whether puts to `node` were far slower than to others a while ago.
     #[must_use]
     pub fn is_slow(&self, node: NodeId, boottime_ms: i64) -> bool {
-        self.is_doubted(Doubt::Slow(node), boottime_ms)
+        self.is_doubted(Suspicion::Slow(node), boottime_ms)
     }
 
     /// What to avoid now.
@@ -113,26 +113,26 @@ impl Health {
         for (doubt, until) in &*self.lock() {
             if *until > boottime_ms {
                 match *doubt {
-                    Doubt::Silent(node) => avoided.unable.insert(node),
-                    Doubt::Refused(disk) => avoided.disks.insert(disk),
-                    Doubt::Slow(node) => avoided.slow.insert(node),
-                    Doubt::Unread(_) => continue,
+                    Suspicion::Silent(node) => avoided.unable.insert(node),
+                    Suspicion::Refused(disk) => avoided.disks.insert(disk),
+                    Suspicion::Slow(node) => avoided.slow.insert(node),
+                    Suspicion::Unread(_) => continue,
                 };
             }
         }
         avoided
     }
 
-    fn doubt(&self, doubt: Doubt, boottime_ms: i64, lasts_ms: i64) -> bool {
+    fn doubt(&self, doubt: Suspicion, boottime_ms: i64, lasts_ms: i64) -> bool {
         let before = self.lock().insert(doubt, boottime_ms + lasts_ms);
         before.is_none_or(|until| until <= boottime_ms)
     }
 
-    fn is_doubted(&self, doubt: Doubt, boottime_ms: i64) -> bool {
+    fn is_doubted(&self, doubt: Suspicion, boottime_ms: i64) -> bool {
         self.lock().get(&doubt).is_some_and(|until| *until > boottime_ms)
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, BTreeMap<Doubt, i64>> {
+    fn lock(&self) -> std::sync::MutexGuard<'_, BTreeMap<Suspicion, i64>> {
         // The map is whole after every step, so a panic elsewhere leaves nothing half done.
         self.doubts.lock().unwrap_or_else(PoisonError::into_inner)
     }

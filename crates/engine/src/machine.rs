@@ -10,7 +10,7 @@ mod plans;
 
 use minicbor::bytes::ByteVec;
 use strongroom_custody::{
-    Actor, Context, Record, assent,
+    Actor, Context, Record,
     base::{
         clock,
         cluster::CLUSTER,
@@ -23,6 +23,7 @@ use strongroom_custody::{
         login::LOGINS,
         signature,
     },
+    signed_decision,
 };
 use strongroom_ledger::{
     Policy, TreeHead,
@@ -385,7 +386,7 @@ fn signed(
 ) -> Result<Option<Signed>, RowError> {
     let (Actor::Client(by), Some(idempotency)) = (&envelope.actor, &envelope.idempotency) else { return Ok(None) };
     let (Some(signature), Some(cluster)) = (&idempotency.assent, CLUSTER.read(rows, &())?) else { return Ok(None) };
-    let Some(asked) = assent::asked(rows, command)? else { return Ok(None) };
+    let Some(asked) = signed_decision::asked(rows, command)? else { return Ok(None) };
     let text = asked.text(cluster.cluster, &idempotency.key, signature.at);
     let signed = || Signed { key: idempotency.key.clone(), signature: signature.clone() };
     Ok((signature.passkey.is_some() || signature::is_signed(by, &text, signature)).then(signed))

@@ -23,7 +23,7 @@ use futures::{StreamExt, stream::FuturesUnordered};
 use strongroom_custody::{Actor, item::manifest, organisation::restore};
 use strongroom_shardstore::{DiskKeeper, GetError, ListError, PutError, PutShard, ShardAddress};
 use strongroom_topology::{
-    Command, FaultKind, MoveCause, MoveRow, Slot, SlotMove, VolumeRow, away, moves, read, spread,
+    Command, FaultKind, MoveCause, MoveRow, Slot, SlotMove, VolumeRow, moves, read, rebalance, unreachable,
 };
 use strongroom_types::{
     ChunkIndex, DiskId, ItemId, PlacementEpoch, Reason, Refusal, ShardIndex, UploadEpoch, VolumeId, limits, msg,
@@ -35,7 +35,7 @@ use crate::{
     catalog::broken,
     gather::{GET_DEADLINE, StoredChunk},
     machine::machine_time,
-    mend::{Busy, give_way},
+    repair::{Busy, give_way},
     system::Engine,
 };
 
@@ -260,7 +260,7 @@ impl Engine {
     async fn needs_old_place(&self, row: &MoveRow, lacks: Lacks) -> Result<bool, MoveError> {
         let rows = self.catalog.read().await?;
         let volume = read::volume(&*rows, row.volume)?.ok_or(MoveError::Over)?;
-        let (alive, away) = (moves::alive_slots(&*rows, &volume)?, away::away(&*rows)?);
+        let (alive, away) = (moves::alive_slots(&*rows, &volume)?, unreachable::away(&*rows)?);
         // Another slot that still waits for its old place may be nearly empty. If most shards could not be made here,
         // such a slot does not count.
         let lacking = if lacks.shards > lacks.here { moves::old_places(&*rows, row.volume)? } else { Vec::new() };
@@ -343,7 +343,7 @@ impl Engine {
         if !moves::stands(&*rows, row)? {
             return Err(MoveError::Over);
         }
-        if row.cause == MoveCause::Spread && !row.moved && spread::waits(&*rows, machine_time(&*rows)?)? {
+        if row.cause == MoveCause::Rebalance && !row.moved && rebalance::waits(&*rows, machine_time(&*rows)?)? {
             let refusal = Refusal::new(
                 Reason::Overloaded,
                 "",

@@ -140,12 +140,12 @@ impl Engine {
         self.follow(&mut race, &mut puts, Race::ends_at).await;
     }
 
-    fn patience(&self, volume: &OpenVolume) -> Patience {
+    fn patience(&self, volume: &OpenVolume) -> Deadline {
         let now = self.system.clock.boottime_ms();
         if volume.row.slots.iter().any(|slot| self.health.is_slow(slot.node, now)) {
-            Patience::Long
+            Deadline::Long
         } else {
-            Patience::Short
+            Deadline::Short
         }
     }
 
@@ -229,14 +229,14 @@ const fn address(chunk: ChunkId, volume: &OpenVolume, slot: ShardIndex) -> Shard
 
 /// How long the puts of a chunk are waited for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Patience {
+enum Deadline {
     /// A node that turns out to be slow is left for a volume without it.
     Short,
     /// The volume has a node that is known to be slow: there is none without it.
     Long,
 }
 
-impl Patience {
+impl Deadline {
     const fn longest(self) -> Duration {
         match self {
             Self::Short => PUT_DEADLINE,
@@ -256,7 +256,7 @@ enum Settled {
 /// The puts of a chunk against each other and the clock.
 struct Race {
     volume: Arc<OpenVolume>,
-    patience: Patience,
+    patience: Deadline,
     began: Instant,
     durable: DurableShards,
     answered: Vec<bool>,
@@ -266,7 +266,7 @@ struct Race {
 }
 
 impl Race {
-    fn new(volume: Arc<OpenVolume>, patience: Patience) -> Self {
+    fn new(volume: Arc<OpenVolume>, patience: Deadline) -> Self {
         let total = volume.row.scheme.total();
         Self {
             volume,
@@ -308,8 +308,8 @@ impl Race {
         let longest = self.began + self.patience.longest();
         let until = match (&self.settled, self.patience) {
             (Some((_, at)), _) => *at + GRACE,
-            (None, Patience::Short) => self.is_slow_from(),
-            (None, Patience::Long) => longest,
+            (None, Deadline::Short) => self.is_slow_from(),
+            (None, Deadline::Long) => longest,
         };
         until.min(longest)
     }

@@ -9,7 +9,7 @@ use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::{
     Actor, Fact, Record,
     organisation::restore::{RestoreCluster, RestoreNow, RestoreOrder, RestorePlan, ShownRecord},
-    registers::{access::PRINCIPALS, signature::ASSENTS},
+    registers::{access::PRINCIPALS, signature::SIGNED_DECISIONS},
 };
 use strongroom_ledger::{KeyName, LogKey, OutsideRule, Policy, VerifierKey, tree};
 use strongroom_profile::act::Act;
@@ -123,7 +123,7 @@ fn registrations(rows: &dyn Rows) -> Result<Vec<RecordSeq>, RowError> {
     for officer in officers {
         let mut after = None::<Vec<u8>>;
         loop {
-            let page = ASSENTS.scan(rows, &officer, after.as_deref(), limits::PAGE_ROWS_MAX)?;
+            let page = SIGNED_DECISIONS.scan(rows, &officer, after.as_deref(), limits::PAGE_ROWS_MAX)?;
             let Some((last, _)) = page.last() else { break };
             after = Some(last.clone());
             for (_, seq) in page {

@@ -38,7 +38,7 @@ use crate::{
     catalog::broken,
     faults::BadShard,
     gather::StoredChunk,
-    mend::{Busy, give_way},
+    repair::{Busy, give_way},
     system::Engine,
 };
 
@@ -53,12 +53,12 @@ const SAY_EVERY: Duration = Duration::from_secs(600);
 /// The same of a pass that somebody asked for, and looks at.
 const SAY_EVERY_WHEN_ASKED: Duration = Duration::from_secs(5);
 /// Longest time without a look at what operators want.
-const LOOK_EVERY: Duration = Duration::from_secs(5);
+const POLL_EVERY: Duration = Duration::from_secs(5);
 /// A bad shard for which the queue has no room is said again after this long, and so many times.
 const NO_ROOM_PAUSE: Duration = Duration::from_secs(5);
 const NO_ROOM_TRIES: u32 = 24;
 /// A shard that is stored is named by something after this long, or by nothing.
-const COMMIT_PATIENCE: Duration = Duration::from_secs(5);
+const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Looks through one disk of this node, for as long as the node runs.
 pub struct Scrubber {
@@ -113,7 +113,7 @@ impl Scrubber {
         let next =
             if is_emptied { Next::Begin { asked_for: true } } else { next(pass, &orders, (now, wall), stat.shards) };
         match next {
-            Next::Rest(time) => return Ok(time.min(LOOK_EVERY)),
+            Next::Rest(time) => return Ok(time.min(POLL_EVERY)),
             Next::Begin { asked_for } => {
                 let report = ScrubReport {
                     place: None,
@@ -127,11 +127,11 @@ impl Scrubber {
             }
             Next::Go => {}
         }
-        let Some((row, _)) = self.pass else { return Ok(LOOK_EVERY) };
+        let Some((row, _)) = self.pass else { return Ok(POLL_EVERY) };
         let (place, counts) = match row.place {
             ScrubPlace::Named { volume, after } => self.read_named(engine, (volume, after), row.counts, busy).await?,
             ScrubPlace::Listed { after } => self.look_up_listed(engine, after, row.counts, busy).await?,
-            ScrubPlace::Done => return Ok(LOOK_EVERY),
+            ScrubPlace::Done => return Ok(POLL_EVERY),
         };
         self.note(engine, stat, ScrubRow { place, counts, ..row }).await?;
         Ok(Duration::ZERO)
@@ -234,7 +234,7 @@ impl Scrubber {
         give_way(busy, began).await;
         if !strange.is_empty() {
             // A small original is committed a moment after its shards are stored.
-            tokio::time::sleep(COMMIT_PATIENCE).await;
+            tokio::time::sleep(COMMIT_TIMEOUT).await;
             let listed = strange.into_iter().map(|(address, _)| address).collect();
             strange = self.strange(&*engine.catalog.read().await?, listed)?;
         }

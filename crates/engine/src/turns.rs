@@ -26,11 +26,11 @@ pub(crate) struct Turns(Mutex<State>);
 struct State {
     /// By which the stream that has its turn is asked to leave.
     open: HashMap<ItemId, watch::Sender<bool>>,
-    rests: HashMap<ItemId, Rest>,
+    rests: HashMap<ItemId, Backoff>,
 }
 
 /// The beginning of a chunk, with the boot time at which it was left.
-struct Rest {
+struct Backoff {
     begun: PlainChunk,
     at_ms: i64,
 }
@@ -78,7 +78,7 @@ impl Turn {
             let oldest = state.rests.iter().min_by_key(|(_, rest)| rest.at_ms).map(|(item, _)| *item);
             oldest.and_then(|item| state.rests.remove(&item));
         }
-        state.rests.insert(self.item, Rest { begun, at_ms: now_ms });
+        state.rests.insert(self.item, Backoff { begun, at_ms: now_ms });
     }
 
     /// What the stream before has left, where one did at this node.

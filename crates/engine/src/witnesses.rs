@@ -37,8 +37,8 @@ const WITNESSES_MAX: usize = 8;
 /// Every receipt carries every step of the policy. Witnesses must leave room there for changes of voters and keys.
 const POLICY_STEPS_MAX: usize = 32;
 
-const PATIENCE: Duration = Duration::from_secs(15);
-const LOOK_PERIOD: Duration = Duration::from_millis(100);
+const TIMEOUT: Duration = Duration::from_secs(15);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Engine {
     /// Waits a little until witnesses have cosigned `size` records. Does not wait for those that are known not to cosign.
@@ -50,8 +50,8 @@ impl Engine {
             Some(answers && WITNESSED.read(&*rows, &()).ok()?.is_none_or(|row| row.size < size))
         };
         let start = tokio::time::Instant::now();
-        while is_expected() == Some(true) && start.elapsed() < PATIENCE {
-            tokio::time::sleep(LOOK_PERIOD).await;
+        while is_expected() == Some(true) && start.elapsed() < TIMEOUT {
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 }

@@ -53,7 +53,7 @@ use strongroom_shardstore::{
     Disk, DiskConfig, DiskMarker, ExpectedMarker, PermitError, PutError, PutShard, ShardAddress, StoreSettings,
     VoterChangeProof,
 };
-use strongroom_topology::{self as topology, ClassRow, Promise, Registration};
+use strongroom_topology::{self as topology, ClassRow, DurabilityPolicy, Registration};
 use strongroom_types::{
     BatchId, ChunkDigest, ChunkIndex, ClusterId, DiskId, EraseList, EraseTarget, ItemDigest, ItemId, KeyHash, NodeId,
     PlacementEpoch, Reason, RecordSeq, Refusal, RemovalId, Role, SessionId, Sha256Digest, ShardIndex, SubtreeValue,
@@ -171,7 +171,7 @@ impl World {
                 principals: Role::ALL.into_iter().map(principal).collect(),
                 genesis: [0; 32],
             },
-            class: ClassRow { name: id("standard"), promise: Promise::SurviveDistrict, widest: id("2+1") },
+            class: ClassRow { name: id("standard"), promise: DurabilityPolicy::SurviveDistrict, widest: id("2+1") },
             nodes: (1..=3).map(node).collect(),
             voters: (1..=3).map(NodeId).collect(),
             extension: None,

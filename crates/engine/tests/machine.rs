@@ -56,7 +56,7 @@ use strongroom_engine::{
 use strongroom_ledger::{CosignerKey, KeyName, LogKey, OutsideRule, Policy, TreeHead, tree};
 use strongroom_package::{DrawProof, Evidence, draw::Draw};
 use strongroom_profile::{act::Act, acts::RequestAct};
-use strongroom_topology::{self as topology, ClassRow, NodeState, Promise, Registration};
+use strongroom_topology::{self as topology, ClassRow, DurabilityPolicy, NodeState, Registration};
 use strongroom_types::{
     ChunkDigest, ChunkIndex, ClusterId, CommandDigest, DiskId, DrawId, DrawShare, ItemDigest, ItemId, KeyHash, NodeId,
     PlacementEpoch, Reason, RecordSeq, Refusal, Role, SessionId, Sha256Digest, ShardIndex, SubtreeValue, TreeHash,
@@ -143,7 +143,7 @@ fn genesis(keys: &Keys) -> Genesis {
             principals: Role::ALL.into_iter().map(principal).collect(),
             genesis: [0; 32],
         },
-        class: ClassRow { name: id("standard"), promise: Promise::SurviveDistrict, widest: id("2+1") },
+        class: ClassRow { name: id("standard"), promise: DurabilityPolicy::SurviveDistrict, widest: id("2+1") },
         nodes: (1..=3).map(node).collect(),
         voters: (1..=3).map(NodeId).collect(),
         extension: None,
@@ -525,7 +525,7 @@ fn a_tick_forgets_what_is_due_and_nothing_else_even_when_much_is() {
 }
 
 fn class(name: &str) -> ClassRow {
-    ClassRow { name: id(name), promise: Promise::SurviveDistrict, widest: id("2+1") }
+    ClassRow { name: id(name), promise: DurabilityPolicy::SurviveDistrict, widest: id("2+1") }
 }
 
 #[test]
@@ -639,13 +639,13 @@ fn a_slot_moves_on_the_word_of_its_new_node_and_operators_alone_say_what_is_lost
         topology::read::node(&cluster.rows, NodeId(node)).expect("reads").expect("a node").disks[0].id
     };
     let part = topology::Part { node: NodeId(2), disk: None };
-    let lost = topology::AwayNote { part, says: topology::AwaySays::LostIn(0), at: START };
+    let lost = topology::ReachabilityNote { part, says: topology::Reachability::LostIn(0), at: START };
     let to = topology::Slot { node: NodeId(3), disk: disk(&cluster, 3) };
     let unplanned =
         topology::SlotMove { volume: VolumeId(1), slot: ShardIndex(0), planned_epoch: PlacementEpoch(0), to };
     let in_service = topology::DiskState::InService;
     for command in [
-        topology::Command::NoteAway(lost),
+        topology::Command::NoteReachability(lost),
         topology::Command::SetDiskState { node: NodeId(2), disk: disk(&cluster, 2), state: in_service },
         topology::Command::ForgetLeft { places: Vec::new() },
         topology::Command::MoveSlot(unplanned),
@@ -654,15 +654,15 @@ fn a_slot_moves_on_the_word_of_its_new_node_and_operators_alone_say_what_is_lost
     }
 
     // Silence is counted by the cluster's own time, whatever a node says of it.
-    let silent = topology::AwayNote { says: topology::AwaySays::Silent, at: UnixMillis(i64::MAX), ..lost };
+    let silent = topology::ReachabilityNote { says: topology::Reachability::Silent, at: UnixMillis(i64::MAX), ..lost };
     for _ in 0..2 {
-        cluster.done(&first, topology::Command::NoteAway(silent).into(), None);
+        cluster.done(&first, topology::Command::NoteReachability(silent).into(), None);
     }
-    assert!(!topology::away::away(&cluster.rows).expect("reads")[0].lost);
+    assert!(!topology::unreachable::away(&cluster.rows).expect("reads")[0].lost);
     // Nor does time pass for it that a trial cluster lets pass at once.
     cluster.pass(DAY);
-    cluster.done(&first, topology::Command::NoteAway(silent).into(), None);
-    assert!(!topology::away::away(&cluster.rows).expect("reads")[0].lost);
+    cluster.done(&first, topology::Command::NoteReachability(silent).into(), None);
+    assert!(!topology::unreachable::away(&cluster.rows).expect("reads")[0].lost);
 
     let change = ChangeMachine {
         node: NodeId(2),
@@ -672,7 +672,7 @@ fn a_slot_moves_on_the_word_of_its_new_node_and_operators_alone_say_what_is_lost
         impossible: None,
     };
     cluster.done(&client(Role::Ops), strongroom_custody::Command::ChangeMachine(Box::new(change.clone())).into(), None);
-    assert!(topology::away::away(&cluster.rows).expect("reads")[0].lost);
+    assert!(topology::unreachable::away(&cluster.rows).expect("reads")[0].lost);
     assert_eq!(cluster.last_record().act, Act::NodeLost);
     // A voter stays until another has its vote.
     let remove = ChangeMachine { change: MachineChange::Remove, ..change };
@@ -703,11 +703,11 @@ fn a_plan_is_carried_out_as_a_whole_while_the_cluster_is_what_it_was_planned_for
     cluster.refused(&ops, halfway, None, Reason::NotFound);
     assert_eq!(shape(&cluster), before);
 
-    let good = plan(&[(3, MachineChange::Drain), (0, MachineChange::Spread)], before.clone());
+    let good = plan(&[(3, MachineChange::Drain), (0, MachineChange::Rebalance)], before.clone());
     cluster.done(&ops, good.clone(), None);
     assert_eq!(node(&cluster, 3).state, NodeState::Draining);
     assert_eq!(topology::read::classes(&cluster.rows).expect("reads")[0].widest.to_string(), scheme);
-    assert!(topology::spread::read(&cluster.rows).expect("reads").is_some());
+    assert!(topology::rebalance::read(&cluster.rows).expect("reads").is_some());
     let refusal = cluster.refused(&ops, good, None, Reason::WrongState);
     assert!(
         refusal.message.english().contains("no longer n3") && refusal.message.english().contains("now n3"),

@@ -47,6 +47,11 @@ impl Decided {
     }
 }
 
+/// A line without the command's name, which is a Rust name and may change.
+fn unnamed(line: &str) -> (Option<&str>, Option<&str>) {
+    (line.split(' ').next(), line.rsplit(' ').next())
+}
+
 /// The name of an enum's variant, and of the one within it.
 fn name(command: &impl std::fmt::Debug, depth: usize) -> String {
     let debug = format!("{command:?}");
@@ -136,8 +141,10 @@ fn every_version_decides_the_recorded_logs_as_it_did() {
         let Some(decided) = replay(recorded_at, version) else { continue };
         let name = format!("commands-{recorded_at}.rules-{version}.txt");
         let expected = fs::read_to_string(path(name.clone())).unwrap_or_default();
-        let differing: Vec<_> =
-            (1..).zip(expected.lines().zip(&decided)).filter(|(_, (was, is))| *was != is.line()).collect();
+        let differing: Vec<_> = (1..)
+            .zip(expected.lines().zip(&decided))
+            .filter(|(_, (was, is))| unnamed(was) != unnamed(&is.line()))
+            .collect();
         if let Some((line, (was, is))) = differing.first() {
             panic!(
                 "{} commands come to something else under rules version {version}, which splits a cluster of mixed builds. \

@@ -30,7 +30,7 @@ const PACKAGED: &str = "/usr/lib/strongroom/typst";
 const FONTS: [&str; 2] = ["NotoSerifCJK-Regular.ttc", "NotoSerifCJK-Bold.ttc"];
 /// Where distributions put them, under `/usr/share/fonts`.
 const FONT_FOLDERS: [&str; 4] = ["opentype/noto", "google-noto-cjk", "google-noto-serif-cjk-fonts", "noto-cjk"];
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 /// So much of the typesetter's complaint is told.
 const COMPLAINT_CHARS_MAX: usize = 2000;
 
@@ -78,7 +78,7 @@ impl Printer {
         if !files.iter().any(is_font) {
             return Err(FormError::NoFont);
         }
-        Ok(Self { typst, files, patience: PATIENCE })
+        Ok(Self { typst, files, patience: TIMEOUT })
     }
 
     /// The form as PDF, CSV and JSON, each with its file name.

@@ -137,7 +137,7 @@ pub fn shown(lang: Lang, thing: &Value, column: &'static str) -> (&'static str, 
     let value = &*typed::field(lang, part, name);
     let profile = thing["retention"]["profile"].as_str().or_else(|| thing["profile"].as_str()).unwrap_or_default();
     let whose = [profile.split('@').next().unwrap_or_default(), thing["unit"].as_str().unwrap_or_default()];
-    let teller = Teller { lang, whose };
+    let teller = Renderer { lang, whose };
     let text = match value {
         Value::Null if head == "kept until" => "never".to_owned(),
         value if head == "explained by" => teller.text("record", value),
@@ -174,12 +174,12 @@ const CODES: [(&str, &[Of]); 13] = [
 
 /// Tells values in a language, and in the words of the agency that they are of: its profile or its unit.
 #[derive(Clone, Copy)]
-struct Teller<'a> {
+struct Renderer<'a> {
     lang: Lang,
     whose: [&'a str; 2],
 }
 
-impl Teller<'_> {
+impl Renderer<'_> {
     /// The agency's word for a code of the field `name`; the code where there is none.
     fn word(self, words: &[(&str, &[Of])], name: &str, code: &str) -> String {
         let of = words.iter().find(|(known, _)| self.lang == Lang::Zh && *known == name).map(|(_, of)| *of);

@@ -242,12 +242,12 @@ const EVERY: &str = "*";
 mod tests {
     use std::collections::BTreeMap;
 
-    use strongroom_types::{Assent, BatchId, ClusterId, RequestId};
+    use strongroom_types::{BatchId, ClusterId, DecisionText, RequestId};
 
     use super::*;
     use crate::Lang;
 
-    fn zh(assent: &Assent) -> String {
+    fn zh(assent: &DecisionText) -> String {
         let text = assent.text(ClusterId::new([1; 16]), &"k".parse().expect("a key"), UnixMillis(7));
         told(&text).iter().map(|sentence| Lang::Zh.say(sentence)).collect::<Vec<_>>().join("；")
     }
@@ -255,13 +255,15 @@ mod tests {
     #[test]
     fn whoever_signs_reads_what_they_do() {
         let fields = BTreeMap::from([("reason".to_owned(), "办理行政诉讼案件".to_owned())]);
-        let assent = Assent::approve_request(RequestId(1), "张某", "view", [ItemId::new([1; 16])], &fields);
+        let assent = DecisionText::approve_request(RequestId(1), "张某", "view", [ItemId::new([1; 16])], &fields);
         assert_eq!(
             zh(&assent),
             "您将批准 张某 的申请 REQ-1：查阅 1 份资料；事由：办理行政诉讼案件；批准后可以撤销：`strongroom request revoke REQ-1`"
         );
-        let gone =
-            Assent::execute_disposal(BatchId(7), &["李某".parse().expect("a name"), "王某".parse().expect("a name")]);
+        let gone = DecisionText::execute_disposal(
+            BatchId(7),
+            &["李某".parse().expect("a name"), "王某".parse().expect("a name")],
+        );
         assert_eq!(zh(&gone), "您将执行销毁 DSP-7；监销人：李某；监销人：王某；执行后资料不能恢复");
     }
 }

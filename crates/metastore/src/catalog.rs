@@ -57,7 +57,7 @@ const SUBMIT_DEADLINE: Duration = Duration::from_secs(30);
 /// One call to another node.
 const CALL_DEADLINE: Duration = Duration::from_secs(3);
 /// The leader looks this often for records without a checkpoint, besides being told.
-const CHECKPOINT_PACE: Duration = Duration::from_millis(200);
+const CHECKPOINT_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Checkpoints begin at least this far apart: each costs an entry and a synced cosignature of every voter, and covers
 /// all that came before it. The first record after a pause is not held up.
@@ -327,13 +327,13 @@ impl RaftCatalog {
                     Ok(false) => {}
                     Err(refusal) => {
                         debug!(error = %refusal, "no checkpoint was published");
-                        tokio::time::sleep(CHECKPOINT_PACE).await;
+                        tokio::time::sleep(CHECKPOINT_INTERVAL).await;
                     }
                 }
             }
             tokio::select! {
                 _ = applied.changed() => {}
-                () = tokio::time::sleep(CHECKPOINT_PACE) => {}
+                () = tokio::time::sleep(CHECKPOINT_INTERVAL) => {}
                 _ = stop.changed() => {}
             }
             if self.leads() {

@@ -58,7 +58,7 @@ pub struct MetastoreConfig {
     pub propose_timeout: Duration,
     /// Without a leader that a majority answers, it is refused after this: well before callers give up, so that they
     /// learn why and turn to another node.
-    pub leader_patience: Duration,
+    pub leader_timeout: Duration,
     /// What to do when the node has failed for good: [`abort_process`] unless a test watches.
     pub on_fatal: FatalHook,
 }
@@ -78,7 +78,7 @@ impl MetastoreConfig {
             log_bytes_kept: 1 << 30,
             free_bytes: Arc::new(|| u64::MAX),
             propose_timeout: Duration::from_secs(15),
-            leader_patience: Duration::from_secs(5),
+            leader_timeout: Duration::from_secs(5),
             on_fatal: Arc::new(abort_process),
         }
     }

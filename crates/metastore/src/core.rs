@@ -24,10 +24,10 @@ use tonic::{Code, Request, Status};
 
 use crate::{
     config::{FatalHook, FreeBytes},
-    doubt::Led,
     encoding::{self, OpaquesRow},
     guard::Guard,
     log_store::LogStore,
+    message_check::Led,
     network::{self, PeerChannels},
     purges::Transfers,
     raft::{Batch, LoggedMark, Opaque, PeerNode, Raft, TypeConfig, Vote},
@@ -54,7 +54,7 @@ pub(crate) struct Core {
     pub(crate) signing: Arc<Signing>,
     pub(crate) led: Led,
     pub(crate) propose_timeout: Duration,
-    pub(crate) leader_patience: Duration,
+    pub(crate) leader_timeout: Duration,
     /// A leader that no majority has answered for this long takes nothing more: the others may have elected another.
     pub(crate) lease: Duration,
     /// While this node, which leads, waits for another to lead in its place.
@@ -139,7 +139,7 @@ impl Core {
 
     /// Ends when no majority has answered this node, which leads, for as long as patience lasts.
     async fn deserted(&self) {
-        while self.since_majority() < self.leader_patience {
+        while self.since_majority() < self.leader_timeout {
             sleep(LOOK_AROUND_AFTER).await;
         }
     }

@@ -34,7 +34,6 @@ use crate::{
     config::MetastoreConfig,
     core::Core,
     digest::StateDigest,
-    doubt::{Doubt, Led},
     durable::{self, FormatError},
     encoding::{
         self, AppendAnswerRow, AppendRow, EncodingError, OpaquesRow, SnapshotAnswerRow, VoteAnswerRow, VoteAskRow,
@@ -42,6 +41,7 @@ use crate::{
     guard::{CosignError, Guard, GuardError},
     live::StateView,
     log_store::LogStore,
+    message_check::{BadMessage, Led},
     network::{Network, PeerChannels},
     proposer::{Committed, ProposeError, Proposer},
     purges::{self, Transfers},
@@ -143,7 +143,7 @@ pub enum HandleError {
         /// The node that called.
         from: NodeId,
         /// Why it is refused.
-        doubt: Doubt,
+        doubt: BadMessage,
     },
     /// No node took the batch, or its fate is unknown.
     #[error(transparent)]
@@ -267,7 +267,7 @@ pub enum ForgetError {
 /// A member about which there are doubts is logged this often.
 const DOUBT_LOGGED_EVERY: Duration = Duration::from_secs(60);
 /// An old snapshot that is still on disk after this long is taken to be in use.
-const REMOVAL_PATIENCE: Duration = Duration::from_secs(5);
+const REMOVAL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// One node's replica. Cheap to clone; the last clone dropped stops it.
 #[derive(Clone)]
@@ -362,7 +362,7 @@ impl Metastore {
             signing,
             led,
             propose_timeout: config.propose_timeout,
-            leader_patience: config.leader_patience,
+            leader_timeout: config.leader_timeout,
             lease: config.timing.election_max,
             hands_over: false.into(),
             abstains_until: Arc::default(),
@@ -667,7 +667,7 @@ impl Metastore {
             return Err(ForgetError::Replaced);
         }
         // An older snapshot that nobody reads may still be in the middle of its removal.
-        let deadline = deadline.min(Instant::now() + REMOVAL_PATIENCE);
+        let deadline = deadline.min(Instant::now() + REMOVAL_TIMEOUT);
         while core.state.snapshots().has_before(first).map_err(StoreError::from)? {
             if Instant::now() >= deadline {
                 return Err(ForgetError::SnapshotInUse);
@@ -786,7 +786,7 @@ impl Metastore {
         let _one_at_a_time = self.inner.installing.lock().await;
         // Signed is what the manifest says of the rows. These may still be others.
         let received = blocking(move || reception.read()).await;
-        let received = self.doubted(from, received.map_err(Doubt::from))?;
+        let received = self.doubted(from, received.map_err(BadMessage::from))?;
         self.doubted(from, core.doubt_rows(received.rows()))?;
         let shared = Arc::clone(core);
         let adopted = blocking(move || shared.state.snapshots().adopt(&received, header.proof)).await;
@@ -828,7 +828,7 @@ impl Metastore {
     }
 
     /// Turns a doubt into the caller's refusal. A sender repeats itself several times a second; that is logged once a minute.
-    fn doubted<T>(&self, from: NodeId, looked_at: Result<T, Doubt>) -> Result<T, HandleError> {
+    fn doubted<T>(&self, from: NodeId, looked_at: Result<T, BadMessage>) -> Result<T, HandleError> {
         let doubt = match looked_at {
             Ok(good) => return Ok(good),
             Err(doubt) => doubt,

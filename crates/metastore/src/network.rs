@@ -22,10 +22,10 @@ use tokio::{io::AsyncReadExt, sync::mpsc, task::JoinSet};
 use tonic::{Code, transport::Channel};
 
 use crate::{
-    doubt::Led,
     encoding::{
         self, AppendAnswerRow, AppendRow, ManifestRow, SnapshotAnswerRow, SnapshotHeaderRow, VoteAnswerRow, VoteAskRow,
     },
+    message_check::Led,
     purges::Transfers,
     raft::{LogId, Opaque, PeerNode, StorageIoError, TypeConfig, Vote},
     snapshot::SnapshotFolder,

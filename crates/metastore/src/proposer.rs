@@ -250,7 +250,7 @@ fn without_peers(batch: Vec<Waiting>) -> Vec<Waiting> {
 /// Finds a leader that takes the batch.
 async fn place(core: &Core, commands: Vec<Opaque>, deadline: Instant) -> Result<Done, ProposeError> {
     let started = Instant::now();
-    let patience = deadline.min(started + core.leader_patience);
+    let patience = deadline.min(started + core.leader_timeout);
     loop {
         let attempt = match core.leader() {
             Leader::Here => match core.begin(commands.clone()).await {

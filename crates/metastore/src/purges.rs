@@ -22,12 +22,12 @@ use tokio::time::{Instant, timeout};
 use crate::{config::FreeBytes, core::Core};
 
 /// Between two looks where nothing happens.
-const PACE: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_secs(1);
 /// Age and size are known to this part of what is kept.
 const MARKS: u32 = 64;
 const MARKS_U64: u64 = 64;
 /// A member that came no nearer for this long has gone away again: it is left to what is kept for all.
-const MEMBER_PATIENCE: Duration = Duration::from_secs(60);
+const MEMBER_TIMEOUT: Duration = Duration::from_secs(60);
 /// What a member needs is kept up to so many times the usual size: one that is slower than the log grows never has enough.
 const HELD_TIMES: u64 = 8;
 
@@ -129,7 +129,7 @@ impl Kept {
             Some(_) | None => now,
         };
         self.members = members.into_iter().map(|(node, has)| (node, (has, moved_at(&node, has)))).collect();
-        self.members.values().filter(|(_, at)| now - *at < MEMBER_PATIENCE).map(|(has, _)| *has).collect()
+        self.members.values().filter(|(_, at)| now - *at < MEMBER_TIMEOUT).map(|(has, _)| *has).collect()
     }
 }
 
@@ -147,7 +147,7 @@ pub(crate) async fn run(core: Arc<Core>, time: Duration, bytes_max: u64, free_by
             }
             purged = through;
         }
-        if let Ok(Err(_)) = timeout(PACE, metrics.changed()).await {
+        if let Ok(Err(_)) = timeout(INTERVAL, metrics.changed()).await {
             return;
         }
     }

@@ -110,7 +110,7 @@ async fn ask_in_rounds(core: Arc<Core>, whom: Ask, mut questions: mpsc::Receiver
 
 async fn ask(core: &Core) -> Result<u64, ReadError> {
     let started = Instant::now();
-    let deadline = started + core.leader_patience;
+    let deadline = started + core.leader_timeout;
     loop {
         let attempt = match core.leader() {
             Leader::Here => core.read_index_here().await,
@@ -133,7 +133,7 @@ async fn ask(core: &Core) -> Result<u64, ReadError> {
 
 async fn ask_here(core: &Core) -> Result<u64, ReadError> {
     let no_leader = |detail| ReadError::NoLeader { waited: Duration::ZERO, detail };
-    match tokio::time::timeout(core.leader_patience, core.read_index_here()).await {
+    match tokio::time::timeout(core.leader_timeout, core.read_index_here()).await {
         Ok(Ok(index)) => Ok(index),
         Ok(Err(AttemptError::Stopped(detail))) => Err(ReadError::Stopped { detail }),
         Ok(Err(AttemptError::NotTaken(detail) | AttemptError::Unknown(detail))) => Err(no_leader(detail)),

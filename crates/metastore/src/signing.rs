@@ -32,11 +32,11 @@ const BEHIND_MAX: Duration = Duration::from_secs(2);
 /// One question to one voter.
 const CALL_DEADLINE: Duration = Duration::from_secs(5);
 /// Between two rounds of questions.
-const PACE: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_secs(1);
 /// Where too many have forgotten it, a newer snapshot is written after this.
 const ANOTHER_AFTER: Duration = Duration::from_secs(5);
 /// Without a majority for so long, it is logged, and again as often.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A state: what voters sign.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -143,9 +143,9 @@ struct Round {
 
 impl Round {
     /// Whether another snapshot must be written. A voter that no longer remembers this state can sign only a newer one.
-    /// It does not wait longer than [`PATIENCE`] for a voter that is away, or that signs nonsense.
+    /// It does not wait longer than [`TIMEOUT`] for a voter that is away, or that signs nonsense.
     fn is_over(&self, asked_for: Duration) -> bool {
-        self.lapsed || (!self.lost.is_empty() && asked_for >= PATIENCE)
+        self.lapsed || (!self.lost.is_empty() && asked_for >= TIMEOUT)
     }
 }
 
@@ -184,7 +184,7 @@ impl Signing {
 
     async fn ask(&self, own: &StateMachine, state: &StateAfter) -> Collected {
         let (mut round, began) = (Round::default(), Instant::now());
-        let mut log_at = began + PATIENCE;
+        let mut log_at = began + TIMEOUT;
         loop {
             match self.ask_once(own, state, &mut round).await {
                 Ok(Some(proof)) => return Collected::Proof(proof),
@@ -197,7 +197,7 @@ impl Signing {
                 Err(why) => drop(round.said.insert(self.node, why)),
             }
             if Instant::now() >= log_at {
-                log_at = Instant::now() + PATIENCE;
+                log_at = Instant::now() + TIMEOUT;
                 let (index, said) = (state.index, &round.said);
                 tracing::warn!(
                     index,
@@ -205,7 +205,7 @@ impl Signing {
                     "most voters have not signed the newest snapshot: none is sent, and the log is kept"
                 );
             }
-            sleep(PACE).await;
+            sleep(INTERVAL).await;
         }
     }
 
@@ -271,8 +271,8 @@ mod tests {
             ..Round::default()
         };
         assert!(!round(&[2], false).is_over(Duration::ZERO), "it may come back");
-        assert!(round(&[2], false).is_over(PATIENCE));
-        assert!(!round(&[], false).is_over(PATIENCE * 100), "nobody could sign another one either");
+        assert!(round(&[2], false).is_over(TIMEOUT));
+        assert!(!round(&[], false).is_over(TIMEOUT * 100), "nobody could sign another one either");
         assert!(round(&[2, 3], true).is_over(Duration::ZERO));
     }
 }

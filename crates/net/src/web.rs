@@ -25,7 +25,7 @@ const CONNECTIONS_MAX: usize = 128;
 const CONNECTIONS_PER_ADDRESS_MAX: usize = 16;
 /// Answers that are made at once. Strangers must not take the threads that ingest needs.
 const ANSWERS_MAX: usize = 2;
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 /// Ends a connection whose other side reads nothing.
 const CONNECTION_TIME_MAX: Duration = Duration::from_secs(300);
 /// The pause after a connection could not be taken, as when no more files can be opened.
@@ -74,7 +74,7 @@ type AnyError = Box<dyn Error + Send + Sync>;
 pub async fn post(url: &str, content_type: &str, body: Vec<u8>) -> Result<Reply, WebError> {
     let uri = url.parse::<Uri>().ok().filter(|uri| uri.scheme_str() == Some("http"));
     let uri = uri.ok_or_else(|| WebError::Address(url.to_owned()))?;
-    let answered = timeout(PATIENCE, Box::pin(exchange(&uri, content_type, body))).await;
+    let answered = timeout(TIMEOUT, Box::pin(exchange(&uri, content_type, body))).await;
     answered
         .unwrap_or_else(|late| Err(late.into()))
         .map_err(|why| WebError::NoAnswer { url: url.to_owned(), why: why.to_string() })
@@ -121,7 +121,7 @@ async fn exchange(uri: &Uri, content_type: &str, body: Vec<u8>) -> Result<Reply,
 async fn converse(stream: TcpStream, answerer: Answerer, turns: Arc<Semaphore>, _share: Arc<()>) {
     let service = service_fn(move |request| respond(request, Arc::clone(&answerer), Arc::clone(&turns)));
     let mut http = server::conn::http1::Builder::new();
-    http.timer(TokioTimer::new()).header_read_timeout(PATIENCE).max_buf_size(BODY_BYTES_MAX);
+    http.timer(TokioTimer::new()).header_read_timeout(TIMEOUT).max_buf_size(BODY_BYTES_MAX);
     // A connection that breaks is the caller's matter.
     let _ = timeout(CONNECTION_TIME_MAX, http.serve_connection(TokioIo::new(stream), service)).await;
 }
@@ -132,7 +132,7 @@ async fn respond(
     turns: Arc<Semaphore>,
 ) -> Result<Response<Full<Bytes>>, http::Error> {
     let (head, body) = request.into_parts();
-    let body = timeout(PATIENCE, whole(body)).await.ok().and_then(Result::ok);
+    let body = timeout(TIMEOUT, whole(body)).await.ok().and_then(Result::ok);
     let turn = turns.acquire_owned().await;
     let reply = tokio::task::spawn_blocking(move || {
         let _turn = turn;

@@ -25,7 +25,9 @@ use strongroom_engine::{
 };
 use strongroom_net::listen::{PeerIdentity, identity_of};
 use strongroom_profile::act::Act;
-use strongroom_proto::{ASSENT_HEADER, LOGIN_HEADER, PASSKEY_HEADER, convert, identity::Assertion, rpc::Call, status};
+use strongroom_proto::{
+    DECISION_HEADER, LOGIN_HEADER, PASSKEY_HEADER, convert, identity::Assertion, rpc::Call, status,
+};
 use strongroom_types::{
     CommandDigest, ItemId, KeyHash, Reason, RecordSeq, Refusal, Role, Sha256Digest, UnixMillis, msg,
     rows::{Overlay, RowError, Rows},
@@ -66,13 +68,13 @@ pub(crate) struct Caller {
 }
 
 /// One consistent look at the rows, by a principal who may take it.
-pub(crate) struct Look<'a> {
+pub(crate) struct ReadContext<'a> {
     pub(crate) rows: &'a dyn Rows,
     pub(crate) principal: PrincipalRow,
     pub(crate) node: &'a Node,
 }
 
-impl Look<'_> {
+impl ReadContext<'_> {
     /// The time for people's deadlines: this node's wall clock, within the bounds of the cluster's clock.
     pub(crate) fn now(&self) -> Result<UnixMillis, RowError> {
         Ok(clock::read(self.rows)?.bounded_wall(self.node.system.clock.wall()))
@@ -137,7 +139,7 @@ impl Edge {
             // A malformed signature counts as none: a command that needs one is then refused for it.
             let assent = match sent(PASSKEY_HEADER).and_then(|bytes| Assertion::decode(bytes).ok()) {
                 Some(assertion) => self.asserted(assertion).await.map_err(refused)?,
-                None => sent(ASSENT_HEADER).and_then(|bytes| signature_of(&identity.public_key, &bytes)),
+                None => sent(DECISION_HEADER).and_then(|bytes| signature_of(&identity.public_key, &bytes)),
             };
             Ok(Caller { edge: self.clone(), key, source: identity.address.ip(), assent, idempotency: None })
         })
@@ -254,7 +256,7 @@ impl Caller {
         &self,
         reading: impl Into<Reading>,
         asked: A,
-        look: impl FnOnce(&Look<'_>, A) -> Result<T, Stop>,
+        look: impl FnOnce(&ReadContext<'_>, A) -> Result<T, Stop>,
     ) -> Result<T, Stop> {
         let reading = reading.into();
         let seen = {
@@ -262,7 +264,7 @@ impl Caller {
             // A search may go through thousands of rows. Raft's tasks are not to wait behind it: another thread takes them.
             tokio::task::block_in_place(|| {
                 let principal = access::authorize(&*rows, &self.key, reading.act)?;
-                look(&Look { rows: &*rows, principal, node: &self.edge.node }, asked)
+                look(&ReadContext { rows: &*rows, principal, node: &self.edge.node }, asked)
             })
         };
         match seen {
@@ -348,7 +350,7 @@ impl Caller {
     }
 }
 
-/// A caller's signature: eight bytes of the signer's time, then the signature (`ASSENT_HEADER`).
+/// A caller's signature: eight bytes of the signer's time, then the signature (`DECISION_HEADER`).
 fn signature_of(public_key: &[u8], bytes: &[u8]) -> Option<Signature> {
     let (at, value) = bytes.split_first_chunk()?;
     (value.len() <= SIGNATURE_BYTES_MAX).then(|| Signature {

@@ -1,7 +1,6 @@
 //! Background work. Every job has an owner that notices its end: one that panics, or ends although it should not, is
 //! a mistake of ours, and the process aborts rather than go on without it.
 
-mod arrivals;
 mod bootstrap;
 mod certificates;
 mod compliance;
@@ -13,10 +12,12 @@ mod each_disk;
 mod erasure;
 mod expiry;
 mod faults;
-mod forgetting;
 mod gauges;
+mod incoming_moves;
 mod join;
+mod key_erasure;
 mod members;
+mod orphans;
 mod pings;
 mod placement;
 mod repair;
@@ -26,7 +27,6 @@ mod samples;
 mod scrub;
 mod serving;
 mod sm3;
-mod strays;
 mod time_stamps;
 mod topology;
 mod witnesses;
@@ -38,8 +38,8 @@ use tokio::sync::watch;
 use tonic_health::server::HealthReporter;
 use tracing::Instrument;
 
-pub(crate) use arrivals::Arrivals;
 pub(crate) use each_disk::ProofTurns;
+pub(crate) use incoming_moves::IncomingMoves;
 pub(crate) use pings::unanswered;
 pub(crate) use placement::seen;
 
@@ -114,11 +114,11 @@ pub(crate) fn start(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: Heal
     jobs.spawn("faults", faults::run(Arc::clone(node)));
     jobs.spawn("repair", repair::run(Arc::clone(node)));
     jobs.spawn("scrub", scrub::run(Arc::clone(node)));
-    jobs.spawn("strays", strays::run(Arc::clone(node)));
+    jobs.spawn("strays", orphans::run(Arc::clone(node)));
     jobs.spawn("erasure", erasure::run(Arc::clone(node)));
-    jobs.spawn("arrivals", arrivals::run(Arc::clone(node)));
+    jobs.spawn("arrivals", incoming_moves::run(Arc::clone(node)));
     jobs.spawn("placement", placement::run(Arc::clone(node)));
-    jobs.spawn("forgetting", forgetting::run(Arc::clone(node), config.meta_dir.with_file_name("rotated")));
+    jobs.spawn("forgetting", key_erasure::run(Arc::clone(node), config.meta_dir.with_file_name("rotated")));
     jobs.spawn("rotation", rotation::run(Arc::clone(node), config.clone()));
     jobs.spawn("gauges", gauges::run(Arc::clone(node)));
     jobs.spawn("samples", samples::run(Arc::clone(node)));

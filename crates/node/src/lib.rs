@@ -30,21 +30,21 @@ mod unknown;
 mod jobs;
 mod node;
 
-mod beats;
 mod bodies;
-mod census;
 mod directory;
 mod draw_shares;
+mod heartbeats;
 mod introduction;
 mod keys;
 mod measured;
+mod metadata_space;
 mod metrics;
 mod ready;
 mod refusals;
 mod renewal;
-mod room;
 mod rotation;
 mod samples;
+mod voter_history;
 
 pub mod clock;
 pub mod key_files;

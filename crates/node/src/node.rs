@@ -26,16 +26,16 @@ use strongroom_types::{DiskId, NodeId, msg, rows::RowError};
 use tonic::Status;
 
 use crate::{
-    beats::Beats,
     bodies::Bodies,
     directory::Directory,
     draw_shares::DrawShares,
-    jobs::Arrivals,
+    heartbeats::Heartbeats,
+    jobs::IncomingMoves,
     keys::ClockKey,
     measured::MeasuredShards,
+    metadata_space::{MetadataSpace, VotersSpace},
     ready::Ready,
     renewal::Renewing,
-    room::{Room, VotersRoom},
     samples::Samples,
 };
 
@@ -63,19 +63,19 @@ pub(crate) struct Node {
     /// The cluster's, which people compare.
     pub(crate) fingerprint: String,
     pub(crate) directory: Arc<Directory>,
-    pub(crate) beats: Beats,
+    pub(crate) beats: Heartbeats,
     pub(crate) samples: Samples,
     pub(crate) clock_key: ClockKey,
     pub(crate) history: History,
     pub(crate) settled: Settled,
     pub(crate) proving: crate::jobs::ProofTurns,
     pub(crate) draw_shares: DrawShares,
-    pub(crate) room: Room,
-    pub(crate) voters_room: VotersRoom,
+    pub(crate) room: MetadataSpace,
+    pub(crate) voters_room: VotersSpace,
     /// Calls of nodes that are not registered yet.
     pub(crate) joining: Arc<Bodies>,
     /// Slots that come here.
-    pub(crate) arrivals: Arrivals,
+    pub(crate) arrivals: IncomingMoves,
     pub(crate) ready: Arc<Ready>,
 }
 

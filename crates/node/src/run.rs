@@ -34,23 +34,24 @@ use tokio_util::task::TaskTracker;
 use tonic::{service::Routes, transport::Server};
 
 use crate::{
-    beats::Beats,
     clock,
     config::{Config, VoterKeyPaths},
     directory::{Directory, RaftChannels, row_of},
     draw_shares::DrawShares,
     edge::Edge,
-    handlers, jobs,
-    jobs::{Arrivals, Jobs},
+    handlers,
+    heartbeats::Heartbeats,
+    jobs,
+    jobs::{IncomingMoves, Jobs},
     key_files,
     keys::{ClockKey, read_secret},
     measured::MeasuredShards,
+    metadata_space::{Door, MetadataSpace, VotersSpace},
     metrics,
     node::{History, Node, Settled},
     offline, peer, refusals,
     refusals::Refusals,
     renewal::Renewing,
-    room::{Door, Room, VotersRoom},
     samples::Samples,
 };
 
@@ -299,7 +300,7 @@ async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
     // Raft gives a peer a quarter of a second to answer, so its messages do not queue behind shards: they have connections of their own.
     let raft_channels = Arc::new(RaftChannels(channels(Arc::clone(&tls))));
     let channels = channels(tls);
-    let room = Room::open(&config.meta_dir)?;
+    let room = MetadataSpace::open(&config.meta_dir)?;
     let metastore = open_metastore(config, signers, Arc::clone(&raft_channels)).await?;
     if let Some(secrets) = &secrets {
         check_log_key(config, &genesis, &*metastore.view().rows(), secrets.log.verifier())?;
@@ -309,7 +310,7 @@ async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
     let catalog = RaftCatalog::new(config.node, Arc::clone(&metastore), system.clone(), secrets, raft_channels);
     let shards = Arc::new(Shards::default());
     shards.set(config.node, Arc::clone(&local) as Arc<dyn strongroom_shardstore::ShardStore>);
-    let voters_room = VotersRoom::default();
+    let voters_room = VotersSpace::default();
     let door = Door { catalog: Arc::clone(&catalog) as Arc<dyn Catalog>, room: voters_room.clone() };
     let engine = Engine::new(config.node, Arc::new(door), Arc::clone(&shards), system.clone(), Arc::default());
     rules::refuse_unknown(&*metastore.view().rows())?;
@@ -331,7 +332,7 @@ async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
         peers_pem: String::from_utf8_lossy(&peers_pem).into_owned(),
         fingerprint,
         directory,
-        beats: Beats::default(),
+        beats: Heartbeats::default(),
         samples: Samples::at(config.meta_dir.with_file_name("samples")),
         clock_key,
         history: History::default(),
@@ -341,7 +342,7 @@ async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
         room,
         voters_room,
         joining: Arc::default(),
-        arrivals: Arrivals::default(),
+        arrivals: IncomingMoves::default(),
         ready: Arc::default(),
     });
     node.directory.refresh(&*node.metastore.view().rows()).context("could not read the rows of nodes")?;

@@ -189,7 +189,7 @@ fn look<T>(state: &Weak<Mutex<Watched<T>>>, patience: Duration) -> Option<Instan
 mod tests {
     use super::*;
 
-    const PATIENCE: Duration = Duration::from_secs(60);
+    const TIMEOUT: Duration = Duration::from_secs(60);
 
     fn key(number: u8) -> KeyHash {
         KeyHash::new([number; 32])
@@ -222,12 +222,12 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_client_that_takes_nothing_loses_the_stream_and_hears_why() {
         let (held, answers) = counted(3);
-        let mut answers = Box::pin(until_stalled(answers, PATIENCE));
+        let mut answers = Box::pin(until_stalled(answers, TIMEOUT));
         assert_eq!(answers.next().await.expect("goes on").expect("an answer"), 0);
-        tokio::time::sleep(PATIENCE / 2).await;
+        tokio::time::sleep(TIMEOUT / 2).await;
         assert_eq!(answers.next().await.expect("goes on").expect("an answer"), 1);
         assert_eq!(Arc::strong_count(&held), 2);
-        tokio::time::sleep(PATIENCE * 2).await;
+        tokio::time::sleep(TIMEOUT * 2).await;
         assert_eq!(Arc::strong_count(&held), 1, "given back although nobody asked");
         let status = answers.next().await.expect("says why").expect_err("ended");
         assert_eq!(status.code(), tonic::Code::DeadlineExceeded);
@@ -237,10 +237,10 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_client_that_waits_for_us_is_not_standing_still() {
         let slow = futures::stream::iter(0..2).then(|number| async move {
-            tokio::time::sleep(PATIENCE * 5).await;
+            tokio::time::sleep(TIMEOUT * 5).await;
             Ok::<_, Status>(number)
         });
-        let answers: Vec<_> = until_stalled(slow, PATIENCE).collect().await;
+        let answers: Vec<_> = until_stalled(slow, TIMEOUT).collect().await;
         assert!(answers.len() == 2 && answers.iter().all(Result::is_ok), "{answers:?}");
     }
 }

@@ -5,7 +5,7 @@ mod common;
 use std::{convert::Infallible, future::poll_fn, time::Duration};
 
 use bytes::Bytes;
-use common::{Cluster, PATIENCE};
+use common::{Cluster, TIMEOUT};
 use futures::{StreamExt, stream};
 use sha2::{Digest, Sha256};
 use strongroom_engine::receipt::CustodyRecords;
@@ -28,7 +28,7 @@ use strongroom_proto::{
     },
     status,
 };
-use strongroom_types::{Assent, Reason, limits};
+use strongroom_types::{DecisionText, Reason, limits};
 use tonic::{Code, Status, client::GrpcService, transport::Channel};
 
 #[tokio::test(flavor = "multi_thread")]
@@ -85,7 +85,7 @@ async fn a_dead_disk_keeps_neither_its_node_nor_the_other_disk_from_serving() {
     let [dead, other] = disks_of_first(&mut cluster, ["failed", "in-service"]).await;
     assert!(dead.why.contains("disk0") && other.why.is_empty(), "{dead:?}, {other:?}");
     ingest(&mut cluster, 0, "meanwhile", &bytes_of(5000)).await.expect("ingested");
-    let deadline = tokio::time::Instant::now() + PATIENCE;
+    let deadline = tokio::time::Instant::now() + TIMEOUT;
     while disks_of_first(&mut cluster, ["failed", "in-service"]).await[1].shards == other.shards {
         assert!(tokio::time::Instant::now() < deadline, "the other disk of the node gets no shards");
         tokio::time::sleep(Duration::from_millis(50)).await;
@@ -103,7 +103,7 @@ async fn a_dead_disk_keeps_neither_its_node_nor_the_other_disk_from_serving() {
 
 /// The disks of n1, once they are in these states.
 async fn disks_of_first(cluster: &mut Cluster, states: [&str; 2]) -> [DiskStatus; 2] {
-    let deadline = tokio::time::Instant::now() + PATIENCE;
+    let deadline = tokio::time::Instant::now() + TIMEOUT;
     loop {
         let status = show_status(cluster.channel("ops", 2)).await;
         let disks = status.nodes.into_iter().find(|node| node.name == "n1").expect("n1").disks;
@@ -229,7 +229,7 @@ async fn asks_and_approves(cluster: &mut Cluster, items: &[&Bytes]) -> String {
     let unsigned = approver.approve_request(approve.clone()).await.expect_err("nobody signed");
     assert_eq!(reason(&unsigned), Reason::AssentMissing);
     let named = asked.item_ids.iter().map(|item| item.as_ref().try_into().expect("an id"));
-    let assent = Assent::approve_request(
+    let assent = DecisionText::approve_request(
         asked.request_id.parse().expect("a number"),
         &asked.requester,
         "copy",
@@ -317,7 +317,7 @@ async fn refusals_become_records(cluster: &mut Cluster) {
         ("copy-out.begin", "APPROVAL_MISSING", "archivist"),
         ("no-such-call", "NO_SUCH_ACT", "security"),
     ];
-    let deadline = tokio::time::Instant::now() + PATIENCE;
+    let deadline = tokio::time::Instant::now() + TIMEOUT;
     let records = loop {
         let ask = ListRecordsRequest { from_seq: 0, page_size: 1000 };
         let records = auditor.list_records(ask).await.expect("listed").into_inner().records;
@@ -353,13 +353,13 @@ async fn turns_strangers_away(cluster: &mut Cluster) {
         .body(tonic::body::Body::new(body))
         .expect("a request");
     poll_fn(|context| nobody.poll_ready(context)).await.expect("connects");
-    let answer = tokio::time::timeout(PATIENCE, GrpcService::call(&mut nobody, call)).await;
+    let answer = tokio::time::timeout(TIMEOUT, GrpcService::call(&mut nobody, call)).await;
     let status = Status::from_header_map(answer.expect("is answered").expect("by the node").headers());
     assert_eq!(reason(&status.expect("a status")), Reason::UnknownPrincipal);
 }
 
 async fn all_healthy(cluster: &mut Cluster) {
-    let deadline = tokio::time::Instant::now() + PATIENCE;
+    let deadline = tokio::time::Instant::now() + TIMEOUT;
     loop {
         let status = show_status(cluster.channel("ops", 2)).await;
         let healthy = status.nodes.iter().filter(|node| node.state == "healthy" && !node.disks.is_empty()).count();

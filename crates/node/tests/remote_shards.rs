@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use crate::common::{ANYWHERE, Callers, PATIENCE, Pki, Running, ask, channels, listen, serve, time, trust};
+use crate::common::{ANYWHERE, Callers, Pki, Running, TIMEOUT, ask, channels, listen, serve, time, trust};
 use bytes::Bytes;
 use futures::StreamExt;
 use strongroom_net::listen::AcceptLimits;
@@ -85,7 +85,7 @@ async fn remote(admits: impl Fn() -> bool + Clone + Send + 'static) -> RemoteSha
     let pki = Pki::new();
     let tls = tls::peer_server(pki.peer(NodeId(1)), &trust(&pki.peers), time()).expect("a server");
     let running = serve_shards(Arc::new(MemoryShards::new([DISK])), tls, admits).await;
-    reach(&pki, running.address, PATIENCE)
+    reach(&pki, running.address, TIMEOUT)
 }
 
 fn reach(pki: &Pki, address: SocketAddr, deadline: Duration) -> RemoteShards {
@@ -131,10 +131,10 @@ async fn a_node_that_does_not_answer_is_unavailable_by_the_deadline() {
     // Takes connections and never says a word.
     let silent = TcpListener::bind("127.0.0.1:0").await.expect("binds");
     let remote = reach(&pki, silent.local_addr().expect("bound"), Duration::from_millis(100));
-    let put = tokio::time::timeout(PATIENCE, remote.put(shard(0, Bytes::from_static(b"x"))));
+    let put = tokio::time::timeout(TIMEOUT, remote.put(shard(0, Bytes::from_static(b"x"))));
     assert!(matches!(put.await.expect("in time"), Err(PutError::Unavailable { .. })));
     let asked = address(0);
-    let get = tokio::time::timeout(PATIENCE, remote.get(DISK, &asked));
+    let get = tokio::time::timeout(TIMEOUT, remote.get(DISK, &asked));
     assert!(matches!(get.await.expect("in time"), Err(GetError::Unavailable { .. })));
 }
 
@@ -177,7 +177,7 @@ async fn callers_that_gave_up_take_nothing_from_those_that_come_later() {
     let tls = tls::peer_server(pki.peer(NodeId(1)), &trust(&pki.peers), time()).expect("a server");
     let running = serve_shards(store, tls, || true).await;
     let (hasty, patient) =
-        (reach(&pki, running.address, Duration::from_millis(300)), reach(&pki, running.address, PATIENCE));
+        (reach(&pki, running.address, Duration::from_millis(300)), reach(&pki, running.address, TIMEOUT));
     // Twice the room that there is for one node.
     let payload = Bytes::from(vec![7; 4 << 20]);
     for slot in 0..12 {
@@ -196,7 +196,7 @@ async fn a_call_over_a_connection_that_has_ended_is_made_over_another() {
     let address_of_node = there.local_addr().expect("bound");
     drop(there);
     let store = Arc::new(MemoryShards::new([DISK]));
-    let remote = reach(&pki, address_of_node, PATIENCE);
+    let remote = reach(&pki, address_of_node, TIMEOUT);
     let tls = tls::peer_server(pki.peer(NodeId(1)), &trust(&pki.peers), time()).expect("a server");
     for round in 0..3 {
         // A runtime of its own ends with everything that it serves.
@@ -222,7 +222,7 @@ async fn a_server_of_calls_carries_no_shards() {
     let running = serve(Callers::default(), tls, AcceptLimits::default()).await;
     let calls = channels(pki.peer(NodeId(2)), &pki.peers).peer(NodeId(1), &running.address.to_string());
     ask(calls.expect("an address")).await.expect("calls are answered");
-    let refused = reach(&pki, running.address, PATIENCE).get(DISK, &address(0)).await.expect_err("no shards");
+    let refused = reach(&pki, running.address, TIMEOUT).get(DISK, &address(0)).await.expect_err("no shards");
     assert!(refused.to_string().contains("NoApplicationProtocol"), "{refused}");
 }
 
@@ -259,7 +259,7 @@ async fn an_attacker_on_the_wire_reads_changes_injects_and_replays_nothing() {
     let tls = tls::peer_server(pki.peer(NodeId(1)), &trust(&pki.peers), time()).expect("a server");
     let listened_to = serve_shards(Arc::new(MemoryShards::new([DISK])), Arc::clone(&tls), || true).await;
     let (between, heard) = in_between(listened_to.address, |_| ()).await;
-    reach(&pki, between, PATIENCE).put(shard(0, payload.clone())).await.expect("put");
+    reach(&pki, between, TIMEOUT).put(shard(0, payload.clone())).await.expect("put");
     let heard = heard.lock().expect("unpoisoned").clone();
     assert!(heard.len() > payload.len() && !heard.windows(7).any(|bytes| bytes == b"footage"));
 
@@ -277,7 +277,7 @@ async fn an_attacker_on_the_wire_reads_changes_injects_and_replays_nothing() {
     for (what, attack) in attacks {
         let (between, _) = in_between(attacked.address, attack).await;
         // Not a checksum's complaint, which an attacker could avoid: the connection ends.
-        let put = reach(&pki, between, PATIENCE).put(shard(0, payload.clone())).await;
+        let put = reach(&pki, between, TIMEOUT).put(shard(0, payload.clone())).await;
         assert!(matches!(put, Err(PutError::Unavailable { .. })), "{what}: {put:?}");
     }
     assert!(matches!(store.get(DISK, &address(0)).await, Err(GetError::NotFound { .. })));

@@ -155,7 +155,7 @@ acts! {
     /// Finds a shard that is missing, corrupt or lying.
     40 ShardFault "shard.fault" [];
     /// Makes shards good again that had been found bad.
-    222 ShardMend "shard.mend" [];
+    222 ShardRepair "shard.mend" [];
     /// Ends a pass in which every shard of a disk was looked at.
     223 ScrubFinish "scrub.finish" [];
     /// Asks for such passes now, or has them rest for a while.
@@ -401,7 +401,7 @@ acts! {
     /// Says that a node or a disk is lost, or how long it has to come back.
     226 NodeLost "node.lost" [Ops];
     /// Has slots spread over all disks, lets that rest, or ends it.
-    257 NodeSpread "node.spread" [Ops];
+    257 NodeRebalance "node.spread" [Ops];
     /// Carries out several changes of the cluster as they were planned.
     258 ClusterApply "cluster.apply" [Ops];
     /// Releases places that slots left when they went elsewhere.
@@ -437,13 +437,13 @@ acts! {
     /// An original got its SM3 digest.
     404 ItemSm3 "item.sm3" [];
     /// A node says what a disk holds that restored metadata does not know.
-    283 StrayNote "stray.note" [];
+    283 OrphanNote "stray.note" [];
     /// Lists that.
-    284 StrayShow "stray.show" [Legal Head Ops Security Auditor];
+    284 OrphanShow "stray.show" [Legal Head Ops Security Auditor];
     /// Lets volumes name the disks where their slots were found.
-    285 StrayAdopt "stray.adopt" [Ops Security];
+    285 OrphanAdopt "stray.adopt" [Ops Security];
     /// Has shards of unknown items erased.
-    286 StrayDispose "stray.dispose" [Legal Head];
+    286 OrphanDispose "stray.dispose" [Legal Head];
     /// Records that a device was sealed by hand because a state secret may be on it, and was not uploaded.
     170 SecretSealDevice "secret.seal-device" [Recorder Station Custodian UnitHead Legal Secrecy];
     /// Proposes a removal to a classified carrier, or asks what a proposal would be told.

@@ -7,7 +7,7 @@ use toml::de::DeValue;
 
 use crate::{
     act::Act,
-    reader::{Section, Spelt},
+    reader::{Section, SpannedValue},
 };
 
 /// Most steps that a chain is nested: `all` of (`any` of (`all` of roles)).
@@ -132,9 +132,10 @@ pub(crate) fn read(section: &Section<'_>, key: &'static str) -> Chain {
     chain
 }
 
-fn part(section: &Section<'_>, key: &str, value: &Spelt<'_>, depth: usize) -> Chain {
-    let parts =
-        |list: &[Spelt<'_>]| -> Vec<Chain> { list.iter().map(|value| part(section, key, value, depth + 1)).collect() };
+fn part(section: &Section<'_>, key: &str, value: &SpannedValue<'_>, depth: usize) -> Chain {
+    let parts = |list: &[SpannedValue<'_>]| -> Vec<Chain> {
+        list.iter().map(|value| part(section, key, value, depth + 1)).collect()
+    };
     match value.get_ref() {
         DeValue::String(_) => section.role_of(key, value).map_or_else(|| Chain::All(Vec::new()), Chain::Role),
         DeValue::Array(list) if depth <= DEPTH_MAX => simplified(Chain::All(parts(list))),

@@ -36,7 +36,7 @@ use crate::{
         Accountability, Activities, Confidentiality, Evidence, Exemption, Form, Ingest, Inspection, Interruption,
         Labels, Layout, LongTerm, Naming, Office, Regulation,
     },
-    reader::{Book, Mistakes},
+    reader::{Diagnostics, Mistakes},
     topic::Topic,
 };
 
@@ -169,7 +169,7 @@ impl Profile {
     /// # Errors
     /// [`Mistakes`]: every one that was found, each with its line and what would be right.
     pub fn from_toml(text: &str) -> Result<Self, Mistakes> {
-        read::profile(Book::new(text))
+        read::profile(Diagnostics::new(text))
     }
 
     /// Reads the text of a profile that a cluster holds. Keys that only earlier releases knew are passed over.
@@ -177,7 +177,7 @@ impl Profile {
     /// # Errors
     /// As [`Self::from_toml`].
     pub fn from_stored(text: &str) -> Result<Self, Mistakes> {
-        read::profile(Book::of_stored(text))
+        read::profile(Diagnostics::of_stored(text))
     }
 
     /// The rule for an act and purpose. A purpose is named where the text tells several apart.

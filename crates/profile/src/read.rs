@@ -15,7 +15,7 @@ use crate::{
         Evidence, Exemption, Form, Ingest, Inspection, Interruption, Labels, Layout, LongTerm, Medium, Naming, Office,
         Person, Point, Regulation, Start, Trigger,
     },
-    reader::{Book, Mistakes, Section},
+    reader::{Diagnostics, Mistakes, Section},
     topic::Topic,
 };
 
@@ -29,7 +29,7 @@ const LAYOUT_FIELDS: [&str; 4] = ["year", "month", "day", "case"];
 /// What the text leaves open, by place.
 type Open = BTreeMap<String, Source>;
 
-pub(crate) fn profile(book: Book<'_>) -> Result<Profile, Mistakes> {
+pub(crate) fn profile(book: Diagnostics<'_>) -> Result<Profile, Mistakes> {
     let text = book.text;
     if text.len() > TEXT_BYTES_MAX {
         book.note(&(0..0), "", msg!("profile-too-large", max = TEXT_BYTES_MAX, bytes = text.len()));
@@ -46,7 +46,7 @@ pub(crate) fn profile(book: Book<'_>) -> Result<Profile, Mistakes> {
     Ok(read.expect("a text with a mistake was refused"))
 }
 
-fn whole(book: &Book<'_>, table: &Spanned<DeTable<'_>>) -> Profile {
+fn whole(book: &Diagnostics<'_>, table: &Spanned<DeTable<'_>>) -> Profile {
     let root = Section::root(book, table);
     let name = root.text("name");
     let name: ProfileName = name.parse().unwrap_or_else(|error| {

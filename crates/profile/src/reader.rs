@@ -22,7 +22,7 @@ use crate::{
 
 /// A mistake in a profile file: where it is, what is wrong and what would be right.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mistake {
+pub struct ParseError {
     /// Line, from 1.
     pub line: usize,
     /// Column in characters, from 1.
@@ -33,7 +33,7 @@ pub struct Mistake {
     pub what: Message,
 }
 
-impl ToMessage for Mistake {
+impl ToMessage for ParseError {
     fn to_message(&self) -> Message {
         let place = (!self.place.is_empty()).then(|| Message::text(&self.place));
         let position = msg!("profile-error-position", line = self.line, column = self.column);
@@ -44,7 +44,7 @@ impl ToMessage for Mistake {
 /// Every mistake of a file, in the order of the text.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, ToMessage)]
 #[message("as-given", message = Joint::Line.of(_0))]
-pub struct Mistakes(pub Vec<Mistake>);
+pub struct Mistakes(pub Vec<ParseError>);
 
 /// Most mistakes that are told of one file: a refusal, and its record, must not be as long as the file.
 const MISTAKES_MAX: usize = 50;
@@ -56,17 +56,17 @@ const TOLD_MAX: usize = 400;
 pub(super) type Span = Range<usize>;
 
 /// A value with its place.
-pub(crate) type Spelt<'a> = Spanned<DeValue<'a>>;
+pub(crate) type SpannedValue<'a> = Spanned<DeValue<'a>>;
 
 /// The text with the mistakes found in it so far.
-pub(crate) struct Book<'a> {
+pub(crate) struct Diagnostics<'a> {
     pub(super) text: &'a str,
     /// Whether the keys in [`GONE`] are no mistakes.
     is_stored: bool,
-    mistakes: RefCell<Vec<(usize, Mistake)>>,
+    mistakes: RefCell<Vec<(usize, ParseError)>>,
 }
 
-impl<'a> Book<'a> {
+impl<'a> Diagnostics<'a> {
     pub(super) const fn new(text: &'a str) -> Self {
         Self { text, is_stored: false, mistakes: RefCell::new(Vec::new()) }
     }
@@ -78,7 +78,7 @@ impl<'a> Book<'a> {
     pub(super) fn note(&self, at: &Span, place: &str, what: Message) {
         let before = &self.text[..at.start.min(self.text.len())];
         let line_start = before.rfind('\n').map_or(0, |end| end + 1);
-        let mistake = Mistake {
+        let mistake = ParseError {
             line: before.matches('\n').count() + 1,
             column: before[line_start..].chars().count() + 1,
             place: cut(place),
@@ -103,7 +103,7 @@ impl<'a> Book<'a> {
 
 /// A table of the file.
 pub(crate) struct Section<'a> {
-    book: &'a Book<'a>,
+    book: &'a Diagnostics<'a>,
     place: String,
     at: Span,
     table: &'a DeTable<'a>,
@@ -111,11 +111,11 @@ pub(crate) struct Section<'a> {
 }
 
 impl<'a> Section<'a> {
-    pub(super) fn root(book: &'a Book<'a>, table: &'a Spanned<DeTable<'a>>) -> Self {
+    pub(super) fn root(book: &'a Diagnostics<'a>, table: &'a Spanned<DeTable<'a>>) -> Self {
         Self::new(book, String::new(), 0..0, table.get_ref())
     }
 
-    const fn new(book: &'a Book<'a>, place: String, at: Span, table: &'a DeTable<'a>) -> Self {
+    const fn new(book: &'a Diagnostics<'a>, place: String, at: Span, table: &'a DeTable<'a>) -> Self {
         Self { book, place, at, table, asked: RefCell::new(Vec::new()) }
     }
 
@@ -140,12 +140,12 @@ impl<'a> Section<'a> {
         self.book.note(&self.at, &self.place, what);
     }
 
-    fn find(&self, key: &str) -> Option<&'a Spelt<'a>> {
+    fn find(&self, key: &str) -> Option<&'a SpannedValue<'a>> {
         self.table.iter().find(|(name, _)| name.get_ref().as_ref() == key).map(|(_, value)| value)
     }
 
     /// A value as it is spelt.
-    pub(super) fn value(&self, key: &'static str) -> Option<&'a Spelt<'a>> {
+    pub(super) fn value(&self, key: &'static str) -> Option<&'a SpannedValue<'a>> {
         self.asked.borrow_mut().push(key);
         self.find(key)
     }
@@ -171,7 +171,7 @@ impl<'a> Section<'a> {
         self.text_of(key, value)
     }
 
-    fn text_of(&self, key: &str, value: &Spelt<'_>) -> Option<String> {
+    fn text_of(&self, key: &str, value: &SpannedValue<'_>) -> Option<String> {
         let Some(text) = value.get_ref().as_str() else {
             self.book.note(
                 &value.span(),
@@ -211,7 +211,7 @@ impl<'a> Section<'a> {
         self.number_of(key, value, within, unit)
     }
 
-    fn number_of(&self, key: &str, value: &Spelt<'_>, within: &RangeInclusive<u32>, unit: &str) -> Option<u32> {
+    fn number_of(&self, key: &str, value: &SpannedValue<'_>, within: &RangeInclusive<u32>, unit: &str) -> Option<u32> {
         let number = value
             .get_ref()
             .as_integer()
@@ -273,7 +273,7 @@ impl<'a> Section<'a> {
     }
 
     /// The elements of a list; none where there is no list.
-    pub(super) fn list(&self, key: &'static str) -> &'a [Spelt<'a>] {
+    pub(super) fn list(&self, key: &'static str) -> &'a [SpannedValue<'a>] {
         let Some(value) = self.value(key) else { return &[] };
         if let DeValue::Array(array) = value.get_ref() {
             return array;
@@ -388,7 +388,7 @@ impl<'a> Section<'a> {
     }
 
     /// The role that a value spells.
-    pub(super) fn role_of(&self, key: &str, value: &Spelt<'_>) -> Option<Role> {
+    pub(super) fn role_of(&self, key: &str, value: &SpannedValue<'_>) -> Option<Role> {
         let name = self.text_of(key, value)?;
         match name.parse::<Role>() {
             Ok(role) => Some(role),
@@ -424,7 +424,13 @@ impl<'a> Section<'a> {
         found
     }
 
-    fn word_of<T: Copy>(&self, key: &str, value: &Spelt<'_>, all: &[T], name: fn(T) -> &'static str) -> Option<T> {
+    fn word_of<T: Copy>(
+        &self,
+        key: &str,
+        value: &SpannedValue<'_>,
+        all: &[T],
+        name: fn(T) -> &'static str,
+    ) -> Option<T> {
         let text = self.text_of(key, value)?;
         let found = all.iter().copied().find(|word| name(*word) == text);
         if found.is_none() {
@@ -465,7 +471,7 @@ impl<'a> Section<'a> {
         }
     }
 
-    fn element(&self, place: &str, at: usize, value: &'a Spelt<'a>) -> Option<Section<'a>> {
+    fn element(&self, place: &str, at: usize, value: &'a SpannedValue<'a>) -> Option<Section<'a>> {
         let place = format!("{place}[{}]", at + 1);
         if let DeValue::Table(table) = value.get_ref() {
             return Some(Section::new(self.book, place, value.span(), table));

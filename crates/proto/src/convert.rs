@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use strongroom_types::{
-    Joint, Message, NodeId, PlacementEpoch, Refusal, ShardIndex, StraySlot, ToMessage, UnixMillis, VolumeId, msg,
+    Joint, Message, NodeId, OrphanSlot, PlacementEpoch, Refusal, ShardIndex, ToMessage, UnixMillis, VolumeId, msg,
 };
 
 use crate::backup;
@@ -102,9 +102,9 @@ pub fn instant(field: &str, unix_ms: i64) -> Result<UnixMillis, Refusal> {
 ///
 /// # Errors
 /// `INVALID_ARGUMENT`, naming the field.
-pub fn stray_slots(slots: &[backup::StraySlot]) -> Result<Vec<StraySlot>, Refusal> {
+pub fn stray_slots(slots: &[backup::StraySlot]) -> Result<Vec<OrphanSlot>, Refusal> {
     let one = |told: &backup::StraySlot| {
-        Ok(StraySlot {
+        Ok(OrphanSlot {
             volume: VolumeId(told.volume),
             slot: ShardIndex(
                 u8::try_from(told.slot).map_err(|error| Refusal::invalid(msg!("orphan-slot-invalid", error)))?,
@@ -117,8 +117,8 @@ pub fn stray_slots(slots: &[backup::StraySlot]) -> Result<Vec<StraySlot>, Refusa
     slots.iter().map(one).collect()
 }
 
-impl From<StraySlot> for backup::StraySlot {
-    fn from(StraySlot { volume, slot, epoch, node, disk }: StraySlot) -> Self {
+impl From<OrphanSlot> for backup::StraySlot {
+    fn from(OrphanSlot { volume, slot, epoch, node, disk }: OrphanSlot) -> Self {
         Self { volume: volume.0, slot: slot.0.into(), node_id: node.0, disk_id: disk.into(), placement_epoch: epoch.0 }
     }
 }

@@ -68,10 +68,10 @@ pub const TRIAL_HEADER: &str = "strongroom-trial";
 pub const NODES_HEADER: &str = "strongroom-nodes";
 
 /// Metadata of a call that decides something: the caller's time (milliseconds since 1970, eight bytes, big-endian), then their
-/// signature over the [`strongroom_types::Assent`] of that time by the key of their certificate.
-pub const ASSENT_HEADER: &str = "strongroom-assent-bin";
+/// signature over the [`strongroom_types::DecisionText`] of that time by the key of their certificate.
+pub const DECISION_HEADER: &str = "strongroom-assent-bin";
 
-/// Metadata of a call that a passkey decides, in place of [`ASSENT_HEADER`]: an encoded [`identity::Assertion`].
+/// Metadata of a call that a passkey decides, in place of [`DECISION_HEADER`]: an encoded [`identity::Assertion`].
 pub const PASSKEY_HEADER: &str = "strongroom-passkey-bin";
 
 /// Metadata of a call that a console makes for a person: the 32 bytes of their login's token.

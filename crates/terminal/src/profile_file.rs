@@ -12,7 +12,7 @@ pub fn checked(file: &Path) -> Result<(String, Profile), Failure> {
     match Profile::from_toml(&text) {
         Ok(profile) => Ok((text, profile)),
         Err(mistakes) => {
-            let line = |mistake: &reader::Mistake| {
+            let line = |mistake: &reader::ParseError| {
                 let place =
                     if mistake.place.is_empty() { Message::none() } else { Joint::Colon.of([&mistake.place, ""]) };
                 msg!(

@@ -310,7 +310,7 @@ pub(crate) fn apart<T: Send>(
     identity: Option<&str>,
     ask: impl AsyncFnOnce(Client) -> Option<T> + Send,
 ) -> Option<T> {
-    let settings = ClientSettings { patience: WORDS_PATIENCE, call_deadline: WORDS_PATIENCE, ..Default::default() };
+    let settings = ClientSettings { patience: WORDS_TIMEOUT, call_deadline: WORDS_TIMEOUT, ..Default::default() };
     std::thread::scope(|scope| {
         let ask = || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
@@ -320,7 +320,7 @@ pub(crate) fn apart<T: Send>(
     })
 }
 
-const WORDS_PATIENCE: Duration = Duration::from_secs(3);
+const WORDS_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[cfg(test)]
 mod tests {

@@ -11,14 +11,14 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 
 /// A cluster that is in service looks so from every node after this long.
-const SETTLE_PATIENCE: Duration = Duration::from_secs(60);
-const LOOK_PERIOD: Duration = Duration::from_millis(100);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// A cluster whose nodes are up has mended what a test damaged after this long, or never.
-const REPAIR_PATIENCE: Duration = Duration::from_secs(120);
+const REPAIR_TIMEOUT: Duration = Duration::from_secs(120);
 /// A new leader is there after this long, or never.
-const ELECTION_PATIENCE: Duration = Duration::from_secs(40);
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(40);
 /// Somebody who has not been answered by a node after this long is not answered by it.
-const PROBE_PATIENCE: Duration = Duration::from_secs(8);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// A failed test shows so many lines of each log.
 const LOG_LINES: usize = 30;
@@ -149,8 +149,8 @@ impl Cluster {
             if nodes.len() == named && leaders == 1 && nodes.iter().all(|node| node["state"] == "healthy") {
                 return;
             }
-            assert!(start.elapsed() < SETTLE_PATIENCE, "{status:#}");
-            thread::sleep(LOOK_PERIOD);
+            assert!(start.elapsed() < SETTLE_TIMEOUT, "{status:#}");
+            thread::sleep(POLL_INTERVAL);
         }
     }
 
@@ -222,15 +222,15 @@ impl Cluster {
     }
 
     /// Waits until no shard waits for repair.
-    pub fn wait_until_mended(&self) {
+    pub fn wait_until_repaired(&self) {
         let start = Instant::now();
         loop {
             let status = self.status();
             if status["repair_queue"] == 0 {
                 return;
             }
-            assert!(start.elapsed() < REPAIR_PATIENCE, "shards still wait for repair: {status:#}");
-            thread::sleep(LOOK_PERIOD);
+            assert!(start.elapsed() < REPAIR_TIMEOUT, "shards still wait for repair: {status:#}");
+            thread::sleep(POLL_INTERVAL);
         }
     }
 
@@ -286,8 +286,8 @@ impl Cluster {
                     return leader.to_owned();
                 }
             }
-            assert!(start.elapsed() < ELECTION_PATIENCE, "no leader: {output:?}");
-            thread::sleep(LOOK_PERIOD);
+            assert!(start.elapsed() < ELECTION_TIMEOUT, "no leader: {output:?}");
+            thread::sleep(POLL_INTERVAL);
         }
     }
 
@@ -301,10 +301,10 @@ impl Cluster {
             command.spawn().expect("the binary runs")
         };
         let mut probes: Vec<_> = commands.iter().map(begin).collect();
-        while start.elapsed() < PROBE_PATIENCE
+        while start.elapsed() < PROBE_TIMEOUT
             && probes.iter_mut().any(|probe| probe.try_wait().expect("asks").is_none())
         {
-            thread::sleep(LOOK_PERIOD);
+            thread::sleep(POLL_INTERVAL);
         }
         let end = |mut probe: Child| {
             let _ = probe.kill();

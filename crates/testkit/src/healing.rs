@@ -38,11 +38,11 @@ const ROUNDS_OF_A_CLUSTER: u64 = 20;
 const VOLUMES_MAX: usize = 70;
 const SLOW_SYNC: Rule<'_> = Rule::Delay { call: Call::Sync, microseconds: 30_000, path: "/segments/" };
 /// What was hindered is tried again after a minute, and that can happen more than once.
-const PATIENCE: Duration = Duration::from_secs(240);
+const TIMEOUT: Duration = Duration::from_secs(240);
 /// Work that has brought no shard to a disk by then may have none to bring.
-const WORK_PATIENCE: Duration = Duration::from_secs(8);
+const WORK_TIMEOUT: Duration = Duration::from_secs(8);
 /// Between two looks at the disks, and between two questions to the cluster.
-const LOOK_PERIOD: Duration = Duration::from_millis(40);
+const POLL_INTERVAL: Duration = Duration::from_millis(40);
 const ASK_PERIOD: Duration = Duration::from_secs(1);
 const REASON: [&str; 2] = ["--reason", "a round"];
 
@@ -238,7 +238,7 @@ impl Town {
                 self.running.remove(subject);
                 self.order(&["lost", subject]);
             }
-            Work::Spread(_) => {
+            Work::Rebalance(_) => {
                 self.resize(subject, Some(8 * self.disks.bytes_on(subject).max(128 << 10)));
                 self.order(&["spread", "start"]);
             }
@@ -251,7 +251,7 @@ impl Town {
             Work::Drain(_) => self.order(&["undrain", subject]),
             Work::Rebuild(_) => self.start(subject),
             // Refused where it has ended by itself.
-            Work::Spread(_) => drop(self.ask(&[&["cluster", "spread", "end"], &REASON[..]].concat())),
+            Work::Rebalance(_) => drop(self.ask(&[&["cluster", "spread", "end"], &REASON[..]].concat())),
         }
     }
 
@@ -259,8 +259,8 @@ impl Town {
     fn wait_for(&mut self, moment: Moment) -> Option<String> {
         let (Moment::Asked(pause) | Moment::FirstShard(pause)) = moment;
         let (start, mut target) = (Instant::now(), None);
-        while matches!(moment, Moment::FirstShard(_)) && target.is_none() && start.elapsed() < WORK_PATIENCE {
-            thread::sleep(LOOK_PERIOD);
+        while matches!(moment, Moment::FirstShard(_)) && target.is_none() && start.elapsed() < WORK_TIMEOUT {
+            thread::sleep(POLL_INTERVAL);
             target = self.look();
         }
         thread::sleep(pause);
@@ -334,7 +334,7 @@ impl Town {
             self.members.retain(|node| node != subject);
         } else if plan.work.empties_subject() {
             self.end_work(plan.work, subject);
-        } else if matches!(plan.work, Work::Spread(_)) {
+        } else if matches!(plan.work, Work::Rebalance(_)) {
             self.resize(subject, None);
         }
         self.wait("a healthy cluster", |town| {
@@ -497,10 +497,10 @@ impl Town {
             match errand.process.0.try_wait().expect("asks") {
                 Some(end) if end.success() => return Ok(serde_json::from_str(&read(&errand.printed)).expect("JSON")),
                 Some(_) => return Err(read(&errand.said)),
-                None => assert!(start.elapsed() < PATIENCE, "a client does not end: {}", read(&errand.said)),
+                None => assert!(start.elapsed() < TIMEOUT, "a client does not end: {}", read(&errand.said)),
             }
             self.check_running();
-            thread::sleep(LOOK_PERIOD);
+            thread::sleep(POLL_INTERVAL);
         }
     }
 
@@ -509,7 +509,7 @@ impl Town {
         loop {
             match is_so(self) {
                 Ok(found) => return found,
-                Err(why) => assert!(start.elapsed() < PATIENCE, "{what} did not come about: {why}"),
+                Err(why) => assert!(start.elapsed() < TIMEOUT, "{what} did not come about: {why}"),
             }
             thread::sleep(ASK_PERIOD.max(start.elapsed() / 5));
             self.look();

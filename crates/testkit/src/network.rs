@@ -264,7 +264,7 @@ mod tests {
     use super::*;
 
     const DELAY: Duration = Duration::from_secs(1);
-    const PATIENCE: Duration = Duration::from_secs(10);
+    const TIMEOUT: Duration = Duration::from_secs(10);
     /// What would have come by now, were it to come.
     const LITTLE: Duration = Duration::from_millis(150);
 
@@ -294,7 +294,7 @@ mod tests {
 
         fn try_call(&self, name: &str) -> io::Result<net::TcpStream> {
             let stream = net::TcpStream::connect(self.at[name])?;
-            stream.set_read_timeout(Some(PATIENCE)).expect("a deadline");
+            stream.set_read_timeout(Some(TIMEOUT)).expect("a deadline");
             Ok(stream)
         }
     }
@@ -324,7 +324,7 @@ mod tests {
     fn hears_nothing(stream: &net::TcpStream) -> bool {
         stream.set_read_timeout(Some(LITTLE)).expect("a deadline");
         let nothing = stream.peek(&mut [0; 4]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock);
-        stream.set_read_timeout(Some(PATIENCE)).expect("a deadline");
+        stream.set_read_timeout(Some(TIMEOUT)).expect("a deadline");
         nothing
     }
 

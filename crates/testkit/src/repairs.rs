@@ -35,10 +35,10 @@ const SHORT_LOG: &str = "\n[raft]\nsnapshot-after-entries = 100\nlog-time-kept =
 const MANY: usize = 50;
 const ENOSPC: i32 = 28;
 /// A change of voters is settled after this long, or never.
-const SETTLE_PATIENCE: Duration = Duration::from_secs(90);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(90);
 /// Service is back this long after a majority that has its data is up.
-const SERVICE_PATIENCE: Duration = Duration::from_secs(30);
-const LOOK_PERIOD: Duration = Duration::from_millis(200);
+const SERVICE_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A node, by its part in the repair.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -263,7 +263,7 @@ impl Stage {
         if !repair.old_goes && repair.wiped != Who::Old {
             self.start(Who::Old);
         }
-        self.wait("service after everybody came back", SERVICE_PATIENCE, |stage| {
+        self.wait("service after everybody came back", SERVICE_TIMEOUT, |stage| {
             stage.cluster.run(&["item", "list"]).status.success()
         });
         self.ingest("after");
@@ -303,7 +303,7 @@ impl Stage {
             Meets::Disposal => {
                 let by = ["--supervisor", "inspector", "--supervisor", "unit-head"];
                 let execute = [&["--as", "custodian", "disposal", "execute", "DSP-1"], &by[..]].concat();
-                self.wait("the disposal", SETTLE_PATIENCE, |stage| {
+                self.wait("the disposal", SETTLE_TIMEOUT, |stage| {
                     // One that was executed, but whose answer was lost, is refused from then on.
                     stage.cluster.run(&execute).status.success() || stage.is_disposed_of()
                 });
@@ -329,14 +329,14 @@ impl Stage {
     /// Looks at what came of it, now that everybody is back.
     fn met(&mut self) {
         match self.repair.meets {
-            Meets::Joining => self.wait("the node that joins", SETTLE_PATIENCE, |stage| {
+            Meets::Joining => self.wait("the node that joins", SETTLE_TIMEOUT, |stage| {
                 let status = stage.cluster.status();
                 status["nodes"].as_array().is_some_and(|nodes| {
                     nodes.len() == NODES + 2
                         && nodes.iter().any(|node| node["name"] == "n7" && node["state"] == "healthy")
                 })
             }),
-            Meets::Disposal => self.wait("the erasure on every node that runs", SETTLE_PATIENCE, |stage| {
+            Meets::Disposal => self.wait("the erasure on every node that runs", SETTLE_TIMEOUT, |stage| {
                 let shown = stage.cluster.json(&["disposal", "show", "DSP-1"]);
                 shown["parts"].as_array().is_some_and(|parts| {
                     let waits = |part: &&Value| part["state"] == "pending";
@@ -356,7 +356,7 @@ impl Stage {
     fn replace(&mut self, repair: &Repair) {
         let old = self.old.clone();
         let words = ["cluster", "voter", "replace", &old, SPARE, "--reason", "a repair"];
-        self.wait("a spare node that could vote", SETTLE_PATIENCE, |stage| {
+        self.wait("a spare node that could vote", SETTLE_TIMEOUT, |stage| {
             let planned = stage.cluster.run(&[&words[..], &["--dry-run", "--output", "json"]].concat());
             serde_json::from_slice::<Value>(&planned.stdout).is_ok_and(|plan| plan["possible"] == true)
         });
@@ -380,7 +380,7 @@ impl Stage {
             self.start(repair.struck);
         }
         self.meet(Step::Approved);
-        self.wait("the change of voters", SETTLE_PATIENCE, |stage| {
+        self.wait("the change of voters", SETTLE_TIMEOUT, |stage| {
             let listed = stage.cluster.run(&["cluster", "voter", "list", "--output", "json"]);
             serde_json::from_slice::<Value>(&listed.stdout).is_ok_and(|list| list[0]["state"] == "settled")
         });
@@ -425,7 +425,7 @@ impl Stage {
         if self.pid(name).is_none() {
             let before = fs::read(self.pid_file(name)).ok();
             self.begin(&["dev", "start", name]);
-            self.wait("a process", SERVICE_PATIENCE, |stage| fs::read(stage.pid_file(name)).ok() != before);
+            self.wait("a process", SERVICE_TIMEOUT, |stage| fs::read(stage.pid_file(name)).ok() != before);
         }
     }
 
@@ -474,7 +474,7 @@ impl Stage {
         words.extend(files[1..].iter().map(|file| file.to_str().expect("UTF-8")));
         words.extend(["--output", "json"]);
         let mut items = Value::Null;
-        self.wait(&format!("the ingest of {names:?}"), SERVICE_PATIENCE, |stage| {
+        self.wait(&format!("the ingest of {names:?}"), SERVICE_TIMEOUT, |stage| {
             let output = stage.cluster.run(&words);
             items = serde_json::from_slice::<Value>(&output.stdout).unwrap_or_default();
             output.status.success()
@@ -504,7 +504,7 @@ impl Stage {
         let start = Instant::now();
         while !is_so(self) {
             assert!(start.elapsed() < patience, "{what} did not come about within {patience:?}");
-            thread::sleep(LOOK_PERIOD);
+            thread::sleep(POLL_INTERVAL);
         }
     }
 }

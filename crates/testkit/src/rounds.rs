@@ -28,11 +28,11 @@ const NODES: usize = 6;
 const CLIENTS: usize = 3;
 const MIB: u64 = 1 << 20;
 /// No client needs longer, faults and all.
-const CLIENT_PATIENCE: Duration = Duration::from_secs(60);
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(60);
 const AS_JSON: [&str; 2] = ["--output", "json"];
 /// Exit code of a command line that was not understood.
 const USAGE: i32 = 2;
-const LOOK_PERIOD: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// What goes wrong in a round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -237,10 +237,10 @@ impl Stage {
             let start = Instant::now();
             while client.try_wait().expect("asks").is_none() {
                 let shot = killed.is_some_and(|killed| killed.swap(false, Ordering::Relaxed));
-                if shot || start.elapsed() > CLIENT_PATIENCE {
+                if shot || start.elapsed() > CLIENT_TIMEOUT {
                     client.kill().expect("kills");
                 }
-                thread::sleep(LOOK_PERIOD);
+                thread::sleep(POLL_INTERVAL);
             }
             let output = client.wait_with_output().expect("its output");
             assert_ne!(output.status.code(), Some(USAGE), "the round asks wrongly");
@@ -350,7 +350,7 @@ impl Stage {
         self.history.check_ledger(&self.cluster);
         assert_eq!(self.history.faults(), [] as [Value; 0], "synced shards went bad");
         // What chunks counted without while nodes were away is made good by itself.
-        self.cluster.wait_until_mended();
+        self.cluster.wait_until_repaired();
         for node in self.cluster.names() {
             let log = fs::read(self.cluster.file(&format!("nodes/{node}/node.log"))).expect("reads a log");
             let log = String::from_utf8_lossy(&log);

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use strongroom_types::{
-    ChunkIndex, DiskId, DistrictName, ErasureScheme, ItemId, KeyHash, NodeId, PlacementEpoch, RecordSeq, ShardIndex,
-    StraySlot, UnixMillis, UploadEpoch, VolumeId,
+    ChunkIndex, DiskId, DistrictName, ErasureScheme, ItemId, KeyHash, NodeId, OrphanSlot, PlacementEpoch, RecordSeq,
+    ShardIndex, UnixMillis, UploadEpoch, VolumeId,
 };
 
 use crate::{
+    durability::DurabilityPolicy,
     name::ClassName,
-    promise::Promise,
     row::{
         ClassRow, CloseReason, DiskRow, DiskState, FaultKind, Hindrance, LeftPlace, NodeState, Part, RepairRow,
         ScrubCounts, ScrubPlace, ScrubRow, Slot, VolumeRow,
@@ -108,7 +108,7 @@ pub enum Command {
     },
     /// A node or disk does not answer, or does again.
     #[n(15)]
-    NoteAway(#[n(0)] AwayNote),
+    NoteReachability(#[n(0)] ReachabilityNote),
     /// What a disk may be used for.
     #[n(16)]
     SetDiskState {
@@ -133,19 +133,19 @@ pub enum Command {
     NoteReturn(#[n(0)] NodeReturn),
     /// Slots are to spread over all disks, or no more.
     #[n(33)]
-    SteerSpread(#[n(0)] SpreadStep),
+    SteerRebalance(#[n(0)] RebalanceStep),
     /// Plans the next slots that spread; with none left to plan, the spreading is over.
     #[n(34)]
-    SpreadSlots(#[n(0)] PlanMoves),
+    RebalanceSlots(#[n(0)] PlanMoves),
     /// A node that does not vote has drawn new keys. Nothing else of the registration counts.
     #[n(21)]
     ReplaceKeys(#[n(0)] Registration),
     /// The cluster goes on from a state after which more may have happened.
     #[n(27)]
-    BeginAnew,
+    RestoreCluster,
     /// Volumes name the disks where their slots were found after that.
     #[n(40)]
-    AdoptSlots(#[n(0)] Vec<StraySlot>),
+    AdoptSlots(#[n(0)] Vec<OrphanSlot>),
 }
 
 /// Volumes whose slots are to go elsewhere, in the order in which they should.
@@ -162,7 +162,7 @@ pub struct PlanMoves {
     /// What disks said of their room. One that is not listed is taken to have enough.
     #[n(3)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
-    pub rooms: Vec<DiskRoom>,
+    pub rooms: Vec<DiskSpace>,
     /// Volumes of which the new place says that it cannot make some shards.
     #[n(4)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
@@ -171,7 +171,7 @@ pub struct PlanMoves {
 
 /// What a disk said of its room.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct DiskRoom {
+pub struct DiskSpace {
     #[n(0)]
     pub disk: DiskId,
     /// Bytes that it can still take.
@@ -194,7 +194,7 @@ pub struct NodeReturn {
 
 /// What is wanted of the spreading of slots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub enum SpreadStep {
+pub enum RebalanceStep {
     /// It begins, or goes on after a rest.
     #[n(0)]
     Begin {
@@ -216,11 +216,11 @@ pub enum SpreadStep {
 
 /// A word about a node or disk that does not answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct AwayNote {
+pub struct ReachabilityNote {
     #[n(0)]
     pub part: Part,
     #[n(1)]
-    pub says: AwaySays,
+    pub says: Reachability,
     /// Committed time.
     #[n(2)]
     pub at: UnixMillis,
@@ -228,7 +228,7 @@ pub struct AwayNote {
 
 /// What is said of a node or disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub enum AwaySays {
+pub enum Reachability {
     /// It does not answer. Said again when its time is over, it is lost.
     #[n(0)]
     Silent,
@@ -374,7 +374,7 @@ pub struct TriedShard {
 pub enum RepairOutcome {
     /// The shard is on the medium, as it must be.
     #[n(0)]
-    Mended,
+    Repaired,
     /// It does not have to be there any more: its item is gone, or its slot elsewhere.
     #[n(1)]
     NotNeeded,
@@ -513,7 +513,7 @@ pub enum Event {
         #[n(0)]
         name: ClassName,
         #[n(1)]
-        promise: Promise,
+        promise: DurabilityPolicy,
         #[n(2)]
         widest: ErasureScheme,
     },
@@ -522,7 +522,7 @@ pub enum Event {
     ShardFaultFound(#[n(0)] RepairRow),
     /// Shards that had been found bad are good again.
     #[n(6)]
-    ShardsMended {
+    ShardsRepaired {
         #[n(0)]
         node: NodeId,
         #[n(1)]
@@ -573,7 +573,7 @@ pub enum Event {
     },
     /// Slots have spread: no disk is much fuller than another that could take from it.
     #[n(27)]
-    SlotsSpread {
+    SlotsRebalanced {
         /// When it began.
         #[n(0)]
         since: UnixMillis,

@@ -104,7 +104,7 @@ pub(crate) fn settle(rows: &mut dyn Rows, report: &RepairReport) -> Outcome {
         let queued = REPAIRS.read(rows, &key)?.filter(|row| (row.node, row.disk) == (report.node, report.disk));
         let (Some(row), Some(volume)) = (queued, VOLUMES.read(rows, &tried.volume)?) else { continue };
         match tried.outcome {
-            RepairOutcome::Mended | RepairOutcome::NotNeeded => take_out(rows, &volume, &row)?,
+            RepairOutcome::Repaired | RepairOutcome::NotNeeded => take_out(rows, &volume, &row)?,
             RepairOutcome::Hindered(hindrance) => {
                 let hindered = RepairRow { hindrance: Some(hindrance), ..row };
                 requeue(rows, &volume, (row.item, row.chunk), |queued| {
@@ -112,7 +112,7 @@ pub(crate) fn settle(rows: &mut dyn Rows, report: &RepairReport) -> Outcome {
                 })?;
             }
         }
-        if tried.outcome == RepairOutcome::Mended && row.kind != FaultKind::Absent {
+        if tried.outcome == RepairOutcome::Repaired && row.kind != FaultKind::Absent {
             mended += 1;
             items.insert(row.item);
         }
@@ -121,7 +121,7 @@ pub(crate) fn settle(rows: &mut dyn Rows, report: &RepairReport) -> Outcome {
         return done(Vec::new());
     }
     let items = items.into_iter().collect();
-    done(vec![Event::ShardsMended { node: report.node, disk: report.disk, shards: mended, items }])
+    done(vec![Event::ShardsRepaired { node: report.node, disk: report.disk, shards: mended, items }])
 }
 
 /// Takes every bad shard of a slot out of the queue: the slot has moved, and is whole where it is now.

@@ -14,16 +14,16 @@
 //!
 //! It never erases anything: a closed volume keeps its row for good, as does a removed node, whose id is not reused.
 
-pub mod away;
 pub mod command;
+pub mod durability;
 pub mod faults;
 pub mod moves;
 pub mod name;
-pub mod promise;
 pub mod read;
+pub mod rebalance;
 pub mod row;
 pub mod scrubs;
-pub mod spread;
+pub mod unreachable;
 pub mod voters;
 
 mod classes;
@@ -43,15 +43,16 @@ use strongroom_types::{
 use crate::place::Avoid;
 
 pub use command::{
-    AbsentShards, Answer, Applied, AwayNote, AwaySays, Command, DiskRoom, Event, NodeReturn, NodeUpdate, PlanMoves,
-    Registration, RepairOutcome, RepairReport, ScrubReport, ShardFault, SlotMove, SpreadStep, TriedShard,
+    AbsentShards, Answer, Applied, Command, DiskSpace, Event, NodeReturn, NodeUpdate, PlanMoves, Reachability,
+    ReachabilityNote, RebalanceStep, Registration, RepairOutcome, RepairReport, ScrubReport, ShardFault, SlotMove,
+    TriedShard,
 };
+pub use durability::{DurabilityPolicy, meets};
 pub use name::ClassName;
-pub use promise::{Promise, meets};
 pub use row::{
-    AwayRow, ClassRow, CloseReason, DiskRow, DiskState, FaultKind, FinishedScrub, Hindrance, LeftPlace, MoveCause,
-    MoveRow, NodeRow, NodeState, Part, RepairRow, ScrubCounts, ScrubPlace, ScrubRow, Slot, SpreadRow, VolumeRow,
-    VolumeState,
+    ClassRow, CloseReason, DiskRow, DiskState, FaultKind, FinishedScrub, Hindrance, LeftPlace, MoveCause, MoveRow,
+    NodeRow, NodeState, Part, RebalanceRow, RepairRow, ScrubCounts, ScrubPlace, ScrubRow, Slot, UnreachableRow,
+    VolumeRow, VolumeState,
 };
 
 /// Nodes that a cluster may ever have registered, removed ones included.
@@ -102,14 +103,14 @@ pub fn apply(rows: &mut dyn Rows, command: &Command) -> Result<Result<Applied, R
         Command::NoteScrub(report) => scrubs::note(rows, report),
         Command::PlanMoves(asked) => moves::plan(rows, asked),
         Command::EndMove { volume, whole } => moves::end(rows, *volume, *whole),
-        Command::NoteAway(note) => away::note(rows, note),
+        Command::NoteReachability(note) => unreachable::note(rows, note),
         Command::SetDiskState { node, disk, state } => nodes::set_disk_state(rows, *node, *disk, *state),
         Command::ForgetLeft { places } => moves::forget_left(rows, places),
         Command::LeaveOldPlace(place) => moves::leave_old(rows, place),
-        Command::NoteReturn(note) => away::note_return(rows, note),
-        Command::SteerSpread(step) => spread::steer(rows, *step),
-        Command::SpreadSlots(seen) => spread::plan(rows, seen),
-        Command::BeginAnew => volumes::begin_anew(rows),
+        Command::NoteReturn(note) => unreachable::note_return(rows, note),
+        Command::SteerRebalance(step) => rebalance::steer(rows, *step),
+        Command::RebalanceSlots(seen) => rebalance::plan(rows, seen),
+        Command::RestoreCluster => volumes::begin_anew(rows),
         Command::AdoptSlots(found) => volumes::adopt(rows, found),
     };
     outcome::split(outcome)

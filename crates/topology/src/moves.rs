@@ -20,15 +20,16 @@ use strongroom_types::{
 };
 
 use crate::{
-    away::Lost,
     command::{Event, PlanMoves},
+    durability,
     outcome::{Outcome, done},
     place::{Avoid, Candidates, Leaving, Load},
-    promise, read,
+    read,
     row::{
         CLASSES, ClassRow, DISK_USE, DiskState, LEFT, LeftPlace, META, MOVES, MoveCause, MoveRow, NODES, NodeRow,
-        NodeState, OLD_PLACES, Part, SPREAD, Slot, VOLUMES, VolumeRow,
+        NodeState, OLD_PLACES, Part, REBALANCE, Slot, VOLUMES, VolumeRow,
     },
+    unreachable::Lost,
     volumes,
 };
 
@@ -89,7 +90,7 @@ impl Standing {
     pub(crate) fn keeps(&self, class: &ClassRow, volume: &VolumeRow, holds: impl Fn(&Slot) -> bool) -> bool {
         let holds: Vec<_> = volume.slots.iter().map(holds).collect();
         let places = self.places(volume);
-        places.len() == holds.len() && promise::meets(class.promise, volume.scheme, &places, &holds)
+        places.len() == holds.len() && durability::meets(class.promise, volume.scheme, &places, &holds)
     }
 
     /// The slots of a volume that cannot stay, with why: lost ones before drained ones.
@@ -109,7 +110,7 @@ impl Standing {
     /// Why a volume needs a move, where it does.
     pub(crate) fn need(&self, class: &ClassRow, volume: &VolumeRow) -> Option<MoveCause> {
         let first = self.to_go(volume).first().map(|(cause, _)| *cause);
-        first.or_else(|| (!self.keeps(class, volume, |_| true)).then_some(MoveCause::Promise))
+        first.or_else(|| (!self.keeps(class, volume, |_| true)).then_some(MoveCause::DurabilityPolicy))
     }
 
     /// The next move of a volume, where it needs one and there is a place for it.
@@ -136,7 +137,7 @@ impl Standing {
                 MoveCause::Lost if self.spares(volume).is_none() => None,
                 // A lost shard is nowhere: it is better anywhere.
                 MoveCause::Lost => elsewhere(*slot, true),
-                MoveCause::Drained | MoveCause::Promise | MoveCause::Spread => elsewhere(*slot, is_broken),
+                MoveCause::Drained | MoveCause::DurabilityPolicy | MoveCause::Rebalance => elsewhere(*slot, is_broken),
             };
             Some((*slot, to?, *cause))
         };
@@ -144,7 +145,7 @@ impl Standing {
             return to_go.iter().find_map(planned);
         }
         let mut slots = (0_u8..).map(ShardIndex).take(volume.slots.len());
-        slots.find_map(|slot| Some((slot, elsewhere(slot, false)?, MoveCause::Promise)))
+        slots.find_map(|slot| Some((slot, elsewhere(slot, false)?, MoveCause::DurabilityPolicy)))
     }
 }
 
@@ -192,7 +193,7 @@ pub(crate) fn plan(rows: &mut dyn Rows, asked: &PlanMoves) -> Outcome {
             let row = under_way[position];
             let next = standing.next(&class, &volume, &candidates, &load);
             // What only spread, and was lost on the way, is needed where it goes: much of it may be there.
-            let is_needed = row.cause != MoveCause::Spread || standing.cause(&row.from) == Some(MoveCause::Lost);
+            let is_needed = row.cause != MoveCause::Rebalance || standing.cause(&row.from) == Some(MoveCause::Lost);
             let is_well = !row.moved && is_needed && candidates.hold(&row.to);
             if next.is_none() || is_well {
                 continue;
@@ -295,11 +296,13 @@ pub(crate) fn end_needless(rows: &mut dyn Rows) -> Result<(), RowError> {
             continue;
         }
         let is_needed = match (row.cause, standing.cause(&row.from)) {
-            (MoveCause::Promise, _) | (_, Some(MoveCause::Lost)) => true,
-            (MoveCause::Spread, _) => SPREAD.read(rows, &())?.is_some(),
+            (MoveCause::DurabilityPolicy, _) | (_, Some(MoveCause::Lost)) => true,
+            (MoveCause::Rebalance, _) => REBALANCE.read(rows, &())?.is_some(),
             // What was lost and is back can be copied with more care for the promise.
             (cause, Some(MoveCause::Drained)) => cause == MoveCause::Drained,
-            (MoveCause::Lost | MoveCause::Drained, None | Some(MoveCause::Promise | MoveCause::Spread)) => false,
+            (MoveCause::Lost | MoveCause::Drained, None | Some(MoveCause::DurabilityPolicy | MoveCause::Rebalance)) => {
+                false
+            }
         };
         if !is_needed || standing.cause(&row.to).is_some() {
             give_up(rows, &row)?;

@@ -10,7 +10,7 @@ use crate::{
     moves,
     outcome::{Outcome, Stop, done},
     read,
-    row::{AWAY, DISK_USE, DiskRow, DiskState, NODES, NodeRow, NodeState, Part, REMOVED_DISKS, Slot},
+    row::{DISK_USE, DiskRow, DiskState, NODES, NodeRow, NodeState, Part, REMOVED_DISKS, Slot, UNREACHABLE},
     volumes,
 };
 
@@ -78,7 +78,7 @@ pub(crate) fn update(rows: &mut dyn Rows, update: &NodeUpdate) -> Outcome {
     refuse_lost_disks(rows, &stored, &node)?;
     NODES.write(rows, &node.id, &node);
     for gone in stored.disks.iter().filter(|disk| node.disks.iter().all(|kept| kept.id != disk.id)) {
-        AWAY.remove(rows, &Part { node: node.id, disk: Some(gone.id) });
+        UNREACHABLE.remove(rows, &Part { node: node.id, disk: Some(gone.id) });
         REMOVED_DISKS.write(rows, &(node.id, gone.id), &node.id);
     }
     let stopped: Vec<DiskId> =
@@ -103,8 +103,8 @@ pub(crate) fn set_state(rows: &mut dyn Rows, id: NodeId, state: NodeState) -> Ou
         volumes::close_where(rows, |slot| slot.node == id)?;
     }
     if state == NodeState::Removed {
-        for away in read::all(&AWAY, rows, &id)? {
-            AWAY.remove(rows, &away.part);
+        for away in read::all(&UNREACHABLE, rows, &id)? {
+            UNREACHABLE.remove(rows, &away.part);
         }
     }
     moves::end_needless(rows)?;
@@ -250,7 +250,7 @@ fn refuse_still_needed(rows: &dyn Rows, node: &NodeRow, to: NodeState) -> Result
         let message = msg!("node-still-holds-slots", node = node.id, count = carried);
         return Err(Refusal::new(Reason::WrongState, "", message, msg!("hint-await-slot-moves")).into());
     }
-    let is_lost = AWAY.read(rows, &Part { node: node.id, disk: None })?.is_some_and(|away| away.lost);
+    let is_lost = UNREACHABLE.read(rows, &Part { node: node.id, disk: None })?.is_some_and(|away| away.lost);
     if !is_lost && moves::still_asked(rows)?.iter().any(|place| place.node == node.id) {
         return Err(still_looked_through(node.id).into());
     }

@@ -11,8 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use strongroom_types::{DiskId, DistrictName, ErasureScheme, Joint, Message, NodeId, Reason, Refusal, msg};
 
 use crate::{
-    command::DiskRoom,
-    promise::{self, Promise},
+    command::DiskSpace,
+    durability::{self, DurabilityPolicy},
     row::{ClassRow, DiskRow, DiskState, DiskUseRow, NodeRow, NodeState, Slot, VolumeRow},
 };
 
@@ -52,8 +52,8 @@ impl<'a> Candidates<'a> {
     /// The widest scheme of the class that they can carry and that keeps its promise; none if even 1+m does not fit.
     pub(crate) fn widest(&self, class: &ClassRow) -> Option<ErasureScheme> {
         let slots_max: usize = match class.promise {
-            Promise::SurviveNode => self.count(),
-            Promise::SurviveDistrict => {
+            DurabilityPolicy::SurviveNode => self.count(),
+            DurabilityPolicy::SurviveDistrict => {
                 self.by_district().values().map(|nodes| nodes.len().min(class.widest.parity())).sum()
             }
         };
@@ -87,7 +87,7 @@ impl<'a> Candidates<'a> {
         // A volume may need several steps to keep its promise again: each takes a slot from a district that has too many.
         let parity = leaving.volume.scheme.parity();
         let behind = others().filter(|(_, district)| *district == rest[0].1).count();
-        let is_crowded = leaving.promise == Promise::SurviveDistrict && behind >= parity;
+        let is_crowded = leaving.promise == DurabilityPolicy::SurviveDistrict && behind >= parity;
         let place = |node: &&'a NodeRow| {
             if others().any(|(other, _)| *other == node.id) {
                 return None;
@@ -96,7 +96,7 @@ impl<'a> Candidates<'a> {
             let (disk_load, disk) = disks.map(|disk| (load.of(disk.id), disk.id)).min()?;
             let mut places = leaving.places.to_vec();
             places[leaving.position] = (node.id, node.district.clone());
-            let is_kept = promise::meets(leaving.promise, leaving.volume.scheme, &places, &vec![true; places.len()]);
+            let is_kept = durability::meets(leaving.promise, leaving.volume.scheme, &places, &vec![true; places.len()]);
             let neighbours = others().filter(|(_, district)| *district == node.district).count();
             let is_possible = is_kept || leaving.may_break || is_crowded && neighbours < parity;
             is_possible.then_some((!is_kept, node.id != from.node, neighbours, disk_load, Slot { node: node.id, disk }))
@@ -121,7 +121,7 @@ impl<'a> Candidates<'a> {
         places[leaving.position] = (node.id, node.district.clone());
         others().all(|(other, _)| *other != node.id)
             && in_district(&node.district) <= in_district(&rest[0].1)
-            && promise::meets(leaving.promise, leaving.volume.scheme, &places, &vec![true; places.len()])
+            && durability::meets(leaving.promise, leaving.volume.scheme, &places, &vec![true; places.len()])
     }
 
     fn by_district(&self) -> BTreeMap<&'a DistrictName, Vec<&'a NodeRow>> {
@@ -139,7 +139,7 @@ pub(crate) struct Leaving<'a> {
     pub(crate) position: usize,
     /// Node and district of each slot of the volume.
     pub(crate) places: &'a [(NodeId, DistrictName)],
-    pub(crate) promise: Promise,
+    pub(crate) promise: DurabilityPolicy,
     /// Whether a place will do with which the volume does not keep its promise.
     pub(crate) may_break: bool,
 }
@@ -186,7 +186,7 @@ impl Load {
     }
 
     /// Takes in what disks said of their room.
-    pub(crate) fn with_rooms(mut self, rooms: &[DiskRoom]) -> Self {
+    pub(crate) fn with_rooms(mut self, rooms: &[DiskSpace]) -> Self {
         self.free = rooms.iter().map(|room| (room.disk, room.free_bytes)).collect();
         self
     }
@@ -287,9 +287,9 @@ pub(crate) fn promise_unmet(class: &ClassRow, nodes: &[NodeRow], avoid: Avoid<'_
 fn missing(class: &ClassRow, nodes: usize, districts: usize) -> Message {
     let nodes_short = (class.widest.parity() + 1).saturating_sub(nodes);
     let districts_short = match class.promise {
-        Promise::SurviveNode => 0,
+        DurabilityPolicy::SurviveNode => 0,
         // Any two districts can hold 1+m between them, if there are nodes enough.
-        Promise::SurviveDistrict => 2_usize.saturating_sub(districts),
+        DurabilityPolicy::SurviveDistrict => 2_usize.saturating_sub(districts),
     };
     let more = |count| if count == 1 { msg!("the-one-more-node") } else { msg!("the-more-nodes", count) };
     match (nodes_short.max(districts_short), districts_short) {

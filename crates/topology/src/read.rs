@@ -8,12 +8,12 @@ use strongroom_types::{
 };
 
 use crate::{
-    away,
     name::ClassName,
     row::{
         CLASSES, ClassRow, FaultKind, NODES, NodeRow, NodeState, OPEN_VOLUMES, REMOVED_DISKS, REPAIRS, RepairRow,
         VOLUMES, VolumeRow,
     },
+    unreachable,
 };
 
 /// One node, removed ones included.
@@ -45,7 +45,7 @@ pub fn shape(rows: &dyn Rows) -> Result<Vec<String>, RowError> {
     }
     shape.extend(classes(rows)?.iter().map(|class| format!("class {} {} {}", class.name, class.promise, class.widest)));
     shape.extend(
-        away::away(rows)?
+        unreachable::away(rows)?
             .iter()
             .filter(|away| away.lost)
             .map(|away| format!("{} lost", away.part.to_message().frozen())),

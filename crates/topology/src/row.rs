@@ -8,7 +8,7 @@ use strongroom_types::{
     rows::{Key, Table},
 };
 
-use crate::{name::ClassName, promise::Promise};
+use crate::{durability::DurabilityPolicy, name::ClassName};
 
 /// Every node that was ever registered.
 pub(crate) const NODES: Table<NodeId, NodeRow> = Table::new(100, "nodes");
@@ -35,14 +35,14 @@ pub(crate) const MOVES: Table<VolumeId, MoveRow> = Table::new(185, "slot-moves")
 /// Places that slots have left, until disks are ordered to erase what is there.
 pub(crate) const LEFT: Table<LeftPlace, LeftPlace> = Table::new(186, "left-places");
 /// Nodes and disks that do not answer.
-pub(crate) const AWAY: Table<Part, AwayRow> = Table::new(187, "away");
+pub(crate) const UNREACHABLE: Table<Part, UnreachableRow> = Table::new(187, "away");
 
 /// Places that slots have left, and that may have shards which the new ones lack.
 pub(crate) const OLD_PLACES: Table<LeftPlace, MoveRow> = Table::new(207, "old-places");
 /// Disks that were removed from their nodes for good.
 pub(crate) const REMOVED_DISKS: Table<(NodeId, DiskId), NodeId> = Table::new(208, "removed-disks");
 /// The spreading of slots that is under way.
-pub(crate) const SPREAD: Table<(), SpreadRow> = Table::new(209, "spread");
+pub(crate) const REBALANCE: Table<(), RebalanceRow> = Table::new(209, "spread");
 
 /// [`REPAIRS`] by disk, those of chunks with the fewest spares first: what a node works on.
 pub(crate) const REPAIRS_BY_DISK: Table<Urgency, RepairRow> = Table::new(181, "repairs-by-disk");
@@ -177,7 +177,7 @@ pub struct ClassRow {
     pub name: ClassName,
     /// The loss that its chunks survive.
     #[n(1)]
-    pub promise: Promise,
+    pub promise: DurabilityPolicy,
     /// The scheme on a whole cluster; narrower ones with the same parity are used when nodes are missing.
     #[n(2)]
     pub widest: ErasureScheme,
@@ -331,7 +331,7 @@ impl Key for Part {
 
 /// A node or disk that does not answer. The row is gone when it answers again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct AwayRow {
+pub struct UnreachableRow {
     #[n(0)]
     pub part: Part,
     /// When that was noticed.
@@ -357,10 +357,10 @@ pub enum MoveCause {
     Drained,
     /// The volume does not keep its class's promise as it lies.
     #[n(2)]
-    Promise,
+    DurabilityPolicy,
     /// Its disk is fuller than others.
     #[n(3)]
-    Spread,
+    Rebalance,
 }
 
 impl MoveCause {
@@ -370,8 +370,8 @@ impl MoveCause {
         match self {
             Self::Lost => "lost",
             Self::Drained => "drained",
-            Self::Promise => "promise",
-            Self::Spread => "spread",
+            Self::DurabilityPolicy => "promise",
+            Self::Rebalance => "spread",
         }
     }
 }
@@ -418,7 +418,7 @@ impl MoveRow {
 
 /// The spreading of slots over all disks, as long as it is under way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct SpreadRow {
+pub struct RebalanceRow {
     /// When it was asked for.
     #[n(0)]
     pub since: UnixMillis,
@@ -427,7 +427,7 @@ pub struct SpreadRow {
     pub rests_until: Option<UnixMillis>,
 }
 
-impl SpreadRow {
+impl RebalanceRow {
     /// Whether it rests at this committed time.
     #[must_use]
     pub fn rests(&self, now: UnixMillis) -> bool {

@@ -5,10 +5,10 @@ mod faults;
 mod golden;
 mod history;
 mod moves;
+mod orphans;
+mod rebalance;
 mod scrubs;
 mod shapes;
-mod spread;
-mod strays;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,8 +17,8 @@ use strongroom_types::{
 };
 
 use crate::{
-    Answer, Applied, ClassName, ClassRow, CloseReason, Command, DiskRow, DiskState, Event, NodeState, NodeUpdate,
-    Promise, Registration, VolumeRow, VolumeState, apply, meets, read,
+    Answer, Applied, ClassName, ClassRow, CloseReason, Command, DiskRow, DiskState, DurabilityPolicy, Event, NodeState,
+    NodeUpdate, Registration, VolumeRow, VolumeState, apply, meets, read,
     row::{DISK_USE, DiskUseRow},
 };
 
@@ -92,11 +92,11 @@ fn refuse(rows: &mut MemoryRows, command: &Command) -> Refusal {
 }
 
 /// One district for each entry, with so many nodes of one disk each, counted through from n1.
-fn cluster(nodes_in_districts: &[usize], promise: Promise, widest: &str) -> MemoryRows {
+fn cluster(nodes_in_districts: &[usize], promise: DurabilityPolicy, widest: &str) -> MemoryRows {
     cluster_with_disks(nodes_in_districts, 1, promise, widest)
 }
 
-fn cluster_with_disks(nodes_in_districts: &[usize], disks: u64, promise: Promise, widest: &str) -> MemoryRows {
+fn cluster_with_disks(nodes_in_districts: &[usize], disks: u64, promise: DurabilityPolicy, widest: &str) -> MemoryRows {
     let mut rows = MemoryRows::default();
     let places = nodes_in_districts.iter().enumerate().flat_map(|(place, nodes)| vec![place + 1; *nodes]);
     for (node, place) in (1..).zip(places) {
@@ -148,7 +148,7 @@ fn set_state(node: u64, state: NodeState) -> Command {
 }
 
 /// What every volume in hand must be: its slots on different nodes, and safe when all its shards are durable.
-fn check_volume(rows: &MemoryRows, promise: Promise, volume: &VolumeRow) {
+fn check_volume(rows: &MemoryRows, promise: DurabilityPolicy, volume: &VolumeRow) {
     assert_eq!(volume.slots.len(), volume.scheme.total());
     assert_eq!(nodes_of(volume).len(), volume.slots.len(), "one slot for each node: {volume:?}");
     let places = read::slot_places(rows, volume).expect("reads");

@@ -10,13 +10,12 @@
 use std::collections::BTreeMap;
 
 use strongroom_types::{
-    ErasureScheme, Message, PlacementEpoch, Reason, Refusal, ShardIndex, StraySlot, VolumeId, limits, msg,
+    ErasureScheme, Message, OrphanSlot, PlacementEpoch, Reason, Refusal, ShardIndex, VolumeId, limits, msg,
     rows::{RowError, Rows},
 };
 
 use crate::{
     ClassName, OPEN_VOLUMES_MAX, OPEN_VOLUMES_WANTED_MAX,
-    away::Lost,
     command::{Answer, SlotMove},
     faults,
     moves::{self, Standing},
@@ -27,6 +26,7 @@ use crate::{
         CLASSES, ClassRow, CloseReason, DISK_USE, DiskUseRow, META, MOVES, MetaRow, MoveRow, NODES, OPEN_VOLUMES, Slot,
         VOLUMES, VolumeRow, VolumeState,
     },
+    unreachable::Lost,
 };
 
 /// So many volumes may have been opened that nobody knows of.
@@ -216,7 +216,7 @@ pub(crate) fn begin_anew(rows: &mut dyn Rows) -> Outcome {
 }
 
 /// Lets volumes name the disks where their slots were found. Of several places of a slot, the latest counts. No place is released.
-pub(crate) fn adopt(rows: &mut dyn Rows, found: &[StraySlot]) -> Outcome {
+pub(crate) fn adopt(rows: &mut dyn Rows, found: &[OrphanSlot]) -> Outcome {
     let kept_below = META.read(rows, &())?.and_then(|meta| meta.kept_below);
     let mut changed = BTreeMap::new();
     for stray in found {
@@ -261,7 +261,7 @@ pub(crate) fn adopt(rows: &mut dyn Rows, found: &[StraySlot]) -> Outcome {
     done(Vec::new())
 }
 
-fn not_adopted(stray: &StraySlot) -> Stop {
+fn not_adopted(stray: &OrphanSlot) -> Stop {
     let message = msg!("slot-adoption-refused", slot = stray.slot, volume = stray.volume, node = stray.node);
     let remedy = msg!("hint-await-disk-scans");
     Refusal::new(Reason::WrongState, "C3", message, remedy).into()

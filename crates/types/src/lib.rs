@@ -7,7 +7,6 @@
 // The derived code names this crate.
 extern crate self as strongroom_types;
 
-pub mod assent;
 pub mod buffer;
 pub mod clock;
 pub mod cpu;
@@ -18,19 +17,19 @@ pub mod limits;
 pub mod media_type;
 pub mod message;
 mod named;
+mod orphan;
 pub mod reason;
 pub mod role;
 pub mod rows;
 pub mod rule;
 pub mod scheme;
+pub mod signed_decision;
 pub mod spoken;
-mod stray;
 pub mod time;
 mod timing;
 
 mod cbor;
 
-pub use assent::{Assent, MandateTerms, MistakeTerms, RestoreTerms};
 pub use clock::Clock;
 pub use digest::{
     ChunkDigest, CommandDigest, DrawCommitment, DrawDigest, DrawSeed, DrawShare, ItemDigest, KeyHash, NameDigest,
@@ -44,10 +43,11 @@ pub use id::{
 };
 pub use media_type::MediaType;
 pub use message::{Joint, Message, ToMessage};
+pub use orphan::OrphanSlot;
 pub use reason::{Cite, ErrorKind, Reason, Refusal};
 pub use role::Role;
 pub use scheme::ErasureScheme;
-pub use stray::StraySlot;
+pub use signed_decision::{DecisionText, MandateTerms, MistakeTerms, RestoreTerms};
 pub use strongroom_derive::ToMessage;
 pub use time::{CHINA, UnixMillis};
 pub use timing::Timing;

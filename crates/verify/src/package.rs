@@ -53,7 +53,7 @@ pub(crate) fn check(
         msg!("hint-digest-given-as-fingerprint")
     } else if other.is_some() {
         msg!("hint-compare-digest-with-letter")
-    } else if own.is_some() && faults.iter().all(|(path, fault)| is_stray(path, fault)) {
+    } else if own.is_some() && faults.iter().all(|(path, fault)| is_orphan(path, fault)) {
         msg!("hint-verify-without-added-files")
     } else {
         return Err(failure.hint(msg!("hint-keep-copy-contact-agency")));
@@ -71,7 +71,7 @@ fn digest_despite(faults: &Faults, top: &Path) -> Option<Sha256Digest> {
 }
 
 /// Whether a file was only added. An unlisted file that the check needs is worse: the steps after it were not taken.
-fn is_stray(path: &str, fault: &Fault) -> bool {
+fn is_orphan(path: &str, fault: &Fault) -> bool {
     let is_needed =
         [bag::POLICY, bag::CHECKPOINT, bag::CONTENTS].contains(&path) || original_of(Path::new(path)).is_some();
     matches!(fault, Fault::Unlisted) && !is_needed

@@ -4,11 +4,11 @@ mod admission;
 mod create;
 mod keys;
 mod machines;
+mod orphans;
 mod outsiders;
 mod plans;
 mod restore;
 mod risks;
-mod strays;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -90,9 +90,9 @@ pub(crate) enum Cluster {
     #[command(subcommand)]
     Restore(restore::Restore),
     /// Shards that are newer than the metadata that was restored; two people adopt them or dispose of them
-    Strays {
+    Orphans {
         #[command(subcommand)]
-        step: Option<strays::Strays>,
+        step: Option<orphans::Orphans>,
     },
     #[command(flatten)]
     Machine(Machine),
@@ -185,7 +185,7 @@ pub(crate) enum Voter {
 
 const DAY_MS: i64 = 24 * 3600 * 1000;
 /// After this, the status is shown without the end of the repair.
-const REPAIR_PATIENCE: Duration = Duration::from_secs(5);
+const REPAIR_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Cluster {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
@@ -195,7 +195,7 @@ impl Cluster {
             Self::Witness(witness) => return witness.run(globals).await,
             Self::TimeAuthority(authority) => return authority.run(globals).await,
             Self::Restore(restore) => return restore.run(globals),
-            Self::Strays { step } => return strays::run(globals, step).await,
+            Self::Orphans { step } => return orphans::run(globals, step).await,
             Self::Admission(admission) => match admission.run_offline(globals)? {
                 Some(admission) => Self::Admission(admission),
                 None => return Ok(()),
@@ -210,7 +210,7 @@ impl Cluster {
             | Self::Witness(_)
             | Self::TimeAuthority(_)
             | Self::Restore(_)
-            | Self::Strays { .. } => Ok(()),
+            | Self::Orphans { .. } => Ok(()),
             Self::Admit { request, keys_of } => admission::propose(globals, &client, &request, keys_of).await,
             Self::Admission(admission) => admission.run(globals, &client).await,
             Self::Voter(voter) => voter.run(globals, &client).await,
@@ -351,7 +351,7 @@ async fn show_status(globals: &Globals, client: &Client) -> Result<(), Failure> 
     let status = client.show_status().await?;
     let mut json = json::of(&status);
     if !status.concerns.is_empty()
-        && let Ok(Ok(repair)) = tokio::time::timeout(REPAIR_PATIENCE, client.ask(ShowRepairRequest {})).await
+        && let Ok(Ok(repair)) = tokio::time::timeout(REPAIR_TIMEOUT, client.ask(ShowRepairRequest {})).await
         && repair.left_bytes > 0
     {
         (json["left_bytes"], json["left_ms"]) = (repair.left_bytes.into(), repair.left_ms.into());
@@ -460,14 +460,14 @@ fn show_clock(globals: &Globals, clock: &ShowClockResponse) -> Result<(), Failur
         page.line("");
         if !clock.trusted {
             page.line(output.say(&msg!("clock-untrusted-disposal-frozen")));
-            page.line(what_mends(output, clock, behind_ms, unexplained_ms));
+            page.line(what_fixes(output, clock, behind_ms, unexplained_ms));
         }
         page.line(output.say(&msg!("clock-never-ahead-of-majority")));
     })
 }
 
 /// What thaws a clock that is not trusted, if the wall clocks are right as they are now.
-fn what_mends(output: Output, clock: &ShowClockResponse, behind_ms: i64, unexplained_ms: i64) -> String {
+fn what_fixes(output: Output, clock: &ShowClockResponse, behind_ms: i64, unexplained_ms: i64) -> String {
     let waits = &clock.waiting_correction_id;
     if !waits.is_empty() {
         return output.say(&msg!("hint-show-pending-correction")).to_owned() + waits;

@@ -42,8 +42,8 @@ const DISTRICTS: u64 = 3;
 /// The district that is lost.
 const LOST_DISTRICT: &str = "d3";
 const RECORDINGS: u32 = 3;
-const BACK_PATIENCE: Duration = Duration::from_secs(60);
-const KILL_PATIENCE: Duration = Duration::from_secs(10);
+const BACK_TIMEOUT: Duration = Duration::from_secs(60);
+const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How to show it.
 #[derive(Debug, Args)]
@@ -289,7 +289,7 @@ impl<'a> Story<'a> {
         let lost: Vec<_> = self.cluster.nodes().filter(|node| node.node.district == LOST_DISTRICT).collect();
         let names: Vec<_> = lost.iter().map(|node| node.node.name.clone()).collect();
         for node in &lost {
-            process::end(node, Signal::Kill, KILL_PATIENCE).await?;
+            process::end(node, Signal::Kill, KILL_TIMEOUT).await?;
         }
         self.print(&format!("   kill -9: {} ({LOST_DISTRICT})\n", names.join(" ")))?;
         let recording = footage::make(&self.stage.root.join("footage"), RECORDINGS + 1, &clock::system()?)?;
@@ -302,7 +302,7 @@ impl<'a> Story<'a> {
         for node in self.cluster.nodes().filter(|node| names.contains(&node.node.name)) {
             process::start(&node)?;
         }
-        health::wait(&self.cluster, &names, BACK_PATIENCE).await?;
+        health::wait(&self.cluster, &names, BACK_TIMEOUT).await?;
         self.say(&msg!("demo-district-back"))
     }
 

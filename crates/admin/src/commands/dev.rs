@@ -11,7 +11,7 @@ use strongroom_client::{Client, Failure};
 use strongroom_devcluster::create::{self, Plan};
 use strongroom_devcluster::folder::{DevFolder, NodeFolder};
 use strongroom_devcluster::process::{self, Signal};
-use strongroom_devcluster::start::{UP_PATIENCE, bring_up};
+use strongroom_devcluster::start::{UP_TIMEOUT, bring_up};
 use strongroom_devcluster::{console, health, node, samples};
 use strongroom_profile::Profile;
 use strongroom_proto::cluster::ShowStatusResponse;
@@ -24,9 +24,9 @@ use crate::migration;
 use crate::passphrase::Passphrase;
 
 /// A node that was told to end gets this long.
-const STOP_PATIENCE: Duration = Duration::from_secs(30);
+const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 /// A killed process is gone after this long, or the machine is in trouble.
-const KILL_PATIENCE: Duration = Duration::from_secs(10);
+const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What can be done with a local cluster.
 #[derive(Debug, Subcommand)]
@@ -136,8 +136,8 @@ impl Dev {
                 show_places(&cluster, output)
             }
             Self::Status { at } => show_status(&DevFolder::open(&at.dir)?, output).await,
-            Self::Stop { which } => end(&which, Signal::Terminate, STOP_PATIENCE, output).await,
-            Self::Kill { which } => end(&which, Signal::Kill, KILL_PATIENCE, output).await,
+            Self::Stop { which } => end(&which, Signal::Terminate, STOP_TIMEOUT, output).await,
+            Self::Kill { which } => end(&which, Signal::Kill, KILL_TIMEOUT, output).await,
             Self::Start { which } => start_again(&which, output).await,
             Self::AddNode { at, district, can_vote } => {
                 add_node(&at.dir, node::NewNode { district, can_vote }, output).await
@@ -173,10 +173,10 @@ async fn start_again(which: &Which, output: Output) -> Result<(), Failure> {
         process::start(&cluster.node(name)?)?;
     }
     if quorum_runs(&cluster) {
-        health::wait(&cluster, &which.nodes, UP_PATIENCE).await?;
+        health::wait(&cluster, &which.nodes, UP_TIMEOUT).await?;
         output.talk(output.lang.pair(output.say(&msg!("label-nodes-in-service")), which.nodes.join(" ")));
     } else {
-        health::wait_opened(&cluster, &which.nodes, UP_PATIENCE).await?;
+        health::wait_opened(&cluster, &which.nodes, UP_TIMEOUT).await?;
         output.talk(output.say(&msg!("dev-nodes-started-without-quorum")));
     }
     Ok(())
@@ -188,7 +188,7 @@ async fn add_node(dir: &Path, new: node::NewNode, output: Output) -> Result<(), 
     let admitted = node::admit(&cluster.context()?, &machine).await?;
     let name = node::join(&mut cluster, machine, admitted, new.can_vote, &Passphrase::default().on_demand(output))?;
     process::start(&cluster.node(&name)?)?;
-    health::wait(&cluster, slice::from_ref(&name), UP_PATIENCE).await?;
+    health::wait(&cluster, slice::from_ref(&name), UP_TIMEOUT).await?;
     let node = cluster.node(&name)?;
     let status = health::status(&cluster).await?;
     output.show(&node_json(&node, status.as_ref()), |page| {
@@ -224,8 +224,8 @@ async fn down(dir: &Path, delete: bool, output: Output) -> Result<(), Failure> {
         }
     }
     for node in cluster.nodes() {
-        if process::end(&node, Signal::Terminate, STOP_PATIENCE).await.is_err() {
-            process::end(&node, Signal::Kill, KILL_PATIENCE).await?;
+        if process::end(&node, Signal::Terminate, STOP_TIMEOUT).await.is_err() {
+            process::end(&node, Signal::Kill, KILL_TIMEOUT).await?;
         }
     }
     if delete {

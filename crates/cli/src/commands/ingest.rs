@@ -1,7 +1,7 @@
 //! `strongroom ingest`: originals into the cluster, each with its verified receipt.
 
 mod options;
-mod told;
+mod summary;
 
 use std::collections::BTreeMap;
 use std::io::{self, IsTerminal as _};
@@ -26,7 +26,7 @@ use strongroom_types::{Message, Reason, msg};
 use strongroom_verify::receipts;
 use tokio::time::{Instant, interval_at};
 
-use told::Outcome;
+use summary::Outcome;
 
 pub(crate) use options::Ingest;
 
@@ -62,7 +62,7 @@ impl Ingest {
         }
         let proofs = self.device_proof.as_ref().map(|(_, ending)| ending.as_str());
         let found = card::look(&self.paths, proofs);
-        told::skipped(output, &found.skipped);
+        summary::skipped(output, &found.skipped);
         let usual = IngestOptions::new(Arc::new(self.state.station()?));
         let options = IngestOptions {
             receipt: self.receipts.clone().map_or(ReceiptPlace::Beside, ReceiptPlace::In),
@@ -73,13 +73,13 @@ impl Ingest {
         };
         let verify = receipts::verifier(CustodyRecords, policy);
         let client = Client::connect(&context, globals.identity_in(&context, Usual::Station))?;
-        let bar = output.bar(&told::title(output, &found.files), found.size_bytes);
+        let bar = output.bar(&summary::title(output, &found.files), found.size_bytes);
         let waiting_told_at = Mutex::default();
         let waited_in_vain = AtomicBool::new(false);
         let run = Run { asked: &self, client, options, verify: &verify, bar, output, waiting_told_at, waited_in_vain };
         let outcomes = run.all(found, output).await;
-        told::outcomes(output, &self, &outcomes)?;
-        told::failure(outcomes)
+        summary::outcomes(output, &self, &outcomes)?;
+        summary::failure(outcomes)
     }
 
     /// What the command line and the file itself say of the file.

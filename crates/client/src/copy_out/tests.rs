@@ -5,7 +5,7 @@ use std::process::Command;
 use sha2::Digest;
 
 use super::*;
-use crate::testing::{MIB, NOW, PATIENCE, Running, footage};
+use crate::testing::{MIB, NOW, Running, TIMEOUT, footage};
 
 const REQUEST: RequestId = RequestId(1);
 
@@ -33,7 +33,7 @@ fn grant(running: &Running, sizes: &[u64]) {
 }
 
 async fn copy_out(client: &Client, folder: &Path) -> Result<CopiedOut, CopyOutError> {
-    tokio::time::timeout(PATIENCE, client.copy_out(REQUEST, &BTreeMap::new(), folder, |_| {})).await.expect("in time")
+    tokio::time::timeout(TIMEOUT, client.copy_out(REQUEST, &BTreeMap::new(), folder, |_| {})).await.expect("in time")
 }
 
 fn names(folder: &Path) -> Vec<String> {

@@ -18,7 +18,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::ReceiptFacts;
 use super::wire::Outgoing;
-use crate::file::{self, Look};
+use crate::file::{self, FileState};
 
 /// Pieces of an original by which it is known again, and the bytes of each. One that has no more is read whole.
 const SAMPLES: u64 = 16;
@@ -85,14 +85,14 @@ impl Sending {
 /// An original, opened. Clones share the file and the digests.
 #[derive(Clone)]
 pub(super) struct Reader {
-    look: Look,
+    look: FileState,
     is_on_card: bool,
     core: Arc<Mutex<Core>>,
 }
 
 struct Core {
     file: File,
-    look: Look,
+    look: FileState,
     hashed_bytes: u64,
     blake3: blake3::Hasher,
     sha256: Option<Sha256>,
@@ -113,13 +113,13 @@ impl Reader {
         if !metadata.is_file() {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, msg!("ingest-not-regular-file").into_error()));
         }
-        let look = Look::of(&metadata);
+        let look = FileState::of(&metadata);
         let core =
             Core { file, look, hashed_bytes: 0, blake3: blake3::Hasher::new(), sha256: sha256.then(Sha256::new) };
         Ok(Self { look, is_on_card: file::is_on_card(&metadata), core: Arc::new(Mutex::new(core)) })
     }
 
-    pub(super) const fn look(&self) -> Look {
+    pub(super) const fn look(&self) -> FileState {
         self.look
     }
 
@@ -271,7 +271,7 @@ impl Core {
     }
 
     fn check_unchanged(&self) -> io::Result<()> {
-        if Look::of(&self.file.metadata()?) == self.look { Ok(()) } else { Err(changed()) }
+        if FileState::of(&self.file.metadata()?) == self.look { Ok(()) } else { Err(changed()) }
     }
 }
 

@@ -22,7 +22,7 @@ use tokio::sync::OwnedMutexGuard;
 
 use super::{IngestError, Original};
 use crate::call::new_key;
-use crate::file::{self, Look};
+use crate::file::{self, FileState};
 
 /// A station's folder, and which originals it has in hand. What reads and writes the folder blocks.
 #[derive(Debug)]
@@ -153,13 +153,13 @@ pub(super) struct SealedOriginal {
     item: String,
     blake3: String,
     /// How the file looked that was read last.
-    pub(super) look: Look,
+    pub(super) look: FileState,
     /// Where it lay, for people.
     pub(super) path: String,
 }
 
 impl SealedOriginal {
-    pub(super) fn new(item: ItemId, blake3: ItemDigest, look: Look, path: String) -> Self {
+    pub(super) fn new(item: ItemId, blake3: ItemDigest, look: FileState, path: String) -> Self {
         Self { item: item.to_string(), blake3: blake3.to_string(), look, path }
     }
 

@@ -2,7 +2,7 @@ use std::fs;
 
 use super::*;
 use crate::file;
-use crate::testing::{CLUSTER, MIB, NOW, PATIENCE, Running, Silent, footage, verify};
+use crate::testing::{CLUSTER, MIB, NOW, Running, Silent, TIMEOUT, footage, verify};
 
 fn original() -> Original {
     Original {
@@ -34,7 +34,7 @@ fn write(running: &Running, bytes: &[u8]) -> PathBuf {
 async fn ingest(client: &Client, path: &Path, options: &IngestOptions) -> Result<IngestedItem, IngestError> {
     let (original, ignore) = (original(), |_| {});
     let job = client.ingest_file(path, &original, options, &verify, ignore);
-    tokio::time::timeout(PATIENCE, job).await.expect("in time")
+    tokio::time::timeout(TIMEOUT, job).await.expect("in time")
 }
 
 fn check(running: &Running, path: &Path, bytes: &[u8], done: &IngestedItem) {
@@ -101,7 +101,7 @@ async fn a_killed_client_goes_on_with_the_same_upload() {
             tokio::task::yield_now().await;
         }
     };
-    tokio::time::timeout(PATIENCE, released).await.expect("its thread ends too");
+    tokio::time::timeout(TIMEOUT, released).await.expect("its thread ends too");
 
     let mut hashed = 0;
     let (original, options, client) = (original(), options(&running), running.client());
@@ -192,7 +192,7 @@ async fn a_file_that_changes_while_it_is_read_is_not_sealed_and_its_stream_does_
             tokio::task::yield_now().await;
         }
     };
-    tokio::time::timeout(PATIENCE, broken_off).await.expect("the node sees a reset, not an end");
+    tokio::time::timeout(TIMEOUT, broken_off).await.expect("the node sees a reset, not an end");
     assert!(running.fake.state().uploads.values().all(|upload| !upload.sealed));
     assert!(!file::beside(&path, ".receipt").exists());
 }
@@ -527,7 +527,7 @@ async fn a_cluster_that_asks_to_try_again_is_waited_for_until_patience_ends() {
         };
         let (original, options) = (original(), options(&running));
         let job = client.ingest_file(&path, &original, &options, &verify, tell);
-        tokio::time::timeout(PATIENCE, job).await.expect("in time").expect("ingested, with a leader");
+        tokio::time::timeout(TIMEOUT, job).await.expect("in time").expect("ingested, with a leader");
         assert_eq!(told, if size == 100 { 3 } else { 6 });
     }
 }

@@ -37,7 +37,7 @@ routes! {
 }
 
 /// A page gives a sign of life this often.
-const BEAT: Duration = Duration::from_secs(10);
+const HEARTBEAT: Duration = Duration::from_secs(10);
 /// In a hidden tab the browser lets it do so only once a minute.
 const SILENCE_MAX: Duration = Duration::from_secs(90);
 /// A page that has gone may only be loading again.
@@ -123,7 +123,7 @@ async fn player(v: &Visit) -> Answer {
     let page = Page::new(parts::item_name(&item)).crumb(item_address(&granted.item_id), v.t("资料页", "The item"));
     page.asset("media.css").asset("play.js").show(html! {
         .split #viewing data-address=(here) data-key=(v.form_key()) data-now=(v.now().0) data-at=(v.get("at"))
-            data-beat-ms=(v.console.timing.of(BEAT).as_millis()) {
+            data-beat-ms=(v.console.timing.of(HEARTBEAT).as_millis()) {
             .stack {
                 noscript { (parts::note(Tone::Amber, v.t("播放需要启用 JavaScript。", "The player needs JavaScript."))) }
                 #undecodable role="alert" hidden[element.is_some()] { (cannot_show(v)) }

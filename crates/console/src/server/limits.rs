@@ -16,7 +16,7 @@ const CONNECTIONS_MAX: usize = 900;
 /// a router, gets 180; each further greedy one gets fewer.
 const FREE_PER_HELD: usize = 4;
 /// How long a browser may take no byte. A paused player takes none, and its view lasts for half an hour.
-const TAKING_PATIENCE: Duration = Duration::from_secs(35 * 60);
+const TAKING_TIMEOUT: Duration = Duration::from_secs(35 * 60);
 
 /// Held for as long as a connection is open.
 pub(super) type Seat = Arc<()>;
@@ -70,7 +70,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Impatient<S> {
             self.deadline = None;
             return written;
         }
-        let deadline = self.deadline.get_or_insert_with(|| Box::pin(sleep(TAKING_PATIENCE)));
+        let deadline = self.deadline.get_or_insert_with(|| Box::pin(sleep(TAKING_TIMEOUT)));
         deadline.as_mut().poll(cx).map(|()| Err(io::ErrorKind::TimedOut.into()))
     }
 
@@ -117,7 +117,7 @@ mod tests {
             Ok(())
         };
         tokio::try_join!(ours.write_all(b"film"), pauses).expect("goes on");
-        let cut = timeout(2 * TAKING_PATIENCE, ours.write_all(b"more")).await.expect("ends");
+        let cut = timeout(2 * TAKING_TIMEOUT, ours.write_all(b"more")).await.expect("ends");
         assert_eq!(cut.expect_err("nobody reads").kind(), io::ErrorKind::TimedOut);
     }
 }

@@ -81,7 +81,7 @@ impl Passkeys {
         }
         let fits = match record.bytes(Fact::AssentText) {
             Some(text) => verified.is_over(text) && self.fits(record, text),
-            None => signature::LONG_ASSENTS.contains(&record.act),
+            None => signature::LONG_DECISIONS.contains(&record.act),
         };
         if !fits || !self.challenges.insert(verified.challenge.to_owned()) {
             return Err(msg!("passkey-signed-other-decision"));

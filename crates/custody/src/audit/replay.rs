@@ -35,7 +35,7 @@ use crate::{
         correction::Mistake,
     },
     registers::unit::UnitEnd,
-    rulebook::floors::{Retention, VersionRow},
+    rulebook::minimum_retention::{Retention, VersionRow},
 };
 
 /// Rows as the records so far give them.

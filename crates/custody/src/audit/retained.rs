@@ -29,8 +29,8 @@ use crate::{
     },
     registers::unit::{self, UnitEnd, UnitRow},
     rulebook::{
-        floors::{self, Retention, VersionsRow},
         in_force::{self, ProfileRow},
+        minimum_retention::{self, Retention, VersionsRow},
     },
 };
 
@@ -81,7 +81,7 @@ pub const QUERY_HOLDS: Table<HoldId, HoldId> = of(&hold::QUERY_HOLDS);
 pub const CORRECTIONS: Table<u64, KeptCorrection> = of(&correction::CORRECTIONS);
 
 /// Floors of each profile.
-pub const PROFILE_VERSIONS: Table<ProfileName, VersionsRow> = of(&floors::PROFILE_VERSIONS);
+pub const PROFILE_VERSIONS: Table<ProfileName, VersionsRow> = of(&minimum_retention::PROFILE_VERSIONS);
 
 /// Batches of disposal.
 pub const DISPOSALS: Table<u64, KeptBatch> = of(&disposal::DISPOSALS);

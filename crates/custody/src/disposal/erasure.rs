@@ -313,7 +313,7 @@ pub fn permitted(record: &[u8]) -> Result<Permitted, NoPermit> {
     }
     let (kind, root) = match record.act {
         Act::DisposalExecute => (PermitKind::Disposal, Fact::EraseRoot),
-        Act::UploadExpire | Act::UploadResume | Act::StrayDispose => (PermitKind::Debris, Fact::EraseRoot),
+        Act::UploadExpire | Act::UploadResume | Act::OrphanDispose => (PermitKind::Debris, Fact::EraseRoot),
         Act::SecretExecute => (PermitKind::Removal, Fact::RemovalRoot),
         Act::SlotRelease => (PermitKind::Release, Fact::EraseRoot),
         other => return Err(NoPermit::OtherAct(other.name())),

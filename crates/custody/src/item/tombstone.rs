@@ -8,7 +8,7 @@ use strongroom_types::{
 use crate::{
     base::step::DisposalStepRow,
     item::{ItemRow, UploadEnd},
-    rulebook::floors::Retention,
+    rulebook::minimum_retention::Retention,
 };
 
 /// What remains of items and uploads that are gone.

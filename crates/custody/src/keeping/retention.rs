@@ -24,8 +24,8 @@ use crate::{
     },
     registers::unit,
     rulebook::{
-        floors::{self, Retention},
         in_force::{PROFILES, ProfileRow},
+        minimum_retention::{self, Retention},
     },
 };
 
@@ -232,7 +232,7 @@ pub fn at_seal(profile: &ProfileRow, version: u64, start: UnixMillis) -> Retenti
 
 /// The floor of an item: of the version that sealed it, or of a later one that is higher.
 fn floor_of(rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<Kept, RowError> {
-    let governing = floors::governing(rows, &item.retention)?;
+    let governing = minimum_retention::governing(rows, &item.retention)?;
     // The record that set this floor: the seal, or the activation of a later version.
     let sealing = governing.version.version == item.retention.version;
     let seq = if sealing { item.seq } else { governing.version.seq };
@@ -267,7 +267,7 @@ fn taken(
         return Ok(None);
     }
     let under = Retention { start: item.retention.start, profile, version, floor_until: None };
-    let until = floors::until(rows, &under)?;
+    let until = minimum_retention::until(rows, &under)?;
     Ok(Some(Kept { by: Keeper::Taken(by, under.profile), until, seq }))
 }
 
@@ -412,7 +412,7 @@ pub fn explain(rows: &(impl Rows + ?Sized), item: &ItemRow, kept: Vec<Kept>) -> 
 /// The rule by which the item's profile explains this keeper, in its newest version; `or` if the profile says nothing.
 fn cited(rows: &(impl Rows + ?Sized), item: &ItemRow, by: &Keeper, or: &str) -> Result<Source, RowError> {
     let name = &item.retention.profile;
-    let newest = floors::versions(rows, name)?.newest().map(|newest| newest.version);
+    let newest = minimum_retention::versions(rows, name)?.newest().map(|newest| newest.version);
     let row = newest.map(|version| PROFILES.read(rows, &(name.clone(), version))).transpose()?.flatten();
     let source = row.as_ref().and_then(|row| match by {
         Keeper::Trigger(code, ..) => {
@@ -505,7 +505,7 @@ fn told_floor(
     until: Option<UnixMillis>,
 ) -> Result<(Source, String, Message), RowError> {
     let retention = &item.retention;
-    let version = floors::governing(rows, retention)?.version.version;
+    let version = minimum_retention::governing(rows, retention)?.version.version;
     let profile = PROFILES.read(rows, &(retention.profile.clone(), version))?;
     let floor = profile.as_ref().and_then(|row| row.profile.floor.as_ref());
     let named = format!("{}@{version}", retention.profile);

@@ -41,7 +41,7 @@ use crate::{
 
 /// Says that the caller did not sign a decision that was signed in their name.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct DisownAssent {
+pub struct DisownDecision {
     /// Record of the decision.
     #[n(0)]
     pub assent: RecordSeq,
@@ -50,7 +50,7 @@ pub struct DisownAssent {
     pub reason: String,
 }
 
-pub(crate) fn disown(decision: &mut Decision<'_>, command: &DisownAssent) -> Result<RecordSeq, Stop> {
+pub(crate) fn disown(decision: &mut Decision<'_>, command: &DisownDecision) -> Result<RecordSeq, Stop> {
     let by = decision.authorize(Act::AssentDisown)?;
     check_reason(&command.reason)?;
     let key = (by.id, newest_first(command.assent.0));

@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// The longest rest of what spreads.
-const SPREAD_REST_MS_MAX: u64 = 30 * 24 * 3600 * 1000;
+const REBALANCE_BACKOFF_MS_MAX: u64 = 30 * 24 * 3600 * 1000;
 
 /// A decision about a node or one disk of it.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -55,13 +55,13 @@ pub enum MachineChange {
     LostIn(#[n(0)] u64),
     /// Slots spread from fuller disks to emptier ones, until those are about even.
     #[n(4)]
-    Spread,
+    Rebalance,
     /// That rests for so many milliseconds, and goes on by itself.
     #[n(5)]
-    RestSpread(#[n(0)] u64),
+    PauseRebalance(#[n(0)] u64),
     /// That ends where it is.
     #[n(6)]
-    EndSpread,
+    EndRebalance,
 }
 
 impl MachineChange {
@@ -72,7 +72,7 @@ impl MachineChange {
             Self::Drain | Self::Undrain => Act::NodeDrain,
             Self::Remove => Act::NodeRemove,
             Self::LostIn(_) => Act::NodeLost,
-            Self::Spread | Self::RestSpread(_) | Self::EndSpread => Act::NodeSpread,
+            Self::Rebalance | Self::PauseRebalance(_) | Self::EndRebalance => Act::NodeRebalance,
         }
     }
 
@@ -84,9 +84,9 @@ impl MachineChange {
             Self::Remove => "removed",
             Self::LostIn(0) => "lost",
             Self::LostIn(_) => "away",
-            Self::Spread => "slots spread",
-            Self::RestSpread(_) => "spreading rests",
-            Self::EndSpread => "spreading ends",
+            Self::Rebalance => "slots spread",
+            Self::PauseRebalance(_) => "spreading rests",
+            Self::EndRebalance => "spreading ends",
         }
     }
 }
@@ -99,7 +99,7 @@ pub(crate) fn change(decision: &mut Decision<'_>, command: &ChangeMachine) -> Re
     if let Some(refusal) = &command.impossible {
         return Err(refusal.clone().into());
     }
-    if matches!(command.change, MachineChange::RestSpread(ms) if ms > SPREAD_REST_MS_MAX) {
+    if matches!(command.change, MachineChange::PauseRebalance(ms) if ms > REBALANCE_BACKOFF_MS_MAX) {
         return Err(Refusal::invalid(msg!("rebalance-pause-too-long")).into());
     }
     let mut facts: BTreeMap<Fact, Value> = BTreeMap::from([
@@ -112,7 +112,7 @@ pub(crate) fn change(decision: &mut Decision<'_>, command: &ChangeMachine) -> Re
     if let Some(disk) = &command.disk {
         facts.insert(Fact::Disk, disk.as_bytes().as_slice().into());
     }
-    if let MachineChange::LostIn(ms @ 1..) | MachineChange::RestSpread(ms) = command.change {
+    if let MachineChange::LostIn(ms @ 1..) | MachineChange::PauseRebalance(ms) = command.change {
         let until = decision.wall.plus_ms(i64::try_from(ms).unwrap_or(i64::MAX));
         facts.insert(Fact::Until, until.into());
     }

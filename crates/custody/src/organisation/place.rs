@@ -42,8 +42,8 @@ const BY_CERTIFICATE: [Act; 8] = [
     Act::VoterApprove,
     Act::KeysApprove,
     Act::NodeApprove,
-    Act::StrayAdopt,
-    Act::StrayDispose,
+    Act::OrphanAdopt,
+    Act::OrphanDispose,
     Act::WitnessSet,
     Act::StampAuthority,
 ];

@@ -29,8 +29,8 @@ use crate::{
         decision::Decision,
     },
     rulebook::{
-        floors::{self, PROFILE_VERSIONS, VersionRow, VersionsRow},
         in_force::{PROFILES, ProfileRow},
+        minimum_retention::{self, PROFILE_VERSIONS, VersionRow, VersionsRow},
     },
 };
 
@@ -236,7 +236,7 @@ pub(crate) fn activate(
     }
     let seq = decision.record(Act::ProfileActivate, "C1", Vec::new(), facts);
     let since = clock::read(decision.rows)?.t;
-    floors::append(decision.rows, &name, VersionRow { version, since, seq, floor_months })?;
+    minimum_retention::append(decision.rows, &name, VersionRow { version, since, seq, floor_months })?;
     PROFILES.write(decision.rows, &(name, version), &ProfileRow { toml, profile, seq });
     Ok(seq)
 }

@@ -15,8 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    Assent, ClusterId, IdempotencyKey, KeyHash, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, RestoreTerms,
-    Role, TreeHash, UnixMillis, limits, msg,
+    ClusterId, DecisionText, IdempotencyKey, KeyHash, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal,
+    RestoreTerms, Role, TreeHash, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table, encode},
 };
 
@@ -91,8 +91,8 @@ pub struct RestorePlan {
 impl RestorePlan {
     /// What people sign.
     #[must_use]
-    pub fn assent(&self) -> Assent {
-        Assent::restore_cluster(&RestoreTerms {
+    pub fn assent(&self) -> DecisionText {
+        DecisionText::restore_cluster(&RestoreTerms {
             node: self.node,
             entry: (self.term, self.index),
             records: self.size,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    Assent, Cite, ItemId, KeyHash, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, msg,
+    Cite, DecisionText, ItemId, KeyHash, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, msg,
     rows::{RowError, Rows},
 };
 
@@ -22,12 +22,12 @@ use crate::{
         console::STEPS_THROUGH,
         login::{LOGINS, LoginRow},
         passkey::{self, Touch},
-        signature::{self, ASSENTS, NEWEST_ASSENT, SIGNED, SignedRow},
+        signature::{self, NEWEST_ASSENT, SIGNED, SIGNED_DECISIONS, SignedRow},
     },
 };
 
 /// The longest assent that a record holds. A longer one lists many items, which the record names anyway.
-const ASSENT_TEXT_BYTES_MAX: usize = 16 << 10;
+const DECISION_TEXT_BYTES_MAX: usize = 16 << 10;
 
 /// Items and facts that a command names.
 pub(crate) type About = (Vec<ItemId>, BTreeMap<Fact, Value>);
@@ -94,7 +94,7 @@ impl<'a> Decision<'a> {
 
 impl Decision<'_> {
     /// What takes the decider's signature has it, and it is not one that was used before. Nodes decide nothing of these.
-    pub(crate) fn check_assent(&mut self, asked: Option<&Assent>) -> Result<(), Stop> {
+    pub(crate) fn check_assent(&mut self, asked: Option<&DecisionText>) -> Result<(), Stop> {
         let Some(assent) = asked else { return Ok(()) };
         let principal = self.authorize(self.asked)?;
         let Some(signed) = &self.context.signed else { return Err(signature::missing(assent).into()) };
@@ -113,7 +113,7 @@ impl Decision<'_> {
             return Err(Refusal::new(Reason::AssentMissing, "C5", message, remedy).into());
         }
         let used = (principal.id.clone(), signed.key.clone());
-        if ASSENTS.read(&*self.rows, &used)?.is_some() {
+        if SIGNED_DECISIONS.read(&*self.rows, &used)?.is_some() {
             return Err(Refusal::new(
                 Reason::IdempotencyKeyReused,
                 "C5",
@@ -122,7 +122,7 @@ impl Decision<'_> {
             )
             .into());
         }
-        ASSENTS.write(self.rows, &used, &self.next_seq());
+        SIGNED_DECISIONS.write(self.rows, &used, &self.next_seq());
         NEWEST_ASSENT.write(self.rows, &(), &newest.max(at));
         self.keep_signature(assent, signed)?;
         if principal.is_person() {
@@ -143,7 +143,7 @@ impl Decision<'_> {
     }
 
     /// Keeps a signature for the record. That of a passkey is checked here.
-    fn keep_signature(&mut self, assent: &Assent, signed: &Signed) -> Result<(), Stop> {
+    fn keep_signature(&mut self, assent: &DecisionText, signed: &Signed) -> Result<(), Stop> {
         let Signed { key, signature } = signed;
         self.assent = BTreeMap::from([
             (Fact::AssentKey, key.as_str().into()),
@@ -156,7 +156,7 @@ impl Decision<'_> {
         let (touch, seq) = (passkey::check(&*self.rows, &caller, assent, signed)?, self.next_seq());
         self.assent.insert(Fact::AssentAuthenticator, asserted.authenticator.as_slice().into());
         self.assent.insert(Fact::AssentClient, asserted.client.as_slice().into());
-        if touch.text.len() <= ASSENT_TEXT_BYTES_MAX || !signature::LONG_ASSENTS.contains(&self.asked) {
+        if touch.text.len() <= DECISION_TEXT_BYTES_MAX || !signature::LONG_DECISIONS.contains(&self.asked) {
             self.assent.insert(Fact::AssentText, touch.text.as_bytes().into());
         }
         if passkey::note_use(self.rows, &touch, self.wall, seq)? {

@@ -4,7 +4,7 @@ use minicbor::bytes::ByteVec;
 use strongroom_profile::act::Act;
 use strongroom_types::named;
 use strongroom_types::{
-    Assent, KeyHash, Message, PrincipalId, Reason, RecordSeq, Refusal, Sha256Digest, UnixMillis, msg,
+    DecisionText, KeyHash, Message, PrincipalId, Reason, RecordSeq, Refusal, Sha256Digest, UnixMillis, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -107,7 +107,7 @@ pub struct Touch {
 ///
 /// # Errors
 /// [`Stop`] with `PASSKEY_REFUSED`, or `ASSENT_MISSING` where something else was signed.
-pub fn check(rows: &dyn Rows, caller: &KeyHash, assent: &Assent, signed: &Signed) -> Result<Touch, Stop> {
+pub fn check(rows: &dyn Rows, caller: &KeyHash, assent: &DecisionText, signed: &Signed) -> Result<Touch, Stop> {
     let (by, key) = (access::identify(rows, caller)?, signature::key_of(&signed.signature));
     let person = if assent.act() == Act::PasskeyOffer.name() {
         Some(by.id.clone()).filter(|_| assent.subject() == key.to_string())

@@ -6,13 +6,14 @@ use aws_lc_rs::signature::{
 };
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    Assent, IdempotencyKey, KeyHash, Message, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, msg, rows::Table,
+    DecisionText, IdempotencyKey, KeyHash, Message, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, msg,
+    rows::Table,
 };
 
 use crate::base::{check, clock::ClockRow, context::Signature};
 
 /// Assents that were used, by whose and the call's key, with the record of the decision: none counts twice.
-pub const ASSENTS: Table<(PrincipalId, IdempotencyKey), RecordSeq> = Table::new(89, "assents");
+pub const SIGNED_DECISIONS: Table<(PrincipalId, IdempotencyKey), RecordSeq> = Table::new(89, "assents");
 
 /// The latest time at which an assent that counted was made.
 pub const NEWEST_ASSENT: Table<(), UnixMillis> = Table::new(95, "newest_assent");
@@ -56,10 +57,10 @@ pub struct SignedRow {
 }
 
 /// Acts whose assent lists items, and may be too long for a record to hold it.
-pub(crate) const LONG_ASSENTS: [Act; 2] = [Act::RequestApprove, Act::DisposalApprove];
+pub(crate) const LONG_DECISIONS: [Act; 2] = [Act::RequestApprove, Act::DisposalApprove];
 
 /// An assent is good for an hour either way, so that clocks need not agree to the minute.
-const ASSENT_MS_MAX: i64 = 3600 * 1000;
+const DECISION_AGE_MS_MAX: i64 = 3600 * 1000;
 
 /// SubjectPublicKeyInfo in DER before the key's own bytes (RFC 5480, RFC 8410), and how such a key signs.
 const ALGORITHMS: [(&[u8], &dyn VerificationAlgorithm); 3] = [
@@ -126,12 +127,12 @@ fn verifies(kinds: &[(&[u8], &'static dyn VerificationAlgorithm)], message: &[u8
 /// have passed already, and somebody may have withheld an assent from such an hour. So by compliance time, an assent
 /// counts only if it is not older than `newest`, the newest one that counted, by more than the tolerance.
 pub(crate) fn is_fresh(clock: &ClockRow, wall: UnixMillis, newest: UnixMillis, at: UnixMillis) -> bool {
-    let is_near = |now: UnixMillis| at.since_ms(now).saturating_abs() <= ASSENT_MS_MAX;
-    is_near(wall) || (is_near(clock.t) && at >= newest.plus_ms(-ASSENT_MS_MAX))
+    let is_near = |now: UnixMillis| at.since_ms(now).saturating_abs() <= DECISION_AGE_MS_MAX;
+    is_near(wall) || (is_near(clock.t) && at >= newest.plus_ms(-DECISION_AGE_MS_MAX))
 }
 
 /// The refusal of a decision that comes without its signature.
-pub(crate) fn missing(assent: &Assent) -> Refusal {
+pub(crate) fn missing(assent: &DecisionText) -> Refusal {
     Refusal::new(
         Reason::AssentMissing,
         "C5",
@@ -184,12 +185,12 @@ mod tests {
             let clock = ClockRow { t: now.plus_ms(t), ..ClockRow::default() };
             is_fresh(&clock, now.plus_ms(wall), now.plus_ms(newest), now.plus_ms(at))
         };
-        assert!(at(0, 0, 0, 0) && at(0, 0, 0, ASSENT_MS_MAX) && at(0, 0, 0, -ASSENT_MS_MAX));
-        assert!(!at(0, 0, 0, ASSENT_MS_MAX + 1) && !at(0, 0, 0, -ASSENT_MS_MAX - 1));
+        assert!(at(0, 0, 0, 0) && at(0, 0, 0, DECISION_AGE_MS_MAX) && at(0, 0, 0, -DECISION_AGE_MS_MAX));
+        assert!(!at(0, 0, 0, DECISION_AGE_MS_MAX + 1) && !at(0, 0, 0, -DECISION_AGE_MS_MAX - 1));
         // All voters' clocks are ten years ahead, or T lags behind an outage: people go on deciding.
         assert!(at(0, 3650 * DAY, 0, 0) && at(-90 * DAY, 0, 0, 0));
         // An assent that was withheld counts neither while T lags nor when T reaches its time.
-        assert!(!at(-90 * DAY, 0, 0, -2 * ASSENT_MS_MAX));
+        assert!(!at(-90 * DAY, 0, 0, -2 * DECISION_AGE_MS_MAX));
         assert!(!at(0, 90 * DAY, 89 * DAY, 0));
     }
 

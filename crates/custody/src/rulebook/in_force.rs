@@ -11,7 +11,7 @@ use strongroom_types::{
 use crate::{
     base::{check::every, step::Stop},
     registers::unit,
-    rulebook::floors::PROFILE_VERSIONS,
+    rulebook::minimum_retention::PROFILE_VERSIONS,
 };
 
 /// Every version of every profile.

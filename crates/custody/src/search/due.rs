@@ -13,7 +13,7 @@ use crate::{
     item::{self, ItemRow},
     keeping::retention::{Keepers, Kept},
     registers::unit::UNITS,
-    rulebook::floors,
+    rulebook::minimum_retention,
     search::{DAY_MS, Page, card::Position, day_of, filing::ITEMS_BY_AGE, merge::Merge},
 };
 
@@ -51,7 +51,9 @@ pub fn list(
 ) -> Result<(Vec<Due>, Option<Position>), Stop> {
     let mut old = Merge::of(ITEMS_BY_AGE.id);
     for profile in every(&UNITS, rows)?.into_iter().map(|unit| unit.profile).collect::<BTreeSet<_>>() {
-        if let Some(months) = floors::versions(rows, &profile)?.newest().and_then(|newest| newest.floor_months) {
+        if let Some(months) =
+            minimum_retention::versions(rows, &profile)?.newest().and_then(|newest| newest.floor_months)
+        {
             old.add(&profile, Position::first_of(latest_start(months, by)));
         }
     }

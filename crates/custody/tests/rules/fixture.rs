@@ -505,7 +505,7 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
         // What is handed out may be held by the same entry 复制留存.
         (Command::BeginSession(_), _) => records.len().min(2),
         // The matter is withdrawn and the passkey revoked, where that is possible.
-        (Command::DisownAssent(_), _) => records.len().clamp(1, 3),
+        (Command::DisownDecision(_), _) => records.len().clamp(1, 3),
         // Widening takes the first step of a release back.
         (Command::PlaceHold(_), _) => 1 + records.iter().filter(|one| one.act == Act::HoldKeep).count(),
         // Each passkey of the person is revoked.
@@ -565,7 +565,7 @@ fn act_of(command: &Command) -> Act {
         Command::RegisterPasskey(_) => Act::PasskeyRegister,
         Command::ConfirmPasskey(_) => Act::PasskeyConfirm,
         Command::RevokePasskey(_) => Act::PasskeyRevoke,
-        Command::DisownAssent(_) => Act::AssentDisown,
+        Command::DisownDecision(_) => Act::AssentDisown,
         Command::ResumeUpload(_) => Act::UploadResume,
         Command::CommitProgress(_) => Act::UploadProgress,
         Command::Seal(_) | Command::SealOriginal(_) => Act::ItemSeal,
@@ -629,9 +629,9 @@ fn act_of(command: &Command) -> Act {
         Command::SetTimeAuthority(_) => Act::StampAuthority,
         Command::StampCheckpoint(_) => Act::StampCheckpoint,
         Command::NoteSm3(_) => Act::ItemSm3,
-        Command::NoteStrays(_) => Act::StrayNote,
-        Command::AdoptStrays(_) => Act::StrayAdopt,
-        Command::DisposeStrays(_) => Act::StrayDispose,
+        Command::NoteOrphans(_) => Act::OrphanNote,
+        Command::AdoptOrphans(_) => Act::OrphanAdopt,
+        Command::DisposeOrphans(_) => Act::OrphanDispose,
         Command::OfferDevice(offer) => match offer.way {
             Way::Issue => Act::DeviceIssue,
             Way::HandOver => Act::DeviceHandOver,
@@ -738,7 +738,7 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         Command::BindCase(bind) => bind.items.iter().take(limits::BATCH_ITEMS_MAX).copied().collect(),
         Command::PlaceHold(place) => place.scope.items.iter().take(limits::BATCH_ITEMS_MAX).copied().collect(),
         Command::ProposeCorrection(propose) => propose.mistake.item().into_iter().collect(),
-        Command::DisposeStrays(dispose) => dispose.items.iter().take(limits::ERASE_TARGETS_MAX).copied().collect(),
+        Command::DisposeOrphans(dispose) => dispose.items.iter().take(limits::ERASE_TARGETS_MAX).copied().collect(),
         Command::NoteSm3(note) => vec![note.item],
         Command::ProposeDisposal(propose) => {
             propose.items.iter().take(limits::DISPOSAL_ITEMS_MAX).map(|proposed| proposed.item).collect()
@@ -789,8 +789,8 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         | Command::NoteWitness(_)
         | Command::SetTimeAuthority(_)
         | Command::StampCheckpoint(_)
-        | Command::NoteStrays(_)
-        | Command::AdoptStrays(_)
+        | Command::NoteOrphans(_)
+        | Command::AdoptOrphans(_)
         | Command::SteerScrub(_) => Vec::new(),
         Command::OfferDevice(_)
         | Command::AnswerOffer(_)
@@ -834,7 +834,7 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         Command::OfferCase(_) | Command::AnswerCase(_) => Vec::new(),
         Command::SetConsoles(_) | Command::OpenLogin(_) | Command::CloseLogin(_) => Vec::new(),
         Command::InvitePasskey(_) | Command::OfferPasskey(_) | Command::RegisterPasskey(_) => Vec::new(),
-        Command::ConfirmPasskey(_) | Command::RevokePasskey(_) | Command::DisownAssent(_) => Vec::new(),
+        Command::ConfirmPasskey(_) | Command::RevokePasskey(_) | Command::DisownDecision(_) => Vec::new(),
         Command::LeavePrincipal(_) | Command::StayPrincipal(_) => Vec::new(),
         Command::RecordDraw(_) | Command::CommitDraw(_) | Command::RevealDraw(_) => Vec::new(),
         Command::OpenPackage(_) | Command::RecordPackage(_) | Command::ReceivePackage(_) => Vec::new(),

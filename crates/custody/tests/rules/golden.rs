@@ -47,8 +47,8 @@ use strongroom_custody::{
         viewlist::{ListClosed, ViewListRow},
     },
     rulebook::{
-        floors::{Retention, VersionRow, VersionsRow},
         in_force::ProfileRow,
+        minimum_retention::{Retention, VersionRow, VersionsRow},
     },
 };
 use strongroom_profile::{Profile, act::Act, acts::RequestAct, equipment::DeviceType};

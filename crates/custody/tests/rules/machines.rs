@@ -29,9 +29,9 @@ fn operators_decide_about_machines_and_nobody_else_does() {
         (MachineChange::Remove, Act::NodeRemove, "removed"),
         (MachineChange::LostIn(0), Act::NodeLost, "lost"),
         (MachineChange::LostIn(60_000), Act::NodeLost, "away"),
-        (MachineChange::Spread, Act::NodeSpread, "slots spread"),
-        (MachineChange::RestSpread(60_000), Act::NodeSpread, "spreading rests"),
-        (MachineChange::EndSpread, Act::NodeSpread, "spreading ends"),
+        (MachineChange::Rebalance, Act::NodeRebalance, "slots spread"),
+        (MachineChange::PauseRebalance(60_000), Act::NodeRebalance, "spreading rests"),
+        (MachineChange::EndRebalance, Act::NodeRebalance, "spreading ends"),
     ] {
         cluster.refused("legal", asked(change(what)), Reason::RoleNotAllowed);
         cluster.refused("security", asked(change(what)), Reason::RoleNotAllowed);
@@ -62,7 +62,7 @@ fn a_plan_is_carried_out_by_operators_as_one_record() {
     let of = |node, change| PlannedChange { node: NodeId(node), disk: None, change };
     let class = PlannedClass { name: "evidence".to_owned(), promise: String::new(), scheme: "6+3".to_owned() };
     let plan = ApplyPlan {
-        changes: vec![of(3, MachineChange::Drain), of(0, MachineChange::Spread)],
+        changes: vec![of(3, MachineChange::Drain), of(0, MachineChange::Rebalance)],
         classes: vec![class],
         planned_for: Vec::new(),
         reason: "新增机器".to_owned(),

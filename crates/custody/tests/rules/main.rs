@@ -6,6 +6,7 @@
 mod absurd;
 mod fixture;
 
+mod aliases;
 mod cases;
 mod chains;
 mod corrections;
@@ -31,7 +32,6 @@ mod removals;
 mod requests;
 mod retained;
 mod roles;
-mod said;
 mod samples;
 mod searches;
 mod sessions;
@@ -40,10 +40,10 @@ mod uploads;
 mod approvals;
 mod articles;
 mod asking;
-mod assents;
 mod mandates;
 mod passkeys;
 mod people;
+mod signed_decisions;
 mod viewlists;
 
 mod activities;
@@ -58,6 +58,6 @@ mod visits;
 
 mod admissions;
 mod machines;
+mod orphans;
 mod scrubs;
-mod strays;
 mod voters;

@@ -4,7 +4,6 @@
 use sha2::{Digest as _, Sha256};
 use strongroom_custody::{
     Actor, Command, Fact, Record,
-    assent::asked,
     audit::replay::Replay,
     base::{
         clock::{self, CLOCK, ClockRow},
@@ -13,7 +12,7 @@ use strongroom_custody::{
     disposal::ApproveDisposal,
     ingest::upload::ResumeUpload,
     organisation::{
-        disown::DisownAssent,
+        disown::DisownDecision,
         enrolment::{ConfirmPasskey, INVITATIONS, InvitePasskey, OfferPasskey, RegisterPasskey, RevokePasskey},
         leave::LeavePrincipal,
         register::{RegisterPrincipal, RevokePrincipal, RotatePrincipal},
@@ -25,6 +24,7 @@ use strongroom_custody::{
         passkey::{PASSKEYS, PasskeyRow, PasskeyState},
         signature::{DISOWNED, SignedRow},
     },
+    signed_decision::asked,
 };
 use strongroom_profile::{act::Act, inbox::Kind};
 use strongroom_types::{BatchId, KeyHash, Reason, RecordSeq, Role, Sha256Digest};
@@ -465,8 +465,10 @@ fn two_consoles_have_two_certificates_and_two_host_names() {
 fn not_signed_by_me_withdraws_the_disposal_and_revokes_the_passkey() {
     let (mut cluster, approve) = with_batch();
     let legal = seat(&mut cluster, "legal", A);
-    let disown =
-        Command::from(DisownAssent { assent: RecordSeq(cluster.records.len() as u64), reason: "非本人".to_owned() });
+    let disown = Command::from(DisownDecision {
+        assent: RecordSeq(cluster.records.len() as u64),
+        reason: "非本人".to_owned(),
+    });
     assert_eq!(legal.does(&mut cluster, approve.clone()), Ok(()));
     cluster.refused("head", disown.clone(), Reason::NotFound);
     assert_eq!(legal.does(&mut cluster, disown.clone()), Ok(()));
@@ -532,7 +534,7 @@ fn a_console_with_another_certificate_is_listed_again_by_two_people() {
 }
 
 pub(crate) fn disown(assent: usize) -> Command {
-    DisownAssent { assent: RecordSeq(assent as u64), reason: "非本人".to_owned() }.into()
+    DisownDecision { assent: RecordSeq(assent as u64), reason: "非本人".to_owned() }.into()
 }
 
 #[test]

@@ -11,8 +11,8 @@ use strongroom_custody::{
         register::{AddUnit, RegisterPrincipal},
     },
     rulebook::{
-        floors::PROFILE_VERSIONS,
         in_force::{PROFILES, newest_profile},
+        minimum_retention::PROFILE_VERSIONS,
     },
 };
 use strongroom_profile::{Profile, act::Act};

@@ -20,7 +20,7 @@ use strongroom_custody::{
         retention,
     },
     registers::unit::UNITS,
-    rulebook::{floors::PROFILE_VERSIONS, in_force::PROFILES},
+    rulebook::{in_force::PROFILES, minimum_retention::PROFILE_VERSIONS},
 };
 use strongroom_profile::act::Act;
 use strongroom_types::{

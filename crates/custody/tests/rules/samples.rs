@@ -50,18 +50,18 @@ use strongroom_custody::{
     organisation::{
         admission::{ApproveNode, Candidate, ProposeNode, WithdrawNode},
         certificates::{NoteAuthorities, NoteCertificate},
-        disown::DisownAssent,
+        disown::DisownDecision,
         enrolment::{ConfirmPasskey, InvitePasskey, OfferPasskey, RegisterPasskey, RevokePasskey},
         help::{AskHelp, CloseHelp},
         leave::{LeavePrincipal, StayPrincipal},
         machines::{ChangeMachine, MachineChange},
+        orphans::{AdoptOrphans, DisposeOrphans, NoteOrphans},
         plans::{ApplyPlan, PlannedChange, PlannedClass},
         proposal::{ApproveProfile, ProposeProfile, WithdrawProfile},
         register::{AddDevice, AddUnit, NoteRefusal, RegisterPrincipal, RevokePrincipal, RotatePrincipal},
         restore::{RestoreCluster, RestoreNow, RestoreOrder, RestorePlan, ReturnNode, ShownRecord},
         rotation::{ApproveKeys, KeyStep, KeyWork, KeysNow, NewKeys, ProposeKeys, Rewrap, StepKeys, WithdrawKeys},
         scrub::SteerScrub,
-        strays::{AdoptStrays, DisposeStrays, NoteStrays},
         unit_change::{ApproveUnitChange, Moved, ProposeUnitChange, Subject, UnitChange, WithdrawUnitChange},
         voters::{ApproveVoter, ProposeVoter, VotersNow, WithdrawVoter},
     },
@@ -84,8 +84,8 @@ use strongroom_custody::{
 use strongroom_profile::{act::Act, acts::RequestAct, equipment::DeviceType};
 use strongroom_types::{
     BatchId, ChunkIndex, CorrectionId, DiskId, DrawCommitment, DrawId, DrawShare, EraseList, EraseTarget, KeyHash,
-    Message, NodeId, PlacementEpoch, Reason, RecordSeq, Refusal, RemovalId, RequestId, Role, Sha256Digest, ShardIndex,
-    StraySlot, TreeHash, UnixMillis, VolumeId,
+    Message, NodeId, OrphanSlot, PlacementEpoch, Reason, RecordSeq, Refusal, RemovalId, RequestId, Role, Sha256Digest,
+    ShardIndex, TreeHash, UnixMillis, VolumeId,
 };
 
 use crate::fixture::{DAY, GATEWAY, HOUR, START, created, end, id, item, key, open, progress, session, small, submit};
@@ -124,7 +124,7 @@ pub(crate) fn of_clients() -> Vec<Command> {
         }),
         Command::RegisterPasskey(RegisterPasskey { person: id("legal"), key: key("passkey") }),
         Command::RevokePasskey(RevokePasskey { key: key("passkey"), reason: "丢失".to_owned() }),
-        Command::DisownAssent(DisownAssent { assent: RecordSeq(3), reason: "非本人".to_owned() }),
+        Command::DisownDecision(DisownDecision { assent: RecordSeq(3), reason: "非本人".to_owned() }),
         Command::ConfirmPasskey(ConfirmPasskey { person: id("legal"), key: key("passkey") }),
         Command::LabelActivity(LabelActivity {
             activity: id("A-7"),
@@ -263,12 +263,12 @@ pub(crate) fn of_clients() -> Vec<Command> {
             reason: "agreed".to_owned(),
             impossible: None,
         })),
-        Command::AdoptStrays(Box::new(AdoptStrays {
+        Command::AdoptOrphans(Box::new(AdoptOrphans {
             slots: vec![stray()],
             reason: "moved".to_owned(),
             impossible: None,
         })),
-        Command::DisposeStrays(DisposeStrays { items: vec![item(9)], reason: "sent again".to_owned() }),
+        Command::DisposeOrphans(DisposeOrphans { items: vec![item(9)], reason: "sent again".to_owned() }),
         Command::ProposeDisposal(ProposeDisposal {
             items: vec![
                 ProposedItem { item: item(7), basis: String::new() },
@@ -746,7 +746,7 @@ pub(crate) fn of_nodes() -> Vec<Command> {
             time: UnixMillis(1_800_000_000_000),
         }),
         Command::NoteSm3(NoteSm3 { item: item(1), digest: [3; 32] }),
-        Command::NoteStrays(NoteStrays {
+        Command::NoteOrphans(NoteOrphans {
             disk: stray().disk,
             slots: vec![stray()],
             items: vec![item(9)],
@@ -894,9 +894,9 @@ pub(crate) const fn number(command: &Command) -> u16 {
         Command::SetTimeAuthority(_) => 402,
         Command::StampCheckpoint(_) => 403,
         Command::NoteSm3(_) => 404,
-        Command::NoteStrays(_) => 243,
-        Command::AdoptStrays(_) => 244,
-        Command::DisposeStrays(_) => 245,
+        Command::NoteOrphans(_) => 243,
+        Command::AdoptOrphans(_) => 244,
+        Command::DisposeOrphans(_) => 245,
         Command::ReleaseSlots(_) => 195,
         Command::NoteCertificate(_) => 207,
         Command::ChangeMachine(_) => 196,
@@ -913,7 +913,7 @@ pub(crate) const fn number(command: &Command) -> u16 {
         Command::RegisterPasskey(_) => 305,
         Command::RevokePasskey(_) => 306,
         Command::ConfirmPasskey(_) => 308,
-        Command::DisownAssent(_) => 307,
+        Command::DisownDecision(_) => 307,
         Command::SealDevice(_) => 140,
         Command::ProposeRemoval(_) => 141,
         Command::StepRemoval(_) => 142,
@@ -921,9 +921,9 @@ pub(crate) const fn number(command: &Command) -> u16 {
     }
 }
 
-fn stray() -> StraySlot {
+fn stray() -> OrphanSlot {
     let (volume, slot, epoch) = (VolumeId(1), ShardIndex(2), PlacementEpoch(3));
-    StraySlot { volume, slot, epoch, node: NodeId(4), disk: DiskId::new([5; 16]) }
+    OrphanSlot { volume, slot, epoch, node: NodeId(4), disk: DiskId::new([5; 16]) }
 }
 
 #[test]

@@ -17,10 +17,10 @@ use strongroom_custody::{
     organisation::{
         admission::{self, ApproveNode, Candidate, ProposeNode},
         machines::ChangeMachine,
+        orphans::AdoptOrphans,
         plans::ApplyPlan,
         restore::RestoreCluster,
         rotation::StepKeys,
-        strays::AdoptStrays,
         voters::{self, ApproveVoter, ProposeVoter, VotersNow},
     },
 };
@@ -71,10 +71,10 @@ pub(super) fn filled_in(
         };
         return Ok(Ok(Some(Of::ApplyPlan(Box::new(ApplyPlan { impossible, ..(**told).clone() })))));
     }
-    if let Of::AdoptStrays(told) = command {
+    if let Of::AdoptOrphans(told) = command {
         let adopt = topology::Command::AdoptSlots(told.slots.clone());
         let impossible = topology::apply(&mut Overlay::new(rows), &adopt)?.err();
-        return Ok(Ok(Some(Of::AdoptStrays(Box::new(AdoptStrays { impossible, ..(**told).clone() })))));
+        return Ok(Ok(Some(Of::AdoptOrphans(Box::new(AdoptOrphans { impossible, ..(**told).clone() })))));
     }
     if let Of::ReleaseSlots(_) = command {
         let left = topology::moves::left(rows, limits::ERASE_TARGETS_MAX)?;

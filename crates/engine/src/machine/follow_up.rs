@@ -8,14 +8,15 @@ use strongroom_custody::{
     organisation::{
         admission::{self, ApproveNode},
         machines::{ChangeMachine, MachineChange},
+        orphans,
         restore::RestorePlan,
         rotation::KeyWork,
-        strays,
         voters::{self, ApproveVoter},
     },
 };
 use strongroom_topology::{
-    self as topology, AbsentShards, AwayNote, AwaySays, DiskState, LeftPlace, NodeState, NodeUpdate, Part, SpreadStep,
+    self as topology, AbsentShards, DiskState, LeftPlace, NodeState, NodeUpdate, Part, Reachability, ReachabilityNote,
+    RebalanceStep,
 };
 use strongroom_types::{
     EraseTarget, ItemId, Message, NodeId, RecordSeq, Refusal, UnixMillis, limits,
@@ -72,8 +73,8 @@ pub(super) fn follow_up(
     {
         return Err(RowError::Corrupt { table: "nodes", detail: refusal.to_string() });
     }
-    if let strongroom_custody::Command::AdoptStrays(adopted) = command
-        && !strays::adoption_waits(rows)?
+    if let strongroom_custody::Command::AdoptOrphans(adopted) = command
+        && !orphans::adoption_waits(rows)?
         && let Err(refusal) = topology::apply(rows, &topology::Command::AdoptSlots(adopted.slots.clone()))?
     {
         return Err(RowError::Corrupt { table: "volumes", detail: refusal.to_string() });
@@ -134,24 +135,24 @@ fn machine_commands(rows: &dyn Rows, told: &ChangeMachine) -> Result<Vec<topolog
         (MachineChange::Drain, ..) => vec![state(NodeState::Draining)],
         (MachineChange::Undrain, ..) => vec![state(NodeState::InService)],
         (MachineChange::LostIn(ms), ..) => {
-            let (says, at) = (AwaySays::LostIn(ms), machine_time(rows)?);
-            vec![topology::Command::NoteAway(AwayNote { part, says, at })]
+            let (says, at) = (Reachability::LostIn(ms), machine_time(rows)?);
+            vec![topology::Command::NoteReachability(ReachabilityNote { part, says, at })]
         }
-        (MachineChange::Spread, ..) => {
-            vec![topology::Command::SteerSpread(SpreadStep::Begin { at: machine_time(rows)? })]
+        (MachineChange::Rebalance, ..) => {
+            vec![topology::Command::SteerRebalance(RebalanceStep::Begin { at: machine_time(rows)? })]
         }
-        (MachineChange::RestSpread(ms), ..) => {
+        (MachineChange::PauseRebalance(ms), ..) => {
             let until = machine_time(rows)?.plus_ms(i64::try_from(ms).unwrap_or(i64::MAX));
-            vec![topology::Command::SteerSpread(SpreadStep::Rest { until })]
+            vec![topology::Command::SteerRebalance(RebalanceStep::Rest { until })]
         }
-        (MachineChange::EndSpread, ..) => vec![topology::Command::SteerSpread(SpreadStep::End)],
+        (MachineChange::EndRebalance, ..) => vec![topology::Command::SteerRebalance(RebalanceStep::End)],
         (MachineChange::Remove, Some(gone), Some(row)) => {
             let disks = row.disks.into_iter().filter(|disk| disk.id != gone).collect();
             let (client_address, peer_address, labels) = (row.client_address, row.peer_address, row.labels);
             vec![topology::Command::UpdateNode(NodeUpdate { node, client_address, peer_address, labels, disks })]
         }
         (MachineChange::Remove, _, row) => {
-            let is_lost = topology::away::away(rows)?.iter().any(|away| away.lost && away.part == part);
+            let is_lost = topology::unreachable::away(rows)?.iter().any(|away| away.lost && away.part == part);
             let before = match row.map(|row| row.state) {
                 // What is lost need not be drained: its slots have gone, or the next step is refused.
                 Some(NodeState::InService) if is_lost => &[NodeState::Draining, NodeState::Drained][..],
@@ -205,7 +206,7 @@ fn begin_anew(rows: &mut dyn Rows, seq: RecordSeq, plan: &RestorePlan) -> Result
     POLICY_CHANGES.write(rows, &seq, &row);
     topology::apply(rows, &topology::Command::SetVoters { voters: plan.voters.clone() })?.map_err(corrupt)?;
     for _ in 0..plan.lost_histories() {
-        topology::apply(rows, &topology::Command::BeginAnew)?.map_err(corrupt)?;
+        topology::apply(rows, &topology::Command::RestoreCluster)?.map_err(corrupt)?;
     }
     Ok(())
 }

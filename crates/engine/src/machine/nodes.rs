@@ -10,7 +10,7 @@ use strongroom_custody::{
 };
 use strongroom_profile::act::Act;
 use strongroom_topology::{
-    self as topology, AwayNote, AwaySays, Part, RepairReport, ScrubReport, ScrubRow, ShardFault, SlotMove,
+    self as topology, Part, Reachability, ReachabilityNote, RepairReport, ScrubReport, ScrubRow, ShardFault, SlotMove,
 };
 use strongroom_types::{
     ItemId, Message, NodeId, Reason, Refusal, UnixMillis, msg,
@@ -45,8 +45,8 @@ pub(super) fn decide_topology(
             filled = topology::Command::NoteShardFault(ShardFault { seen_at, ..*told });
             &filled
         }
-        topology::Command::NoteAway(told) => {
-            filled = topology::Command::NoteAway(AwayNote { at: machine_time(rows)?, ..*told });
+        topology::Command::NoteReachability(told) => {
+            filled = topology::Command::NoteReachability(ReachabilityNote { at: machine_time(rows)?, ..*told });
             &filled
         }
         other => other,
@@ -125,7 +125,7 @@ fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Resu
         }
         topology::Command::SetNodeState { .. }
         | topology::Command::SetDiskState { .. }
-        | topology::Command::NoteAway(AwayNote { says: AwaySays::LostIn(_), .. }) => {
+        | topology::Command::NoteReachability(ReachabilityNote { says: Reachability::LostIn(_), .. }) => {
             refusal(msg!("node-cannot-decide-drain"), msg!("hint-operators-drain"))
         }
         topology::Command::ReplaceKeys(_) => {
@@ -133,7 +133,7 @@ fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Resu
         }
         topology::Command::AddVolumeBytes { .. } => refusal(msg!("volume-usage-from-manifests"), Message::none()),
         topology::Command::ForgetLeft { .. } => refusal(msg!("place-release-needs-record"), Message::none()),
-        topology::Command::SteerSpread(_) => {
+        topology::Command::SteerRebalance(_) => {
             refusal(msg!("node-cannot-control-rebalance"), msg!("hint-operators-start-rebalance"))
         }
         topology::Command::LeaveOldPlace(place) => {
@@ -145,7 +145,7 @@ fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Resu
             refusal(msg!("old-place-release-wrong-node"), Message::none())
         }
         topology::Command::AdoptSlots(_) => refusal(msg!("orphan-decision-needs-two-people"), Message::none()),
-        topology::Command::BeginAnew => refusal(msg!("restore-decision-needs-two-people"), Message::none()),
+        topology::Command::RestoreCluster => refusal(msg!("restore-decision-needs-two-people"), Message::none()),
         topology::Command::UpdateNode(_) => refusal(msg!("node-update-needs-own-signature"), Message::none()),
         topology::Command::NoteAbsentShards(_) => refusal(msg!("absent-shards-from-manifest"), Message::none()),
         topology::Command::NoteShardFault(ShardFault { reporter, .. }) if *reporter != by => {
@@ -174,9 +174,9 @@ fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Resu
         | topology::Command::SettleRepairs(_)
         | topology::Command::NoteScrub(_)
         | topology::Command::PlanMoves(_)
-        | topology::Command::SpreadSlots(_)
+        | topology::Command::RebalanceSlots(_)
         | topology::Command::NoteReturn(_)
-        | topology::Command::NoteAway(_) => None,
+        | topology::Command::NoteReachability(_) => None,
     })
 }
 
@@ -229,13 +229,13 @@ pub(super) const fn is_recorded(command: &topology::Command) -> bool {
         | topology::Command::MoveSlot(_)
         | topology::Command::PlanMoves(_)
         | topology::Command::EndMove { .. }
-        | topology::Command::NoteAway(_)
+        | topology::Command::NoteReachability(_)
         | topology::Command::NoteReturn(_)
-        | topology::Command::SteerSpread(_)
-        | topology::Command::SpreadSlots(_)
+        | topology::Command::SteerRebalance(_)
+        | topology::Command::RebalanceSlots(_)
         | topology::Command::LeaveOldPlace(_)
         | topology::Command::ForgetLeft { .. }
-        | topology::Command::BeginAnew
+        | topology::Command::RestoreCluster
         | topology::Command::AdoptSlots(_)
         // A node that reports nonsense must not be able to fill the ledger with it.
         | topology::Command::NoteShardFault(_)
@@ -287,7 +287,7 @@ fn event_record(rules: Rules, event: &topology::Event, by: NodeId, wall: UnixMil
         Event::DiskStateChanged { node, disk, state } => {
             part_facts(&Part { node: *node, disk: Some(*disk) }, state.to_string().into())
         }
-        Event::SlotsSpread { since } => {
+        Event::SlotsRebalanced { since } => {
             BTreeMap::from([(Fact::State, "slots have spread".into()), (Fact::From, (*since).into())])
         }
         Event::ShardFaultFound(bad) => BTreeMap::from([
@@ -304,7 +304,7 @@ fn event_record(rules: Rules, event: &topology::Event, by: NodeId, wall: UnixMil
                 )),
             ),
         ]),
-        Event::ShardsMended { node, disk, shards, items: _ } => BTreeMap::from([
+        Event::ShardsRepaired { node, disk, shards, items: _ } => BTreeMap::from([
             (Fact::Node, node.to_string().into()),
             (Fact::Disk, disk.as_bytes().as_slice().into()),
             (Fact::Shards, (*shards).into()),
@@ -323,7 +323,7 @@ fn event_record(rules: Rules, event: &topology::Event, by: NodeId, wall: UnixMil
     };
     let (act, items) = match event {
         Event::ShardFaultFound(bad) => (Act::ShardFault, vec![bad.item]),
-        Event::ShardsMended { items, .. } => (Act::ShardMend, items.clone()),
+        Event::ShardsRepaired { items, .. } => (Act::ShardRepair, items.clone()),
         Event::ScrubFinished(_) => (Act::ScrubFinish, Vec::new()),
         Event::NodeRegistered { .. }
         | Event::KeysReplaced { .. }
@@ -333,7 +333,7 @@ fn event_record(rules: Rules, event: &topology::Event, by: NodeId, wall: UnixMil
         | Event::PartLost { .. }
         | Event::PartBack { .. }
         | Event::DiskStateChanged { .. }
-        | Event::SlotsSpread { .. }
+        | Event::SlotsRebalanced { .. }
         | Event::ClassDefined { .. } => (Act::NodeChange, Vec::new()),
     };
     node_change(by, wall, act, items, facts)

@@ -68,6 +68,7 @@ fn class_row(rows: &dyn Rows, class: &PlannedClass) -> Result<Result<ClassRow, R
     let Some(known) = topology::read::class(rows, &name)? else {
         return Ok(Err(Refusal::not_found(msg!("the-storage-class", class = name))));
     };
-    let promise = if class.promise.is_empty() { Ok(known.promise) } else { class.promise.parse::<topology::Promise>() };
+    let promise =
+        if class.promise.is_empty() { Ok(known.promise) } else { class.promise.parse::<topology::DurabilityPolicy>() };
     Ok(promise.map(|promise| ClassRow { name, promise, widest }).map_err(|error| Refusal::invalid(argument!(error))))
 }

@@ -26,7 +26,7 @@ use strongroom_engine::{
 use strongroom_ledger::{CosignerKey, KeyName, LogKey, OutsideRule, Policy};
 use strongroom_profile::{acts::RequestAct, equipment::DeviceType};
 use strongroom_shardstore::{MemoryShards, ShardStore};
-use strongroom_topology::{ClassRow, Promise, Registration};
+use strongroom_topology::{ClassRow, DurabilityPolicy, Registration};
 use strongroom_types::{Clock, ClusterId, CommandDigest, DiskId, ItemId, KeyHash, NodeId, Refusal, Role, UnixMillis};
 
 use crate::people::{self, key};
@@ -78,20 +78,20 @@ pub(crate) fn client(role: Role) -> Actor {
 
 impl Cluster {
     pub(crate) async fn new() -> Self {
-        Self::promising(Promise::SurviveDistrict).await
+        Self::promising(DurabilityPolicy::SurviveDistrict).await
     }
 
-    pub(crate) async fn promising(promise: Promise) -> Self {
+    pub(crate) async fn promising(promise: DurabilityPolicy) -> Self {
         Self::of_disks(promise, |node| vec![disk(node)]).await
     }
 
     /// Node 5 has another disk.
     pub(crate) async fn with_a_spare_disk() -> Self {
         let disks = |node| if node == 5 { vec![disk(node), spare(node)] } else { vec![disk(node)] };
-        Self::of_disks(Promise::SurviveDistrict, disks).await
+        Self::of_disks(DurabilityPolicy::SurviveDistrict, disks).await
     }
 
-    async fn of_disks(promise: Promise, disks: fn(u64) -> Vec<DiskId>) -> Self {
+    async fn of_disks(promise: DurabilityPolicy, disks: fn(u64) -> Vec<DiskId>) -> Self {
         let drawn = AtomicU64::new(1);
         let clock = Arc::new(TestClock(AtomicI64::new(0)));
         let system = System {
@@ -242,7 +242,7 @@ pub(crate) fn description() -> Description {
 }
 
 fn genesis(
-    promise: Promise,
+    promise: DurabilityPolicy,
     disks: fn(u64) -> Vec<DiskId>,
     cluster: ClusterId,
     origin: &KeyName,

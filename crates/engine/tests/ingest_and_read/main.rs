@@ -2,10 +2,10 @@
 
 mod cluster;
 mod leaderless;
-mod mending;
 mod moving;
 #[path = "../people/mod.rs"]
 mod people;
+mod repairing;
 mod slow_nodes;
 
 use bytes::Bytes;

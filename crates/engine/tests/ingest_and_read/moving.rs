@@ -15,7 +15,7 @@ use strongroom_engine::{
     moves::{MoveError, Progress, Workplace},
 };
 use strongroom_shardstore::{DiskKeeper, MemoryFault};
-use strongroom_topology::{MoveRow, NodeReturn, PlanMoves, Promise, VolumeRow, moves, read};
+use strongroom_topology::{DurabilityPolicy, MoveRow, NodeReturn, PlanMoves, VolumeRow, moves, read};
 use strongroom_types::{Clock as _, ItemId, NodeId, Reason, Role, ShardIndex, limits::CHUNK_BYTES};
 
 use crate::{
@@ -397,7 +397,7 @@ async fn a_disk_that_takes_nothing_is_left_for_another_and_what_returns_is_kept(
 }
 
 /// A stream whose first chunk was durable, and not committed, when a slot of its volume went to the node that was free.
-async fn overtaken(promise: Promise) -> (Cluster, Engine, UploadStream, Vec<u8>) {
+async fn overtaken(promise: DurabilityPolicy) -> (Cluster, Engine, UploadStream, Vec<u8>) {
     let cluster = Cluster::promising(promise).await;
     set_fault(&cluster, FREE, MemoryFault::Unreachable);
     let engine = cluster.engine();
@@ -419,7 +419,7 @@ async fn overtaken(promise: Promise) -> (Cluster, Engine, UploadStream, Vec<u8>)
 
 #[tokio::test(start_paused = true)]
 async fn what_was_on_its_way_while_its_volume_moved_is_known_to_lack_that_shard() {
-    let (cluster, engine, stream, bytes) = overtaken(Promise::SurviveNode).await;
+    let (cluster, engine, stream, bytes) = overtaken(DurabilityPolicy::SurviveNode).await;
     let item = stream.item();
     let end = stream.finish().await.expect("is committed");
     let rows = cluster.catalog.state();
@@ -436,7 +436,7 @@ async fn what_was_on_its_way_while_its_volume_moved_is_known_to_lack_that_shard(
 /// A chunk that keeps its promise no more, because a slot of its volume went away under it, is not acknowledged.
 #[tokio::test(start_paused = true)]
 async fn what_would_not_keep_its_promise_is_sent_again() {
-    let (_cluster, engine, stream, bytes) = overtaken(Promise::SurviveDistrict).await;
+    let (_cluster, engine, stream, bytes) = overtaken(DurabilityPolicy::SurviveDistrict).await;
     let item = stream.item();
     assert_eq!(stream.finish().await.expect_err("a district less is too much").reason, Reason::PromiseUnmet);
     let mut again = engine.resume_upload(client(Role::Station), item).await.expect("resumes");

@@ -6,7 +6,7 @@ use std::time::Duration;
 use strongroom_custody::{ingest::upload, item::manifest::ManifestRun};
 use strongroom_engine::Catalog;
 use strongroom_shardstore::{MemoryFault, ShardAddress};
-use strongroom_topology::{Promise, VolumeRow, read};
+use strongroom_topology::{DurabilityPolicy, VolumeRow, read};
 use strongroom_types::{
     ChunkIndex, ItemId, NodeId, ShardIndex,
     limits::{self, CHUNK_BYTES},
@@ -121,7 +121,7 @@ fn is_there(cluster: &Cluster, item: ItemId, run: &ManifestRun, volume: &VolumeR
 async fn a_chunk_that_counts_goes_on_and_its_late_shards_count_from_when_they_are_durable() {
     for fault in [MemoryFault::Slow(Duration::from_millis(700)), MemoryFault::Stalled] {
         // Any five shards of six survive any one node.
-        let cluster = Cluster::promising(Promise::SurviveNode).await;
+        let cluster = Cluster::promising(DurabilityPolicy::SurviveNode).await;
         let engine = cluster.engine();
         set_fault(&cluster, 3, fault);
         let bytes = footage(17 * CHUNK_BYTES + CUT);

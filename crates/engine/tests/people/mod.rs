@@ -3,8 +3,9 @@
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair as _};
 use sha2::{Digest, Sha256};
 use strongroom_custody::{
-    Actor, assent,
+    Actor,
     base::{clock, cluster::CLUSTER, context::Signature},
+    signed_decision,
 };
 use strongroom_engine::{Command, Idempotency};
 use strongroom_types::{CommandDigest, KeyHash, Role, UnixMillis, rows::Rows};
@@ -56,7 +57,7 @@ pub(crate) fn signing(
 ) -> Option<Idempotency> {
     let (Actor::Client(by), Command::Custody(command)) = (actor, command) else { return idempotency };
     let Some(role) = Role::ALL.into_iter().find(|role| key(*role) == *by) else { return idempotency };
-    let Some(asked) = assent::asked(rows, command).expect("reads") else { return idempotency };
+    let Some(asked) = signed_decision::asked(rows, command).expect("reads") else { return idempotency };
     let given = idempotency.unwrap_or_else(|| Idempotency {
         key: fresh.parse().expect("a key"),
         request: CommandDigest::new([0x77; 32]),

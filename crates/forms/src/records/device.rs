@@ -89,9 +89,9 @@ fn details(entry: &DeviceEntry) -> String {
 }
 
 fn fault(entry: &DeviceEntry, later: &[DeviceEntry]) -> Values {
-    let until_mended = later.split_inclusive(|entry| entry.kind == "restored").next().unwrap_or_default();
+    let until_repaired = later.split_inclusive(|entry| entry.kind == "restored").next().unwrap_or_default();
     let steps = |kinds: &[&str]| {
-        let steps = until_mended.iter().filter(|step| kinds.contains(&step.kind.as_str()));
+        let steps = until_repaired.iter().filter(|step| kinds.contains(&step.kind.as_str()));
         let steps = steps
             .map(|step| format!("{} {}（{}）", time(step.at_unix_ms), chinese::value("what", &step.kind), step.by));
         steps.collect::<Vec<_>>().join("\n")

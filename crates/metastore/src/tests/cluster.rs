@@ -167,7 +167,7 @@ async fn a_command_cut_from_the_log_is_unknown_and_never_proposed_again() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_leader_that_no_majority_answers_refuses_before_its_callers_give_up() {
-    let cluster = Cluster::of(3, |config| config.leader_patience = Duration::from_millis(400)).await;
+    let cluster = Cluster::of(3, |config| config.leader_timeout = Duration::from_millis(400)).await;
     let old = cluster.leader().await;
     cluster.store(old).propose("put a 1").await.unwrap();
     cluster.cuts.isolate(old, &others(old));
@@ -475,7 +475,7 @@ async fn a_voter_that_is_alone_waits_for_room_and_does_not_end() {
     static FREE_BYTES: AtomicU64 = AtomicU64::new(u64::MAX);
     let cluster = Cluster::of(1, |config| {
         config.free_bytes = Arc::new(|| FREE_BYTES.load(Ordering::Relaxed));
-        config.leader_patience = Duration::from_millis(200);
+        config.leader_timeout = Duration::from_millis(200);
     })
     .await;
     let store = cluster.store(N1);

@@ -26,7 +26,7 @@ use tonic_health::server::{HealthReporter, HealthService};
 /// What every clock here says.
 pub(crate) const NOW: UnixMillis = UnixMillis(1_780_000_000_000);
 /// No wait here takes longer than this unless something is broken.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Debug)]
 pub(crate) struct FixedClock;
@@ -118,7 +118,7 @@ impl Callers {
 pub(crate) async fn ask(channel: Channel) -> Result<(), Status> {
     let mut client = HealthClient::new(channel);
     let call = client.check(HealthCheckRequest::default());
-    tokio::time::timeout(PATIENCE, call).await.expect("in time").map(|_| ())
+    tokio::time::timeout(TIMEOUT, call).await.expect("in time").map(|_| ())
 }
 
 /// A server on loopback; ends with its runtime.
@@ -130,7 +130,7 @@ pub(crate) struct Running {
 impl Running {
     pub(crate) async fn next_refusal(&mut self) -> (IpAddr, HandshakeFault) {
         let RefusedHandshake { source, why } =
-            tokio::time::timeout(PATIENCE, self.refused.recv()).await.expect("in time").expect("the server runs");
+            tokio::time::timeout(TIMEOUT, self.refused.recv()).await.expect("in time").expect("the server runs");
         (source, why)
     }
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::common::{Callers, FixedClock, NOW, PATIENCE, Pki, Running, ask, channels, serve, time, trust, year};
+use crate::common::{Callers, FixedClock, NOW, Pki, Running, TIMEOUT, ask, channels, serve, time, trust, year};
 use rustls::ClientConfig;
 use strongroom_net::channel::{Channels, is_connection_failure, tls_fault};
 use strongroom_net::listen::{AcceptLimits, HandshakeFault};
@@ -280,7 +280,7 @@ async fn after_a_failed_connect_calls_fail_at_once_without_another_attempt() {
         attempts
     });
     let client = tls::client(pki.client("legal"), &trust(&pki.clients), time()).expect("a client");
-    let tuning = NetTuning { reconnect_pause: PATIENCE, ..NetTuning::LAN };
+    let tuning = NetTuning { reconnect_pause: TIMEOUT, ..NetTuning::LAN };
     let channel = Channels::new(client, tuning).channel(&address).expect("an address");
     for _ in 0..5 {
         assert!(is_connection_failure(&ask(channel.clone()).await.expect_err("nobody there")));

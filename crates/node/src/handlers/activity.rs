@@ -48,7 +48,7 @@ use super::{
     page::{OfUnit, Page},
     service::service,
 };
-use crate::edge::Look;
+use crate::edge::ReadContext;
 
 /// Steps of manifests that one look at fixity reads: of 64 MiB each.
 const FIXITY_STEPS_MAX: usize = 10_000;
@@ -215,7 +215,7 @@ fn document(document: WireDocument) -> Result<Document, Refusal> {
     })
 }
 
-fn show(look: &Look<'_>, id: ActivityId) -> Result<ShowActivityResponse, Stop> {
+fn show(look: &ReadContext<'_>, id: ActivityId) -> Result<ShowActivityResponse, Stop> {
     let row = activity::read(look.rows, &id)?;
     within_unit(&look.principal, &row.unit)?;
     let report = report::of(look.rows, &row, look.now()?)?;
@@ -249,7 +249,7 @@ fn fixity(rows: &dyn Rows, report: &ActivityReport) -> Result<Fixity, RowError> 
 }
 
 /// Newest first within a unit.
-fn list(look: &Look<'_>, asked: ListActivitiesRequest) -> Result<ListActivitiesResponse, Stop> {
+fn list(look: &ReadContext<'_>, asked: ListActivitiesRequest) -> Result<ListActivitiesResponse, Stop> {
     let (page, now) = (Page::of(asked.page_size, &asked.page_token), look.now()?);
     let unit = OfUnit::asked(look, &asked.unit_id)?;
     let (reports, next_page_token) = page.fill(look.rows, &ACTIVITIES_BY_UNIT, &unit, |_, id| {
@@ -282,7 +282,7 @@ fn fits(asked: &ListActivitiesRequest, report: &ActivityReport) -> bool {
     (!asked.with_gaps || open) && (!asked.overdue || overdue)
 }
 
-fn late(look: &Look<'_>, asked: ListLateRequest) -> Result<ListLateResponse, Stop> {
+fn late(look: &ReadContext<'_>, asked: ListLateRequest) -> Result<ListLateResponse, Stop> {
     if !asked.month.is_empty() && format!("{}-01T00:00:00", asked.month).parse::<UnixMillis>().is_err() {
         return Err(Refusal::invalid(msg!("activity-month-invalid", month = Message::quoted(&asked.month))).into());
     }
@@ -299,7 +299,7 @@ fn late(look: &Look<'_>, asked: ListLateRequest) -> Result<ListLateResponse, Sto
     Ok(ListLateResponse { late, next_page_token })
 }
 
-fn interruptions(look: &Look<'_>, asked: ListInterruptionsRequest) -> Result<ListInterruptionsResponse, Stop> {
+fn interruptions(look: &ReadContext<'_>, asked: ListInterruptionsRequest) -> Result<ListInterruptionsResponse, Stop> {
     let (page, unit) = (Page::of(asked.page_size, &asked.page_token), OfUnit::asked(look, &asked.unit_id)?);
     let (interruptions, next_page_token) = page.fill(look.rows, &INTERRUPTIONS, &unit, |key, row| {
         Ok(Some(shown::interruption(&unit_of(&INTERRUPTIONS, key)?, &row)))
@@ -307,7 +307,7 @@ fn interruptions(look: &Look<'_>, asked: ListInterruptionsRequest) -> Result<Lis
     Ok(ListInterruptionsResponse { interruptions, next_page_token })
 }
 
-fn exemptions(look: &Look<'_>, asked: ListExemptionsRequest) -> Result<ListExemptionsResponse, Stop> {
+fn exemptions(look: &ReadContext<'_>, asked: ListExemptionsRequest) -> Result<ListExemptionsResponse, Stop> {
     let (page, unit) = (Page::of(asked.page_size, &asked.page_token), OfUnit::asked(look, &asked.unit_id)?);
     let (exemptions, next_page_token) = page.fill(look.rows, &EXEMPTIONS, &unit, |key, row| {
         Ok(Some(shown::exemption(&unit_of(&EXEMPTIONS, key)?, &row)))
@@ -315,7 +315,7 @@ fn exemptions(look: &Look<'_>, asked: ListExemptionsRequest) -> Result<ListExemp
     Ok(ListExemptionsResponse { exemptions, next_page_token })
 }
 
-fn notices(look: &Look<'_>, asked: ListNoticesRequest) -> Result<ListNoticesResponse, Stop> {
+fn notices(look: &ReadContext<'_>, asked: ListNoticesRequest) -> Result<ListNoticesResponse, Stop> {
     let (page, unit) = (Page::of(asked.page_size, &asked.page_token), OfUnit::asked(look, &asked.unit_id)?);
     let (notices, next_page_token) = page.fill(look.rows, &NOTICES, &unit, |_, row| {
         let wanted = !asked.unseen_only || notice::waits(look.rows, &row)?;

@@ -30,7 +30,7 @@ use super::{
     service::service,
     wire::{text, texts},
 };
-use crate::edge::{Caller, Look};
+use crate::edge::{Caller, ReadContext};
 
 service! { AdminService, caller, asked;
     register_principal(RegisterPrincipalRequest) => {
@@ -67,22 +67,22 @@ async fn registered(caller: &Caller, id: PrincipalId, command: impl Into<Command
     Ok(principal_message(&row.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = id)))?))
 }
 
-fn principals(look: &Look<'_>, _: ListPrincipalsRequest) -> Result<ListPrincipalsResponse, Stop> {
+fn principals(look: &ReadContext<'_>, _: ListPrincipalsRequest) -> Result<ListPrincipalsResponse, Stop> {
     Ok(ListPrincipalsResponse { principals: every(&PRINCIPALS, look.rows)?.iter().map(principal_message).collect() })
 }
 
-fn units(look: &Look<'_>, _: ListUnitsRequest) -> Result<ListUnitsResponse, Stop> {
+fn units(look: &ReadContext<'_>, _: ListUnitsRequest) -> Result<ListUnitsResponse, Stop> {
     let units = every(&UNITS, look.rows)?;
     Ok(ListUnitsResponse { units: units.iter().map(|row| unit_message(look.rows, row)).collect::<Result<_, _>>()? })
 }
 
-fn devices(look: &Look<'_>, _: ListDevicesRequest) -> Result<ListDevicesResponse, Stop> {
+fn devices(look: &ReadContext<'_>, _: ListDevicesRequest) -> Result<ListDevicesResponse, Stop> {
     let devices = every(&DEVICES, look.rows)?;
     let own = devices.iter().filter(|device| look.principal.covers(&device.unit));
     Ok(ListDevicesResponse { devices: own.map(device_message).collect() })
 }
 
-fn shown_profile(look: &Look<'_>, name: ProfileName) -> Result<ShowProfileResponse, Stop> {
+fn shown_profile(look: &ReadContext<'_>, name: ProfileName) -> Result<ShowProfileResponse, Stop> {
     let (version, row) = newest_profile(look.rows, &name)?;
     Ok(ShowProfileResponse { name: name.to_string(), version: small(version), toml: row.toml })
 }
@@ -95,7 +95,7 @@ fn names(rows: &dyn Rows) -> Result<Vec<ProfileName>, Stop> {
     Ok(names)
 }
 
-fn said(look: &Look<'_>, _: ListWordsRequest) -> Result<ListWordsResponse, Stop> {
+fn said(look: &ReadContext<'_>, _: ListWordsRequest) -> Result<ListWordsResponse, Stop> {
     let units = every(&UNITS, look.rows)?;
     let agency = |name: &ProfileName| {
         let (_, row) = newest_profile(look.rows, name)?;
@@ -110,7 +110,7 @@ fn said(look: &Look<'_>, _: ListWordsRequest) -> Result<ListWordsResponse, Stop>
     Ok(ListWordsResponse { agencies: names(look.rows)?.iter().map(agency).collect::<Result<_, Stop>>()? })
 }
 
-fn profiles(look: &Look<'_>, _: ListProfilesRequest) -> Result<ListProfilesResponse, Stop> {
+fn profiles(look: &ReadContext<'_>, _: ListProfilesRequest) -> Result<ListProfilesResponse, Stop> {
     let summary = |name: &ProfileName| {
         let (version, row) = newest_profile(look.rows, name)?;
         let text = row.profile.regulation.as_ref();
@@ -214,7 +214,7 @@ fn unit_message(rows: &dyn Rows, row: &UnitRow) -> Result<Unit, Stop> {
     })
 }
 
-fn shown_unit(look: &Look<'_>, id: UnitId) -> Result<ShowUnitResponse, Stop> {
+fn shown_unit(look: &ReadContext<'_>, id: UnitId) -> Result<ShowUnitResponse, Stop> {
     let rows = look.rows;
     let former =
         |name: FormerName| WireName { full_name: name.name, until_unix_ms: name.until.0, record_seq: name.seq.0 };

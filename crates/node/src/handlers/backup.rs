@@ -7,7 +7,7 @@ use futures::{StreamExt, stream};
 use strongroom_custody::{
     Command,
     base::step::Stop,
-    organisation::strays::{self, AdoptStrays, DisposeStrays},
+    organisation::orphans::{self, AdoptOrphans, DisposeOrphans},
     registers::backups::{self, BACKUP_FOLDERS, BeginBackup, FinishBackup, FolderRow, ForgetFolder},
 };
 use strongroom_engine::{Catalog, policies, restore};
@@ -30,14 +30,14 @@ use tonic::{Request, Response, Status};
 
 use super::service::service;
 use crate::{
-    edge::{Caller, Look, status_of, unexpected},
+    edge::{Caller, ReadContext, status_of, unexpected},
     node::{FAILED, REMOVED},
     streams::{Answers, until_stalled},
 };
 
 /// A snapshot is written and signed within this.
-const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(60);
-const CHECKPOINT_PATIENCE_MS: u64 = 20_000;
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(60);
+const CHECKPOINT_TIMEOUT_MS: u64 = 20_000;
 /// Pieces that are encrypted and not yet sent.
 const PIECES_AHEAD: usize = 2;
 /// A weekly backup is never older.
@@ -56,13 +56,13 @@ service! { BackupService, caller, asked;
     list_folders(ListFoldersRequest) => caller.look(Act::ClusterStatus, asked, |look, _| {
         Ok(Response { folders: backups::folders(look.rows)?.into_iter().map(folder).collect() })
     }).await?;
-    list_strays(ListStraysRequest) => caller.look(Act::StrayShow, asked, listed_strays).await?;
-    adopt_strays(AdoptStraysRequest) records Box::new(AdoptStrays {
+    list_strays(ListStraysRequest) => caller.look(Act::OrphanShow, asked, listed_strays).await?;
+    adopt_strays(AdoptStraysRequest) records Box::new(AdoptOrphans {
         slots: convert::stray_slots(&asked.slots)?,
         reason: asked.reason,
         impossible: None,
     });
-    dispose_strays(DisposeStraysRequest) records DisposeStrays {
+    dispose_strays(DisposeStraysRequest) records DisposeOrphans {
         items: asked.item_ids.iter().map(|item| convert::fixed("item_ids", item)).collect::<Result<_, _>>()?,
         reason: asked.reason,
     };
@@ -89,13 +89,13 @@ async fn take(caller: Caller, asked: TakeBackupRequest) -> Result<Answers<TakeBa
     node.catalog.submit(caller.actor(), Command::from(begin).into(), None).await?;
     let begun = BACKUP_FOLDERS.read(&*caller.rows().await?, &folder)?.ok_or_else(|| unexpected(&folder))?.begun;
     // A restore proves who may sign it by a checkpoint of the present voters, which has to be in the backup.
-    node.catalog.checkpoint_covers(begun.seq.0 + 1, CHECKPOINT_PATIENCE_MS).await;
+    node.catalog.checkpoint_covers(begun.seq.0 + 1, CHECKPOINT_TIMEOUT_MS).await;
     let changes = {
         let rows = caller.rows().await?;
         restore::people(&*rows).map_err(|refusal| not_given(refusal.message))?;
         policies::count(&*rows)?
     };
-    let backup = node.metastore.backup(key, SNAPSHOT_PATIENCE).await.map_err(|error| not_given(argument!(error)))?;
+    let backup = node.metastore.backup(key, SNAPSHOT_TIMEOUT).await.map_err(|error| not_given(argument!(error)))?;
     if policies::count(&*caller.rows().await?)? != changes || node.catalog.backup_key()?.kek() != kek {
         return Err(not_given(msg!("current-voters-without-checkpoint")).into());
     }
@@ -140,7 +140,7 @@ fn folder(row: FolderRow) -> BackupFolder {
     }
 }
 
-fn listed_strays(look: &Look<'_>, _: ListStraysRequest) -> Result<ListStraysResponse, Stop> {
+fn listed_strays(look: &ReadContext<'_>, _: ListStraysRequest) -> Result<ListStraysResponse, Stop> {
     let (mut waiting, mut absent) = (BTreeSet::new(), Vec::new());
     for node in read::nodes(look.rows)?.iter().filter(|node| node.state != NodeState::Removed) {
         // The restored rows name disks that were taken out since, and lack those that came.
@@ -149,7 +149,7 @@ fn listed_strays(look: &Look<'_>, _: ListStraysRequest) -> Result<ListStraysResp
             disks.filter_map(|disk| DiskId::try_from(&disk.disk_id[..]).ok()).collect::<Vec<_>>()
         });
         for disk in node.disks.iter().map(|disk| disk.id).chain(working.iter().flatten().copied()) {
-            if !strays::is_due(look.rows, node.id, disk)? {
+            if !orphans::is_due(look.rows, node.id, disk)? {
                 continue;
             }
             if working.as_ref().is_none_or(|working| working.contains(&disk)) {
@@ -160,17 +160,17 @@ fn listed_strays(look: &Look<'_>, _: ListStraysRequest) -> Result<ListStraysResp
         }
     }
     Ok(ListStraysResponse {
-        slots: strays::slots(look.rows)?.into_iter().map(Into::into).collect(),
-        item_ids: strays::items(look.rows)?.into_iter().map(Into::into).collect(),
+        slots: orphans::slots(look.rows)?.into_iter().map(Into::into).collect(),
+        item_ids: orphans::items(look.rows)?.into_iter().map(Into::into).collect(),
         waiting_node_ids: waiting.into_iter().collect(),
         absent_disk_ids: absent,
     })
 }
 
 /// What `cluster status` has to say of strays and backups. A cluster that never had a backup is not reminded.
-pub(super) fn concerns(look: &Look<'_>) -> Result<Vec<Message>, RowError> {
+pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
     let mut concerns = Vec::new();
-    if let count @ 1.. = strays::slots(look.rows)?.len() {
+    if let count @ 1.. = orphans::slots(look.rows)?.len() {
         let message = msg!("restored-slots-misplaced", count);
         concerns.push(message);
     }

@@ -36,7 +36,7 @@ use super::{
     service::service,
     wire::{items, text},
 };
-use crate::edge::Look;
+use crate::edge::ReadContext;
 
 service! { CaseService, caller, asked;
     open_case(OpenCaseRequest) records OpenCase {
@@ -83,17 +83,17 @@ fn case_id(text: &str) -> Result<CaseId, Refusal> {
 }
 
 /// The case, where the caller's unit covers it.
-fn own(look: &Look<'_>, id: &CaseId) -> Result<CaseRow, Stop> {
+fn own(look: &ReadContext<'_>, id: &CaseId) -> Result<CaseRow, Stop> {
     let row = case::read(look.rows, id)?;
     within_unit(&look.principal, &row.unit)?;
     Ok(row)
 }
 
-fn show(look: &Look<'_>, id: CaseId) -> Result<ShowCaseResponse, Stop> {
+fn show(look: &ReadContext<'_>, id: CaseId) -> Result<ShowCaseResponse, Stop> {
     Ok(ShowCaseResponse { case: Some(message(look, &own(look, &id)?)?) })
 }
 
-fn list(look: &Look<'_>, asked: ListCasesRequest) -> Result<ListCasesResponse, Stop> {
+fn list(look: &ReadContext<'_>, asked: ListCasesRequest) -> Result<ListCasesResponse, Stop> {
     let page = Page::of(asked.page_size, &asked.page_token);
     let (cases, next_page_token) = page.fill(look.rows, &CASES, &(), |_, row| {
         look.principal.covers(&row.unit).then(|| message(look, &row)).transpose()
@@ -101,7 +101,7 @@ fn list(look: &Look<'_>, asked: ListCasesRequest) -> Result<ListCasesResponse, S
     Ok(ListCasesResponse { cases, next_page_token })
 }
 
-fn bindings(look: &Look<'_>, asked: ListCaseItemsRequest) -> Result<ListCaseItemsResponse, Stop> {
+fn bindings(look: &ReadContext<'_>, asked: ListCaseItemsRequest) -> Result<ListCaseItemsResponse, Stop> {
     let id = case_id(&asked.case_id)?;
     own(look, &id)?;
     let page = Page::of(asked.page_size, &asked.page_token);
@@ -121,7 +121,7 @@ fn bindings(look: &Look<'_>, asked: ListCaseItemsRequest) -> Result<ListCaseItem
 }
 
 /// The transfers of a case that the caller's unit has or had to do with, or every offer that waits.
-fn transfers(look: &Look<'_>, asked: ListTransfersRequest) -> Result<ListTransfersResponse, Stop> {
+fn transfers(look: &ReadContext<'_>, asked: ListTransfersRequest) -> Result<ListTransfersResponse, Stop> {
     let concerned = |row: &TransferRow| look.principal.covers(&row.from) || look.principal.covers(&row.to);
     let found = match convert::optional_parsed("case_id", &asked.case_id)? {
         None => every(&CASE_OFFERS, look.rows)?.into_iter().filter(concerned).collect(),
@@ -167,7 +167,7 @@ fn transfer_message(row: &TransferRow) -> Transfer {
     }
 }
 
-fn message(look: &Look<'_>, row: &CaseRow) -> Result<Case, Stop> {
+fn message(look: &ReadContext<'_>, row: &CaseRow) -> Result<Case, Stop> {
     let until = case::until(look.rows, row, clock::read(look.rows)?.t)?;
     let (state, outcome) = match row.state {
         CaseState::Open(_) => (WireState::Open, WireOutcome::Unspecified),

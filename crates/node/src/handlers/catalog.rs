@@ -48,7 +48,7 @@ use super::{
     service::service,
     wire::{text, texts},
 };
-use crate::edge::{Look, Reading};
+use crate::edge::{ReadContext, Reading};
 
 service! { CatalogService, caller, asked;
     show_item(ShowItemRequest) => {
@@ -121,7 +121,7 @@ fn restriction(kind: &str) -> Result<RestrictionKind, Refusal> {
     convert::one_of("kind", kind, RestrictionKind::from_name, &RestrictionKind::ALL.map(RestrictionKind::name))
 }
 
-fn show(look: &Look<'_>, id: ItemId) -> Result<ShowItemResponse, Stop> {
+fn show(look: &ReadContext<'_>, id: ItemId) -> Result<ShowItemResponse, Stop> {
     let item = match removed_item(look, id)? {
         Some(gone) => removed_message(look, id, &gone),
         None => {
@@ -141,7 +141,7 @@ pub(super) fn prompt(prompt: long_term::Prompt) -> Prompt {
     Prompt { trigger: code, words, rule, article, command, dismissal, disc }
 }
 
-fn explain(look: &Look<'_>, id: ItemId) -> Result<ExplainItemResponse, Stop> {
+fn explain(look: &ReadContext<'_>, id: ItemId) -> Result<ExplainItemResponse, Stop> {
     let (reasons, until, removed) = match removed_item(look, id)? {
         Some(gone) => followed(look, id, &gone)?,
         None => {
@@ -167,14 +167,14 @@ fn explain(look: &Look<'_>, id: ItemId) -> Result<ExplainItemResponse, Stop> {
 }
 
 /// The item, where the caller's unit covers it.
-fn own_item(look: &Look<'_>, id: ItemId) -> Result<ItemRow, Stop> {
+fn own_item(look: &ReadContext<'_>, id: ItemId) -> Result<ItemRow, Stop> {
     let row = item::sealed(look.rows, id)?;
     within_item(look.rows, &look.principal, id, &row)?;
     Ok(row)
 }
 
 /// The item as it was, where it was transferred to a classified carrier and the caller's unit covers it.
-fn removed_item(look: &Look<'_>, id: ItemId) -> Result<Option<Box<RemovedItem>>, Stop> {
+fn removed_item(look: &ReadContext<'_>, id: ItemId) -> Result<Option<Box<RemovedItem>>, Stop> {
     let Some(Tombstone::Removed(gone)) = tombstone::tombstone(look.rows, id)? else { return Ok(None) };
     reaches_item(look.rows, &look.principal, id, &gone.unit)?;
     Ok(Some(gone))
@@ -182,7 +182,7 @@ fn removed_item(look: &Look<'_>, id: ItemId) -> Result<Option<Box<RemovedItem>>,
 
 /// A removed item as callers see it: digests, and where it is now. Only roles that may see restricted items learn who
 /// received it.
-fn removed_message(look: &Look<'_>, id: ItemId, gone: &RemovedItem) -> Item {
+fn removed_message(look: &ReadContext<'_>, id: ItemId, gone: &RemovedItem) -> Item {
     Item {
         item_id: id.into(),
         device_id: gone.device.to_string(),
@@ -199,7 +199,7 @@ fn removed_message(look: &Look<'_>, id: ItemId, gone: &RemovedItem) -> Item {
     }
 }
 
-fn removed(look: &Look<'_>, gone: &RemovedItem) -> Removed {
+fn removed(look: &ReadContext<'_>, gone: &RemovedItem) -> Removed {
     let sees = keeping::sees_restricted(&look.principal);
     Removed {
         removal_id: gone.removal.to_string(),
@@ -214,7 +214,7 @@ fn removed(look: &Look<'_>, gone: &RemovedItem) -> Removed {
 type Explained = (Vec<KeepReason>, Option<UnixMillis>, Option<Removed>);
 
 /// What followed a removed item: everything that kept it when it went.
-fn followed(look: &Look<'_>, id: ItemId, gone: &RemovedItem) -> Result<Explained, Stop> {
+fn followed(look: &ReadContext<'_>, id: ItemId, gone: &RemovedItem) -> Result<Explained, Stop> {
     let listed = removal::items(look.rows, gone.removal)?;
     let obligations = listed.into_iter().find(|(item, _)| *item == id).map(|(_, row)| row.obligations);
     let sees = keeping::sees_restricted(&look.principal);
@@ -279,7 +279,7 @@ impl Filter {
 }
 
 /// Newest first within a unit: by the seal, and in a list by time without device and activity by the start of the recording.
-fn list(look: &Look<'_>, asked: ListItemsRequest) -> Result<ListItemsResponse, Stop> {
+fn list(look: &ReadContext<'_>, asked: ListItemsRequest) -> Result<ListItemsResponse, Stop> {
     let (filter, unit) = (Filter::parse(&asked)?, OfUnit::asked(look, &asked.unit_id)?);
     let (keepers, mut names) = (Keepers::load(look.rows)?, Names::default());
     let latest = convert::optional_instant("kept_until_max_unix_ms", asked.kept_until_max_unix_ms)?;
@@ -335,7 +335,7 @@ fn missing(id: ItemId) -> RowError {
 }
 
 /// Every record of the item, or a refusal: a history that was cut would mislead.
-fn history(look: &Look<'_>, id: ItemId) -> Result<ListItemRecordsResponse, Stop> {
+fn history(look: &ReadContext<'_>, id: ItemId) -> Result<ListItemRecordsResponse, Stop> {
     let rows = look.rows;
     // Records of an item can be read for good, even when the item is gone.
     let unit = item::unit_of(rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-sealed-item", item = id)))?;
@@ -371,7 +371,7 @@ fn history(look: &Look<'_>, id: ItemId) -> Result<ListItemRecordsResponse, Stop>
 
 /// The entry as this caller may see it: the words of a restricted item are for those of the lawful chains.
 pub(super) fn item_message(
-    look: &Look<'_>,
+    look: &ReadContext<'_>,
     keepers: &Keepers<'_, dyn Rows + '_>,
     names: &mut Names,
     id: ItemId,

@@ -51,7 +51,7 @@ use strongroom_types::{
 
 use super::{keys, machines, samples, service::service, wire::text};
 use crate::{
-    edge::{Caller, Look},
+    edge::{Caller, ReadContext},
     jobs,
     node::Node,
 };
@@ -186,8 +186,8 @@ fn joining(before: &[NodeId], after: &[NodeId]) -> Vec<NodeId> {
     after.iter().filter(|node| !before.contains(node)).copied().collect()
 }
 
-pub(super) fn status(look: &Look<'_>, _: ShowStatusRequest) -> Result<ShowStatusResponse, Stop> {
-    let Look { rows, node, .. } = *look;
+pub(super) fn status(look: &ReadContext<'_>, _: ShowStatusRequest) -> Result<ShowStatusResponse, Stop> {
+    let ReadContext { rows, node, .. } = *look;
     let raft = node.metastore.metrics();
     let cluster = CLUSTER.read(rows, &())?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?;
     let clock = clock::read(rows)?;
@@ -271,7 +271,7 @@ fn volume_status(node: &Node, rows: &dyn Rows, row: &VolumeRow) -> Result<Volume
 
 /// The plan of a change, the refusal if the rules do not allow it, and who would vote that did not.
 fn planned_voters(
-    look: &Look<'_>,
+    look: &ReadContext<'_>,
     (replaced, wanted): ((NodeId, NodeId), Vec<NodeId>),
 ) -> Result<(PlanVoterResponse, Option<Refusal>, Vec<NodeId>), Stop> {
     let rows = look.rows;
@@ -308,7 +308,7 @@ fn newly_decisive_district(rows: &dyn Rows, before: &[u64], after: &[u64]) -> Re
     Ok(text(decided))
 }
 
-fn voter_changes(look: &Look<'_>, _: ListVoterChangesRequest) -> Result<ListVoterChangesResponse, Stop> {
+fn voter_changes(look: &ReadContext<'_>, _: ListVoterChangesRequest) -> Result<ListVoterChangesResponse, Stop> {
     let (rows, members) = (look.rows, look.node.metastore.members());
     let unsettled = policies::unsettled(rows)?.is_some();
     let group_follows = !members.changing && members.voters == read::voters(rows)?.into_iter().collect();
@@ -318,7 +318,7 @@ fn voter_changes(look: &Look<'_>, _: ListVoterChangesRequest) -> Result<ListVote
     Ok(ListVoterChangesResponse { changes: page.iter().map(|(_, row)| voter_change(row, under_way)).collect() })
 }
 
-fn admissions(look: &Look<'_>, _: ListAdmissionsRequest) -> Result<ListAdmissionsResponse, Stop> {
+fn admissions(look: &ReadContext<'_>, _: ListAdmissionsRequest) -> Result<ListAdmissionsResponse, Stop> {
     let page = ADMISSIONS.scan(look.rows, &(), None, SHOWN_MAX)?;
     Ok(ListAdmissionsResponse { admissions: page.into_iter().map(|(_, row)| admission(row)).collect() })
 }
@@ -370,7 +370,7 @@ fn voter_change(row: &VoterChangeRow, under_way: Option<RecordSeq>) -> VoterChan
     }
 }
 
-fn shown_clock(look: &Look<'_>, _: ShowClockRequest) -> Result<ShowClockResponse, Stop> {
+fn shown_clock(look: &ReadContext<'_>, _: ShowClockRequest) -> Result<ShowClockResponse, Stop> {
     let rows = look.rows;
     let cluster = CLUSTER.read(rows, &())?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?;
     let clock = clock::read(rows)?;
@@ -437,7 +437,7 @@ fn newest_volumes(rows: &dyn Rows) -> Result<Vec<VolumeRow>, Stop> {
     }
 }
 
-fn shown_scrubs(look: &Look<'_>, _: ListScrubsRequest) -> Result<ListScrubsResponse, Stop> {
+fn shown_scrubs(look: &ReadContext<'_>, _: ListScrubsRequest) -> Result<ListScrubsResponse, Stop> {
     let now = look.now()?;
     let rests_until = scrub::read(look.rows)?.rests_until.filter(|until| *until > now);
     let shown = |row: &ScrubRow| {

@@ -33,7 +33,7 @@ use super::{
     page::Page,
     service::service,
 };
-use crate::edge::{Caller, Look, unexpected};
+use crate::edge::{Caller, ReadContext, unexpected};
 
 service! { CorrectionService, caller, asked;
     propose_correction(ProposeCorrectionRequest) => {
@@ -65,19 +65,19 @@ async fn decide(caller: &Caller, command: impl Into<Command>) -> Result<Correcti
     Ok(message(&correction::read(&*rows, id)?, clock::read(&*rows)?.t))
 }
 
-fn show(look: &Look<'_>, id: CorrectionId) -> Result<ShowCorrectionResponse, Stop> {
+fn show(look: &ReadContext<'_>, id: CorrectionId) -> Result<ShowCorrectionResponse, Stop> {
     let row = correction::read(look.rows, id)?;
     Ok(ShowCorrectionResponse { correction: Some(message(&row, clock::read(look.rows)?.t)) })
 }
 
-fn list(look: &Look<'_>, asked: ListCorrectionsRequest) -> Result<ListCorrectionsResponse, Stop> {
+fn list(look: &ReadContext<'_>, asked: ListCorrectionsRequest) -> Result<ListCorrectionsResponse, Stop> {
     let (page, t) = (Page::of(asked.page_size, &asked.page_token), clock::read(look.rows)?.t);
     let (corrections, next_page_token) =
         page.fill(look.rows, &CORRECTIONS, &(), |_, row| Ok(Some(message(&row, t))))?;
     Ok(ListCorrectionsResponse { corrections, next_page_token })
 }
 
-fn planned(look: &Look<'_>, asked: PlanOutagesRequest) -> Result<PlanOutagesResponse, Stop> {
+fn planned(look: &ReadContext<'_>, asked: PlanOutagesRequest) -> Result<PlanOutagesResponse, Stop> {
     let clock = clock::read(look.rows)?;
     let planned = outage::plan(look.rows, &outages(asked.outages.unwrap_or_default()))?;
     let shown = PlanOutagesResponse {

@@ -39,7 +39,7 @@ use super::{
     service::service,
     wire::{text, texts},
 };
-use crate::edge::Look;
+use crate::edge::ReadContext;
 
 service! { DeviceService, caller, asked;
     issue_device(IssueDeviceRequest) records OfferDevice {
@@ -142,17 +142,17 @@ fn percent(number: u32) -> Result<u8, Refusal> {
 }
 
 /// The device, where the caller's unit covers it.
-fn own(look: &Look<'_>, id: &DeviceId) -> Result<DeviceRow, Stop> {
+fn own(look: &ReadContext<'_>, id: &DeviceId) -> Result<DeviceRow, Stop> {
     let row = DEVICES.read(look.rows, id)?.ok_or_else(|| Refusal::not_found(msg!("the-device", device = id)))?;
     within_unit(&look.principal, &row.unit)?;
     Ok(row)
 }
 
-fn show(look: &Look<'_>, id: DeviceId) -> Result<ShowDeviceResponse, Stop> {
+fn show(look: &ReadContext<'_>, id: DeviceId) -> Result<ShowDeviceResponse, Stop> {
     Ok(ShowDeviceResponse { device: Some(state(&own(look, &id)?, register::custody(look.rows, &id)?)) })
 }
 
-fn entries(look: &Look<'_>, asked: ListEntriesRequest) -> Result<ListEntriesResponse, Stop> {
+fn entries(look: &ReadContext<'_>, asked: ListEntriesRequest) -> Result<ListEntriesResponse, Stop> {
     let id = device_id(&asked.device_id)?;
     own(look, &id)?;
     let after = match asked.first_number.checked_sub(1) {
@@ -167,7 +167,7 @@ fn entries(look: &Look<'_>, asked: ListEntriesRequest) -> Result<ListEntriesResp
 }
 
 /// A device that was collected (R-004-16) is in the store.
-fn states(look: &Look<'_>, asked: ListDeviceStatesRequest) -> Result<ListDeviceStatesResponse, Stop> {
+fn states(look: &ReadContext<'_>, asked: ListDeviceStatesRequest) -> Result<ListDeviceStatesResponse, Stop> {
     let unit: Option<UnitId> = convert::optional_parsed("unit_id", &asked.unit_id)?;
     unit.iter().try_for_each(|unit| within_unit(&look.principal, unit))?;
     let words = asked.text.to_lowercase();
@@ -187,7 +187,7 @@ fn states(look: &Look<'_>, asked: ListDeviceStatesRequest) -> Result<ListDeviceS
 }
 
 /// Every page at once: this call has no pages, and its callers take the answer for whole.
-fn uncollected(look: &Look<'_>, asked: ListUncollectedRequest) -> Result<ListUncollectedResponse, Stop> {
+fn uncollected(look: &ReadContext<'_>, asked: ListUncollectedRequest) -> Result<ListUncollectedResponse, Stop> {
     let mut asked = ListDeviceStatesRequest { unit_id: asked.unit_id, uncollected: true, ..Default::default() };
     let mut devices = Vec::new();
     loop {
@@ -201,7 +201,7 @@ fn uncollected(look: &Look<'_>, asked: ListUncollectedRequest) -> Result<ListUnc
 }
 
 /// Beside what the texts ask for.
-fn provisions(look: &Look<'_>, asked: ListProvisionsRequest) -> Result<ListProvisionsResponse, Stop> {
+fn provisions(look: &ReadContext<'_>, asked: ListProvisionsRequest) -> Result<ListProvisionsResponse, Stop> {
     let unit: Option<UnitId> = convert::optional_parsed("unit_id", &asked.unit_id)?;
     unit.iter().try_for_each(|unit| within_unit(&look.principal, unit))?;
     let wanted = |of: &UnitId| look.principal.covers(of) && unit.as_ref().is_none_or(|unit| unit == of);
@@ -218,7 +218,7 @@ fn provisions(look: &Look<'_>, asked: ListProvisionsRequest) -> Result<ListProvi
     Ok(ListProvisionsResponse { provisions: told.collect() })
 }
 
-fn ties(look: &Look<'_>, person: PrincipalId) -> Result<ListTiesResponse, Stop> {
+fn ties(look: &ReadContext<'_>, person: PrincipalId) -> Result<ListTiesResponse, Stop> {
     let rows = look.rows;
     let row =
         PRINCIPALS.read(rows, &person)?.ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = person)))?;
@@ -238,7 +238,7 @@ fn ties(look: &Look<'_>, person: PrincipalId) -> Result<ListTiesResponse, Stop> 
     })
 }
 
-fn keepers(look: &Look<'_>, unit: UnitId) -> Result<ListKeepersResponse, Stop> {
+fn keepers(look: &ReadContext<'_>, unit: UnitId) -> Result<ListKeepersResponse, Stop> {
     let (row, now) = (KEEPERS.read(look.rows, &unit)?.unwrap_or_default(), look.now()?);
     let custodian = row.custodian(now).map(|term| term.seq);
     let term = |term: &KeeperTerm| term_message(term, custodian == Some(term.seq), now);

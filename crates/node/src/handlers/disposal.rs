@@ -32,7 +32,7 @@ use super::{
     service::service,
     wire::{items, texts},
 };
-use crate::edge::{Caller, Look, unexpected};
+use crate::edge::{Caller, ReadContext, unexpected};
 
 service! { DisposalService, caller, asked;
     plan_disposal(PlanDisposalRequest) => caller.look(Act::DisposalPlan, asked, plan).await?;
@@ -97,7 +97,7 @@ fn keeper(lost: Option<Lost>) -> Result<Keeper, Refusal> {
     }
 }
 
-fn plan(look: &Look<'_>, asked: PlanDisposalRequest) -> Result<PlanDisposalResponse, Stop> {
+fn plan(look: &ReadContext<'_>, asked: PlanDisposalRequest) -> Result<PlanDisposalResponse, Stop> {
     let (rows, max, named) = (look.rows, limits::DISPOSAL_ITEMS_MAX, asked.item_ids.len());
     if named > max {
         return Err(Refusal::invalid(msg!("disposal-batch-over-limit", max, count = named)).into());
@@ -114,7 +114,7 @@ fn plan(look: &Look<'_>, asked: PlanDisposalRequest) -> Result<PlanDisposalRespo
     Ok(PlanDisposalResponse { items: items(&asked.item_ids)?.iter().map(planned).collect::<Result<_, _>>()? })
 }
 
-fn show(look: &Look<'_>, id: BatchId) -> Result<ShowDisposalResponse, Stop> {
+fn show(look: &ReadContext<'_>, id: BatchId) -> Result<ShowDisposalResponse, Stop> {
     let rows = look.rows;
     let row = disposal::read(rows, id)?;
     visible(&look.principal, &row.units)?;
@@ -127,7 +127,7 @@ fn show(look: &Look<'_>, id: BatchId) -> Result<ShowDisposalResponse, Stop> {
     })
 }
 
-fn certified(look: &Look<'_>, id: BatchId) -> Result<FetchCertificateResponse, Stop> {
+fn certified(look: &ReadContext<'_>, id: BatchId) -> Result<FetchCertificateResponse, Stop> {
     visible(&look.principal, &disposal::read(look.rows, id)?.units)?;
     Ok(FetchCertificateResponse { certificate: certificate(look.rows, id)?.into() })
 }
@@ -144,7 +144,7 @@ pub(super) fn visible(principal: &PrincipalRow, units: &[UnitId]) -> Result<(), 
     outside
 }
 
-fn list(look: &Look<'_>, asked: ListDisposalsRequest) -> Result<ListDisposalsResponse, Stop> {
+fn list(look: &ReadContext<'_>, asked: ListDisposalsRequest) -> Result<ListDisposalsResponse, Stop> {
     let page = Page::of(asked.page_size, &asked.page_token);
     let (disposals, next_page_token) = page.fill(look.rows, &DISPOSALS, &(), |_, row| {
         let wanted = !asked.open_only || row.is_open() || row.state == BatchState::Executed;
@@ -217,7 +217,7 @@ fn verdict(refusal: &Refusal) -> Verdict {
     }
 }
 
-fn item_message(look: &Look<'_>, id: ItemId, row: &BatchItemRow) -> Result<DisposalItem, Stop> {
+fn item_message(look: &ReadContext<'_>, id: ItemId, row: &BatchItemRow) -> Result<DisposalItem, Stop> {
     let (fate, dropped) = match &row.fate {
         ItemFate::Listed => ("listed", None),
         ItemFate::Disposed => ("disposed", None),

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use strongroom_custody::{
-    Answer, Command,
+    Answer, Command, aliases,
     base::step::{RoleStepRow, Stop},
     disposal::removal,
     item::{self, ITEMS, ITEMS_BY_UNIT, ItemRow, query::HoldQuery},
@@ -15,7 +15,6 @@ use strongroom_custody::{
         shared::{self, ACTIVITY_ITEMS},
     },
     registers::access::PrincipalRow,
-    said,
 };
 use strongroom_engine::{Snapshot, catalog::broken};
 use strongroom_profile::act::Act;
@@ -39,7 +38,7 @@ use super::{
     service::service,
     wire::{text, texts},
 };
-use crate::edge::{Caller, Look, unexpected};
+use crate::edge::{Caller, ReadContext, unexpected};
 
 /// Items that a query is counted over; what lies behind is covered and not counted.
 const COUNTED_MAX: u64 = 2_000_000;
@@ -90,7 +89,7 @@ async fn decide(caller: &Caller, command: impl Into<Command>) -> Result<(Option<
     }
 }
 
-fn show(look: &Look<'_>, id: HoldId) -> Result<ShowHoldResponse, Stop> {
+fn show(look: &ReadContext<'_>, id: HoldId) -> Result<ShowHoldResponse, Stop> {
     let removed_items = removal::removed_under(look.rows, &id)?.into_iter().map(removed).collect();
     let hold = Hold { removed_items, ..message(&hold::read(look.rows, &id)?) };
     let mut item_ids = Vec::new();
@@ -103,7 +102,7 @@ fn show(look: &Look<'_>, id: HoldId) -> Result<ShowHoldResponse, Stop> {
     Ok(ShowHoldResponse { hold: Some(hold), item_ids })
 }
 
-fn list(look: &Look<'_>, asked: ListHoldsRequest) -> Result<ListHoldsResponse, Stop> {
+fn list(look: &ReadContext<'_>, asked: ListHoldsRequest) -> Result<ListHoldsResponse, Stop> {
     let page = Page::of(asked.page_size, &asked.page_token);
     let wanted = |row: &HoldRow| asked.released_too || row.stands();
     let (holds, next_page_token) =
@@ -118,7 +117,7 @@ fn hold_id(text: &str) -> Result<HoldId, Refusal> {
 /// Counts on a thread of its own: a case may have a hundred thousand items.
 async fn counted(rows: Snapshot, mut scope: HoldScope, who: Option<PrincipalRow>) -> Result<Counts, Stop> {
     for query in &mut scope.queries {
-        said::query(&*rows, query)?;
+        aliases::query(&*rows, query)?;
     }
     let counted = tokio::task::spawn_blocking(move || Count::over(&*rows, &scope, who.as_ref())).await;
     counted.map_err(|error| broken(&error))?

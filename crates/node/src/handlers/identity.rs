@@ -5,7 +5,7 @@ use sha2::{Digest as _, Sha256};
 use strongroom_custody::{
     base::{check::every, clock, step::Stop},
     organisation::{
-        disown::DisownAssent,
+        disown::DisownDecision,
         enrolment::{self, ConfirmPasskey, InvitePasskey, OfferPasskey, RegisterPasskey, RevokePasskey},
         place,
     },
@@ -38,7 +38,7 @@ use super::{
     service::service,
     wire::{text, texts},
 };
-use crate::edge::Look;
+use crate::edge::ReadContext;
 
 /// Who sees the passkeys of others, besides those who may confirm them.
 const KEY_KEEPERS: [Role; 2] = [Role::Security, Role::Auditor];
@@ -90,13 +90,13 @@ service! { IdentityService, caller, asked;
         caller.look(Act::PasskeyList, convert::optional_parsed("principal_id", &asked.principal_id)?, passkeys).await?
     };
     list_assents(ListAssentsRequest) => caller.look(Act::AssentList, asked, assents).await?;
-    disown_assent(DisownAssentRequest) records DisownAssent {
+    disown_assent(DisownAssentRequest) records DisownDecision {
         assent: RecordSeq(asked.assent_record_seq),
         reason: asked.reason,
     };
 }
 
-fn who(look: &Look<'_>, key: &KeyHash) -> Result<WhoAmIResponse, Stop> {
+fn who(look: &ReadContext<'_>, key: &KeyHash) -> Result<WhoAmIResponse, Stop> {
     let (rows, me) = (look.rows, &look.principal);
     let unit = match &me.unit {
         Some(unit) => UNITS.read(rows, unit)?,
@@ -124,7 +124,7 @@ fn who(look: &Look<'_>, key: &KeyHash) -> Result<WhoAmIResponse, Stop> {
     })
 }
 
-fn people(look: &Look<'_>, _: ListPeopleRequest) -> Result<ListPeopleResponse, Stop> {
+fn people(look: &ReadContext<'_>, _: ListPeopleRequest) -> Result<ListPeopleResponse, Stop> {
     let all = every(&PRINCIPALS, look.rows)?;
     let active = all.iter().filter(|row| row.is_person() && row.revoked_at.is_none());
     Ok(ListPeopleResponse { people: active.map(person_message).collect() })
@@ -138,7 +138,7 @@ fn new_consoles(asked: SetConsolesRequest) -> Result<SetConsoles, Refusal> {
     })
 }
 
-fn shown_consoles(look: &Look<'_>, _: ShowConsolesRequest) -> Result<ShowConsolesResponse, Stop> {
+fn shown_consoles(look: &ReadContext<'_>, _: ShowConsolesRequest) -> Result<ShowConsolesResponse, Stop> {
     let set = console::in_force(look.rows)?;
     let (first, proposed) = PROPOSED_CONSOLES.read(look.rows, &())?.unzip();
     Ok(ShowConsolesResponse {
@@ -150,7 +150,7 @@ fn shown_consoles(look: &Look<'_>, _: ShowConsolesRequest) -> Result<ShowConsole
     })
 }
 
-fn plan(look: &Look<'_>, key: &KeyHash, asked: &PlanSigningRequest) -> Result<PlanSigningResponse, Stop> {
+fn plan(look: &ReadContext<'_>, key: &KeyHash, asked: &PlanSigningRequest) -> Result<PlanSigningResponse, Stop> {
     let place = place::of(look.rows, &asked.act, &asked.subject, &asked.roles)?;
     let mut consoles = Vec::new();
     for console in console::in_force(look.rows)?.consoles.iter().filter(|console| place.allows(console)) {
@@ -162,7 +162,7 @@ fn plan(look: &Look<'_>, key: &KeyHash, asked: &PlanSigningRequest) -> Result<Pl
     Ok(PlanSigningResponse { is_here, consoles })
 }
 
-fn invitation(look: &Look<'_>, code: Sha256Digest) -> Result<ShowInvitationResponse, Stop> {
+fn invitation(look: &ReadContext<'_>, code: Sha256Digest) -> Result<ShowInvitationResponse, Stop> {
     let person = enrolment::invitation(look.rows, &code, look.now()?)?.person;
     Ok(ShowInvitationResponse {
         principal_id: person.to_string(),
@@ -171,7 +171,7 @@ fn invitation(look: &Look<'_>, code: Sha256Digest) -> Result<ShowInvitationRespo
     })
 }
 
-fn passkeys(look: &Look<'_>, of: Option<PrincipalId>) -> Result<ListPasskeysResponse, Stop> {
+fn passkeys(look: &ReadContext<'_>, of: Option<PrincipalId>) -> Result<ListPasskeysResponse, Stop> {
     if let Some(person) = &of
         && !may_confirm(look, person)?
     {
@@ -190,11 +190,11 @@ fn passkeys(look: &Look<'_>, of: Option<PrincipalId>) -> Result<ListPasskeysResp
     Ok(ListPasskeysResponse { passkeys })
 }
 
-fn may_confirm(look: &Look<'_>, person: &PrincipalId) -> Result<bool, Stop> {
+fn may_confirm(look: &ReadContext<'_>, person: &PrincipalId) -> Result<bool, Stop> {
     Ok(PRINCIPALS.read(look.rows, person)?.is_some_and(|row| enrolment::may_confirm(&look.principal, &row).is_ok()))
 }
 
-fn assents(look: &Look<'_>, asked: ListAssentsRequest) -> Result<ListAssentsResponse, Stop> {
+fn assents(look: &ReadContext<'_>, asked: ListAssentsRequest) -> Result<ListAssentsResponse, Stop> {
     let page = Page::of(asked.page_size, &asked.page_token);
     let (assents, next_page_token) = if asked.disowned {
         require(look, Act::AssentList, &ALARMED)?;
@@ -205,7 +205,7 @@ fn assents(look: &Look<'_>, asked: ListAssentsRequest) -> Result<ListAssentsResp
     Ok(ListAssentsResponse { assents, next_page_token })
 }
 
-fn require(look: &Look<'_>, act: Act, roles: &[Role]) -> Result<(), Refusal> {
+fn require(look: &ReadContext<'_>, act: Act, roles: &[Role]) -> Result<(), Refusal> {
     if look.principal.roles.iter().any(|role| roles.contains(role)) {
         return Ok(());
     }
@@ -213,7 +213,7 @@ fn require(look: &Look<'_>, act: Act, roles: &[Role]) -> Result<(), Refusal> {
 }
 
 /// Whether a person is within the caller's unit.
-fn reaches(look: &Look<'_>, person: &PrincipalId) -> Result<bool, Stop> {
+fn reaches(look: &ReadContext<'_>, person: &PrincipalId) -> Result<bool, Stop> {
     let unit = PRINCIPALS.read(look.rows, person)?.and_then(|row| row.unit);
     Ok(access::reaches(&look.principal, unit.as_ref()).is_ok())
 }

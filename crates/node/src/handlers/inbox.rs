@@ -20,7 +20,7 @@ use super::{
     service::service,
     wire::{text, texts},
 };
-use crate::edge::Look;
+use crate::edge::ReadContext;
 
 /// Of what people wrote: enough for a line. The matter itself has all of it.
 const TEXT_CHARS_MAX: usize = 120;
@@ -35,7 +35,7 @@ service! { InboxService, caller, asked;
     };
 }
 
-fn list(look: &Look<'_>, _: ListInboxRequest) -> Result<ListInboxResponse, Stop> {
+fn list(look: &ReadContext<'_>, _: ListInboxRequest) -> Result<ListInboxResponse, Stop> {
     let mut inbox = inbox::of(look.rows, &look.principal, look.node.system.clock.wall())?;
     watch::add(look, &mut inbox)?;
     Ok(ListInboxResponse {

@@ -31,7 +31,7 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::service::service;
 use crate::{
-    edge::{Caller, Look, Reading, idempotency_of, status_of},
+    edge::{Caller, ReadContext, Reading, idempotency_of, status_of},
     metrics,
     streams::{Answers, Streams},
 };
@@ -153,7 +153,7 @@ async fn ingest(caller: Caller, asked: IngestOriginalRequest) -> Result<IngestOr
 
 async fn fetch_receipt(caller: Caller, asked: FetchReceiptRequest) -> Result<FetchReceiptResponse, Stop> {
     let id = convert::fixed("item_id", &asked.item_id)?;
-    let sealed_by = |look: &Look<'_>, id| {
+    let sealed_by = |look: &ReadContext<'_>, id| {
         let row = item::sealed(look.rows, id)?;
         if !look.principal.roles.iter().any(|role| Act::ItemShow.roles().contains(role)) {
             // A station: its unit's originals, which it could send again.

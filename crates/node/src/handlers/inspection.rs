@@ -37,7 +37,7 @@ use super::{
     service::service,
     wire::{item_ids, items, text},
 };
-use crate::edge::{Caller, Look, unexpected};
+use crate::edge::{Caller, ReadContext, unexpected};
 
 service! { InspectionService, caller, asked;
     preview_draw(PreviewDrawRequest) => caller.look(Act::DrawRecord, asked, preview).await?;
@@ -77,7 +77,7 @@ fn consequence(asked: EnterConsequenceRequest) -> Result<EnterConsequence, Refus
     })
 }
 
-fn preview(look: &Look<'_>, asked: PreviewDrawRequest) -> Result<PreviewDrawResponse, Stop> {
+fn preview(look: &ReadContext<'_>, asked: PreviewDrawRequest) -> Result<PreviewDrawResponse, Stop> {
     let plan = draw::plan(look.rows, &look.principal, &query(asked.query)?, ratio(asked.ratio_percent))?;
     Ok(PreviewDrawResponse {
         item_count: plan.items.len() as u64,
@@ -111,24 +111,24 @@ async fn record(mut caller: Caller, asked: RecordDrawRequest) -> Result<RecordDr
 }
 
 /// The draw, where the caller's rights reach what it drew from.
-fn own(look: &Look<'_>, id: DrawId) -> Result<DrawRow, Stop> {
+fn own(look: &ReadContext<'_>, id: DrawId) -> Result<DrawRow, Stop> {
     let row = draw::read(look.rows, id)?;
     draw::reaches(&look.principal, row.query.unit.as_ref())?;
     Ok(row)
 }
 
-fn show(look: &Look<'_>, id: DrawId) -> Result<ShowDrawResponse, Stop> {
+fn show(look: &ReadContext<'_>, id: DrawId) -> Result<ShowDrawResponse, Stop> {
     let row = own(look, id)?;
     let sample_item_ids = item_ids(&draw::drawn(look.rows, &row)?);
     Ok(ShowDrawResponse { draw: Some(message(&row)), sample_item_ids })
 }
 
-fn proven(look: &Look<'_>, id: DrawId) -> Result<FetchDrawProofResponse, Stop> {
+fn proven(look: &ReadContext<'_>, id: DrawId) -> Result<FetchDrawProofResponse, Stop> {
     own(look, id)?;
     Ok(FetchDrawProofResponse { proof: proof(look.rows, id)?.into() })
 }
 
-fn list(look: &Look<'_>, asked: ListDrawsRequest) -> Result<ListDrawsResponse, Stop> {
+fn list(look: &ReadContext<'_>, asked: ListDrawsRequest) -> Result<ListDrawsResponse, Stop> {
     let page = Page::of(asked.page_size, &asked.page_token);
     let (draws, next_page_token) = page.fill(look.rows, &DRAWS, &(), |_, row| {
         Ok(draw::reaches(&look.principal, row.query.unit.as_ref()).is_ok().then(|| message(&row)))
@@ -136,7 +136,7 @@ fn list(look: &Look<'_>, asked: ListDrawsRequest) -> Result<ListDrawsResponse, S
     Ok(ListDrawsResponse { draws, next_page_token })
 }
 
-fn targets(look: &Look<'_>, asked: ListTargetsRequest) -> Result<ListTargetsResponse, Stop> {
+fn targets(look: &ReadContext<'_>, asked: ListTargetsRequest) -> Result<ListTargetsResponse, Stop> {
     let page = Page::of(asked.page_size, &asked.page_token);
     let (targets, next_page_token) = page.fill(look.rows, &TARGETS, &(), |_, row| {
         Ok(draw::reaches(&look.principal, row.unit.as_ref()).is_ok().then(|| target(&row)))
@@ -177,7 +177,7 @@ fn result(asked: RecordResultRequest) -> Result<RecordResult, Refusal> {
     })
 }
 
-fn sheet(look: &Look<'_>, of: InspectionOf) -> Result<ShowSheetResponse, Stop> {
+fn sheet(look: &ReadContext<'_>, of: InspectionOf) -> Result<ShowSheetResponse, Stop> {
     let (rows, now) = (look.rows, look.node.system.clock.wall());
     let sheet = inspection::sheet(rows, of)?;
     draw::reaches(&look.principal, sheet.subject.unit.as_ref())?;

@@ -15,7 +15,7 @@ use strongroom_topology::{NodeState, read};
 use strongroom_types::Refusal;
 
 use super::wire::text;
-use crate::edge::Look;
+use crate::edge::ReadContext;
 
 const SHOWN_MAX: usize = 100;
 
@@ -24,7 +24,7 @@ pub(super) fn proposed(asked: ProposeKeysRequest) -> Result<ProposeKeys, Refusal
     Ok(ProposeKeys { keys, reason: asked.reason })
 }
 
-pub(super) fn shown(look: &Look<'_>) -> Result<ShowKeysResponse, Stop> {
+pub(super) fn shown(look: &ReadContext<'_>) -> Result<ShowKeysResponse, Stop> {
     let in_force = rotation::in_force(look.rows)?;
     Ok(ShowKeysResponse {
         key: in_force.map_or_else(|| text(look.node.genesis.kek()), |keys| hex::encode(keys.kek)),
@@ -51,7 +51,7 @@ fn of_rotation(row: RotationRow) -> KeyRotation {
     }
 }
 
-fn authorities(look: &Look<'_>) -> Result<Vec<PeerAuthorities>, Stop> {
+fn authorities(look: &ReadContext<'_>) -> Result<Vec<PeerAuthorities>, Stop> {
     let mut all = Vec::new();
     for node in read::nodes(look.rows)?.iter().filter(|node| node.state != NodeState::Removed) {
         let said = PEER_AUTHORITIES.read(look.rows, &node.id)?;

@@ -33,7 +33,7 @@ use strongroom_types::{
 };
 
 use super::{page, record, service::service, witnesses};
-use crate::edge::Look;
+use crate::edge::ReadContext;
 
 service! { LedgerService, caller, asked;
     fetch_checkpoint(FetchCheckpointRequest) => caller.look(Act::LedgerProve, asked, checkpoint).await?;
@@ -59,24 +59,24 @@ service! { LedgerService, caller, asked;
     });
 }
 
-fn checkpoint(look: &Look<'_>, _: FetchCheckpointRequest) -> Result<FetchCheckpointResponse, Stop> {
+fn checkpoint(look: &ReadContext<'_>, _: FetchCheckpointRequest) -> Result<FetchCheckpointResponse, Stop> {
     Ok(FetchCheckpointResponse { checkpoint: Vec::from(newest(look.rows)?.note).into() })
 }
 
-fn consistency(look: &Look<'_>, asked: ProveConsistencyRequest) -> Result<ProveConsistencyResponse, Stop> {
+fn consistency(look: &ReadContext<'_>, asked: ProveConsistencyRequest) -> Result<ProveConsistencyResponse, Stop> {
     let new_size = if asked.new_size == 0 { newest(look.rows)?.size } else { asked.new_size };
     let proof = tree::consistency_proof(look.rows, asked.old_size, new_size).map_err(stop)?;
     let hashes = proof.hashes.into_iter().map(Into::into).collect();
     Ok(ProveConsistencyResponse { new_size: proof.new_size, hashes })
 }
 
-fn policy(look: &Look<'_>, _: FetchPolicyRequest) -> Result<FetchPolicyResponse, Stop> {
+fn policy(look: &ReadContext<'_>, _: FetchPolicyRequest) -> Result<FetchPolicyResponse, Stop> {
     let policy = policies::current(look.rows)?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?;
     Ok(FetchPolicyResponse { policy: policy.into() })
 }
 
 /// Follows the digests back, each of which names the one before it.
-fn digests(look: &Look<'_>, asked: ListDigestsRequest) -> Result<ListDigestsResponse, Stop> {
+fn digests(look: &ReadContext<'_>, asked: ListDigestsRequest) -> Result<ListDigestsResponse, Stop> {
     let rows = look.rows;
     let mut next = match asked.before_seq {
         0 => digest::read(rows)?.and_then(|row| row.newest).map(|newest| newest.seq),
@@ -107,7 +107,7 @@ fn earlier(record: &Record) -> Option<RecordSeq> {
     record.number(Fact::EarlierDigest).map(RecordSeq)
 }
 
-fn rows(look: &Look<'_>, asked: ListRetainedRequest) -> Result<ListRetainedResponse, Stop> {
+fn rows(look: &ReadContext<'_>, asked: ListRetainedRequest) -> Result<ListRetainedResponse, Stop> {
     let (rows, wanted) = (look.rows, page::size(asked.page_size));
     let found = retained::page(rows, &asked.after, wanted)?;
     let (mut is_last, mut bytes, mut shown) = (found.len() < wanted, 0, Vec::new());
@@ -129,7 +129,7 @@ fn newest(rows: &dyn Rows) -> Result<CheckpointRow, Stop> {
     Ok(CHECKPOINT.read(rows, &())?.ok_or_else(none)?)
 }
 
-fn list(look: &Look<'_>, asked: ListRecordsRequest) -> Result<ListRecordsResponse, Stop> {
+fn list(look: &ReadContext<'_>, asked: ListRecordsRequest) -> Result<ListRecordsResponse, Stop> {
     let ledger_size = tree::size(look.rows)?;
     let wanted = page::size(asked.page_size) as u64;
     let end = asked.from_seq.saturating_add(wanted).min(ledger_size);
@@ -153,7 +153,7 @@ fn ledger_record(rows: &dyn Rows, seq: RecordSeq) -> Result<LedgerRecord, RowErr
 }
 
 /// A `.tlog-proof` file under the newest checkpoint.
-fn inclusion(look: &Look<'_>, asked: ProveInclusionRequest) -> Result<ProveInclusionResponse, Stop> {
+fn inclusion(look: &ReadContext<'_>, asked: ProveInclusionRequest) -> Result<ProveInclusionResponse, Stop> {
     let (rows, seq) = (look.rows, RecordSeq(asked.seq));
     let checkpoint = newest(rows)?;
     if seq.0 >= tree::size(rows)? {

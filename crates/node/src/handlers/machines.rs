@@ -23,10 +23,11 @@ use strongroom_proto::{
     peer::{PingDisk, PingResponse},
 };
 use strongroom_topology::{
-    AwayRow, DiskRoom, MoveCause, MoveRow, NodeRow, NodeState, Part, PlanMoves, Registration, away, faults,
+    DiskSpace, MoveCause, MoveRow, NodeRow, NodeState, Part, PlanMoves, Registration, UnreachableRow, faults,
     moves::{self, Waiting},
     read,
-    spread::{self, Ahead},
+    rebalance::{self, Ahead},
+    unreachable,
 };
 use strongroom_types::{
     DiskId, KeyHash, Message, NodeId, Reason, Refusal, UnixMillis, limits, msg,
@@ -35,7 +36,7 @@ use strongroom_types::{
 
 use super::wire::{text, texts};
 use crate::{
-    edge::{Caller, Look},
+    edge::{Caller, ReadContext},
     jobs,
     node::{FAILED, Node, REBUILDING, REMOVED},
 };
@@ -58,9 +59,9 @@ pub(super) fn asked(caller: &Caller, asked: ChangeMachineRequest) -> Result<Box<
         MachineChange::Drain
         | MachineChange::Undrain
         | MachineChange::Remove
-        | MachineChange::Spread
-        | MachineChange::RestSpread(_)
-        | MachineChange::EndSpread => None,
+        | MachineChange::Rebalance
+        | MachineChange::PauseRebalance(_)
+        | MachineChange::EndRebalance => None,
     };
     Ok(Box::new(ChangeMachine { node, disk, change, reason: asked.reason, impossible }))
 }
@@ -71,9 +72,9 @@ fn change_of(change: &str, lost_in_ms: u64) -> Result<MachineChange, Refusal> {
         "undrain" => Ok(MachineChange::Undrain),
         "remove" => Ok(MachineChange::Remove),
         "lost" => Ok(MachineChange::LostIn(lost_in_ms)),
-        "spread" => Ok(MachineChange::Spread),
-        "rest-spread" => Ok(MachineChange::RestSpread(lost_in_ms)),
-        "end-spread" => Ok(MachineChange::EndSpread),
+        "spread" => Ok(MachineChange::Rebalance),
+        "rest-spread" => Ok(MachineChange::PauseRebalance(lost_in_ms)),
+        "end-spread" => Ok(MachineChange::EndRebalance),
         _ => Err(Refusal::invalid(msg!("node-change-unknown", change = Message::quoted(change)))),
     }
 }
@@ -122,7 +123,7 @@ fn answering(node: &Node, changes: &[PlannedChange]) -> Option<Refusal> {
 }
 
 /// What changes would come to: everything that has to go for them, and what spreads.
-pub(super) fn plan(look: &Look<'_>, mut asked: PlanMachineRequest) -> Result<PlanMachineResponse, Stop> {
+pub(super) fn plan(look: &ReadContext<'_>, mut asked: PlanMachineRequest) -> Result<PlanMachineResponse, Stop> {
     if !asked.change.is_empty() {
         let (node_id, disk_id, change) = (asked.node_id, asked.disk_id, asked.change);
         asked.changes.push(WireChange { node_id, disk_id, change });
@@ -153,8 +154,8 @@ pub(super) fn plan(look: &Look<'_>, mut asked: PlanMachineRequest) -> Result<Pla
     }
     let (waited, waiting) = (moves::waiting(&before, &seen)?, moves::waiting(&changed, &seen)?);
     let bytes = |waiting: &[Waiting]| waiting.iter().map(|one| one.bytes).fold(0, u64::saturating_add);
-    let spreads = told.changes.iter().any(|planned| planned.change == MachineChange::Spread);
-    let ahead = if spreads { spread::ahead(&changed, &seen)? } else { Ahead::default() };
+    let spreads = told.changes.iter().any(|planned| planned.change == MachineChange::Rebalance);
+    let ahead = if spreads { rebalance::ahead(&changed, &seen)? } else { Ahead::default() };
     let moving_bytes = bytes(&waiting).saturating_sub(bytes(&waited)).saturating_add(ahead.bytes);
     let lost = told.changes.iter().filter(|planned| matches!(planned.change, MachineChange::LostIn(_)));
     let mut without = out_now(look.node, &read::nodes(look.rows)?);
@@ -204,7 +205,7 @@ fn join(rows: &mut dyn Rows, seen: &mut PlanMoves, joining: &[PlannedNodes]) -> 
             };
             strongroom_topology::apply(rows, &strongroom_topology::Command::RegisterNode(registration))??;
             let (free_bytes, total_bytes) = (planned.disk_bytes, planned.disk_bytes);
-            seen.rooms.push(DiskRoom { disk, free_bytes, total_bytes });
+            seen.rooms.push(DiskSpace { disk, free_bytes, total_bytes });
         }
     }
     Ok(())
@@ -235,11 +236,11 @@ pub(super) fn repair(node: &Node, rows: &dyn Rows) -> Result<ShowRepairResponse,
     let waiting = moves::waiting(rows, &seen)?;
     let sum = |bytes: &mut dyn Iterator<Item = u64>| bytes.fold(0, u64::saturating_add);
     let copying = || moves.iter().filter(|one| one.state == COPYING);
-    let spread = spread::read(rows)?;
+    let spread = rebalance::read(rows)?;
     let to_spread = match spread {
         Some(_) => {
-            let under_way = copying().filter(|one| one.cause == MoveCause::Spread.name()).map(|one| one.size_bytes);
-            sum(&mut under_way.chain([spread::ahead(rows, &seen)?.bytes]))
+            let under_way = copying().filter(|one| one.cause == MoveCause::Rebalance.name()).map(|one| one.size_bytes);
+            sum(&mut under_way.chain([rebalance::ahead(rows, &seen)?.bytes]))
         }
         None => 0,
     };
@@ -263,7 +264,7 @@ pub(super) fn repair(node: &Node, rows: &dyn Rows) -> Result<ShowRepairResponse,
         }
         .to_owned(),
         spreading_rests_until_unix_ms: rests_until.map_or(0, |until| until.0),
-        away: away::away(rows)?.iter().map(away_machine).collect(),
+        away: unreachable::away(rows)?.iter().map(away_machine).collect(),
     })
 }
 
@@ -292,7 +293,7 @@ fn moving(node: &Node, rows: &dyn Rows, row: &MoveRow) -> Result<MovingSlot, Row
     })
 }
 
-fn away_machine(row: &AwayRow) -> AwayMachine {
+fn away_machine(row: &UnreachableRow) -> AwayMachine {
     AwayMachine {
         node: row.part.node.to_string(),
         disk_id: row.part.disk.map_or_else(Bytes::new, |disk| Bytes::copy_from_slice(disk.as_bytes())),
@@ -307,8 +308,12 @@ fn away_machine(row: &AwayRow) -> AwayMachine {
 }
 
 /// What would not go on without these nodes, and those that do not answer anyway.
-pub(super) fn stop(look: &Look<'_>, asked: PlanStopRequest, unanswered: Vec<NodeId>) -> Result<PlanStopResponse, Stop> {
-    let Look { rows, node, .. } = *look;
+pub(super) fn stop(
+    look: &ReadContext<'_>,
+    asked: PlanStopRequest,
+    unanswered: Vec<NodeId>,
+) -> Result<PlanStopResponse, Stop> {
+    let ReadContext { rows, node, .. } = *look;
     let nodes = read::nodes(rows)?;
     let named = |row: &&NodeRow| {
         asked.node_ids.contains(&row.id.0) || (!asked.district.is_empty() && row.district.as_str() == asked.district)
@@ -426,12 +431,12 @@ pub(super) fn concerns_of(risks: &[ClassRisk]) -> Vec<Message> {
 
 /// Why the cluster is not healthy, the worst first.
 pub(super) fn concerns(
-    look: &Look<'_>,
+    look: &ReadContext<'_>,
     nodes: &[NodeRow],
     risks: &[ClassRisk],
     bad_shards: u64,
 ) -> Result<Vec<Message>, RowError> {
-    let Look { rows, node, .. } = *look;
+    let ReadContext { rows, node, .. } = *look;
     let mut concerns = concerns_of(risks);
     for risk in risks {
         if let Some(count @ 1..) = risk.volumes_by_spares.first() {
@@ -439,7 +444,7 @@ pub(super) fn concerns(
             concerns.push(message);
         }
     }
-    let away = away::away(rows)?;
+    let away = unreachable::away(rows)?;
     let is_lost = |id: &NodeId| away.iter().any(|row| row.lost && row.part == Part { node: *id, disk: None });
     let silent = silent(node, nodes);
     let voters = nodes.iter().filter(|row| row.voter).count();

@@ -18,7 +18,7 @@ use strongroom_proto::{
 use strongroom_types::{PrincipalId, RecordSeq, Refusal, Role, UnixMillis};
 
 use super::{page::Page, service::service, wire::text};
-use crate::edge::Look;
+use crate::edge::ReadContext;
 
 service! { MandateService, caller, asked;
     appoint_deputy(AppointDeputyRequest) records GiveMandate {
@@ -52,7 +52,7 @@ service! { MandateService, caller, asked;
 }
 
 /// Of one holder, or holder after holder.
-fn list(look: &Look<'_>, asked: ListMandatesRequest) -> Result<ListMandatesResponse, Stop> {
+fn list(look: &ReadContext<'_>, asked: ListMandatesRequest) -> Result<ListMandatesResponse, Stop> {
     let now = look.now()?;
     if let Some(holder) = convert::optional_parsed::<PrincipalId>("holder", &asked.holder)? {
         let row = MANDATES.read(look.rows, &holder)?.unwrap_or_default();

@@ -35,7 +35,7 @@ use super::{
     service::service,
     wire::{text, texts},
 };
-use crate::edge::Look;
+use crate::edge::ReadContext;
 
 service! { OrganisationService, caller, asked;
     propose_unit_change(ProposeUnitChangeRequest) records Box::new(ProposeUnitChange {
@@ -69,19 +69,19 @@ service! { OrganisationService, caller, asked;
     };
 }
 
-fn plan(look: &Look<'_>, change: UnitChange) -> Result<PlanUnitChangeResponse, Stop> {
+fn plan(look: &ReadContext<'_>, change: UnitChange) -> Result<PlanUnitChangeResponse, Stop> {
     let shares = unit_change::plan(look.rows, &change)?;
     Ok(PlanUnitChangeResponse { shares: shares.iter().map(share_message).collect() })
 }
 
-fn changes(look: &Look<'_>, _: ListUnitChangesRequest) -> Result<ListUnitChangesResponse, Stop> {
+fn changes(look: &ReadContext<'_>, _: ListUnitChangesRequest) -> Result<ListUnitChangesResponse, Stop> {
     let waiting = unit_change::all_waiting(look.rows)?;
     Ok(ListUnitChangesResponse { changes: waiting.iter().map(waiting_message).collect() })
 }
 
 /// Tasks that wait for a person of the caller's unit. If a successor is named, also the reasons why the person cannot
 /// leave.
-fn tasks(look: &Look<'_>, asked: ListTasksRequest) -> Result<ListTasksResponse, Stop> {
+fn tasks(look: &ReadContext<'_>, asked: ListTasksRequest) -> Result<ListTasksResponse, Stop> {
     let named = convert::optional_parsed("principal_id", &asked.principal_id)?;
     let (rows, id) = (look.rows, named.unwrap_or_else(|| look.principal.id.clone()));
     let to = convert::optional_parsed("to_principal_id", &asked.to_principal_id)?;
@@ -133,7 +133,7 @@ fn by_name(tasks: &Tasks) -> Vec<Task> {
 }
 
 /// What a notice says, and the command that answers it.
-fn notice_task(look: &Look<'_>, row: &NoticeRow) -> Result<Task, Stop> {
+fn notice_task(look: &ReadContext<'_>, row: &NoticeRow) -> Result<Task, Stop> {
     let seen = || format!("strongroom register acknowledge {} {}", row.unit, row.seq.0);
     let answer = notice::next(look.rows, row)?.into_iter().next().unwrap_or_else(seen);
     let about = [text(row.activity.as_ref()), text(row.item), text(row.device.as_ref())];

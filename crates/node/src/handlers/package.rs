@@ -37,7 +37,7 @@ use super::{
     service::service,
     wire::{item_ids, items, text, texts},
 };
-use crate::edge::Look;
+use crate::edge::ReadContext;
 
 service! { PackageService, caller, asked;
     preview_package(PreviewPackageRequest) =>
@@ -66,7 +66,7 @@ service! { PackageService, caller, asked;
     list_packages(ListPackagesRequest) => caller.look(Act::PackageList, asked, list).await?;
 }
 
-fn preview(look: &Look<'_>, id: RequestId) -> Result<PreviewPackageResponse, Stop> {
+fn preview(look: &ReadContext<'_>, id: RequestId) -> Result<PreviewPackageResponse, Stop> {
     let request = request::read(look.rows, id)?;
     visible(look, &request)?;
     session::refuse_taken_back(look.rows, &request)?;
@@ -123,7 +123,7 @@ fn about(rows: &dyn Rows, item: ItemId, row: &ItemRow) -> Result<BTreeMap<String
     Ok(about.into_iter().map(|(name, text)| (name.to_owned(), text)).collect())
 }
 
-fn opened(look: &Look<'_>, session: SessionId) -> Result<OpenPackageResponse, Stop> {
+fn opened(look: &ReadContext<'_>, session: SessionId) -> Result<OpenPackageResponse, Stop> {
     let request = package::readable(look.rows, &look.principal.id, session)?;
     // The plan describes every item, also one that has been removed since.
     for id in &request.items {
@@ -145,7 +145,7 @@ fn opened(look: &Look<'_>, session: SessionId) -> Result<OpenPackageResponse, St
     })
 }
 
-fn item_proofs(look: &Look<'_>, asked: FetchItemProofsRequest) -> Result<FetchItemProofsResponse, Stop> {
+fn item_proofs(look: &ReadContext<'_>, asked: FetchItemProofsRequest) -> Result<FetchItemProofsResponse, Stop> {
     let (id, item) = (convert::fixed("session_id", &asked.session_id)?, convert::fixed("item_id", &asked.item_id)?);
     let request = package::readable(look.rows, &look.principal.id, id)?;
     if !request.items.contains(&item) {
@@ -168,7 +168,7 @@ fn signed(asked: &ReceivePackageRequest) -> Result<Signed, Refusal> {
     }
 }
 
-fn list(look: &Look<'_>, asked: ListPackagesRequest) -> Result<ListPackagesResponse, Stop> {
+fn list(look: &ReadContext<'_>, asked: ListPackagesRequest) -> Result<ListPackagesResponse, Stop> {
     let page = Page::of(asked.page_size, &asked.page_token);
     let item: Option<ItemId> = convert::optional_fixed("item_id", &asked.item_id)?;
     let digest: Option<Sha256Digest> = convert::optional_fixed("digest", &asked.digest)?;

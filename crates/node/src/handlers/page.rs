@@ -14,7 +14,7 @@ use strongroom_types::{
     rows::{Key, RowError, Rows, Table},
 };
 
-use crate::edge::Look;
+use crate::edge::ReadContext;
 
 /// Bytes of rows in one answer: the largest message, with room for what surrounds them.
 pub(super) const BYTES_MAX: usize = limits::MESSAGE_BYTES_MAX / 2;
@@ -118,7 +118,7 @@ pub(super) struct OfUnit(Option<UnitId>);
 
 impl OfUnit {
     /// The unit that is asked for or else the caller's own; somebody of the whole agency who names none sees all.
-    pub(super) fn asked(look: &Look<'_>, unit_id: &str) -> Result<Self, Stop> {
+    pub(super) fn asked(look: &ReadContext<'_>, unit_id: &str) -> Result<Self, Stop> {
         let unit = convert::optional_parsed("unit_id", unit_id)?.or_else(|| look.principal.unit.clone());
         if let Some(unit) = &unit {
             // A name that was mistyped is no empty list.

@@ -22,7 +22,7 @@ use strongroom_proto::{
 use strongroom_types::{Message, ProfileName, RecordSeq, Refusal, ToMessage, UnitId, limits, msg, rows::Rows};
 
 use super::{admin::small, service::service, wire::text};
-use crate::edge::{Caller, Look, unexpected};
+use crate::edge::{Caller, ReadContext, unexpected};
 
 service! { ProfileService, caller, asked;
     propose_profile(ProposeProfileRequest) => propose(caller, asked).await?;
@@ -60,12 +60,12 @@ async fn waiting(caller: &Caller, profile: &ProfileName) -> Result<Proposal, Sto
 }
 
 /// What a preview counts is of every unit, so it is for those who are there for all of them.
-fn proposed(look: &Look<'_>, asked: PreviewProfileRequest) -> Result<Profile, Stop> {
+fn proposed(look: &ReadContext<'_>, asked: PreviewProfileRequest) -> Result<Profile, Stop> {
     whole_agency(&look.principal)?;
     Profile::from_toml(&asked.toml).map_err(|mistakes| Refusal::invalid(mistakes.to_message()).into())
 }
 
-fn proposals(look: &Look<'_>, _: ListProposalsRequest) -> Result<ListProposalsResponse, Stop> {
+fn proposals(look: &ReadContext<'_>, _: ListProposalsRequest) -> Result<ListProposalsResponse, Stop> {
     Ok(ListProposalsResponse { proposals: every(&PROPOSALS, look.rows)?.iter().map(message).collect() })
 }
 

@@ -11,7 +11,7 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
-use crate::edge::Look;
+use crate::edge::ReadContext;
 
 /// What a restriction hides of the records of an item.
 const WORDS: [Fact; 3] = [Fact::FileName, Fact::FileNameBytes, Fact::LabelValue];
@@ -19,7 +19,7 @@ const WORDS: [Fact; 3] = [Fact::FileName, Fact::FileNameBytes, Fact::LabelValue]
 /// Takes file name and labels out of the facts of a record, if one of its items is restricted and the caller may not see such.
 /// Answers whether it took anything out.
 pub(super) fn hide_words(
-    look: &Look<'_>,
+    look: &ReadContext<'_>,
     items: &[ItemId],
     facts: &mut BTreeMap<String, String>,
 ) -> Result<bool, RowError> {

@@ -47,7 +47,7 @@ use super::{
     service::service,
     wire::{item_ids, text},
 };
-use crate::edge::Look;
+use crate::edge::ReadContext;
 
 service! { ReportService, caller, asked;
     list_uses(ListUsesRequest) => caller.look(Act::RegisterShow, asked, list_of_uses).await?;
@@ -59,13 +59,13 @@ service! { ReportService, caller, asked;
 const ITEMS_A_ROW: usize = 5;
 
 /// The unit that is asked for, or else the caller's own; none for everything that their rights reach.
-fn unit_asked(look: &Look<'_>, unit_id: &str) -> Result<Option<UnitId>, Refusal> {
+fn unit_asked(look: &ReadContext<'_>, unit_id: &str) -> Result<Option<UnitId>, Refusal> {
     let unit = convert::optional_parsed("unit_id", unit_id)?;
     unit.iter().try_for_each(|unit| within_unit(&look.principal, unit))?;
     Ok(unit)
 }
 
-fn list_of_uses(look: &Look<'_>, asked: ListUsesRequest) -> Result<ListUsesResponse, Stop> {
+fn list_of_uses(look: &ReadContext<'_>, asked: ListUsesRequest) -> Result<ListUsesResponse, Stop> {
     let unit = unit_asked(look, &asked.unit_id)?;
     let act = Some(asked.act.as_str()).filter(|act| !act.is_empty());
     let act = act.map(|act| convert::one_of("act", act, RequestAct::from_name, &RequestAct::ALL.map(RequestAct::name)));
@@ -119,7 +119,7 @@ fn list_of_uses(look: &Look<'_>, asked: ListUsesRequest) -> Result<ListUsesRespo
 }
 
 /// Those items of a session that the caller's rights reach, and that are of the unit asked for.
-fn own_items(look: &Look<'_>, asked: Option<&UnitId>, items: &[ItemId]) -> Result<Vec<ItemId>, Stop> {
+fn own_items(look: &ReadContext<'_>, asked: Option<&UnitId>, items: &[ItemId]) -> Result<Vec<ItemId>, Stop> {
     if asked.is_none() && look.principal.unit.is_none() {
         return Ok(items.to_vec());
     }
@@ -133,7 +133,7 @@ fn own_items(look: &Look<'_>, asked: Option<&UnitId>, items: &[ItemId]) -> Resul
     Ok(own)
 }
 
-fn used(look: &Look<'_>, seq: RecordSeq, begun: &Record, items: Vec<ItemId>) -> Result<Use, Stop> {
+fn used(look: &ReadContext<'_>, seq: RecordSeq, begun: &Record, items: Vec<ItemId>) -> Result<Use, Stop> {
     let said = |fact| begun.text(fact).unwrap_or_default().to_owned();
     let granted = begun.text(Fact::Request).and_then(|id| id.parse::<RequestId>().ok());
     let granted = granted.map(|id| request::read(look.rows, id)).transpose()?;
@@ -174,13 +174,13 @@ fn used(look: &Look<'_>, seq: RecordSeq, begun: &Record, items: Vec<ItemId>) -> 
 }
 
 /// When a session was ended, and whether everything had arrived.
-fn end_of(look: &Look<'_>, session: Option<&SessionRow>) -> Result<(Option<UnixMillis>, bool), Stop> {
+fn end_of(look: &ReadContext<'_>, session: Option<&SessionRow>) -> Result<(Option<UnixMillis>, bool), Stop> {
     let Some(seq) = session.and_then(|session| session.ended) else { return Ok((None, false)) };
     let Some((_, ended)) = record::read(look.rows, seq)? else { return Ok((None, false)) };
     Ok((Some(ended.wall), ended.facts.get(&Fact::Complete) == Some(&Value::Flag(true))))
 }
 
-fn counted(look: &Look<'_>, asked: ListFiguresRequest) -> Result<ListFiguresResponse, Stop> {
+fn counted(look: &ReadContext<'_>, asked: ListFiguresRequest) -> Result<ListFiguresResponse, Stop> {
     let unit = unit_asked(look, &asked.unit_id)?;
     let figure = Some(asked.figure.as_str()).filter(|figure| !figure.is_empty());
     let figure =
@@ -205,7 +205,7 @@ fn counted(look: &Look<'_>, asked: ListFiguresRequest) -> Result<ListFiguresResp
 }
 
 /// Whether the caller may read what counts for this unit. What counts for none is for those who work for the whole agency.
-fn is_own(look: &Look<'_>, unit: Option<&UnitId>) -> bool {
+fn is_own(look: &ReadContext<'_>, unit: Option<&UnitId>) -> bool {
     unit.map_or_else(|| look.principal.unit.is_none(), |unit| look.principal.covers(unit))
 }
 
@@ -224,7 +224,7 @@ fn counted_message(one: Counted) -> WireCounted {
     }
 }
 
-fn trail(look: &Look<'_>, asked: ListTrailRequest) -> Result<ListTrailResponse, Stop> {
+fn trail(look: &ReadContext<'_>, asked: ListTrailRequest) -> Result<ListTrailResponse, Stop> {
     let (rows, now) = (look.rows, look.now()?);
     let period = Period::of(asked.from_unix_ms, asked.to_unix_ms)?;
     let place = Place::of(asked.page_size, &asked.page_token)?;
@@ -260,7 +260,12 @@ fn trail(look: &Look<'_>, asked: ListTrailRequest) -> Result<ListTrailResponse, 
 }
 
 /// A page of a trail whose records are known. What stands open is told with the first page.
-fn known(look: &Look<'_>, trail: &Trail, period: &Period, place: &Place) -> Result<(Vec<TrailStep>, Bytes), Stop> {
+fn known(
+    look: &ReadContext<'_>,
+    trail: &Trail,
+    period: &Period,
+    place: &Place,
+) -> Result<(Vec<TrailStep>, Bytes), Stop> {
     let from = place.seq();
     let mut steps = match from {
         None => trail.open.iter().filter(|one| period.holds(one.at)).map(open_step).collect(),
@@ -280,7 +285,7 @@ fn known(look: &Look<'_>, trail: &Trail, period: &Period, place: &Place) -> Resu
 /// A page of a trail whose records are searched for in the ledger: those that hold this name, as far as the caller may read
 /// them. Something of another unit can have the same name.
 fn searched(
-    look: &Look<'_>,
+    look: &ReadContext<'_>,
     name: &str,
     unit: Option<&UnitId>,
     period: &Period,
@@ -303,7 +308,7 @@ fn searched(
     )
 }
 
-fn step(look: &Look<'_>, seq: RecordSeq, record: &Record) -> Result<TrailStep, Stop> {
+fn step(look: &ReadContext<'_>, seq: RecordSeq, record: &Record) -> Result<TrailStep, Stop> {
     // Digests and signatures are left out: to check them, people need the record itself.
     let for_people = |(fact, value): (&Fact, &Value)| match value {
         Value::Bytes(_) => None,

@@ -36,7 +36,7 @@ use super::{
     service::service,
     wire::{item_ids, items, text},
 };
-use crate::edge::{Caller, Look, unexpected};
+use crate::edge::{Caller, ReadContext, unexpected};
 
 /// Finding the rule of a request takes as long as so many rows.
 const ROWS_A_RULE: usize = 10;
@@ -115,7 +115,7 @@ async fn decide(caller: &Caller, command: impl Into<Command>) -> Result<Option<R
     in_full(&*rows, &row, now).map(Some)
 }
 
-fn show(look: &Look<'_>, id: RequestId) -> Result<ShowRequestResponse, Stop> {
+fn show(look: &ReadContext<'_>, id: RequestId) -> Result<ShowRequestResponse, Stop> {
     let row = request::read(look.rows, id)?;
     visible(look, &row)?;
     Ok(ShowRequestResponse { request: Some(in_full(look.rows, &row, look.now()?)?) })
@@ -124,7 +124,7 @@ fn show(look: &Look<'_>, id: RequestId) -> Result<ShowRequestResponse, Stop> {
 /// So many ids in a row take as long as another row.
 const ITEMS_A_ROW: usize = 5;
 
-fn list(look: &Look<'_>, asked: ListRequestsRequest) -> Result<ListRequestsResponse, Stop> {
+fn list(look: &ReadContext<'_>, asked: ListRequestsRequest) -> Result<ListRequestsResponse, Stop> {
     let (page, now) = (Page::of(asked.page_size, &asked.page_token), look.now()?);
     let unit: Option<UnitId> = convert::optional_parsed("unit_id", &asked.unit_id)?;
     let item: Option<ItemId> = convert::optional_fixed("item_id", &asked.item_id)?;
@@ -150,7 +150,7 @@ fn list(look: &Look<'_>, asked: ListRequestsRequest) -> Result<ListRequestsRespo
 }
 
 /// Somebody of one unit sees the lists that they gave and were given.
-fn view_lists(look: &Look<'_>, asked: ListViewListsRequest) -> Result<ListViewListsResponse, Stop> {
+fn view_lists(look: &ReadContext<'_>, asked: ListViewListsRequest) -> Result<ListViewListsResponse, Stop> {
     let (page, now) = (Page::of(asked.page_size, &asked.page_token), look.now()?);
     let viewer = convert::optional_parsed::<PrincipalId>("viewer", &asked.viewer)?;
     let PrincipalRow { id, unit, .. } = &look.principal;
@@ -167,8 +167,8 @@ fn view_lists(look: &Look<'_>, asked: ListViewListsRequest) -> Result<ListViewLi
 }
 
 /// A request is visible to its requester, and to people whose rights reach all its items.
-pub(super) fn visible(look: &Look<'_>, row: &RequestRow) -> Result<(), Stop> {
-    let Look { rows, principal, .. } = look;
+pub(super) fn visible(look: &ReadContext<'_>, row: &RequestRow) -> Result<(), Stop> {
+    let ReadContext { rows, principal, .. } = look;
     if principal.unit.is_none() || principal.id == row.requester {
         return Ok(());
     }
@@ -180,7 +180,7 @@ pub(super) fn visible(look: &Look<'_>, row: &RequestRow) -> Result<(), Stop> {
     Ok(())
 }
 
-pub(super) fn is_visible(look: &Look<'_>, row: &RequestRow) -> Result<bool, Stop> {
+pub(super) fn is_visible(look: &ReadContext<'_>, row: &RequestRow) -> Result<bool, Stop> {
     match visible(look, row) {
         Ok(()) => Ok(true),
         Err(Stop::Refused(_)) => Ok(false),

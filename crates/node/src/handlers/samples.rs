@@ -14,11 +14,11 @@ use strongroom_types::{
 
 use super::{machines, record};
 use crate::{
-    edge::Look,
+    edge::ReadContext,
     node::{Node, REMOVED},
 };
 
-pub(super) fn list(look: &Look<'_>, asked: ListSamplesRequest) -> Result<ListSamplesResponse, Stop> {
+pub(super) fn list(look: &ReadContext<'_>, asked: ListSamplesRequest) -> Result<ListSamplesResponse, Stop> {
     let now = sample(look.node, look.rows)?;
     let mut samples = look.node.samples.before(UnixMillis(now.at_unix_ms), asked.span_ms);
     samples.push(now);

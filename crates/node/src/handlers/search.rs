@@ -32,7 +32,7 @@ use super::{
     service::service,
     wire::{text, texts},
 };
-use crate::edge::Look;
+use crate::edge::ReadContext;
 
 const DAY_MS: i64 = 24 * 3600 * 1000;
 
@@ -43,7 +43,7 @@ service! { SearchService, caller, asked;
     list_uploads(ListUploadsRequest) => caller.look(Act::ItemList, asked, unfinished).await?;
 }
 
-fn find(look: &Look<'_>, asked: SearchItemsRequest) -> Result<SearchItemsResponse, Stop> {
+fn find(look: &ReadContext<'_>, asked: SearchItemsRequest) -> Result<SearchItemsResponse, Stop> {
     let query = Query {
         text: asked.text,
         officer: asked.officer,
@@ -92,7 +92,7 @@ fn find(look: &Look<'_>, asked: SearchItemsRequest) -> Result<SearchItemsRespons
     })
 }
 
-fn count(look: &Look<'_>, asked: CountItemsRequest) -> Result<CountItemsResponse, Stop> {
+fn count(look: &ReadContext<'_>, asked: CountItemsRequest) -> Result<CountItemsResponse, Stop> {
     let count = match u16::try_from(asked.days) {
         Ok(0) => 31,
         Ok(count @ ..=366) => count,
@@ -105,7 +105,7 @@ fn count(look: &Look<'_>, asked: CountItemsRequest) -> Result<CountItemsResponse
     })
 }
 
-fn unfinished(look: &Look<'_>, asked: ListUploadsRequest) -> Result<ListUploadsResponse, Stop> {
+fn unfinished(look: &ReadContext<'_>, asked: ListUploadsRequest) -> Result<ListUploadsResponse, Stop> {
     let who = &look.principal;
     let oversees = [Role::Custodian, Role::UnitHead].iter().any(|role| who.roles.contains(role));
     // Uploads expire by the compliance clock, which may be behind the wall.
@@ -129,7 +129,7 @@ fn unfinished(look: &Look<'_>, asked: ListUploadsRequest) -> Result<ListUploadsR
     Ok(ListUploadsResponse { uploads, next_page_token })
 }
 
-fn at_their_end(look: &Look<'_>, asked: ListDueRequest) -> Result<ListDueResponse, Stop> {
+fn at_their_end(look: &ReadContext<'_>, asked: ListDueRequest) -> Result<ListDueResponse, Stop> {
     let (now, page) = (disposal::now(look.rows)?, page_of(asked.page_size, &asked.page_token)?);
     let by = convert::instant("within_days", now.plus_ms(i64::from(asked.within_days) * DAY_MS).0)?;
     let (found, mut next) = due::list(look.rows, &units(look, &asked.unit_id)?, by, page)?;
@@ -152,7 +152,7 @@ fn at_their_end(look: &Look<'_>, asked: ListDueRequest) -> Result<ListDueRespons
     Ok(ListDueResponse { items, next_page_token: token(next) })
 }
 
-fn units(look: &Look<'_>, unit_id: &str) -> Result<Vec<UnitId>, Stop> {
+fn units(look: &ReadContext<'_>, unit_id: &str) -> Result<Vec<UnitId>, Stop> {
     search::units(look.rows, &look.principal, convert::optional_parsed("unit_id", unit_id)?.as_ref())
 }
 

@@ -40,7 +40,7 @@ use super::{
     service::service,
     wire::{items, text, texts},
 };
-use crate::edge::{Caller, Look, unexpected};
+use crate::edge::{Caller, ReadContext, unexpected};
 
 /// Roles that see a removal's form and its certificate: those of the lawful chains.
 const SEE_FORM: [Role; 6] = [Role::Custodian, Role::Legal, Role::Archivist, Role::Approver, Role::Head, Role::Secrecy];
@@ -137,7 +137,7 @@ fn few(ids: &[Bytes]) -> Result<Vec<ItemId>, Refusal> {
     items(ids)
 }
 
-fn plan(look: &Look<'_>, items: Vec<ItemId>) -> Result<PlanRemovalResponse, Stop> {
+fn plan(look: &ReadContext<'_>, items: Vec<ItemId>) -> Result<PlanRemovalResponse, Stop> {
     let rows = look.rows;
     let planned = |id: &ItemId| {
         let (verdict, obligations) = match removal::check_proposed(rows, &look.principal, *id) {
@@ -166,7 +166,7 @@ fn verdict(refusal: Refusal) -> RemovalVerdict {
     }
 }
 
-fn show(look: &Look<'_>, id: RemovalId) -> Result<ShowRemovalResponse, Stop> {
+fn show(look: &ReadContext<'_>, id: RemovalId) -> Result<ShowRemovalResponse, Stop> {
     let rows = look.rows;
     let row = removal::read(rows, id)?;
     visible(&look.principal, &row.units)?;
@@ -194,7 +194,7 @@ fn show(look: &Look<'_>, id: RemovalId) -> Result<ShowRemovalResponse, Stop> {
     })
 }
 
-fn certificate(look: &Look<'_>, id: RemovalId) -> Result<FetchRemovalCertificateResponse, Stop> {
+fn certificate(look: &ReadContext<'_>, id: RemovalId) -> Result<FetchRemovalCertificateResponse, Stop> {
     visible(&look.principal, &removal::read(look.rows, id)?.units)?;
     if !sees_restricted(&look.principal) {
         return Err(role_refused(&look.principal, msg!("to-read-removal-certificate"), &SEE_FORM, "B10").into());
@@ -202,7 +202,7 @@ fn certificate(look: &Look<'_>, id: RemovalId) -> Result<FetchRemovalCertificate
     Ok(FetchRemovalCertificateResponse { certificate: copies_of::certificate(look.rows, id)?.into() })
 }
 
-fn list(look: &Look<'_>, asked: ListRemovalsRequest) -> Result<ListRemovalsResponse, Stop> {
+fn list(look: &ReadContext<'_>, asked: ListRemovalsRequest) -> Result<ListRemovalsResponse, Stop> {
     let (page, sees) = (Page::of(asked.page_size, &asked.page_token), sees_restricted(&look.principal));
     let (removals, next_page_token) = page.fill(look.rows, &REMOVALS, &(), |_, row| {
         let wanted = !asked.open_only || row.is_open() || row.state == RemovalState::Executed;

@@ -14,12 +14,12 @@ use strongroom_proto::ledger::{
 use strongroom_proto::typed;
 use strongroom_types::{Message, RecordSeq, msg, rows::RowError};
 
-use crate::edge::Look;
+use crate::edge::ReadContext;
 
 /// Time-stamps in one answer; each may have 64 KiB.
 const STAMPS_MAX: usize = 12;
 
-pub(super) fn list(look: &Look<'_>, _: ListWitnessesRequest) -> Result<ListWitnessesResponse, Stop> {
+pub(super) fn list(look: &ReadContext<'_>, _: ListWitnessesRequest) -> Result<ListWitnessesResponse, Stop> {
     let cosigned = COSIGNED.read(look.rows, &())?.unwrap_or_default();
     let shown = |(key, row): (String, WitnessRow)| {
         let (cosigned_size, at) = cosigned.get(&key).copied().unwrap_or_default();
@@ -39,7 +39,7 @@ pub(super) fn list(look: &Look<'_>, _: ListWitnessesRequest) -> Result<ListWitne
     Ok(ListWitnessesResponse { witnesses: witnesses::all(look.rows)?.into_iter().map(shown).collect() })
 }
 
-pub(super) fn stamps(look: &Look<'_>, asked: ListTimeStampsRequest) -> Result<ListTimeStampsResponse, Stop> {
+pub(super) fn stamps(look: &ReadContext<'_>, asked: ListTimeStampsRequest) -> Result<ListTimeStampsResponse, Stop> {
     let before = (asked.before_seq > 0).then_some(RecordSeq(asked.before_seq));
     let stamps = time_stamps::stamps(look.rows, before, STAMPS_MAX)?.into_iter().map(|(seq, stamp)| TimeStamp {
         record_seq: seq.0,
@@ -53,7 +53,7 @@ pub(super) fn stamps(look: &Look<'_>, asked: ListTimeStampsRequest) -> Result<Li
 }
 
 /// What `cluster status` has to say of them.
-pub(super) fn concerns(look: &Look<'_>) -> Result<Vec<Message>, RowError> {
+pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
     let mut concerns: Vec<_> = witnesses::all(look.rows)?.iter().filter_map(|(key, row)| trouble(key, row)).collect();
     let now = look.now()?;
     if let Some(late) = time_stamps::authority(look.rows)?.filter(|authority| authority.is_late(now)) {

@@ -13,12 +13,12 @@ use strongroom_topology::read;
 use strongroom_types::{NodeId, rows::RowError};
 
 use crate::{
-    census::{Census, Verdict},
     node::Node,
+    voter_history::{Verdict, VoterHistory},
 };
 
 /// Between two looks.
-const PACE: Duration = Duration::from_millis(100);
+const INTERVAL: Duration = Duration::from_millis(100);
 /// After a command that was refused: the same again changes little, and each refusal is a record.
 const AFTER_REFUSAL: Duration = Duration::from_secs(5);
 /// A node is asked what it knows; one that does not answer in this time does not.
@@ -51,7 +51,7 @@ pub(super) async fn run(node: Arc<Node>, on_fatal: FatalHook) {
             Ok(false) => {}
             Err(error) => tracing::error!(%error, "rows could not be read"),
         }
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(INTERVAL).await;
     }
 }
 
@@ -73,12 +73,12 @@ enum Past {
 
 /// Asks the others until it is certain whether this node, which has no metadata, was ever a voter.
 async fn find_past(node: &Node) -> Past {
-    let mut census = Census::new(node.id, &node.genesis);
+    let mut census = VoterHistory::new(node.id, &node.genesis);
     let mut round = 0_usize;
     loop {
         if node.ready.is_turned_away() {
             // Nobody answers a node that is not approved yet, and each call would be noted as a stranger's.
-            tokio::time::sleep(PACE).await;
+            tokio::time::sleep(INTERVAL).await;
             continue;
         }
         let others = node.directory.others(node.id);
@@ -103,7 +103,7 @@ async fn find_past(node: &Node) -> Past {
             Verdict::Unclear => {}
         }
         round += 1;
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(INTERVAL).await;
     }
 }
 

@@ -17,13 +17,13 @@ use strongroom_proto::{peer::RenewCertificateRequest, status};
 
 use crate::node::Node;
 
-const PACE: Duration = Duration::from_secs(60);
+const INTERVAL: Duration = Duration::from_secs(60);
 /// After an attempt that failed, while the certificate is still good.
-const RETRY_PACE: Duration = Duration::from_secs(5);
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 const DEADLINE: Duration = Duration::from_secs(10);
 
 pub(super) async fn run(node: Arc<Node>) {
-    let watched = join_all(node.certificates.iter().map(|files| Arc::clone(files).watch(node.timing.of(PACE))));
+    let watched = join_all(node.certificates.iter().map(|files| Arc::clone(files).watch(node.timing.of(INTERVAL))));
     tokio::join!(watched, renew_in_time(&node), tell_of_authorities(&node));
 }
 
@@ -32,7 +32,7 @@ async fn tell_of_authorities(node: &Node) {
         if let Err(error) = note_authorities(node).await {
             tracing::debug!(%error, "the cluster was not told of this node's authorities");
         }
-        tokio::time::sleep(RETRY_PACE).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
 }
 
@@ -62,14 +62,14 @@ async fn renew_in_time(node: &Node) {
         let pause = match renew(node, shown).await {
             Ok(()) => {
                 told.clear();
-                node.timing.of(PACE)
+                node.timing.of(INTERVAL)
             }
             Err(why) => {
                 if told != why {
                     tracing::warn!(error = why, "the certificate that clients are shown is not renewed yet");
                 }
                 told = why;
-                RETRY_PACE
+                RETRY_INTERVAL
             }
         };
         tokio::time::sleep(pause).await;

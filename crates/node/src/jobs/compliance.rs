@@ -14,7 +14,7 @@ use strongroom_topology::NodeRow;
 
 use crate::node::Node;
 
-const PACE: Duration = Duration::from_secs(5);
+const INTERVAL: Duration = Duration::from_secs(5);
 /// Between two looks for a voter whose clock was never read: until it is, nothing says that this voter has taken part.
 const LOOK: Duration = Duration::from_millis(500);
 
@@ -22,7 +22,7 @@ pub(super) async fn run(node: Arc<Node>) {
     let mut ticked = Instant::now();
     loop {
         tokio::time::sleep(LOOK).await;
-        if node.leads() && (ticked.elapsed() >= PACE || is_first_reading_due(&node)) {
+        if node.leads() && (ticked.elapsed() >= INTERVAL || is_first_reading_due(&node)) {
             tick(&node).await;
             ticked = Instant::now();
         }

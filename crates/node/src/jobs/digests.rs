@@ -13,13 +13,13 @@ use strongroom_types::NodeId;
 
 use crate::node::Node;
 
-const PACE: Duration = Duration::from_secs(10);
+const INTERVAL: Duration = Duration::from_secs(10);
 /// At least this many voters must agree against a node to stop it, even if there is only one voter.
 const AGAINST_MIN: usize = 2;
 
 pub(super) async fn run(node: Arc<Node>, on_fatal: FatalHook) {
     loop {
-        tokio::time::sleep(node.timing.of(PACE)).await;
+        tokio::time::sleep(node.timing.of(INTERVAL)).await;
         for (index, mut known) in node.beats.digests() {
             known.retain(|(of, _)| *of != node.id);
             let Some(own) = node.metastore.digest_at(index) else { continue };

@@ -21,9 +21,9 @@ use tokio::task::JoinHandle;
 use super::join;
 use crate::{Config, metrics, node::Node, run::expected_marker};
 
-const PACE: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_secs(1);
 /// After the cluster refused a disk: each refusal is a record.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const NOT_NAMED: &str = "node.toml does not name it";
 
 /// A disk as the file names it. Another disk in the same folder is another entry.
@@ -39,7 +39,7 @@ async fn follow_file(node: &Node, config: Config) {
     let mut disks = Disks { last_read: entries(&config), config, taken, unnamed: BTreeSet::new(), closing: Vec::new() };
     let mut told = None;
     loop {
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(INTERVAL).await;
         let trouble = disks.follow(node).await.err().map(|error| format!("{error:#}"));
         if let Some(error) = trouble.as_ref().filter(|_| trouble != told) {
             tracing::warn!(error, "the disks are not yet as node.toml says");
@@ -137,12 +137,12 @@ fn close(node: &Node, disk: DiskId, why: &'static str) -> Option<(PathBuf, JoinH
 
 async fn tell_of_new(node: &Node) {
     loop {
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(INTERVAL).await;
         if let Err(refusal) = tell(node).await
             && refusal.reason.kind() != ErrorKind::TryAgain
         {
             tracing::warn!(error = %refusal, "the cluster does not take a new disk");
-            tokio::time::sleep(PATIENCE).await;
+            tokio::time::sleep(TIMEOUT).await;
         }
     }
 }

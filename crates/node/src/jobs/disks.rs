@@ -9,7 +9,7 @@ use strongroom_types::DiskId;
 use crate::node::Node;
 
 /// Between two looks for disks that are new.
-const LOOK_EVERY: Duration = Duration::from_secs(10);
+const POLL_EVERY: Duration = Duration::from_secs(10);
 
 /// Runs work that never ends for each disk, also for those that come later.
 pub(super) async fn each<W: Future<Output = ()>>(node: &Node, work: impl Fn(DiskId) -> W) {
@@ -19,7 +19,7 @@ pub(super) async fn each<W: Future<Output = ()>>(node: &Node, work: impl Fn(Disk
         running.extend(new.map(|stat| work(stat.disk)));
         tokio::select! {
             Some(()) = running.next(), if !running.is_empty() => {}
-            () = tokio::time::sleep(LOOK_EVERY) => {}
+            () = tokio::time::sleep(POLL_EVERY) => {}
         }
     }
 }

@@ -20,9 +20,9 @@ use strongroom_types::{DrawShare, ErrorKind, Refusal, rows::RowError};
 
 use crate::{draw_shares::ShareError, node::Node};
 
-const PACE: Duration = Duration::from_millis(500);
+const INTERVAL: Duration = Duration::from_millis(500);
 /// After a step that failed for a reason that does not pass by itself.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Why this voter did not take its part.
 #[derive(Debug, thiserror::Error)]
@@ -37,7 +37,7 @@ enum Failure {
 
 pub(super) async fn run(node: Arc<Node>) {
     loop {
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(INTERVAL).await;
         match take_part(&node).await {
             Ok(()) => {}
             Err(Failure::Refused(refusal)) if refusal.reason.kind() == ErrorKind::TryAgain => {
@@ -46,11 +46,11 @@ pub(super) async fn run(node: Arc<Node>) {
             // Such as a commitment that came when commitments stood already: the draw goes on without it.
             Err(Failure::Refused(refusal)) if refusal.reason.kind() == ErrorKind::RefusedByPolicy => {
                 tracing::warn!(error = %refusal, "a step of a draw was refused");
-                tokio::time::sleep(PATIENCE).await;
+                tokio::time::sleep(TIMEOUT).await;
             }
             Err(failure) => {
                 tracing::error!(error = %failure, "this voter does not take its part in a draw");
-                tokio::time::sleep(PATIENCE).await;
+                tokio::time::sleep(TIMEOUT).await;
             }
         }
     }

@@ -13,7 +13,7 @@ use tokio::sync::{Mutex, OwnedMutexGuard};
 use crate::node::Node;
 
 /// Between two looks for disks that were added.
-const PACE: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Begins `work` once for every disk that the node has or gets. It goes on while its disk is taken out, which may come back.
 pub(super) async fn run<W: Future<Output = ()>>(node: &Node, work: impl Fn(DiskId) -> W) {
@@ -26,7 +26,7 @@ pub(super) async fn run<W: Future<Output = ()>>(node: &Node, work: impl Fn(DiskI
         }
         tokio::select! {
             Some(()) = running.next() => {}
-            () = tokio::time::sleep(PACE) => {}
+            () = tokio::time::sleep(INTERVAL) => {}
         }
     }
 }

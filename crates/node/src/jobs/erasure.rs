@@ -23,16 +23,16 @@ use super::{
 };
 use crate::{metrics, node::Node};
 
-const PACE: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_secs(1);
 /// After a refused permit, or an erase that failed: whatever is wrong is not mended in a second.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// Orders that one look takes.
 const ORDERS_PER_LOOK: usize = 64;
 
 pub(super) async fn run(node: Arc<Node>) {
     let sweeping = async {
         loop {
-            tokio::time::sleep(PACE).await;
+            tokio::time::sleep(INTERVAL).await;
             if node.leads() {
                 sweep(&node).await;
             }
@@ -44,7 +44,7 @@ pub(super) async fn run(node: Arc<Node>) {
 async fn keep_following(node: &Node, disk: DiskId) {
     let mut unsaid = Unsaid::new();
     loop {
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(INTERVAL).await;
         // The cluster takes no word of a disk that it has not been told of yet.
         if !node.directory.node(node.id).is_some_and(|own| own.disks.iter().any(|known| known.id == disk)) {
             continue;
@@ -52,7 +52,7 @@ async fn keep_following(node: &Node, disk: DiskId) {
         let Some(stat) = node.local.stat().into_iter().find(|stat| stat.disk == disk) else { continue };
         if let Err(failure) = follow(node, &stat, &mut unsaid).await {
             failure.tell(node, disk).await;
-            tokio::time::sleep(PATIENCE).await;
+            tokio::time::sleep(TIMEOUT).await;
         }
     }
 }

@@ -7,13 +7,13 @@ use strongroom_engine::Catalog;
 
 use crate::node::Node;
 
-const PACE: Duration = Duration::from_secs(3600);
+const INTERVAL: Duration = Duration::from_secs(3600);
 /// Uploads that one command expires at most.
 const LIMIT: u32 = 500;
 
 pub(super) async fn run(node: Arc<Node>) {
     loop {
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(INTERVAL).await;
         if !node.leads() {
             continue;
         }

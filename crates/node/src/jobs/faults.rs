@@ -19,7 +19,7 @@ pub(super) async fn run(node: Arc<Node>) {
             tracing::warn!(error = %refusal, waiting = faults.unsaid_count(), "bad shards are not queued for repair yet");
             tokio::time::sleep(AGAIN).await;
         }
-        if let Err(refusal) = node.engine.forget_mended_faults() {
+        if let Err(refusal) = node.engine.forget_repaired_faults() {
             tracing::error!(error = %refusal, "the repair queue could not be read");
         }
     }

@@ -7,7 +7,7 @@ use strongroom_topology::{faults, scrubs};
 
 use crate::{metrics, node::Node};
 
-const PACE: Duration = Duration::from_secs(2);
+const INTERVAL: Duration = Duration::from_secs(2);
 
 pub(super) async fn run(node: Arc<Node>) {
     loop {
@@ -23,7 +23,7 @@ pub(super) async fn run(node: Arc<Node>) {
         scrub_ages(&node);
         newest_backup(&node);
         metrics::upkeep();
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(INTERVAL).await;
     }
 }
 

@@ -14,7 +14,7 @@ use strongroom_types::{
 use crate::node::Node;
 
 /// Between two rounds of asking.
-const PACE: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_secs(1);
 /// One call.
 const DEADLINE: Duration = Duration::from_secs(5);
 
@@ -40,7 +40,7 @@ pub(super) async fn run(node: Arc<Node>) {
             Ok(None) => {}
             Err(error) => tracing::error!(%error, "rows could not be read"),
         }
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(INTERVAL).await;
     }
 }
 

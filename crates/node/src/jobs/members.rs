@@ -17,13 +17,13 @@ use strongroom_types::NodeId;
 
 use crate::node::Node;
 
-const PACE: Duration = Duration::from_millis(500);
+const INTERVAL: Duration = Duration::from_millis(500);
 /// A node that is this little behind gets its vote: there is always an entry on its way.
 const ENTRIES_BEHIND_MAX: u64 = 64;
 
 pub(super) async fn run(node: Arc<Node>) {
     loop {
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(INTERVAL).await;
         if node.leads() {
             take_care(&node).await;
         }

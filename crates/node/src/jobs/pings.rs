@@ -13,13 +13,13 @@ use crate::{
     node::{IN_SERVICE, Node},
 };
 
-const PACE: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_secs(1);
 const DEADLINE: Duration = Duration::from_secs(1);
 /// A busy node may let one call pass.
 const ATTEMPTS: usize = 2;
 
 pub(super) async fn run(node: Arc<Node>) {
-    let mut pace = tokio::time::interval(PACE);
+    let mut pace = tokio::time::interval(INTERVAL);
     pace.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         pace.tick().await;

@@ -11,10 +11,10 @@ use std::{
 use strongroom_custody::{Actor, disposal::erasure::ReleaseSlots};
 use strongroom_engine::{Catalog, Command, machine};
 use strongroom_topology::{
-    self as topology, AwayNote, AwayRow, AwaySays, DiskRoom, MoveCause, NodeReturn, NodeRow, NodeState, Part,
-    PlanMoves, away, faults,
+    self as topology, DiskSpace, MoveCause, NodeReturn, NodeRow, NodeState, Part, PlanMoves, Reachability,
+    ReachabilityNote, UnreachableRow, faults,
     moves::{self, MOVES_MAX, Waiting},
-    spread,
+    rebalance, unreachable,
 };
 use strongroom_types::{
     DiskId, NodeId, Refusal, VolumeId, limits,
@@ -23,11 +23,11 @@ use strongroom_types::{
 
 use crate::node::{FAILED, FULL, IN_SERVICE, Node};
 
-const PACE: Duration = Duration::from_secs(2);
+const INTERVAL: Duration = Duration::from_secs(2);
 /// What has not answered for this long is noted as away. Then its time to come back begins.
 const SILENT: Duration = Duration::from_secs(60);
 /// Volumes are looked through this often although nothing is lost or drained: a better place may have come.
-const LOOK_EVERY: Duration = Duration::from_secs(60);
+const POLL_EVERY: Duration = Duration::from_secs(60);
 /// Readers that began before a slot moved find its shards at the old place for about this long.
 const RELEASE_EVERY: Duration = Duration::from_secs(20);
 /// A slot that has moved, and lacks shards that nobody can make, keeps others of its volume waiting for this long.
@@ -38,7 +38,7 @@ const STALLED_MAX: usize = 1000;
 pub(super) async fn run(node: Arc<Node>) {
     let mut watch = Watch::default();
     loop {
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(INTERVAL).await;
         if !node.leads() {
             watch = Watch::default();
             continue;
@@ -73,7 +73,7 @@ pub(crate) fn seen(node: &Node) -> PlanMoves {
             let told = answer.disks.iter().find(|told| told.disk_id == disk.as_bytes().as_slice());
             // A full disk takes nothing, and has the most to give.
             if let Some(told) = told.filter(|told| [IN_SERVICE, FULL].contains(&told.state.as_str())) {
-                seen.rooms.push(DiskRoom { disk, free_bytes: told.free_bytes, total_bytes: told.total_bytes });
+                seen.rooms.push(DiskSpace { disk, free_bytes: told.free_bytes, total_bytes: told.total_bytes });
             }
             if told.is_none_or(|told| told.state != IN_SERVICE) {
                 seen.avoid_disks.push(disk);
@@ -93,7 +93,7 @@ struct Watch {
     /// When the answer came that each node was judged by.
     answered_at_ms: BTreeMap<NodeId, i64>,
     /// What is noted as away or lost, and when this leader first read that.
-    away: BTreeMap<Part, (AwayRow, i64)>,
+    away: BTreeMap<Part, (UnreachableRow, i64)>,
     /// Moves that have nearly ended, since when.
     moved: BTreeMap<VolumeId, Instant>,
     looked: Option<Instant>,
@@ -146,7 +146,7 @@ impl Watch {
         }
     }
 
-    fn note_away(&mut self, away: Vec<AwayRow>, now_ms: i64) {
+    fn note_away(&mut self, away: Vec<UnreachableRow>, now_ms: i64) {
         let before = std::mem::take(&mut self.away);
         for row in away {
             let same = before.get(&row.part).filter(|(known, _)| *known == row);
@@ -179,14 +179,14 @@ fn proposals(node: &Node, watch: &mut Watch) -> Result<Vec<Command>, RowError> {
     let rows = view.rows();
     let rows: &dyn Rows = &*rows;
     let mut proposals = notes(rows, watch, node.boottime_ms())?;
-    let is_spreading = spread::read(rows)?.is_some();
-    if is_spreading || moves::are_wanted(rows)? || Watch::is_due(&mut watch.looked, node.timing.of(LOOK_EVERY)) {
+    let is_rebalancing = rebalance::read(rows)?.is_some();
+    if is_rebalancing || moves::are_wanted(rows)? || Watch::is_due(&mut watch.looked, node.timing.of(POLL_EVERY)) {
         let seen = seen(node);
         let waiting = moves::waiting(rows, &seen)?;
         // What has no place to go may find one because others spread.
         let is_quiet = proposals.is_empty() && waiting.iter().all(|one| !one.has_place);
         proposals.extend(plan(rows, watch, &waiting, seen.clone())?);
-        if is_spreading && is_quiet {
+        if is_rebalancing && is_quiet {
             proposals.extend(spread_further(rows, seen)?);
         }
     }
@@ -198,7 +198,7 @@ fn proposals(node: &Node, watch: &mut Watch) -> Result<Vec<Command>, RowError> {
 
 /// What is new of nodes and disks that do not answer, or do again.
 fn notes(rows: &dyn Rows, watch: &mut Watch, now_ms: i64) -> Result<Vec<Command>, RowError> {
-    watch.note_away(away::away(rows)?, now_ms);
+    watch.note_away(unreachable::away(rows)?, now_ms);
     let now = machine::machine_time(rows)?;
     let note = |(part, well): (&Part, &Instant)| {
         let known = watch.away.get(part).map(|(row, _)| row);
@@ -211,11 +211,11 @@ fn notes(rows: &dyn Rows, watch: &mut Watch, now_ms: i64) -> Result<Vec<Command>
                 let note = NodeReturn { node: part.node, without: without.collect() };
                 return Some(topology::Command::NoteReturn(note).into());
             }
-            true if is_back => AwaySays::Back,
-            false if well.elapsed() >= SILENT && away::is_news(known, now) => AwaySays::Silent,
+            true if is_back => Reachability::Back,
+            false if well.elapsed() >= SILENT && unreachable::is_news(known, now) => Reachability::Silent,
             true | false => return None,
         };
-        Some(topology::Command::NoteAway(AwayNote { part: *part, says, at: now }).into())
+        Some(topology::Command::NoteReachability(ReachabilityNote { part: *part, says, at: now }).into())
     };
     Ok(watch.well.iter().filter_map(note).collect())
 }
@@ -229,7 +229,7 @@ fn plan(rows: &dyn Rows, watch: &mut Watch, waiting: &[Waiting], seen: PlanMoves
     let is_open = |one: &&Waiting| match &one.under_way {
         None => true,
         Some(row) if row.moved => watch.moved.get(&row.volume).is_some_and(|since| since.elapsed() >= STUCK),
-        Some(row) => row.cause == MoveCause::Spread || watch.is_silent(row.to.node),
+        Some(row) => row.cause == MoveCause::Rebalance || watch.is_silent(row.to.node),
     };
     let volumes =
         waiting.iter().filter(|one| one.has_place).filter(is_open).map(|one| one.volume).take(MOVES_MAX).collect();
@@ -239,9 +239,9 @@ fn plan(rows: &dyn Rows, watch: &mut Watch, waiting: &[Waiting], seen: PlanMoves
 /// The next slots that spread, while nothing else has to be made good or to go.
 fn spread_further(rows: &dyn Rows, seen: PlanMoves) -> Result<Option<Command>, RowError> {
     let now = machine::machine_time(rows)?;
-    let rests = spread::read(rows)?.is_none_or(|row| row.rests(now));
+    let rests = rebalance::read(rows)?.is_none_or(|row| row.rests(now));
     // Who may come back soon is not left out of the reckoning.
-    let away = away::away(rows)?;
+    let away = unreachable::away(rows)?;
     let is_lost = |node: &NodeId| away.iter().any(|row| row.lost && row.part == Part { node: *node, disk: None });
     let is_awaited = away.iter().any(|row| !row.lost) || !seen.avoid.iter().all(is_lost);
     // What cannot be repaired now waits for something else, and on a lost disk nobody repairs.
@@ -253,7 +253,7 @@ fn spread_further(rows: &dyn Rows, seen: PlanMoves) -> Result<Option<Command>, R
     if rests || repairs || is_awaited {
         return Ok(None);
     }
-    changing(rows, topology::Command::SpreadSlots(seen))
+    changing(rows, topology::Command::RebalanceSlots(seen))
 }
 
 /// The command, where it would change anything: nothing need be said every two seconds that does not.
@@ -294,23 +294,23 @@ mod tests {
         node.disks.push(DiskId::new([9; 16]));
         apply(&mut rows, &topology::Command::RegisterNode(node.clone()));
         let part = Part { node: node.id, disk: None };
-        let note = AwayNote { part, says: AwaySays::LostIn(0), at: UnixMillis(0) };
-        apply(&mut rows, &topology::Command::NoteAway(note));
+        let note = ReachabilityNote { part, says: Reachability::LostIn(0), at: UnixMillis(0) };
+        apply(&mut rows, &topology::Command::NoteReachability(note));
         (rows, row_of(&node, false))
     }
 
-    fn said(rows: &mut MemoryRows, watch: &mut Watch) -> Vec<AwayRow> {
+    fn said(rows: &mut MemoryRows, watch: &mut Watch) -> Vec<UnreachableRow> {
         for command in notes(rows, watch, NOW_MS).expect("reads") {
             let Command::Topology(command) = command else { panic!("{command:?}") };
             apply(rows, &command);
         }
-        away::away(rows).expect("reads")
+        unreachable::away(rows).expect("reads")
     }
 
     #[test]
     fn a_new_leader_that_has_seen_nothing_yet_does_not_say_that_a_lost_node_is_back() {
         let (mut rows, node) = lost();
-        let before = away::away(&rows).expect("reads");
+        let before = unreachable::away(&rows).expect("reads");
         let mut watch = Watch::default();
         watch.note(&node, false, &[]);
         assert_eq!(said(&mut rows, &mut watch), before);
@@ -319,7 +319,7 @@ mod tests {
     #[test]
     fn an_answer_from_before_a_node_was_called_lost_does_not_bring_it_back() {
         let (mut rows, node) = lost();
-        let before = away::away(&rows).expect("reads");
+        let before = unreachable::away(&rows).expect("reads");
         let mut watch = Watch::default();
         watch.note(&node, true, &[]);
         watch.answered_at_ms.insert(node.id, NOW_MS - 3000);

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use strongroom_engine::mend::Mender;
+use strongroom_engine::repair::Repairer;
 use strongroom_shardstore::DiskKeeper;
 use strongroom_types::DiskId;
 
@@ -10,7 +10,7 @@ use super::disks;
 use crate::{metrics, node::Node};
 
 /// Between two looks where nothing waits.
-const PACE: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_secs(1);
 /// Where the cluster cannot be asked or told.
 const AGAIN: Duration = Duration::from_secs(5);
 
@@ -19,17 +19,17 @@ pub(super) async fn run(node: Arc<Node>) {
 }
 
 async fn work(node: Arc<Node>, disk: DiskId) {
-    let mut mender = Mender::new(Arc::clone(&node.local.0) as Arc<dyn DiskKeeper>, disk);
+    let mut repairer = Repairer::new(Arc::clone(&node.local.0) as Arc<dyn DiskKeeper>, disk);
     let asked = Arc::clone(&node);
     let busy = move || disks::are_needed(&asked);
     loop {
         if !node.settled.is_known() || disks::in_service(&node, disk).is_none() {
-            tokio::time::sleep(PACE).await;
+            tokio::time::sleep(INTERVAL).await;
             continue;
         }
-        match mender.round(&node.engine, &busy).await {
+        match repairer.round(&node.engine, &busy).await {
             Ok(mended) if mended.tried > 0 => metrics::mended(mended.shards, mended.bytes),
-            Ok(_) => tokio::time::sleep(PACE).await,
+            Ok(_) => tokio::time::sleep(INTERVAL).await,
             Err(refusal) => {
                 tracing::info!(%disk, error = %refusal, "repair waits for the cluster");
                 tokio::time::sleep(AGAIN).await;

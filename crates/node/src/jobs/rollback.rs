@@ -29,12 +29,12 @@ use super::each_disk;
 use crate::node::Node;
 
 /// Between two looks before the first comparison: clients wait for it.
-const FIRST_PACE: Duration = Duration::from_millis(100);
-const PACE: Duration = Duration::from_secs(1);
+const FIRST_INTERVAL: Duration = Duration::from_millis(100);
+const INTERVAL: Duration = Duration::from_secs(1);
 /// A disk syncs what it is shown.
 const SHOWN_EVERY: Duration = Duration::from_secs(5);
 /// After a disk that did not follow: whatever is wrong is not mended in seconds.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(super) async fn run(node: Arc<Node>, on_fatal: FatalHook) {
     loop {
@@ -43,7 +43,7 @@ pub(super) async fn run(node: Arc<Node>, on_fatal: FatalHook) {
             Ok(Some(suspicion)) => return on_fatal(&suspicion),
             Err(refusal) => tracing::debug!(error = %refusal, "disks and ledger are not compared yet"),
         }
-        tokio::time::sleep(if node.settled.is_known() { PACE } else { FIRST_PACE }).await;
+        tokio::time::sleep(if node.settled.is_known() { INTERVAL } else { FIRST_INTERVAL }).await;
     }
 }
 
@@ -130,7 +130,7 @@ pub(super) async fn show_checkpoints(node: Arc<Node>) {
         loop {
             tokio::time::sleep(SHOWN_EVERY).await;
             if node.settled.is_known() && !show(node, disk).await {
-                tokio::time::sleep(PATIENCE - SHOWN_EVERY).await;
+                tokio::time::sleep(TIMEOUT - SHOWN_EVERY).await;
             }
         }
     })

@@ -22,7 +22,7 @@ use strongroom_types::rows::encode;
 
 use crate::{Config, key_files, node::Node};
 
-const PACE: Duration = Duration::from_millis(500);
+const INTERVAL: Duration = Duration::from_millis(500);
 /// Between two batches, so that uploads keep most of the log.
 const BATCH_GAP: Duration = Duration::from_millis(20);
 /// One call.
@@ -41,7 +41,7 @@ pub(super) async fn run(node: Arc<Node>, config: Config) {
         {
             tracing::warn!(error = format!("{error:#}"), "the rotation of keys waits");
         }
-        tokio::time::sleep(outcome.unwrap_or(PACE)).await;
+        tokio::time::sleep(outcome.unwrap_or(INTERVAL)).await;
     }
 }
 
@@ -54,7 +54,7 @@ async fn look(node: &Node, config: &Config, ring: &KeyRing) -> anyhow::Result<Du
         }
     }
     let step = if node.leads() { rotation::next(&*node.catalog.read_here()?, ring)? } else { None };
-    let Some(step) = step else { return Ok(PACE) };
+    let Some(step) = step else { return Ok(INTERVAL) };
     let command = Command::StepKeys(Box::new(signed(node, step).await?));
     node.catalog.submit(Actor::Node(node.id), command.into(), None).await?;
     Ok(BATCH_GAP)

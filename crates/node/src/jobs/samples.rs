@@ -6,7 +6,7 @@ use crate::{handlers, node::Node};
 
 /// By then the other nodes have answered, if they run.
 const FIRST: Duration = Duration::from_secs(15);
-const PACE: Duration = Duration::from_secs(60);
+const INTERVAL: Duration = Duration::from_secs(60);
 
 pub(super) async fn run(node: Arc<Node>) {
     tokio::time::sleep(node.timing.of(FIRST)).await;
@@ -14,7 +14,7 @@ pub(super) async fn run(node: Arc<Node>) {
         if node.settled.is_known() {
             tokio::task::block_in_place(|| note(&node));
         }
-        tokio::time::sleep(node.timing.of(PACE)).await;
+        tokio::time::sleep(node.timing.of(INTERVAL)).await;
     }
 }
 

@@ -9,7 +9,7 @@ use tonic_health::{ServingStatus, server::HealthReporter};
 
 use crate::node::Node;
 
-const PACE: Duration = Duration::from_millis(200);
+const INTERVAL: Duration = Duration::from_millis(200);
 
 pub(super) async fn run(node: Arc<Node>, health: HealthReporter) {
     let mut said = None;
@@ -22,7 +22,7 @@ pub(super) async fn run(node: Arc<Node>, health: HealthReporter) {
             tracing::info!(node_id = %node.id, serving, "node's health");
             said = Some(serving);
         }
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(INTERVAL).await;
     }
 }
 

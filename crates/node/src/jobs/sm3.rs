@@ -11,17 +11,17 @@ use strongroom_types::{ItemId, Refusal};
 
 use crate::node::Node;
 
-const PACE: Duration = Duration::from_secs(2);
+const INTERVAL: Duration = Duration::from_secs(2);
 /// Items that could not be read are tried again after this long.
-const RETRY_PACE: Duration = Duration::from_secs(60);
+const RETRY_INTERVAL: Duration = Duration::from_secs(60);
 
 pub(super) async fn run(node: Arc<Node>) {
     loop {
-        let (mut after, mut pause) = (None, PACE);
+        let (mut after, mut pause) = (None, INTERVAL);
         while let Some(item) = next(&node, after) {
             if let Err(refusal) = Box::pin(digest(&node, item)).await {
                 tracing::info!(item_id = %item, error = %refusal, "an SM3 digest waits");
-                pause = node.timing.of(RETRY_PACE);
+                pause = node.timing.of(RETRY_INTERVAL);
             }
             after = Some(item);
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use strongroom_custody::{base::cluster::ClusterRow, organisation::genesis::CreateCluster};
 use strongroom_engine::Genesis;
-use strongroom_topology::{ClassRow, Promise, Registration};
+use strongroom_topology::{ClassRow, DurabilityPolicy, Registration};
 use strongroom_types::{ClusterId, DiskId, KeyHash, NodeId, UnixMillis};
 
 pub(crate) fn registration(node: u8) -> Registration {
@@ -41,7 +41,7 @@ pub(crate) fn genesis(nodes: u8) -> Genesis {
     };
     let class = ClassRow {
         name: "default".parse().expect("a name"),
-        promise: Promise::SurviveNode,
+        promise: DurabilityPolicy::SurviveNode,
         widest: "2+1".parse().expect("a scheme"),
     };
     let voters = (1..=nodes).map(|node| NodeId(u64::from(node))).collect();

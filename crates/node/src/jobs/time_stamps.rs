@@ -17,19 +17,19 @@ use tokio::time::Instant;
 
 use crate::node::Node;
 
-const PACE: Duration = Duration::from_secs(2);
+const INTERVAL: Duration = Duration::from_secs(2);
 /// Pauses after failures double up to this: an authority may charge for each request.
 const PAUSE_MAX: Duration = Duration::from_secs(1800);
 /// How far the authority's clock may be from this machine's.
 const SKEW_MS_MAX: u64 = 3600 * 1000;
 
 pub(super) async fn run(node: Arc<Node>) {
-    let (mut asked, mut pause, mut not_before) = (None, PACE, Instant::now());
+    let (mut asked, mut pause, mut not_before) = (None, INTERVAL, Instant::now());
     loop {
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(INTERVAL).await;
         let due = due(&node);
         if due != asked {
-            (asked, pause, not_before) = (due, PACE, Instant::now());
+            (asked, pause, not_before) = (due, INTERVAL, Instant::now());
         }
         if let Some(authority) = asked.as_ref().filter(|_| Instant::now() >= not_before)
             && let Err(error) = Box::pin(stamp_newest(&node, authority)).await

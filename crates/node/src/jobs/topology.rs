@@ -5,14 +5,14 @@ use std::{sync::Arc, time::Duration};
 use crate::node::Node;
 
 /// At most one look in this time, however fast entries come.
-const PACE: Duration = Duration::from_millis(500);
+const INTERVAL: Duration = Duration::from_millis(500);
 
 pub(super) async fn run(node: Arc<Node>) {
     let mut applied = node.metastore.applied_watch();
     loop {
         applied.borrow_and_update();
         refresh(&node);
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(INTERVAL).await;
         if applied.changed().await.is_err() {
             // The metastore has stopped, and so will this job.
             std::future::pending::<()>().await;

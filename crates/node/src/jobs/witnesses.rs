@@ -26,7 +26,7 @@ use strongroom_types::Refusal;
 
 use crate::node::Node;
 
-const PACE: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_secs(1);
 /// The same checkpoint is shown again after this long, so that a witness that has gone is noticed.
 const REFRESH: Duration = Duration::from_secs(600);
 /// A witness that did not cosign is left alone for at least this long.
@@ -54,7 +54,7 @@ struct Asking {
 pub(super) async fn run(node: Arc<Node>) {
     let mut asking = Asking::default();
     loop {
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(INTERVAL).await;
         if !node.leads() {
             asking = Asking::default();
         } else if let Err(refusal) = Box::pin(asking.round(&node)).await {

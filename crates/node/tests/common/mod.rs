@@ -31,17 +31,17 @@ use strongroom_node::{
     run_on,
 };
 use strongroom_profile::equipment::DeviceType;
-use strongroom_proto::ASSENT_HEADER;
+use strongroom_proto::DECISION_HEADER;
 use strongroom_shardstore::{Disk, DiskMarker};
-use strongroom_topology::{ClassRow, Promise, Registration};
-use strongroom_types::{Assent, Clock, ClusterId, DiskId, NodeId, Role, UnixMillis};
+use strongroom_topology::{ClassRow, DurabilityPolicy, Registration};
+use strongroom_types::{Clock, ClusterId, DecisionText, DiskId, NodeId, Role, UnixMillis};
 use tempfile::TempDir;
 use tokio::sync::oneshot;
 use tonic::{Request, metadata::MetadataValue, transport::Channel};
 use tonic_health::pb::{HealthCheckRequest, health_check_response::ServingStatus, health_client::HealthClient};
 
 /// No wait takes longer than this unless something is broken.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 /// The disks of each node.
 const DISKS: [&str; 2] = ["disk0", "disk1"];
 const CLUSTER: ClusterId = ClusterId::new([0xc1; 16]);
@@ -108,7 +108,7 @@ impl Cluster {
         let Running { stop, thread } = self.nodes[position].take().expect("it runs");
         stop.send(()).expect("it waits");
         let ended = tokio::task::spawn_blocking(move || thread.join());
-        let ended = tokio::time::timeout(PATIENCE, ended).await.expect("in time").expect("joins");
+        let ended = tokio::time::timeout(TIMEOUT, ended).await.expect("in time").expect("joins");
         ended.expect("no panic").expect("a clean end");
     }
 
@@ -139,7 +139,7 @@ impl Cluster {
     /// Waits until a node says that it serves.
     pub(crate) async fn serving(&mut self, position: usize) {
         let mut health = HealthClient::new(self.channel("ops", position));
-        let deadline = tokio::time::Instant::now() + PATIENCE;
+        let deadline = tokio::time::Instant::now() + TIMEOUT;
         loop {
             match health.check(HealthCheckRequest { service: String::new() }).await {
                 Ok(answer) if answer.get_ref().status() == ServingStatus::Serving => return,
@@ -163,7 +163,7 @@ impl Cluster {
     }
 
     /// A request with what somebody signed.
-    pub(crate) fn signed<T>(&self, person: &str, assent: &Assent, key: &str, message: T) -> Request<T> {
+    pub(crate) fn signed<T>(&self, person: &str, assent: &DecisionText, key: &str, message: T) -> Request<T> {
         let base = self.folder.path().join("identities");
         let own = CertificateFiles::open(&base.join(format!("{person}.pem")), &base.join(format!("{person}.key")));
         let now = TlsTime::system().now();
@@ -171,7 +171,7 @@ impl Cluster {
         let signature = own.expect("opens").sign(text.as_bytes()).expect("signs");
         let signature = [&now.0.to_be_bytes(), &signature[..]].concat();
         let mut request = Request::new(message);
-        request.metadata_mut().insert_bin(ASSENT_HEADER, MetadataValue::from_bytes(&signature));
+        request.metadata_mut().insert_bin(DECISION_HEADER, MetadataValue::from_bytes(&signature));
         request
     }
 
@@ -279,7 +279,7 @@ impl Cluster {
             },
             class: ClassRow {
                 name: "default".parse().expect("a name"),
-                promise: Promise::SurviveDistrict,
+                promise: DurabilityPolicy::SurviveDistrict,
                 widest: "2+1".parse().expect("a scheme"),
             },
             voters: nodes.iter().map(|node| node.id).collect(),
@@ -392,7 +392,7 @@ fn adopt(listener: TcpListener) -> std::io::Result<tokio::net::TcpListener> {
 
 /// A port of ours may still be held by connections that are closing.
 async fn rebind(address: SocketAddr) -> TcpListener {
-    let deadline = tokio::time::Instant::now() + PATIENCE;
+    let deadline = tokio::time::Instant::now() + TIMEOUT;
     loop {
         match TcpListener::bind(address) {
             Ok(listener) => return listener,

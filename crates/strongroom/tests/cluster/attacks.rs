@@ -26,8 +26,8 @@ use strongroom_testkit::damage::{StoredShard, shards_of};
 use strongroom_testkit::{Cluster, Link, Network, Shape, bytes, wait_for};
 use strongroom_topology as topology;
 use strongroom_types::{
-    Assent, ChunkDigest, ChunkIndex, CommandDigest, DiskId, IdempotencyKey, ItemId, NodeId, PlacementEpoch, Reason,
-    ShardIndex, UnixMillis, UploadEpoch, VolumeId,
+    ChunkDigest, ChunkIndex, CommandDigest, DecisionText, DiskId, IdempotencyKey, ItemId, NodeId, PlacementEpoch,
+    Reason, ShardIndex, UnixMillis, UploadEpoch, VolumeId,
 };
 use tonic::Code;
 use tonic::transport::Channel;
@@ -442,7 +442,7 @@ fn a_node_decides_nothing_in_anybodys_name(stage: &Stage) {
     let release = |reason: &str| ReleaseHold { hold: "H1".parse().expect("a name"), reason: reason.to_owned() };
     let signature = |own: &CertificateFiles, spki: &[u8], reason: &str, key: &IdempotencyKey| {
         let at = TlsTime::system().now();
-        let text = Assent::release_hold(&release(reason).hold, reason).text(cluster_id, key, at);
+        let text = DecisionText::release_hold(&release(reason).hold, reason).text(cluster_id, key, at);
         let value = own.sign(text.as_bytes()).expect("signs");
         Signature { public_key: spki.to_vec().into(), value: value.into(), at, passkey: None }
     };

@@ -304,7 +304,7 @@ fn c3_all_metadata_is_gone_and_a_backup_brings_it_back() {
         cluster.done(&["--as", person, "cluster", "strays", "dispose", "--reason", "sent again"]);
     }
     wait_for("their erasure", || stray_shards() == 0);
-    cluster.wait_until_mended();
+    cluster.wait_until_repaired();
     cluster.on("stop", &all);
     machines.done("desk", "strongroom fsck \"$CLUSTER\"/nodes/*");
 }

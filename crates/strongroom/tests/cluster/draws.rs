@@ -10,8 +10,8 @@ use strongroom_testkit::{Cluster, Shape, bytes};
 
 use crate::BINARY;
 
-const PATIENCE: Duration = Duration::from_secs(120);
-const LOOK_PERIOD: Duration = Duration::from_millis(200);
+const TIMEOUT: Duration = Duration::from_secs(120);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 fn text<'a>(value: &'a Value, name: &str) -> &'a str {
     value[name].as_str().unwrap_or_else(|| panic!("{name} of {value:#} is no text"))
@@ -36,8 +36,8 @@ fn wait_for(cluster: &Cluster, draw: &str, is_so: impl Fn(&Value) -> bool) -> Va
         {
             return value;
         }
-        assert!(start.elapsed() < PATIENCE, "it did not come about: {answer:?}");
-        thread::sleep(LOOK_PERIOD);
+        assert!(start.elapsed() < TIMEOUT, "it did not come about: {answer:?}");
+        thread::sleep(POLL_INTERVAL);
     }
 }
 
@@ -99,8 +99,8 @@ fn a_draw_survives_its_leader_and_waits_for_every_share_that_was_committed_to() 
     let path = cluster.path("DRAW-1.draw").display().to_string();
     let start = Instant::now();
     while !cluster.run(&["draw", "export", "DRAW-1", "--to", &path]).status.success() {
-        assert!(start.elapsed() < PATIENCE, "there is no proof of the draw");
-        thread::sleep(LOOK_PERIOD);
+        assert!(start.elapsed() < TIMEOUT, "there is no proof of the draw");
+        thread::sleep(POLL_INTERVAL);
     }
     let online = cluster.json(&["draw", "verify", "DRAW-1"]);
     assert_eq!((text(&online, "trust"), texts(&online["sample"])), ("trusted", sample.clone()), "{online:#}");

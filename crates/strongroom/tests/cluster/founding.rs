@@ -18,7 +18,7 @@ use strongroom_testkit::{bytes, wait_for};
 
 use crate::BINARY;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// A passphrase as a script gives it.
 const PASSPHRASE: &str = "correct horse battery staple\n";
 

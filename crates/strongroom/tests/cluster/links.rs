@@ -14,7 +14,7 @@ use crate::BINARY;
 
 const MIB: usize = 1 << 20;
 /// Nothing here takes longer unless it is broken.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 fn cluster() -> Cluster {
     Cluster::up(BINARY, Shape { nodes: 3, ..Shape::default() })
@@ -79,7 +79,7 @@ fn window_bytes(cluster: &Cluster, relay: &Relay) -> u32 {
     let config = tls::client(own, &authority, TlsTime::system()).expect("a client");
     let client = rustls::ClientConnection::new(config, relay.address().ip().into()).expect("a client");
     let socket = TcpStream::connect(relay.address()).expect("connects");
-    socket.set_read_timeout(Some(PATIENCE)).expect("a deadline");
+    socket.set_read_timeout(Some(TIMEOUT)).expect("a deadline");
     let mut stream = rustls::StreamOwned::new(client, socket);
     stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").expect("greets");
     let mut head = [0; 9];
@@ -119,7 +119,7 @@ impl Player {
     fn ask(&self, from: usize) -> BufReader<TcpStream> {
         let (host, path) = self.address.strip_prefix("http://").and_then(|rest| rest.split_once('/')).expect("a URL");
         let mut stream = TcpStream::connect(host).expect("connects");
-        stream.set_read_timeout(Some(PATIENCE)).expect("a deadline");
+        stream.set_read_timeout(Some(TIMEOUT)).expect("a deadline");
         write!(stream, "GET /{path} HTTP/1.1\r\nHost: {host}\r\nRange: bytes={from}-\r\n\r\n").expect("asks");
         let mut answer = BufReader::new(stream);
         let mut line = String::new();

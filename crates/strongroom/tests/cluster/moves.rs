@@ -190,7 +190,7 @@ fn a_disk_is_pulled_and_another_takes_its_folder_while_the_node_runs() {
     fs::write(&config, format!("# rack 7\n{}", fs::read_to_string(&config).expect("reads"))).expect("writes");
     let disks = || node(&cluster, "n2").expect("n2")["disks"].as_array().cloned().unwrap_or_default();
     let disk = |id: &str| disks().into_iter().find(|told| told["disk"] == id).unwrap_or_default();
-    cluster.wait_until_mended();
+    cluster.wait_until_repaired();
     let old = disks()[0]["disk"].as_str().expect("an id").to_owned();
     let add = || {
         cluster.json(&["node", "add-disk", &folder, "--config", &config])["disk"].as_str().expect("an id").to_owned()

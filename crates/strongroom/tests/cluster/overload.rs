@@ -23,8 +23,8 @@ use crate::BINARY;
 const MIB: usize = 1 << 20;
 /// What a node may have used at its worst, on a machine of any size.
 const NODE_MEMORY_KIB_MAX: u64 = 512 << 10;
-const PATIENCE: Duration = Duration::from_secs(60);
-const LOOK_PERIOD: Duration = Duration::from_millis(50);
+const TIMEOUT: Duration = Duration::from_secs(60);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 fn up() -> (Cluster, Shim) {
     let folder = tempfile::tempdir().expect("a folder");
@@ -47,11 +47,11 @@ fn start_ingest(cluster: &Cluster, name: &str, content: &[u8]) -> (PathBuf, Chil
 fn finish(mut client: Child) -> Value {
     let start = Instant::now();
     while client.try_wait().expect("asks").is_none() {
-        if start.elapsed() > PATIENCE {
+        if start.elapsed() > TIMEOUT {
             client.kill().expect("kills");
             panic!("a client is stalled");
         }
-        thread::sleep(LOOK_PERIOD);
+        thread::sleep(POLL_INTERVAL);
     }
     let output = client.wait_with_output().expect("its output");
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
@@ -107,7 +107,7 @@ fn connections_and_clients_that_go_wrong_take_nothing_from_the_others() {
     let mut connections = Vec::new();
     for number in 0..600 {
         let Ok(mut stream) = TcpStream::connect(&addresses[number % addresses.len()]) else { continue };
-        stream.set_write_timeout(Some(LOOK_PERIOD)).expect("a deadline");
+        stream.set_write_timeout(Some(POLL_INTERVAL)).expect("a deadline");
         // The node may have closed it by now: that is its right.
         let _ = match number % 3 {
             0 => Ok(()),

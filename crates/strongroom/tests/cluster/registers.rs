@@ -26,7 +26,7 @@ const FIX: i32 = 2;
 const FAILED: i32 = 1;
 /// Exit code of what the rules refuse.
 const REFUSED: i32 = 3;
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 const ENDED: &str = "2026-03-01T10:00:00";
 
 /// R-003-6a: the ledgers of devices and of recordings, as a person keeps and exports them.
@@ -385,7 +385,7 @@ fn b10_a_state_secret_leaves_for_a_carrier_and_no_byte_of_it_stays(cluster: &Clu
     let show = || cluster.json(&["--as", "legal", "secret", "show", "RMV-1"]);
     let start = Instant::now();
     while show()["disks_pending"] != 0 || show()["replicas_pending"] != 0 {
-        assert!(start.elapsed() < PATIENCE, "it was not erased: {:#}", show());
+        assert!(start.elapsed() < TIMEOUT, "it was not erased: {:#}", show());
         thread::sleep(Duration::from_millis(200));
     }
     // Of each record its header stays, and of what it held nothing.
@@ -425,7 +425,7 @@ fn b10_a_state_secret_leaves_for_a_carrier_and_no_byte_of_it_stays(cluster: &Clu
     let fetch = ["--as", "legal", "secret", "certificate", "RMV-1", "--to", &certificate];
     let start = Instant::now();
     while !cluster.run(&fetch).status.success() {
-        assert!(start.elapsed() < PATIENCE, "there is no certificate");
+        assert!(start.elapsed() < TIMEOUT, "there is no certificate");
         thread::sleep(Duration::from_millis(200));
     }
     let verified = cluster.json(&["verify", &certificate]);

@@ -173,7 +173,7 @@ impl Stored {
 
     /// The archive has a damaged shard, and lacks those of a node that was down.
     fn is_whole(&self) {
-        self.cluster.wait_until_mended();
+        self.cluster.wait_until_repaired();
         self.say("dev down --dir cluster");
         let report = self.say("fsck cluster/nodes/n1 cluster/nodes/n2 cluster/nodes/n3 cluster/nodes/n4");
         assert_eq!((all(&report["disks"]).len(), &report["damaged_items"]), (NODES.len(), &json!([])), "{report:#}");

@@ -86,7 +86,7 @@ fn c3_keys_are_rotated_twice_while_a_voter_is_away_and_the_newest_shares_restore
     };
     let first = believed("n3");
     say(&cluster, "ledger checkpoint --to D/first.checkpoint");
-    cluster.wait_until_mended();
+    cluster.wait_until_repaired();
     cluster.on("kill", &["n3"]);
     rotate(&cluster, "second", "n2");
     assert_eq!(keys(&cluster)["rotations"][0]["wrapped_anew"], 2);

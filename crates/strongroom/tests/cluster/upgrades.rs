@@ -46,7 +46,7 @@ fn nodes_are_replaced_one_by_one_while_stations_write() {
         station.join().expect("no upload failed")
     });
     assert!(written.len() >= order.len(), "{} were written meanwhile", written.len());
-    cluster.wait_until_mended();
+    cluster.wait_until_repaired();
     let (file, item) = written.last().expect("one");
     let copy = cluster.copy_out(item["item"].as_str().expect("an item"), "copy");
     assert_eq!(fs::read(copy).expect("reads"), fs::read(file).expect("reads"));

@@ -28,7 +28,7 @@ pub(super) enum Work {
     /// The subject is killed, and operators say that it is lost. It is cancelled by coming back.
     Rebuild(End),
     /// The subject's disk is fuller than the others.
-    Spread(End),
+    Rebalance(End),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,7 +74,7 @@ impl Plan {
         let end = *random.one_of(&[End::Finished, End::Finished, End::CancelledBeforeFault, End::CancelledAfterFault]);
         let work = match random.below(8) {
             0 => Work::Scrub,
-            1 => Work::Spread(end),
+            1 => Work::Rebalance(end),
             2 | 3 => Work::Rebuild(end),
             _ => Work::Drain(end),
         };
@@ -115,7 +115,7 @@ impl Work {
     pub(super) const fn end(self) -> End {
         match self {
             Self::Scrub => End::Finished,
-            Self::Drain(end) | Self::Rebuild(end) | Self::Spread(end) => end,
+            Self::Drain(end) | Self::Rebuild(end) | Self::Rebalance(end) => end,
         }
     }
 

@@ -29,7 +29,7 @@ fn note(fault: ShardFault) -> Command {
 
 #[test]
 fn a_fault_blames_the_node_that_holds_the_slot_and_is_recorded_once_whoever_says_it_again() {
-    let mut rows = cluster(&[2, 2, 2], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
     let volume = ensure_one(&mut rows, &[]);
     let first = accept(&mut rows, &note(fault(&volume, 3, 5)));
     let [Event::ShardFaultFound(row)] = first.events.as_slice() else { panic!("{first:?}") };
@@ -47,7 +47,7 @@ fn a_fault_blames_the_node_that_holds_the_slot_and_is_recorded_once_whoever_says
 
 #[test]
 fn faults_of_what_is_not_there_are_refused() {
-    let mut rows = cluster(&[2, 2, 2], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
     let volume = ensure_one(&mut rows, &[]);
     let good = fault(&volume, 3, 5);
     for (bad, reason) in [
@@ -62,7 +62,7 @@ fn faults_of_what_is_not_there_are_refused() {
 
 #[test]
 fn one_reporter_cannot_fill_a_volumes_queue_and_all_together_cannot_grow_it_without_bound() {
-    let mut rows = cluster(&[2, 2, 2], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
     let volume = ensure_one(&mut rows, &[]);
     let mut taken = 0;
     for reporter in 1..=6 {
@@ -87,7 +87,7 @@ fn waiting(rows: &MemoryRows, disk: DiskId) -> Vec<RepairRow> {
 
 #[test]
 fn what_a_chunk_counted_without_waits_in_any_number_and_leaves_no_record() {
-    let mut rows = cluster(&[2, 2, 2], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
     let volume = ensure_one(&mut rows, &[]);
     let many = REPAIRS_PER_VOLUME_MAX + 10;
     let shards = (0..many).map(|chunk| (ChunkIndex(chunk), ShardIndex(2))).collect();
@@ -106,13 +106,13 @@ fn what_a_chunk_counted_without_waits_in_any_number_and_leaves_no_record() {
     let met = ShardFault { slot: ShardIndex(2), disk: volume.slots[2].disk, ..fault(&volume, 4, 5) };
     assert_eq!(accept(&mut rows, &note(met)).events, []);
     let first = waiting(&rows, volume.slots[2].disk)[0];
-    assert_eq!(accept(&mut rows, &settled(&first, RepairOutcome::Mended)).events, [], "nothing had gone wrong");
+    assert_eq!(accept(&mut rows, &settled(&first, RepairOutcome::Repaired)).events, [], "nothing had gone wrong");
     assert_eq!(faults::queued(&rows).expect("reads"), many);
 }
 
 #[test]
 fn chunks_with_the_fewest_spares_come_first_and_what_is_mended_leaves_the_queue() {
-    let mut rows = cluster(&[2, 2, 2], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
     let volume = ensure_one(&mut rows, &[]);
     let disk = volume.slots[1].disk;
     let chunks = |rows: &MemoryRows| waiting(rows, disk).iter().map(|row| row.chunk.0).collect::<Vec<_>>();
@@ -128,12 +128,12 @@ fn chunks_with_the_fewest_spares_come_first_and_what_is_mended_leaves_the_queue(
     accept(&mut rows, &settled(&worst, RepairOutcome::Hindered(Hindrance::TooFewShards)));
     assert_eq!(waiting(&rows, disk)[0].hindrance, Some(Hindrance::TooFewShards), "it stays, and says why");
     let other = waiting(&rows, volume.slots[4].disk)[0];
-    let mended = accept(&mut rows, &settled(&other, RepairOutcome::Mended));
-    let event = Event::ShardsMended { node: other.node, disk: other.disk, shards: 1, items: vec![other.item] };
+    let mended = accept(&mut rows, &settled(&other, RepairOutcome::Repaired));
+    let event = Event::ShardsRepaired { node: other.node, disk: other.disk, shards: 1, items: vec![other.item] };
     assert_eq!(mended.events, [event]);
     assert_eq!(chunks(&rows), [3, 4, 5], "chunk 5 has a spare again");
     let stranger = RepairRow { node: NodeId(6), ..worst };
-    accept(&mut rows, &settled(&stranger, RepairOutcome::Mended));
+    accept(&mut rows, &settled(&stranger, RepairOutcome::Repaired));
     assert_eq!(chunks(&rows), [3, 4, 5], "another node does not say what is good on this disk");
 
     for row in waiting(&rows, disk) {
@@ -146,7 +146,7 @@ fn chunks_with_the_fewest_spares_come_first_and_what_is_mended_leaves_the_queue(
 
 #[test]
 fn what_waits_in_a_slot_that_moves_is_forgotten() {
-    let mut rows = cluster(&[3, 2, 2], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[3, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
     let volume = ensure_one(&mut rows, &[]);
     accept(&mut rows, &note(fault(&volume, 3, 5)));
     accept(&mut rows, &Command::CloseVolume { volume: volume.id, why: CloseReason::Full });

@@ -6,9 +6,9 @@ use strongroom_types::{ChunkIndex, ItemId, PlacementEpoch, RecordSeq, ShardIndex
 
 use super::*;
 use crate::{
-    AbsentShards, AwayNote, AwaySays, DiskRoom, FaultKind, FinishedScrub, Hindrance, LeftPlace, NodeReturn, NodeRow,
-    Part, PlanMoves, RepairOutcome, RepairReport, RepairRow, ScrubCounts, ScrubPlace, ScrubReport, ScrubRow, Slot,
-    SlotMove, SpreadStep, TriedShard,
+    AbsentShards, DiskSpace, FaultKind, FinishedScrub, Hindrance, LeftPlace, NodeReturn, NodeRow, Part, PlanMoves,
+    Reachability, ReachabilityNote, RebalanceStep, RepairOutcome, RepairReport, RepairRow, ScrubCounts, ScrubPlace,
+    ScrubReport, ScrubRow, Slot, SlotMove, TriedShard,
     row::{CLASSES, META, MetaRow, NODES, OPEN_VOLUMES, VOLUMES},
 };
 
@@ -44,7 +44,7 @@ fn volume_row() -> VolumeRow {
 }
 
 fn class_row() -> ClassRow {
-    ClassRow { name: class_name(), promise: Promise::SurviveDistrict, widest: scheme("4+2") }
+    ClassRow { name: class_name(), promise: DurabilityPolicy::SurviveDistrict, widest: scheme("4+2") }
 }
 
 #[test]
@@ -130,7 +130,7 @@ fn commands_have_these_bytes() {
     };
     let slot_move = SlotMove { volume: VolumeId(7), slot: ShardIndex(1), planned_epoch: PlacementEpoch(3), to: slot() };
     let left = LeftPlace { disk: slot().disk, volume: VolumeId(7), slot: ShardIndex(1), epoch: PlacementEpoch(3) };
-    let rooms = vec![DiskRoom { disk: slot().disk, free_bytes: 1, total_bytes: 2 }];
+    let rooms = vec![DiskSpace { disk: slot().disk, free_bytes: 1, total_bytes: 2 }];
     let spread = PlanMoves { rooms, ..PlanMoves::default() };
     for (command, golden) in [
         (
@@ -170,9 +170,9 @@ fn commands_have_these_bytes() {
         (Command::EndMove { volume: VolumeId(7), whole: false }, "820e8107"),
         (Command::EndMove { volume: VolumeId(7), whole: true }, "820e8207f5"),
         (
-            Command::NoteAway(AwayNote {
+            Command::NoteReachability(ReachabilityNote {
                 part: Part { node: NodeId(1), disk: None },
-                says: AwaySays::LostIn(5),
+                says: Reachability::LostIn(5),
                 at: UnixMillis(6),
             }),
             "820f818381018202810506",
@@ -187,11 +187,11 @@ fn commands_have_these_bytes() {
             Command::NoteReturn(NodeReturn { node: NodeId(1), without: vec![slot().disk] }),
             "8218208182018150d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1",
         ),
-        (Command::SteerSpread(SpreadStep::Begin { at: UnixMillis(6) }), "8218218182008106"),
-        (Command::SteerSpread(SpreadStep::Rest { until: UnixMillis(6) }), "8218218182018106"),
-        (Command::SteerSpread(SpreadStep::End), "82182181820280"),
-        (Command::SpreadSlots(spread), "8218228184808080818350d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d10102"),
-        (Command::BeginAnew, "82181b80"),
+        (Command::SteerRebalance(RebalanceStep::Begin { at: UnixMillis(6) }), "8218218182008106"),
+        (Command::SteerRebalance(RebalanceStep::Rest { until: UnixMillis(6) }), "8218218182018106"),
+        (Command::SteerRebalance(RebalanceStep::End), "82182181820280"),
+        (Command::RebalanceSlots(spread), "8218228184808080818350d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d10102"),
+        (Command::RestoreCluster, "82181b80"),
         (Command::MoveSlot(slot_move), "82088184070103820150d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1"),
     ] {
         check(&command, golden);
@@ -220,7 +220,7 @@ fn repairs_and_scrubs_have_these_bytes() {
     check(&repair, "8a07015007070707070707070707070707070707030150d1d1d1d1d1d1d1d1d1d1d1d1d1d1d1d102051903e800");
 
     let tried = |outcome| TriedShard { volume, slot: at, item, chunk, outcome };
-    let outcomes = [RepairOutcome::Mended, RepairOutcome::Hindered(Hindrance::DiskFull)];
+    let outcomes = [RepairOutcome::Repaired, RepairOutcome::Hindered(Hindrance::DiskFull)];
     let settled = RepairReport { node, disk, shards: outcomes.map(tried).into() };
     let absent =
         AbsentShards { item, volume, shards: vec![(chunk, at)], reporter: NodeId(2), seen_at: UnixMillis(1000) };
@@ -283,7 +283,8 @@ fn answers_and_events_have_these_bytes() {
         clock_vkey: "k".to_owned(),
     };
     let disks = vec![DiskRow { id: slot().disk, state: DiskState::Draining }];
-    let defined = Event::ClassDefined { name: class_name(), promise: Promise::SurviveNode, widest: scheme("2+1") };
+    let defined =
+        Event::ClassDefined { name: class_name(), promise: DurabilityPolicy::SurviveNode, widest: scheme("2+1") };
     for (answer, event, golden) in [
         (
             Answer::Done,

@@ -87,7 +87,7 @@ fn command(rows: &MemoryRows, step: &Step) -> Option<Command> {
 }
 
 /// Whether the slots on disks that have not failed still keep the promise.
-fn survivors_keep(rows: &MemoryRows, promise: Promise, volume: VolumeId) -> bool {
+fn survivors_keep(rows: &MemoryRows, promise: DurabilityPolicy, volume: VolumeId) -> bool {
     let volumes = read::volumes(rows, None, 1000).expect("reads");
     let volume = volumes.iter().find(|row| row.id == volume).expect("a volume");
     let disks: Vec<_> = read::nodes(rows).expect("reads").into_iter().flat_map(|node| node.disks).collect();
@@ -97,13 +97,13 @@ fn survivors_keep(rows: &MemoryRows, promise: Promise, volume: VolumeId) -> bool
 }
 
 /// `rescued` are the volumes whose last move found the promise broken already: such a move may go to any other node.
-fn check_invariants(rows: &MemoryRows, promise: Promise, rescued: &[VolumeId]) {
+fn check_invariants(rows: &MemoryRows, promise: DurabilityPolicy, rescued: &[VolumeId]) {
     let nodes = read::nodes(rows).expect("reads");
     let volumes = read::volumes(rows, None, 1000).expect("reads");
     let open: Vec<VolumeRow> = volumes.iter().filter(|volume| volume.is_open()).cloned().collect();
     assert_eq!(read::open_volumes(rows, &class_name()).expect("reads"), open, "the index is the truth");
     for volume in &volumes {
-        check_volume(rows, if rescued.contains(&volume.id) { Promise::SurviveNode } else { promise }, volume);
+        check_volume(rows, if rescued.contains(&volume.id) { DurabilityPolicy::SurviveNode } else { promise }, volume);
     }
     let in_service = |slot: &Slot| {
         let node = nodes.iter().find(|node| node.id == slot.node).expect("registered");
@@ -163,7 +163,7 @@ proptest! {
         district_promise in any::<bool>(),
         widest in prop::sample::select(vec!["1+1", "2+1", "4+2", "3+3", "6+2"]),
     ) {
-        let promise = if district_promise { Promise::SurviveDistrict } else { Promise::SurviveNode };
+        let promise = if district_promise { DurabilityPolicy::SurviveDistrict } else { DurabilityPolicy::SurviveNode };
         let mut rows = cluster(&[], promise, widest);
         let class = read::class(&rows, &class_name()).expect("reads").expect("defined");
         let register = first.iter().map(|(place, disks)| Step::Register { place: *place, disks: *disks });
@@ -211,7 +211,7 @@ proptest! {
         let places: Vec<usize> = districts.iter().enumerate().flat_map(|(place, count)| vec![place; *count]).collect();
         let mut order: Vec<u64> = (1..=u64::try_from(nodes).expect("small")).collect();
         let build = |order: &[u64]| {
-            let mut rows = cluster(&[], Promise::SurviveDistrict, "4+2");
+            let mut rows = cluster(&[], DurabilityPolicy::SurviveDistrict, "4+2");
             for node in order {
                 let place = places[usize::try_from(*node).expect("small") - 1];
                 accept(&mut rows, &Command::RegisterNode(registration(*node, place, 2)));

@@ -6,8 +6,8 @@ use strongroom_types::{PlacementEpoch, ShardIndex, UnixMillis};
 
 use super::*;
 use crate::{
-    AwayNote, AwaySays, DiskRoom, LeftPlace, MoveCause, MoveRow, NodeReturn, Part, PlanMoves, Slot, SlotMove,
-    away::LOST_AFTER_MS, moves,
+    DiskSpace, LeftPlace, MoveCause, MoveRow, NodeReturn, Part, PlanMoves, Reachability, ReachabilityNote, Slot,
+    SlotMove, moves, unreachable::LOST_AFTER_MS,
 };
 
 pub(super) fn waiting(rows: &MemoryRows) -> Vec<moves::Waiting> {
@@ -18,12 +18,12 @@ fn whole(node: u64) -> Part {
     Part { node: NodeId(node), disk: None }
 }
 
-fn note(node: u64, says: AwaySays, at: i64) -> Command {
-    Command::NoteAway(AwayNote { part: whole(node), says, at: UnixMillis(at) })
+fn note(node: u64, says: Reachability, at: i64) -> Command {
+    Command::NoteReachability(ReachabilityNote { part: whole(node), says, at: UnixMillis(at) })
 }
 
 pub(super) fn lose(rows: &mut MemoryRows, node: u64) {
-    accept(rows, &note(node, AwaySays::LostIn(0), 0));
+    accept(rows, &note(node, Reachability::LostIn(0), 0));
 }
 
 pub(super) fn under_way(rows: &MemoryRows) -> Vec<MoveRow> {
@@ -83,7 +83,7 @@ fn filled(rows: &mut MemoryRows) -> VolumeRow {
 
 #[test]
 fn what_a_lost_node_held_is_made_anew_where_the_promise_is_kept() {
-    let mut rows = cluster(&[3, 3, 3], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[3, 3, 3], DurabilityPolicy::SurviveDistrict, "4+2");
     let volume = filled(&mut rows);
     let dead = volume.slots[2];
     assert_eq!(plan(&mut rows), [], "nothing has to move");
@@ -99,7 +99,7 @@ fn what_a_lost_node_held_is_made_anew_where_the_promise_is_kept() {
     assert_eq!((moved.slots[2], moved.placement_epoch), (row.to, PlacementEpoch(1)));
     let epochs: Vec<_> = (0..6).map(|slot| moved.shard_epoch(ShardIndex(slot), PlacementEpoch(0)).0).collect();
     assert_eq!(epochs, [0, 0, 1, 0, 0, 0], "shards at a new place have its epoch");
-    check_volume(&rows, Promise::SurviveDistrict, &moved);
+    check_volume(&rows, DurabilityPolicy::SurviveDistrict, &moved);
     assert_eq!(left(&rows), [], "the old place stays until what was added meanwhile is looked for");
     end(&mut rows, volume.id);
     let place = LeftPlace { disk: dead.disk, volume: volume.id, slot: ShardIndex(2), epoch: PlacementEpoch(0) };
@@ -112,21 +112,21 @@ fn what_a_lost_node_held_is_made_anew_where_the_promise_is_kept() {
 /// Ozone and Ceph users: a reboot began a rebuild that starved everything.
 #[test]
 fn a_reboot_moves_nothing_and_who_comes_back_ends_the_moves_that_nobody_needs() {
-    let mut rows = cluster(&[3, 3, 3], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[3, 3, 3], DurabilityPolicy::SurviveDistrict, "4+2");
     let volume = filled(&mut rows);
     let node = volume.slots[0].node.0;
     for at in [0, 1, LOST_AFTER_MS - 1] {
-        assert_eq!(accept(&mut rows, &note(node, AwaySays::Silent, at)).events, []);
+        assert_eq!(accept(&mut rows, &note(node, Reachability::Silent, at)).events, []);
         assert_eq!(plan(&mut rows), [], "at {at}");
     }
-    accept(&mut rows, &note(node, AwaySays::Back, LOST_AFTER_MS - 1));
-    accept(&mut rows, &note(node, AwaySays::Silent, LOST_AFTER_MS));
+    accept(&mut rows, &note(node, Reachability::Back, LOST_AFTER_MS - 1));
+    accept(&mut rows, &note(node, Reachability::Silent, LOST_AFTER_MS));
     assert_eq!(plan(&mut rows), [], "its time began anew");
-    let lost = accept(&mut rows, &note(node, AwaySays::Silent, 2 * LOST_AFTER_MS));
+    let lost = accept(&mut rows, &note(node, Reachability::Silent, 2 * LOST_AFTER_MS));
     assert_eq!(lost.events, [Event::PartLost { part: whole(node), since: UnixMillis(LOST_AFTER_MS) }]);
     let [row] = plan(&mut rows)[..] else { panic!("{:?}", under_way(&rows)) };
 
-    let back = accept(&mut rows, &note(node, AwaySays::Back, 2 * LOST_AFTER_MS));
+    let back = accept(&mut rows, &note(node, Reachability::Back, 2 * LOST_AFTER_MS));
     assert_eq!(back.events, [Event::PartBack { part: whole(node) }]);
     assert_eq!(plan(&mut rows), []);
     let now = stored(&rows, volume.id);
@@ -141,22 +141,22 @@ fn a_reboot_moves_nothing_and_who_comes_back_ends_the_moves_that_nobody_needs() 
 
 #[test]
 fn operators_say_how_long_a_node_has_to_come_back() {
-    let mut rows = cluster(&[2, 2, 2], Promise::SurviveDistrict, "4+2");
-    let is_lost = |rows: &MemoryRows| crate::away::away(rows).expect("reads")[0].lost;
-    accept(&mut rows, &note(3, AwaySays::LostIn(4 * 3_600_000), 0));
-    accept(&mut rows, &note(3, AwaySays::Silent, 2 * LOST_AFTER_MS));
+    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
+    let is_lost = |rows: &MemoryRows| crate::unreachable::away(rows).expect("reads")[0].lost;
+    accept(&mut rows, &note(3, Reachability::LostIn(4 * 3_600_000), 0));
+    accept(&mut rows, &note(3, Reachability::Silent, 2 * LOST_AFTER_MS));
     assert!(!is_lost(&rows));
-    accept(&mut rows, &note(3, AwaySays::Silent, 4 * 3_600_000));
+    accept(&mut rows, &note(3, Reachability::Silent, 4 * 3_600_000));
     assert!(is_lost(&rows));
-    assert_eq!(refuse(&mut rows, &note(9, AwaySays::LostIn(0), 0)).reason, Reason::NotFound);
-    assert_eq!(refuse(&mut rows, &note(3, AwaySays::LostIn(u64::MAX), 0)).reason, Reason::InvalidArgument);
+    assert_eq!(refuse(&mut rows, &note(9, Reachability::LostIn(0), 0)).reason, Reason::NotFound);
+    assert_eq!(refuse(&mut rows, &note(3, Reachability::LostIn(u64::MAX), 0)).reason, Reason::InvalidArgument);
     let volume = ensure_one(&mut rows, &[]);
     assert!(volume.slot_on(NodeId(3)).is_none(), "nothing new goes to what is lost");
 }
 
 #[test]
 fn a_node_is_drained_when_its_last_slot_has_gone_and_can_leave_then() {
-    let mut rows = cluster_with_disks(&[3, 3, 3], 2, Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster_with_disks(&[3, 3, 3], 2, DurabilityPolicy::SurviveDistrict, "4+2");
     let volumes: Vec<_> = (0..5).map(|_| filled(&mut rows)).collect();
     let node = volumes[0].slots[0].node;
     accept(&mut rows, &set_state(node.0, NodeState::Draining));
@@ -165,14 +165,14 @@ fn a_node_is_drained_when_its_last_slot_has_gone_and_can_leave_then() {
     let row = read::node(&rows, node).expect("reads").expect("registered");
     assert_eq!(row.state, NodeState::Drained);
     for volume in &volumes {
-        check_volume(&rows, Promise::SurviveDistrict, &stored(&rows, volume.id));
+        check_volume(&rows, DurabilityPolicy::SurviveDistrict, &stored(&rows, volume.id));
     }
     accept(&mut rows, &set_state(node.0, NodeState::Removed));
 }
 
 #[test]
 fn a_slot_that_returns_to_a_disk_is_not_what_it_left_there() {
-    let mut rows = cluster(&[2, 2, 3], Promise::SurviveNode, "4+2");
+    let mut rows = cluster(&[2, 2, 3], DurabilityPolicy::SurviveNode, "4+2");
     let volume = filled(&mut rows);
     let first = volume.slots[0];
     accept(&mut rows, &set_state(first.node.0, NodeState::Draining));
@@ -190,22 +190,22 @@ fn a_slot_that_returns_to_a_disk_is_not_what_it_left_there() {
 
 #[test]
 fn a_volume_that_cannot_be_read_waits_for_those_who_have_it() {
-    let mut rows = cluster(&[3, 4, 4], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[3, 4, 4], DurabilityPolicy::SurviveDistrict, "4+2");
     let volume = filled(&mut rows);
     for slot in &volume.slots[..3] {
         lose(&mut rows, slot.node.0);
     }
     assert_eq!(plan(&mut rows), [], "nothing can be made out of three");
     assert_eq!(waiting(&rows)[0].spares, None);
-    accept(&mut rows, &note(volume.slots[0].node.0, AwaySays::Back, 1));
+    accept(&mut rows, &note(volume.slots[0].node.0, Reachability::Back, 1));
     settle(&mut rows);
-    check_volume(&rows, Promise::SurviveDistrict, &stored(&rows, volume.id));
+    check_volume(&rows, DurabilityPolicy::SurviveDistrict, &stored(&rows, volume.id));
 }
 
 /// No single step leads from three, three and none to two in each district.
 #[test]
 fn a_district_that_was_lost_and_comes_back_gets_its_slots_again() {
-    let mut rows = cluster(&[3, 3, 3], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[3, 3, 3], DurabilityPolicy::SurviveDistrict, "4+2");
     let volume = filled(&mut rows);
     for node in 7..=9 {
         lose(&mut rows, node);
@@ -213,16 +213,16 @@ fn a_district_that_was_lost_and_comes_back_gets_its_slots_again() {
     settle(&mut rows);
     assert!(stored(&rows, volume.id).slots.iter().all(|slot| slot.node.0 < 7), "it is whole in two districts");
     for node in 7..=9 {
-        accept(&mut rows, &note(node, AwaySays::Back, 1));
+        accept(&mut rows, &note(node, Reachability::Back, 1));
     }
     settle(&mut rows);
     assert_eq!(waiting(&rows), []);
-    check_volume(&rows, Promise::SurviveDistrict, &stored(&rows, volume.id));
+    check_volume(&rows, DurabilityPolicy::SurviveDistrict, &stored(&rows, volume.id));
 }
 
 #[test]
 fn the_volumes_with_the_fewest_spares_come_first() {
-    let mut rows = cluster(&[3, 4, 4], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[3, 4, 4], DurabilityPolicy::SurviveDistrict, "4+2");
     let volumes: Vec<_> = (0..6).map(|_| filled(&mut rows)).collect();
     for slot in &volumes[3].slots[..2] {
         lose(&mut rows, slot.node.0);
@@ -234,7 +234,7 @@ fn the_volumes_with_the_fewest_spares_come_first() {
 
 #[test]
 fn risks_say_what_is_lost_with_a_district() {
-    let mut rows = cluster(&[2, 2, 2], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
     let volume = filled(&mut rows);
     let risk = |rows: &MemoryRows, nodes: &[u64]| {
         let parts: Vec<_> = nodes.iter().copied().map(whole).collect();
@@ -253,7 +253,7 @@ fn risks_say_what_is_lost_with_a_district() {
 /// What nobody could make at the new place is asked of the old one whenever that answers, also when other slots went meanwhile.
 #[test]
 fn an_old_place_that_may_have_the_last_shard_is_never_forgotten() {
-    let mut rows = cluster(&[3, 4, 4], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[3, 4, 4], DurabilityPolicy::SurviveDistrict, "4+2");
     let volume = filled(&mut rows);
     let of = |nodes: std::ops::Range<u64>| *volume.slots.iter().find(|slot| nodes.contains(&slot.node.0)).expect("two");
     let (first, second) = (of(4..8), of(8..12));
@@ -280,7 +280,7 @@ fn an_old_place_that_may_have_the_last_shard_is_never_forgotten() {
     assert_eq!((asked.to, asked.new_epoch()), (further.to, since), "by whom has it now, as it is there");
 
     // Once it has answered, it is left like any other.
-    accept(&mut rows, &note(first.node.0, AwaySays::Back, 1));
+    accept(&mut rows, &note(first.node.0, Reachability::Back, 1));
     accept(&mut rows, &Command::LeaveOldPlace(asked.old_place()));
     assert_eq!(kept(&rows), None);
     assert!(left(&rows).contains(&asked.old_place()));
@@ -288,7 +288,7 @@ fn an_old_place_that_may_have_the_last_shard_is_never_forgotten() {
 
 #[test]
 fn two_places_that_are_lost_one_after_the_other_are_both_asked_again() {
-    let mut rows = cluster(&[3, 4, 4], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[3, 4, 4], DurabilityPolicy::SurviveDistrict, "4+2");
     let volume = filled(&mut rows);
     lose(&mut rows, volume.slots[0].node.0);
     let [row] = plan(&mut rows)[..] else { panic!("{:?}", under_way(&rows)) };
@@ -301,16 +301,16 @@ fn two_places_that_are_lost_one_after_the_other_are_both_asked_again() {
 /// Sixty-four volumes without a place kept all others waiting.
 #[test]
 fn volumes_that_have_no_place_now_do_not_stand_before_those_that_have_one() {
-    let mut rows = cluster(&[7], Promise::SurviveNode, "4+2");
+    let mut rows = cluster(&[7], DurabilityPolicy::SurviveNode, "4+2");
     let volumes: Vec<_> = (0..3 * moves::MOVES_MAX).map(|_| filled(&mut rows)).collect();
     lose(&mut rows, 1);
     // Whoever could take a slot of the first ones does not answer, or is full.
-    let room = |node: u64| DiskRoom { disk: disk(node, 0), free_bytes: 1 << 40, total_bytes: 2 << 40 };
+    let room = |node: u64| DiskSpace { disk: disk(node, 0), free_bytes: 1 << 40, total_bytes: 2 << 40 };
     let seen = PlanMoves {
         avoid: vec![NodeId(2)],
         avoid_disks: vec![disk(3, 0)],
         rooms: (4..=7)
-            .map(|node| DiskRoom { free_bytes: if node == 7 { 1 << 40 } else { 1 << 20 }, ..room(node) })
+            .map(|node| DiskSpace { free_bytes: if node == 7 { 1 << 40 } else { 1 << 20 }, ..room(node) })
             .collect(),
         ..PlanMoves::default()
     };
@@ -322,7 +322,7 @@ fn volumes_that_have_no_place_now_do_not_stand_before_those_that_have_one() {
 
 #[test]
 fn moves_of_volumes_that_cannot_be_read_any_more_keep_no_others_waiting() {
-    let mut rows = cluster(&[9], Promise::SurviveNode, "4+2");
+    let mut rows = cluster(&[9], DurabilityPolicy::SurviveNode, "4+2");
     let mut fill = |avoid: &[u64]| {
         let volume = ensure_one(&mut rows, avoid).id;
         accept(&mut rows, &Command::CloseVolume { volume, why: CloseReason::Full });
@@ -346,13 +346,13 @@ fn moves_of_volumes_that_cannot_be_read_any_more_keep_no_others_waiting() {
 /// A disk that is nearly full was tried, given up and tried again.
 #[test]
 fn a_disk_takes_no_more_slots_than_it_has_room_for() {
-    let mut rows = cluster(&[7], Promise::SurviveNode, "2+2");
+    let mut rows = cluster(&[7], DurabilityPolicy::SurviveNode, "2+2");
     for _ in 0..20 {
         filled(&mut rows);
     }
     lose(&mut rows, 1);
     let slot_bytes = read::volumes(&rows, None, 1).expect("reads")[0].slot_bytes();
-    let rooms = (2..=7).map(|node| DiskRoom {
+    let rooms = (2..=7).map(|node| DiskSpace {
         disk: disk(node, 0),
         free_bytes: slot_bytes + slot_bytes / 4,
         total_bytes: 1 << 40,
@@ -364,7 +364,7 @@ fn a_disk_takes_no_more_slots_than_it_has_room_for() {
 
 #[test]
 fn a_node_that_comes_back_without_a_disk_keeps_what_is_made_anew_of_it_going() {
-    let mut rows = cluster_with_disks(&[3, 3, 3], 2, Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster_with_disks(&[3, 3, 3], 2, DurabilityPolicy::SurviveDistrict, "4+2");
     let volumes: Vec<_> = (0..8).map(|_| filled(&mut rows)).collect();
     let Slot { node, disk: gone } = volumes[0].slots[0];
     lose(&mut rows, node.0);
@@ -377,13 +377,16 @@ fn a_node_that_comes_back_without_a_disk_keeps_what_is_made_anew_of_it_going() {
     let expected = [Event::PartLost { part: lost, since: UnixMillis(0) }, Event::PartBack { part: whole(node.0) }];
     assert_eq!(back.events, expected);
     assert_eq!(under_way(&rows), of_it(&before), "what came back ends its moves, and what did not goes on");
-    accept(&mut rows, &Command::NoteAway(AwayNote { part: lost, says: AwaySays::Back, at: UnixMillis(9) }));
+    accept(
+        &mut rows,
+        &Command::NoteReachability(ReachabilityNote { part: lost, says: Reachability::Back, at: UnixMillis(9) }),
+    );
     assert_eq!(under_way(&rows), []);
 }
 
 #[test]
 fn a_disk_that_was_removed_is_known_for_good() {
-    let mut rows = cluster_with_disks(&[1], 2, Promise::SurviveNode, "1+1");
+    let mut rows = cluster_with_disks(&[1], 2, DurabilityPolicy::SurviveNode, "1+1");
     let mut update = update_of(&rows, 1);
     let removed = update.disks.remove(0).id;
     let is_removed = |rows: &MemoryRows, disk| read::is_removed_disk(rows, NodeId(1), disk).expect("reads");
@@ -425,7 +428,7 @@ fn take(rows: &mut MemoryRows, step: &Step, nodes: u64) {
     let pick = |index: &Index| (!planned.is_empty()).then(|| *index.get(&planned));
     match step {
         Step::Lose(index) => lose(rows, node(index)),
-        Step::Return(index) => drop(accept(rows, &note(node(index), AwaySays::Back, 0))),
+        Step::Return(index) => drop(accept(rows, &note(node(index), Reachability::Back, 0))),
         Step::Drain(index) => drop(run(rows, &set_state(node(index), NodeState::Draining))),
         Step::Undrain(index) => drop(run(rows, &set_state(node(index), NodeState::InService))),
         Step::Fill => {
@@ -463,9 +466,9 @@ fn check_whole(rows: &MemoryRows) {
 }
 
 /// Whether some node that takes slots could take one of this volume so that it keeps its promise.
-fn could_be_kept(rows: &MemoryRows, promise: Promise, volume: &VolumeRow) -> bool {
+fn could_be_kept(rows: &MemoryRows, promise: DurabilityPolicy, volume: &VolumeRow) -> bool {
     let places = read::slot_places(rows, volume).expect("reads");
-    let lost = crate::away::away(rows).expect("reads");
+    let lost = crate::unreachable::away(rows).expect("reads");
     let is_free = |node: &crate::NodeRow| {
         node.state == NodeState::InService
             && volume.slot_on(node.id).is_none()
@@ -489,7 +492,7 @@ proptest! {
         steps in prop::collection::vec(step(), 1..40),
         district_promise in any::<bool>(),
     ) {
-        let promise = if district_promise { Promise::SurviveDistrict } else { Promise::SurviveNode };
+        let promise = if district_promise { DurabilityPolicy::SurviveDistrict } else { DurabilityPolicy::SurviveNode };
         let mut rows = cluster(&districts, promise, "4+2");
         let nodes = districts.iter().sum::<usize>() as u64;
         for step in &steps {
@@ -503,12 +506,12 @@ proptest! {
         for volume in read::volumes(&rows, None, 1000).expect("reads").iter().filter(|volume| !volume.is_open()) {
             let places = read::slot_places(&rows, volume).expect("reads");
             let is_kept = meets(promise, volume.scheme, &places, &vec![true; places.len()]);
-            let waits = waiting.iter().any(|one| one.volume == volume.id && one.cause != MoveCause::Promise);
+            let waits = waiting.iter().any(|one| one.volume == volume.id && one.cause != MoveCause::DurabilityPolicy);
             prop_assert!(is_kept || waits || !could_be_kept(&rows, promise, volume), "{:?}", volume);
         }
         // When everybody is back, nothing is lost and every promise is kept.
         for node in 1..=nodes {
-            accept(&mut rows, &note(node, AwaySays::Back, 0));
+            accept(&mut rows, &note(node, Reachability::Back, 0));
             let _ = run(&mut rows, &set_state(node, NodeState::InService));
         }
         settle(&mut rows);
@@ -518,7 +521,7 @@ proptest! {
 
 #[test]
 fn a_disk_is_drained_to_the_others_of_its_node() {
-    let mut rows = cluster_with_disks(&[2, 2, 2], 2, Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster_with_disks(&[2, 2, 2], 2, DurabilityPolicy::SurviveDistrict, "4+2");
     let volume = filled(&mut rows);
     let Slot { node, disk } = volume.slots[1];
     accept(&mut rows, &Command::SetDiskState { node, disk, state: DiskState::Draining });

@@ -20,7 +20,7 @@ fn said(place: Option<ScrubPlace>, at: i64) -> ScrubReport {
 
 #[test]
 fn a_pass_goes_on_from_where_its_node_said_it_was_and_is_recorded_when_it_is_finished() {
-    let mut rows = cluster(&[1], Promise::SurviveNode, "1+1");
+    let mut rows = cluster(&[1], DurabilityPolicy::SurviveNode, "1+1");
     let place = ScrubPlace::Named { volume: VolumeId(3), after: Some(ItemId::new([5; 16])) };
     assert_eq!(refuse(&mut rows, &Command::NoteScrub(said(Some(place), 1))).reason, Reason::WrongState, "none began");
     assert_eq!(accept(&mut rows, &Command::NoteScrub(said(None, 1000))).events, []);
@@ -41,7 +41,7 @@ fn a_pass_goes_on_from_where_its_node_said_it_was_and_is_recorded_when_it_is_fin
 
 #[test]
 fn a_node_speaks_of_its_own_disks_only() {
-    let mut rows = cluster(&[1, 1], Promise::SurviveNode, "1+1");
+    let mut rows = cluster(&[1, 1], DurabilityPolicy::SurviveNode, "1+1");
     let other = ScrubReport { disk: disk(2, 0), ..said(None, 1) };
     assert_eq!(refuse(&mut rows, &Command::NoteScrub(other)).reason, Reason::NotFound);
 }

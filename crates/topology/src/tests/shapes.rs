@@ -8,7 +8,7 @@ use crate::{OPEN_VOLUMES_MAX, Slot, SlotMove, row::OPEN_VOLUMES};
 /// A shape, the nodes out of reach, and the scheme that must come of it.
 struct Shape {
     districts: &'static [usize],
-    promise: Promise,
+    promise: DurabilityPolicy,
     widest: &'static str,
     avoid: &'static [u64],
     expected: &'static str,
@@ -16,7 +16,7 @@ struct Shape {
 
 #[test]
 fn each_shape_gets_the_widest_scheme_that_keeps_the_promise() {
-    use Promise::{SurviveDistrict, SurviveNode};
+    use DurabilityPolicy::{SurviveDistrict, SurviveNode};
     let shape = |districts, promise, widest, avoid, expected| Shape { districts, promise, widest, avoid, expected };
     for shape in [
         shape(&[3], SurviveNode, "4+2", &[], "1+2"),
@@ -51,7 +51,7 @@ fn each_shape_gets_the_widest_scheme_that_keeps_the_promise() {
 
 #[test]
 fn four_plus_two_on_three_pairs_takes_all_six_nodes() {
-    let mut rows = cluster(&[2, 2, 2], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
     let volume = ensure_one(&mut rows, &[]);
     assert_eq!(nodes_of(&volume), BTreeSet::from([1, 2, 3, 4, 5, 6]));
     assert_eq!(volume.id, VolumeId(1));
@@ -60,7 +60,7 @@ fn four_plus_two_on_three_pairs_takes_all_six_nodes() {
 
 #[test]
 fn an_impossible_promise_is_refused_with_what_is_missing_and_whom_to_bring_back() {
-    use Promise::{SurviveDistrict, SurviveNode};
+    use DurabilityPolicy::{SurviveDistrict, SurviveNode};
     for (districts, promise, widest, avoid, message, remedy) in [
         (
             &[2, 2, 2][..],
@@ -108,7 +108,7 @@ fn an_impossible_promise_is_refused_with_what_is_missing_and_whom_to_bring_back(
 
 #[test]
 fn a_node_that_drains_or_has_no_disk_in_service_is_named_in_the_remedy() {
-    let mut rows = cluster(&[1, 1], Promise::SurviveDistrict, "1+1");
+    let mut rows = cluster(&[1, 1], DurabilityPolicy::SurviveDistrict, "1+1");
     accept(&mut rows, &set_state(1, NodeState::Draining));
     let mut update = update_of(&rows, 2);
     update.disks[0].state = DiskState::Failed;
@@ -119,7 +119,7 @@ fn a_node_that_drains_or_has_no_disk_in_service_is_named_in_the_remedy() {
 
 #[test]
 fn a_disk_that_takes_nothing_leaves_its_node_to_the_others() {
-    let mut rows = cluster_with_disks(&[3], 2, Promise::SurviveNode, "1+2");
+    let mut rows = cluster_with_disks(&[3], 2, DurabilityPolicy::SurviveNode, "1+2");
     let avoiding = |disks: &[DiskId]| Command::EnsureVolume {
         class: class_name(),
         avoid: vec![],
@@ -147,7 +147,7 @@ fn a_volume_of_an_unknown_class_is_not_found() {
 
 #[test]
 fn asking_again_returns_the_same_volumes_and_writes_nothing() {
-    let mut rows = cluster(&[2, 2, 2], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
     let first = ensure(&mut rows, &[]);
     let before = rows.clone();
     assert_eq!(ensure(&mut rows, &[]), first);
@@ -159,7 +159,7 @@ fn a_large_cluster_keeps_several_volumes_open_on_different_nodes() {
     for (districts, widest, expected) in
         [(&[4, 4, 4][..], "4+2", 2), (&[20, 20, 20], "4+2", 10), (&[12, 12, 12, 12, 12], "16+4", 3)]
     {
-        let mut rows = cluster(districts, Promise::SurviveDistrict, widest);
+        let mut rows = cluster(districts, DurabilityPolicy::SurviveDistrict, widest);
         let volumes = ensure(&mut rows, &[]);
         assert_eq!(volumes.len(), expected);
         let nodes: BTreeSet<u64> = volumes.iter().flat_map(nodes_of).collect();
@@ -170,10 +170,10 @@ fn a_large_cluster_keeps_several_volumes_open_on_different_nodes() {
 #[test]
 fn slots_spread_evenly_over_the_districts() {
     for (districts, promise, widest, expected) in [
-        (&[4, 4, 4, 4, 4][..], Promise::SurviveDistrict, "4+2", &[1, 1, 1, 1, 2][..]),
-        (&[9, 9, 9], Promise::SurviveNode, "4+2", &[2, 2, 2]),
-        (&[9, 2, 2], Promise::SurviveNode, "6+2", &[2, 2, 4]),
-        (&[9, 9], Promise::SurviveDistrict, "16+4", &[4, 4]),
+        (&[4, 4, 4, 4, 4][..], DurabilityPolicy::SurviveDistrict, "4+2", &[1, 1, 1, 1, 2][..]),
+        (&[9, 9, 9], DurabilityPolicy::SurviveNode, "4+2", &[2, 2, 2]),
+        (&[9, 2, 2], DurabilityPolicy::SurviveNode, "6+2", &[2, 2, 4]),
+        (&[9, 9], DurabilityPolicy::SurviveDistrict, "16+4", &[4, 4]),
     ] {
         let mut rows = cluster(districts, promise, widest);
         for volume in ensure(&mut rows, &[]) {
@@ -189,7 +189,7 @@ fn slots_spread_evenly_over_the_districts() {
 
 #[test]
 fn disks_that_are_being_written_are_spared_before_those_that_are_fuller() {
-    let mut rows = cluster(&[5], Promise::SurviveNode, "2+1");
+    let mut rows = cluster(&[5], DurabilityPolicy::SurviveNode, "2+1");
     let full = ensure_one(&mut rows, &[]);
     accept(&mut rows, &Command::AddVolumeBytes { volume: full.id, bytes: limits::VOLUME_BYTES_MAX });
     let busy = ensure_one(&mut rows, &[]);
@@ -197,7 +197,7 @@ fn disks_that_are_being_written_are_spared_before_those_that_are_fuller() {
     assert!(idle.is_subset(&nodes_of(&full)), "the empty nodes came first");
 
     let other: ClassName = "other".parse().expect("a name");
-    let class = ClassRow { name: other.clone(), promise: Promise::SurviveNode, widest: scheme("2+1") };
+    let class = ClassRow { name: other.clone(), promise: DurabilityPolicy::SurviveNode, widest: scheme("2+1") };
     accept(&mut rows, &Command::DefineClass(class));
     accept(
         &mut rows,
@@ -209,7 +209,7 @@ fn disks_that_are_being_written_are_spared_before_those_that_are_fuller() {
 
 #[test]
 fn a_volume_as_wide_on_other_nodes_stays_open_for_others() {
-    let mut rows = cluster(&[7], Promise::SurviveNode, "4+2");
+    let mut rows = cluster(&[7], DurabilityPolicy::SurviveNode, "4+2");
     let first = ensure_one(&mut rows, &[]);
     let missing = first.slots[0].node.0;
     let second = ensure_one(&mut rows, &[missing]);
@@ -219,7 +219,7 @@ fn a_volume_as_wide_on_other_nodes_stays_open_for_others() {
 
 #[test]
 fn one_gateway_that_cannot_reach_a_node_does_not_close_the_volumes_of_others() {
-    let mut rows = cluster(&[2, 2, 2], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
     let wide = ensure_one(&mut rows, &[]);
     let narrow = ensure_one(&mut rows, &[6]);
     assert_ne!(wide.id, narrow.id);
@@ -231,7 +231,7 @@ fn one_gateway_that_cannot_reach_a_node_does_not_close_the_volumes_of_others() {
 
 #[test]
 fn a_wider_volume_supersedes_the_narrower_ones() {
-    let mut rows = cluster(&[2, 2], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
     let narrow = ensure_one(&mut rows, &[]);
     assert_eq!(narrow.scheme, scheme("2+2"));
     for node in [5, 6] {
@@ -243,7 +243,7 @@ fn a_wider_volume_supersedes_the_narrower_ones() {
 
 #[test]
 fn volumes_of_whole_chunks_stand_open_beside_the_others() {
-    let mut rows = cluster(&[2, 2, 2], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
     let whole = Command::EnsureVolume { class: class_name(), avoid: vec![], avoid_disks: vec![], whole: true };
     let wide = ensure_one(&mut rows, &[]);
     let small = volumes_of(&mut rows, &whole);
@@ -259,7 +259,7 @@ fn volumes_of_whole_chunks_stand_open_beside_the_others() {
 
 #[test]
 fn a_volume_closes_at_its_size_and_the_next_one_takes_the_less_used_disks() {
-    let mut rows = cluster_with_disks(&[1, 1, 1], 2, Promise::SurviveDistrict, "2+1");
+    let mut rows = cluster_with_disks(&[1, 1, 1], 2, DurabilityPolicy::SurviveDistrict, "2+1");
     let first = ensure_one(&mut rows, &[]);
     let add = |bytes| Command::AddVolumeBytes { volume: first.id, bytes };
     accept(&mut rows, &add(limits::VOLUME_BYTES_MAX - 1));
@@ -277,7 +277,7 @@ fn a_volume_closes_at_its_size_and_the_next_one_takes_the_less_used_disks() {
 
 #[test]
 fn data_slots_change_places_from_volume_to_volume() {
-    let mut rows = cluster(&[2, 2, 2], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
     let mut first_nodes = BTreeSet::new();
     for _ in 0..6 {
         let volume = ensure_one(&mut rows, &[]);
@@ -289,7 +289,7 @@ fn data_slots_change_places_from_volume_to_volume() {
 
 #[test]
 fn a_closed_volume_keeps_its_first_reason() {
-    let mut rows = cluster(&[2, 2, 2], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
     let volume = ensure_one(&mut rows, &[]).id;
     let dead = CloseReason::DeadSlot { slot: ShardIndex(5) };
     accept(&mut rows, &Command::CloseVolume { volume, why: dead });
@@ -308,7 +308,7 @@ fn a_closed_volume_keeps_its_first_reason() {
 
 #[test]
 fn open_volumes_close_when_a_node_or_disk_of_theirs_leaves_service() {
-    let mut rows = cluster(&[2, 2, 2], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
     let volume = ensure_one(&mut rows, &[]);
     accept(&mut rows, &set_state(4, NodeState::Draining));
     let slot = volume.slot_on(NodeId(4)).expect("all six nodes");
@@ -326,7 +326,7 @@ fn open_volumes_close_when_a_node_or_disk_of_theirs_leaves_service() {
 
 #[test]
 fn open_volumes_stay_bounded_however_the_callers_see_the_cluster() {
-    let mut rows = cluster(&[7, 7], Promise::SurviveDistrict, "2+2");
+    let mut rows = cluster(&[7, 7], DurabilityPolicy::SurviveDistrict, "2+2");
     for avoid in 0..1_u64 << 9 {
         let out: Vec<u64> = (0..14).filter(|bit| ((avoid * 31) >> bit) & 1 == 1).map(|bit| bit + 1).collect();
         let _ = run(&mut rows, &ensure_command(&out));
@@ -348,7 +348,7 @@ fn a_node_takes_only_the_steps_of_its_life() {
         [(InService, Draining), (Draining, InService), (Draining, Drained), (Drained, InService), (Drained, Removed)];
     for (from, path) in paths {
         for to in [InService, Draining, Drained, Removed] {
-            let mut rows = cluster(&[1], Promise::SurviveNode, "1+1");
+            let mut rows = cluster(&[1], DurabilityPolicy::SurviveNode, "1+1");
             path.iter().for_each(|state| drop(accept(&mut rows, &set_state(1, *state))));
             let outcome = run(&mut rows, &set_state(1, to));
             match outcome {
@@ -369,7 +369,7 @@ fn a_node_takes_only_the_steps_of_its_life() {
 
 #[test]
 fn a_node_is_drained_only_when_it_holds_no_slot_and_does_not_vote() {
-    let mut rows = cluster(&[2, 2, 2], Promise::SurviveDistrict, "2+1");
+    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "2+1");
     let volume = ensure(&mut rows, &[]).remove(0);
     let position = 0;
     let node = volume.slots[position].node.0;
@@ -414,7 +414,7 @@ fn move_command(volume: &VolumeRow, position: usize, to: Slot) -> Command {
 /// MinIO #21718, RustFS #6510: a rebalance lost data or coded it anew.
 #[test]
 fn a_slot_moves_only_as_planned_and_never_against_the_promise() {
-    let mut rows = cluster_with_disks(&[3, 2, 2], 2, Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster_with_disks(&[3, 2, 2], 2, DurabilityPolicy::SurviveDistrict, "4+2");
     let open = ensure_one(&mut rows, &[]);
     let spare = (1..=7).find(|node| !nodes_of(&open).contains(node)).expect("seven nodes, six slots");
     assert!(spare <= 3, "the spare stands in the largest district");
@@ -445,12 +445,12 @@ fn a_slot_moves_only_as_planned_and_never_against_the_promise() {
     assert_eq!(moved.slots[near], to(spare, 0));
     let within = moved.slots[far].node.0;
     accept(&mut rows, &move_command(&moved, far, to(within, 1)));
-    check_volume(&rows, Promise::SurviveDistrict, &stored(&rows, open.id));
+    check_volume(&rows, DurabilityPolicy::SurviveDistrict, &stored(&rows, open.id));
 }
 
 #[test]
 fn a_node_without_a_vote_gets_new_keys_and_nothing_else() {
-    let mut rows = cluster(&[1, 1], Promise::SurviveNode, "1+1");
+    let mut rows = cluster(&[1, 1], DurabilityPolicy::SurviveNode, "1+1");
     accept(&mut rows, &Command::SetVoters { voters: vec![NodeId(1)] });
     let before = read::nodes(&rows).expect("reads");
     let with = |node: u64, key: u8| {
@@ -474,7 +474,7 @@ fn a_node_without_a_vote_gets_new_keys_and_nothing_else() {
 
 #[test]
 fn registration_is_idempotent_and_takes_no_ones_id_key_or_disk() {
-    let mut rows = cluster(&[1, 1], Promise::SurviveNode, "1+1");
+    let mut rows = cluster(&[1, 1], DurabilityPolicy::SurviveNode, "1+1");
     accept(&mut rows, &Command::SetVoters { voters: vec![NodeId(1)] });
     accept(&mut rows, &set_state(1, NodeState::Draining));
     let before = rows.clone();
@@ -509,7 +509,7 @@ fn registration_is_idempotent_and_takes_no_ones_id_key_or_disk() {
 
 #[test]
 fn a_disk_that_carries_a_slot_cannot_be_left_out() {
-    let mut rows = cluster_with_disks(&[1, 1, 1], 2, Promise::SurviveDistrict, "2+1");
+    let mut rows = cluster_with_disks(&[1, 1, 1], 2, DurabilityPolicy::SurviveDistrict, "2+1");
     let volume = ensure_one(&mut rows, &[]);
     let used = volume.slots[0];
     let mut update = update_of(&rows, used.node.0);
@@ -527,7 +527,7 @@ fn a_disk_that_carries_a_slot_cannot_be_left_out() {
 
 #[test]
 fn the_voter_set_is_one_three_or_five_different_nodes_in_service() {
-    let mut rows = cluster(&[2, 2, 2], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
     let set = |voters: &[u64]| Command::SetVoters { voters: voters.iter().copied().map(NodeId).collect() };
     accept(&mut rows, &set_state(6, NodeState::Draining));
     for (voters, reason) in [
@@ -547,16 +547,16 @@ fn the_voter_set_is_one_three_or_five_different_nodes_in_service() {
 
 #[test]
 fn a_class_is_only_strengthened_and_its_open_volumes_end() {
-    let mut rows = cluster(&[2, 2, 2], Promise::SurviveNode, "4+1");
+    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveNode, "4+1");
     let volume = ensure_one(&mut rows, &[]);
     let class =
         |promise, widest| Command::DefineClass(ClassRow { name: class_name(), promise, widest: scheme(widest) });
-    assert_eq!(accept(&mut rows, &class(Promise::SurviveNode, "4+1")).events, []);
+    assert_eq!(accept(&mut rows, &class(DurabilityPolicy::SurviveNode, "4+1")).events, []);
     assert!(stored(&rows, volume.id).is_open());
-    let applied = accept(&mut rows, &class(Promise::SurviveDistrict, "4+2"));
+    let applied = accept(&mut rows, &class(DurabilityPolicy::SurviveDistrict, "4+2"));
     assert!(matches!(&applied.events[..], [Event::ClassDefined { .. }]));
     assert_eq!(stored(&rows, volume.id).state, closed(CloseReason::Superseded));
-    for weaker in [class(Promise::SurviveNode, "4+2"), class(Promise::SurviveDistrict, "4+1")] {
+    for weaker in [class(DurabilityPolicy::SurviveNode, "4+2"), class(DurabilityPolicy::SurviveDistrict, "4+1")] {
         assert_eq!(refuse(&mut rows, &weaker).reason, Reason::AlreadyExists);
     }
 }
@@ -574,14 +574,14 @@ fn a_list_longer_than_a_page_is_read_to_its_end() {
 
 #[test]
 fn rows_that_contradict_each_other_are_an_error_and_not_an_answer() {
-    let mut rows = cluster(&[2, 2, 2], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2");
     OPEN_VOLUMES.write(&mut rows, &(class_name(), VolumeId(5)), &VolumeId(5));
     assert!(matches!(apply(&mut rows, &ensure_command(&[])), Err(RowError::Corrupt { table: "open-volumes", .. })));
 }
 
 #[test]
 fn volumes_are_paged_by_id() {
-    let mut rows = cluster(&[20, 20, 20], Promise::SurviveDistrict, "4+2");
+    let mut rows = cluster(&[20, 20, 20], DurabilityPolicy::SurviveDistrict, "4+2");
     assert_eq!(ensure(&mut rows, &[]).len(), 10);
     let ids = |after, limit| -> Vec<u64> {
         read::volumes(&rows, after, limit).expect("reads").iter().map(|volume| volume.id.0).collect()

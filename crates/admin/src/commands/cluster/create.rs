@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use serde_json::{Value, json};
 use strongroom_bootstrap::authority::file_stem;
-use strongroom_bootstrap::cluster::{Founded, Founder, Terms};
+use strongroom_bootstrap::cluster::{Bootstrapped, FirstNode, Terms};
 use strongroom_bootstrap::home::{make_folder, read_request, write_over};
 use strongroom_bootstrap::shares::share_page;
 use strongroom_bootstrap::welcome::{self, Welcome};
@@ -22,7 +22,7 @@ use strongroom_profile::Profile;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::profile_file;
 use strongroom_terminal::session::Globals;
-use strongroom_topology::Promise;
+use strongroom_topology::DurabilityPolicy;
 use strongroom_types::{ErasureScheme, Joint, Message, NodeId, PrincipalId, Role, argument, msg, with_causes};
 
 use crate::passphrase::Passphrase;
@@ -70,7 +70,7 @@ struct Plan {
     requests: Vec<NodeRequest>,
     people: Vec<Person>,
     profiles: Vec<(Profile, String)>,
-    promise: Promise,
+    promise: DurabilityPolicy,
     voters: Vec<usize>,
     warnings: Vec<Message>,
 }
@@ -87,7 +87,7 @@ impl Create {
         globals.agree(&output.say(&msg!("confirm-cluster-creation")))?;
         let passphrase = self.passphrase.choose(output)?;
         let system = clock::system()?;
-        let founder = Founder::draw(&self.name, &system)?;
+        let founder = FirstNode::draw(&self.name, &system)?;
         let terms = Terms {
             trial: false,
             scheme: self.scheme,
@@ -264,8 +264,8 @@ impl Plan {
         let people: Vec<Value> = self.people.iter().map(person).collect();
         let promise = json!({
             "survives": match self.promise {
-                Promise::SurviveNode => "the loss of a node",
-                Promise::SurviveDistrict => "the loss of a district",
+                DurabilityPolicy::SurviveNode => "the loss of a node",
+                DurabilityPolicy::SurviveDistrict => "the loss of a district",
             },
             "profiles": self.profiles.iter().map(|(profile, _)| profile.name.as_str()).collect::<Vec<_>>().join(" "),
         });
@@ -286,8 +286,8 @@ impl Plan {
 
 /// Everything that was made, before it is written.
 struct Made<'a> {
-    founder: &'a Founder,
-    founded: &'a Founded,
+    founder: &'a FirstNode,
+    founded: &'a Bootstrapped,
     requests: &'a [NodeRequest],
     people: &'a [Person],
 }

@@ -23,7 +23,7 @@ use super::plans::{self, Plan};
 use super::risks::{show_plan, show_risks, without_place};
 
 /// Between two looks whether nodes can be stopped.
-const LOOK_PERIOD: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// What can be done with nodes and disks.
 #[derive(Debug, Subcommand)]
@@ -72,9 +72,9 @@ pub(crate) enum Machine {
     ///
     /// New footage goes to the emptiest disks anyway. What is stored moves a few slots at a time, behind uploads, reads and repairs, and
     /// that ends by itself when no disk is more than 5 % fuller than another that could take from it.
-    Spread {
+    Rebalance {
         #[command(subcommand)]
-        step: Option<Spread>,
+        step: Option<Rebalance>,
     },
     /// Slots that go elsewhere: from where to where, how far they are, and how long it takes
     Repair,
@@ -93,7 +93,7 @@ pub(crate) enum Machine {
 
 /// What can be done about the spreading of footage.
 #[derive(Debug, Subcommand)]
-pub(crate) enum Spread {
+pub(crate) enum Rebalance {
     /// Begins it, or goes on after a pause
     ///
     /// Example: strongroom cluster spread start --reason 新增节点
@@ -142,28 +142,28 @@ impl Machine {
             }
             Self::Plan(plan) => plan.run(globals, client).await,
             Self::Apply { plan, reason } => plans::apply(globals, client, &plan, reason).await,
-            Self::Spread { step } => spread(globals, client, step).await,
+            Self::Rebalance { step } => spread(globals, client, step).await,
             Self::Repair => repair(globals, client).await,
             Self::OkToStop { what, wait } => ok_to_stop(globals, client, &what, wait.unwrap_or_default()).await,
         }
     }
 }
 
-async fn spread(globals: &Globals, client: &Client, step: Option<Spread>) -> Result<(), Failure> {
+async fn spread(globals: &Globals, client: &Client, step: Option<Rebalance>) -> Result<(), Failure> {
     let (change, rest_ms, reason) = match step {
         None => {
             let plan = PlanMachineRequest { change: "spread".to_owned(), ..Default::default() };
             return show_plan(globals, &client.ask(plan).await?);
         }
-        Some(Spread::Start { reason }) => {
+        Some(Rebalance::Start { reason }) => {
             let plan = PlanMachineRequest { change: "spread".to_owned(), ..Default::default() };
             if client.ask(plan).await?.moving_volumes == 0 {
                 globals.output().talk(globals.output().say(&msg!("rebalance-nothing-to-move")));
             }
             ("spread", 0, reason)
         }
-        Some(Spread::Pause(Pause { rest_ms, reason })) => ("rest-spread", rest_ms, reason),
-        Some(Spread::End { reason }) => ("end-spread", 0, reason),
+        Some(Rebalance::Pause(Pause { rest_ms, reason })) => ("rest-spread", rest_ms, reason),
+        Some(Rebalance::End { reason }) => ("end-spread", 0, reason),
     };
     let request = ChangeMachineRequest {
         change: change.to_owned(),
@@ -260,7 +260,7 @@ async fn ok_to_stop(globals: &Globals, client: &Client, what: &[String], wait: D
             told.clone_from(&planned.concerns);
             typed::read_all(&told, &planned.concerns_typed).iter().for_each(|concern| output.talk(output.say(concern)));
         }
-        tokio::time::sleep(LOOK_PERIOD).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         planned = client.ask(request.clone()).await?;
     }
     output.show(&json::of(&planned), |page| {

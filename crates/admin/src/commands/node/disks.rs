@@ -20,7 +20,7 @@ use strongroom_types::{DiskId, msg, with_causes};
 const NOTICED: Duration = Duration::from_secs(5);
 /// One that is still open after this time hangs.
 const CLOSED: Duration = Duration::from_secs(60);
-const LOOK_PERIOD: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) fn add(globals: &Globals, folder: &Path, file: &Path) -> Result<(), Failure> {
     let (mut raw, config) = load(file)?;
@@ -132,7 +132,7 @@ fn is_closed_within(folder: &Path, patience: Duration) -> bool {
         if start.elapsed() > patience {
             return false;
         }
-        std::thread::sleep(LOOK_PERIOD);
+        std::thread::sleep(POLL_INTERVAL);
     }
     true
 }

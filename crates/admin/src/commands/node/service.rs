@@ -14,10 +14,10 @@ use strongroom_terminal::output::Output;
 use strongroom_types::{Message, msg, with_causes};
 use tokio::time::{Instant, sleep};
 
-const LOOK_PERIOD: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const LOOK_DEADLINE: Duration = Duration::from_secs(2);
 /// A process that was just started may take this long to listen.
-const START_PATIENCE: Duration = Duration::from_secs(30);
+const START_TIMEOUT: Duration = Duration::from_secs(30);
 /// The unit of `deploy/strongroom.service`, where an administrator or a package puts it.
 const UNITS: [&str; 3] = [
     "/etc/systemd/system/strongroom.service",
@@ -68,13 +68,13 @@ pub(crate) async fn wait(home: &Home, output: Output) -> Result<(), Failure> {
                 ))
                 .hint(msg!("hint-see-full-node-log", path = folder.log().display())));
             }
-            None if started.elapsed() > START_PATIENCE => {
+            None if started.elapsed() > START_TIMEOUT => {
                 return Err(Failure::failed(msg!("node-service-not-answering", node = node.name, address))
                     .hint(msg!("hint-check-systemd-status")));
             }
             None => {}
         }
-        sleep(LOOK_PERIOD).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 

@@ -14,7 +14,7 @@ use strongroom_proto::typed;
 use strongroom_types::{ErrorKind, PrincipalId, RecordSeq, Role, UnixMillis, limits};
 
 use super::super::{cluster, record};
-use crate::edge::Look;
+use crate::edge::ReadContext;
 
 const DAY_MS: i64 = 24 * 3600 * 1000;
 /// So many refusals of one person within a day are worth a look.
@@ -22,7 +22,7 @@ const REFUSALS_MIN: usize = 5;
 /// So many of the newest records are looked through.
 const RECORDS_MAX: usize = 5000;
 
-pub(super) fn add(look: &Look<'_>, inbox: &mut Inbox) -> Result<(), Stop> {
+pub(super) fn add(look: &ReadContext<'_>, inbox: &mut Inbox) -> Result<(), Stop> {
     if look.principal.roles.contains(&Role::Ops) {
         let entries = machines(look)?;
         inbox.cut.extend((entries.len() > limits::INBOX_ENTRIES_MAX).then_some("machines"));
@@ -36,7 +36,7 @@ pub(super) fn add(look: &Look<'_>, inbox: &mut Inbox) -> Result<(), Stop> {
     Ok(())
 }
 
-fn machines(look: &Look<'_>) -> Result<Vec<Entry>, Stop> {
+fn machines(look: &ReadContext<'_>) -> Result<Vec<Entry>, Stop> {
     let status = cluster::status(look, ShowStatusRequest {})?;
     let concern = |concern| Entry { concern, ..Entry::new(Kind::TendMachines, &"") };
     let mut entries: Vec<_> =
@@ -48,7 +48,7 @@ fn machines(look: &Look<'_>) -> Result<Vec<Entry>, Stop> {
     Ok(entries)
 }
 
-fn refusals(look: &Look<'_>, inbox: &mut Inbox) -> Result<(), Stop> {
+fn refusals(look: &ReadContext<'_>, inbox: &mut Inbox) -> Result<(), Stop> {
     let from = look.now()?.plus_ms(-DAY_MS);
     let mut refused = BTreeMap::<PrincipalId, Vec<(RecordSeq, UnixMillis)>>::new();
     for (looked, seq) in (0..tree::size(look.rows)?).rev().map(RecordSeq).enumerate() {

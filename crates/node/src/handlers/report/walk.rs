@@ -18,7 +18,7 @@ use strongroom_types::{
 };
 
 use super::super::{page, record};
-use crate::edge::Look;
+use crate::edge::ReadContext;
 
 /// Records are in the order of time but for this much, by which clocks may be set back.
 const DISORDER_MS: i64 = 24 * 3600 * 1000;
@@ -122,7 +122,7 @@ pub(super) enum Among {
 /// What one page makes of the activities and the records of a period, and the token of the next page. Activities are those of
 /// one unit, or of every unit that the caller's rights reach.
 pub(super) fn both<M>(
-    look: &Look<'_>,
+    look: &ReadContext<'_>,
     (period, unit, among): (&Period, Option<&UnitId>, Among),
     place: Place,
     of_activity: impl FnMut(Vec<Counted>) -> Result<Vec<M>, Stop>,
@@ -151,7 +151,7 @@ pub(super) fn both<M>(
 /// Activities that began in the period. One is opened after it began, so that in each unit, newest first, the search ends at
 /// the first one that was opened before the period.
 fn activities<M>(
-    look: &Look<'_>,
+    look: &ReadContext<'_>,
     (period, asked): (&Period, Option<&UnitId>),
     after: Vec<u8>,
     size: usize,

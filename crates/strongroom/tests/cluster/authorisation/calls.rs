@@ -898,12 +898,12 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
             reason: "a test".to_owned(),
         }),
         row("/strongroom.backup.v1.BackupService/ListFolders", Act::ClusterStatus, |_| ListFoldersRequest {}),
-        row("/strongroom.backup.v1.BackupService/ListStrays", Act::StrayShow, |_| ListStraysRequest {}),
-        row("/strongroom.backup.v1.BackupService/AdoptStrays", Act::StrayAdopt, |key| AdoptStraysRequest {
+        row("/strongroom.backup.v1.BackupService/ListStrays", Act::OrphanShow, |_| ListStraysRequest {}),
+        row("/strongroom.backup.v1.BackupService/AdoptStrays", Act::OrphanAdopt, |key| AdoptStraysRequest {
             idempotency_key: key,
             ..Default::default()
         }),
-        row("/strongroom.backup.v1.BackupService/DisposeStrays", Act::StrayDispose, |key| DisposeStraysRequest {
+        row("/strongroom.backup.v1.BackupService/DisposeStrays", Act::OrphanDispose, |key| DisposeStraysRequest {
             idempotency_key: key,
             ..Default::default()
         }),

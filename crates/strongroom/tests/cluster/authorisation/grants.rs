@@ -12,7 +12,7 @@ use strongroom_proto::request::{
     Act, ApproveRequestRequest, ApproveRequestResponse, RejectRequestRequest, RejectRequestResponse,
     SubmitRequestRequest, SubmitRequestResponse,
 };
-use strongroom_types::{Assent, Role};
+use strongroom_types::{DecisionText, Role};
 use tonic::Status;
 use tonic::transport::Channel;
 
@@ -59,11 +59,11 @@ pub(crate) fn assent(world: &World, who: &Shown, key: &str, request: &str) -> Ve
     let fields = fields.map(|(name, value)| (name.clone(), value.as_str().expect("a text").to_owned())).collect();
     let requester = shown["requester"].as_str().expect("somebody");
     let number = request.parse().expect("a number");
-    sign(world, who, key, &Assent::approve_request(number, requester, act, items, &fields))
+    sign(world, who, key, &DecisionText::approve_request(number, requester, act, items, &fields))
 }
 
 /// Somebody's signature over what they decide in the call with this key.
-pub(crate) fn sign(world: &World, who: &Shown, key: &str, asked: &Assent) -> Vec<u8> {
+pub(crate) fn sign(world: &World, who: &Shown, key: &str, asked: &DecisionText) -> Vec<u8> {
     let now = TlsTime::system().now();
     let text = asked.text(world.genesis.create.cluster.cluster, &key.parse().expect("a key"), now);
     let own = CertificateFiles::open(&who.certificate, &who.key).expect("opens");

@@ -26,12 +26,12 @@ use strongroom_proto::request::{
     SubmitRequestResponse,
 };
 use strongroom_testkit::bytes;
-use strongroom_types::{Assent, Reason, Role};
+use strongroom_types::{DecisionText, Reason, Role};
 use tonic::transport::Channel;
 
 use crate::authorisation::calls::original;
 use crate::authorisation::grants::{
-    APPROVE, COPY_OUT, END, REJECT, SUBMIT, VIEW, assent, granted, sign, submission, submit,
+    APPROVE, COPY_OUT, END, REJECT, SUBMIT, VIEW, granted, sign, signed_decision, submission, submit,
 };
 use crate::authorisation::wire::{ask, ask_signed, call_all, refused};
 use crate::authorisation::world::World;
@@ -223,7 +223,7 @@ async fn registers(world: &World) {
     let (same, other) = (register(Role::Legal), register(Role::Head));
     let (by, person) = (world.of_role(Role::Security), name.parse().expect("a name"));
     let hash = |certificate: &Bytes| key_hash_of_certificate(certificate).expect("a key");
-    let asked = Assent::register_principal(&person, &hash(&first), &[Role::Legal], None);
+    let asked = DecisionText::register_principal(&person, &hash(&first), &[Role::Legal], None);
     let signature = sign(world, &by, &key, &asked);
     let registered = |answer: &RegisterPrincipalResponse| answer.principal.clone();
     security.calls_signed(&path, same, other, Some(&signature), registered).await;
@@ -235,7 +235,7 @@ async fn registers(world: &World) {
     };
     let path = format!("{ADMIN}/RotatePrincipal");
     let (same, other) = (rotate(&second), rotate(&certificate()));
-    let signature = sign(world, &by, &key, &Assent::rotate_principal(&person, &hash(&second)));
+    let signature = sign(world, &by, &key, &DecisionText::rotate_principal(&person, &hash(&second)));
     let rotated = |answer: &RotatePrincipalResponse| answer.principal.clone();
     security.calls_signed(&path, same, other, Some(&signature), rotated).await;
     let key = world.fresh("revoke");

@@ -7,7 +7,7 @@ use futures::stream;
 use http::uri::PathAndQuery;
 use prost::Message;
 use strongroom_proto::access::{ReadRequest, ReadResponse};
-use strongroom_proto::{ASSENT_HEADER, status::to_refusal};
+use strongroom_proto::{DECISION_HEADER, status::to_refusal};
 use strongroom_types::{Reason, limits};
 use tonic::client::Grpc;
 use tonic::metadata::MetadataValue;
@@ -16,7 +16,7 @@ use tonic::{Request, Status, Streaming};
 use tonic_prost::ProstCodec;
 
 /// No answer takes longer than this unless something is broken.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Path of the call that hands out footage.
 pub(crate) const READ: &str = "/strongroom.access.v1.AccessService/Read";
@@ -84,7 +84,7 @@ where
         }
         Ok(answers)
     };
-    tokio::time::timeout(PATIENCE, answered).await.unwrap_or_else(|_| panic!("{path} was not answered in time"))
+    tokio::time::timeout(TIMEOUT, answered).await.unwrap_or_else(|_| panic!("{path} was not answered in time"))
 }
 
 /// What a read came to: every byte that arrived, also before a refusal.
@@ -104,7 +104,7 @@ pub(crate) async fn read(channel: &Channel, wanted: ReadRequest) -> Footage {
         }
         Ok(())
     };
-    let ended: Result<(), Status> = tokio::time::timeout(PATIENCE, reading).await.expect("a read ends in time");
+    let ended: Result<(), Status> = tokio::time::timeout(TIMEOUT, reading).await.expect("a read ends in time");
     Footage { bytes, refused: ended.err() }
 }
 
@@ -124,7 +124,7 @@ where
     let codec = ProstCodec::<M, R>::default();
     let mut request = Request::new(stream::iter(messages));
     if let Some(signature) = signature {
-        request.metadata_mut().insert_bin(ASSENT_HEADER, MetadataValue::from_bytes(signature));
+        request.metadata_mut().insert_bin(DECISION_HEADER, MetadataValue::from_bytes(signature));
     }
     Ok(client.streaming(request, path, codec).await?.into_inner())
 }

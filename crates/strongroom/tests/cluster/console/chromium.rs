@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use strongroom_testkit::{comes_about, wait_for};
 
 use crate::console::visitor::Visitor;
-use crate::console::world::{PATIENCE, block_on};
+use crate::console::world::{TIMEOUT, block_on};
 
 const AXE: &str = ".cache/strongroom/axe-core-4.14.1.js";
 const CHECK: &str = "
@@ -55,7 +55,7 @@ impl Chromium {
         let wanted = json!({
             "goog:chromeOptions": { "args": args, "prefs": prefs },
             "goog:loggingPrefs": { "browser": "SEVERE" },
-            "timeouts": { "script": PATIENCE.as_secs() * 1000 },
+            "timeouts": { "script": TIMEOUT.as_secs() * 1000 },
         });
         let wanted = serde_json::from_value(wanted).expect("an object");
         let client = block_on(ClientBuilder::new(HttpConnector::new()).capabilities(wanted).connect(&address));

@@ -4,7 +4,7 @@ use futures::future::BoxFuture;
 use strongroom_client::{Client, ClientError, Context, Signable, invitation_code};
 use strongroom_proto::rpc::Call;
 use strongroom_testkit::passkey::{Algorithm, Passkey};
-use strongroom_types::Assent;
+use strongroom_types::DecisionText;
 
 use crate::console::visitor::{Page, Visitor, encoded};
 use crate::console::world::{World, block_on};
@@ -55,8 +55,8 @@ impl Call for Disputed {
 }
 
 impl Signable for Disputed {
-    fn assent_by<'a>(&'a self, _: &'a Client) -> BoxFuture<'a, Result<Assent, ClientError>> {
-        Box::pin(async { Ok(Assent::dispose_strays(&[], &invitation_code())) })
+    fn assent_by<'a>(&'a self, _: &'a Client) -> BoxFuture<'a, Result<DecisionText, ClientError>> {
+        Box::pin(async { Ok(DecisionText::dispose_strays(&[], &invitation_code())) })
     }
 }
 

@@ -10,7 +10,7 @@ use hyper_util::client::legacy::Client;
 use hyper_util::rt::TokioExecutor;
 use strongroom_testkit::passkey::Passkey;
 
-use crate::console::world::{PATIENCE, block_on};
+use crate::console::world::{TIMEOUT, block_on};
 
 #[derive(Clone)]
 pub(crate) struct Visitor {
@@ -183,8 +183,7 @@ pub(crate) fn encoded(fields: &[(impl AsRef<str>, impl AsRef<str>)]) -> String {
 fn exchange(request: http::Request<Body>) -> Page {
     let path = request.uri().path_and_query().expect("a path").to_string();
     block_on(async {
-        let answer =
-            tokio::time::timeout(PATIENCE, Client::builder(TokioExecutor::new()).build_http().request(request));
+        let answer = tokio::time::timeout(TIMEOUT, Client::builder(TokioExecutor::new()).build_http().request(request));
         let (head, body) = answer.await.expect("in time").expect("an answer").into_parts();
         let body = axum::body::to_bytes(Body::new(body), usize::MAX).await.expect("a whole body").to_vec();
         Page { status: head.status.as_u16(), path, body, headers: head.headers }

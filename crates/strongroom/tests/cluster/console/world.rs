@@ -11,7 +11,7 @@ use tokio::runtime::Runtime;
 use crate::BINARY;
 use crate::console::visitor::Visitor;
 
-pub(crate) const PATIENCE: Duration = Duration::from_secs(120);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(crate) struct World {
     pub(crate) cluster: Cluster,

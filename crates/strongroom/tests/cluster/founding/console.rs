@@ -16,7 +16,7 @@ use strongroom_testkit::wait_for;
 use tokio::net::TcpSocket;
 use tokio::runtime::Runtime;
 
-use crate::founding::{PATIENCE, Town, register};
+use crate::founding::{TIMEOUT, Town, register};
 
 const HOST: &str = "a.jlzx.example";
 const UNIT: &str = include_str!("../../../../../deploy/strongroom-console.service");
@@ -106,7 +106,7 @@ impl Console {
 
     /// Head and body of the answer.
     fn get_over(&self, stream: TcpStream, path: &str, login: &str) -> io::Result<String> {
-        stream.set_read_timeout(Some(PATIENCE))?;
+        stream.set_read_timeout(Some(TIMEOUT))?;
         let tls = ClientConnection::new(Arc::clone(&self.trust), HOST.try_into().expect("a name")).expect("TLS");
         let (mut stream, port, mut answer) = (StreamOwned::new(tls, stream), self.address.port(), String::new());
         write!(stream, "GET {path} HTTP/1.0\r\nHost: {HOST}:{port}\r\nCookie: __Host-session-{port}={login}\r\n\r\n")?;

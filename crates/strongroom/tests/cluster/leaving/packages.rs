@@ -226,7 +226,7 @@ fn the_receiver_signs(cluster: &Cluster, discs: &[Value], items: &[String]) {
     let forged = cluster.run(&words(&receive("other")));
     assert!(String::from_utf8_lossy(&forged.stderr).contains("has not signed"), "{forged:?}");
     say(cluster, &receive("zhou"));
-    cluster.wait_until_mended();
+    cluster.wait_until_repaired();
     fs::write(format!("{office}/scan.pdf"), "已收到").expect("writes");
     say(cluster, &format!("archivist package receive {office}/scan.pdf --signer 吴某 --digest {}", of(1, "digest")));
 

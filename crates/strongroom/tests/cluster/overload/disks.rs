@@ -9,11 +9,11 @@ use serde_json::Value;
 use strongroom_testkit::shim::{Call, Rule};
 use strongroom_testkit::{Cluster, bytes};
 
-use crate::overload::{LOOK_PERIOD, MIB, comes_back, finish, memory_is_bounded, pids_of, signal, start_ingest, up};
+use crate::overload::{MIB, POLL_INTERVAL, comes_back, finish, memory_is_bounded, pids_of, signal, start_ingest, up};
 
 const ENOSPC: i32 = 28;
 /// Longer than a disk or node is avoided after it was well again.
-const AGAIN_PATIENCE: Duration = Duration::from_secs(120);
+const AGAIN_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The volumes that took bytes between two looks, each with its nodes.
 fn grown(before: &Value, after: &Value) -> Vec<BTreeSet<String>> {
@@ -62,8 +62,8 @@ fn is_used_again(cluster: &Cluster, what: &str, seed: u64) {
         if volumes.iter().any(|nodes| nodes.len() == cluster.names().len()) {
             return kept.comes_back(cluster);
         }
-        assert!(begun.elapsed() < AGAIN_PATIENCE, "{what}: not used again, {:#}", cluster.status());
-        thread::sleep(LOOK_PERIOD);
+        assert!(begun.elapsed() < AGAIN_TIMEOUT, "{what}: not used again, {:#}", cluster.status());
+        thread::sleep(POLL_INTERVAL);
     }
 }
 

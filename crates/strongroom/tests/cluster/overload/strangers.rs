@@ -16,7 +16,7 @@ use tonic_prost::ProstCodec;
 
 use crate::BINARY;
 use crate::overload::calls::{connect, description, refused};
-use crate::overload::{MIB, PATIENCE, memory_kib, pids_of};
+use crate::overload::{MIB, TIMEOUT, memory_kib, pids_of};
 
 const CALLS: usize = 150;
 const CALLS_PER_CONNECTION: usize = 15;
@@ -54,7 +54,7 @@ async fn unfinished_calls_of_a_stranger_are_refused_and_not_held() {
     };
     let connections: Vec<_> = (0..CALLS / CALLS_PER_CONNECTION).map(|_| connect(&cluster, "stranger", 0)).collect();
     let calls = (0..CALLS).map(|number| unfinished(connections[number % connections.len()].clone(), message.clone()));
-    let answers = tokio::time::timeout(PATIENCE, join_all(calls)).await;
+    let answers = tokio::time::timeout(TIMEOUT, join_all(calls)).await;
     for answer in answers.expect("a call is refused before its end") {
         assert_eq!(refused(answer), Reason::UnknownPrincipal);
     }

@@ -17,7 +17,7 @@ use crate::overload::calls::{
 use crate::overload::{MIB, comes_back, memory_is_bounded, pids_of, up};
 
 /// Twice as long as a node waits for a reader.
-const STALL_PATIENCE: Duration = Duration::from_millis(2 * limits::READ_STALL_MS);
+const STALL_TIMEOUT: Duration = Duration::from_millis(2 * limits::READ_STALL_MS);
 
 /// An original with its item, as the command line names it and as the wire does.
 fn original(cluster: &Cluster, length: usize) -> (Vec<u8>, String, Bytes) {
@@ -71,7 +71,7 @@ async fn readers_who_stand_still_hold_little_take_nothing_from_others_and_are_en
         drain(messages, &mut taken).await.expect("everything");
         assert!(taken == content, "at another node");
     };
-    within(STALL_PATIENCE, "others read", futures::future::join(slow, elsewhere)).await;
+    within(STALL_TIMEOUT, "others read", futures::future::join(slow, elsewhere)).await;
     assert_eq!(refused(read(&archivist, &session, &id, 0).await), Reason::Overloaded, "they read beside the stalled");
     let (file, client) = crate::overload::start_ingest(&cluster, "meanwhile", &bytes(9 * MIB, 41));
     comes_back(&cluster, &crate::overload::finish(client), &file, "meanwhile-copy");
@@ -87,15 +87,15 @@ async fn readers_who_stand_still_hold_little_take_nothing_from_others_and_are_en
             }
         }
     };
-    drop(within(STALL_PATIENCE, "a stream is ended", again).await);
+    drop(within(STALL_TIMEOUT, "a stream is ended", again).await);
     let (channel, messages, mut taken) = still.swap_remove(0);
     let ended: Status =
-        within(STALL_PATIENCE, "a reader wakes up", drain(messages, &mut taken)).await.expect_err("ended");
+        within(STALL_TIMEOUT, "a reader wakes up", drain(messages, &mut taken)).await.expect_err("ended");
     assert_eq!(ended.code(), Code::DeadlineExceeded, "{ended:?}");
     assert!(taken.len() < content.len());
     // It reads on from where it stopped.
     let rest = read(&channel, &session, &id, taken.len() as u64).await.expect("a stream");
-    within(STALL_PATIENCE, "the rest", drain(rest, &mut taken)).await.expect("everything");
+    within(STALL_TIMEOUT, "the rest", drain(rest, &mut taken)).await.expect("everything");
     assert!(taken == content, "the pieces make the whole");
     memory_is_bounded(&cluster, &pids);
 }
@@ -134,7 +134,7 @@ async fn giant_messages_are_refused_and_tiny_ones_cost_what_they_weigh() {
             ingest(&channel).ingest_original(message).await.map(drop).expect_err("refused")
         }
     });
-    for status in within(STALL_PATIENCE, "giants", futures::future::join_all(sent)).await {
+    for status in within(STALL_TIMEOUT, "giants", futures::future::join_all(sent)).await {
         assert_eq!(status.code(), Code::OutOfRange, "{status:?}");
         let limit = limits::MESSAGE_BYTES_MAX.to_string();
         assert!(status.message().contains("too large") && status.message().contains(&limit), "{status:?}");
@@ -142,7 +142,7 @@ async fn giant_messages_are_refused_and_tiny_ones_cost_what_they_weigh() {
     let item = open_upload(&station, "giants").await;
     for (length, code) in [(7 * MIB, Code::OutOfRange), (5 * MIB, Code::InvalidArgument)] {
         let messages = stream::iter([header(&item), data(0, giant.slice(..length))]);
-        let status = within(STALL_PATIENCE, "a giant", uploaded(&station, messages)).await.expect_err("refused");
+        let status = within(STALL_TIMEOUT, "a giant", uploaded(&station, messages)).await.expect_err("refused");
         assert_eq!(status.code(), code, "{length}: {status:?}");
     }
 
@@ -155,7 +155,7 @@ async fn giant_messages_are_refused_and_tiny_ones_cost_what_they_weigh() {
         stream::iter([data(at, Bytes::new()), data(at, byte)])
     });
     let messages = stream::once(std::future::ready(header(&item))).chain(tiny);
-    let received = within(STALL_PATIENCE, "tiny messages", uploaded(&station, messages)).await.expect("received");
+    let received = within(STALL_TIMEOUT, "tiny messages", uploaded(&station, messages)).await.expect("received");
     assert_eq!(received.size_bytes, content.len() as u64);
     assert_eq!(received.blake3, blake3::hash(&content).as_bytes().as_slice());
     memory_is_bounded(&cluster, &pids);
@@ -199,5 +199,5 @@ async fn more_uploads_than_a_node_takes_are_sent_elsewhere_and_what_ends_makes_r
             }
         }
     };
-    assert_eq!(within(STALL_PATIENCE, "room", makes_room).await.size_bytes, 7);
+    assert_eq!(within(STALL_TIMEOUT, "room", makes_room).await.size_bytes, 7);
 }

@@ -85,7 +85,7 @@ fn a_cluster_of_the_last_release_is_upgraded_node_by_node() {
     });
     eprintln!("{} uploads, {} rounds of {reasons:?}", written.len(), rounds[2].load(Ordering::Relaxed));
 
-    world.cluster.wait_until_mended();
+    world.cluster.wait_until_repaired();
     world.old_client_works(&written);
     world.say(new, "dev down --dir cluster");
     replicas_agree(&world.cluster);

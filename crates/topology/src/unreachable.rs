@@ -16,11 +16,11 @@ use strongroom_types::{
 };
 
 use crate::{
-    command::{AwayNote, AwaySays, Event, NodeReturn},
+    command::{Event, NodeReturn, Reachability, ReachabilityNote},
     moves,
     outcome::{Outcome, Stop, done},
     read,
-    row::{AWAY, AwayRow, NODES, NodeState, Part, Slot},
+    row::{NODES, NodeState, Part, Slot, UNREACHABLE, UnreachableRow},
     volumes,
 };
 
@@ -39,7 +39,7 @@ pub(crate) struct Lost {
 impl Lost {
     pub(crate) fn read(rows: &dyn Rows) -> Result<Self, RowError> {
         let mut lost = Self::default();
-        for row in read::all(&AWAY, rows, &())?.into_iter().filter(|row: &AwayRow| row.lost) {
+        for row in read::all(&UNREACHABLE, rows, &())?.into_iter().filter(|row: &UnreachableRow| row.lost) {
             match row.part.disk {
                 Some(disk) => lost.disks.insert(disk),
                 None => lost.nodes.insert(row.part.node),
@@ -53,39 +53,39 @@ impl Lost {
     }
 }
 
-pub(crate) fn note(rows: &mut dyn Rows, note: &AwayNote) -> Outcome {
+pub(crate) fn note(rows: &mut dyn Rows, note: &ReachabilityNote) -> Outcome {
     refuse_unknown(rows, &note.part)?;
-    let known = AWAY.read(rows, &note.part)?;
+    let known = UNREACHABLE.read(rows, &note.part)?;
     let away = match (note.says, known) {
-        (AwaySays::Back, None) => return done(Vec::new()),
-        (AwaySays::Back, Some(_)) if note.part.disk.is_none() => {
+        (Reachability::Back, None) => return done(Vec::new()),
+        (Reachability::Back, Some(_)) if note.part.disk.is_none() => {
             return note_return(rows, &NodeReturn { node: note.part.node, without: Vec::new() });
         }
-        (AwaySays::Back, Some(away)) => {
-            AWAY.remove(rows, &note.part);
+        (Reachability::Back, Some(away)) => {
+            UNREACHABLE.remove(rows, &note.part);
             if !away.lost {
                 return done(Vec::new());
             }
             moves::end_needless(rows)?;
             return done(vec![Event::PartBack { part: note.part }]);
         }
-        (AwaySays::Silent, None) => {
-            AwayRow { part: note.part, since: note.at, lost_at: note.at.plus_ms(LOST_AFTER_MS), lost: false }
+        (Reachability::Silent, None) => {
+            UnreachableRow { part: note.part, since: note.at, lost_at: note.at.plus_ms(LOST_AFTER_MS), lost: false }
         }
-        (AwaySays::Silent, Some(away)) => AwayRow { lost: away.lost || note.at >= away.lost_at, ..away },
-        (AwaySays::LostIn(ms), known) => {
+        (Reachability::Silent, Some(away)) => UnreachableRow { lost: away.lost || note.at >= away.lost_at, ..away },
+        (Reachability::LostIn(ms), known) => {
             let ms = i64::try_from(ms).unwrap_or(i64::MAX);
             if ms > LOST_AFTER_MS_MAX {
                 return Err(Refusal::invalid(msg!("unreachable-grace-period-too-long")).into());
             }
             let since = known.map_or(note.at, |away| away.since);
-            AwayRow { part: note.part, since, lost_at: note.at.plus_ms(ms), lost: ms == 0 }
+            UnreachableRow { part: note.part, since, lost_at: note.at.plus_ms(ms), lost: ms == 0 }
         }
     };
     if known == Some(away) {
         return done(Vec::new());
     }
-    AWAY.write(rows, &note.part, &away);
+    UNREACHABLE.write(rows, &note.part, &away);
     let was_lost = known.is_some_and(|known| known.lost);
     if was_lost && !away.lost {
         moves::end_needless(rows)?;
@@ -102,20 +102,20 @@ pub(crate) fn note(rows: &mut dyn Rows, note: &AwayNote) -> Outcome {
 pub(crate) fn note_return(rows: &mut dyn Rows, note: &NodeReturn) -> Outcome {
     let part = Part { node: note.node, disk: None };
     refuse_unknown(rows, &part)?;
-    let Some(away) = AWAY.read(rows, &part)? else { return done(Vec::new()) };
+    let Some(away) = UNREACHABLE.read(rows, &part)? else { return done(Vec::new()) };
     let disks = NODES.read(rows, &note.node)?.map_or_else(Vec::new, |row| row.disks);
     let mut events = Vec::new();
     for disk in disks.iter().map(|row| row.id).filter(|disk| note.without.contains(disk)) {
         let part = Part { node: note.node, disk: Some(disk) };
-        if AWAY.read(rows, &part)?.is_some_and(|known| known.lost) {
+        if UNREACHABLE.read(rows, &part)?.is_some_and(|known| known.lost) {
             continue;
         }
-        AWAY.write(rows, &part, &AwayRow { part, ..away });
+        UNREACHABLE.write(rows, &part, &UnreachableRow { part, ..away });
         if away.lost {
             events.push(Event::PartLost { part, since: away.since });
         }
     }
-    AWAY.remove(rows, &part);
+    UNREACHABLE.remove(rows, &part);
     if away.lost {
         moves::end_needless(rows)?;
         events.push(Event::PartBack { part });
@@ -127,13 +127,13 @@ pub(crate) fn note_return(rows: &mut dyn Rows, note: &NodeReturn) -> Outcome {
 ///
 /// # Errors
 /// [`RowError`] where the rows cannot be read.
-pub fn away(rows: &dyn Rows) -> Result<Vec<AwayRow>, RowError> {
-    read::all(&AWAY, rows, &())
+pub fn away(rows: &dyn Rows) -> Result<Vec<UnreachableRow>, RowError> {
+    read::all(&UNREACHABLE, rows, &())
 }
 
 /// Whether a word of a node's silence would change anything at this instant.
 #[must_use]
-pub fn is_news(known: Option<&AwayRow>, at: UnixMillis) -> bool {
+pub fn is_news(known: Option<&UnreachableRow>, at: UnixMillis) -> bool {
     known.is_none_or(|away| !away.lost && at >= away.lost_at)
 }
 

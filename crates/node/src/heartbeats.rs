@@ -17,24 +17,24 @@ const REACHABLE_MS: i64 = 4000;
 
 /// What every node last said.
 #[derive(Default)]
-pub(crate) struct Beats {
-    nodes: Mutex<BTreeMap<NodeId, Beat>>,
+pub(crate) struct Heartbeats {
+    nodes: Mutex<BTreeMap<NodeId, Heartbeat>>,
 }
 
-struct Beat {
+struct Heartbeat {
     answered_at_ms: i64,
     answer: PingResponse,
     digests: VecDeque<(u64, StateDigest)>,
 }
 
-impl Beats {
+impl Heartbeats {
     /// Notes an answer.
     pub(crate) fn answered(&self, node: NodeId, boottime_ms: i64, answer: PingResponse) {
         let digest =
             StateDigest::try_from(answer.state_digest.as_ref()).ok().map(|digest| (answer.digest_index, digest));
         let mut nodes = self.lock();
         let digests = nodes.remove(&node).map(|beat| beat.digests).unwrap_or_default();
-        let mut beat = Beat { answered_at_ms: boottime_ms, answer, digests };
+        let mut beat = Heartbeat { answered_at_ms: boottime_ms, answer, digests };
         if let Some(digest) = digest
             && beat.digests.back() != Some(&digest)
         {
@@ -69,7 +69,7 @@ impl Beats {
         by_index
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, Beat>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, Heartbeat>> {
         self.nodes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -84,7 +84,7 @@ mod tests {
 
     #[test]
     fn an_answer_is_fresh_for_a_moment_and_its_digest_is_kept() {
-        let beats = Beats::default();
+        let beats = Heartbeats::default();
         for index in 0..100 {
             beats.answered(NodeId(2), 1000, answer(index));
             beats.answered(NodeId(2), 1000, answer(index));

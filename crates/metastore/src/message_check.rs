@@ -45,10 +45,10 @@ impl Led {
     }
 
     /// Whether a member that is at `own` may hear of `said`.
-    pub(crate) fn check_term(&self, own: Vote, said: Vote) -> Result<(), Doubt> {
+    pub(crate) fn check_term(&self, own: Vote, said: Vote) -> Result<(), BadMessage> {
         let alone = self.0.lock().unwrap_or_else(PoisonError::into_inner).elapsed();
         let (own, said) = (own.leader_id.term, said.leader_id.term);
-        if said <= own.saturating_add(terms_skipped_max(alone)) { Ok(()) } else { Err(Doubt::Term { own, said }) }
+        if said <= own.saturating_add(terms_skipped_max(alone)) { Ok(()) } else { Err(BadMessage::Term { own, said }) }
     }
 }
 
@@ -62,7 +62,7 @@ const LEASES_ABSTAINED: u32 = 2;
 
 /// Why a message is refused.
 #[derive(Debug, thiserror::Error)]
-pub enum Doubt {
+pub enum BadMessage {
     /// A term that no cluster comes to.
     #[error("it speaks of term {said}, and this is term {own}")]
     Term {
@@ -130,7 +130,7 @@ pub enum Doubt {
 
 impl Core {
     /// Whether Raft may hear a leader.
-    pub(crate) async fn doubt_append(&self, request: &AppendEntriesRequest<TypeConfig>) -> Result<(), Doubt> {
+    pub(crate) async fn doubt_append(&self, request: &AppendEntriesRequest<TypeConfig>) -> Result<(), BadMessage> {
         self.doubt_leader(&request.vote)?;
         // Raft tells a leader of an earlier term that there is a later one; its entries may well be others than ours.
         if request.vote < self.vote() {
@@ -138,7 +138,7 @@ impl Core {
         }
         check_order(request)?;
         let looked_at = self.doubt_entries(request).await;
-        if let Err(Doubt::Unreadable { index, .. } | Doubt::Rewritten { index, .. }) = &looked_at
+        if let Err(BadMessage::Unreadable { index, .. } | BadMessage::Rewritten { index, .. }) = &looked_at
             && request.leader_commit.is_some_and(|committed| committed.index >= *index)
         {
             self.abstain();
@@ -146,17 +146,17 @@ impl Core {
         looked_at
     }
 
-    async fn doubt_entries(&self, request: &AppendEntriesRequest<TypeConfig>) -> Result<(), Doubt> {
+    async fn doubt_entries(&self, request: &AppendEntriesRequest<TypeConfig>) -> Result<(), BadMessage> {
         for entry in &request.entries {
             let Payload::Normal(batch) = &entry.payload else { continue };
             for command in &batch.commands {
-                let unreadable = |why| Doubt::Unreadable { index: entry.log_id.index, why };
+                let unreadable = |why| BadMessage::Unreadable { index: entry.log_id.index, why };
                 self.state.check_readable(&command.0).map_err(unreadable)?;
             }
         }
         let said = request.prev_log_id.into_iter().chain(request.entries.iter().map(|entry| entry.log_id));
         match self.log.contradicted(said.collect(), self.state.last_applied()).await? {
-            Some(said) => Err(Doubt::Rewritten { index: said.index, said: said.to_string() }),
+            Some(said) => Err(BadMessage::Rewritten { index: said.index, said: said.to_string() }),
             None => Ok(()),
         }
     }
@@ -188,60 +188,60 @@ impl Core {
     }
 
     /// Whether the state that a snapshot's manifest names is one that most voters signed.
-    pub(crate) fn doubt_snapshot(&self, header: &SnapshotHeaderRow, manifest: &ManifestRow) -> Result<(), Doubt> {
+    pub(crate) fn doubt_snapshot(&self, header: &SnapshotHeaderRow, manifest: &ManifestRow) -> Result<(), BadMessage> {
         let (Some(state), Some(proof)) = (manifest.state(), &header.proof) else {
-            return Err(Doubt::Unsigned { why: "no signatures came with it".to_owned() });
+            return Err(BadMessage::Unsigned { why: "no signatures came with it".to_owned() });
         };
         let checked = self.signing.signers.check(&*self.state.view().rows(), &state, &proof.0);
-        checked.map_err(|why| Doubt::Unsigned { why })
+        checked.map_err(|why| BadMessage::Unsigned { why })
     }
 
     /// Whether the rows of a snapshot, which are those that were signed, continue what this node has.
-    pub(crate) fn doubt_rows(&self, next: &StateView) -> Result<(), Doubt> {
+    pub(crate) fn doubt_rows(&self, next: &StateView) -> Result<(), BadMessage> {
         let view = self.state.view();
         let continues = self.signing.signers.continues(&*view.rows(), self.guard.cosigned(), &*next.rows());
-        continues.map_err(|why| Doubt::Forked { why })
+        continues.map_err(|why| BadMessage::Forked { why })
     }
 
     /// Whether Raft may hear of somebody that leads.
-    pub(crate) fn doubt_leader(&self, vote: &Vote) -> Result<(), Doubt> {
+    pub(crate) fn doubt_leader(&self, vote: &Vote) -> Result<(), BadMessage> {
         if !vote.committed {
-            return Err(Doubt::Vote);
+            return Err(BadMessage::Vote);
         }
         self.doubt_term(*vote)
     }
 
     /// Whether Raft may hear a candidate.
-    pub(crate) fn doubt_candidate(&self, request: &VoteRequest<u64>) -> Result<(), Doubt> {
+    pub(crate) fn doubt_candidate(&self, request: &VoteRequest<u64>) -> Result<(), BadMessage> {
         if request.vote.committed {
-            return Err(Doubt::Vote);
+            return Err(BadMessage::Vote);
         }
         self.doubt_term(request.vote)
     }
 
-    fn doubt_term(&self, said: Vote) -> Result<(), Doubt> {
+    fn doubt_term(&self, said: Vote) -> Result<(), BadMessage> {
         if said.leader_id.term < self.first_term {
-            return Err(Doubt::Former);
+            return Err(BadMessage::Former);
         }
         self.led.check_term(self.vote(), said)
     }
 }
 
 /// Entries follow on the one before them without a gap, no term comes before an earlier one, and none after the leader's own.
-fn check_order(request: &AppendEntriesRequest<TypeConfig>) -> Result<(), Doubt> {
+fn check_order(request: &AppendEntriesRequest<TypeConfig>) -> Result<(), BadMessage> {
     let told = |id: Option<LogId>| id.map_or_else(|| "nothing".to_owned(), |id| id.to_string());
     let mut before = request.prev_log_id;
     for entry in &request.entries {
         let after = entry.log_id;
         let next = before.map_or(Some(0), |before| before.index.checked_add(1));
         if next != Some(after.index) || before > Some(after) {
-            return Err(Doubt::Order { before: told(before), after: after.to_string() });
+            return Err(BadMessage::Order { before: told(before), after: after.to_string() });
         }
         before = Some(after);
     }
     match before.max(request.leader_commit) {
         Some(last) if last.leader_id > request.vote.leader_id => {
-            Err(Doubt::Order { before: request.vote.to_string(), after: last.to_string() })
+            Err(BadMessage::Order { before: request.vote.to_string(), after: last.to_string() })
         }
         Some(_) | None => Ok(()),
     }

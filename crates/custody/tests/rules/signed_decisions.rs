@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 
 use strongroom_custody::{
     Command, Fact,
-    assent::asked,
     base::clock::{self, CLOCK, ClockRow},
     disposal::ApproveDisposal,
     keeping::hold::{HoldScope, ReleaseHold},
     organisation::register::{RegisterPrincipal, RotatePrincipal},
+    signed_decision::asked,
 };
 use strongroom_profile::act::Act;
 use strongroom_types::{BatchId, ClusterId, Reason, RecordSeq, Role};
@@ -56,8 +56,8 @@ fn what_is_signed_is_what_ends_retention_opens_footage_or_says_who_may() {
         Act::DisposalCloseLost,
         Act::CaseArchive,
         Act::QuarantineRelease,
-        Act::StrayAdopt,
-        Act::StrayDispose,
+        Act::OrphanAdopt,
+        Act::OrphanDispose,
         Act::WitnessSet,
         Act::StampAuthority,
         Act::ConsoleSet,

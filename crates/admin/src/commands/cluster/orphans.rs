@@ -11,7 +11,7 @@ use strongroom_types::{NodeId, msg};
 
 /// What can be decided about strays.
 #[derive(Debug, Subcommand)]
-pub(crate) enum Strays {
+pub(crate) enum Orphans {
     /// Lets volumes name the disks where their slots were found; two people of ops or security run it, one after the other
     Adopt {
         /// Leave out what this node has found; say it again for each
@@ -29,20 +29,20 @@ pub(crate) enum Strays {
     },
 }
 
-pub(super) async fn run(globals: &Globals, step: Option<Strays>) -> Result<(), Failure> {
-    let usual = if matches!(step, Some(Strays::Dispose { .. })) { Usual::Legal } else { Usual::Ops };
+pub(super) async fn run(globals: &Globals, step: Option<Orphans>) -> Result<(), Failure> {
+    let usual = if matches!(step, Some(Orphans::Dispose { .. })) { Usual::Legal } else { Usual::Ops };
     let (client, output) = (globals.client(usual)?, globals.output());
     let mut listed = client.ask(ListStraysRequest {}).await?;
-    if let Some(Strays::Adopt { without, .. }) = &step {
+    if let Some(Orphans::Adopt { without, .. }) = &step {
         listed.slots.retain(|slot| !without.contains(&NodeId(slot.node_id)));
     }
     let (record, waits) = match (step, listed.slots.first().cloned(), listed.item_ids.first().cloned()) {
-        (Some(Strays::Adopt { reason, .. }), Some(first), _) => {
+        (Some(Orphans::Adopt { reason, .. }), Some(first), _) => {
             let signed =
                 client.decide(AdoptStraysRequest { slots: listed.slots, reason, ..Default::default() }).await?;
             (signed.record_seq, client.ask(ListStraysRequest {}).await?.slots.contains(&first))
         }
-        (Some(Strays::Dispose { reason }), _, Some(first)) => {
+        (Some(Orphans::Dispose { reason }), _, Some(first)) => {
             let request = DisposeStraysRequest { item_ids: listed.item_ids, reason, ..Default::default() };
             (
                 client.decide(request).await?.record_seq,

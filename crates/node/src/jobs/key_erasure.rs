@@ -24,23 +24,23 @@ use strongroom_types::{BatchId, Refusal, limits};
 
 use crate::node::Node;
 
-const PACE: Duration = Duration::from_secs(2);
+const INTERVAL: Duration = Duration::from_secs(2);
 /// One try may take so long.
 const WITHIN: Duration = Duration::from_secs(120);
 /// After a try that failed.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The file `rotated` names the key in force, once this replica holds nothing that an earlier one opens.
 pub(super) async fn run(node: Arc<Node>, rotated: PathBuf) {
     loop {
-        tokio::time::sleep(PACE).await;
+        tokio::time::sleep(INTERVAL).await;
         if let Err(error) = forget(&node).await {
             tracing::warn!(error, "keys of disposed items are not forgotten yet");
-            tokio::time::sleep(PATIENCE).await;
+            tokio::time::sleep(TIMEOUT).await;
         }
         if let Err(error) = forget_old_wrapping(&node, &rotated).await {
             tracing::warn!(%error, "item keys under the old key-encryption key are not forgotten yet");
-            tokio::time::sleep(PATIENCE).await;
+            tokio::time::sleep(TIMEOUT).await;
         }
     }
 }

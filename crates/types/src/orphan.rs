@@ -6,7 +6,7 @@ use crate::{DiskId, NodeId, PlacementEpoch, ShardIndex, VolumeId};
 
 /// A slot that lies on a disk which its volume does not name: it moved after the state that was restored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, minicbor::Encode, minicbor::Decode)]
-pub struct StraySlot {
+pub struct OrphanSlot {
     #[n(0)]
     pub volume: VolumeId,
     #[n(1)]
@@ -21,7 +21,7 @@ pub struct StraySlot {
 }
 
 /// People sign this form.
-impl fmt::Display for StraySlot {
+impl fmt::Display for OrphanSlot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{} {} {} {}", self.volume, self.slot, self.epoch.0, self.node, self.disk)
     }

@@ -7,7 +7,7 @@ use strongroom_types::{DistrictName, ErasureScheme, Joint, Message, NodeId, ToMe
 /// The loss that a class's chunks survive. The loss of any one node is survived in every class.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, minicbor::Encode, minicbor::Decode)]
 #[cbor(index_only)]
-pub enum Promise {
+pub enum DurabilityPolicy {
     /// Any one node.
     #[n(0)]
     SurviveNode,
@@ -16,7 +16,7 @@ pub enum Promise {
     SurviveDistrict,
 }
 
-impl Promise {
+impl DurabilityPolicy {
     /// Every promise, the weakest first.
     pub const ALL: [Self; 2] = [Self::SurviveNode, Self::SurviveDistrict];
 
@@ -32,24 +32,27 @@ impl Promise {
 
 /// Text that names no promise.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, ToMessage)]
-#[message("durability-unknown", name = Message::quoted(_0), known = Joint::Comma.of(Promise::ALL.map(Promise::name)))]
-pub struct PromiseError(String);
+#[message("durability-unknown", name = Message::quoted(_0), known = Joint::Comma.of(DurabilityPolicy::ALL.map(DurabilityPolicy::name)))]
+pub struct DurabilityPolicyError(String);
 
-impl fmt::Display for Promise {
+impl fmt::Display for DurabilityPolicy {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.name())
     }
 }
 
-impl FromStr for Promise {
-    type Err = PromiseError;
+impl FromStr for DurabilityPolicy {
+    type Err = DurabilityPolicyError;
 
-    fn from_str(text: &str) -> Result<Self, PromiseError> {
-        Self::ALL.into_iter().find(|promise| promise.name() == text).ok_or_else(|| PromiseError(text.to_owned()))
+    fn from_str(text: &str) -> Result<Self, DurabilityPolicyError> {
+        Self::ALL
+            .into_iter()
+            .find(|promise| promise.name() == text)
+            .ok_or_else(|| DurabilityPolicyError(text.to_owned()))
     }
 }
 
-/// Whether a chunk counts: after the loss of any one node, and under [`Promise::SurviveDistrict`] after the loss
+/// Whether a chunk counts: after the loss of any one node, and under [`DurabilityPolicy::SurviveDistrict`] after the loss
 /// of any one whole district, at least k of its durable shards are left. `slots` says where each shard of the
 /// stripe lives, in slot order; `durable` which of them are fsynced.
 ///
@@ -57,7 +60,12 @@ impl FromStr for Promise {
 /// Where `slots` or `durable` does not have one entry for each shard of the scheme: that would be a mistake of the
 /// caller's, and guessing could acknowledge a chunk that is not safe.
 #[must_use]
-pub fn meets(promise: Promise, scheme: ErasureScheme, slots: &[(NodeId, DistrictName)], durable: &[bool]) -> bool {
+pub fn meets(
+    promise: DurabilityPolicy,
+    scheme: ErasureScheme,
+    slots: &[(NodeId, DistrictName)],
+    durable: &[bool],
+) -> bool {
     assert_eq!(slots.len(), scheme.total(), "a volume has one slot for each shard");
     assert_eq!(durable.len(), scheme.total(), "each shard is durable or not");
     let left_without = |lost: &dyn Fn(&(NodeId, DistrictName)) -> bool| {
@@ -66,8 +74,8 @@ pub fn meets(promise: Promise, scheme: ErasureScheme, slots: &[(NodeId, District
     slots.iter().all(|(node, district)| {
         let without_node = left_without(&|slot| slot.0 == *node);
         let without_district = match promise {
-            Promise::SurviveNode => without_node,
-            Promise::SurviveDistrict => left_without(&|slot| slot.1 == *district),
+            DurabilityPolicy::SurviveNode => without_node,
+            DurabilityPolicy::SurviveDistrict => left_without(&|slot| slot.1 == *district),
         };
         without_node >= scheme.data() && without_district >= scheme.data()
     })
@@ -96,8 +104,8 @@ mod tests {
         for (missing, district, node) in [(0, true, true), (1, false, true), (2, false, false)] {
             let durable: Vec<bool> = (0..6).map(|slot| slot >= missing).collect();
             let check = |promise| meets(promise, scheme("4+2"), &slots(&PAIRS), &durable);
-            assert_eq!(check(Promise::SurviveDistrict), district, "{missing} missing");
-            assert_eq!(check(Promise::SurviveNode), node, "{missing} missing");
+            assert_eq!(check(DurabilityPolicy::SurviveDistrict), district, "{missing} missing");
+            assert_eq!(check(DurabilityPolicy::SurviveNode), node, "{missing} missing");
         }
     }
 
@@ -105,7 +113,7 @@ mod tests {
     fn two_shards_on_one_node_count_as_one_loss() {
         let spread = slots(&[(1, 1), (2, 2), (3, 3)]);
         let doubled = slots(&[(1, 1), (1, 2), (3, 3)]);
-        let check = |slots: &[_]| meets(Promise::SurviveDistrict, scheme("2+1"), slots, &[true; 3]);
+        let check = |slots: &[_]| meets(DurabilityPolicy::SurviveDistrict, scheme("2+1"), slots, &[true; 3]);
         assert!(check(&spread));
         assert!(!check(&doubled));
     }
@@ -136,7 +144,7 @@ mod tests {
         let mut cases = 0;
         for subset in 0..1_u32 << places.len() {
             let durable: Vec<bool> = (0..places.len()).map(|slot| subset >> slot & 1 == 1).collect();
-            for promise in Promise::ALL {
+            for promise in DurabilityPolicy::ALL {
                 let expected = brute_force(promise, data, places, &durable);
                 assert_eq!(meets(promise, scheme, slots, &durable), expected, "{promise} {places:?} {durable:?}");
                 cases += 1;
@@ -146,28 +154,28 @@ mod tests {
     }
 
     /// Removes each thing that may be lost, one after the other, and counts what is left.
-    fn brute_force(promise: Promise, data: usize, places: &[(u64, usize)], durable: &[bool]) -> bool {
+    fn brute_force(promise: DurabilityPolicy, data: usize, places: &[(u64, usize)], durable: &[bool]) -> bool {
         let left: Vec<(u64, usize)> =
             places.iter().zip(durable).filter(|(_, durable)| **durable).map(|(place, _)| *place).collect();
         let nodes_ok = (0..3).all(|lost| left.iter().filter(|place| place.0 != lost).count() >= data);
         let districts_ok = (0..3).all(|lost| left.iter().filter(|place| place.1 != lost).count() >= data);
         match promise {
-            Promise::SurviveNode => nodes_ok,
-            Promise::SurviveDistrict => nodes_ok && districts_ok,
+            DurabilityPolicy::SurviveNode => nodes_ok,
+            DurabilityPolicy::SurviveDistrict => nodes_ok && districts_ok,
         }
     }
 
     #[test]
     #[should_panic(expected = "each shard is durable or not")]
     fn a_short_list_of_durable_shards_is_a_mistake_and_not_a_no() {
-        let _ = meets(Promise::SurviveNode, scheme("1+1"), &slots(&[(1, 1), (2, 2)]), &[true]);
+        let _ = meets(DurabilityPolicy::SurviveNode, scheme("1+1"), &slots(&[(1, 1), (2, 2)]), &[true]);
     }
 
     #[test]
     fn names_read_back() {
-        for promise in Promise::ALL {
+        for promise in DurabilityPolicy::ALL {
             assert_eq!(promise.name().parse(), Ok(promise));
         }
-        assert!("survive-everything".parse::<Promise>().is_err());
+        assert!("survive-everything".parse::<DurabilityPolicy>().is_err());
     }
 }

@@ -9,7 +9,7 @@ use super::Finding;
 
 /// Where a crate stands.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Floor {
+enum Layer {
     /// May use what stands lower.
     At(u8),
     /// For tests and chores: may use everything, and is used by tests only.
@@ -17,37 +17,37 @@ enum Floor {
 }
 
 /// The table of ARCHITECTURE.md.
-const FLOORS: &[(&str, Floor)] = &[
-    ("strongroom-derive", Floor::At(0)),
-    ("strongroom-types", Floor::At(1)),
-    ("strongroom-profile", Floor::At(2)),
-    ("strongroom-proto", Floor::At(3)),
-    ("strongroom-codec", Floor::At(3)),
-    ("strongroom-ledger", Floor::At(3)),
-    ("strongroom-custody", Floor::At(3)),
-    ("strongroom-topology", Floor::At(3)),
-    ("strongroom-shardstore", Floor::At(4)),
-    ("strongroom-package", Floor::At(4)),
-    ("strongroom-i18n", Floor::At(4)),
-    ("strongroom-engine", Floor::At(5)),
-    ("strongroom-net", Floor::At(5)),
-    ("strongroom-metastore", Floor::At(6)),
-    ("strongroom-client", Floor::At(6)),
-    ("strongroom-forms", Floor::At(7)),
-    ("strongroom-verify", Floor::At(7)),
-    ("strongroom-node", Floor::At(8)),
-    ("strongroom-export", Floor::At(8)),
-    ("strongroom-terminal", Floor::At(8)),
-    ("strongroom-station", Floor::At(9)),
-    ("strongroom-console", Floor::At(9)),
-    ("strongroom-bootstrap", Floor::At(9)),
-    ("strongroom-cli", Floor::At(9)),
-    ("strongroom-devcluster", Floor::At(10)),
-    ("strongroom-admin", Floor::At(11)),
-    ("strongroom", Floor::At(12)),
-    ("strongroom-testkit", Floor::Side),
-    ("strongroom-benches", Floor::Side),
-    ("xtask", Floor::Side),
+const LAYERS: &[(&str, Layer)] = &[
+    ("strongroom-derive", Layer::At(0)),
+    ("strongroom-types", Layer::At(1)),
+    ("strongroom-profile", Layer::At(2)),
+    ("strongroom-proto", Layer::At(3)),
+    ("strongroom-codec", Layer::At(3)),
+    ("strongroom-ledger", Layer::At(3)),
+    ("strongroom-custody", Layer::At(3)),
+    ("strongroom-topology", Layer::At(3)),
+    ("strongroom-shardstore", Layer::At(4)),
+    ("strongroom-package", Layer::At(4)),
+    ("strongroom-i18n", Layer::At(4)),
+    ("strongroom-engine", Layer::At(5)),
+    ("strongroom-net", Layer::At(5)),
+    ("strongroom-metastore", Layer::At(6)),
+    ("strongroom-client", Layer::At(6)),
+    ("strongroom-forms", Layer::At(7)),
+    ("strongroom-verify", Layer::At(7)),
+    ("strongroom-node", Layer::At(8)),
+    ("strongroom-export", Layer::At(8)),
+    ("strongroom-terminal", Layer::At(8)),
+    ("strongroom-station", Layer::At(9)),
+    ("strongroom-console", Layer::At(9)),
+    ("strongroom-bootstrap", Layer::At(9)),
+    ("strongroom-cli", Layer::At(9)),
+    ("strongroom-devcluster", Layer::At(10)),
+    ("strongroom-admin", Layer::At(11)),
+    ("strongroom", Layer::At(12)),
+    ("strongroom-testkit", Layer::Side),
+    ("strongroom-benches", Layer::Side),
+    ("xtask", Layer::Side),
 ];
 
 /// Crates for the side of clients: they build without the rules and without a database.
@@ -71,7 +71,7 @@ pub(super) fn check(metadata: &Value) -> Result<Vec<Finding>> {
     let mut findings = Vec::new();
     for package in metadata["packages"].as_array().context("cargo metadata lists packages")? {
         let name = package["name"].as_str().context("a package has a name")?;
-        let Some(floor) = floor_of(name) else {
+        let Some(layer) = layer_of(name) else {
             findings.push(Finding::new(name, 0, "stands on no floor: add it to ARCHITECTURE.md and to this table"));
             continue;
         };
@@ -79,8 +79,8 @@ pub(super) fn check(metadata: &Value) -> Result<Vec<Finding>> {
             let used = dependency["name"].as_str().context("a dependency has a name")?;
             let for_tests = dependency["kind"].as_str() == Some("dev");
             // A path is ours even where the table does not know it; the package itself is then found above.
-            if let Some(used_floor) = floor_of(used).filter(|_| !dependency["path"].is_null()) {
-                findings.extend(check_arrow((name, floor), (used, used_floor), for_tests));
+            if let Some(used_floor) = layer_of(used).filter(|_| !dependency["path"].is_null()) {
+                findings.extend(check_arrow((name, layer), (used, used_floor), for_tests));
             }
         }
     }
@@ -105,17 +105,17 @@ fn way<'a>(metadata: &'a Value, from: &'a str, to: &str, seen: &mut BTreeSet<&'a
     Some(format!("{from} → {rest}"))
 }
 
-fn check_arrow(from: (&str, Floor), to: (&str, Floor), for_tests: bool) -> Option<Finding> {
+fn check_arrow(from: (&str, Layer), to: (&str, Layer), for_tests: bool) -> Option<Finding> {
     let allowed = match (from.1, to.1) {
-        (Floor::Side, Floor::At(_) | Floor::Side) => true,
-        (Floor::At(_), Floor::Side) => for_tests,
-        (Floor::At(upper), Floor::At(lower)) => lower < upper,
+        (Layer::Side, Layer::At(_) | Layer::Side) => true,
+        (Layer::At(_), Layer::Side) => for_tests,
+        (Layer::At(upper), Layer::At(lower)) => lower < upper,
     };
     (!allowed).then(|| Finding::new(from.0, 0, format!("may not use {}: arrows only go down", to.0)))
 }
 
-fn floor_of(name: &str) -> Option<Floor> {
-    FLOORS.iter().find(|row| row.0 == name).map(|row| row.1)
+fn layer_of(name: &str) -> Option<Layer> {
+    LAYERS.iter().find(|row| row.0 == name).map(|row| row.1)
 }
 
 #[cfg(test)]

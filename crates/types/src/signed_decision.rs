@@ -21,8 +21,9 @@ use std::{collections::BTreeMap, fmt::Display};
 use sha2::{Digest, Sha256};
 
 use crate::{
-    BatchId, CaseId, ClusterId, CorrectionId, DiskId, HoldId, IdempotencyKey, ItemId, KeyHash, NodeId, PrincipalId,
-    ProfileName, RecordSeq, RemovalId, RequestId, Role, Sha256Digest, StraySlot, TreeHash, UnitId, UnixMillis, spoken,
+    BatchId, CaseId, ClusterId, CorrectionId, DiskId, HoldId, IdempotencyKey, ItemId, KeyHash, NodeId, OrphanSlot,
+    PrincipalId, ProfileName, RecordSeq, RemovalId, RequestId, Role, Sha256Digest, TreeHash, UnitId, UnixMillis,
+    spoken,
 };
 
 /// Stands for every unit, act or profile.
@@ -32,12 +33,12 @@ const DOMAIN: &str = "strongroom assent v1";
 
 /// What somebody assents to.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Assent {
+pub struct DecisionText {
     act: &'static str,
     lines: Vec<(&'static str, String)>,
 }
 
-impl Assent {
+impl DecisionText {
     const fn of(act: &'static str) -> Self {
         Self { act, lines: Vec::new() }
     }
@@ -326,7 +327,7 @@ impl Assent {
 
     /// Lets volumes name the disks where these slots were found after a restore.
     #[must_use]
-    pub fn adopt_strays(slots: &[StraySlot], reason: &str) -> Self {
+    pub fn adopt_strays(slots: &[OrphanSlot], reason: &str) -> Self {
         Self::of("stray.adopt").about_all("slot", slots).about("reason", reason)
     }
 
@@ -460,7 +461,7 @@ mod tests {
 
     #[test]
     fn an_assent_is_plain_text_of_one_line_for_each_value() {
-        let assent = Assent::release_hold(&"复议-7".parse().expect("a name"), "案件\n已结\r");
+        let assent = DecisionText::release_hold(&"复议-7".parse().expect("a name"), "案件\n已结\r");
         let key = "k-1".parse().expect("a key");
         assert_eq!(
             assent.text(ClusterId::new([0xc1; 16]), &key, UnixMillis(7)),
@@ -469,7 +470,7 @@ mod tests {
                 "c1".repeat(16)
             )
         );
-        let other = Assent::approve_disposal(BatchId(7), [(ItemId::new([1; 16]), "到期")]);
+        let other = DecisionText::approve_disposal(BatchId(7), [(ItemId::new([1; 16]), "到期")]);
         assert!(
             other
                 .text(ClusterId::new([0; 16]), &key, UnixMillis(7))

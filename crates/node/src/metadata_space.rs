@@ -31,11 +31,11 @@ const RESERVE_FILE: &str = "reserve";
 const START_BYTES_MIN: u64 = 16 << 20;
 
 /// The file system of this node's metadata.
-pub(crate) struct Room {
+pub(crate) struct MetadataSpace {
     folder: PathBuf,
 }
 
-impl Room {
+impl MetadataSpace {
     /// Makes room for a start, out of the reserve where there is no other.
     pub(crate) fn open(folder: &Path) -> anyhow::Result<Self> {
         let room = Self { folder: folder.to_owned() };
@@ -96,7 +96,7 @@ impl Room {
 
 /// What the voters have room for, as far as this node knows. Clones share it.
 #[derive(Clone, Default)]
-pub(crate) struct VotersRoom(Arc<Mutex<Known>>);
+pub(crate) struct VotersSpace(Arc<Mutex<Known>>);
 
 #[derive(Default)]
 struct Known {
@@ -106,7 +106,7 @@ struct Known {
     short: Vec<NodeId>,
 }
 
-impl VotersRoom {
+impl VotersSpace {
     /// Takes note of what each of the voters says; nothing of those that do not answer or do not say.
     pub(crate) fn note(&self, free_bytes: &[(NodeId, Option<u64>)]) {
         let majority = free_bytes.len() / 2 + 1;
@@ -170,7 +170,7 @@ fn needed(actor: &Actor, command: &Command) -> u64 {
             | Act::OpenLogin(_)
             | Act::CloseLogin(_)
             | Act::RevokePasskey(_)
-            | Act::DisownAssent(_)
+            | Act::DisownDecision(_)
             | Act::RevokeRequest(_)
             | Act::RevokeMandate(_)
             | Act::PlaceHold(_)
@@ -186,7 +186,7 @@ fn needed(actor: &Actor, command: &Command) -> u64 {
 /// The catalog as clients reach it.
 pub(crate) struct Door {
     pub(crate) catalog: Arc<dyn Catalog>,
-    pub(crate) room: VotersRoom,
+    pub(crate) room: VotersSpace,
 }
 
 #[async_trait]
@@ -264,7 +264,7 @@ mod tests {
             (&[full], false),
             (&[], true),
         ] {
-            let room = VotersRoom::default();
+            let room = VotersSpace::default();
             room.note(&(1..).map(NodeId).zip(said.iter().copied()).collect::<Vec<_>>());
             let refused = room.refuse_beyond(GIB).err();
             assert_eq!(refused.is_none(), fits, "{said:?}");
@@ -313,7 +313,7 @@ mod tests {
     #[test]
     fn a_start_without_room_takes_the_reserve_and_lays_it_aside_later() {
         let folder = tempfile::tempdir().expect("a folder");
-        let room = Room::open(folder.path()).expect("there is room");
+        let room = MetadataSpace::open(folder.path()).expect("there is room");
         let reserve = folder.path().join(RESERVE_FILE);
         assert_eq!(fs::metadata(&reserve).expect("is kept").len(), limits::METADATA_RESERVE_BYTES);
         assert!(room.release().expect("goes") && !reserve.exists());

@@ -1,17 +1,17 @@
 //! Looks through a disk after a restore, for shards that are newer than the metadata. It reads the disk's index, and changes nothing
-//! on the disk. People decide what becomes of them (`custody::organisation::strays`).
+//! on the disk. People decide what becomes of them (`custody::organisation::orphans`).
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_custody::{
     Actor, Command,
     item::manifest,
-    organisation::strays::{self, NoteStrays, STRAYS_MAX},
+    organisation::orphans::{self, NoteOrphans, ORPHANS_MAX},
 };
 use strongroom_shardstore::{DiskKeeper, GetError, ShardAddress};
 use strongroom_topology::read;
 use strongroom_types::{
-    DiskId, ItemId, Refusal, StraySlot, argument, limits, msg,
+    DiskId, ItemId, OrphanSlot, Refusal, argument, limits, msg,
     rows::{RowError, Rows},
 };
 
@@ -26,7 +26,7 @@ use crate::{
 struct Found {
     items: BTreeSet<ItemId>,
     /// With the number of shards of each item.
-    slots: BTreeMap<StraySlot, BTreeMap<ItemId, usize>>,
+    slots: BTreeMap<OrphanSlot, BTreeMap<ItemId, usize>>,
 }
 
 impl Engine {
@@ -34,8 +34,8 @@ impl Engine {
     ///
     /// # Errors
     /// Why the catalog or the disk cannot be asked now; the next call begins again.
-    pub async fn search_strays(&self, keeper: &dyn DiskKeeper, disk: DiskId) -> Result<(), Refusal> {
-        if !strays::is_due(&*self.catalog.read_here()?, self.node, disk).map_err(|error| broken(&error))? {
+    pub async fn search_orphans(&self, keeper: &dyn DiskKeeper, disk: DiskId) -> Result<(), Refusal> {
+        if !orphans::is_due(&*self.catalog.read_here()?, self.node, disk).map_err(|error| broken(&error))? {
             return Ok(());
         }
         let (mut found, mut after) = (Found::default(), None);
@@ -48,7 +48,7 @@ impl Engine {
             let rows = self.catalog.read().await?;
             for shard in page {
                 let ShardAddress { item, volume, placement_epoch: epoch, slot, .. } = shard.address;
-                let place = StraySlot { volume, slot, epoch, node: self.node, disk };
+                let place = OrphanSlot { volume, slot, epoch, node: self.node, disk };
                 found.sort(&*rows, item, place).map_err(|error| broken(&error))?;
             }
         }
@@ -60,10 +60,10 @@ impl Engine {
         }
         let mut items = Vec::from_iter(found.items);
         loop {
-            let some_slots = slots.split_off(slots.len().saturating_sub(STRAYS_MAX));
-            let some_items = items.split_off(items.len().saturating_sub(STRAYS_MAX));
+            let some_slots = slots.split_off(slots.len().saturating_sub(ORPHANS_MAX));
+            let some_items = items.split_off(items.len().saturating_sub(ORPHANS_MAX));
             let is_last = slots.is_empty() && items.is_empty();
-            let note = NoteStrays { disk, slots: some_slots, items: some_items, is_last };
+            let note = NoteOrphans { disk, slots: some_slots, items: some_items, is_last };
             self.catalog.submit(Actor::Node(self.node), Command::from(note).into(), None).await?;
             if is_last {
                 return self.catalog.read().await.map(drop);
@@ -73,7 +73,7 @@ impl Engine {
 
     /// Whether the place that the volume names gives nothing that this one lacks. It does where the move was still under way. It does
     /// not where an item was disposed of after the state that was restored.
-    async fn is_no_worse(&self, slot: StraySlot, held: &BTreeMap<ItemId, usize>) -> Result<bool, Refusal> {
+    async fn is_no_worse(&self, slot: OrphanSlot, held: &BTreeMap<ItemId, usize>) -> Result<bool, Refusal> {
         let mut after = None;
         loop {
             let next = next_item(&*self.catalog.read_here()?, slot, after).map_err(|error| broken(&error))?;
@@ -93,8 +93,8 @@ impl Engine {
 }
 
 impl Found {
-    fn sort(&mut self, rows: &dyn Rows, item: ItemId, place: StraySlot) -> Result<(), RowError> {
-        if !strays::is_known(rows, item)? {
+    fn sort(&mut self, rows: &dyn Rows, item: ItemId, place: OrphanSlot) -> Result<(), RowError> {
+        if !orphans::is_known(rows, item)? {
             self.items.insert(item);
         } else if read::volume(rows, place.volume)?.is_some_and(|volume| place.epoch > volume.since(place.slot)) {
             *self.slots.entry(place).or_default().entry(item).or_default() += 1;
@@ -106,7 +106,7 @@ impl Found {
 /// The next item of a slot's volume, with its chunks there.
 fn next_item(
     rows: &dyn Rows,
-    slot: StraySlot,
+    slot: OrphanSlot,
     after: Option<ItemId>,
 ) -> Result<Option<(ItemId, Vec<StoredChunk>)>, RowError> {
     let item = manifest::in_volume(rows, slot.volume, after, 1)?.pop();

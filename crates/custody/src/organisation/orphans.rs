@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    DiskId, EraseList, EraseTarget, ItemId, NodeId, PrincipalId, Reason, RecordSeq, Refusal, StraySlot, VolumeId,
+    DiskId, EraseList, EraseTarget, ItemId, NodeId, OrphanSlot, PrincipalId, Reason, RecordSeq, Refusal, VolumeId,
     limits, msg,
     rows::{RowError, Rows, Table, encode},
 };
@@ -29,23 +29,23 @@ use crate::{
 };
 
 /// A node has one slot of a volume at most.
-pub const STRAY_SLOTS: Table<(VolumeId, NodeId), StraySlot> = Table::new(241, "stray_slots");
-pub const STRAY_ITEMS: Table<ItemId, ItemId> = Table::new(242, "stray_items");
+pub const ORPHAN_SLOTS: Table<(VolumeId, NodeId), OrphanSlot> = Table::new(241, "stray_slots");
+pub const ORPHAN_ITEMS: Table<ItemId, ItemId> = Table::new(242, "stray_items");
 /// The restore after which each disk was looked through last.
 pub const SEARCHED: Table<(NodeId, DiskId), RecordSeq> = Table::new(243, "strays_searched");
 /// Who signed first, and the digest of the list that they signed; by act.
 pub const FIRST_SIGNED: Table<u64, (PrincipalId, [u8; 32])> = Table::new(244, "strays_first_signed");
 
 /// Slots or items in one command.
-pub const STRAYS_MAX: usize = limits::ERASE_TARGETS_MAX;
+pub const ORPHANS_MAX: usize = limits::ERASE_TARGETS_MAX;
 
 /// What a node found on one of its disks.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct NoteStrays {
+pub struct NoteOrphans {
     #[n(0)]
     pub disk: DiskId,
     #[n(1)]
-    pub slots: Vec<StraySlot>,
+    pub slots: Vec<OrphanSlot>,
     #[n(2)]
     pub items: Vec<ItemId>,
     /// Whether this is all.
@@ -54,9 +54,9 @@ pub struct NoteStrays {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct AdoptStrays {
+pub struct AdoptOrphans {
     #[n(0)]
-    pub slots: Vec<StraySlot>,
+    pub slots: Vec<OrphanSlot>,
     #[n(1)]
     pub reason: String,
     /// Why the topology refuses it. `engine::machine` fills it in.
@@ -65,7 +65,7 @@ pub struct AdoptStrays {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
-pub struct DisposeStrays {
+pub struct DisposeOrphans {
     #[n(0)]
     pub items: Vec<ItemId>,
     #[n(1)]
@@ -77,7 +77,7 @@ pub struct DisposeStrays {
 /// # Errors
 /// [`RowError`] where the rows cannot be read.
 pub fn adoption_waits(rows: &dyn Rows) -> Result<bool, RowError> {
-    Ok(FIRST_SIGNED.read(rows, &signed_key(Act::StrayAdopt))?.is_some())
+    Ok(FIRST_SIGNED.read(rows, &signed_key(Act::OrphanAdopt))?.is_some())
 }
 
 /// Whether a disk still has to be looked through.
@@ -102,9 +102,10 @@ pub fn is_known(rows: &dyn Rows, item: ItemId) -> Result<bool, RowError> {
 ///
 /// # Errors
 /// [`RowError`] where the rows cannot be read.
-pub fn slots(rows: &dyn Rows) -> Result<Vec<StraySlot>, RowError> {
-    let mut slots: Vec<_> = STRAY_SLOTS.scan(rows, &(), None, STRAYS_MAX)?.into_iter().map(|(_, slot)| slot).collect();
-    if let Some(last) = slots.get(STRAYS_MAX - 1).copied() {
+pub fn slots(rows: &dyn Rows) -> Result<Vec<OrphanSlot>, RowError> {
+    let mut slots: Vec<_> =
+        ORPHAN_SLOTS.scan(rows, &(), None, ORPHANS_MAX)?.into_iter().map(|(_, slot)| slot).collect();
+    if let Some(last) = slots.get(ORPHANS_MAX - 1).copied() {
         slots.retain(|slot| slot.volume != last.volume);
     }
     Ok(slots)
@@ -117,7 +118,7 @@ pub fn slots(rows: &dyn Rows) -> Result<Vec<StraySlot>, RowError> {
 pub fn items(rows: &dyn Rows) -> Result<Vec<ItemId>, RowError> {
     let (mut items, mut after) = (Vec::new(), None::<Vec<u8>>);
     loop {
-        let page = STRAY_ITEMS.scan(rows, &(), after.as_deref(), STRAYS_MAX - items.len())?;
+        let page = ORPHAN_ITEMS.scan(rows, &(), after.as_deref(), ORPHANS_MAX - items.len())?;
         if page.is_empty() {
             return Ok(items);
         }
@@ -130,30 +131,30 @@ pub fn items(rows: &dyn Rows) -> Result<Vec<ItemId>, RowError> {
     }
 }
 
-pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteStrays) -> Result<RecordSeq, Stop> {
-    let (node, NoteStrays { disk, slots, items, is_last }) = (decision.node()?, command);
+pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteOrphans) -> Result<RecordSeq, Stop> {
+    let (node, NoteOrphans { disk, slots, items, is_last }) = (decision.node()?, command);
     let restored = restore::last(&*decision.rows)?.ok_or_else(|| Refusal::not_found(msg!("the-cluster-restore")))?;
-    if slots.len().max(items.len()) > STRAYS_MAX || slots.iter().any(|slot| (slot.node, slot.disk) != (node, *disk)) {
-        return Err(Refusal::invalid(msg!("orphan-report-invalid", max = STRAYS_MAX)).into());
+    if slots.len().max(items.len()) > ORPHANS_MAX || slots.iter().any(|slot| (slot.node, slot.disk) != (node, *disk)) {
+        return Err(Refusal::invalid(msg!("orphan-report-invalid", max = ORPHANS_MAX)).into());
     }
     for slot in slots {
-        if STRAY_SLOTS.read(&*decision.rows, &(slot.volume, node))?.is_none_or(|known| known.epoch < slot.epoch) {
-            STRAY_SLOTS.write(decision.rows, &(slot.volume, node), slot);
+        if ORPHAN_SLOTS.read(&*decision.rows, &(slot.volume, node))?.is_none_or(|known| known.epoch < slot.epoch) {
+            ORPHAN_SLOTS.write(decision.rows, &(slot.volume, node), slot);
         }
     }
-    items.iter().for_each(|item| STRAY_ITEMS.write(decision.rows, item, item));
+    items.iter().for_each(|item| ORPHAN_ITEMS.write(decision.rows, item, item));
     if *is_last {
         SEARCHED.write(decision.rows, &(node, *disk), &restored.seq);
     }
     let count = (slots.len() + items.len()) as u64;
     let facts = BTreeMap::from([(Fact::Disk, disk.as_bytes().as_slice().into()), (Fact::Count, count.into())]);
-    Ok(decision.record(Act::StrayNote, "C3", Vec::new(), facts))
+    Ok(decision.record(Act::OrphanNote, "C3", Vec::new(), facts))
 }
 
-pub(crate) fn adopt(decision: &mut Decision<'_>, command: &AdoptStrays) -> Result<RecordSeq, Stop> {
-    let (is_second, mut facts) = sign(decision, Act::StrayAdopt, &command.slots, &command.reason)?;
+pub(crate) fn adopt(decision: &mut Decision<'_>, command: &AdoptOrphans) -> Result<RecordSeq, Stop> {
+    let (is_second, mut facts) = sign(decision, Act::OrphanAdopt, &command.slots, &command.reason)?;
     for slot in &command.slots {
-        if STRAY_SLOTS.read(&*decision.rows, &(slot.volume, slot.node))? != Some(*slot) {
+        if ORPHAN_SLOTS.read(&*decision.rows, &(slot.volume, slot.node))? != Some(*slot) {
             return Err(not_listed(slot));
         }
     }
@@ -161,17 +162,17 @@ pub(crate) fn adopt(decision: &mut Decision<'_>, command: &AdoptStrays) -> Resul
         return Err(refusal.clone().into());
     }
     if is_second {
-        command.slots.iter().for_each(|slot| STRAY_SLOTS.remove(decision.rows, &(slot.volume, slot.node)));
+        command.slots.iter().for_each(|slot| ORPHAN_SLOTS.remove(decision.rows, &(slot.volume, slot.node)));
     }
     facts.insert(Fact::Moved, command.slots.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ").into());
-    Ok(decision.record(Act::StrayAdopt, "C3", Vec::new(), facts))
+    Ok(decision.record(Act::OrphanAdopt, "C3", Vec::new(), facts))
 }
 
-pub(crate) fn dispose(decision: &mut Decision<'_>, command: &DisposeStrays) -> Result<RecordSeq, Stop> {
-    let (is_second, mut facts) = sign(decision, Act::StrayDispose, &command.items, &command.reason)?;
+pub(crate) fn dispose(decision: &mut Decision<'_>, command: &DisposeOrphans) -> Result<RecordSeq, Stop> {
+    let (is_second, mut facts) = sign(decision, Act::OrphanDispose, &command.items, &command.reason)?;
     for item in &command.items {
         // Whatever a node has noted: what the metadata knows goes by a disposal alone.
-        if STRAY_ITEMS.read(&*decision.rows, item)?.is_none() || is_known(&*decision.rows, *item)? {
+        if ORPHAN_ITEMS.read(&*decision.rows, item)?.is_none() || is_known(&*decision.rows, *item)? {
             return Err(not_listed(item));
         }
     }
@@ -180,9 +181,9 @@ pub(crate) fn dispose(decision: &mut Decision<'_>, command: &DisposeStrays) -> R
         facts.extend(erasure::permit_facts(decision, Fact::EraseRoot, &list)?);
         let seq = decision.next_seq();
         erasure::order(decision.rows, seq, None, list);
-        command.items.iter().for_each(|item| STRAY_ITEMS.remove(decision.rows, item));
+        command.items.iter().for_each(|item| ORPHAN_ITEMS.remove(decision.rows, item));
     }
-    Ok(decision.record(Act::StrayDispose, "C3", command.items.clone(), facts))
+    Ok(decision.record(Act::OrphanDispose, "C3", command.items.clone(), facts))
 }
 
 /// Takes a signature under a list. Answers whether another person has signed the same list before, and the facts for the record.
@@ -193,8 +194,8 @@ fn sign<T: minicbor::Encode<()>>(
     reason: &str,
 ) -> Result<(bool, BTreeMap<Fact, Value>), Stop> {
     let by = decision.authorize(act)?;
-    if !(1..=STRAYS_MAX).contains(&list.len()) {
-        return Err(Refusal::invalid(msg!("orphan-decision-count", max = STRAYS_MAX)).into());
+    if !(1..=ORPHANS_MAX).contains(&list.len()) {
+        return Err(Refusal::invalid(msg!("orphan-decision-count", max = ORPHANS_MAX)).into());
     }
     access::whole_agency(&by)?;
     check_given(msg!("the-reason"), reason, "C3")?;
@@ -211,7 +212,7 @@ fn sign<T: minicbor::Encode<()>>(
 }
 
 fn signed_key(act: Act) -> u64 {
-    u64::from(act == Act::StrayDispose)
+    u64::from(act == Act::OrphanDispose)
 }
 
 fn not_listed(stray: &dyn std::fmt::Display) -> Stop {

@@ -31,7 +31,7 @@ pub(crate) enum Verdict {
 }
 
 /// The answers so far.
-pub(crate) struct Census {
+pub(crate) struct VoterHistory {
     own: NodeId,
     genesis_voters: BTreeSet<NodeId>,
     /// Voters that are believed although no other one names them.
@@ -54,7 +54,7 @@ struct Heard {
     answered: Option<bool>,
 }
 
-impl Census {
+impl VoterHistory {
     pub(crate) fn new(own: NodeId, genesis: &Genesis) -> Self {
         let genesis_voters: BTreeSet<_> = genesis.voters.iter().copied().collect();
         Self { own, proved: genesis_voters.clone(), genesis_voters, heard: BTreeMap::new() }
@@ -170,7 +170,7 @@ mod tests {
     }
 
     fn verdict(own: u64, answers: &[(u64, PingResponse)]) -> Verdict {
-        let mut census = Census::new(NodeId(own), &genesis(3));
+        let mut census = VoterHistory::new(NodeId(own), &genesis(3));
         for (from, answer) in answers {
             census.note(NodeId(*from), answer);
         }
@@ -211,7 +211,7 @@ mod tests {
     #[test]
     fn what_is_in_a_log_has_to_be_applied_first() {
         let behind = PingResponse { applied_index: 5, ..knows("1 2 3 @ 9", &[1, 2]) };
-        let mut census = Census::new(NodeId(3), &genesis(3));
+        let mut census = VoterHistory::new(NodeId(3), &genesis(3));
         census.note(NodeId(1), &knows("1 2 3 @ 9", &[1, 2]));
         census.note(NodeId(2), &behind);
         assert_eq!(census.verdict(), Verdict::Unclear);
@@ -221,7 +221,7 @@ mod tests {
 
     #[test]
     fn voters_that_others_name_are_asked_where_they_are() {
-        let mut census = Census::new(NodeId(6), &genesis(3));
+        let mut census = VoterHistory::new(NodeId(6), &genesis(3));
         assert_eq!(census.addresses().count(), 0);
         census.note(NodeId(1), &knows("1 3 4 @ 9", &[]));
         assert_eq!(census.voters(), [1, 3, 4].map(NodeId).into());
@@ -230,7 +230,7 @@ mod tests {
 
     #[test]
     fn voters_that_proved_themselves_are_enough_where_those_of_the_genesis_are_gone() {
-        let mut census = Census::new(NodeId(7), &genesis(3));
+        let mut census = VoterHistory::new(NodeId(7), &genesis(3));
         for voter in [4, 5] {
             census.note(NodeId(voter), &knows("4 5 6 @ 90", &[1, 2, 3, 4, 5, 6]));
         }

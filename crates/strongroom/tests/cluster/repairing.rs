@@ -52,7 +52,7 @@ fn placed_once(cluster: &Cluster, item: &str) -> Vec<StoredShard> {
 fn two_of_each_chunk(cluster: &Cluster, kept: &[Kept]) -> Vec<StoredShard> {
     let mut chosen: Vec<StoredShard> = Vec::new();
     // On a busy machine a write goes on without a slow node.
-    cluster.wait_until_mended();
+    cluster.wait_until_repaired();
     for Kept { item, .. } in kept {
         let shards = placed_once(cluster, item).into_iter().filter(|shard| !SOUND.contains(&shard.node.as_str()));
         let before = chosen.len();
@@ -73,7 +73,7 @@ fn scrub(cluster: &Cluster) -> Vec<Value> {
     let finished = |passes: &[Value]| passes.iter().filter(is_new).filter(|pass| pass["state"] == "finished").count();
     cluster.done(&["cluster", "scrub", "start", "--reason", "a test"]);
     wait_for("a pass through every disk", || finished(&passes()) == cluster.names().len());
-    cluster.wait_until_mended();
+    cluster.wait_until_repaired();
     passes()
 }
 
@@ -135,7 +135,7 @@ fn every_flipped_bit_is_masked_on_read_and_one_scrub_finds_all_that_nobody_read(
         .map(|(seed, size)| ingest(&cluster, &format!("film-{seed}"), *size, seed))
         .collect();
     let (unread, read) = kept.split_at(sizes.len());
-    cluster.wait_until_mended();
+    cluster.wait_until_repaired();
     let shards = |kept: &[Kept]| kept.iter().flat_map(|kept| placed_once(&cluster, &kept.item)).collect::<Vec<_>>();
     let payloads = || shards(&kept).iter().map(StoredShard::payload).collect::<Vec<_>>();
     let before = payloads();
@@ -189,7 +189,7 @@ fn a_repair_goes_on_after_its_node_died_in_the_middle_of_it() {
         passes["scrubs"].as_array().expect("a list").iter().all(|pass| !pass["last_finished"].is_null())
     };
     wait_for("a pass through every disk", finished);
-    cluster.wait_until_mended();
+    cluster.wait_until_repaired();
     read_without_the_sound(&cluster, &kept);
 }
 
@@ -223,7 +223,7 @@ fn what_a_write_missed_is_completed_when_the_node_is_back() {
     assert!(absent.iter().all(|bad| bad["node"] == "n4" && bad["fault"] == "absent"), "{absent:#?}");
     assert!(!status["repairing_since"].is_null(), "{status:#}");
     cluster.on("start", &["n4"]);
-    cluster.wait_until_mended();
+    cluster.wait_until_repaired();
     assert_eq!(records(&cluster, "shard.fault"), [] as [Value; 0], "nothing had gone wrong");
     read_without_the_sound(&cluster, &kept);
 }
@@ -232,7 +232,7 @@ fn what_a_write_missed_is_completed_when_the_node_is_back() {
 fn a_disk_that_comes_back_emptied_is_filled_again_without_anybody_asking() {
     let cluster = up();
     let kept = [ingest(&cluster, "long", 2 * CHUNK, 1), ingest(&cluster, "short", 9000, 2)];
-    cluster.wait_until_mended();
+    cluster.wait_until_repaired();
     cluster.on("stop", &["n4"]);
     let disk = cluster.file("nodes/n4/disk0");
     fs::remove_dir_all(disk.join("index")).expect("an index");
@@ -241,7 +241,7 @@ fn a_disk_that_comes_back_emptied_is_filled_again_without_anybody_asking() {
     }
     cluster.on("start", &["n4"]);
     wait_for("a pass through it", || !records(&cluster, "scrub.finish").is_empty());
-    cluster.wait_until_mended();
+    cluster.wait_until_repaired();
     read_without_the_sound(&cluster, &kept);
 }
 

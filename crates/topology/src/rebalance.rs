@@ -17,12 +17,12 @@ use strongroom_types::{
 };
 
 use crate::{
-    command::{Event, PlanMoves, SpreadStep},
+    command::{Event, PlanMoves, RebalanceStep},
     moves::{self, Standing},
     outcome::{Outcome, done},
     place::{Candidates, Leaving, on_disk},
     read,
-    row::{ClassRow, DiskState, META, MoveCause, MoveRow, NodeState, SPREAD, Slot, SpreadRow, VolumeRow},
+    row::{ClassRow, DiskState, META, MoveCause, MoveRow, NodeState, REBALANCE, RebalanceRow, Slot, VolumeRow},
 };
 
 /// Disks are even that are no further apart, in thousandths of their size.
@@ -31,21 +31,21 @@ pub const EVEN: u64 = 50;
 const LOOK_AHEAD_MAX: usize = 100_000;
 
 /// Begins, rests or ends it.
-pub(crate) fn steer(rows: &mut dyn Rows, step: SpreadStep) -> Outcome {
-    let known = SPREAD.read(rows, &())?;
+pub(crate) fn steer(rows: &mut dyn Rows, step: RebalanceStep) -> Outcome {
+    let known = REBALANCE.read(rows, &())?;
     match (step, known) {
-        (SpreadStep::Begin { at }, known) => {
+        (RebalanceStep::Begin { at }, known) => {
             let since = known.map_or(at, |row| row.since);
-            SPREAD.write(rows, &(), &SpreadRow { since, rests_until: None });
+            REBALANCE.write(rows, &(), &RebalanceRow { since, rests_until: None });
         }
-        (SpreadStep::Rest { until }, Some(row)) => {
-            SPREAD.write(rows, &(), &SpreadRow { rests_until: Some(until), ..row });
+        (RebalanceStep::Rest { until }, Some(row)) => {
+            REBALANCE.write(rows, &(), &RebalanceRow { rests_until: Some(until), ..row });
         }
-        (SpreadStep::End, Some(_)) => {
-            SPREAD.remove(rows, &());
+        (RebalanceStep::End, Some(_)) => {
+            REBALANCE.remove(rows, &());
             moves::end_needless(rows)?;
         }
-        (SpreadStep::Rest { .. } | SpreadStep::End, None) => {
+        (RebalanceStep::Rest { .. } | RebalanceStep::End, None) => {
             let remedy = msg!("hint-start-rebalance");
             return Err(Refusal::new(Reason::WrongState, "", msg!("rebalance-not-running"), remedy).into());
         }
@@ -55,8 +55,9 @@ pub(crate) fn steer(rows: &mut dyn Rows, step: SpreadStep) -> Outcome {
 
 /// Plans what can go now: one slot for each node that gives or takes. Where nothing is left, the spreading is over.
 pub(crate) fn plan(rows: &mut dyn Rows, seen: &PlanMoves) -> Outcome {
-    let Some(SpreadRow { since, .. }) = SPREAD.read(rows, &())? else { return done(Vec::new()) };
-    let under_way: Vec<_> = moves::under_way(rows)?.into_iter().filter(|row| row.cause == MoveCause::Spread).collect();
+    let Some(RebalanceRow { since, .. }) = REBALANCE.read(rows, &())? else { return done(Vec::new()) };
+    let under_way: Vec<_> =
+        moves::under_way(rows)?.into_iter().filter(|row| row.cause == MoveCause::Rebalance).collect();
     let mut working: BTreeSet<_> = under_way.iter().flat_map(|row| [row.from.node, row.to.node]).collect();
     let standing = Standing::read(rows)?;
     let avoided = standing.avoided(seen);
@@ -70,11 +71,11 @@ pub(crate) fn plan(rows: &mut dyn Rows, seen: &PlanMoves) -> Outcome {
         level.set_aside(step.volume);
     }
     if planned.is_empty() && under_way.is_empty() {
-        SPREAD.remove(rows, &());
-        return done(vec![Event::SlotsSpread { since }]);
+        REBALANCE.remove(rows, &());
+        return done(vec![Event::SlotsRebalanced { since }]);
     }
     for (volume, slot, to) in planned {
-        moves::begin(rows, &volume, (slot, to), MoveCause::Spread);
+        moves::begin(rows, &volume, (slot, to), MoveCause::Rebalance);
     }
     done(Vec::new())
 }
@@ -83,8 +84,8 @@ pub(crate) fn plan(rows: &mut dyn Rows, seen: &PlanMoves) -> Outcome {
 ///
 /// # Errors
 /// [`RowError`] where the row cannot be read.
-pub fn read(rows: &dyn Rows) -> Result<Option<SpreadRow>, RowError> {
-    SPREAD.read(rows, &())
+pub fn read(rows: &dyn Rows) -> Result<Option<RebalanceRow>, RowError> {
+    REBALANCE.read(rows, &())
 }
 
 /// Whether a slot that only spreads waits at this time: operators let it rest, or another one has to go.
@@ -92,8 +93,8 @@ pub fn read(rows: &dyn Rows) -> Result<Option<SpreadRow>, RowError> {
 /// # Errors
 /// [`RowError`] where the rows cannot be read.
 pub fn waits(rows: &dyn Rows, now: UnixMillis) -> Result<bool, RowError> {
-    let rests = SPREAD.read(rows, &())?.is_some_and(|row| row.rests(now));
-    Ok(rests || moves::under_way(rows)?.iter().any(|row: &MoveRow| !row.moved && row.cause != MoveCause::Spread))
+    let rests = REBALANCE.read(rows, &())?.is_some_and(|row| row.rests(now));
+    Ok(rests || moves::under_way(rows)?.iter().any(|row: &MoveRow| !row.moved && row.cause != MoveCause::Rebalance))
 }
 
 /// What spreading comes to.

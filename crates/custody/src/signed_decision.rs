@@ -3,7 +3,7 @@
 //! decider's own signature (`docs/dev/design/identity.md`).
 
 use strongroom_types::{
-    Assent, MandateTerms, MistakeTerms, RemovalId,
+    DecisionText, MandateTerms, MistakeTerms, RemovalId,
     rows::{RowError, Rows},
 };
 
@@ -28,44 +28,48 @@ use crate::{
 ///
 /// # Errors
 /// [`RowError`] where what it is about cannot be read.
-pub fn asked(rows: &(impl Rows + ?Sized), command: &Command) -> Result<Option<Assent>, RowError> {
+pub fn asked(rows: &(impl Rows + ?Sized), command: &Command) -> Result<Option<DecisionText>, RowError> {
     Ok(Some(match command {
         Command::ApproveRequest(approve) => {
             // No such request, so there is nothing to sign: the command is refused with `NOT_FOUND`.
             let Some(row) = REQUESTS.read(rows, &newest_first(approve.request.0))? else { return Ok(None) };
             let requester = row.requester.as_str();
-            Assent::approve_request(approve.request, requester, row.act.name(), row.items, &row.fields)
+            DecisionText::approve_request(approve.request, requester, row.act.name(), row.items, &row.fields)
         }
-        Command::AttestPaper(attest) => Assent::attest_paper(attest.request, attest.paper),
+        Command::AttestPaper(attest) => DecisionText::attest_paper(attest.request, attest.paper),
         Command::EnterOral(oral) => {
-            Assent::enter_oral(oral.request, &oral.approver, &oral.witness, oral.said_at, &oral.reason)
+            DecisionText::enter_oral(oral.request, &oral.approver, &oral.witness, oral.said_at, &oral.reason)
         }
-        Command::ConfirmOral(confirm) => Assent::confirm_oral(confirm.request),
-        Command::ReleaseHold(release) => Assent::release_hold(&release.hold, &release.reason),
-        Command::ProposeCorrection(propose) => Assent::propose_correction(&terms_of(&propose.mistake), &propose.reason),
-        Command::ApproveCorrection(approve) => Assent::approve_correction(approve.correction),
+        Command::ConfirmOral(confirm) => DecisionText::confirm_oral(confirm.request),
+        Command::ReleaseHold(release) => DecisionText::release_hold(&release.hold, &release.reason),
+        Command::ProposeCorrection(propose) => {
+            DecisionText::propose_correction(&terms_of(&propose.mistake), &propose.reason)
+        }
+        Command::ApproveCorrection(approve) => DecisionText::approve_correction(approve.correction),
         Command::ApproveDisposal(approve) => {
             let items = disposal::items(rows, approve.batch)?;
-            Assent::approve_disposal(approve.batch, items.iter().map(|(item, row)| (*item, row.basis.as_str())))
+            DecisionText::approve_disposal(approve.batch, items.iter().map(|(item, row)| (*item, row.basis.as_str())))
         }
-        Command::ExecuteDisposal(execute) => Assent::execute_disposal(execute.batch, &execute.supervisors),
-        Command::SignDisposal(sign) => Assent::sign_disposal(sign.batch),
-        Command::ProposeProfile(propose) => Assent::propose_profile(&propose.toml),
-        Command::ApproveProfile(approve) => Assent::approve_profile(&approve.profile, approve.proposal),
+        Command::ExecuteDisposal(execute) => DecisionText::execute_disposal(execute.batch, &execute.supervisors),
+        Command::SignDisposal(sign) => DecisionText::sign_disposal(sign.batch),
+        Command::ProposeProfile(propose) => DecisionText::propose_profile(&propose.toml),
+        Command::ApproveProfile(approve) => DecisionText::approve_profile(&approve.profile, approve.proposal),
         Command::RegisterPrincipal(new) => {
-            Assent::register_principal(&new.principal, &new.key, &new.roles, new.unit.as_ref())
+            DecisionText::register_principal(&new.principal, &new.key, &new.roles, new.unit.as_ref())
         }
-        Command::RotatePrincipal(rotate) => Assent::rotate_principal(&rotate.principal, &rotate.key),
-        Command::SetConsoles(set) => Assent::set_consoles(
+        Command::RotatePrincipal(rotate) => DecisionText::rotate_principal(&rotate.principal, &rotate.key),
+        Command::SetConsoles(set) => DecisionText::set_consoles(
             &set.rp_id,
             set.consoles.iter().map(|one| (one.origin.as_str(), one.principal.as_str())),
         ),
-        Command::OpenLogin(open) => Assent::open_login(&open.token),
-        Command::InvitePasskey(invite) => Assent::invite_passkey(&invite.person, &invite.code),
-        Command::OfferPasskey(offer) => Assent::offer_passkey(&offer.person, &offer.public_key, &offer.credential),
-        Command::RegisterPasskey(register) => Assent::register_passkey(&register.person, &register.key),
-        Command::ConfirmPasskey(confirm) => Assent::confirm_passkey(&confirm.person, &confirm.key),
-        Command::GiveMandate(give) => Assent::give_mandate(&MandateTerms {
+        Command::OpenLogin(open) => DecisionText::open_login(&open.token),
+        Command::InvitePasskey(invite) => DecisionText::invite_passkey(&invite.person, &invite.code),
+        Command::OfferPasskey(offer) => {
+            DecisionText::offer_passkey(&offer.person, &offer.public_key, &offer.credential)
+        }
+        Command::RegisterPasskey(register) => DecisionText::register_passkey(&register.person, &register.key),
+        Command::ConfirmPasskey(confirm) => DecisionText::confirm_passkey(&confirm.person, &confirm.key),
+        Command::GiveMandate(give) => DecisionText::give_mandate(&MandateTerms {
             is_appointment: give.kind == MandateKind::Appointment,
             holder: &give.holder,
             role: give.role,
@@ -76,51 +80,51 @@ pub fn asked(rows: &(impl Rows + ?Sized), command: &Command) -> Result<Option<As
             until: give.until,
             document: &give.document,
         }),
-        Command::ConfirmMandate(confirm) => Assent::confirm_mandate(&confirm.holder, confirm.mandate),
-        Command::ApproveUnitChange(approve) => Assent::approve_unit_change(approve.proposal),
+        Command::ConfirmMandate(confirm) => DecisionText::confirm_mandate(&confirm.holder, confirm.mandate),
+        Command::ApproveUnitChange(approve) => DecisionText::approve_unit_change(approve.proposal),
         Command::ApproveVoter(approve) => {
             let row = VOTER_CHANGES.read(rows, &newest_first(approve.change.0))?;
             let Some(VoterChangeRow { old, new, wanted, .. }) = row else { return Ok(None) };
             match wanted.is_empty() {
-                true => Assent::approve_voter(approve.change, old, new),
-                false => Assent::approve_voters(approve.change, &wanted),
+                true => DecisionText::approve_voter(approve.change, old, new),
+                false => DecisionText::approve_voters(approve.change, &wanted),
             }
         }
         Command::ApproveKeys(approve) => {
             let Some(row) = ROTATIONS.read(rows, &newest_first(approve.rotation.0))? else { return Ok(None) };
-            Assent::approve_keys(row.seq, &row.keys.fingerprint())
+            DecisionText::approve_keys(row.seq, &row.keys.fingerprint())
         }
         Command::ApproveNode(approve) => {
             let Some(row) = ADMISSIONS.read(rows, &newest_first(approve.admission.0))? else { return Ok(None) };
-            Assent::approve_node(approve.admission, row.node, &row.request)
+            DecisionText::approve_node(approve.admission, row.node, &row.request)
         }
         Command::StepRemoval(step) if step.step == RemovalStep::Approve => {
             let Some(Receiver { statement, key }) = receiver_of(rows, step.removal)? else { return Ok(None) };
-            Assent::approve_removal(step.removal, &statement, &key)
+            DecisionText::approve_removal(step.removal, &statement, &key)
         }
-        Command::StepRemoval(step) if step.step == RemovalStep::Close => Assent::close_removal(step.removal),
+        Command::StepRemoval(step) if step.step == RemovalStep::Close => DecisionText::close_removal(step.removal),
         Command::ExecuteRemoval(execute) => {
             let Some(Receiver { statement, key }) = receiver_of(rows, execute.removal)? else { return Ok(None) };
-            Assent::execute_removal(execute.removal, &statement, &key, &execute.supervisors)
+            DecisionText::execute_removal(execute.removal, &statement, &key, &execute.supervisors)
         }
         Command::CloseLost(lost) => match lost.keeper {
-            Keeper::Disk(disk) => Assent::lose_disk(disk, &lost.reason),
-            Keeper::Replica(node) => Assent::lose_replica(node, &lost.reason),
+            Keeper::Disk(disk) => DecisionText::lose_disk(disk, &lost.reason),
+            Keeper::Replica(node) => DecisionText::lose_replica(node, &lost.reason),
         },
-        Command::AdoptStrays(adopt) => Assent::adopt_strays(&adopt.slots, &adopt.reason),
-        Command::DisposeStrays(dispose) => Assent::dispose_strays(&dispose.items, &dispose.reason),
-        Command::SetWitness(set) => Assent::set_witness(&set.key, &set.url, &set.reason),
+        Command::AdoptOrphans(adopt) => DecisionText::adopt_strays(&adopt.slots, &adopt.reason),
+        Command::DisposeOrphans(dispose) => DecisionText::dispose_strays(&dispose.items, &dispose.reason),
+        Command::SetWitness(set) => DecisionText::set_witness(&set.key, &set.url, &set.reason),
         Command::SetTimeAuthority(set) => {
             let certificate =
                 strongroom_types::Sha256Digest::new(crate::base::check::sha256(set.certificate.as_bytes()));
-            Assent::set_time_authority(&set.url, &certificate, &set.reason)
+            DecisionText::set_time_authority(&set.url, &certificate, &set.reason)
         }
         Command::ArchiveCase(archive) => {
             // Without a term it is refused, signed or not.
             let Some(term) = archive.term else { return Ok(None) };
-            Assent::archive_case(&archive.case, archive.date, months_of(term))
+            DecisionText::archive_case(&archive.case, archive.date, months_of(term))
         }
-        Command::ReleaseQuarantine(release) => Assent::release_quarantine(release.item, &release.reason),
+        Command::ReleaseQuarantine(release) => DecisionText::release_quarantine(release.item, &release.reason),
         _ => return Ok(None),
     }))
 }

@@ -57,7 +57,7 @@ pub(crate) async fn give_way(busy: &Busy, began: Instant) {
 
 /// What one round came to.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Mended {
+pub struct Repaired {
     /// Shards that were tried; none where none waits or all of them rest.
     pub tried: u64,
     /// Those that are good now.
@@ -67,7 +67,7 @@ pub struct Mended {
 }
 
 /// Repairs one disk of this node.
-pub struct Mender {
+pub struct Repairer {
     keeper: Arc<dyn DiskKeeper>,
     disk: DiskId,
     /// Until when what is hindered is left alone, by boot time.
@@ -83,7 +83,7 @@ const fn shard_of(row: &RepairRow) -> Shard {
     (row.volume, row.slot, row.item, row.chunk)
 }
 
-impl Mender {
+impl Repairer {
     #[must_use]
     pub fn new(keeper: Arc<dyn DiskKeeper>, disk: DiskId) -> Self {
         Self { keeper, disk, resting: BTreeMap::new(), hindered_since: None }
@@ -93,13 +93,13 @@ impl Mender {
     ///
     /// # Errors
     /// Why the catalog cannot be asked or told now. What was made good is found so the next time.
-    pub async fn round(&mut self, engine: &Engine, busy: &Busy) -> Result<Mended, Refusal> {
+    pub async fn round(&mut self, engine: &Engine, busy: &Busy) -> Result<Repaired, Refusal> {
         let now = engine.system.clock.boottime_ms();
         self.resting.retain(|_, until| *until > now);
         let chosen = self.choose(&*engine.catalog.read_here()?).map_err(|error| broken(&error))?;
         if chosen.is_empty() {
             self.hindered_since.take_if(|_| self.resting.is_empty());
-            return Ok(Mended::default());
+            return Ok(Repaired::default());
         }
         let (keeper, disk) = (&*self.keeper, self.disk);
         let tries = stream::iter(chosen).map(|Waiting { shard, spares, .. }| async move {
@@ -111,13 +111,13 @@ impl Mender {
             (shard, tried)
         });
         let tried: Vec<_> = tries.buffer_unordered(AT_ONCE).collect().await;
-        let (mut mended, mut report) = (Mended::default(), Vec::new());
+        let (mut mended, mut report) = (Repaired::default(), Vec::new());
         for (row, tried) in tried {
             // What could not even be looked up now is looked up again.
             let Tried { outcome, bytes } = tried?;
             mended.tried += 1;
             match outcome {
-                RepairOutcome::Mended => {
+                RepairOutcome::Repaired => {
                     mended.shards += 1;
                     mended.bytes += bytes;
                 }
@@ -194,7 +194,7 @@ impl Engine {
         if row.kind != FaultKind::Lying {
             let there = keeper.scrub(disk, &address).await;
             if there.is_ok_and(|header| chunk.is_claimed_by(&header)) {
-                return done(RepairOutcome::Mended);
+                return done(RepairOutcome::Repaired);
             }
         }
         let Ok(shard) = self.rebuild(&chunk, row.slot).await else {
@@ -206,7 +206,7 @@ impl Engine {
         }
         let is_right = |header: ShardHeader| chunk.is_claimed_by(&header) && header.payload_crc32c == checksum;
         match keeper.scrub(disk, &address).await {
-            Ok(header) if is_right(header) => Ok(Tried { outcome: RepairOutcome::Mended, bytes }),
+            Ok(header) if is_right(header) => Ok(Tried { outcome: RepairOutcome::Repaired, bytes }),
             Ok(_) | Err(_) => done(RepairOutcome::Hindered(Hindrance::NotReadBack)),
         }
     }
@@ -239,7 +239,7 @@ mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
     use strongroom_shardstore::MemoryShards;
-    use strongroom_topology::{AbsentShards, Answer, ClassRow, Promise, Registration, apply};
+    use strongroom_topology::{AbsentShards, Answer, ClassRow, DurabilityPolicy, Registration, apply};
     use strongroom_types::{KeyHash, NodeId, UnixMillis, rows::MemoryRows};
 
     use super::*;
@@ -268,7 +268,7 @@ mod tests {
         }
         let class: strongroom_topology::ClassName = "evidence".parse().expect("a name");
         let widest = "2+1".parse().expect("a scheme");
-        done(Command::DefineClass(ClassRow { name: class.clone(), promise: Promise::SurviveNode, widest }));
+        done(Command::DefineClass(ClassRow { name: class.clone(), promise: DurabilityPolicy::SurviveNode, widest }));
         let ensure = Command::EnsureVolume { class, avoid: vec![], avoid_disks: vec![], whole: false };
         let Answer::Volumes(volumes) = done(ensure) else { panic!("no volumes") };
         let many = CHOSEN_MAX as u64 * 2 + 5;
@@ -282,14 +282,14 @@ mod tests {
         done(Command::NoteAbsentShards(absent));
 
         let disk = volumes[0].slots[0].disk;
-        let mut mender = Mender::new(Arc::new(MemoryShards::new([disk])), disk);
+        let mut repairer = Repairer::new(Arc::new(MemoryShards::new([disk])), disk);
         let mut seen = BTreeSet::new();
         for expected in [CHOSEN_MAX, CHOSEN_MAX, 5, 0] {
-            let chosen = mender.choose(&rows).expect("reads");
+            let chosen = repairer.choose(&rows).expect("reads");
             assert_eq!(chosen.len(), expected);
             for waiting in chosen {
                 assert!(seen.insert(waiting.shard.chunk), "what rests was tried again");
-                mender.resting.insert(shard_of(&waiting.shard), 1);
+                repairer.resting.insert(shard_of(&waiting.shard), 1);
             }
         }
     }

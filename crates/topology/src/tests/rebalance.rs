@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use strongroom_types::UnixMillis;
 
 use super::{moves, *};
-use crate::{DiskRoom, MoveCause, MoveRow, PlanMoves, SpreadStep, spread};
+use crate::{DiskSpace, MoveCause, MoveRow, PlanMoves, RebalanceStep, rebalance};
 
 const TOTAL: u64 = 1 << 40;
 
@@ -13,12 +13,12 @@ const TOTAL: u64 = 1 << 40;
 fn seen(rows: &MemoryRows) -> PlanMoves {
     let nodes = read::nodes(rows).expect("reads");
     let disks = nodes.iter().flat_map(|node| &node.disks).map(|disk| disk.id);
-    let rooms = disks.map(|disk| DiskRoom { disk, free_bytes: TOTAL, total_bytes: TOTAL }).collect();
+    let rooms = disks.map(|disk| DiskSpace { disk, free_bytes: TOTAL, total_bytes: TOTAL }).collect();
     PlanMoves { rooms, ..PlanMoves::default() }
 }
 
 /// A cluster whose disks carry closed volumes of these sizes, in GiB.
-fn filled(districts: &[usize], promise: Promise, widest: &str, sizes: &[u64]) -> MemoryRows {
+fn filled(districts: &[usize], promise: DurabilityPolicy, widest: &str, sizes: &[u64]) -> MemoryRows {
     let mut rows = cluster(districts, promise, widest);
     for size in sizes {
         let volume = ensure(&mut rows, &[]).remove(0);
@@ -33,14 +33,14 @@ fn join(rows: &mut MemoryRows, node: u64, place: usize) {
 }
 
 fn begin(rows: &mut MemoryRows) {
-    accept(rows, &Command::SteerSpread(SpreadStep::Begin { at: UnixMillis(1) }));
+    accept(rows, &Command::SteerRebalance(RebalanceStep::Begin { at: UnixMillis(1) }));
 }
 
 /// Plans what spreads next; with it, whether that is over.
 fn plan(rows: &mut MemoryRows) -> (Vec<MoveRow>, bool) {
     let seen = seen(rows);
-    let events = accept(rows, &Command::SpreadSlots(seen)).events;
-    (moves::under_way(rows), events == [Event::SlotsSpread { since: UnixMillis(1) }])
+    let events = accept(rows, &Command::RebalanceSlots(seen)).events;
+    (moves::under_way(rows), events == [Event::SlotsRebalanced { since: UnixMillis(1) }])
 }
 
 /// Spreads to the end, and counts what moved.
@@ -62,33 +62,33 @@ fn spread_all(rows: &mut MemoryRows) -> u64 {
 }
 
 fn fills(rows: &MemoryRows) -> (u64, u64) {
-    spread::ahead(rows, &seen(rows)).expect("reads").before
+    rebalance::ahead(rows, &seen(rows)).expect("reads").before
 }
 
 #[test]
 fn what_is_from_before_a_restore_does_not_spread_because_its_places_stay_taken() {
-    let mut rows = filled(&[2, 2, 2], Promise::SurviveDistrict, "4+2", &[128; 24]);
-    accept(&mut rows, &Command::BeginAnew);
+    let mut rows = filled(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2", &[128; 24]);
+    accept(&mut rows, &Command::RestoreCluster);
     join(&mut rows, 7, 1);
     begin(&mut rows);
-    assert_eq!((spread::ahead(&rows, &seen(&rows)).expect("reads").slots, spread_all(&mut rows)), (0, 0));
+    assert_eq!((rebalance::ahead(&rows, &seen(&rows)).expect("reads").slots, spread_all(&mut rows)), (0, 0));
 }
 
 #[test]
 fn a_new_node_takes_its_share_and_then_nothing_moves_any_more() {
-    let mut rows = filled(&[2, 2, 2], Promise::SurviveDistrict, "4+2", &[128; 24]);
+    let mut rows = filled(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2", &[128; 24]);
     join(&mut rows, 7, 1);
     let before = rows.clone();
     assert_eq!(plan(&mut rows), (vec![], false), "nobody asked for it");
     assert_eq!(rows, before);
 
-    let ahead = spread::ahead(&rows, &seen(&rows)).expect("reads");
+    let ahead = rebalance::ahead(&rows, &seen(&rows)).expect("reads");
     assert!(ahead.before.1 == 0 && ahead.bytes > 0, "{ahead:?}");
     begin(&mut rows);
     assert_eq!(spread_all(&mut rows), ahead.slots, "what was said before is what comes");
     assert_eq!(fills(&rows), ahead.after);
     for volume in read::volumes(&rows, None, 100).expect("reads") {
-        check_volume(&rows, Promise::SurviveDistrict, &volume);
+        check_volume(&rows, DurabilityPolicy::SurviveDistrict, &volume);
     }
     begin(&mut rows);
     assert_eq!(spread_all(&mut rows), 0, "asked for again it ends at once");
@@ -97,7 +97,7 @@ fn a_new_node_takes_its_share_and_then_nothing_moves_any_more() {
 /// Ozone's balancer went on for ever where containers are larger than what disks are apart.
 #[test]
 fn a_slot_too_large_to_even_things_out_stays() {
-    let mut rows = filled(&[3], Promise::SurviveNode, "2+1", &[256]);
+    let mut rows = filled(&[3], DurabilityPolicy::SurviveNode, "2+1", &[256]);
     join(&mut rows, 4, 1);
     begin(&mut rows);
     assert_eq!(spread_all(&mut rows), 0, "the new disk would be as full as the old one was");
@@ -105,11 +105,11 @@ fn a_slot_too_large_to_even_things_out_stays() {
 
 #[test]
 fn a_lost_node_comes_before_what_only_spreads_and_an_end_leaves_everything_where_it_was() {
-    let mut rows = filled(&[3, 3, 3], Promise::SurviveDistrict, "4+2", &[128; 30]);
+    let mut rows = filled(&[3, 3, 3], DurabilityPolicy::SurviveDistrict, "4+2", &[128; 30]);
     join(&mut rows, 10, 1);
     begin(&mut rows);
     let (planned, _) = plan(&mut rows);
-    assert!(!planned.is_empty() && planned.iter().all(|row| row.cause == MoveCause::Spread));
+    assert!(!planned.is_empty() && planned.iter().all(|row| row.cause == MoveCause::Rebalance));
     let nodes: Vec<_> = planned.iter().flat_map(|row| [row.from.node, row.to.node]).collect();
     assert_eq!(nodes.iter().collect::<BTreeSet<_>>().len(), nodes.len(), "a node gives or takes one at a time");
 
@@ -123,26 +123,26 @@ fn a_lost_node_comes_before_what_only_spreads_and_an_end_leaves_everything_where
     assert_eq!((now.cause, now.from.node), (MoveCause::Lost, dead));
 
     let before = read::volumes(&rows, None, 100).expect("reads");
-    accept(&mut rows, &Command::SteerSpread(SpreadStep::End));
+    accept(&mut rows, &Command::SteerRebalance(RebalanceStep::End));
     assert!(moves::under_way(&rows).iter().all(|row| row.cause == MoveCause::Lost));
     let slots = |volumes: &[VolumeRow]| volumes.iter().map(|volume| volume.slots.clone()).collect::<Vec<_>>();
     assert_eq!(slots(&read::volumes(&rows, None, 100).expect("reads")), slots(&before));
-    assert_eq!(refuse(&mut rows, &Command::SteerSpread(SpreadStep::End)).reason, Reason::WrongState);
+    assert_eq!(refuse(&mut rows, &Command::SteerRebalance(RebalanceStep::End)).reason, Reason::WrongState);
 }
 
 #[test]
 fn a_rest_is_over_by_itself_and_what_is_on_its_way_waits_with_it() {
-    let mut rows = filled(&[2, 2, 2], Promise::SurviveDistrict, "4+2", &[128; 12]);
+    let mut rows = filled(&[2, 2, 2], DurabilityPolicy::SurviveDistrict, "4+2", &[128; 12]);
     join(&mut rows, 7, 1);
-    let rest = Command::SteerSpread(SpreadStep::Rest { until: UnixMillis(9) });
+    let rest = Command::SteerRebalance(RebalanceStep::Rest { until: UnixMillis(9) });
     assert_eq!(refuse(&mut rows, &rest).reason, Reason::WrongState);
     begin(&mut rows);
     accept(&mut rows, &rest);
-    let waits = |rows: &MemoryRows, now| spread::waits(rows, UnixMillis(now)).expect("reads");
+    let waits = |rows: &MemoryRows, now| rebalance::waits(rows, UnixMillis(now)).expect("reads");
     assert!(waits(&rows, 8) && !waits(&rows, 9));
-    accept(&mut rows, &Command::SteerSpread(SpreadStep::Begin { at: UnixMillis(5) }));
+    accept(&mut rows, &Command::SteerRebalance(RebalanceStep::Begin { at: UnixMillis(5) }));
     assert!(!waits(&rows, 8), "or when somebody ends it");
-    assert_eq!(spread::read(&rows).expect("reads").expect("under way").since, UnixMillis(1));
+    assert_eq!(rebalance::read(&rows).expect("reads").expect("under way").since, UnixMillis(1));
 }
 
 proptest! {
@@ -155,7 +155,7 @@ proptest! {
         joining in prop::collection::vec(1..5_usize, 1..4),
         district_promise in any::<bool>(),
     ) {
-        let promise = if district_promise { Promise::SurviveDistrict } else { Promise::SurviveNode };
+        let promise = if district_promise { DurabilityPolicy::SurviveDistrict } else { DurabilityPolicy::SurviveNode };
         let mut rows = filled(&districts, promise, "2+2", &sizes);
         let nodes = districts.iter().sum::<usize>() as u64;
         for (node, place) in (nodes + 1..).zip(&joining) {

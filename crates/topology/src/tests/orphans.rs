@@ -1,6 +1,6 @@
 //! Restored metadata takes up slots that had moved after it.
 
-use strongroom_types::{PlacementEpoch, ShardIndex, StraySlot};
+use strongroom_types::{OrphanSlot, PlacementEpoch, ShardIndex};
 
 use super::{
     moves::{lose, settle},
@@ -9,7 +9,7 @@ use super::{
 
 #[test]
 fn c3_adopted_slots_are_where_the_lost_metadata_had_them_and_a_liar_gets_no_second_slot() {
-    let mut lost = cluster(&[2, 2, 2], Promise::SurviveNode, "2+2");
+    let mut lost = cluster(&[2, 2, 2], DurabilityPolicy::SurviveNode, "2+2");
     let volume = ensure_one(&mut lost, &[]);
     accept(&mut lost, &Command::AddVolumeBytes { volume: volume.id, bytes: 1000 });
     let mut rows = lost.clone();
@@ -18,17 +18,17 @@ fn c3_adopted_slots_are_where_the_lost_metadata_had_them_and_a_liar_gets_no_seco
     let moved = stored(&lost, volume.id);
     let found = [0, 1].map(|index| {
         let (slot, place) = (ShardIndex(index), moved.slots[usize::from(index)]);
-        StraySlot { volume: volume.id, slot, epoch: moved.since(slot), node: place.node, disk: place.disk }
+        OrphanSlot { volume: volume.id, slot, epoch: moved.since(slot), node: place.node, disk: place.disk }
     });
     refuse(&mut rows, &Command::AdoptSlots(found.to_vec()));
 
-    accept(&mut rows, &Command::BeginAnew);
+    accept(&mut rows, &Command::RestoreCluster);
     assert!(!stored(&rows, volume.id).is_open());
     for lie in [
-        StraySlot { node: volume.slots[3].node, disk: volume.slots[3].disk, ..found[0] },
-        StraySlot { disk: found[1].disk, ..found[0] },
-        StraySlot { epoch: PlacementEpoch(u32::MAX), ..found[0] },
-        StraySlot { slot: ShardIndex(4), ..found[0] },
+        OrphanSlot { node: volume.slots[3].node, disk: volume.slots[3].disk, ..found[0] },
+        OrphanSlot { disk: found[1].disk, ..found[0] },
+        OrphanSlot { epoch: PlacementEpoch(u32::MAX), ..found[0] },
+        OrphanSlot { slot: ShardIndex(4), ..found[0] },
     ] {
         refuse(&mut rows, &Command::AdoptSlots(vec![found[1], lie]));
     }

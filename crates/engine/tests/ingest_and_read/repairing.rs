@@ -5,9 +5,11 @@ use std::{sync::Arc, time::Duration};
 use strongroom_custody::{
     Actor, Command as Custody, ingest::upload::ExpireUploads, organisation::scrub::SteerScrub, tick::AdvanceClock,
 };
-use strongroom_engine::{StoredChunk, mend::Mender, scrub::Scrubber};
+use strongroom_engine::{StoredChunk, repair::Repairer, scrub::Scrubber};
 use strongroom_shardstore::{DiskKeeper, MemoryFault, PutShard, ShardAddress, ShardStore};
-use strongroom_topology::{FaultKind, Hindrance, Promise, ScrubCounts, ScrubPlace, ScrubRow, faults, read, scrubs};
+use strongroom_topology::{
+    DurabilityPolicy, FaultKind, Hindrance, ScrubCounts, ScrubPlace, ScrubRow, faults, read, scrubs,
+};
 use strongroom_types::{
     ItemId, NodeId, Reason, Role, ShardIndex,
     limits::{self, CHUNK_BYTES},
@@ -72,12 +74,12 @@ fn waiting(cluster: &Cluster) -> Vec<(u8, u64, Option<Hindrance>)> {
 }
 
 /// One round on every disk, each by its own node.
-async fn mend_all(cluster: &Cluster) -> u64 {
+async fn repair_all(cluster: &Cluster) -> u64 {
     let mut tried = 0;
     for (node, store) in (1..).zip(&cluster.disks) {
         let keeper = Arc::clone(store) as Arc<dyn DiskKeeper>;
-        let mut mender = Mender::new(keeper, disk(node));
-        tried += mender.round(&cluster.engine_of(node), &|| false).await.expect("the catalog answers").tried;
+        let mut repairer = Repairer::new(keeper, disk(node));
+        tried += repairer.round(&cluster.engine_of(node), &|| false).await.expect("the catalog answers").tried;
     }
     tried
 }
@@ -108,7 +110,7 @@ async fn whatever_is_wrong_with_a_shard_its_node_makes_it_good_in_place() {
     engine.report_faults().await.expect("the catalog answers");
     assert_eq!(waiting(&cluster).len(), 2 * chunks.len());
 
-    while mend_all(&cluster).await > 0 {}
+    while repair_all(&cluster).await > 0 {}
     assert_eq!(waiting(&cluster), []);
     // Without two others, every mended shard is needed.
     for slot in [4, 5] {
@@ -138,29 +140,29 @@ async fn what_cannot_be_mended_says_why_and_what_is_disposed_of_needs_no_repair(
     engine.report_faults().await.expect("the catalog answers");
     // The one that was to be made was not looked at.
     let stuck = Some(Hindrance::TooFewShards);
-    mend_all(&cluster).await;
+    repair_all(&cluster).await;
     assert_eq!(waiting(&cluster)[0], (1, 0, stuck));
 
     // Soon at first, since the others may only restart, and then once a minute.
     let place = chunk.volume.slots[1];
-    let mut mender = Mender::new(Arc::clone(&cluster.disks[node_of(&chunk, 1)]) as Arc<dyn DiskKeeper>, place.disk);
+    let mut repairer = Repairer::new(Arc::clone(&cluster.disks[node_of(&chunk, 1)]) as Arc<dyn DiskKeeper>, place.disk);
     let its_engine = cluster.engine_of(place.node.0);
     for (later_ms, tried) in [(0, 1), (1000, 0), (2000, 1), (600_000, 1), (59_000, 0), (1000, 1)] {
         cluster.clock.advance(later_ms);
-        assert_eq!(mender.round(&its_engine, &|| false).await.expect("answers").tried, tried, "{later_ms} ms later");
+        assert_eq!(repairer.round(&its_engine, &|| false).await.expect("answers").tried, tried, "{later_ms} ms later");
     }
 
     let week = AdvanceClock { by_ms: limits::UPLOAD_EXPIRY_MS, reason: "a test".to_owned() };
     cluster.submit(client(Role::Ops), Custody::AdvanceClock(week)).await.expect("a trial");
     let expire = Custody::ExpireUploads(ExpireUploads { limit: 9 });
     cluster.submit(Actor::Node(NodeId(1)), expire).await.expect("expires it");
-    while mend_all(&cluster).await > 0 {}
+    while repair_all(&cluster).await > 0 {}
     assert_eq!(waiting(&cluster), [], "its upload has expired");
 }
 
 #[tokio::test(start_paused = true)]
 async fn what_a_chunk_counted_without_is_made_good_once_the_disk_is_back() {
-    let cluster = Cluster::promising(Promise::SurviveNode).await;
+    let cluster = Cluster::promising(DurabilityPolicy::SurviveNode).await;
     let engine = cluster.engine();
     cluster.disks[2].set_fault(disk(3), MemoryFault::Stalled);
     let bytes = footage(3 * CHUNK_BYTES);
@@ -174,7 +176,7 @@ async fn what_a_chunk_counted_without_is_made_good_once_the_disk_is_back() {
     assert_eq!(cluster.copy_out(&engine, item).await.expect("reads"), bytes);
     assert_eq!(cluster.disks[2].calls(disk(3)).1, gets);
     cluster.disks[2].set_fault(disk(3), MemoryFault::None);
-    while mend_all(&cluster).await > 0 {}
+    while repair_all(&cluster).await > 0 {}
     assert_eq!(waiting(&cluster), []);
     for chunk in chunks_of(&cluster, item) {
         for (slot, place) in (0..).map(ShardIndex).zip(&chunk.volume.slots) {

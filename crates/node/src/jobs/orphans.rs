@@ -5,16 +5,16 @@ use std::{sync::Arc, time::Duration};
 use super::disks;
 use crate::node::Node;
 
-const PACE: Duration = Duration::from_secs(3);
+const INTERVAL: Duration = Duration::from_secs(3);
 
 pub(super) async fn run(node: Arc<Node>) {
     let node = &*node;
     disks::each(node, |disk| async move {
         loop {
-            tokio::time::sleep(PACE).await;
+            tokio::time::sleep(INTERVAL).await;
             if node.settled.is_known()
                 && disks::in_service(node, disk).is_some()
-                && let Err(refusal) = node.engine.search_strays(&*node.local.0, disk).await
+                && let Err(refusal) = node.engine.search_orphans(&*node.local.0, disk).await
             {
                 tracing::info!(%disk, error = %refusal, "the search for strays waits");
             }

@@ -12,7 +12,7 @@ use strongroom_engine::{
 };
 use strongroom_proto::peer::PingMove;
 use strongroom_shardstore::DiskKeeper;
-use strongroom_topology::{MoveCause, moves, spread};
+use strongroom_topology::{MoveCause, moves, rebalance};
 use strongroom_types::{
     ErrorKind, NodeId, VolumeId,
     rows::{RowError, Rows},
@@ -21,7 +21,7 @@ use tokio::task::JoinSet;
 
 use crate::node::Node;
 
-const PACE: Duration = Duration::from_secs(1);
+const INTERVAL: Duration = Duration::from_secs(1);
 /// Volumes that are worked at side by side.
 const VOLUMES_AT_ONCE: usize = 4;
 /// After something that passes, such as a node that does not answer.
@@ -33,7 +33,7 @@ const LATELY: Duration = Duration::from_secs(30);
 
 /// What comes to this node, for people who ask.
 #[derive(Default)]
-pub(crate) struct Arrivals {
+pub(crate) struct IncomingMoves {
     known: Mutex<Known>,
 }
 
@@ -46,7 +46,7 @@ struct Known {
     samples: VecDeque<(Instant, u64)>,
 }
 
-impl Arrivals {
+impl IncomingMoves {
     /// How far each move is.
     pub(crate) fn told(&self) -> Vec<PingMove> {
         let told = |(volume, progress): (&VolumeId, &Arc<Progress>)| PingMove {
@@ -119,7 +119,7 @@ pub(super) async fn run(node: Arc<Node>) {
         // The next volume begins as soon as one has ended.
         let ended = tokio::select! {
             Some(ended) = working.join_next() => Some(ended),
-            () = tokio::time::sleep(PACE) => None,
+            () = tokio::time::sleep(INTERVAL) => None,
         };
         if let Some(ended) = ended {
             let (volume, outcome): (VolumeId, Result<bool, MoveError>) = ended.expect("moves do not panic");
@@ -164,8 +164,8 @@ fn coming(node: &Node) -> Vec<VolumeId> {
 
 fn volumes_to(rows: &dyn Rows, node: NodeId) -> Result<Vec<VolumeId>, RowError> {
     let mut coming: Vec<_> = moves::coming(rows)?.into_iter().filter(|row| row.to.node == node).collect();
-    if coming.iter().any(|row| row.cause == MoveCause::Spread) && spread::waits(rows, machine_time(rows)?)? {
-        coming.retain(|row| row.cause != MoveCause::Spread || row.moved);
+    if coming.iter().any(|row| row.cause == MoveCause::Rebalance) && rebalance::waits(rows, machine_time(rows)?)? {
+        coming.retain(|row| row.cause != MoveCause::Rebalance || row.moved);
     }
     let mut ranked = Vec::new();
     for row in coming {
@@ -184,7 +184,7 @@ async fn tell(node: &Node, volume: VolumeId, outcome: Result<bool, MoveError>) -
         Ok(true) => {
             tracing::info!(%volume, "a slot of a volume has come to this node");
             // This node's own rows may not show it yet.
-            PACE
+            INTERVAL
         }
         Ok(false) => {
             tracing::warn!(%volume, "shards are missing at the new place of a slot, and nobody can make them now");
@@ -194,7 +194,7 @@ async fn tell(node: &Node, volume: VolumeId, outcome: Result<bool, MoveError>) -
             tracing::warn!(%volume, %error, "a slot does not come to this node");
             node.timing.of(LATER)
         }
-        Err(MoveError::Over) => PACE,
+        Err(MoveError::Over) => INTERVAL,
         Err(MoveError::Later(refusal)) if refusal.reason.kind() == ErrorKind::TryAgain => {
             tracing::info!(%volume, error = %refusal, "a slot comes to this node later");
             AGAIN
@@ -216,7 +216,8 @@ async fn tell(node: &Node, volume: VolumeId, outcome: Result<bool, MoveError>) -
 #[cfg(test)]
 mod tests {
     use strongroom_topology::{
-        Answer, AwayNote, AwaySays, ClassRow, CloseReason, Command, Part, PlanMoves, Promise, apply, read,
+        Answer, ClassRow, CloseReason, Command, DurabilityPolicy, Part, PlanMoves, Reachability, ReachabilityNote,
+        apply, read,
     };
     use strongroom_types::{UnixMillis, rows::MemoryRows};
 
@@ -240,7 +241,7 @@ mod tests {
             done(&mut rows, &Command::RegisterNode(registration(node)));
         }
         let (name, widest) = ("default".parse().expect("a name"), "1+2".parse().expect("a scheme"));
-        let class = ClassRow { name, promise: Promise::SurviveNode, widest };
+        let class = ClassRow { name, promise: DurabilityPolicy::SurviveNode, widest };
         done(&mut rows, &Command::DefineClass(class.clone()));
         for avoid in [[2, 5], [4, 5]].map(|nodes| nodes.map(NodeId).to_vec()) {
             let ensure = Command::EnsureVolume { class: class.name.clone(), avoid, avoid_disks: vec![], whole: false };
@@ -250,8 +251,8 @@ mod tests {
             }
         }
         for node in [1, 2].map(NodeId) {
-            let (part, says) = (Part { node, disk: None }, AwaySays::LostIn(0));
-            done(&mut rows, &Command::NoteAway(AwayNote { part, says, at: UnixMillis(0) }));
+            let (part, says) = (Part { node, disk: None }, Reachability::LostIn(0));
+            done(&mut rows, &Command::NoteReachability(ReachabilityNote { part, says, at: UnixMillis(0) }));
         }
         let volumes = read::volumes(&rows, None, 100).expect("reads").iter().map(|volume| volume.id).collect();
         done(&mut rows, &Command::PlanMoves(PlanMoves { volumes, avoid: vec![NodeId(4)], ..PlanMoves::default() }));
@@ -262,7 +263,7 @@ mod tests {
 
     #[test]
     fn the_rate_is_that_of_the_last_half_minute_of_work() {
-        let (arrivals, start) = (Arrivals::default(), Instant::now());
+        let (arrivals, start) = (IncomingMoves::default(), Instant::now());
         let sample = |second, brought| arrivals.lock().sample(start + Duration::from_secs(second), brought);
         (0..60).for_each(|second| sample(second, 0));
         arrivals.begin(VolumeId(1));

@@ -4,8 +4,8 @@ use strongroom_custody::{
     Command,
     disposal::erasure,
     organisation::{
+        orphans::{self, DisposeOrphans, NoteOrphans},
         restore::RESTORES,
-        strays::{self, DisposeStrays, NoteStrays},
     },
 };
 use strongroom_types::{DiskId, Reason};
@@ -16,18 +16,18 @@ use crate::{
 };
 
 fn dispose(items: &[u8]) -> Command {
-    DisposeStrays { items: items.iter().copied().map(item).collect(), reason: "已重新上传".to_owned() }.into()
+    DisposeOrphans { items: items.iter().copied().map(item).collect(), reason: "已重新上传".to_owned() }.into()
 }
 
 #[test]
 fn c3_strays_go_when_two_people_sign_one_list_and_a_known_item_never_does() {
     let mut cluster = Cluster::with_items();
     let items = [1, 77, 78].map(item).to_vec();
-    let note = Command::from(NoteStrays { disk: DiskId::new([1; 16]), slots: Vec::new(), items, is_last: true });
+    let note = Command::from(NoteOrphans { disk: DiskId::new([1; 16]), slots: Vec::new(), items, is_last: true });
     cluster.node_refused(note.clone(), Reason::NotFound);
     RESTORES.write(&mut cluster.rows, &0, &golden::restored());
     cluster.by_node(note).expect("noted");
-    assert_eq!(strays::items(&cluster.rows).expect("reads"), [77, 78].map(item));
+    assert_eq!(orphans::items(&cluster.rows).expect("reads"), [77, 78].map(item));
     cluster.refused("legal", dispose(&[1, 77]), Reason::WrongState);
     cluster.refused("legal", dispose(&[79]), Reason::WrongState);
 
@@ -40,5 +40,5 @@ fn c3_strays_go_when_two_people_sign_one_list_and_a_known_item_never_does() {
     assert_eq!(permits(&cluster), None, "it is another list");
     cluster.done("legal", dispose(&[77, 78]));
     assert_eq!(permits(&cluster), Some(2));
-    assert_eq!(strays::items(&cluster.rows).expect("reads"), []);
+    assert_eq!(orphans::items(&cluster.rows).expect("reads"), []);
 }
