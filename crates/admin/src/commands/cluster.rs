@@ -90,6 +90,7 @@ pub(crate) enum Cluster {
     #[command(subcommand)]
     Restore(restore::Restore),
     /// Shards that are newer than the metadata that was restored; two people adopt them or dispose of them
+    #[command(alias = "strays")]
     Orphans {
         #[command(subcommand)]
         step: Option<orphans::Orphans>,

@@ -31,7 +31,8 @@ use crate::compared::{Compared, machines};
 pub(crate) enum Keys {
     /// Draws new keys and writes them as recovery shares, to be printed; needs no cluster
     ///
-    /// Example: strongroom cluster keys draw --to new-shares
+    /// Example: strongroom cluster keys generate --to new-shares
+    #[command(name = "generate", alias = "draw")]
     Draw {
         /// Folder to write to
         #[arg(long, value_name = "DIR")]

@@ -56,7 +56,7 @@ pub(crate) enum Machine {
     /// Nothing happens until `strongroom cluster apply` takes the plan, and that refuses it once the cluster is no longer what it was
     /// planned for.
     ///
-    /// Example: strongroom cluster plan --drain n3 --drain d2 --spread --to w51.plan
+    /// Example: strongroom cluster plan --drain n3 --drain d2 --rebalance --to w51.plan
     Plan(Box<Plan>),
     /// Carries out a plan, or says what has changed since it was made
     ///
@@ -72,6 +72,7 @@ pub(crate) enum Machine {
     ///
     /// New footage goes to the emptiest disks anyway. What is stored moves a few slots at a time, behind uploads, reads and repairs, and
     /// that ends by itself when no disk is more than 5 % fuller than another that could take from it.
+    #[command(alias = "spread")]
     Rebalance {
         #[command(subcommand)]
         step: Option<Rebalance>,
@@ -96,7 +97,7 @@ pub(crate) enum Machine {
 pub(crate) enum Rebalance {
     /// Begins it, or goes on after a pause
     ///
-    /// Example: strongroom cluster spread start --reason 新增节点
+    /// Example: strongroom cluster rebalance start --reason 新增节点
     Start {
         /// Why
         #[arg(long, value_name = "TEXT")]
@@ -104,7 +105,7 @@ pub(crate) enum Rebalance {
     },
     /// Lets it rest for a while, at most 30 days; it goes on by itself
     ///
-    /// Example: strongroom cluster spread pause --for 8h --reason 月末高峰
+    /// Example: strongroom cluster rebalance pause --for 8h --reason 月末高峰
     Pause(Pause),
     /// Ends it where it is; what is on its way stays where it was
     End {

@@ -1,4 +1,4 @@
-//! `strongroom cluster strays`: shards that are newer than the metadata that was restored, and what two people decide about them.
+//! `strongroom cluster orphans`: shards that are newer than the restored metadata, which two people adopt or erase.
 
 use clap::Subcommand;
 use serde_json::json;

@@ -39,7 +39,7 @@ pub(crate) struct Plan {
     #[arg(long, value_name = "NODE|NODE/DISK|DISTRICT")]
     remove: Vec<String>,
     /// Spreads stored footage evenly over all disks
-    #[arg(long)]
+    #[arg(long = "rebalance", alias = "spread")]
     spread: bool,
     /// File for the plan, which `strongroom cluster apply` takes
     #[arg(long, value_name = "FILE")]

@@ -52,7 +52,8 @@ pub(crate) struct Ingest {
     #[arg(long)]
     pub(super) reread: bool,
     /// An outage of the cluster is waited for this long, such as 10m; without it for twelve hours
-    #[arg(long, value_name = "LENGTH", env = "STRONGROOM_PATIENCE", value_parser = parse::patience)]
+    #[arg(long = "timeout", alias = "patience", env = "STRONGROOM_PATIENCE")]
+    #[arg(value_name = "LENGTH", value_parser = parse::patience)]
     pub(super) patience: Option<Duration>,
     #[command(flatten)]
     pub(super) state: StationFolder,
