@@ -21,24 +21,24 @@ use strongroom_terminal::session::Globals;
 #[derive(Debug, Subcommand)]
 #[allow(private_interfaces, reason = "callers only parse it and run it")]
 pub enum Setup {
-    /// Tells the whole story on this machine in under a minute: ingest, refusals, copies, lost nodes, proofs
+    /// Runs a full demo on this machine in under a minute: ingest, refusals, copies, lost nodes, proofs
     Demo(demo::Demo),
-    /// Makes and runs a cluster of node processes on this machine
+    /// Creates and runs a trial cluster of node processes on this machine
     #[command(subcommand)]
     Dev(dev::Dev),
     /// Runs a storage node
     #[command(subcommand)]
     Node(node::Node),
-    /// The web console 证据库房, for people who use no terminal
+    /// The web console 证据库房, for people who do not use a terminal
     #[command(subcommand)]
     Console(console::Console),
     /// Keys and certificates
     #[command(subcommand)]
     Pki(pki::Pki),
-    /// Recovery shares: the key-encryption key put together again
+    /// Recovers the key-encryption key from recovery shares
     #[command(subcommand)]
     Recovery(recovery::Recovery),
-    /// Your own key, drawn where you sit
+    /// Your own key, generated on your machine
     #[command(subcommand)]
     Identity(identity::Identity),
 }
@@ -62,16 +62,16 @@ impl Setup {
 #[derive(Debug, Subcommand)]
 #[allow(private_interfaces, reason = "callers only parse it and run it")]
 pub enum Maintenance {
-    /// The machines, for operators
+    /// Cluster administration, for operators
     #[command(subcommand)]
     Cluster(cluster::Cluster),
     /// Backups of metadata and ledger
     #[command(subcommand)]
     Backup(backup::Backup),
-    /// A witness 见证方, for another agency's machine: it cosigns the ledger as long as that only grows
+    /// Runs a witness 见证方 on another agency's machine, which cosigns the ledger as long as it stays append-only
     #[command(subcommand)]
     Witness(witness::Witness),
-    /// Checks disks, nodes or a whole cluster that do not run; needs no key, and repairs nothing
+    /// Checks stopped disks, nodes or a whole cluster; needs no key and repairs nothing
     ///
     /// Example: strongroom fsck /var/lib/strongroom
     Fsck(fsck::Fsck),

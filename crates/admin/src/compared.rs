@@ -11,7 +11,7 @@ use strongroom_types::msg;
 /// The fingerprint that a script compares in place of a person.
 #[derive(Debug, Default, Args)]
 pub(crate) struct Compared {
-    /// Fingerprint as it was read out to you, for scripts; without it you are asked to compare
+    /// Expected fingerprint, for scripts (default: ask you to compare it)
     #[arg(long, value_name = "DIGITS")]
     fingerprint: Option<String>,
 }

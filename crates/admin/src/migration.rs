@@ -16,7 +16,7 @@ pub(crate) struct Migrate {
     /// Folders of all nodes of the cluster
     #[arg(required = true, value_name = "DIR")]
     homes: Vec<PathBuf>,
-    /// Only says what it would do
+    /// Only print the plan
     #[arg(long)]
     dry_run: bool,
 }

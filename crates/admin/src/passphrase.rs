@@ -17,7 +17,7 @@ const CHARS_LEAST: usize = 12;
 /// Where it comes from.
 #[derive(Debug, Default, Args)]
 pub(crate) struct Passphrase {
-    /// File that holds the passphrase of the authorities' keys; without it you are asked
+    /// File with the passphrase of the CA keys (default: prompt for it)
     #[arg(long, env = "STRONGROOM_PASSPHRASE_FILE", value_name = "FILE")]
     passphrase_file: Option<PathBuf>,
     /// Asked once.

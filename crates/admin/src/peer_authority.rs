@@ -27,7 +27,7 @@ use crate::passphrase::Passphrase;
 
 #[derive(Debug, Args)]
 pub(crate) struct New {
-    /// The present certificate of each node, HOME/tls/peer.pem there
+    /// Each node's current certificate, HOME/tls/peer.pem on that node
     #[arg(required = true, value_name = "FILE")]
     certificates: Vec<PathBuf>,
     /// Folder to write to
@@ -39,9 +39,9 @@ pub(crate) struct New {
 
 #[derive(Debug, Args)]
 pub(crate) struct Take {
-    /// Which step
+    /// Step to run
     step: Step,
-    /// What `strongroom pki new-peer-authority` wrote for this node
+    /// This node's file from `strongroom pki new-peer-authority`
     file: PathBuf,
     /// Folder of this node
     #[arg(long, value_name = "DIR", env = "STRONGROOM_HOME", default_value = HOME)]
@@ -51,11 +51,11 @@ pub(crate) struct Take {
 /// Each includes those before it, for a node that was away.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 enum Step {
-    /// Trust the new authority beside the old one
+    /// Trust both the old and the new CA
     Trust,
-    /// Show the certificate of the new authority
+    /// Present the certificate from the new CA
     Use,
-    /// Trust the new authority alone
+    /// Trust only the new CA
     Finish,
 }
 

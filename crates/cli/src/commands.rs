@@ -58,16 +58,16 @@ pub enum Command {
     /// Enforcement activities: phases, gaps, interruptions, exemptions, deadlines
     #[command(subcommand)]
     Activity(activity::Activity),
-    /// Registers: what was shown and handed out, interruptions, exemptions, notices
+    /// Registers: viewings and hand-outs, interruptions, exemptions, notices
     #[command(subcommand)]
     Register(register::Register),
     /// Forms 文书表格 of the regulations, filled from the records, to print and sign
     #[command(subcommand)]
     Form(form::Form),
-    /// Figures of a month 通报、考评, by unit and by person
+    /// Monthly statistics 通报、考评, by unit and by person
     #[command(subcommand)]
     Report(report::Report),
-    /// Trails of responsibility 责任倒查: who did what and what stands unexplained, each with its record
+    /// Audit trails 责任倒查: who did what and what is unexplained, each with its record
     #[command(subcommand)]
     Trail(trail::Trail),
     /// Profiles: an agency's regulation as data
@@ -75,12 +75,12 @@ pub enum Command {
     Profile(profile::Profile),
     /// Uploads originals, and verifies and stores their receipts
     Ingest(ingest::Ingest),
-    /// Receipts that were lost
+    /// Replacements for lost receipts
     #[command(subcommand)]
     Receipt(receipt::Receipt),
-    /// What waits for you, the earliest deadline first
+    /// Lists your pending tasks, earliest deadline first
     Inbox(inbox::Inbox),
-    /// The catalogue
+    /// The catalogue of items
     #[command(subcommand)]
     Item(item::Item),
     /// Cases: items as evidence, kept as long as the case file
@@ -89,39 +89,39 @@ pub enum Command {
     /// Holds: legal matters that forbid disposal
     #[command(subcommand)]
     Hold(hold::Hold),
-    /// Corrections of mistakes, by two offices
+    /// Corrections of mistakes, which need two offices
     #[command(subcommand)]
     Correction(correction::Correction),
     /// Requests for footage and their approvals
     #[command(subcommand)]
     Request(request::Request),
-    /// Mandates 授权: deputies who are appointed to preside, and rights that were lent
+    /// Mandates 授权: appointments of acting heads, and delegated rights
     #[command(subcommand)]
     Mandate(mandate::Mandate),
-    /// Lists of items that are handed to a reviewer or an inspector to look at
+    /// Viewing lists: items given to a reviewer or an inspector to view
     #[command(subcommand)]
     ViewList(view_list::ViewList),
-    /// Disposal 销毁: the only delete, from the proposal to the certificate
+    /// Disposal 销毁: the only way to delete items, from proposal to certificate
     #[command(subcommand)]
     Disposal(disposal::Disposal),
-    /// State secrets 涉密: devices that were sealed, and removals to a classified carrier
+    /// State secrets 涉密: sealed devices, and removals to a classified carrier
     #[command(subcommand)]
     Secret(secret::Secret),
-    /// Draws 抽样: samples for spot checks, which nobody can steer and anybody can draw again
+    /// Draws 抽样: random samples for spot checks, which nobody can influence and anybody can recompute
     #[command(subcommand)]
     Draw(draw::Draw),
-    /// Targeted inspections: what a complaint names
+    /// Targeted inspections of items that a complaint names
     #[command(subcommand)]
     Inspection(inspection::Inspection),
     /// Packages for courts and other offices: folders, archives and discs, and who received them
     #[command(subcommand)]
     Package(package::Package),
-    /// Writes what an approved request grants into a folder
+    /// Copies the items of an approved request to a folder
     CopyOut(copy_out::CopyOut),
     /// Derived items: clips, stills, masked copies and transcripts of an original that was copied out
     #[command(subcommand)]
     Derive(derive::Derive),
-    /// Shows an item of an approved request to a player on this machine, at an address of one session
+    /// Streams an item of an approved request to a player on this machine, at an address valid for one session
     View(view::View),
     /// Verifies packages, receipts, files and copied-out folders offline: needs no server and no network
     Verify(verify::Verify),

@@ -19,7 +19,7 @@ pub(crate) struct Conditions {
     /// Recorded in this activity
     #[arg(long, value_name = "ACTIVITY")]
     activity: Option<ActivityId>,
-    /// Ever labelled so; say it again for each
+    /// Has or ever had this label (repeatable)
     #[arg(long = "label", value_parser = parse::pair, value_name = "NAME=VALUE")]
     labels: Vec<(String, String)>,
 }

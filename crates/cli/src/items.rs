@@ -10,10 +10,10 @@ use strongroom_types::{ItemId, msg};
 /// Items of a command line.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
 pub(crate) struct Items {
-    /// Item; say it again for each
+    /// Item (repeatable)
     #[arg(long = "item", value_name = "ITEM")]
     items: Vec<ItemId>,
-    /// File with one item a line; `-` reads standard input
+    /// File with one item per line; `-` reads standard input
     #[arg(long, value_name = "FILE")]
     items_from: Option<PathBuf>,
 }

@@ -14,7 +14,7 @@ use strongroom_types::{Message, msg};
 /// The form of data on stdout.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// For people; may change.
+    /// Human-readable; the layout may change.
     #[default]
     Text,
     /// For programs.

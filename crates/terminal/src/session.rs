@@ -26,19 +26,19 @@ const RENEW_BEFORE_MS: i64 = 30 * 24 * 3600 * 1000;
 /// Options of every command.
 #[derive(Clone, Debug, Args)]
 pub struct Globals {
-    /// Context file: which cluster, where, and as whom
+    /// Context file: the cluster, its addresses and your identities
     #[arg(long, global = true, help_heading = COMMON, env = "STRONGROOM_CONTEXT", value_name = "FILE")]
     pub context: Option<PathBuf>,
-    /// Identity of the context to act as
+    /// Identity in the context to act as
     #[arg(long = "as", global = true, help_heading = COMMON, value_name = "NAME")]
     pub identity: Option<String>,
-    /// Form of the data on stdout
+    /// Output format
     #[arg(long, global = true, help_heading = COMMON, value_enum, default_value_t, value_name = "FORM")]
     pub output: Format,
-    /// Language of messages; by default that of LANG
+    /// Language of messages (default: from LANG)
     #[arg(long, global = true, help_heading = COMMON, value_parser = LangName::parser(), value_name = "LANG")]
     pub lang: Option<Lang>,
-    /// Sign decisions without being asked at the terminal
+    /// Sign decisions without asking for confirmation
     #[arg(long, global = true, help_heading = COMMON)]
     pub yes: bool,
     /// Set where a cluster answered that it is only a trial.

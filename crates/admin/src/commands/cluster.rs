@@ -36,60 +36,61 @@ use risks::show_risks;
 /// What can be asked about the machines.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Cluster {
-    /// Makes a cluster of machines that were prepared with `strongroom node init`; asks before it makes anything
+    /// Bootstraps a cluster from machines prepared with `strongroom node init`; asks for confirmation first
     ///
-    /// Needs no cluster and no network. What comes out says where each file goes.
+    /// Works offline. The output lists where each file must go.
     ///
     /// Example: strongroom cluster create --profile city.toml --security wang.request --security li.request --ops chen.request n1.request n2.request n3.request
     Create(Box<create::Create>),
-    /// Proposes one more machine as a node, as ops; security approves it
+    /// Proposes a machine as a new node (role: ops); security approves it
     ///
     /// Example: strongroom cluster admit n7.request
     Admit {
-        /// Request that `strongroom node init` wrote there, or `strongroom node new-keys`
+        /// The machine's request file, from `strongroom node init` or `strongroom node new-keys`
         request: PathBuf,
-        /// The node that has drawn new keys, where it is one already
+        /// Existing node whose keys the request replaces
         #[arg(long, value_name = "NODE")]
         keys_of: Option<NodeId>,
     },
-    /// Machines that were proposed as nodes
+    /// Admission of proposed nodes
     #[command(subcommand)]
     Admission(Admission),
     /// Nodes, disks, volumes, Raft, ledger and bad shards as one node sees them
     Status,
-    /// The compliance clock, how far it is from the wall clocks, and why
+    /// Shows the compliance clock, its offset from the wall clocks, and the cause
     Clock,
-    /// Figures of the whole cluster over time, as one node saw them: disks, ingest, repair, clock and checkpoints
+    /// Shows cluster metrics over time, as one node sampled them: disks, ingest, repair, clock and checkpoints
     ///
     /// Example: strongroom cluster samples --for 365d --output csv
     Samples {
-        /// For how long, such as 8h
+        /// Time span to show, such as 8h
         #[arg(long = "for", value_name = "LENGTH", value_parser = length, default_value = "1h")]
         span_ms: i64,
     },
-    /// How far each disk has been read again, shard by shard, and what was found
+    /// Shows each disk's scrub progress and findings
     ///
-    /// Every shard is read within a month by itself, and what is bad is repaired. `start` has all disks read now.
+    /// Every shard is scrubbed automatically within a month, and bad shards are repaired. `start` scrubs all disks now.
     Scrub {
         #[command(subcommand)]
         step: Option<Scrub>,
     },
-    /// Voters of the metadata group: one is replaced, or their number changes, by two people
+    /// Raft voters: replace one or change their number; needs two people
     #[command(subcommand)]
     Voter(Voter),
-    /// The keys that voters share, the key-encryption key and the log's key: two people replace them while the cluster runs
+    /// Rotates the voters' shared keys (key-encryption key and log key) while the cluster runs; needs two people
     #[command(subcommand)]
     Keys(keys::Keys),
-    /// Witnesses: other agencies that cosign the ledger, and notice when it is rolled back or forked
+    /// Witnesses: other agencies that cosign the ledger and detect a rollback or fork
     #[command(subcommand)]
     Witness(outsiders::Witness),
     /// Time-stamps (RFC 3161) on one checkpoint a day
     #[command(subcommand)]
     TimeAuthority(outsiders::TimeAuthority),
-    /// Begins anew after most voters were lost, with what the other machines hold: by two people, and nothing is given up in silence
+    /// Restores the cluster from the surviving machines after most voters are lost; needs two people, and reports
+    /// anything missing
     #[command(subcommand)]
     Restore(restore::Restore),
-    /// Shards that are newer than the metadata that was restored; two people adopt them or dispose of them
+    /// Lists orphaned shards, which are newer than the restored metadata; two people can adopt or dispose of them
     #[command(alias = "strays")]
     Orphans {
         #[command(subcommand)]
@@ -97,14 +98,14 @@ pub(crate) enum Cluster {
     },
     #[command(flatten)]
     Machine(Machine),
-    /// Lets time pass, in a trial cluster only
+    /// Advances the clock; trial clusters only
     ///
     /// Example: strongroom cluster advance-clock --days 400 --reason 演练到期
     AdvanceClock {
-        /// How many days
+        /// Number of days
         #[arg(long, value_name = "DAYS", value_parser = clap::value_parser!(u32).range(1..=36_600))]
         days: u32,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
@@ -113,15 +114,15 @@ pub(crate) enum Cluster {
 /// What can be done about reading the disks again.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Scrub {
-    /// Reads every shard of all disks again, from now on and as fast as uploads and reads let it; ends a pause
+    /// Scrubs every shard of all disks now, as fast as uploads and reads allow; also ends a pause
     ///
     /// Example: strongroom cluster scrub start --reason 断电之后
     Start {
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Lets that rest for a while, at most a week; it goes on by itself
+    /// Pauses scrubbing for up to a week; it resumes automatically
     ///
     /// Example: strongroom cluster scrub pause --for 8h --reason 搬迁机柜
     Pause(Pause),
@@ -130,42 +131,42 @@ pub(crate) enum Scrub {
 /// What can be done with voters.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Voter {
-    /// Proposes that one node takes another's vote, as ops; security approves. With --dry-run only shows what it would come to
+    /// Proposes replacing a voter with another node (role: ops); security approves it. --dry-run only shows the effect
     ///
-    /// The new node is in service, holds the cluster's key-encryption key and log key, and has caught up. Disks, receipts
-    /// and auditors are led from the voters before to those after by the record of it.
+    /// The new node must be in service, hold the cluster's key-encryption key and log key, and have caught up. The
+    /// record of the change links the old voters to the new ones for disks, receipts and auditors.
     ///
     /// Example: strongroom cluster voter replace n2 n7 --reason 主板损坏 --dry-run
     Replace {
-        /// Who loses the vote
+        /// Voter to replace
         old: NodeId,
-        /// Who votes instead
+        /// Node that becomes a voter
         new: NodeId,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
-        /// Only show what it would come to
+        /// Only show the effect; change nothing
         #[arg(long)]
         dry_run: bool,
     },
-    /// Proposes that three or five nodes vote, as ops; security approves. With --dry-run only shows what it would come to
+    /// Proposes changing to three or five voters (role: ops); security approves it. --dry-run only shows the effect
     ///
-    /// With five voters two may fail at once. Who votes is chosen so that no district holds a majority where that is possible. A node
-    /// that is to vote holds the keys that voters share: `strongroom node share-keys`.
+    /// Five voters survive two simultaneous failures. Voters are chosen so that no district has a majority, if
+    /// possible. Each new voter needs the voters' shared keys: see `strongroom node share-keys`.
     ///
     /// Example: strongroom cluster voter resize 5 --reason 新增机房 --dry-run
     Resize {
-        /// How many vote then
+        /// New number of voters
         #[arg(value_parser = clap::value_parser!(u32).range(3..=5))]
         voters: u32,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
-        /// Only show what it would come to
+        /// Only show the effect; change nothing
         #[arg(long)]
         dry_run: bool,
     },
-    /// Approves that a voter is replaced, or that more or fewer vote, as security
+    /// Approves replacing a voter or changing the number of voters (role: security)
     ///
     /// Example: strongroom --as security cluster voter approve 57
     Approve {
@@ -176,7 +177,7 @@ pub(crate) enum Voter {
     Withdraw {
         /// Record of the proposal
         record: u64,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },

@@ -19,7 +19,7 @@ use tokio::net::TcpListener;
 /// What can be done with a console.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Console {
-    /// Serves the console until it is told to end, with an identity that has the role `console`
+    /// Serves the console until stopped; needs an identity with the role `console`
     ///
     /// Example: strongroom console run --origin https://a.jlzx.example:8443 --listen 0.0.0.0:8443 --certificate web.pem --key web.key
     #[allow(rustdoc::bare_urls, reason = "the example is shown as help")]
@@ -36,7 +36,7 @@ pub(crate) enum Console {
         /// Private key of the certificate for browsers
         #[arg(long, value_name = "FILE", requires = "certificate")]
         key: Option<PathBuf>,
-        /// Lets everybody on this machine act as any identity of the context, without a passkey; in a trial cluster only
+        /// Let anybody on this machine act as any identity in the context, without a passkey; trial clusters only
         #[arg(long)]
         trial_identities: bool,
     },

@@ -48,10 +48,10 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 /// How to show it.
 #[derive(Debug, Args)]
 pub(crate) struct Demo {
-    /// Leave the cluster running and everything where it is
+    /// Leave the cluster running and keep its files
     #[arg(long)]
     keep: bool,
-    /// Folder to work in, absent or empty; a temporary one without
+    /// Working folder, new or empty (default: a temporary one)
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
 }

@@ -31,25 +31,25 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(10);
 /// What can be done with a local cluster.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Dev {
-    /// Makes a cluster, or starts what does not run of one that was made; returns when it is in service
+    /// Creates a cluster, or starts the stopped processes of an existing one; returns when it is in service
     Up {
         #[command(flatten)]
         at: At,
         #[command(flatten)]
         shape: Shape,
-        /// Start the nodes alone, without the two web consoles
+        /// Start only the nodes, without the two web consoles
         #[arg(long)]
         no_console: bool,
-        /// Put made-up footage, cases and requests into a cluster that has no items yet
+        /// Load sample footage, cases and requests if the cluster has no items yet
         #[arg(long, conflicts_with = "profiles")]
         samples: bool,
     },
-    /// Which processes run, and how the cluster sees them
+    /// Shows the running processes and their status in the cluster
     Status {
         #[command(flatten)]
         at: At,
     },
-    /// Ends nodes in order
+    /// Stops nodes gracefully
     Stop {
         #[command(flatten)]
         which: Which,
@@ -59,27 +59,27 @@ pub(crate) enum Dev {
         #[command(flatten)]
         which: Which,
     },
-    /// Ends nodes at once, as power loss would
+    /// Kills nodes immediately, like a power loss
     Kill {
         #[command(flatten)]
         which: Which,
     },
-    /// Makes and starts one more node, which joins the cluster; returns when it is in service
+    /// Creates and starts another node, which joins the cluster; returns when it is in service
     AddNode {
         #[command(flatten)]
         at: At,
-        /// District that it stands in; the one with the fewest nodes without
+        /// District of the new node (default: the one with the fewest nodes)
         #[arg(long)]
         district: Option<String>,
-        /// Gives it a voter's keys as well, so that it can take a voter's place
+        /// Also give it the voters' keys, so that it can replace a voter
         #[arg(long)]
         can_vote: bool,
     },
-    /// Ends all nodes; their data stays
+    /// Stops all nodes and keeps their data
     Down {
         #[command(flatten)]
         at: At,
-        /// Also delete the folder, with everything that was kept in it
+        /// Also delete the folder and all its data
         #[arg(long)]
         delete: bool,
     },
@@ -107,16 +107,16 @@ pub(crate) struct Which {
 /// What a new cluster looks like.
 #[derive(Debug, Args)]
 pub(crate) struct Shape {
-    /// How many nodes
+    /// Number of nodes
     #[arg(long, default_value_t = 6, value_name = "COUNT")]
     nodes: u64,
-    /// Over how many districts
+    /// Number of districts
     #[arg(long, default_value_t = 3, value_name = "COUNT")]
     districts: u64,
-    /// Data and parity shards of each chunk; narrower ones of the same parity are used when nodes are missing
+    /// Data and parity shards per chunk; with too few nodes, a narrower scheme with the same parity is used
     #[arg(long, default_value = "4+2", value_name = "K+M")]
     scheme: ErasureScheme,
-    /// Profile of the first unit, and with more of them of a second unit and so on; a built-in one without
+    /// Profile of the first unit; repeat it for more units (default: a built-in profile)
     #[arg(long = "profile", value_name = "FILE")]
     profiles: Vec<PathBuf>,
 }

@@ -16,7 +16,7 @@ const NAMED_MAX: usize = 20;
 
 #[derive(Debug, Args)]
 pub(crate) struct Fsck {
-    /// Folders of disks, or of nodes; a node stands for its metadata and all its disks
+    /// Disk or node folders; a node folder covers its metadata and all its disks
     #[arg(required = true, value_name = "DIR")]
     folders: Vec<PathBuf>,
 }

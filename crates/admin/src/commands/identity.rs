@@ -15,24 +15,25 @@ use crate::compared::{Compared, same_cluster};
 /// What people do for their own access.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Identity {
-    /// Draws a key, which stays here, and writes a request for its certificate
+    /// Generates a key, which stays on this machine, and writes a certificate request
     ///
-    /// Said again, it writes the same request anew.
+    /// Running it again rewrites the same request.
     ///
     /// Example: strongroom identity new wang
     New {
-        /// Name that the cluster is to know you by
+        /// Your name in the cluster
         name: PrincipalId,
         #[command(flatten)]
         at: At,
     },
-    /// Takes the certificate that came back, with what is needed to reach the cluster
+    /// Installs the issued certificate and the settings for reaching the cluster
     ///
-    /// Compare the cluster's fingerprint with whoever founded it: so nobody has put another cluster's file in the place of yours.
+    /// Compare the cluster's fingerprint with the person who bootstrapped it, to be sure that the file is not from
+    /// another cluster.
     ///
     /// Example: strongroom identity accept wang.welcome
     Accept {
-        /// The file that came back
+        /// The file that you received
         file: PathBuf,
         #[command(flatten)]
         at: At,
@@ -44,7 +45,7 @@ pub(crate) enum Identity {
 /// Where identities are.
 #[derive(Debug, Args)]
 pub(crate) struct At {
-    /// Folder for keys and context; without it your own, ~/.config/strongroom
+    /// Folder for keys and context (default: ~/.config/strongroom)
     #[arg(long, value_name = "DIR")]
     to: Option<PathBuf>,
 }

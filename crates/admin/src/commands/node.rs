@@ -48,34 +48,36 @@ const PORTS: u16 = 3;
 /// What can be done with a node.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Node {
-    /// Prepares this machine as a node: draws its keys, which stay here, and writes a request for whoever founds or runs the cluster
+    /// Prepares this machine as a node: generates its keys, which stay here, and writes a request for the cluster's
+    /// administrator
     ///
-    /// Say it as the user that the service runs as, and again whenever something was wrong: keys are drawn once.
+    /// Run it as the service's user. It is safe to repeat after a mistake: keys are generated only once.
     ///
     /// Example: strongroom node init --district d1 --address n1.example.org --disk /srv/a --disk /srv/b
     Init(Init),
-    /// Joins the cluster with the admission that came back, starts the node, and waits until it is in service
+    /// Joins the cluster with an admission file, starts the node and waits until it is in service
     ///
-    /// Compare the cluster's fingerprint with whoever founded it: so nobody has put another cluster's file in the place of yours. Each
-    /// step can be repeated: after an interruption say the same again.
+    /// Compare the cluster's fingerprint with the person who bootstrapped it, to be sure that the file is not from
+    /// another cluster. Every step is safe to repeat: if interrupted, run it again.
     ///
     /// Example: strongroom node join n1.admission
     Join {
-        /// The admission that is for this machine
+        /// This machine's admission file
         admission: PathBuf,
         /// Folder that `strongroom node init` wrote to
         #[arg(long, value_name = "DIR", default_value = HOME)]
         to: PathBuf,
-        /// Only put everything in place
+        /// Install the files, but do not start the node
         #[arg(long)]
         no_start: bool,
         #[command(flatten)]
         compared: Compared,
     },
-    /// Draws new keys for this node, which does not vote; they take the place of the old ones when two people have approved them
+    /// Generates new keys for this node, which must not be a voter; they replace the old ones once two people have
+    /// approved
     ///
-    /// Ops propose the request with `strongroom cluster admit --keys-of`, the keeper of the authorities writes an admission for it, and
-    /// `strongroom node join` takes both up. The old keys stay in use until then.
+    /// Ops propose the request with `strongroom cluster admit --keys-of`, the CA administrator writes an admission
+    /// file, and `strongroom node join` activates the new keys with it. The old keys stay in use until then.
     ///
     /// Example: strongroom node new-keys
     NewKeys {
@@ -83,50 +85,50 @@ pub(crate) enum Node {
         #[arg(long, value_name = "DIR", default_value = HOME)]
         home: PathBuf,
     },
-    /// Gives the keys that voters share to another node, sealed for it: it may take a voter's place then
+    /// Exports the voters' shared keys, encrypted for another node, so that it can replace a voter
     ///
     /// Example: strongroom node share-keys n7.request --to n7.keys
     ShareKeys {
-        /// Request of the node that gets them
+        /// Request file of the node that receives the keys
         request: PathBuf,
         /// File to write
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
-        /// Folder of this node, which is a voter
+        /// Folder of this node, which must be a voter
         #[arg(long, value_name = "DIR", default_value = HOME)]
         home: PathBuf,
     },
-    /// Takes the keys that a voter shared; they count when the node is started again
+    /// Imports the keys that a voter shared; they take effect when the node restarts
     ///
     /// Example: strongroom node take-keys n7.keys
     TakeKeys {
-        /// What `strongroom node share-keys` wrote, `strongroom cluster keys seal` or `strongroom pki issue-renewal`
+        /// File from `strongroom node share-keys`, `strongroom cluster keys seal` or `strongroom pki issue-renewal`
         file: PathBuf,
         /// Folder of this node
         #[arg(long, value_name = "DIR", default_value = HOME)]
         home: PathBuf,
     },
-    /// Takes this node one step towards a new authority of nodes; all nodes take a step before any takes the next
+    /// Runs one step of a peer CA rotation on this node; all nodes must finish a step before any starts the next
     ///
     /// Example: strongroom node peer-authority trust n1.authority
     PeerAuthority(crate::peer_authority::Take),
-    /// Verifies a backup and puts it on a node that does not run, for a cluster that has lost its metadata
+    /// Verifies a backup and loads it onto a stopped node, for a cluster that has lost its metadata
     ///
-    /// The node's own metadata stays as it is. `strongroom cluster restore plan` takes whichever is newer.
+    /// The node's own metadata is unchanged. `strongroom cluster restore plan` uses the newer of the two.
     ///
     /// Example: strongroom node load-backup /media/stick/backup --key-encryption-key kek
     LoadBackup {
         /// A folder of backups, or one backup in it
         #[arg(value_name = "PATH")]
         path: PathBuf,
-        /// File of the key-encryption key, which recovery shares give
+        /// Key-encryption key file, as restored from recovery shares
         #[arg(long, value_name = "FILE")]
         key_encryption_key: PathBuf,
         /// Folder of this node
         #[arg(long, value_name = "DIR", env = "STRONGROOM_HOME", default_value = HOME)]
         home: PathBuf,
     },
-    /// Writes down what a node holds that does not run, for a cluster that has lost most of its voters; changes nothing
+    /// Writes an inventory of a stopped node, to restore a cluster that has lost most of its voters; changes nothing
     ///
     /// Example: strongroom node survey --to n4.survey
     Survey {
@@ -137,44 +139,44 @@ pub(crate) enum Node {
         #[arg(long, value_name = "DIR", env = "STRONGROOM_HOME", default_value = HOME)]
         home: PathBuf,
     },
-    /// Lets a node that does not run take part in a cluster that begins anew, by the order that two people signed
+    /// Applies a restore order, signed by two people, to a stopped node
     ///
-    /// Say it on every machine of the cluster, and on one that comes back later, too. It does there what is needed: it begins the cluster
-    /// anew, lets the node vote, or puts away what a former voter holds, so that it begins without. Nothing is deleted. After an interruption
-    /// say the same again.
+    /// Run it on every machine of the cluster, including any that returns later. Depending on the node, it restores the
+    /// cluster, makes the node a voter, or moves a former voter's metadata aside so that it starts empty. Nothing is
+    /// deleted. If interrupted, run it again.
     ///
     /// Example: strongroom node restore restore.order
     Restore {
-        /// What `strongroom cluster restore` wrote and people signed
+        /// Signed restore order from `strongroom cluster restore`
         order: PathBuf,
-        /// Put the metadata away although the cluster will not have all of it, or although it does not open
+        /// Move the metadata aside even if the restored cluster will lack some of it, or if it cannot be opened
         #[arg(long)]
         set_aside: bool,
         /// Folder of this node
         #[arg(long, value_name = "DIR", env = "STRONGROOM_HOME", default_value = HOME)]
         home: PathBuf,
     },
-    /// Migrates a stopped cluster of data version 1: says its plan, writes new metadata beside the old, and keeps the old
+    /// Migrates a stopped cluster from data version 1: prints the plan, writes new metadata and keeps the old
     ///
-    /// Footage and keys stay as they are. After an interruption say the same again.
+    /// Footage and keys are unchanged. If interrupted, run it again.
     ///
     /// Example: strongroom node migrate trial/nodes/n1 trial/nodes/n2 trial/nodes/n3
     Migrate(crate::migration::Migrate),
-    /// Runs a node until it is told to end (SIGTERM) or cannot be trusted any more
+    /// Runs a node until it is stopped (SIGTERM) or can no longer be trusted
     Run {
-        /// Its configuration
+        /// Node configuration file
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
-        /// Log one JSON object a line
+        /// Log one JSON object per line
         #[arg(long)]
         log_json: bool,
     },
-    /// Checks a configuration, and the files that it names
+    /// Checks a configuration file and the files that it refers to
     CheckConfig {
         /// The configuration
         file: PathBuf,
     },
-    /// Makes a folder a further disk of a node and names it in its configuration; a node that runs takes it up within seconds
+    /// Adds a folder to a node's configuration as a new disk; a running node starts using it within seconds
     ///
     /// Example: strongroom node add-disk /srv/b --config node.toml
     AddDisk {
@@ -185,7 +187,8 @@ pub(crate) enum Node {
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
     },
-    /// Takes a disk out of a node's configuration, and waits until the node has closed it: then it can be unmounted. Deletes nothing
+    /// Removes a disk from a node's configuration and waits until the node has closed it, so that it can be unmounted.
+    /// Deletes nothing
     ///
     /// Example: strongroom node remove-disk /srv/a --config node.toml
     RemoveDisk {
@@ -195,7 +198,7 @@ pub(crate) enum Node {
         /// The node's configuration
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
-        /// Also where the cluster has not removed it yet: it counts as failed from then on
+        /// Remove it even if the cluster still uses it; it then counts as failed
         #[arg(long)]
         failed: bool,
     },
@@ -204,25 +207,25 @@ pub(crate) enum Node {
 /// What a machine is as a node.
 #[derive(Debug, Args)]
 pub(crate) struct Init {
-    /// District that it stands in: machines that may fail together, such as those of one building
+    /// District (failure domain) of this machine: machines that may fail together, such as those in one building
     #[arg(long)]
     district: DistrictName,
     /// Host name or IP address by which clients and other nodes reach it
     #[arg(long, value_name = "HOST")]
     address: String,
-    /// Port for clients; nodes call the next one, and the one after it is for Prometheus on this machine
+    /// Client port; the next port is for other nodes, and the one after that for Prometheus on this machine
     #[arg(long, default_value_t = 7443)]
     port: u16,
-    /// Further host name or address by which clients reach it; say it again for each
+    /// Additional host name or address for clients (repeatable)
     #[arg(long = "name", value_name = "HOST")]
     names: Vec<String>,
-    /// Empty folder on a disk for footage; say it again for each disk
+    /// Empty folder on a disk for footage (repeatable, once per disk)
     #[arg(long = "disk", value_name = "DIR")]
     disks: Vec<PathBuf>,
-    /// Address of this machine to listen on; all of them without
+    /// Local address to listen on (default: all)
     #[arg(long, value_name = "IP")]
     listen: Option<IpAddr>,
-    /// Folder for its keys, its configuration and its metadata
+    /// Folder for the node's keys, configuration and metadata
     #[arg(long, value_name = "DIR", default_value = HOME)]
     to: PathBuf,
 }

@@ -24,20 +24,22 @@ use crate::passphrase::Passphrase;
 /// What can be done with keys and certificates.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Pki {
-    /// Makes the two authorities of a cluster: client-ca.{pem,key} and peer-ca.{pem,key}, the keys under a passphrase
+    /// Creates a cluster's two certificate authorities (CAs), client-ca.{pem,key} and peer-ca.{pem,key}; the keys are
+    /// encrypted with a passphrase
     CreateAuthorities {
         /// Folder to write to
         #[arg(long, value_name = "DIR")]
         to: PathBuf,
-        /// The cluster's id; drawn where none is given
+        /// The cluster's id (default: a random one)
         #[arg(long)]
         cluster: Option<ClusterId>,
         #[command(flatten)]
         passphrase: Passphrase,
     },
-    /// Makes a new authority of nodes, and for each node a file that it takes with `strongroom node peer-authority`
+    /// Creates a new peer CA, and a file for each node to use with `strongroom node peer-authority`
     ///
-    /// Nodes keep their keys, and the key of the old authority is not needed. Said again with the same folder, it is the same authority.
+    /// Nodes keep their keys, and the old CA's key is not needed. Running it again with the same folder reuses the same
+    /// CA.
     ///
     /// Example: strongroom pki new-peer-authority n1.pem n2.pem n3.pem --to next
     NewPeerAuthority(crate::peer_authority::New),
@@ -48,35 +50,37 @@ pub(crate) enum Pki {
         #[command(flatten)]
         issue: Issue,
     },
-    /// Issues the certificate that a node shows on its client port
+    /// Issues a node's server certificate, for its client port
     IssueServer {
         /// Name in the certificate
         name: String,
-        /// Host name or address that clients use; say it again for each
+        /// Host name or address that clients use (repeatable)
         #[arg(long = "host", required = true)]
         hosts: Vec<String>,
         #[command(flatten)]
         issue: Issue,
     },
-    /// Issues the certificate that a node shows other nodes
+    /// Issues a node's peer certificate, for connections between nodes
     IssuePeer {
         /// Such as n1
         node: NodeId,
-        /// Further host name or address; say it again for each
+        /// Additional host name or address (repeatable)
         #[arg(long = "host")]
         hosts: Vec<String>,
         #[command(flatten)]
         issue: Issue,
     },
-    /// Issues what voters renew nodes' certificates with, sealed for one of them; needed where the authority of clients was replaced
+    /// Issues the key with which voters renew nodes' certificates, encrypted for one voter; needed after the client CA
+    /// is replaced
     ///
-    /// That voter takes it with `strongroom node take-keys`, and shares it with the others: `strongroom node share-keys`.
+    /// That voter imports it with `strongroom node take-keys` and passes it to the others with
+    /// `strongroom node share-keys`.
     ///
     /// Example: strongroom pki issue-renewal n1.request --authorities authorities --to n1.keys
     IssueRenewal {
-        /// Request of the voter, HOME/node.request there
+        /// The voter's request file, HOME/node.request on that node
         request: PathBuf,
-        /// Folder of the authorities
+        /// Folder with the CAs
         #[arg(long, value_name = "DIR")]
         authorities: PathBuf,
         /// File to write
@@ -87,16 +91,16 @@ pub(crate) enum Pki {
         #[command(flatten)]
         passphrase: Passphrase,
     },
-    /// Issues a certificate for a key that stays with its owner, who sent a request for it
+    /// Signs a certificate request; the private key stays with its owner
     ///
-    /// With the founder's context, NAME.welcome is written besides, which is all that they need: `strongroom identity accept`. Compare
-    /// the fingerprint that they read out by phone.
+    /// With the context from `cluster create`, it also writes NAME.welcome, the only file that the person needs for
+    /// `strongroom identity accept`. Compare the fingerprint with them by phone.
     ///
     /// Example: strongroom --context cluster/context.toml pki sign wang.request --authorities cluster/authorities
     Sign {
         /// From `strongroom identity new` or `openssl req`
         request: PathBuf,
-        /// Folder of the authorities
+        /// Folder with the CAs
         #[arg(long, value_name = "DIR")]
         authorities: PathBuf,
         /// Folder to write NAME.pem to
@@ -109,16 +113,16 @@ pub(crate) enum Pki {
         #[command(flatten)]
         passphrase: Passphrase,
     },
-    /// Says what a certificate says
+    /// Prints the contents of a certificate
     Inspect {
         /// PEM or DER
         file: PathBuf,
     },
-    /// Issues a new certificate for the same key, in place of the old one
+    /// Renews a certificate with the same key, replacing the old one
     Renew {
         /// The certificate
         file: PathBuf,
-        /// Folder of the authorities
+        /// Folder with the CAs
         #[arg(long, value_name = "DIR")]
         authorities: PathBuf,
         #[command(flatten)]
@@ -131,7 +135,7 @@ pub(crate) enum Pki {
 /// How long a certificate is good.
 #[derive(Clone, Copy, Debug, Args)]
 pub(crate) struct Life {
-    /// Days that it is good for; without it as long as its authority, or 90 where a node shows it to clients
+    /// Validity in days (default: as long as the CA, or 90 for a node's server certificate)
     #[arg(long)]
     days: Option<u32>,
 }
@@ -151,7 +155,7 @@ impl Life {
 /// How to issue.
 #[derive(Debug, Args)]
 pub(crate) struct Issue {
-    /// Folder of the authorities
+    /// Folder with the CAs
     #[arg(long, value_name = "DIR")]
     authorities: PathBuf,
     /// Folder to write NAME.pem and NAME.key to

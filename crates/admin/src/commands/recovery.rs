@@ -16,22 +16,23 @@ use zeroize::Zeroizing;
 /// What can be done with recovery shares.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Recovery {
-    /// Says whether recovery shares give a key together, and whether it is the cluster's; writes nothing
+    /// Checks that recovery shares combine into a key, and that it is the cluster's; writes nothing
     ///
-    /// A mistake in typing is named by its place.
+    /// A typing error is reported with its position.
     ///
     /// Example: strongroom recovery check share-1.txt share-3.txt --genesis cluster/genesis.cbor
     Check {
         #[command(flatten)]
         shares: Shares,
     },
-    /// Writes the key-encryption key that the shares give; whoever has it and any node's metadata can open all footage
+    /// Combines the shares and writes the key-encryption key. Anyone with this key and any node's metadata can decrypt
+    /// all footage
     ///
     /// Example: strongroom recovery restore share-1.txt share-3.txt --genesis cluster/genesis.cbor --to kek
     Restore {
         #[command(flatten)]
         shares: Shares,
-        /// File to write, which its owner alone may read; one that exists is never overwritten
+        /// File to write, readable only by its owner; an existing file is never overwritten
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
     },
@@ -40,13 +41,13 @@ pub(crate) enum Recovery {
 /// Shares as people bring them back.
 #[derive(Debug, Args)]
 pub(crate) struct Shares {
-    /// Files with one share each, as they were printed or typed off
+    /// Files with one share each, as generated or retyped from the printout
     #[arg(required = true, value_name = "SHARE")]
     files: Vec<PathBuf>,
-    /// The cluster's genesis file, which names its key; a node has it as well
+    /// The cluster's genesis file, which identifies its key; nodes also have a copy
     #[arg(long, value_name = "FILE")]
     genesis: Option<PathBuf>,
-    /// Name of the key in force, as `strongroom cluster keys list` shows it
+    /// Name of the current key, as shown by `strongroom cluster keys list`
     #[arg(long, value_name = "NAME", conflicts_with = "genesis")]
     key: Option<String>,
 }

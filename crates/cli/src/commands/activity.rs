@@ -17,7 +17,7 @@ use strongroom_types::{ActivityId, ItemId, PrincipalId, UnitId, UnixMillis, argu
 /// What can be done with activities.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Activity {
-    /// Opens an activity; items that a station sent for it are waiting
+    /// Opens an activity and attaches any items that a station has already uploaded for it
     Open(Box<Open>),
     /// Adds a phase: `strongroom activity phase A-7 询问 --place 室内 --started 2026-03-01T09:40:00`
     Phase {
@@ -25,7 +25,7 @@ pub(crate) enum Activity {
         activity: ActivityId,
         /// The phase
         name: String,
-        /// Where
+        /// Place
         #[arg(long, default_value = "", value_name = "TEXT")]
         place: String,
         /// When it began
@@ -35,51 +35,52 @@ pub(crate) enum Activity {
         #[arg(long, value_name = "TIME")]
         ended: Option<UnixMillis>,
     },
-    /// Says when the activity, its matter or the working day ended; a second time takes a reason
+    /// Records when the activity, its matter or the working day ended; changing it later needs a reason
     End {
         /// The activity
         activity: ActivityId,
-        /// When; without it, now
+        /// Time (default: now)
         #[arg(long, value_name = "TIME")]
         at: Option<UnixMillis>,
         /// What ended
         #[arg(long, default_value = "activity_ended", value_name = "WHAT", value_parser = PossibleValuesParser::new(
             [Moment::ActivityEnded, Moment::MatterEnded, Moment::WorkDayEnded].map(Moment::name)))]
         what: String,
-        /// Why it differs from what was said before
+        /// Reason for changing the earlier entry
         #[arg(long, default_value = "", value_name = "TEXT")]
         reason: String,
     },
-    /// Says when the officers returned to their unit, and why export was delayed
+    /// Records when the officers returned to their unit, and why export was delayed
     Return {
         /// The activity
         activity: ActivityId,
-        /// When; without it, now
+        /// Time (default: now)
         #[arg(long, value_name = "TIME")]
         at: Option<UnixMillis>,
-        /// Why export was delayed: a reason of the unit's profile, such as 异地执法 or `away`; it counts once the head of the unit has confirmed it
+        /// Why export was delayed: a reason from the unit's profile, such as 异地执法 or `away`; it counts once the
+        /// unit's head confirms it
         #[arg(long, value_name = "REASON")]
         delay: Option<String>,
-        /// Why it differs from what was said before; the first time, the same as --delay
+        /// Reason for changing the earlier entry; on the first entry, the same as --delay
         #[arg(long, default_value = "", value_name = "TEXT")]
         reason: String,
     },
-    /// Confirms why footage came late, or refuses it, as the head of the unit
+    /// Confirms or rejects the reason for a late upload (role: unit-head)
     ///
     /// Example: strongroom activity confirm-delay A-7 --record 57
     ConfirmDelay {
         /// The activity
         activity: ActivityId,
-        /// Record of the return that gave the reason, as `activity show` and the notice say
+        /// Record of the return that gave the reason, as shown by `activity show` and the notice
         #[arg(long, value_name = "SEQ")]
         record: u64,
-        /// It is not so: why
+        /// Reject the delay, for this reason
         #[arg(long, value_name = "TEXT")]
         refuse: Option<String>,
     },
-    /// Corrects what an activity was opened with; both values stay visible
+    /// Corrects a detail of an activity; the old and new values both stay visible
     Correct(Correct),
-    /// Gives an item its place in an activity, or takes it out with a reason
+    /// Attaches an item to an activity, or detaches it with a reason
     Attach {
         /// The activity
         activity: ActivityId,
@@ -88,20 +89,20 @@ pub(crate) enum Activity {
         /// Phase, counted from 1
         #[arg(long, value_name = "NUMBER")]
         phase: Option<u32>,
-        /// Angle
+        /// Camera angle
         #[arg(long, default_value = "", value_name = "NAME")]
         angle: String,
-        /// It does not belong here after all: why
+        /// Detach the item, for this reason
         #[arg(long, value_name = "TEXT")]
         detach: Option<String>,
     },
-    /// Keeps everything of an activity without end, also what is uploaded later, for one of the profile's long-term reasons
+    /// Keeps all items of an activity indefinitely, including later uploads, for one of the profile's long-term reasons
     Trigger {
         /// The activity
         activity: ActivityId,
         /// The reason's code in the profile
         code: String,
-        /// What it rests on
+        /// Basis for the decision
         #[arg(long, value_name = "TEXT")]
         basis: String,
     },
@@ -119,28 +120,28 @@ pub(crate) enum Activity {
         #[command(flatten)]
         list: List,
     },
-    /// What is overdue, by unit and person
+    /// Lists overdue tasks by unit and person
     Overdue(List),
-    /// What came late in a month or has not come, with the reason and who confirmed it
+    /// Lists a month's late and missing uploads, with the reason and who confirmed it
     ///
     /// Example: strongroom activity late --month 2026-12 --unit U1 --output csv
     Late {
-        /// Only what was due in this month, such as 2026-12
+        /// Only items due in this month, such as 2026-12
         #[arg(long, default_value = "", value_name = "MONTH")]
         month: String,
-        /// Only this unit's; without one, the caller's
+        /// Only this unit (default: your own)
         #[arg(long)]
         unit: Option<UnitId>,
-        /// At most so many
+        /// Maximum number of rows
         #[arg(long, default_value_t = 1000, value_name = "COUNT")]
         limit: usize,
     },
     /// Records an interruption: `strongroom activity interruption A-7 --from T --to T --cause battery_low
     /// --voice-note ITEM@3.5`
     Interruption(Box<Interruption>),
-    /// Records that there is lawfully no recording
+    /// Records a lawful exemption from recording
     Exempt(Box<Exempt>),
-    /// Files a statement with an interruption or an exemption
+    /// Files a written statement for an interruption or an exemption
     File {
         /// The activity
         activity: ActivityId,
@@ -152,7 +153,7 @@ pub(crate) enum Activity {
         /// To whom it was reported
         #[arg(long, value_name = "NAME")]
         reported_to: String,
-        /// The number is that of an exemption
+        /// The number refers to an exemption
         #[arg(long)]
         exemption: bool,
     },
@@ -163,37 +164,37 @@ pub(crate) enum Activity {
 pub(crate) struct Open {
     /// Its number
     activity: ActivityId,
-    /// Unit whose activity it is
+    /// Unit that the activity belongs to
     #[arg(long)]
     unit: UnitId,
-    /// Kind, from the profile's list where it has one
+    /// Kind of activity, from the profile's list if it has one
     #[arg(long, value_name = "TEXT")]
     kind: String,
-    /// Officer and certificate number, the one who records first; say it again for each
+    /// Officer's name and certificate number; give the recording officer first (repeatable)
     #[arg(long = "officer", required = true, value_parser = officer, value_name = "NAME:NUMBER")]
     officers: Vec<(String, String)>,
-    /// Where
+    /// Place
     #[arg(long, value_name = "TEXT")]
     place: String,
-    /// When it began; without it, now
+    /// When it began (default: now)
     #[arg(long, value_name = "TIME")]
     started: Option<UnixMillis>,
     /// Matter
     #[arg(long, default_value = "", value_name = "TEXT")]
     matter: String,
-    /// Whom it concerned: a name, or 无特定相对人, 身份不明, 拒不提供
+    /// The party concerned: a name, or 无特定相对人, 身份不明, 拒不提供
     #[arg(long, value_name = "TEXT")]
     party: String,
     /// Name of its document
     #[arg(long, value_name = "TEXT")]
     document: Option<String>,
-    /// When the document says that it began
+    /// Start time stated in the document
     #[arg(long, value_name = "TIME", requires = "document")]
     document_start: Option<UnixMillis>,
-    /// When the document says that it ended
+    /// End time stated in the document
     #[arg(long, value_name = "TIME", requires = "document")]
     document_end: Option<UnixMillis>,
-    /// Angle that is expected; say it again for each
+    /// Expected camera angle (repeatable)
     #[arg(long = "angle", value_name = "NAME")]
     angles: Vec<String>,
 }
@@ -203,23 +204,23 @@ pub(crate) struct Open {
 pub(crate) struct Correct {
     /// The activity
     activity: ActivityId,
-    /// What
+    /// Field to correct
     #[arg(long, value_name = "FIELD", value_parser = PossibleValuesParser::new(
         ["kind", "place", "matter", "party", "started_at", "document", "officers"]))]
     field: String,
-    /// What it should be: a text, or a time for `started_at`
+    /// Corrected value: a text, or a time for `started_at`
     #[arg(long, default_value = "", value_name = "TEXT")]
     value: String,
-    /// For `document`: when it says that it began
+    /// For `document`: the start time that it states
     #[arg(long, value_name = "TIME")]
     document_start: Option<UnixMillis>,
-    /// For `document`: when it says that it ended
+    /// For `document`: the end time that it states
     #[arg(long, value_name = "TIME")]
     document_end: Option<UnixMillis>,
-    /// For `officers`: say it again for each
+    /// For `officers`: one officer (repeatable)
     #[arg(long = "officer", value_parser = officer, value_name = "NAME:NUMBER")]
     officers: Vec<(String, String)>,
-    /// Why
+    /// Reason
     #[arg(long, value_name = "TEXT")]
     reason: String,
 }
@@ -227,13 +228,13 @@ pub(crate) struct Correct {
 /// Which activities to list.
 #[derive(Debug, Args)]
 pub(crate) struct List {
-    /// Only this unit's; without one, the caller's
+    /// Only this unit (default: your own)
     #[arg(long)]
     unit: Option<UnitId>,
-    /// Only of this officer, or opened by this principal
+    /// Only activities of this officer, or opened by this principal
     #[arg(long, default_value = "", value_name = "NAME")]
     person: String,
-    /// At most so many activities
+    /// Maximum number of activities
     #[arg(long, default_value_t = 100, value_name = "COUNT")]
     limit: usize,
 }
@@ -249,13 +250,13 @@ pub(crate) struct Interruption {
     /// When it resumed, or the activity ended
     #[arg(long, value_name = "TIME")]
     to: UnixMillis,
-    /// Why: a cause of the unit's profile, such as `battery_low`; a wrong one is told with those that there are
+    /// Cause from the unit's profile, such as `battery_low`; an invalid one prints the valid choices
     #[arg(long, value_name = "CAUSE")]
     cause: String,
-    /// Why, in words
+    /// Explanation in free text
     #[arg(long, default_value = "", value_name = "TEXT")]
     text: String,
-    /// Where the officer says why on the resumed recording
+    /// Position in the resumed recording where the officer explains the interruption
     #[arg(long, value_parser = voice_note, value_name = "ITEM@SECONDS")]
     voice_note: Option<(ItemId, u64)>,
     /// The written statement, ingested like any original
@@ -274,23 +275,23 @@ pub(crate) struct Interruption {
 pub(crate) struct Exempt {
     /// The activity
     activity: ActivityId,
-    /// Why: a reason of the unit's profile, such as `force_majeure`; a wrong one is told with those that there are
+    /// Reason from the unit's profile, such as `force_majeure`; an invalid one prints the valid choices
     #[arg(long, value_name = "REASON")]
     cause: String,
-    /// Why, in words
+    /// Explanation in free text
     #[arg(long, value_name = "TEXT")]
     text: String,
-    /// On what legal basis, where the text asks for it
+    /// Legal basis, if the regulation requires one
     #[arg(long, default_value = "", value_name = "TEXT")]
     legal_basis: String,
-    /// Who agreed, where the text asks for consent
+    /// Who consented, if the regulation requires consent
     #[arg(long, default_value = "", value_name = "NAME")]
     consented_by: String,
-    /// In which office
+    /// Office of the person who consented
     #[arg(long, default_value = ConsentOffice::CaseUnit.name(), value_name = "OFFICE",
         value_parser = PossibleValuesParser::new(ConsentOffice::ALL.map(ConsentOffice::name)))]
     office: String,
-    /// When they agreed; without it, now
+    /// When consent was given (default: now)
     #[arg(long, value_name = "TIME")]
     consented: Option<UnixMillis>,
     /// The work record, ingested like any original

@@ -19,7 +19,7 @@ use crate::items::Items;
 /// What can be done with cases.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Case {
-    /// Opens a case; it keeps its items without end until its file is archived
+    /// Opens a case; its items are kept indefinitely until the case file is archived
     ///
     /// Example: strongroom case open 城罚〔2026〕1号 --unit U1 --title 占道经营
     Open {
@@ -28,32 +28,32 @@ pub(crate) enum Case {
         /// Unit that handles it
         #[arg(long)]
         unit: UnitId,
-        /// What it is about
+        /// Title of the case
         #[arg(long, value_name = "TEXT")]
         title: String,
     },
-    /// Binds items to a case; those that are bound already stay as they are
+    /// Binds items to a case; items already bound are skipped
     Bind {
         /// The case's number
         case: CaseId,
         #[command(flatten)]
         items: Items,
-        /// Every item of this activity, besides
+        /// Also bind every item of this activity
         #[arg(long)]
         activity: Option<ActivityId>,
     },
-    /// Says how a case ended; it goes on keeping its items until its file is archived
+    /// Records the outcome of a case; its items are still kept until the case file is archived
     Close {
         /// The case's number
         case: CaseId,
-        /// How it ended
+        /// Outcome of the case
         #[arg(long, value_enum)]
         outcome: Outcome,
-        /// Why, or on what decision
+        /// Reason, or the decision that it is based on
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Archives a case's file for a term: its items are kept as long
+    /// Archives a case file for a retention term, which also applies to its items
     ///
     /// Example: strongroom case archive 城罚〔2026〕1号 --date 2026-03-01T00:00:00 --term-months 360
     Archive {
@@ -69,64 +69,64 @@ pub(crate) enum Case {
         #[arg(long)]
         permanent: bool,
     },
-    /// Takes a closed or archived case up again
+    /// Reopens a closed or archived case
     Reopen {
         /// The case's number
         case: CaseId,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Corrects the number of a case: its items, terms and holds go along
+    /// Corrects a case number; the case keeps its items, terms and holds
     ///
     /// Example: strongroom case renumber 城罚〔2026〕15号 城罚〔2026〕51号 --reason 笔误
     Renumber {
         /// The wrong number
         case: CaseId,
-        /// The right number
+        /// The correct number
         number: CaseId,
         /// Why it was wrong
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Offers a case to another unit; the giver keeps it until the other side takes it
+    /// Offers a case to another unit; it stays with the current unit until the offer is accepted
     ///
     /// Example: strongroom case transfer 城罚〔2026〕1号 --to U2 --reason 管辖变更 --document 移字〔2026〕3号
     Transfer {
         /// The case's number
         case: CaseId,
-        /// Unit that is to have it
+        /// Receiving unit
         #[arg(long)]
         to: UnitId,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
         /// Number of the letter
         #[arg(long, value_name = "TEXT", default_value = "")]
         document: String,
     },
-    /// Takes a case that is offered: from here on it is the unit's that it was offered to
+    /// Accepts a case transfer; the case then belongs to the receiving unit
     ///
     /// Example: strongroom --as unit-head case accept 城罚〔2026〕1号 --record 57
     Accept {
         /// The case's number
         case: CaseId,
-        /// Record of the offer, as `case transfers` names it
+        /// Record of the offer, as shown by `case transfers`
         #[arg(long, value_name = "SEQ")]
         record: u64,
     },
-    /// Does not take a case that is offered, or takes the offer back
+    /// Declines a case transfer, or withdraws the offer
     Decline {
         /// The case's number
         case: CaseId,
         /// Record of the offer
         #[arg(long, value_name = "SEQ")]
         record: u64,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// The receipts of a case with both sides; without a number, every offer that waits for an answer
+    /// Shows a case's transfer receipts for both sides; without a case number, lists all pending offers
     Transfers {
         /// The case's number
         case: Option<CaseId>,

@@ -19,7 +19,7 @@ pub(crate) struct CopyOut {
     /// Folder to write to
     #[arg(long, value_name = "DIR")]
     to: PathBuf,
-    /// Field of the register that whoever hands out fills in; say it again for each
+    /// Register field to fill in when handing out the copy (repeatable)
     #[arg(long = "field", value_parser = parse::pair, value_name = "NAME=VALUE")]
     fields: Vec<(String, String)>,
 }

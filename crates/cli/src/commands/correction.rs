@@ -21,10 +21,10 @@ use strongroom_types::{CaseId, CorrectionId, ItemId, Joint, Message, UnixMillis,
 /// What can be done with corrections.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Correction {
-    /// Proposes a correction, as legal or head
+    /// Proposes a correction (role: legal or head)
     #[command(subcommand)]
     Propose(Propose),
-    /// Approves a correction, as the other office; it is in force seven days later
+    /// Approves a correction that the other office proposed; it takes effect seven days later
     Approve {
         /// Such as COR-1
         correction: CorrectionId,
@@ -33,7 +33,7 @@ pub(crate) enum Correction {
     Withdraw {
         /// Such as COR-1
         correction: CorrectionId,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
@@ -49,76 +49,77 @@ pub(crate) enum Correction {
 /// What is mistaken.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Propose {
-    /// An extension of an item
+    /// Corrects an item's retention extension
     ///
     /// Example: strongroom correction propose extension ITEM --record 41 --reason 录入错误
     Extension {
         /// The item
         item: ItemId,
-        /// Record that set it, as `item explain` shows
+        /// Record that set it, as shown by `item explain`
         #[arg(long, value_name = "SEQ")]
         record: u64,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// A long-term trigger of an item
+    /// Corrects an item's long-term retention trigger
     Trigger {
         /// The item
         item: ItemId,
-        /// Record that set it, as `item explain` shows
+        /// Record that set it, as shown by `item explain`
         #[arg(long, value_name = "SEQ")]
         record: u64,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// That an item is evidence of a case
+    /// Corrects the binding of an item to a case
     Binding {
         /// The case's number
         case: CaseId,
         /// The item
         item: ItemId,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Date and term of a case's file
+    /// Corrects the archive date and retention term of a case file
     Archive {
         /// The case's number
         case: CaseId,
-        /// Record that archived it, as `case show` shows
+        /// Record that archived it, as shown by `case show`
         #[arg(long, value_name = "SEQ")]
         record: u64,
-        /// The right date
+        /// The correct date
         #[arg(long, value_name = "TIME")]
         date: UnixMillis,
-        /// The right term in calendar months
+        /// The correct term in calendar months
         #[arg(long, value_name = "MONTHS", conflicts_with = "permanent", required_unless_present = "permanent")]
         term_months: Option<u32>,
         /// 永久
         #[arg(long)]
         permanent: bool,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Outages of the compliance clock that wrong wall clocks recorded, or did not
+    /// Corrects compliance clock outages that were recorded wrongly, or missed, because wall clocks were wrong
     ///
-    /// Taken only where all outages then explain the wall clocks as they are. Nothing ends by it: compliance time stays.
+    /// Accepted only if the corrected outages account for the current wall clocks. Compliance time does not change, so
+    /// nothing expires.
     ///
     /// Example: strongroom correction propose outages 41=0s --reason 断电后墙上时钟快十年 --dry-run
     Outages {
-        /// Record of an outage, as `cluster clock` shows, and its right length, such as 41=0s or 41=3d4h
+        /// Record of an outage, as shown by `cluster clock`, and its correct duration, such as 41=0s or 41=3d4h
         #[arg(value_name = "RECORD=LENGTH", value_parser = parse::outage, required_unless_present = "unrecorded")]
         outages: Vec<(u64, i64)>,
-        /// Time that no record names: how much more there was, such as 3d, or less, such as -3d
+        /// Adjustment for outage time that no record covers: more, such as 3d, or less, such as -3d
         #[arg(long, value_name = "LENGTH", value_parser = units::length, allow_hyphen_values = true)]
         unrecorded: Option<i64>,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
-        /// Only show what it would come to
+        /// Only show the effect; change nothing
         #[arg(long)]
         dry_run: bool,
     },

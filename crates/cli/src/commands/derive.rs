@@ -30,42 +30,42 @@ use crate::station::StationFolder;
 /// What can be made of an original.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Derive {
-    /// Cuts out a part without encoding it anew; it begins at the last key frame before the start
+    /// Cuts a clip without re-encoding; it starts at the last key frame before the start position
     ///
     /// Example: strongroom derive clip out/MOV0001.MP4 --request REQ-1 --start 1:30 --end 2:10 --to made
     Clip {
         #[command(flatten)]
         source: Source,
-        /// Where it begins in the recording, such as 1:30
+        /// Start position in the recording, such as 1:30
         #[arg(long, value_name = "TIME")]
         start: Offset,
-        /// Where it ends in the recording
+        /// End position in the recording
         #[arg(long, value_name = "TIME")]
         end: Offset,
     },
-    /// Makes a copy that browsers play (H.264), of H.265 or AVI for example
+    /// Transcodes footage, such as H.265 or AVI, to a copy that browsers can play (H.264)
     Playable(Source),
-    /// Takes still pictures, each with its time and its original written below it
+    /// Extracts still images, each captioned with its time and its original
     Stills {
         #[command(flatten)]
         source: Source,
-        /// A moment in the recording, such as 1:30.5; say it again for each
+        /// Position in the recording, such as 1:30.5 (repeatable)
         #[arg(long, value_name = "TIME", required = true)]
         at: Vec<Offset>,
     },
-    /// Brings in what was made elsewhere, such as a masked copy or a transcript
+    /// Imports a file made with another tool, such as a masked copy or a transcript
     ///
     /// Example: strongroom derive import masked.mp4 --from 5f0c… --request REQ-1 --method masked --tool "Kdenlive 24.08"
     Import {
-        /// The file that was made
+        /// The derived file
         file: PathBuf,
-        /// The original that it was made of
+        /// The original that it was derived from
         #[arg(long, value_name = "ITEM")]
         from: ItemId,
         /// How it was made
         #[arg(long, value_name = "KIND", value_parser = Method::ALL.map(Method::name))]
         method: String,
-        /// The program with its version, or who did it by hand
+        /// The program and its version, or the person who made it by hand
         #[arg(long, value_name = "TEXT")]
         tool: String,
         #[command(flatten)]

@@ -35,15 +35,15 @@ pub(crate) enum Device {
         /// Accessories
         #[arg(long, default_value = "", value_name = "TEXT")]
         accessories: String,
-        /// Its own custodian, where it has one besides its unit's
+        /// The device's own custodian, if it has one besides the unit's
         #[arg(long, value_name = "NAME")]
         custodian: Option<PrincipalId>,
     },
     /// All devices
     List,
-    /// What units have of the equipment that their texts ask for
+    /// Compares each unit's equipment with what its regulation requires
     Equipment {
-        /// Only this unit; without one, all that one's rights reach
+        /// Only this unit (default: all units that you have access to)
         #[arg(long)]
         unit: Option<UnitId>,
     },
@@ -52,7 +52,7 @@ pub(crate) enum Device {
         /// The device
         device: DeviceId,
     },
-    /// Gives a device out: `strongroom device issue D1 --to zhang`; zhang accepts it
+    /// Issues a device to a person, who then accepts it: `strongroom device issue D1 --to zhang`
     Issue {
         /// The device
         device: DeviceId,
@@ -69,7 +69,7 @@ pub(crate) enum Device {
         /// Who is to receive it
         #[arg(long, value_name = "NAME")]
         to: PrincipalId,
-        /// Recordings on it that are not ingested
+        /// Number of recordings on it that are not yet ingested
         #[arg(long, value_name = "COUNT")]
         un_ingested: u64,
         #[command(flatten)]
@@ -79,7 +79,7 @@ pub(crate) enum Device {
     Return {
         /// The device
         device: DeviceId,
-        /// Recordings on it that are not ingested
+        /// Number of recordings on it that are not yet ingested
         #[arg(long, value_name = "COUNT")]
         un_ingested: u64,
         #[command(flatten)]
@@ -90,11 +90,11 @@ pub(crate) enum Device {
         /// The device
         device: DeviceId,
     },
-    /// Does not accept it, or takes one's own offer back
+    /// Declines a device, or withdraws your own offer of it
     Decline {
         /// The device
         device: DeviceId,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
@@ -102,10 +102,10 @@ pub(crate) enum Device {
     ReportLoss {
         /// The device
         device: DeviceId,
-        /// When it was noticed; without it, now
+        /// When it was noticed (default: now)
         #[arg(long, value_name = "TIME")]
         noticed: Option<UnixMillis>,
-        /// How it came about
+        /// How it was lost
         #[arg(long, value_name = "TEXT")]
         circumstances: String,
     },
@@ -113,79 +113,79 @@ pub(crate) enum Device {
     ReportFault {
         /// The device
         device: DeviceId,
-        /// When it was found; without it, now
+        /// When it was found (default: now)
         #[arg(long, value_name = "TIME")]
         found: Option<UnixMillis>,
-        /// What is wrong with it
+        /// Description of the fault
         #[arg(long, value_name = "TEXT")]
         fault: String,
         /// To whom it was reported
         #[arg(long, value_name = "NAME")]
         reported_to: String,
     },
-    /// Confirms the open fault, as the unit's head
+    /// Confirms the open fault (role: unit-head)
     ConfirmFault {
         /// The device
         device: DeviceId,
     },
-    /// Sends a device to be mended; says first how many recordings are still on it
+    /// Sends a device for repair; you must state how many recordings are still on it
     Repair {
         /// The device
         device: DeviceId,
-        /// Who mends it
+        /// Who repairs it
         #[arg(long, value_name = "TEXT")]
         repairer: String,
-        /// Recordings on it that are not ingested
+        /// Number of recordings on it that are not yet ingested
         #[arg(long, value_name = "COUNT")]
         un_ingested: Option<u64>,
-        /// Why they are not ingested first, where there are any
+        /// Why any remaining recordings are not ingested first
         #[arg(long, default_value = "", value_name = "TEXT")]
         explanation: String,
     },
-    /// Takes a device back into the store, mended or found
+    /// Returns a repaired or found device to the store
     Restore {
         /// The device
         device: DeviceId,
-        /// What was mended, or how it was found
+        /// What was repaired, or how the device was found
         #[arg(long, value_name = "TEXT")]
         note: String,
     },
-    /// Records what was seen at docking: `strongroom device dock-check D1 --offset-ms=-1500 --un-ingested 0`
+    /// Records a docking check: `strongroom device dock-check D1 --offset-ms=-1500 --un-ingested 0`
     DockCheck {
         /// The device
         device: DeviceId,
         /// The device's clock minus the reference, in milliseconds
         #[arg(long, allow_hyphen_values = true, value_name = "MS")]
         offset_ms: i64,
-        /// Against what its clock was measured
+        /// Reference clock for the offset
         #[arg(long, default_value = "station", value_name = "TEXT")]
         against: String,
-        /// Charge of its battery in percent
+        /// Battery level in percent
         #[arg(long, value_name = "PERCENT")]
         battery: Option<u32>,
-        /// Free space on it in bytes
+        /// Free space on the device in bytes
         #[arg(long, value_name = "BYTES")]
         free_bytes: Option<u64>,
-        /// Recordings on it that are not ingested
+        /// Number of recordings on it that are not yet ingested
         #[arg(long, value_name = "COUNT")]
         un_ingested: u64,
-        /// Whether its picture shows the time: true or false; left out where nobody looked
+        /// Whether the picture shows the time: true or false; omit it if nobody checked
         #[arg(long, value_name = "BOOL")]
         shows_time: Option<bool>,
     },
-    /// Appends how an entry of the register is to be read; the entry itself stays
+    /// Appends a correction to a register entry; the entry itself is unchanged
     Correct {
         /// The device
         device: DeviceId,
         /// Number of the entry
         entry: u64,
-        /// What of it
+        /// Field of the entry to correct
         #[arg(long, value_name = "NAME")]
         field: String,
-        /// How it is to be read
+        /// Corrected value
         #[arg(long, value_name = "TEXT")]
         value: String,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
@@ -193,17 +193,18 @@ pub(crate) enum Device {
     Ledger {
         /// The device
         device: DeviceId,
-        /// At most so many
+        /// Maximum number of rows
         #[arg(long, default_value_t = 1000, value_name = "COUNT")]
         limit: usize,
     },
-    /// Devices that are still with people: not collected today
+    /// Lists devices that were not collected today and are still with people
     NotCollected {
-        /// Only this unit's; without one, the caller's
+        /// Only this unit (default: your own)
         #[arg(long)]
         unit: Option<UnitId>,
     },
-    /// Clears a person who leaves; refused while they hold a device or owe recordings 离岗清退证明
+    /// Issues the clearance 离岗清退证明 for a person who is leaving; refused while they hold a device or owe
+    /// recordings
     Clearance {
         /// Who leaves
         person: PrincipalId,

@@ -23,45 +23,45 @@ use crate::items;
 /// What can be done with batches.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Disposal {
-    /// Proposes a batch; with --dry-run only says what each item would be told
+    /// Proposes a disposal batch; --dry-run only shows the result for each item
     ///
     /// Example: strongroom disposal propose --item 5f0c… --basis "到期鉴定"
     Propose(Propose),
-    /// Approves a batch 7 days after its proposal: the legal office first, then the head
+    /// Approves a batch, 7 days or more after its proposal: the legal office first, then the head
     ///
     /// Example: strongroom --as head disposal approve DSP-1
     Approve {
         /// Such as DSP-1
         batch: BatchId,
     },
-    /// Withdraws a batch that is not executed
+    /// Withdraws a batch before it is executed
     ///
     /// Example: strongroom disposal withdraw DSP-1 --reason "异议"
     Withdraw {
         /// Such as DSP-1
         batch: BatchId,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Executes an approved batch: from here on nothing brings its items back
+    /// Executes an approved batch; this cannot be undone
     ///
     /// Example: strongroom --as custodian disposal execute DSP-1 --supervisor inspector --supervisor unit-head
     Execute {
         /// Such as DSP-1
         batch: BatchId,
-        /// Supervisor 监销人; two are named
+        /// Supervisor 监销人; give two
         #[arg(long = "supervisor", required = true, value_name = "NAME")]
         supervisors: Vec<PrincipalId>,
     },
-    /// Signs, as one of its supervisors, that a batch is gone; the second signature closes it
+    /// Signs, as a supervisor, that a batch has been erased; the second signature closes it
     ///
     /// Example: strongroom --as inspector disposal sign DSP-1
     Sign {
         /// Such as DSP-1
         batch: BatchId,
     },
-    /// One batch with its items and what each disk and replica did
+    /// Shows a batch, its items and the progress of each disk and replica
     ///
     /// Example: strongroom disposal show DSP-1
     Show {
@@ -72,10 +72,10 @@ pub(crate) enum Disposal {
     ///
     /// Example: strongroom disposal list --open
     List {
-        /// Only those that are not closed and not withdrawn
+        /// Only those that are neither closed nor withdrawn
         #[arg(long)]
         open: bool,
-        /// At most so many
+        /// Maximum number of rows
         #[arg(long, default_value_t = 100, value_name = "COUNT")]
         limit: usize,
     },
@@ -85,11 +85,11 @@ pub(crate) enum Disposal {
     Certificate {
         /// Such as DSP-1
         batch: BatchId,
-        /// File to write; the batch's name with .certificate where none is given
+        /// File to write (default: the batch's name plus .certificate)
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },
-    /// Closes a disk or a replica as lost; it takes two people
+    /// Declares a disk or replica lost, so that disposals can close; needs two people
     ///
     /// Example: strongroom disposal close-lost --disk 9a1b… --reason "burnt with the machine room"
     CloseLost(CloseLost),
@@ -98,21 +98,20 @@ pub(crate) enum Disposal {
 /// A proposal.
 #[derive(Debug, Args)]
 pub(crate) struct Propose {
-    /// Item, or ITEM=BASIS where its basis is its own; say it again for each. With --dry-run, everything that is due where none is
-    /// named
+    /// Item, or ITEM=BASIS to give it its own basis (repeatable). With --dry-run, the default is all items that are due
     #[arg(long = "item", required_unless_present_any = ["items_from", "dry_run"], value_parser = item_with_basis,
         value_name = "ITEM[=BASIS]")]
     items: Vec<(ItemId, String)>,
-    /// File with one item a line, or ITEM=BASIS; `-` reads standard input
+    /// File with one ITEM or ITEM=BASIS per line; `-` reads standard input
     #[arg(long, value_name = "FILE")]
     items_from: Option<PathBuf>,
-    /// Why they may go
+    /// Basis for the disposal
     #[arg(long, required_unless_present = "dry_run", value_name = "TEXT")]
     basis: Option<String>,
-    /// Changes nothing: shows what the rules say to each item
+    /// Only show how the rules apply to each item
     #[arg(long)]
     dry_run: bool,
-    /// At most so many, of everything that is due
+    /// Maximum number of due items
     #[arg(long, default_value_t = 1000, value_name = "COUNT")]
     limit: usize,
 }
@@ -157,10 +156,10 @@ pub(crate) struct CloseLost {
     /// Disk
     #[arg(long, value_name = "DISK", required_unless_present = "replica", conflicts_with = "replica")]
     disk: Option<DiskId>,
-    /// Node whose replica of the metadata is lost, such as n3
+    /// Node whose metadata replica is lost, such as n3
     #[arg(long, value_name = "NODE")]
     replica: Option<NodeId>,
-    /// Why nobody will see it again
+    /// Why it is permanently lost
     #[arg(long, value_name = "TEXT")]
     reason: String,
 }

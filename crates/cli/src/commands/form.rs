@@ -25,7 +25,7 @@ pub(crate) enum Form {
     List,
     /// Fills a form from the records and writes it as PDF, CSV and JSON; refused while a field is empty
     Fill(Fill),
-    /// Keeps the scan of a signed form as an item
+    /// Stores the scan of a signed form as an item
     Attach(Attach),
     /// Writes the templates into a folder, where the agency can change them
     Templates {
@@ -39,7 +39,7 @@ pub(crate) enum Form {
 struct Which {
     /// Name of the form, or a part of its title
     kind: String,
-    /// What it is about: a request, case, unit, device, activity, inspection, batch or hold
+    /// Subject of the form: a request, case, unit, device, activity, inspection, batch or hold
     subject: String,
     /// For a register: only this month, such as 2026-12
     #[arg(long, value_parser = parse::month)]
@@ -53,7 +53,7 @@ struct Which {
 pub(crate) struct Fill {
     #[command(flatten)]
     which: Which,
-    /// Field that the records leave empty, or NAME.2 for row 2 alone; say it again for each
+    /// Value for a field that the records leave empty; NAME.2 sets row 2 only (repeatable)
     #[arg(long = "field", value_parser = parse::pair, value_name = "NAME=VALUE")]
     fields: Vec<(String, String)>,
     /// Allow empty fields, and mark every page as a draft

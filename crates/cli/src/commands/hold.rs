@@ -16,28 +16,28 @@ use crate::items::Items;
 /// What can be done with holds.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Hold {
-    /// Places a hold, or widens one that stands; in force when answered
+    /// Places a hold, or widens an existing one; it is in force when the command returns
     ///
     /// Example: strongroom hold place 李某复议 --authority 市司法局 --document 复议函3号 --reason 行政复议 --case 城罚〔2026〕1号
     Place(Box<Place>),
-    /// Takes one of the two steps that release a hold: legal and head, one of each
+    /// Signs the release of a hold; legal and the head must both sign
     ///
     /// Example: strongroom --as head hold release 李某复议 --reason 复议已结
     Release {
-        /// The matter's name
+        /// Name of the hold
         hold: HoldId,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
     /// One hold
     Show {
-        /// The matter's name
+        /// Name of the hold
         hold: HoldId,
     },
     /// Holds by name
     List {
-        /// Released ones too
+        /// Include released holds
         #[arg(long)]
         all: bool,
     },
@@ -46,20 +46,20 @@ pub(crate) enum Hold {
 /// A hold to place.
 #[derive(Debug, Args)]
 pub(crate) struct Place {
-    /// The matter's name
+    /// Name of the hold
     hold: HoldId,
-    /// Authority that asks for it
+    /// Authority that requests the hold
     #[arg(long, value_name = "TEXT")]
     authority: String,
-    /// Number of its letter
+    /// Number of the authority's letter
     #[arg(long, default_value = "", value_name = "TEXT")]
     document: String,
-    /// Why
+    /// Reason
     #[arg(long, value_name = "TEXT")]
     reason: String,
     #[command(flatten)]
     covers: Covers,
-    /// Only counts what it would cover
+    /// Only count what the hold would cover
     #[arg(long)]
     dry_run: bool,
 }
@@ -72,15 +72,15 @@ pub(crate) struct Covers {
     /// Only these items, and not the others of their activities
     #[arg(long)]
     only_this: bool,
-    /// Case, with what is bound to it at any time; say it again for each
+    /// Case, including every item ever bound to it (repeatable)
     #[arg(long = "case", value_name = "CASE")]
     cases: Vec<CaseId>,
-    #[command(flatten, next_help_heading = "Whatever fits all of these, now or later")]
+    #[command(flatten, next_help_heading = "Filters (items that match all of them, now or later)")]
     conditions: Conditions,
-    /// Whatever was recorded or sealed at this time or later
+    /// Items recorded or sealed at or after this time
     #[arg(long, value_name = "TIME")]
     from: Option<UnixMillis>,
-    /// Whatever was recorded or sealed before this time
+    /// Items recorded or sealed before this time
     #[arg(long, value_parser = parse::end, value_name = "TIME")]
     to: Option<UnixMillis>,
 }

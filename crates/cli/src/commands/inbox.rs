@@ -10,7 +10,7 @@ use strongroom_types::{PrincipalId, msg};
 
 #[derive(Debug, Args)]
 pub(crate) struct Inbox {
-    /// What you began, while it is the turn of others
+    /// List tasks that you started and that are waiting for others
     #[arg(long)]
     waiting: bool,
     #[command(subcommand)]
@@ -23,17 +23,17 @@ enum Note {
     Ask {
         /// The colleague
         person: PrincipalId,
-        /// What you tell them
+        /// Message text
         #[arg(long)]
         text: String,
     },
-    /// Takes a colleague's note out of your inbox, with an answer or without
+    /// Removes a colleague's note from your inbox, optionally with a reply
     Close {
         /// The colleague
         person: PrincipalId,
         /// The record of the note
         record: u64,
-        /// What you tell them
+        /// Message text
         #[arg(long)]
         text: Option<String>,
     },

@@ -18,52 +18,52 @@ use crate::items::Items;
 /// What can be done with targeted inspections.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Inspection {
-    /// Records that items are inspected because a complaint names them 定向检查: chosen, not drawn, and so marked
+    /// Records a targeted inspection 定向检查 of items that a complaint names; they are marked as chosen, not sampled
     ///
     /// Example: strongroom inspection target --item 5f0c… --complaint 12345热线-0077 --reason 投诉执法态度
     Target {
         #[command(flatten)]
         items: Items,
-        /// The complaint that names them, by its number; the head of a unit looks into it without one where the text says so
+        /// Number of the complaint that names the items; a unit's head may omit it if the regulation allows
         #[arg(long, default_value = "", value_name = "TEXT")]
         complaint: String,
-        /// Why it is looked into
+        /// Reason for the inspection
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Enters what was found of one item, under the heads of the agency's text
+    /// Records the inspection result of one item, under the headings of the agency's regulation
     ///
     /// Example: strongroom inspection result DRAW-1 --item 5f0c… --head recorded=met --head conduct='not met: 未亮证'
     /// --problem 未亮证 --measure 专题培训 --responsible li --due 2026-12-31T18:00:00
     Result(Box<Entered>),
-    /// Says that what was found wrong is put right
+    /// Records that a problem found in an inspection has been fixed
     ///
     /// Example: strongroom inspection rectified DRAW-1 --item 5f0c… --entry 812 --done 已培训并抽考
     Rectified {
-        /// The inspection: a draw, or `#` and the record of a targeted one
+        /// The inspection: a draw, or `#` and the record number of a targeted inspection
         inspection: String,
         /// The item
         #[arg(long, value_name = "ITEM")]
         item: ItemId,
-        /// The record of the entry that asked for it
+        /// Record of the inspection result that required the fix
         #[arg(long, value_name = "SEQ")]
         entry: u64,
         /// What was done
         #[arg(long, value_name = "TEXT")]
         done: String,
     },
-    /// The sheet 抽查记录: every item that was drawn or named, with what was found; also as CSV
+    /// Shows the inspection sheet 抽查记录: every sampled or targeted item with its result; also as CSV
     ///
     /// Example: strongroom inspection sheet DRAW-1 --output csv > sheet.csv
     Sheet {
-        /// The inspection: a draw, or `#` and the record of a targeted one
+        /// The inspection: a draw, or `#` and the record number of a targeted inspection
         inspection: String,
     },
     /// Targeted inspections, newest first
     ///
     /// Example: strongroom inspection list
     List {
-        /// At most so many
+        /// Maximum number of rows
         #[arg(long, default_value_t = 100, value_name = "COUNT")]
         limit: usize,
     },
@@ -72,30 +72,31 @@ pub(crate) enum Inspection {
 /// One entry.
 #[derive(Debug, Args)]
 pub(crate) struct Entered {
-    /// The inspection: a draw, or `#` and the record of a targeted one
+    /// The inspection: a draw, or `#` and the record number of a targeted inspection
     inspection: String,
     /// The item
     #[arg(long, value_name = "ITEM")]
     item: ItemId,
-    /// A head of the text with what was found: `CODE=met` or `CODE=not met`, and a note after a colon; say it for each head
+    /// Result under one heading of the regulation: `CODE=met` or `CODE=not met`, with an optional note after a colon
+    /// (repeatable)
     #[arg(long = "head", value_name = "CODE=FOUND", value_parser = strongroom_terminal::parse::pair)]
     heads: Vec<(String, String)>,
-    /// What is wrong; needed where a head is not met
+    /// The problem; required if a heading is not met
     #[arg(long, default_value = "", value_name = "TEXT")]
     problem: String,
-    /// What is to be done about it
+    /// Corrective measure
     #[arg(long, requires_all = ["responsible", "due"], value_name = "TEXT")]
     measure: Option<String>,
-    /// Who answers for it
+    /// Person responsible for the measure
     #[arg(long, requires = "measure", value_name = "NAME")]
     responsible: Option<PrincipalId>,
-    /// By when
+    /// Due date
     #[arg(long, requires = "measure", value_parser = parse::end, value_name = "TIME")]
     due: Option<UnixMillis>,
-    /// Period of the report that it goes into
+    /// Reporting period that it belongs to
     #[arg(long, default_value = "", value_name = "TEXT")]
     report_period: String,
-    /// The record of the entry that this one corrects; both stay
+    /// Record of the entry to correct; both entries are kept
     #[arg(long, requires = "reason", value_name = "SEQ")]
     corrects: Option<u64>,
     /// Why it is corrected

@@ -29,22 +29,22 @@ pub(crate) enum Item {
     },
     /// Items, newest first
     List(List),
-    /// Items whose labels, file name, digests or ids hold a text
+    /// Searches labels, file names, digests and ids for a text
     Search {
         /// The text
         text: String,
         #[command(flatten)]
         list: List,
     },
-    /// Finds items by party, place, officer, case and labels, also in pinyin; the latest recording first
+    /// Finds items by party, place, officer, case and labels, also in pinyin; newest recording first
     ///
     /// Example: strongroom item find xinhe --from 2026-12-08 --to 2026-12-14
     Find(find::Find),
-    /// How many items were recorded on each day
+    /// Counts the items recorded on each day
     Count(find::Count),
-    /// Items whose retention has ended, and that are in no batch of disposal
+    /// Lists items whose retention has expired and that are not in a disposal batch
     Due(find::Due),
-    /// Lists uploads that were begun and are not sealed
+    /// Lists uploads that were started but are not sealed
     Uploads,
     /// Why an item is kept and until when
     Explain {
@@ -55,32 +55,32 @@ pub(crate) enum Item {
     ///
     /// Example: strongroom item label --activity A-7 摄录内容=占道经营现场检查
     Label {
-        /// The item, where it is one, and labels with their values, under the names or the words that the profile has for them
+        /// The item, unless --activity is given, then labels as NAME=VALUE; a name is the profile's code or its wording
         #[arg(required = true, value_parser = labelled, value_name = "NAME=VALUE")]
         what: Vec<Labelled>,
         /// Every item of this activity
         #[arg(long)]
         activity: Option<ActivityId>,
     },
-    /// The records that speak of an item, in ledger order
+    /// Lists the records about an item, in ledger order
     History {
         /// The item
         item: ItemId,
     },
-    /// Keeps an item until a later date
+    /// Extends an item's retention to a later date
     ///
     /// Example: strongroom item extend ITEM --until 2030-01-01T00:00:00 --reason 行政诉讼
     Extend {
         /// The item
         item: ItemId,
-        /// The later end
+        /// New end of retention
         #[arg(long, value_parser = parse::end, value_name = "TIME")]
         until: UnixMillis,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Keeps everything of an item's activity without end, for one of the profile's long-term reasons
+    /// Keeps all items of an item's activity indefinitely, for one of the profile's long-term reasons
     ///
     /// Example: strongroom item trigger ITEM objection_complaint_petition --basis 12345工单88号
     Trigger {
@@ -88,53 +88,53 @@ pub(crate) enum Item {
         item: ItemId,
         /// The reason's code in the profile
         code: String,
-        /// What it rests on
+        /// Basis for the decision
         #[arg(long, value_name = "TEXT")]
         basis: String,
         /// Only this item, and not the others of its activity
         #[arg(long)]
         only_this: bool,
     },
-    /// Leaves an item to lawful chains only, at once
+    /// Restricts an item to use through approved requests, effective immediately
     Restrict {
         /// The item
         item: ItemId,
-        /// What kind of restriction
+        /// Kind of restriction
         #[arg(long, value_name = "KIND",
             value_parser = PossibleValuesParser::new(RestrictionKind::ALL.map(RestrictionKind::name)))]
         kind: String,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Ends the restriction of an item
+    /// Lifts the restriction on an item
     Unrestrict {
         /// The item
         item: ItemId,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Sets the confidentiality of an item
+    /// Sets the confidentiality class of an item
     Classify {
         /// The item
         item: ItemId,
-        /// Its class
+        /// Confidentiality class
         #[arg(value_parser = PossibleValuesParser::new(Class::ALL.map(Class::name)))]
         class: String,
-        /// What it rests on
+        /// Basis for the decision
         #[arg(long, value_name = "TEXT")]
         basis: String,
     },
-    /// Takes one of the two steps that release an item from quarantine: custodian and unit head, one of each
+    /// Signs the release of an item from quarantine; a custodian and the unit's head must both sign
     ReleaseQuarantine {
         /// The item
         item: ItemId,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Asks for what does not exist: every node refuses it
+    /// Tries to delete an item; every node refuses this
     #[command(hide = true)]
     Delete {
         /// The item
@@ -145,7 +145,7 @@ pub(crate) enum Item {
 /// Which items to list.
 #[derive(Debug, Args)]
 pub(crate) struct List {
-    /// Only this unit's; without one, the caller's
+    /// Only this unit (default: your own)
     #[arg(long)]
     unit: Option<UnitId>,
     /// Only this device's
@@ -154,16 +154,16 @@ pub(crate) struct List {
     /// Only this activity's
     #[arg(long)]
     activity: Option<ActivityId>,
-    /// Only those recorded from this instant on
+    /// Only items recorded at or after this time
     #[arg(long, value_name = "TIME")]
     from: Option<UnixMillis>,
-    /// Only those recorded before this instant
+    /// Only items recorded before this time
     #[arg(long, value_parser = parse::end, value_name = "TIME")]
     to: Option<UnixMillis>,
-    /// Only those that nothing keeps for longer than this: what is due by then
+    /// Only items whose retention expires by this time
     #[arg(long, value_parser = parse::end, value_name = "TIME")]
     due_before: Option<UnixMillis>,
-    /// At most so many
+    /// Maximum number of rows
     #[arg(long, default_value_t = 100, value_name = "COUNT")]
     limit: usize,
 }

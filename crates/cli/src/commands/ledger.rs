@@ -20,25 +20,25 @@ use strongroom_verify::auditor::{Auditor, check_record, parse_policy};
 /// What can be asked of the ledger.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Ledger {
-    /// The newest cosigned checkpoint; keep it, and later prove that nothing before it was changed
+    /// Shows the newest cosigned checkpoint; save it to prove later that no earlier record was changed
     Checkpoint {
-        /// An older checkpoint file: proves that the newest ledger begins with that one
+        /// An older checkpoint file; proves that the current ledger extends it
         #[arg(long, value_name = "FILE")]
         since: Option<PathBuf>,
         /// Also write the signed note to a file
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },
-    /// Records from a position on, each checked against its leaf
+    /// Lists records from a given position, checking each against its Merkle leaf
     Records {
-        /// First position
+        /// Position of the first record
         #[arg(long, default_value_t = 0, value_name = "SEQ")]
         from: u64,
-        /// At most so many
+        /// Maximum number of rows
         #[arg(long, default_value_t = 100, value_name = "COUNT")]
         limit: usize,
     },
-    /// Proves that a record is under a checkpoint
+    /// Proves that a record is included in a checkpoint
     Prove {
         /// Position of the record
         seq: u64,
@@ -46,33 +46,33 @@ pub(crate) enum Ledger {
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },
-    /// Prints the proof that a ledger begins with a smaller one, for `verify --consistency`
+    /// Prints a consistency proof between two ledger sizes, for `verify --consistency`
     Consistency {
-        /// Records of the smaller ledger
+        /// Number of records in the smaller ledger
         #[arg(value_name = "COUNT")]
         old_size: u64,
-        /// Records of the larger ledger
+        /// Number of records in the larger ledger
         #[arg(value_name = "COUNT")]
         new_size: u64,
     },
-    /// The policy by which checkpoints are judged, compared with the context's
+    /// Shows the verification policy for checkpoints, and compares it with the context's
     Policy,
-    /// Hourly digests of everything that decides retention
+    /// Hourly digests of all data that determines retention
     #[command(subcommand)]
     Digest(digest::Digest),
-    /// Writes all records with what binds them to the newest checkpoint into one file
+    /// Exports all records to one file, with the proof that links them to the newest checkpoint
     Export {
         /// The file
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
     },
-    /// Writes the rows that decide retention, as the node holds them, into one file; take them before the records
+    /// Exports the node's rows that determine retention to one file; export them before the records
     Rows {
         /// The file
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
     },
-    /// Makes what decides retention anew from exported records, offline, and names the first difference
+    /// Recomputes the retention state from exported records, offline, and reports the first difference
     Recompute(recompute::Recompute),
 }
 

@@ -16,11 +16,12 @@ use crate::act::Act;
 /// What can be done with mandates.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Mandate {
-    /// Makes a deputy the head 主持工作的副职, as security, by a document; counts once legal or the head has confirmed it
+    /// Appoints a deputy as acting head 主持工作的副职 on the basis of a document (role: security); takes effect once
+    /// legal or the head confirms it
     ///
     /// Example: strongroom mandate appoint li --until 2026-12-31T00:00:00 --document 任字〔2026〕7号
     Appoint {
-        /// To whom
+        /// Person who receives the mandate
         holder: PrincipalId,
         /// Number of the document 文号
         #[arg(long, value_name = "TEXT")]
@@ -28,45 +29,45 @@ pub(crate) enum Mandate {
         #[command(flatten)]
         term: Term,
     },
-    /// Says, as a second person, that an appointment is what its document says
+    /// Confirms, as a second person, that an appointment matches its document
     ///
     /// Example: strongroom --as legal mandate confirm li --record 57
     Confirm {
-        /// Whose
+        /// Holder of the mandate
         holder: PrincipalId,
         /// Its number
         #[arg(long, value_name = "RECORD")]
         record: u64,
     },
-    /// Lends one's own right to decide 授权, for the acts that are named
+    /// Delegates your right to decide 授权 for the given acts
     ///
-    /// It counts where the article says 或经授权的负责人, and is never lent on.
+    /// It applies only where the article says 或经授权的负责人, and cannot be delegated further.
     /// Example: strongroom --as head mandate delegate zhang --act view --unit U1 --until 2026-04-01T00:00:00
     Delegate {
-        /// To whom
+        /// Person who receives the mandate
         holder: PrincipalId,
-        /// For which act; say it again for each
+        /// Act to delegate (repeatable)
         #[arg(long = "act", value_enum, required = true)]
         acts: Vec<Act>,
-        /// The role whose right it is
+        /// Role whose right is delegated
         #[arg(long, default_value = "head")]
         role: Role,
-        /// Number of a document, where there is one
+        /// Document number, if there is one
         #[arg(long, default_value = "", value_name = "TEXT")]
         document: String,
         #[command(flatten)]
         term: Term,
     },
-    /// Ends a mandate before its time: whoever gave it, legal, the head or security
+    /// Ends a mandate early; allowed for its grantor, legal, the head and security
     ///
     /// Example: strongroom --as head mandate revoke zhang --record 57 --reason 回任
     Revoke {
-        /// Whose
+        /// Holder of the mandate
         holder: PrincipalId,
         /// Its number
         #[arg(long, value_name = "RECORD")]
         record: u64,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
@@ -75,7 +76,7 @@ pub(crate) enum Mandate {
         /// Only those of this person
         #[arg(long, value_name = "NAME")]
         holder: Option<PrincipalId>,
-        /// At most so many
+        /// Maximum number of rows
         #[arg(long, default_value_t = 100, value_name = "COUNT")]
         limit: usize,
     },
@@ -84,10 +85,10 @@ pub(crate) enum Mandate {
 /// From when until when, and for which footage.
 #[derive(Debug, Args)]
 pub(crate) struct Term {
-    /// From when; without it, at once
+    /// Start time (default: now)
     #[arg(long, value_name = "TIME")]
     from: Option<UnixMillis>,
-    /// Until when: a year at most
+    /// End time, at most a year
     #[arg(long, value_parser = parse::end, value_name = "TIME")]
     until: UnixMillis,
     /// Only footage of this unit

@@ -18,7 +18,7 @@ use strongroom_types::{CaseId, ItemId, msg};
 /// What can be done with packages.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Package {
-    /// Makes the package of an approved request; run again after it broke off, it goes on and spends no second use
+    /// Builds the package for an approved request; if interrupted, run it again to resume without spending another use
     ///
     /// Example: strongroom package make REQ-1 --to out --disc dvd
     Make(Box<make::Make>),
@@ -60,7 +60,7 @@ pub(crate) struct List {
     /// Only packages that nobody has signed for
     #[arg(long)]
     unsigned: bool,
-    /// At most so many
+    /// Maximum number of rows
     #[arg(long, default_value_t = 1000, value_name = "COUNT")]
     limit: usize,
 }

@@ -17,51 +17,52 @@ use strongroom_types::{PrincipalId, msg};
 /// What can be done with passkeys.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Passkey {
-    /// Gives a code with which a person offers one passkey at a console, within ten minutes
+    /// Issues a code with which a person can submit one passkey at a console within ten minutes
     Invite {
-        /// Who
+        /// The person
         principal: PrincipalId,
     },
-    /// Registers the passkey that a person has offered
+    /// Registers the passkey that a person has submitted
     Register {
-        /// Who
+        /// The person
         principal: PrincipalId,
         /// The check code of the passkey: twenty characters
         #[arg(value_name = "CHECK")]
         check: String,
     },
-    /// Confirms a registered passkey as the second person; take the check code from its owner
+    /// Confirms a registered passkey as the second person; get the check code from its owner
     Confirm {
-        /// Who
+        /// The person
         principal: PrincipalId,
         /// The check code of the passkey: twenty characters
         #[arg(value_name = "CHECK")]
         check: String,
     },
-    /// Ends a passkey and its logins at once
+    /// Revokes a passkey and ends its logins immediately
     Revoke {
-        /// Who
+        /// The person
         principal: PrincipalId,
         /// The check code of the passkey: twenty characters
         #[arg(value_name = "CHECK")]
         check: String,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
     /// The passkeys of one person, or all that you may see
     List {
-        /// Who
+        /// The person
         principal: Option<PrincipalId>,
     },
     /// The addresses of the consoles
     Consoles,
-    /// Lists the addresses of all consoles; in force when the security officer and the head have both said the same
+    /// Sets the addresses of all consoles; takes effect once the security officer and the head have both signed the
+    /// same list
     SetConsoles {
-        /// The host name that passkeys are made for; another one makes every passkey useless
+        /// Host name that passkeys are bound to; changing it invalidates every passkey
         #[arg(long, value_name = "NAME")]
         rp_id: String,
-        /// The principal of a console and its address; say it again for each
+        /// A console's principal and address (repeatable)
         #[arg(long = "console", value_name = "NAME=ORIGIN")]
         consoles: Vec<String>,
     },

@@ -20,8 +20,8 @@ use strongroom_types::{PrincipalId, Role, UnitId, UnixMillis, msg};
 #[derive(Debug, Subcommand)]
 #[command(after_help = "\
 Examples:
-  strongroom principal tasks wang                                            what waits for somebody
-  strongroom principal leave wang --to li --reason 调离 --dry-run              what stands against it
+  strongroom principal tasks wang                                            lists their open tasks
+  strongroom principal leave wang --to li --reason 调离 --dry-run              shows what blocks them from leaving
   strongroom principal leave wang --on 2026-07-01T00:00:00 --to li --reason 调离
   strongroom principal stay wang --reason 暂缓调动")]
 pub(crate) enum Principal {
@@ -32,14 +32,14 @@ pub(crate) enum Principal {
         /// Its certificate, PEM or DER; only its key is registered
         #[arg(long, value_name = "FILE")]
         certificate: PathBuf,
-        /// Role; say it again for each
+        /// Role (repeatable)
         #[arg(long = "role", required = true)]
         roles: Vec<Role>,
-        /// Its unit; without one, the whole agency
+        /// Its unit (default: the whole agency)
         #[arg(long)]
         unit: Option<UnitId>,
     },
-    /// Replaces a principal's key; the old one ends at once
+    /// Replaces a principal's key; the old one stops working immediately
     Rotate {
         /// Name
         principal: PrincipalId,
@@ -47,64 +47,65 @@ pub(crate) enum Principal {
         #[arg(long, value_name = "FILE")]
         certificate: PathBuf,
     },
-    /// Ends a principal's access at once and for good
+    /// Revokes a principal's access, immediately and permanently
     Revoke {
         /// Name
         principal: PrincipalId,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Notes that somebody leaves: at the date their posts go to another, mandates and access end; names stay
+    /// Records that a person leaves: on that date their posts pass to a successor, and their mandates and access end;
+    /// their name stays on record
     Leave {
-        /// Who
+        /// The person
         principal: PrincipalId,
-        /// The date; without it, at once
+        /// Leaving date (default: now)
         #[arg(long, value_name = "TIME")]
         on: Option<UnixMillis>,
-        /// Who has their posts afterwards
+        /// Who takes over their posts
         #[arg(long, value_name = "NAME")]
         to: PrincipalId,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
-        /// Only shows what waits for them and what stands against it
+        /// Only show their open tasks and what blocks them from leaving
         #[arg(long)]
         dry_run: bool,
     },
-    /// Takes back that somebody leaves, before the date
+    /// Cancels a person's leaving, before its date
     Stay {
-        /// Who
+        /// The person
         principal: PrincipalId,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// What waits for somebody: devices, posts, mandates, requests to decide, disposals to sign
+    /// Lists a person's open tasks: devices, posts, mandates, requests to decide, disposals to sign
     Tasks {
-        /// Who; without a name, oneself
+        /// The person (default: you)
         principal: Option<PrincipalId>,
     },
     /// All principals
     List,
     /// Names, roles and units of the people who have access
     People,
-    /// Who you are to the cluster
+    /// Shows your identity in the cluster
     Whoami,
-    /// What was signed in your name, newest first
+    /// Lists the decisions signed in your name, newest first
     Signed {
-        /// What anybody says that they did not sign; for the head, security officers and auditors
+        /// List the decisions that anybody has disowned; for the head, security officers and auditors
         #[arg(long)]
         disowned: bool,
-        /// Decisions to show at most
+        /// Maximum number of decisions
         #[arg(long, default_value_t = 100)]
         limit: usize,
     },
-    /// Says that you did not sign a decision: withdraws it where possible, and revokes the passkey that signed
+    /// Declares that you did not sign a decision: withdraws it if possible, and revokes the passkey that signed it
     Disown {
         /// The record of the decision
         record: u64,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },

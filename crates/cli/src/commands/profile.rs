@@ -27,32 +27,32 @@ use strongroom_types::{ProfileName, ToMessage, msg};
 #[derive(Debug, Subcommand)]
 #[command(after_help = "\
 Examples:
-  strongroom profile check city.toml --lang zh       says what the file means, and every mistake by line
-  strongroom profile preview city.toml               counts the stored items that it would lengthen
+  strongroom profile check city.toml --lang zh       explains the file and lists errors by line
+  strongroom profile preview city.toml               counts the stored items whose retention would grow
   strongroom profile propose city.toml               as the security officer
-  strongroom profile show city --proposed            read by whoever approves it
+  strongroom profile show city --proposed            for the approver to read
   strongroom --as head profile approve city --record 57
   strongroom profile withdraw city --reason '报批未完成'    within 24 hours of compliance time")]
 pub(crate) enum Profile {
-    /// All profiles, and the versions that wait
+    /// Lists all profiles and pending versions
     List,
-    /// The newest version of a profile, as it was given
+    /// Shows the newest version of a profile, as submitted
     Show {
         /// Its name
         name: ProfileName,
-        /// The version that waits for approval or for its day, with the record by which it is approved
+        /// Show the version that is waiting for approval or for its date, with the record number needed to approve it
         #[arg(long)]
         proposed: bool,
     },
-    /// Reads a profile file and says what it means and what it leaves open; needs no cluster
+    /// Checks a profile file, and explains what it means and what it leaves open; works offline
     Check {
         /// The file
         file: PathBuf,
-        /// The regulation as plain text, in which every quotation of the profile must stand
+        /// The regulation as plain text; every quotation in the profile must appear in it
         #[arg(long, value_name = "FILE")]
         text: Option<PathBuf>,
     },
-    /// Counts what a version would do to stored items, by unit; writes nothing
+    /// Counts the stored items that a version would affect, by unit; changes nothing
     Preview {
         /// The file
         file: PathBuf,
@@ -62,19 +62,19 @@ pub(crate) enum Profile {
         /// The file
         file: PathBuf,
     },
-    /// Approves the version that waits; it takes effect after 24 hours of compliance time
+    /// Approves the pending version; it takes effect after 24 hours of compliance time
     Approve {
         /// The profile's name
         name: ProfileName,
-        /// Record of the proposal, as `profile show --proposed` names it
+        /// Record of the proposal, as shown by `profile show --proposed`
         #[arg(long, value_name = "SEQ")]
         record: u64,
     },
-    /// Withdraws the version that waits, approved or not
+    /// Withdraws the pending version, approved or not
     Withdraw {
         /// The profile's name
         name: ProfileName,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },

@@ -20,8 +20,8 @@ pub(crate) enum Receipt {
     Fetch {
         /// The item; `strongroom item search` finds it by file name or digest
         item: ItemId,
-        /// File to write. `strongroom verify` looks for the receipt of video.mp4 in video.mp4.receipt beside it. Without this,
-        /// the item's id with .receipt
+        /// File to write (default: the item's id plus .receipt). `strongroom verify` looks for the receipt of video.mp4
+        /// in video.mp4.receipt beside it
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },

@@ -17,7 +17,7 @@ use strongroom_types::UnitId;
 /// Registers.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Register {
-    /// What was shown and handed out, newest first; a register of the agency's text by its title
+    /// Lists viewings and hand-outs, newest first; --register selects one of the regulation's registers by title
     ///
     /// Example: strongroom register uses --register 查阅登记 --unit U1 --from 2026-12-01 --output csv
     Uses(uses::Uses),
@@ -29,17 +29,17 @@ pub(crate) enum Register {
     Notices {
         #[command(flatten)]
         list: List,
-        /// Answered ones too
+        /// Include acknowledged notices
         #[arg(long)]
         all: bool,
     },
-    /// Says that a notice was seen, as the head
+    /// Acknowledges a notice, as the unit's head
     Acknowledge {
         /// Unit of the notice
         unit: UnitId,
         /// Its number
         number: u64,
-        /// What the head says to it
+        /// The head's comment
         #[arg(long, default_value = "", value_name = "TEXT")]
         opinion: String,
     },
@@ -48,10 +48,10 @@ pub(crate) enum Register {
 /// Which rows to list.
 #[derive(Debug, Args)]
 pub(crate) struct List {
-    /// Only this unit's; without one, the caller's
+    /// Only this unit (default: your own)
     #[arg(long)]
     unit: Option<UnitId>,
-    /// At most so many
+    /// Maximum number of rows
     #[arg(long, default_value_t = 1000, value_name = "COUNT")]
     limit: usize,
 }

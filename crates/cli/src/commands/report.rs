@@ -17,23 +17,24 @@ use strongroom_types::{UnitId, UnixMillis};
 /// What can be reported.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Report {
-    /// Figures of a month, by unit: recorded or not, in time or late, gaps, requests, views, refusals, faults, spot checks
+    /// Shows a month's statistics by unit: recorded or not, on time or late, gaps, requests, views, refusals, faults,
+    /// spot checks
     ///
     /// Example: strongroom report month 2026-12 --unit U1 --output csv
     Month {
         /// Such as 2026-12
         #[arg(value_parser = parse::month, value_name = "MONTH")]
         month: (UnixMillis, UnixMillis),
-        /// Only this unit; without one, all that one's rights reach
+        /// Only this unit (default: all units that you have access to)
         #[arg(long)]
         unit: Option<UnitId>,
         /// Only this person
         #[arg(long, value_name = "NAME")]
         person: Option<String>,
-        /// A line for each person too
+        /// Add a row for each person
         #[arg(long, conflicts_with = "list")]
         people: bool,
-        /// Shows what a figure counts, one by one, each with its record
+        /// List the entries that a figure counts, each with its record
         #[arg(long, value_parser = PossibleValuesParser::new(Figure::ALL.map(Figure::name)), value_name = "FIGURE")]
         list: Option<String>,
     },

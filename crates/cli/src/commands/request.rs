@@ -23,22 +23,22 @@ use crate::station::StationFolder;
 /// What can be done with requests.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Request {
-    /// Submits a request; the answer says what is still missing and who can give it
+    /// Submits a request, and prints what is still missing and who can provide it
     Submit {
-        /// What is asked for
+        /// The act requested
         #[arg(long, value_enum)]
         act: Act,
-        /// Item; say it again for each
+        /// Item (repeatable)
         #[arg(long = "item", required = true, value_name = "ITEM")]
         items: Vec<ItemId>,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: Option<String>,
-        /// Further field of the form; say it again for each
+        /// Additional field of the request form (repeatable)
         #[arg(long = "field", value_parser = parse::pair, value_name = "NAME=VALUE")]
         fields: Vec<(String, String)>,
     },
-    /// Approves, as one of the roles that the chain still asks for
+    /// Approves a request, in a role that its approval chain still needs
     Approve {
         /// Such as REQ-1
         request: RequestId,
@@ -47,40 +47,42 @@ pub(crate) enum Request {
     Reject {
         /// Such as REQ-1
         request: RequestId,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Withdraws one's own request, while it waits
+    /// Withdraws your own pending request
     ///
     /// Example: strongroom --as legal request withdraw REQ-1 --reason 已由当事人提供
     Withdraw {
         /// Such as REQ-1
         request: RequestId,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Takes an approval back, and with it the grant; whoever approved may, and of a grant legal too
+    /// Revokes an approval and its grant; allowed for the approver and, once granted, for legal
     ///
-    /// What is being read under it ends at the next read. Example: strongroom --as head request revoke REQ-1 --reason 误批
+    /// Reads in progress under it fail at their next read.
+    /// Example: strongroom --as head request revoke REQ-1 --reason 误批
     Revoke {
         /// Such as REQ-1
         request: RequestId,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
     /// Files a form that an approver signed on paper; another person then attests to having seen it
     ///
-    /// The scan becomes an item of its own. Example: strongroom request file-paper REQ-1 审批表.pdf --approver head
+    /// The scan is stored as a separate item.
+    /// Example: strongroom request file-paper REQ-1 审批表.pdf --approver head
     FilePaper {
         /// Such as REQ-1
         request: RequestId,
         /// The scan of the signed form
         #[arg(value_name = "FILE", required_unless_present = "form")]
         scan: Option<PathBuf>,
-        /// The signed form, where it is an item already
+        /// The signed form, if it is already stored as an item
         #[arg(long, value_name = "ITEM", conflicts_with = "scan")]
         form: Option<ItemId>,
         #[command(flatten)]
@@ -89,17 +91,18 @@ pub(crate) enum Request {
         #[arg(long, value_name = "NAME")]
         approver: PrincipalId,
     },
-    /// Attests, as a second person, to having seen a form: it then is the approval of whoever signed it
+    /// Attests, as a second person, to having seen a signed form, which then counts as the signer's approval
     ///
-    /// `request show` tells the number. Example: strongroom --as archivist request attest REQ-1 --paper 57
+    /// `request show` prints the number.
+    /// Example: strongroom --as archivist request attest REQ-1 --paper 57
     Attest {
         /// Such as REQ-1
         request: RequestId,
-        /// Number of the filing that was looked at
+        /// Record number of the filed form that you saw
         #[arg(long, value_name = "RECORD")]
         paper: u64,
     },
-    /// Enters an approval that was given by word of mouth, as legal; only where the profile says urgent-oral
+    /// Records an oral approval, if the profile allows urgent-oral (role: legal)
     ///
     /// Example: strongroom request enter-oral REQ-1 --approver head --witness li --said-at 2026-03-01T21:40:00 --reason 现场等候
     EnterOral {
@@ -108,37 +111,37 @@ pub(crate) enum Request {
         /// Who approved it
         #[arg(long, value_name = "NAME")]
         approver: PrincipalId,
-        /// Who heard it too
+        /// Who witnessed the approval
         #[arg(long, value_name = "NAME")]
         witness: PrincipalId,
-        /// When it was said
+        /// When the oral approval was given
         #[arg(long, value_name = "TIME")]
         said_at: UnixMillis,
         /// Why it could not wait
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Confirms what one said, within a day of saying it; the head may too
+    /// Confirms your oral approval, within a day of giving it; the head may also confirm
     ///
     /// Example: strongroom --as head request confirm-oral REQ-1
     ConfirmOral {
         /// Such as REQ-1
         request: RequestId,
     },
-    /// One request: where it stands, every step, and who can do what next
+    /// Shows a request: its state, every step, and who can act next
     Show {
         /// Such as REQ-1
         request: RequestId,
     },
     /// Requests, newest first
     List {
-        /// Only those that still wait for approvals
+        /// Only those still waiting for approval
         #[arg(long)]
         pending: bool,
         /// Only those that you submitted
         #[arg(long)]
         mine: bool,
-        /// Only those at which you can take the next step
+        /// Only those where you can take the next step
         #[arg(long)]
         my_turn: bool,
         /// Only requests in this state
@@ -150,7 +153,7 @@ pub(crate) enum Request {
         /// Only those that name this item
         #[arg(long)]
         item: Option<ItemId>,
-        /// At most so many
+        /// Maximum number of rows
         #[arg(long, default_value_t = 100, value_name = "COUNT")]
         limit: usize,
     },

@@ -31,13 +31,13 @@ use crate::copied::{self, Bars};
 /// What can be done about state secrets.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Secret {
-    /// Records at the station that a device may hold a state secret: it was not uploaded, and sealed by hand. Nothing of its
-    /// content is said
+    /// Records at the station that a device may hold a state secret, and was physically sealed instead of uploaded.
+    /// Nothing about its content is recorded
     ///
     /// Example: strongroom --as station secret seal-device D7 --envelope MF-0031 --found-by recorder --reason "疑似国家秘密，未上传"
     SealDevice(SealDevice),
-    /// Draws the receiver's key: NAME.key stays with the receiver, NAME.pub is named in the proposal. Needs no cluster; a key
-    /// of OpenSSL does as well
+    /// Generates the receiver's key pair, offline: NAME.key stays with the receiver, NAME.pub goes into the proposal.
+    /// An OpenSSL key also works
     ///
     /// Example: strongroom secret key lisi --to /media/keys
     Key {
@@ -47,7 +47,7 @@ pub(crate) enum Secret {
         #[arg(long, value_name = "DIR")]
         to: PathBuf,
     },
-    /// Proposes a removal; with --dry-run only says what each item would be told and what would follow it
+    /// Proposes a removal; --dry-run only shows the result for each item and the obligations that would pass on
     ///
     /// Example: strongroom --as legal secret propose --item 5f0c… --organ "市国家保密局" --receiver 李四 --receiver-key lisi.pub
     /// --carrier JM-2026-014 --executor archivist --basis "保密审查意见〔2026〕3号" --copy "备份磁带 B12=信息中心"
@@ -59,18 +59,18 @@ pub(crate) enum Secret {
         /// Such as RMV-1
         removal: RemovalId,
     },
-    /// Withdraws a removal that is not executed
+    /// Withdraws a removal before it is executed
     ///
     /// Example: strongroom secret withdraw RMV-1 --reason "已解密"
     Withdraw {
         /// Such as RMV-1
         removal: RemovalId,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Writes the originals and the statement that the receiver signs into a folder, for the carrier; only the executor can.
-    /// Run again after it broke off, it goes on
+    /// Writes the originals and the statement for the receiver to sign to a folder, for the carrier; executor only. If
+    /// interrupted, run it again to resume
     ///
     /// Example: strongroom --as archivist secret hand-over RMV-1 --to /media/jm
     HandOver {
@@ -80,7 +80,7 @@ pub(crate) enum Secret {
         #[arg(long, value_name = "DIR")]
         to: PathBuf,
     },
-    /// Signs, as the receiver and offline, after every file on the carrier was compared with the statement
+    /// Compares every file on the carrier with the statement, then signs as the receiver; works offline
     ///
     /// Example: strongroom secret sign /media/jm --key lisi.key --to RMV-1.signature
     Sign {
@@ -93,7 +93,7 @@ pub(crate) enum Secret {
         #[arg(long, value_name = "FILE")]
         to: PathBuf,
     },
-    /// Files what the receiver signed
+    /// Files the receiver's signature
     ///
     /// Example: strongroom --as archivist secret file-signature RMV-1 --signature RMV-1.signature
     FileSignature {
@@ -103,38 +103,38 @@ pub(crate) enum Secret {
         #[arg(long, value_name = "FILE")]
         signature: PathBuf,
     },
-    /// Executes a removal that the receiver signed for: from here on nothing brings its items back. With --dry-run only says
-    /// what would go, what would follow it and what is missing
+    /// Executes a removal that the receiver has signed for; this cannot be undone. --dry-run only shows the items, the
+    /// obligations that would pass on, and what is missing
     ///
     /// Example: strongroom --as archivist secret execute RMV-1 --supervisor inspector --supervisor unit-head
     Execute {
         /// Such as RMV-1
         removal: RemovalId,
-        /// Supervisor 监销人; two are named
+        /// Supervisor 监销人; give two
         #[arg(long = "supervisor", required = true, value_name = "NAME")]
         supervisors: Vec<PrincipalId>,
-        /// Changes nothing
+        /// Preview only; change nothing
         #[arg(long)]
         dry_run: bool,
     },
-    /// Copies that a removal lists; with --destroyed ticks one off
+    /// Lists the copies named in a removal; --destroyed marks one as destroyed
     ///
     /// Example: strongroom --as custodian secret copies RMV-1 --destroyed 0 --on 2026-04-02T10:00:00+08:00 --note "采集站缓存已清除"
     Copies(Copies),
-    /// Signs, as one of its supervisors, that nothing is left; the second signature closes it
+    /// Signs, as a supervisor, that nothing is left; the second signature closes the removal
     ///
     /// Example: strongroom --as inspector secret close RMV-1
     Close {
         /// Such as RMV-1
         removal: RemovalId,
     },
-    /// One removal with its items, what follows them, its copies, and what each disk and replica did
+    /// Shows a removal: its items, their obligations, its copies and the progress of each disk and replica
     ///
     /// Example: strongroom secret show RMV-1 --statement RMV-1.statement
     Show {
         /// Such as RMV-1
         removal: RemovalId,
-        /// Also writes what the receiver signs to this file
+        /// Also write the statement that the receiver signs to this file
         #[arg(long, value_name = "FILE")]
         statement: Option<PathBuf>,
     },
@@ -142,10 +142,10 @@ pub(crate) enum Secret {
     ///
     /// Example: strongroom secret list --open
     List {
-        /// Only those that are not closed and not withdrawn
+        /// Only those that are neither closed nor withdrawn
         #[arg(long)]
         open: bool,
-        /// At most so many
+        /// Maximum number of rows
         #[arg(long, default_value_t = 100, value_name = "COUNT")]
         limit: usize,
     },
@@ -155,7 +155,7 @@ pub(crate) enum Secret {
     Certificate {
         /// Such as RMV-1
         removal: RemovalId,
-        /// File to write; the removal's name with .certificate where none is given
+        /// File to write (default: the removal's name plus .certificate)
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },
@@ -172,7 +172,7 @@ pub(crate) struct SealDevice {
     /// Who found it
     #[arg(long, value_name = "NAME")]
     found_by: PrincipalId,
-    /// Why, without content
+    /// Reason; do not describe the content
     #[arg(long, value_name = "TEXT")]
     reason: String,
     /// The activity that was recorded, where it is known
@@ -183,10 +183,10 @@ pub(crate) struct SealDevice {
 /// A proposal.
 #[derive(Debug, Args)]
 pub(crate) struct Propose {
-    /// Item; say it again for each
+    /// Item (repeatable)
     #[arg(long = "item", required = true, value_name = "ITEM")]
     items: Vec<ItemId>,
-    /// The receiving organ 接收单位
+    /// The receiving authority 接收单位
     #[arg(long, value_name = "TEXT")]
     organ: String,
     /// Who receives it 接收人
@@ -198,16 +198,16 @@ pub(crate) struct Propose {
     /// Number of the classified carrier 涉密载体编号
     #[arg(long, value_name = "NUMBER")]
     carrier: String,
-    /// Who alone hands the originals over and executes it
+    /// The only person who may hand over the originals and execute the removal
     #[arg(long, value_name = "NAME")]
     executor: PrincipalId,
-    /// What it rests on
+    /// Basis for the decision
     #[arg(long, value_name = "TEXT")]
     basis: String,
-    /// A copy that the cluster cannot know of, such as a disc or a backup: PLACE=WHO MUST DESTROY IT; say it again for each
+    /// A copy outside the cluster, such as a disc or a backup, and who must destroy it (repeatable)
     #[arg(long = "copy", value_parser = copy_at, value_name = "PLACE=WHO")]
     copies: Vec<(String, String)>,
-    /// Changes nothing: shows what the rules say to each item, and what would follow it
+    /// Only show how the rules apply to each item, and which obligations would pass to the receiver
     #[arg(long)]
     dry_run: bool,
 }
@@ -217,10 +217,10 @@ pub(crate) struct Propose {
 pub(crate) struct Copies {
     /// Such as RMV-1
     removal: RemovalId,
-    /// The copy to tick off, by its number
+    /// Number of the copy to mark as destroyed
     #[arg(long, value_name = "NUMBER", requires = "note")]
     destroyed: Option<u64>,
-    /// When it was destroyed; now where nothing is said
+    /// When it was destroyed (default: now)
     #[arg(long, value_name = "TIME", requires = "destroyed")]
     on: Option<UnixMillis>,
     /// How it was destroyed

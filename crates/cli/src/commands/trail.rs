@@ -16,7 +16,8 @@ use strongroom_types::{ActivityId, DeviceId, ItemId, PrincipalId, UnixMillis};
 /// What a trail can follow.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Trail {
-    /// An item: who had the device, who recorded, labelled, asked, approved, saw and copied, and who was refused
+    /// Shows the trail of an item: who had the device; who recorded, labelled, requested, approved, viewed and copied
+    /// it; and who was refused
     ///
     /// Example: strongroom trail item 5f0c… --output csv
     Item {
@@ -25,28 +26,28 @@ pub(crate) enum Trail {
         #[command(flatten)]
         period: Period,
     },
-    /// An activity, with all its items and their devices
+    /// Shows the trail of an activity, with all its items and their devices
     Activity {
         /// Its number
         activity: ActivityId,
         #[command(flatten)]
         period: Period,
     },
-    /// A device: every record that names it; a period makes it quick
+    /// Shows every record about a device; faster with a time range
     Device {
         /// Its register number
         device: DeviceId,
         #[command(flatten)]
         period: Period,
     },
-    /// Somebody: what they did and what names them; a period makes it quick
+    /// Shows a person's actions and the records that name them; faster with a time range
     Person {
         /// Their principal
         person: PrincipalId,
         #[command(flatten)]
         period: Period,
     },
-    /// Enters which sanction the office imposed on somebody; the trails of the item and of the activity show it
+    /// Records a sanction that the office imposed on a person; it appears in the trails of the item and the activity
     ///
     /// Example: strongroom trail enter --activity A-7 --person li --sanction 全局通报批评 --decided-by 局务会 --reason 不按规定记录
     Enter(Box<Entered>),
@@ -62,10 +63,10 @@ pub(crate) struct Entered {
     /// The activity in which it happened
     #[arg(long, group = "about")]
     activity: Option<ActivityId>,
-    /// Whom it concerns: their principal, or their name
+    /// The sanctioned person's principal or name
     #[arg(long, value_name = "NAME")]
     person: String,
-    /// One of the sanctions of the agency's text; leave it away to take an earlier entry back
+    /// A sanction from the agency's regulation; omit it to withdraw an earlier entry
     #[arg(long, required_unless_present = "corrects", default_value = "", value_name = "TEXT")]
     sanction: String,
     /// Who decided
@@ -74,10 +75,10 @@ pub(crate) struct Entered {
     /// Number of the decision
     #[arg(long, default_value = "", value_name = "TEXT")]
     document: String,
-    /// What for
+    /// Reason for the sanction
     #[arg(long, value_name = "TEXT")]
     reason: String,
-    /// The record of the entry that this one corrects or takes back; both stay
+    /// Record of the entry to correct or withdraw; both entries are kept
     #[arg(long, value_name = "SEQ")]
     corrects: Option<u64>,
 }
@@ -103,13 +104,13 @@ impl Entered {
 /// Which part of a trail to show.
 #[derive(Debug, Args)]
 pub(crate) struct Period {
-    /// Only from this instant on
+    /// Only at or after this time
     #[arg(long, value_name = "TIME")]
     from: Option<UnixMillis>,
-    /// Only before this instant
+    /// Only before this time
     #[arg(long, value_parser = parse::end, value_name = "TIME")]
     to: Option<UnixMillis>,
-    /// At most so many
+    /// Maximum number of rows
     #[arg(long, default_value_t = 10_000, value_name = "COUNT")]
     limit: usize,
 }

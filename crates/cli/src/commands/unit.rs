@@ -38,14 +38,14 @@ pub(crate) enum Unit {
         #[arg(long)]
         profile: ProfileName,
     },
-    /// All units, those that have ended too
+    /// Lists all units, including those that have ended
     List,
-    /// One unit: its names, whose powers it has, and who has its powers
+    /// Shows a unit: its names, predecessors and successors
     Show {
         /// Short name
         unit: UnitId,
     },
-    /// Gives a unit a new full name; its short name is for good
+    /// Changes a unit's full name; its short name is permanent
     Rename {
         /// Short name
         unit: UnitId,
@@ -55,84 +55,85 @@ pub(crate) enum Unit {
         #[command(flatten)]
         terms: Terms,
     },
-    /// Makes units part of another, which is registered already: people, devices, cases and powers move
+    /// Merges units into an existing one, which takes over their people, devices, cases and powers
     Merge {
         /// Units that end
         #[arg(required = true)]
         units: Vec<UnitId>,
-        /// The unit that has their powers afterwards
+        /// The unit that takes over their powers
         #[arg(long)]
         into: UnitId,
         #[command(flatten)]
         terms: Terms,
     },
-    /// Divides a unit among others; what is not named goes to the first of them
+    /// Splits a unit among successors; anything not assigned goes to the first one
     Split {
         /// The unit that ends
         unit: UnitId,
-        /// A successor, the main one first; say it again for each
+        /// Successor unit, the main one first (repeatable)
         #[arg(long, required = true)]
         into: Vec<UnitId>,
-        /// A case that goes to another than the main successor; say it again for each
+        /// Assign a case to a successor other than the main one (repeatable)
         #[arg(long = "case", value_name = "CASE=UNIT", value_parser = pair::<CaseId>)]
         cases: Vec<(CaseId, UnitId)>,
-        /// A device that goes to another than the main successor; say it again for each
+        /// Assign a device to a successor other than the main one (repeatable)
         #[arg(long = "device", value_name = "DEVICE=UNIT", value_parser = pair::<DeviceId>)]
         devices: Vec<(DeviceId, UnitId)>,
-        /// A person or station that goes to another than the main successor; say it again for each
+        /// Assign a person or station to a successor other than the main one (repeatable)
         #[arg(long = "person", value_name = "NAME=UNIT", value_parser = pair::<PrincipalId>)]
         people: Vec<(PrincipalId, UnitId)>,
         #[command(flatten)]
         terms: Terms,
     },
-    /// Ends a unit whose powers another has from then on
+    /// Abolishes a unit and passes its powers to a successor
     Abolish {
         /// The unit that ends
         unit: UnitId,
-        /// The unit that has its powers afterwards
+        /// The unit that takes over its powers
         #[arg(long)]
         successor: UnitId,
         #[command(flatten)]
         terms: Terms,
     },
-    /// Changes of units that wait for approval or for their date
+    /// Lists unit changes that are waiting for approval or for their date
     Waiting,
-    /// Approves a change; it takes effect at its date, after 24 hours of compliance time at least
+    /// Approves a change; it takes effect on its date, but no sooner than after 24 hours of compliance time
     Approve {
-        /// Record of the proposal, as `unit waiting` names it
+        /// Record of the proposal, as shown by `unit waiting`
         record: u64,
     },
     /// Withdraws a change before it takes effect
     Withdraw {
         /// Record of the proposal
         record: u64,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Names the unit's custodian, or that of one device: `strongroom unit custodian U1 wang`
+    /// Appoints the custodian of a unit or of one device: `strongroom unit custodian U1 wang`
     Custodian {
         /// The unit
         unit: UnitId,
-        /// Who keeps its devices
+        /// The custodian
         principal: PrincipalId,
-        /// Only of this device
+        /// Only for this device
         #[arg(long)]
         device: Option<DeviceId>,
-        /// From when; without it, at once
+        /// Start time (default: now)
         #[arg(long, value_name = "TIME")]
         from: Option<UnixMillis>,
     },
-    /// Names a deputy: `strongroom unit deputy U1 li --from 2026-03-01T00:00:00 --until 2026-03-08T00:00:00`
+    /// Appoints a deputy custodian:
+    /// `strongroom unit deputy U1 li --from 2026-03-01T00:00:00 --until 2026-03-08T00:00:00`
     Deputy {
         /// The unit
         unit: UnitId,
-        /// Who stands in
+        /// The deputy
         principal: PrincipalId,
-        /// From when; without it, at once
+        /// Start time (default: now)
         #[arg(long, value_name = "TIME")]
         from: Option<UnixMillis>,
-        /// Until when
+        /// End time
         #[arg(long, value_parser = parse::end, value_name = "TIME")]
         until: UnixMillis,
     },
@@ -146,13 +147,13 @@ pub(crate) enum Unit {
 /// From when, on what decision, and whether it is only tried.
 #[derive(Debug, Args)]
 pub(crate) struct Terms {
-    /// From when; without it, as soon as it may
+    /// Effective time (default: as soon as allowed)
     #[arg(long, value_name = "TIME")]
     from: Option<UnixMillis>,
-    /// The decision that it rests on
+    /// The decision that it is based on
     #[arg(long, value_name = "TEXT")]
     basis: String,
-    /// Only counts what would move
+    /// Only count what would move
     #[arg(long)]
     dry_run: bool,
 }

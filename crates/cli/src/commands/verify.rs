@@ -32,13 +32,13 @@ pub(crate) struct Verify {
     /// Packages, receipts, files with a receipt, `.tlog-proof` files, or copied-out folders
     #[arg(required = true, value_name = "PATH")]
     paths: Vec<PathBuf>,
-    /// Folder of the receipts that do not lie beside their files; without it, `receipts` of the station's state folder
+    /// Folder of receipts that are not beside their files (default: `receipts` in the station's state folder)
     #[arg(long, value_name = "DIR")]
     receipts: Option<PathBuf>,
     #[command(flatten)]
     state: StationFolder,
-    /// Policy, got from somewhere else than what is verified: published, or printed on the stamped letter. Without
-    /// one, the context's; without either, a receipt is only found to agree with itself
+    /// Verification policy from an independent source, such as a publication or the stamped letter (default: the
+    /// context's). With neither, a receipt is only checked for self-consistency
     #[arg(long, value_name = "FILE")]
     policy: Option<PathBuf>,
     /// For packages, instead of the policy: its fingerprint, from the stamped letter
@@ -48,10 +48,10 @@ pub(crate) struct Verify {
     /// each disc
     #[arg(long, value_name = "DIGITS")]
     digest: Vec<String>,
-    /// A checkpoint from elsewhere, such as a witness's: what is not of the same ledger is refused
+    /// Checkpoint from an independent source, such as a witness; anything from a different ledger is refused
     #[arg(long, value_name = "FILE")]
     checkpoint: Option<PathBuf>,
-    /// A proof from `ledger consistency`, where that checkpoint has another size; may be given several times
+    /// Proof from `ledger consistency`, needed if that checkpoint has a different size (repeatable)
     #[arg(long, value_name = "FILE", requires = "checkpoint")]
     consistency: Vec<PathBuf>,
     /// Certificate of a time-stamp authority: a package must have its time-stamp

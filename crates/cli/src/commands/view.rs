@@ -21,14 +21,14 @@ use strongroom_types::{IdempotencyKey, ItemId, RequestId, SessionId, msg, with_c
 #[derive(Debug, Args)]
 #[command(allow_missing_positional = true)]
 pub(crate) struct View {
-    /// Such as REQ-1; without it, the view is one that the profile gives without a request
+    /// Such as REQ-1; omit it for a standing view, which the profile allows without a request
     request: Option<RequestId>,
     /// The item
     item: ItemId,
-    /// Why, where there is no request
+    /// Reason for viewing without a request
     #[arg(long, value_name = "TEXT", required_unless_present = "request", conflicts_with = "request")]
     reason: Option<String>,
-    /// Field of the register that whoever shows it fills in; say it again for each
+    /// Register field to fill in when showing the item (repeatable)
     #[arg(long = "field", value_parser = parse::pair, value_name = "NAME=VALUE", requires = "request")]
     fields: Vec<(String, String)>,
 }

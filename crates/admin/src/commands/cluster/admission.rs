@@ -25,7 +25,7 @@ use crate::passphrase::Passphrase;
 /// What can be done about machines that were proposed as nodes.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Admission {
-    /// Approves a node, as security, by the fingerprint that its administrator reads out
+    /// Approves a node, after comparing the fingerprint with its administrator (role: security)
     ///
     /// Example: strongroom --as security cluster admission approve 812
     Approve {
@@ -36,28 +36,28 @@ pub(crate) enum Admission {
     Withdraw {
         /// Record of the proposal
         record: u64,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Machines that were proposed as nodes, newest first
+    /// Lists proposed nodes, newest first
     List,
-    /// Writes the file that the node joins with, where the authorities' keys are; needs no cluster
+    /// Writes a node's admission file; run it where the CA keys are. Works offline
     ///
-    /// It is of no use before security has approved the node. Compare the fingerprint that its administrator reads out, and look at the
-    /// names: its certificate for clients carries them.
+    /// The file works only after security has approved the node. Compare the fingerprint with the node's administrator,
+    /// and check the host names, which go into its server certificate.
     ///
     /// Example: strongroom cluster admission write n7.request --node n7 --from /media/safe/cluster
     Write {
-        /// The machine's request
+        /// The machine's request file
         request: PathBuf,
-        /// The number that it was proposed with
+        /// The node number assigned when it was proposed
         #[arg(long)]
         node: NodeId,
         /// Folder that `strongroom cluster create` wrote
         #[arg(long, value_name = "DIR")]
         from: PathBuf,
-        /// File to write; without it NODE.admission here
+        /// File to write (default: NODE.admission in the current folder)
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
         #[command(flatten)]

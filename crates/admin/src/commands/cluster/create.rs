@@ -30,28 +30,28 @@ use crate::passphrase::Passphrase;
 /// What a cluster is made of.
 #[derive(Debug, Args)]
 pub(crate) struct Create {
-    /// Requests of the nodes, as `strongroom node init` wrote them; they are numbered in this order
+    /// Request files from `strongroom node init`; nodes are numbered in this order
     #[arg(required = true, value_name = "REQUEST")]
     requests: Vec<PathBuf>,
-    /// Profile of the agency; say it again for each agency
+    /// Profile of an agency (repeatable, once per agency)
     #[arg(long = "profile", required = true, value_name = "FILE")]
     profiles: Vec<PathBuf>,
-    /// Request of somebody who is security officer, from `strongroom identity new` or `openssl req`; say it again for each
+    /// Certificate request of a security officer, from `strongroom identity new` or `openssl req` (repeatable)
     #[arg(long, required = true, value_name = "FILE")]
     security: Vec<PathBuf>,
-    /// Request of somebody who runs the machines; say it again for each
+    /// Certificate request of an operator (repeatable)
     #[arg(long, required = true, value_name = "FILE")]
     ops: Vec<PathBuf>,
-    /// Data and parity shards of each chunk; narrower ones of the same parity are used when nodes are missing
+    /// Data and parity shards per chunk; with too few nodes, a narrower scheme with the same parity is used
     #[arg(long, default_value = "4+2", value_name = "K+M")]
     scheme: ErasureScheme,
-    /// How many nodes vote: 1, 3 or 5; without it three, and one where there are fewer nodes
+    /// Number of voters: 1, 3 or 5 (default: 3, or 1 with fewer than three nodes)
     #[arg(long, value_name = "COUNT")]
     voters: Option<usize>,
-    /// Name that receipts and policies carry, such as evidence.example.org
+    /// Cluster name shown in receipts and policies, such as evidence.example.org
     #[arg(long, default_value = "strongroom.local")]
     name: String,
-    /// New folder for everything that is made
+    /// New folder for the generated files
     #[arg(long, value_name = "DIR", default_value = "cluster")]
     to: PathBuf,
     #[command(flatten)]

@@ -29,7 +29,7 @@ use crate::compared::{Compared, machines};
 /// What can be done with the keys that voters share.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Keys {
-    /// Draws new keys and writes them as recovery shares, to be printed; needs no cluster
+    /// Generates new keys and writes them as recovery shares for printing; works offline
     ///
     /// Example: strongroom cluster keys generate --to new-shares
     #[command(name = "generate", alias = "draw")]
@@ -38,14 +38,15 @@ pub(crate) enum Keys {
         #[arg(long, value_name = "DIR")]
         to: PathBuf,
     },
-    /// Seals the keys that recovery shares give for one voter, which takes them with `strongroom node take-keys`; needs no cluster
+    /// Combines recovery shares and encrypts the keys for one voter, which imports them with
+    /// `strongroom node take-keys`; works offline
     ///
     /// Example: strongroom cluster keys seal share-1.txt share-3.txt --for n1.request --to next.keys
     Seal {
-        /// Files with one share each, as they were printed or typed off
+        /// Files with one share each, as generated or retyped from the printout
         #[arg(required = true, value_name = "SHARE")]
         shares: Vec<PathBuf>,
-        /// Request of the voter, HOME/node.request there
+        /// The voter's request file, HOME/node.request on that node
         #[arg(long = "for", value_name = "FILE")]
         request: PathBuf,
         /// File to write
@@ -54,17 +55,18 @@ pub(crate) enum Keys {
         #[command(flatten)]
         compared: Compared,
     },
-    /// Proposes new keys, as ops; security approves them
+    /// Proposes new keys (role: ops); security approves them
     ///
     /// Example: strongroom cluster keys propose next.keys --reason 定期轮换
     Propose {
-        /// What `strongroom cluster keys seal` wrote
+        /// File from `strongroom cluster keys seal`
         file: PathBuf,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Approves new keys, as security, once their recovery shares are in the safes; the voters do the rest
+    /// Approves new keys once their recovery shares are in the safes (role: security); the voters then rotate
+    /// automatically
     ///
     /// Example: strongroom --as security cluster keys approve 57
     Approve {
@@ -77,11 +79,11 @@ pub(crate) enum Keys {
     Withdraw {
         /// Record of the proposal
         record: u64,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Which key is in force, and how far rotations are
+    /// Shows the current key and the progress of rotations
     List,
 }
 

@@ -28,65 +28,68 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// What can be done with nodes and disks.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Machine {
-    /// Moves everything off a node or disk, so that it can leave; it takes nothing new. With --dry-run only shows what moves
+    /// Moves all data off a node or disk so that it can be removed; it receives no new data. --dry-run only shows what
+    /// would move
     ///
     /// Example: strongroom cluster drain n3 --reason 更换机器 --dry-run
     Drain(Which),
-    /// Takes a drained node or disk back into service; what has not moved yet stays
+    /// Returns a drained node or disk to service; data that has not moved yet stays on it
     Undrain(Which),
-    /// Takes a node or disk out of the cluster for good; refused while it holds slots or votes
+    /// Permanently removes a node or disk from the cluster; refused while it holds slots or is a voter
     ///
     /// Example: strongroom cluster remove n3 --reason 更换机器
     Remove(Which),
-    /// Says that a node or disk which does not answer is lost: what it held is made anew on others
+    /// Declares an unreachable node or disk lost; its shards are rebuilt on the others
     ///
-    /// Nobody has to say it: what does not answer for 30 minutes is lost. Until its slots have moved, it may come back. With
-    /// --in it gets another time, longer or shorter.
+    /// This is optional: a node or disk is considered lost after 30 minutes unreachable. It may still return until its
+    /// slots have moved. --in sets a longer or shorter timeout.
     ///
     /// Example: strongroom cluster lost n3 --reason 主板损坏
     Lost {
         #[command(flatten)]
         which: Which,
-        /// Only if it is not back after this long, such as 4h
+        /// Only if it is still unreachable after this long, such as 4h
         #[arg(long = "in", value_name = "TIME", value_parser = patience)]
         within: Option<Duration>,
     },
-    /// Plans several changes together: what they move, how long that takes, and what each storage class survives meanwhile and afterwards
+    /// Plans several changes together: the data to move, the time needed, and the failures that each storage class
+    /// survives during and after them
     ///
-    /// Nothing happens until `strongroom cluster apply` takes the plan, and that refuses it once the cluster is no longer what it was
-    /// planned for.
+    /// Nothing changes until you run `strongroom cluster apply`, which refuses the plan if the cluster has changed
+    /// since.
     ///
     /// Example: strongroom cluster plan --drain n3 --drain d2 --rebalance --to w51.plan
     Plan(Box<Plan>),
-    /// Carries out a plan, or says what has changed since it was made
+    /// Applies a plan, or reports what has changed in the cluster since it was made
     ///
     /// Example: strongroom cluster apply w51.plan --reason 更换机柜
     Apply {
-        /// What `strongroom cluster plan` wrote
+        /// File from `strongroom cluster plan`
         plan: PathBuf,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// What it would move to spread stored footage evenly over all disks, such as new ones; `start` does it
+    /// Previews rebalancing stored footage across all disks, including new ones; `start` runs it
     ///
-    /// New footage goes to the emptiest disks anyway. What is stored moves a few slots at a time, behind uploads, reads and repairs, and
-    /// that ends by itself when no disk is more than 5 % fuller than another that could take from it.
+    /// New footage always goes to the emptiest disks. Stored footage moves a few slots at a time, at lower priority
+    /// than uploads, reads and repairs. Rebalancing ends when no disk is more than 5 % fuller than one that could take
+    /// its data.
     #[command(alias = "spread")]
     Rebalance {
         #[command(subcommand)]
         step: Option<Rebalance>,
     },
-    /// Slots that go elsewhere: from where to where, how far they are, and how long it takes
+    /// Shows slot moves: source, target, progress and estimated time
     Repair,
-    /// Whether nodes, or a whole district, can be stopped now without anything coming to a halt; exit code 1 where not
+    /// Checks whether nodes or a whole district can be stopped now without interrupting service; exits with 1 if not
     ///
     /// Example: strongroom cluster ok-to-stop n3
     OkToStop {
         /// Nodes such as n3, or a district such as d1
         #[arg(required = true, value_name = "NODE|DISTRICT")]
         what: Vec<String>,
-        /// Waits this long for it, such as 30m
+        /// Wait up to this long until it is safe, such as 30m
         #[arg(long, value_name = "TIME", value_parser = patience)]
         wait: Option<Duration>,
     },
@@ -95,21 +98,21 @@ pub(crate) enum Machine {
 /// What can be done about the spreading of footage.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Rebalance {
-    /// Begins it, or goes on after a pause
+    /// Starts rebalancing, or resumes it after a pause
     ///
     /// Example: strongroom cluster rebalance start --reason 新增节点
     Start {
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Lets it rest for a while, at most 30 days; it goes on by itself
+    /// Pauses rebalancing for up to 30 days; it resumes automatically
     ///
     /// Example: strongroom cluster rebalance pause --for 8h --reason 月末高峰
     Pause(Pause),
-    /// Ends it where it is; what is on its way stays where it was
+    /// Stops rebalancing; slots that are still moving stay on their old disks
     End {
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
@@ -120,13 +123,13 @@ pub(crate) enum Rebalance {
 pub(crate) struct Which {
     /// Such as n3
     node: NodeId,
-    /// Only this disk of it
+    /// Only this disk of the node
     #[arg(long)]
     disk: Option<DiskId>,
-    /// Why
+    /// Reason
     #[arg(long, value_name = "TEXT")]
     reason: String,
-    /// Only show what it would come to
+    /// Only show the effect; change nothing
     #[arg(long)]
     dry_run: bool,
 }
@@ -287,10 +290,10 @@ pub(crate) fn health(output: Output, status: &strongroom_proto::cluster::ShowSta
 /// A pause that ends by itself.
 #[derive(Debug, Args)]
 pub(crate) struct Pause {
-    /// For how long, such as 8h
+    /// How long to pause, such as 8h
     #[arg(long = "for", value_name = "LENGTH", value_parser = length)]
     pub(crate) rest_ms: i64,
-    /// Why
+    /// Reason
     #[arg(long, value_name = "TEXT")]
     pub(crate) reason: String,
 }

@@ -12,18 +12,18 @@ use strongroom_types::{NodeId, msg};
 /// What can be decided about strays.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Orphans {
-    /// Lets volumes name the disks where their slots were found; two people of ops or security run it, one after the other
+    /// Points volumes to the disks where their slots were found; two people (ops or security) each run it
     Adopt {
-        /// Leave out what this node has found; say it again for each
+        /// Exclude the slots found on this node (repeatable)
         #[arg(long, value_name = "NODE")]
         without: Vec<NodeId>,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Erases the shards of items that the metadata does not know; two people of legal or the head run it, one after the other
+    /// Erases the shards of items that are not in the metadata; two people (legal or head) each run it
     Dispose {
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },

@@ -17,55 +17,55 @@ use strongroom_types::{Refusal, UnixMillis, msg};
 /// What can be done about witnesses.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Witness {
-    /// Adds a witness to the policy, or gives it another address, as security
+    /// Adds a witness to the policy, or changes its address (role: security)
     Add {
-        /// The key that `strongroom witness init` printed; compare it with its keeper
+        /// The key that `strongroom witness init` printed; confirm it with the witness's operator
         #[arg(value_name = "TEXT")]
         key: String,
-        /// Where the nodes reach it
+        /// Address at which the nodes reach it
         #[arg(value_name = "URL", value_parser = clap::builder::NonEmptyStringValueParser::new())]
         address: String,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Takes a witness out of the policy, as security
+    /// Removes a witness from the policy (role: security)
     Remove {
-        /// The name under which it cosigns, in ASCII
+        /// The witness's name in cosignatures, in ASCII
         #[arg(value_name = "NAME")]
         name: String,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// The witnesses, how far each has cosigned, and why one does not
+    /// Lists the witnesses, how far each has cosigned, and why any is not cosigning
     List,
 }
 
 /// What can be done about time-stamps.
 #[derive(Debug, Subcommand)]
 pub(crate) enum TimeAuthority {
-    /// Names the authority that stamps one checkpoint a day, as security
+    /// Sets the authority that time-stamps one checkpoint a day (role: security)
     Set {
-        /// Where the nodes reach it
+        /// Address at which the nodes reach it
         #[arg(value_name = "URL", value_parser = clap::builder::NonEmptyStringValueParser::new())]
         address: String,
-        /// Its certificate, or the root above it
+        /// The authority's certificate, or its root certificate
         #[arg(long, value_name = "FILE")]
         certificate: PathBuf,
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
-    /// Asks for no more time-stamps, as security; those that were given stay
+    /// Stops requesting time-stamps, and keeps the existing ones (role: security)
     Remove {
-        /// Why
+        /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
     },
     /// The authority and its time-stamps, newest first
     Show {
-        /// At most so many
+        /// Maximum number of rows
         #[arg(long, default_value_t = 10, value_name = "COUNT")]
         limit: usize,
         /// Also write each checkpoint and its time-stamp into this folder

@@ -20,28 +20,28 @@ use super::risks::show_plan;
 /// What is planned together. Each may be said again.
 #[derive(Debug, Args)]
 pub(crate) struct Plan {
-    /// Nodes that are to join first: so many in a district, with a disk of this size each
+    /// Assume that nodes join first: their district, their number, and the size of each one's disk
     #[arg(long, value_name = "DISTRICT=COUNTxSIZE", value_parser = joining)]
     add: Vec<PlannedNodes>,
-    /// Another scheme of a storage class, for footage to come; what is stored keeps its own
+    /// New erasure scheme of a storage class, for future footage; stored footage keeps its scheme
     #[arg(long, value_name = "CLASS=SCHEME", value_parser = pair)]
     class: Vec<(String, String)>,
-    /// Takes a node back into service
+    /// Return a node to service
     #[arg(long, value_name = "NODE|NODE/DISK|DISTRICT")]
     undrain: Vec<String>,
-    /// Drains a node, one disk of it, or every node of a district
+    /// Drain a node, one of its disks, or every node of a district
     #[arg(long, value_name = "NODE|NODE/DISK|DISTRICT")]
     drain: Vec<String>,
-    /// Says that a node or disk which does not answer is lost
+    /// Declare an unreachable node or disk lost
     #[arg(long, value_name = "NODE|NODE/DISK|DISTRICT")]
     lost: Vec<String>,
-    /// Takes a drained node or disk out for good
+    /// Permanently remove a drained node or disk
     #[arg(long, value_name = "NODE|NODE/DISK|DISTRICT")]
     remove: Vec<String>,
-    /// Spreads stored footage evenly over all disks
+    /// Rebalance stored footage across all disks
     #[arg(long = "rebalance", alias = "spread")]
     spread: bool,
-    /// File for the plan, which `strongroom cluster apply` takes
+    /// File to write the plan to, for `strongroom cluster apply`
     #[arg(long, value_name = "FILE")]
     to: Option<PathBuf>,
 }

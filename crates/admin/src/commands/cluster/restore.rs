@@ -27,36 +27,37 @@ use crate::survey::shown;
 /// What can be done once most voters are lost.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Restore {
-    /// Plans that the cluster begins anew, on the machine with the newest metadata; changes nothing
+    /// Plans a restore; run it on the machine with the newest metadata. Changes nothing
     ///
-    /// Takes what `strongroom node survey` wrote on every machine that is left, chooses who votes from then on, and says what is missing.
+    /// Reads the `strongroom node survey` files of all surviving machines, chooses the new voters and reports what is
+    /// missing.
     ///
     /// Example: strongroom cluster restore plan *.survey --reason 机房火灾 --to restore.order
     Plan(Box<Plan>),
-    /// Signs such a plan. Two people do, and one of them is a security officer; needs no cluster
+    /// Signs a restore plan, offline. Two people must sign, one of them a security officer
     ///
     /// Example: strongroom cluster restore sign restore.order
     Sign {
-        /// What `strongroom cluster restore plan` wrote
+        /// File from `strongroom cluster restore plan`
         order: PathBuf,
     },
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Plan {
-    /// Surveys of the machines that are left
+    /// Surveys of the surviving machines
     #[arg(value_name = "SURVEY")]
     surveys: Vec<PathBuf>,
-    /// Node that is to vote, such as n4; say it again for each. Without it three are chosen, in different districts where there are any
+    /// Node to make a voter, such as n4 (repeatable). Default: three nodes, in different districts if possible
     #[arg(long = "voter", value_name = "NODE")]
     voters: Vec<NodeId>,
-    /// File of the key-encryption key, where no voter is left that has it
+    /// Key-encryption key file, if no surviving voter has the key
     #[arg(long, value_name = "FILE")]
     key_encryption_key: Option<PathBuf>,
-    /// A checkpoint that was kept elsewhere: what it covers has to be there, or is said to be missing; say it again for each
+    /// Checkpoint saved elsewhere; records that it covers are reported if they are missing (repeatable)
     #[arg(long = "checkpoint", value_name = "FILE")]
     checkpoints: Vec<PathBuf>,
-    /// Why
+    /// Reason
     #[arg(long, value_name = "TEXT")]
     reason: String,
     /// File to write

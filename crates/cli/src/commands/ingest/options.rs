@@ -21,37 +21,37 @@ pub(crate) struct Ingest {
     /// Unit that recorded
     #[arg(long)]
     pub(super) unit: UnitId,
-    /// Start of the recording by the device's clock: 2026-03-01T09:30:00+08:00, or "2026/03/01 09:30" in Beijing time.
-    /// Without it, as the file says
+    /// Start of the recording by the device's clock: 2026-03-01T09:30:00+08:00, or "2026/03/01 09:30" in Beijing time
+    /// (default: taken from the file)
     #[arg(long, value_name = "TIME", value_parser = parse::moment)]
     pub(super) recorded_start: Option<UnixMillis>,
-    /// End of the recording by the device's clock. Without it, when the device last wrote to the file
+    /// End of the recording by the device's clock (default: the file's modification time)
     #[arg(long, value_name = "TIME", value_parser = parse::moment)]
     pub(super) recorded_end: Option<UnixMillis>,
     /// Enforcement activity
     #[arg(long)]
     pub(super) activity: Option<ActivityId>,
-    /// Label; say it again for each
+    /// Label (repeatable)
     #[arg(long = "label", value_parser = parse::pair, value_name = "NAME=VALUE")]
     pub(super) labels: Vec<(String, String)>,
-    /// What the files are: `video`, `audio`, `photo` or `document`. Without it the ending of each name tells, where it is
-    /// a known one
+    /// Media type: `video`, `audio`, `photo` or `document` (default: from each file's extension, if it is a known one)
     #[arg(long)]
     pub(super) media_type: Option<MediaType>,
-    /// The device's own signature or digest of each file lies beside it under this ending: `--device-proof gb35114=.sig`
+    /// Scheme and file extension of the device's own signature or digest, stored beside each file:
+    /// `--device-proof gb35114=.sig`
     #[arg(long, value_parser = parse::pair, value_name = "SCHEME=ENDING")]
     pub(super) device_proof: Option<(String, String)>,
     /// Also compute SHA-256 here and have the cluster compare it
     #[arg(long)]
     pub(super) announce_sha256: bool,
-    /// Folder for the receipts. Without it each lies beside its file; those of a camera's card, and of folders that take
-    /// none, lie in `receipts` of the state folder
+    /// Folder for the receipts. Default: beside each file, or in `receipts` in the state folder for camera cards and
+    /// read-only folders
     #[arg(long, value_name = "DIR")]
     pub(super) receipts: Option<PathBuf>,
-    /// Read files that are in the cluster to the end again, although they look as they did
+    /// Fully reread files that are already stored, even if they look unchanged
     #[arg(long)]
     pub(super) reread: bool,
-    /// An outage of the cluster is waited for this long, such as 10m; without it for twelve hours
+    /// How long to wait for an unavailable cluster, such as 10m (default: 12h)
     #[arg(long = "timeout", alias = "patience", env = "STRONGROOM_PATIENCE")]
     #[arg(value_name = "LENGTH", value_parser = parse::patience)]
     pub(super) patience: Option<Duration>,

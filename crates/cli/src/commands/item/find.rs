@@ -14,13 +14,13 @@ pub(crate) struct Find {
     /// Words, their pinyin or its initials
     #[arg(value_name = "TEXT")]
     words: Vec<String>,
-    /// Only this unit; without one, all that one's rights reach
+    /// Only this unit (default: all units that you have access to)
     #[arg(long)]
     unit: Option<UnitId>,
-    /// Only those recorded from this instant on
+    /// Only items recorded at or after this time
     #[arg(long, value_name = "TIME")]
     from: Option<UnixMillis>,
-    /// Only those recorded before this instant
+    /// Only items recorded before this time
     #[arg(long, value_parser = parse::end, value_name = "TIME")]
     to: Option<UnixMillis>,
     /// Only this device's
@@ -47,36 +47,36 @@ pub(crate) struct Find {
     /// Only those that you recorded or uploaded
     #[arg(long)]
     mine: bool,
-    /// At most so many
+    /// Maximum number of rows
     #[arg(long, default_value_t = 100, value_name = "COUNT")]
     limit: usize,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Count {
-    /// Only this unit; without one, all that one's rights reach
+    /// Only this unit (default: all units that you have access to)
     #[arg(long)]
     unit: Option<UnitId>,
-    /// The last day that is counted; without one, today
+    /// Last day to count (default: today)
     #[arg(long, value_name = "TIME")]
     last_day: Option<UnixMillis>,
-    /// How many days are counted
+    /// Number of days to count
     #[arg(long, default_value_t = 31)]
     days: u32,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Due {
-    /// Only this unit; without one, all that one's rights reach
+    /// Only this unit (default: all units that you have access to)
     #[arg(long)]
     unit: Option<UnitId>,
-    /// Also those that end within so many days
+    /// Include items that expire within this many days
     #[arg(long, default_value_t = 0, value_name = "DAYS")]
     within: u32,
-    /// Only those that this rule kept last
+    /// Only items that this rule retains longest
     #[arg(long, value_name = "CODE")]
     rule: Option<String>,
-    /// At most so many
+    /// Maximum number of rows
     #[arg(long, default_value_t = 100, value_name = "COUNT")]
     limit: usize,
 }

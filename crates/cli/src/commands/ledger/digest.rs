@@ -12,14 +12,14 @@ use strongroom_verify::auditor::{Auditor, check_record};
 /// Which digests.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Digest {
-    /// The newest ones, newest first
+    /// Lists recent digests, newest first
     #[command(after_help = "Example:\n  strongroom ledger digest list --limit 24")]
     List {
-        /// At most so many
+        /// Maximum number of rows
         #[arg(long, default_value_t = 24, value_name = "COUNT")]
         limit: usize,
     },
-    /// The newest one
+    /// Shows the newest digest
     Latest,
 }
 

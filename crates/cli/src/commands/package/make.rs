@@ -20,19 +20,19 @@ pub(crate) struct Make {
     /// Folder to write to
     #[arg(long, value_name = "DIR")]
     to: PathBuf,
-    /// Field of the register or of a form that no record fills; say it again for each
+    /// Value for a register or form field that the records leave empty (repeatable)
     #[arg(long = "field", value_parser = parse::pair, value_name = "NAME=VALUE")]
     fields: Vec<(String, String)>,
-    /// Cuts it into discs, each with an image and a label: `dvd`, `dvd-dl`, `bd`, `bd-dl`, or a size such as `700MB`
+    /// Split it into discs, each with an image and a label: `dvd`, `dvd-dl`, `bd`, `bd-dl`, or a size such as `700MB`
     #[arg(long, value_parser = disc_bytes, value_name = "SIZE")]
     disc: Option<u64>,
-    /// Also writes it as one file; `zip-gbk` is for old programs on Chinese Windows
+    /// Also write it as one archive; `zip-gbk` is for old programs on Chinese Windows
     #[arg(long = "archive", value_delimiter = ',', value_name = "FORMAT")]
     archives: Vec<ArchiveName>,
-    /// Leaves the forms out, for an office that writes them by hand
+    /// Omit the forms, for an office that writes them by hand
     #[arg(long)]
     no_forms: bool,
-    /// Folder with the agency's own templates of forms
+    /// Folder with the agency's own form templates
     #[arg(long, value_name = "DIR", conflicts_with = "no_forms")]
     templates: Option<PathBuf>,
 }

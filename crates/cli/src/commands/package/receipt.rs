@@ -33,7 +33,7 @@ pub(crate) struct Sign {
     /// Who signs for the receiving office
     #[arg(long, value_name = "NAME")]
     signer: String,
-    /// Their private Ed25519 key; `strongroom secret key` makes one
+    /// The signer's private Ed25519 key; `strongroom secret key` generates one
     #[arg(long, value_name = "FILE")]
     key: PathBuf,
     /// File to write the receipt to
@@ -44,12 +44,12 @@ pub(crate) struct Sign {
 /// What came back.
 #[derive(Debug, Args)]
 pub(crate) struct Receive {
-    /// What `package sign` wrote, or the scan of the signed letter
+    /// File from `package sign`, or the scan of the signed letter
     file: PathBuf,
     /// The receiver's Ed25519 public key or certificate, in PEM
     #[arg(long, value_name = "FILE", required_unless_present = "digest", conflicts_with = "digest")]
     receiver_key: Option<PathBuf>,
-    /// For a scan: the package's digest, as the letter has it
+    /// For a scan: the package digest printed in the letter
     #[arg(long, requires = "signer", value_name = "TEXT")]
     digest: Option<Sha256Digest>,
     /// Who signs for the receiving office
