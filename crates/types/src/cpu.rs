@@ -12,3 +12,13 @@ pub fn ring_is_faster() -> bool {
     #[cfg(not(target_arch = "x86_64"))]
     return false;
 }
+
+/// Whether the processor runs code that was compiled for Haswell, as the kernels of `reed-solomon-erasure` are. Other
+/// architectures have kernels of their own.
+#[must_use]
+pub fn has_avx2() -> bool {
+    #[cfg(target_arch = "x86_64")]
+    return std::arch::is_x86_feature_detected!("avx2") && std::arch::is_x86_feature_detected!("bmi2");
+    #[cfg(not(target_arch = "x86_64"))]
+    return true;
+}

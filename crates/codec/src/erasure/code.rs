@@ -1,12 +1,14 @@
 //! The code itself: rows of coefficients over GF(2⁸), and their application to shards.
 //!
-//! The field, its SIMD kernels and the generator matrix are those of `reed-solomon-erasure`. Solving for the shards
+//! The field, its SIMD kernels and the generator matrix are those of `reed-solomon-erasure`. Its kernels need AVX2, so
+//! other processors multiply by table. Solving for the shards
 //! that are wanted is ours, because that crate decodes only into shards that it may write to, whereas ours are
 //! shared, and because one row gives any single shard, data or parity, in one pass.
 
 use std::sync::OnceLock;
 
-use reed_solomon_erasure::galois_8::{self, ReedSolomon};
+use reed_solomon_erasure::galois_8;
+use strongroom_types::cpu;
 use strongroom_types::{
     ErasureScheme,
     limits::{DATA_SHARDS_MAX, PARITY_SHARDS_MAX},
@@ -37,13 +39,13 @@ impl Code {
 
     fn new(scheme: ErasureScheme) -> Self {
         let data = scheme.data();
-        let codec = ReedSolomon::new(data, scheme.parity()).expect("schemes are far below 256 shards");
-        // The parity of the unit vectors is the lower part of the matrix.
-        let mut rows: Vec<Row> = (0..data).map(|index| unit(data, index)).collect();
-        let mut parity = vec![vec![0; data]; scheme.parity()];
-        codec.encode_sep(&rows, &mut parity).expect("as many shards as the codec was made for, of one length");
-        rows.append(&mut parity);
-        Self { data, rows }
+        // As the crate makes it: Vandermonde's matrix, times the inverse of its top. Its own encoder would need AVX2.
+        let powers = |row: usize| {
+            let base = u8::try_from(row).expect("schemes are far below 256 shards");
+            (0..data).map(|column| galois_8::exp(base, column)).collect::<Row>()
+        };
+        let inverse = invert((0..data).map(powers).collect());
+        Self { data, rows: (0..scheme.total()).map(|row| times(&powers(row), &inverse)).collect() }
     }
 
     /// Rows that give the parity shards from the data shards.
@@ -108,20 +110,43 @@ pub(super) fn combine(rows: &[Row], inputs: &[&[u8]], outputs: &mut [&mut [u8]])
     for start in (0..len).step_by(WINDOW_BYTES) {
         let window = start..(start + WINDOW_BYTES).min(len);
         for (row, output) in rows.iter().zip(outputs.iter_mut()) {
-            combine_window(row, inputs, &mut output[window.clone()], window.start);
+            combine_window(row, inputs, &mut output[window.clone()], window.start, cpu::has_avx2());
         }
     }
 }
 
-fn combine_window(row: &[u8], inputs: &[&[u8]], output: &mut [u8], start: usize) {
+fn combine_window(row: &[u8], inputs: &[&[u8]], output: &mut [u8], start: usize, has_kernels: bool) {
     assert_eq!(row.len(), inputs.len(), "a coefficient for each input");
     let window = start..start + output.len();
     for (position, (factor, input)) in row.iter().zip(inputs).enumerate() {
         let input = &input[window.clone()];
-        if position == 0 {
+        if !has_kernels {
+            if position == 0 {
+                output.fill(0);
+            }
+            add_times(output, *factor, input);
+        } else if position == 0 {
             galois_8::mul_slice(*factor, input, output);
         } else {
             galois_8::mul_slice_xor(*factor, input, output);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_table_gives_what_the_kernels_give() {
+        let inputs: [Vec<u8>; 3] =
+            [1_u8, 7, 101].map(|step| (0..=255_u8).map(|byte| byte.wrapping_mul(step)).collect());
+        let inputs = [&inputs[0][..], &inputs[1], &inputs[2]];
+        for factor in 0..=255 {
+            let (row, mut by_table, mut by_kernel) = ([factor, 1, !factor], [9; 256], [5; 256]);
+            combine_window(&row, &inputs, &mut by_table, 0, false);
+            combine_window(&row, &inputs, &mut by_kernel, 0, cpu::has_avx2());
+            assert_eq!(by_table, by_kernel, "{factor}");
         }
     }
 }
