@@ -18,6 +18,7 @@ use arguments::Arguments;
 fn main() -> ExitCode {
     memory::copy_fast();
     memory::keep_freed();
+    forbid_core_dumps();
     abort_on_panic();
     strongroom_node::version::set_commit(env!("STRONGROOM_COMMIT"));
     let Arguments { globals, command } = arguments::parse();
@@ -47,4 +48,11 @@ fn abort_on_panic() {
             std::process::abort();
         }
     }));
+}
+
+/// A node aborts by design, with keys in memory. A limit of 0 on core files does not stop a dump that the kernel pipes to a
+/// program, but this does. An `exec` undoes it, so it comes after those.
+fn forbid_core_dumps() {
+    rustix::process::set_dumpable_behavior(rustix::process::DumpableBehavior::NotDumpable)
+        .expect("Linux lets every process give up its core dumps");
 }
