@@ -15,7 +15,7 @@ RELEASE := $(CARGO_TARGET_DIR)/release
 NEXTEST := STRONGROOM_TRIAL_SPEED=3 cargo nextest run $(ALL)
 
 .DEFAULT_GOAL := help
-.PHONY: help demo dev check test soak only crate console lives flips faults crashes upgrade build deb installed machines bench \
+.PHONY: help demo dev check test soak only crate console lives flips faults crashes disasters upgrade build deb installed machines bench \
 	verify lint doc tidy fmt fix bootstrap
 
 help: ## this menu
@@ -44,8 +44,8 @@ test: ## lints and every test: what a change must pass
 soak: ## before a release, and after a change to the data path: release build, production timers, long seeds, cargo deny
 	@scripts/bootstrap.sh --soak
 	$(MAKE) --no-print-directory doc
-	$(SHIPPED) LIVES=0..1000 ASKING=0..1000 FLIPS=1000 MIGRATION_CUTS=100000 cargo nextest run $(ALL) --release --profile soak
-	$(MAKE) --no-print-directory faults crashes upgrade
+	$(SHIPPED) LIVES=0..1000 ASKING=0..1000 LOSSES=0..300 FLIPS=1000 MIGRATION_CUTS=100000 cargo nextest run $(ALL) --release --profile soak
+	$(MAKE) --no-print-directory faults crashes disasters upgrade
 	cargo deny check
 
 only: ## the tests that a nextest filter names: make only TESTS='test(voters::)'
@@ -75,6 +75,9 @@ faults: build ## kills and power cuts under load: make faults ROUNDS=100 SEED=7
 crashes: build ## a voter or a station ends at every write and sync: make crashes SEED=7 ARGS="--from 0 --count 100"
 	$(SHIPPED) cargo build $(ALL) --release --bin crash-points
 	"$(RELEASE)/crash-points" "$(RELEASE)/strongroom" --seed $(SEED) $(ARGS)
+
+disasters: bootstrap ## losses beyond the policy, restores and old disk images: make disasters DISASTERS=0..16
+	$(SHIPPED) STRONGROOM_TRIAL_SPEED=3 DISASTERS=$(or $(DISASTERS),0..300) cargo test $(ALL) --release --test cluster -- --nocapture losses::rounds::
 
 upgrade: bootstrap ## a cluster of the last release, built from the history, is upgraded node by node under load
 	tests/releases/build.sh 9df72f9

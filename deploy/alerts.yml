@@ -37,6 +37,15 @@ groups:
         expr: strongroom_certificate_end_timestamp_seconds - time() < 15 * 24 * 3600
         labels: {severity: warning}
         annotations: {summary: "the {{ $labels.certificate }} certificate of {{ $labels.instance }} was not renewed", what_to_do: "the log of the node says why"}
+      - alert: StrongroomItemsLost
+        expr: strongroom_lost_items > 0
+        labels: {severity: critical}
+        annotations: {summary: "items cannot be read", what_to_do: "strongroom loss list; recover them from copies, or have them written off"}
+      - alert: StrongroomDisposalFrozen
+        expr: strongroom_disposal_frozen > 0
+        for: 24h
+        labels: {severity: warning}
+        annotations: {summary: "disposal is frozen since a restore", what_to_do: "legal and the head enter lost holds again, then run disposal resume"}
       - alert: StrongroomBadShards
         expr: strongroom_repair_queue_shards > 0
         for: 10m

@@ -166,6 +166,7 @@ fn seal(station: KeyHash, item: ItemId) -> Result<ByteVec> {
     let wall = now()?;
     let open = OpenUpload {
         item,
+        recovers: None,
         description: Description {
             device: "D1".parse()?,
             unit: "U1".parse()?,

@@ -93,7 +93,13 @@ pub(super) fn seal(number: u64, random: &mut Random) -> Result<(ItemId, Command)
         derived: None,
         file_name_bytes: None,
     };
-    let open = OpenUpload { item, description, wrapped_key: drawn::<72>(random).to_vec().into(), gateway: NodeId(1) };
+    let open = OpenUpload {
+        item,
+        recovers: None,
+        description,
+        wrapped_key: drawn::<72>(random).to_vec().into(),
+        gateway: NodeId(1),
+    };
     let end =
         UploadEnd { size_bytes: 0, blake3: ItemDigest::new(drawn(random)), sha256: Sha256Digest::new(drawn(random)) };
     Ok((item, SealOriginal { open, step: ManifestStep { runs: Vec::new() }, end }.into()))

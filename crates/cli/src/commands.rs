@@ -22,6 +22,7 @@ mod inbox;
 mod ingest;
 mod inspection;
 mod item;
+mod loss;
 mod mandate;
 mod package;
 mod receipt;
@@ -89,6 +90,9 @@ pub enum Command {
     /// Holds: legal matters that forbid disposal
     #[command(subcommand)]
     Hold(hold::Hold),
+    /// Losses 灭失: items that cannot be read, their recovery and their write-off
+    #[command(subcommand)]
+    Loss(loss::Loss),
     /// Corrections of mistakes, which need two offices
     #[command(subcommand)]
     Correction(correction::Correction),
@@ -152,6 +156,7 @@ impl Command {
             Self::Item(command) => on_one_thread(command.run(globals)),
             Self::Case(command) => on_one_thread(command.run(globals)),
             Self::Hold(command) => on_one_thread(command.run(globals)),
+            Self::Loss(command) => on_one_thread(command.run(globals)),
             Self::Correction(command) => on_one_thread(command.run(globals)),
             Self::Request(command) => on_one_thread(command.run(globals)),
             Self::Mandate(command) => on_one_thread(command.run(globals)),

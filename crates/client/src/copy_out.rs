@@ -259,7 +259,8 @@ impl Client {
         key: &IdempotencyKey,
         by: GrantedBy<'_>,
     ) -> Result<BeginCopyOutResponse, ClientError> {
-        let mut begin = BeginCopyOutRequest { idempotency_key: key.to_string(), ..Default::default() };
+        let mut begin =
+            BeginCopyOutRequest { idempotency_key: key.to_string(), without_receipts: true, ..Default::default() };
         match by {
             GrantedBy::Request(request, registered) => {
                 begin.request_id = request.to_string();
@@ -284,6 +285,20 @@ impl Client {
         Ok(RecordSeq(self.ask(request).await?.record_seq))
     }
 
+    /// The receipts of the first of these items, as many as one call gives.
+    async fn receipts(&self, session_id: &Bytes, items: &[GrantedItem]) -> Result<Vec<Bytes>, ClientError> {
+        let items = items.iter().take(strongroom_types::limits::RECEIPTS_PER_CALL_MAX);
+        let item_ids = items.map(|item| item.item_id.clone()).collect();
+        let page = self
+            .ask(strongroom_proto::access::ListReceiptsRequest { session_id: session_id.clone(), item_ids })
+            .await?;
+        let whole = |beginning: &Bytes| match beginning.is_empty() {
+            true => Bytes::new(),
+            false => [&beginning[..], &page.shared_end[..]].concat().into(),
+        };
+        Ok(page.beginnings.iter().map(whole).collect())
+    }
+
     /// Everything that a session may read, verified, into a folder.
     async fn fetch_all(
         &self,
@@ -294,7 +309,11 @@ impl Client {
     ) -> Result<(SessionId, Vec<CopiedItem>), CopyOutError> {
         let session = fixed("session_id", &begun.session_id).map_err(wrong_answer)?;
         let mut items = Vec::with_capacity(begun.items.len());
+        let mut receipts = Vec::new().into_iter();
         for (index, (granted, name)) in begun.items.iter().zip(names).enumerate() {
+            if begun.receipts_left_out && receipts.len() == 0 {
+                receipts = self.receipts(&begun.session_id, &begun.items[index..]).await?.into_iter();
+            }
             let wanted = wanted(granted)?;
             let path = folder.join(name);
             let fetch = Fetch { client: self, session, wanted, path: &path };
@@ -304,7 +323,7 @@ impl Client {
                 progress(CopyOutProgress { item, name: name.clone(), index, count, done_bytes, total_bytes });
             };
             fetch.run(&mut tell).await?;
-            let receipt = keep_receipt(&path, &granted.receipt)?;
+            let receipt = keep_receipt(&path, &receipts.next().unwrap_or_else(|| granted.receipt.clone()))?;
             items.push(CopiedItem {
                 item: wanted.item,
                 path,

@@ -9,6 +9,7 @@ use sha2::{Digest as _, Sha256};
 use strongroom_net::pki::key_hash_of_certificate;
 use strongroom_proto::convert::{fixed, optional_parsed, parsed, required, stray_slots};
 use strongroom_proto::correction::mistake::Kind;
+use strongroom_proto::loss;
 use strongroom_proto::rpc::Call;
 use strongroom_proto::{
     admin, backup, case, catalog, cluster, correction, disposal, hold, identity, ledger, mandate, organisation,
@@ -109,6 +110,16 @@ decisions! {
     ledger::SetTimeAuthorityRequest: |asked| DecisionText::set_time_authority(
         &asked.address,
         &Sha256Digest::new(Sha256::digest(&asked.certificate).into()),
+        &asked.reason,
+    );
+    loss::WriteOffLossesRequest: |asked| DecisionText::write_off(
+        &asked.item_ids.iter().map(|item| fixed("item_ids", item)).collect::<Result<Vec<_>, _>>()?,
+        &asked.reason,
+    );
+    loss::ResumeDisposalRequest: |asked| DecisionText::resume_disposal(RecordSeq(asked.restore_record_seq), &asked.reason);
+    loss::TransferDiskRequest: |asked| DecisionText::transfer_disk(
+        fixed("disk_id", &asked.disk_id)?,
+        NodeId(asked.node_id),
         &asked.reason,
     );
     backup::AdoptStraysRequest: |asked| DecisionText::adopt_strays(&stray_slots(&asked.slots)?, &asked.reason);

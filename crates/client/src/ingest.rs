@@ -11,7 +11,8 @@
 //! BLAKE3 that the seal announces, and that the receipt must show, is of the bytes that this process read.
 //!
 //! On the word "it is there already" a card is cleared, and a cluster that was restored from a backup may lack what it gave a
-//! receipt for. So that word is never said on a local receipt alone: the cluster is asked each time.
+//! receipt for. So that word is never said on a local receipt alone: the cluster reads the item each time, and one that it
+//! cannot read is sent again and recovered under the same id.
 
 mod reading;
 mod receipt;
@@ -120,6 +121,8 @@ pub struct IngestOptions {
     /// Without any progress for this long, at any node, ingesting ends, two seconds later at most: an outage is waited for,
     /// whether the upload begins, is under way or ends. It can be begun again, and goes on.
     pub patience: Duration,
+    /// The lost item that the file is a copy of. Without it the station finds that out by itself.
+    pub recovers: Option<ItemId>,
 }
 
 impl IngestOptions {
@@ -132,6 +135,7 @@ impl IngestOptions {
             reread: false,
             sha256: false,
             patience: Duration::from_secs(12 * 3600),
+            recovers: None,
         }
     }
 }
@@ -234,6 +238,8 @@ pub struct IngestedItem {
     pub lost_as: Option<ItemId>,
     /// True where the item was disposed of or removed since. It was not sent again.
     pub is_gone: bool,
+    /// True where the item was lost in the cluster, and this file has brought it back.
+    pub recovered: bool,
 }
 
 /// Why a file was not ingested.
@@ -321,6 +327,11 @@ impl IngestError {
         }
     }
 
+    /// Whether the cluster has lost chunks that it had committed.
+    fn is_lost_upload(&self) -> bool {
+        matches!(self, Self::Client(error) if error.refusal().is_some_and(|it| it.reason == Reason::UploadExpired && it.rule == "G1"))
+    }
+
     /// Whether it can come of an upload that an earlier run began: its bytes are gone, or the file had others then.
     fn is_of_an_earlier_upload(&self) -> bool {
         match self {
@@ -353,16 +364,27 @@ impl Client {
         mut progress: impl FnMut(IngestProgress) + Send,
     ) -> Result<IngestedItem, IngestError> {
         let reader = Reader::open(path, options.sha256).map_err(IngestError::file("read", path))?;
-        let job = Ingest { client: self, path, original, options, verify, reader, lost_as: OnceLock::new() };
+        let job = Ingest {
+            client: self,
+            path,
+            original,
+            options,
+            verify,
+            reader,
+            lost_as: OnceLock::new(),
+            recovers: options.recovers.map_or_else(OnceLock::new, OnceLock::from),
+        };
         let mut name = EntryName::new(self.cluster(), &job.content().await?);
         let _in_hand = options.station.take(&name).await;
-        if let Some(known) = job.known(&mut name, &mut progress).await? {
+        if options.recovers.is_none()
+            && let Some(known) = job.known(&mut name, &mut progress).await?
+        {
             return Ok(known);
         }
         let (known_as, description) = (name.clone(), station::fingerprint(original));
         let begun = job.aside(move |places| places.station.begin(&known_as, description)).await?;
         let done = match job.run(&name, &begun, &mut progress).await {
-            Err(error) if begun.continued && error.is_of_an_earlier_upload() => {
+            Err(error) if (begun.continued && error.is_of_an_earlier_upload()) || error.is_lost_upload() => {
                 let (known_as, description) = (name.clone(), station::fingerprint(original));
                 let anew = job.aside(move |places| places.station.begin_anew(&known_as, description)).await?;
                 job.run(&name, &anew, &mut progress).await
@@ -370,7 +392,9 @@ impl Client {
             outcome => outcome,
         }?;
         job.remember(&name, &done).await?;
-        Ok(IngestedItem { lost_as: job.lost_as.get().copied(), ..done })
+        let recovered = job.recovers.get() == Some(&done.item);
+        let already_ingested = done.already_ingested && !recovered;
+        Ok(IngestedItem { lost_as: job.lost_as.get().copied(), recovered, already_ingested, ..done })
     }
 }
 
@@ -382,6 +406,8 @@ struct Ingest<'a> {
     verify: &'a VerifyReceipt,
     reader: Reader,
     lost_as: OnceLock<ItemId>,
+    /// The item that this file is, and that the cluster cannot read.
+    recovers: OnceLock<ItemId>,
 }
 
 impl Ingest<'_> {
@@ -477,20 +503,24 @@ impl Ingest<'_> {
         Ok(Some(done))
     }
 
-    /// The cluster's own receipt of an original that it should have; none where it does not know the item. Then the
-    /// receipts of that item are set aside at once, so that nobody clears a card on their word.
+    /// The cluster's own receipt of an original that it should have; none where it cannot read the item or does
+    /// not know it. The receipts of an unknown item are set aside at once, so that nobody clears a card on their word.
     async fn fetch_known(
         &self,
         item: ItemId,
         blake3: ItemDigest,
         progress: &mut (impl FnMut(IngestProgress) + Send),
     ) -> Result<Option<(ReceiptFacts, Bytes)>, IngestError> {
-        let receipt = match self.wait_for_receipt(item, progress).await {
+        let receipt = match self.ask(progress, FetchReceiptRequest { item_id: item.into(), check_stored: true }).await {
+            Ok(answer) if answer.lost => {
+                self.recovers.get_or_init(|| item);
+                return Ok(None);
+            }
             Err(IngestError::Client(error)) if error.is(Reason::NotFound) => {
                 self.lost_as.get_or_init(|| item);
                 return self.aside(move |places| places.set_aside(item, &blake3)).await.map(|()| None);
             }
-            receipt => receipt?,
+            answer => answer?.receipt,
         };
         let rejected = |detail| IngestError::ReceiptRejected { path: self.path.to_owned(), item, detail };
         let facts = (self.verify)(&receipt).map_err(rejected)?;
@@ -828,7 +858,7 @@ impl Ingest<'_> {
         item: ItemId,
         progress: &mut (impl FnMut(IngestProgress) + Send),
     ) -> Result<Bytes, IngestError> {
-        Ok(self.ask(progress, FetchReceiptRequest { item_id: item.into() }).await?.receipt)
+        Ok(self.ask(progress, FetchReceiptRequest { item_id: item.into(), check_stored: false }).await?.receipt)
     }
 
     /// Asks until the cluster answers. An outage is waited for here as it is in the middle of an upload.
@@ -942,6 +972,7 @@ impl Ingest<'_> {
             device_id: original.device.to_string(),
             unit_id: original.unit.to_string(),
             derived: original.derived.clone(),
+            recovers_item_id: self.recovers.get().copied().map(Into::into).unwrap_or_default(),
             file_name: original.file_name.clone(),
             file_name_bytes: original.file_name_bytes.clone().unwrap_or_default(),
             recorded_start_unix_ms: original.recorded_start.0,
@@ -1095,6 +1126,7 @@ fn item_of(facts: &ReceiptFacts, receipt: Bytes, receipt_path: Option<PathBuf>) 
         copy_of: None,
         lost_as: None,
         is_gone: false,
+        recovered: false,
     }
 }
 

@@ -292,7 +292,7 @@ impl IngestService for Fake {
             let upload = upload_of(&mut state, &request.into_inner().item_id)?;
             (upload.bytes.clone(), upload.item)
         };
-        Ok(Response::new(FetchReceiptResponse { receipt: self.receipt(&bytes, item) }))
+        Ok(Response::new(FetchReceiptResponse { lost: false, receipt: self.receipt(&bytes, item) }))
     }
 }
 
@@ -383,7 +383,12 @@ impl AccessService for Fake {
         }
         let items = state.granted.iter().map(|(item, _)| item.clone()).collect();
         let session = u8::try_from(state.sessions.len()).expect("few sessions");
-        Ok(Response::new(BeginCopyOutResponse { session_id: vec![session; 16].into(), items, record_seq: 40 }))
+        Ok(Response::new(BeginCopyOutResponse {
+            receipts_left_out: false,
+            session_id: vec![session; 16].into(),
+            items,
+            record_seq: 40,
+        }))
     }
 
     async fn begin_view(&self, _: Request<BeginViewRequest>) -> Result<Response<BeginViewResponse>, Status> {
@@ -419,6 +424,13 @@ impl AccessService for Fake {
             at = end;
         }
         Ok(Response::new(Box::pin(tokio_stream::iter(answers))))
+    }
+
+    async fn list_receipts(
+        &self,
+        _: Request<strongroom_proto::access::ListReceiptsRequest>,
+    ) -> Result<Response<strongroom_proto::access::ListReceiptsResponse>, Status> {
+        Err(Status::unimplemented("like a released node, this one puts the receipts into its first answer"))
     }
 
     async fn end_session(&self, request: Request<EndSessionRequest>) -> Result<Response<EndSessionResponse>, Status> {

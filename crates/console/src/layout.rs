@@ -21,7 +21,7 @@ const MENU: [&[(&[&str], &str, &str)]; 5] = [
     &[(&["/devices", "/device"], "设备", "Devices"), (&["/upload"], "上传", "Upload")],
     &[
         (&["/holds", "/hold"], "暂缓销毁", "Holds"),
-        (&["/disposals", "/due", "/corrections", "/removals", "/quarantine"], "保存与销毁", "Retention"),
+        (&["/disposals", "/due", "/corrections", "/removals", "/quarantine", "/losses"], "保存与销毁", "Retention"),
         (&["/inspections"], "抽查与整改", "Inspections"),
         (&["/reports"], "登记簿与报表", "Reports"),
     ],

@@ -120,7 +120,18 @@ pub(crate) fn item_name(item: &Item) -> String {
 
 /// An item's name as a link to its page.
 pub(crate) fn item(v: &Visit, item: &Item) -> Markup {
-    link(v, &item_address(&item.item_id), &item_name(item))
+    let name = link(v, &item_address(&item.item_id), &item_name(item));
+    html! { (name) @if let Some(loss) = &item.loss { " " (loss_tag(v, loss)) } }
+}
+
+pub(crate) fn loss_tag(v: &Visit, loss: &strongroom_proto::loss::Loss) -> Markup {
+    let words = match (loss.lost_bytes == loss.size_bytes, loss.written_off) {
+        (true, false) => v.t("已灭失", "lost"),
+        (true, true) => v.t("已灭失，已核销", "lost, written off"),
+        (false, false) => v.t("部分灭失", "damaged"),
+        (false, true) => v.t("部分灭失，已核销", "damaged, written off"),
+    };
+    tag(Tone::Amber, words)
 }
 
 /// A table of items, as [`Visit::items`] gives them.

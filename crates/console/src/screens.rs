@@ -28,6 +28,8 @@ mod disposal;
 mod correction;
 mod hold;
 mod quarantine;
+
+mod loss;
 mod removal;
 
 mod help;
@@ -70,7 +72,7 @@ const ALL: &[&[Handler]] = &[
     correction::ROUTES,
     disposal::ROUTES,
     hold::ROUTES,
-    quarantine::ROUTES,
+    loss::ROUTES, quarantine::ROUTES,
     removal::ROUTES,
     ledger::ROUTES,
     mandate::ROUTES,

@@ -10,6 +10,7 @@ use crate::{
         record::{Fact, Value},
         step::Stop,
     },
+    disposal::erasure::NoteErasedAgain,
     disposal::{
         self, ApproveDisposal, BatchRow, ExecuteDisposal, ProposeDisposal, SignDisposal, WithdrawDisposal,
         erasure::{self, AttestKeys, CloseLost, NoteErasure, ReleaseSlots, SweepDisposed},
@@ -60,6 +61,7 @@ use crate::{
         hold::{self, HoldRow, PlaceHold, ReleaseHold},
         transfer::{self, AnswerCase, OfferCase},
     },
+    loss::{self, NoteLoss, RecoverChunks, WriteOff},
     organisation::{
         admission::{self, ApproveNode, ProposeNode, WithdrawNode},
         certificates::{self, NoteAuthorities, NoteCertificate},
@@ -78,6 +80,10 @@ use crate::{
         scrub::{self, SteerScrub},
         unit_change::{self, ApproveUnitChange, ProposeUnitChange, WithdrawUnitChange},
         voters::{self, ApproveVoter, ProposeVoter, WithdrawVoter},
+    },
+    organisation::{
+        after_restore::{self, ResumeDisposal},
+        disk_transfer::{self, TransferDisk},
     },
     registers::{
         backups::{self, BeginBackup, FinishBackup, ForgetFolder},
@@ -321,6 +327,13 @@ commands! {
     243 NoteOrphans(NoteOrphans) OrphanNote [], orphans::note => Recorded;
     244 AdoptOrphans(Box<AdoptOrphans>) OrphanAdopt [], orphans::adopt => Recorded;
     245 DisposeOrphans(DisposeOrphans) OrphanDispose [items ..ERASE_TARGETS_MAX], orphans::dispose => Recorded;
+    410 NoteLoss(NoteLoss) ItemLose [], loss::note => Changed;
+    411 RecoverChunks(RecoverChunks) ItemRecover [item], loss::recover => Changed;
+    413 WriteOff(WriteOff) LossWriteOff [items ..PAGE_ROWS_MAX], loss::write_off => Recorded;
+    415 ResumeDisposal(ResumeDisposal) DisposalResume [Entry restore], after_restore::resume => Recorded;
+    416 NoteErasedAgain(NoteErasedAgain) DisposalEraseAgain [Order order], erasure::note_again => Recorded;
+    417 TransferDisk(Box<TransferDisk>) DiskTransfer {transfer => []; Disk = transfer.disk.as_bytes().as_slice()},
+        disk_transfer::transfer => Recorded;
     195 ReleaseSlots(ReleaseSlots) SlotRelease [], erasure::release => Recorded;
     207 NoteCertificate(NoteCertificate) CertificateRenew
         {note => []; Node = note.node.to_string()}, certificates::note => Recorded;
@@ -405,6 +418,9 @@ pub enum Answer {
     /// The removal as it now stands.
     #[n(70)]
     Removal(#[n(0)] Box<RemovalRow>),
+    /// So many items or chunks have changed.
+    #[n(71)]
+    Changed(#[n(0)] u32),
 }
 
 /// An answer of what a rule gives.

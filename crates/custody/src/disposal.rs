@@ -33,6 +33,7 @@ use crate::{
         step::{DisposalStepRow, Stop},
     },
     field::naming::NAME_NUMBERS,
+    item::loss,
     item::{
         ITEM_KEYS, ITEMS, ITEMS_BY_UNIT, ItemRow,
         derived::DERIVED_ITEMS,
@@ -42,6 +43,7 @@ use crate::{
         tombstone::{self, Tombstone},
     },
     keeping::retention,
+    registers::freeze,
     registers::{
         access::{self, PrincipalRow, different_person, role_refused, within_unit},
         backups,
@@ -372,6 +374,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveDisposal) ->
         return Err(role_refused(&approver, what.clone(), &[role], "C4").into());
     }
     check_person(&approver, &row)?;
+    freeze::refuse_frozen(&*decision.rows)?;
     let now = now(&*decision.rows)?;
     if now < row.not_before {
         return Err(Refusal::new(
@@ -415,6 +418,7 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteDisposal) ->
     let executor = decision.authorize(Act::DisposalExecute)?;
     let mut row = read(&*decision.rows, command.batch)?;
     about_items(decision, &row)?;
+    freeze::refuse_frozen(&*decision.rows)?;
     if row.state != BatchState::Approved {
         return Err(wrong_state(&row, msg!("hint-batch-must-be-approved")).into());
     }
@@ -678,6 +682,7 @@ pub(crate) fn take_out(
     ITEMS.remove(decision.rows, &id);
     NAME_NUMBERS.remove(decision.rows, &id);
     sm3::forget(decision.rows, id);
+    loss::remove(decision.rows, id)?;
     ITEMS_BY_UNIT.remove(decision.rows, &(item.description.unit.clone(), newest_first(item.seq.0)));
     index::remove(decision.rows, id, item);
     if let Some(derived) = &item.description.derived {

@@ -82,6 +82,8 @@ type List = fn(&mut Desk<'_>) -> Result<(), Stop>;
 
 /// Every list, with an act that a role must have for anything in it to be theirs.
 const LISTS: &[(&str, Act, List)] = &[
+    ("losses", Act::LossWriteOff, decisions::losses),
+    ("disposals", Act::DisposalResume, decisions::frozen),
     ("requests", Act::RequestShow, decisions::requests),
     ("holds", Act::HoldRelease, decisions::holds),
     ("corrections", Act::CorrectionApprove, decisions::corrections),

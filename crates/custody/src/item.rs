@@ -2,6 +2,7 @@
 
 pub mod derived;
 pub mod index;
+pub mod loss;
 pub mod manifest;
 pub mod query;
 pub mod recording;

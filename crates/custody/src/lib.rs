@@ -26,6 +26,8 @@ pub mod request;
 
 pub mod ingest;
 
+pub mod loss;
+
 pub mod search;
 
 pub mod organisation;

@@ -1,7 +1,9 @@
 //! How the agency itself changes: units, people, profiles, nodes and voters; and how it begins anew.
 
 pub mod admission;
+pub mod after_restore;
 pub mod certificates;
+pub mod disk_transfer;
 pub mod disown;
 pub mod enrolment;
 pub mod genesis;

@@ -6,6 +6,7 @@ pub mod backups;
 pub mod console;
 pub mod decision;
 pub mod equipment;
+pub mod freeze;
 pub mod login;
 pub mod passkey;
 pub mod signature;

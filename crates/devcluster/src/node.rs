@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use strongroom_bootstrap::admission::{Admitting, VoterKeys};
+use strongroom_bootstrap::admission::Admitting;
 use strongroom_bootstrap::authority::{AskPassphrase, load_authority};
 use strongroom_bootstrap::home::{Home, Place, write_over};
 use strongroom_client::{Client, ClientSettings, Context, ContextFile, Failure};
@@ -114,12 +114,12 @@ pub async fn admit(context: &Context, machine: &Machine) -> Result<NodeId, Failu
 }
 
 /// Joins the machine as this node, and notes it in the cluster's files. It stores shards and holds a copy of the metadata; it
-/// does not vote.
+/// does not vote. With the keys from a voter it could.
 pub fn join(
     cluster: &mut DevFolder,
     machine: Machine,
     node: NodeId,
-    can_vote: bool,
+    keys_from: Option<&str>,
     passphrase: &AskPassphrase<'_>,
 ) -> Result<String, Failure> {
     let root = cluster.root().to_owned();
@@ -129,7 +129,7 @@ pub fn join(
     let authority = |kind| load_authority(&root.join("pki"), kind, passphrase);
     let (clients, peers) = (authority(AuthorityKind::Client)?, authority(AuthorityKind::Peer)?);
     let now = strongroom_bootstrap::clock::now()?;
-    let keys = if can_vote { Some(keys_of_a_voter(cluster)?) } else { None };
+    let keys = keys_from.map(|voter| Home::at(cluster.node(voter)?.path).voter_keys()).transpose()?;
     let admission =
         Admitting { clients: &clients, peers: &peers, genesis: &genesis, now }.admit(&machine.request, node, keys)?;
     machine.home.join(&admission)?;
@@ -155,13 +155,6 @@ pub(crate) fn read_context(path: &Path) -> Result<ContextFile, Failure> {
 
 pub(crate) fn write_context(path: &Path, context: &ContextFile) -> Result<(), Failure> {
     write_over(path, toml::to_string(context).expect("names and paths have a TOML form").as_bytes())
-}
-
-/// What all voters share.
-fn keys_of_a_voter(cluster: &DevFolder) -> Result<VoterKeys, Failure> {
-    let voter =
-        cluster.nodes().find(|node| node.node.voter).ok_or_else(|| Failure::failed(msg!("dev-cluster-no-voter")))?;
-    Home::at(voter.path).voter_keys()
 }
 
 /// The district with the fewest nodes, the first of them where there are several.
@@ -195,9 +188,9 @@ mod tests {
         let first = prepare(&cluster, &new(None, false), &system).expect("prepared").request;
         let machine = prepare(&cluster, &new(None, false), &system).expect("prepared again");
         assert_eq!(machine.request.peer_key, first.peer_key, "an attempt that was broken off goes on");
-        assert_eq!(join(&mut cluster, machine, NodeId(4), false, &passphrase).expect("added"), "n4");
+        assert_eq!(join(&mut cluster, machine, NodeId(4), None, &passphrase).expect("added"), "n4");
         let machine = prepare(&cluster, &new(Some("d9"), true), &system).expect("prepared");
-        assert_eq!(join(&mut cluster, machine, NodeId(7), true, &passphrase).expect("added"), "n7");
+        assert_eq!(join(&mut cluster, machine, NodeId(7), Some("n1"), &passphrase).expect("added"), "n7");
 
         let cluster = DevFolder::open(&root).expect("complete");
         let districts: Vec<_> = cluster.file.nodes.iter().map(|node| node.district.as_str()).collect();

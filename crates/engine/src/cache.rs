@@ -145,7 +145,10 @@ impl Volumes {
         let volumes = match answer {
             Answer::Topology(topology::Answer::Volumes(volumes)) => volumes,
             Answer::Topology(topology::Answer::Volume(volume)) => vec![volume],
-            Answer::Topology(topology::Answer::Done) | Answer::Custody(_) | Answer::Checkpoint(_) => Vec::new(),
+            Answer::Topology(topology::Answer::Done)
+            | Answer::Custody(_)
+            | Answer::Checkpoint(_)
+            | Answer::Rules(_) => Vec::new(),
         };
         let open = |row: VolumeRow| {
             let places = read::slot_places(&*rows, &row).map_err(|error| broken(&error))?;

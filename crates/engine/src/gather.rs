@@ -156,11 +156,20 @@ impl StoredChunk {
     }
 
     /// The sealed chunk, verified by its name.
-    async fn decode(&self, shards: &[(ShardIndex, VerifiedShard)]) -> Result<Decoded, DecodeError> {
+    pub(crate) async fn decode(&self, shards: &[(ShardIndex, VerifiedShard)]) -> Result<Decoded, DecodeError> {
         let (scheme, plain_bytes, name) = (self.volume.scheme, self.plain_bytes, self.entry.name);
         let pieces = pieces_of(shards);
         off_the_runtime(plain_bytes, move || erasure::decode_verified(scheme, pieces, plain_bytes, &name)).await
     }
+}
+
+/// Why a slot gave no shard.
+#[derive(Clone, Copy)]
+pub(crate) enum Lack {
+    /// Its disk answered, and has no good one.
+    Bad,
+    /// Its disk did not answer.
+    Silent,
 }
 
 /// Shards as the codec takes them.
@@ -203,6 +212,11 @@ impl Engine {
         })
     }
 
+    /// Whether enough shards answer that decode to the chunk's name.
+    pub(crate) async fn verify(&self, chunk: &StoredChunk) -> bool {
+        self.gather(chunk, None, |_| std::future::ready(None::<()>)).await.is_ok()
+    }
+
     /// The chunk for a reader who has its key.
     pub(crate) async fn gather_open(&self, chunk: &StoredChunk, opening: &Opening) -> Result<Gathered<Bytes>, Refusal> {
         self.gather(chunk, None, |pieces| chunk.open(opening, pieces)).await
@@ -233,8 +247,8 @@ impl Engine {
         }
         while good.len() < needed && !running.is_empty() {
             match tokio::time::timeout(hedge_after, running.next()).await {
-                Ok(Some((slot, Some(shard)))) => good.push((slot, shard)),
-                Ok(Some((_, None))) | Err(_) => start(&running, &mut waiting),
+                Ok(Some((slot, Ok(shard)))) => good.push((slot, shard)),
+                Ok(Some((_, Err(_)))) | Err(_) => start(&running, &mut waiting),
                 Ok(None) => break,
             }
         }
@@ -252,7 +266,7 @@ impl Engine {
             start(&running, &mut waiting);
         }
         while let Some((slot, shard)) = running.next().await {
-            good.extend(shard.map(|shard| (slot, shard)));
+            good.extend(shard.ok().map(|shard| (slot, shard)));
         }
         if good.len() == found {
             return Err(unreadable(chunk, found, &error));
@@ -282,34 +296,32 @@ impl Engine {
         slots.into_iter().map(|(index, _)| ShardIndex(index)).collect()
     }
 
-    async fn fetch(&self, chunk: &StoredChunk, slot: ShardIndex) -> (ShardIndex, Option<VerifiedShard>) {
+    pub(crate) async fn fetch(
+        &self,
+        chunk: &StoredChunk,
+        slot: ShardIndex,
+    ) -> (ShardIndex, Result<VerifiedShard, Lack>) {
         let place = chunk.volume.slots[usize::from(slot.0)];
         let address = chunk.address(slot);
-        let Some(store) = self.shards.of(place.node) else { return (slot, None) };
+        let Some(store) = self.shards.of(place.node) else { return (slot, Err(Lack::Silent)) };
         let got = tokio::time::timeout(GET_DEADLINE, store.get(place.disk, &address)).await;
-        if matches!(
+        let is_silent = matches!(
             got,
             Ok(Err(GetError::Unavailable { .. } | GetError::DiskUnavailable { .. } | GetError::UnknownDisk { .. }))
                 | Err(_)
-        ) {
+        );
+        if is_silent {
             self.health.unread(place.disk, self.system.clock.boottime_ms());
         }
-        let shard = match got {
-            Ok(Ok(shard)) if chunk.is_claimed_by(shard.header()) => Some(shard),
-            Ok(Ok(_)) => {
-                self.report(chunk, slot, FaultKind::Lying);
-                None
-            }
-            Ok(Err(error)) => {
-                self.get_failed(chunk, slot, &error);
-                None
-            }
+        match got {
+            Ok(Ok(shard)) if chunk.is_claimed_by(shard.header()) => return (slot, Ok(shard)),
+            Ok(Ok(_)) => self.report(chunk, slot, FaultKind::Lying),
+            Ok(Err(error)) => self.get_failed(chunk, slot, &error),
             Err(_) => {
                 self.health.failed(place.node, self.system.clock.boottime_ms());
-                None
             }
-        };
-        (slot, shard)
+        }
+        (slot, Err(if is_silent { Lack::Silent } else { Lack::Bad }))
     }
 
     fn get_failed(&self, chunk: &StoredChunk, slot: ShardIndex, error: &GetError) {

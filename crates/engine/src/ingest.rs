@@ -38,11 +38,27 @@ use tokio::{
 
 use crate::{
     catalog::{Asked, Snapshot, broken, refusal_of},
+    loss,
     machine::{Answer, Command, Idempotency, Outcome, remembered},
     place::{ChunkId, Placed},
     system::{Engine, off_the_runtime},
     turns::Turn,
 };
+use strongroom_types::rows::RowError;
+
+/// What a sender says of an original before its bytes.
+#[derive(Clone, Debug)]
+pub struct Offered {
+    pub description: Description,
+    /// The lost item that it is a copy of.
+    pub recovers: Option<ItemId>,
+}
+
+impl From<Description> for Offered {
+    fn from(description: Description) -> Self {
+        Self { description, recovers: None }
+    }
+}
 
 /// An upload as its caller finds it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -83,9 +99,10 @@ impl Engine {
     pub async fn open_upload(
         &self,
         actor: Actor,
-        description: Description,
+        offered: impl Into<Offered>,
         idempotency: Idempotency,
     ) -> Result<Opened, Refusal> {
+        let offered = offered.into();
         // Local rows may be stale. If they know the key, read again from the leader before answering.
         let before = match remembered_in(&self.catalog.read_here()?, &actor, &idempotency)? {
             None => None,
@@ -95,7 +112,7 @@ impl Engine {
             Some(Outcome::Done(answer)) => (answer, None),
             // A key that was used for something else is refused where that becomes a record: by `apply`.
             Some(Outcome::Refused(_)) | None => {
-                let (key, open) = self.new_item(description).await?;
+                let (key, open) = self.new_item(offered).await?;
                 let drawn = (open.item, key);
                 let command = custody::Command::OpenUpload(open).into();
                 (self.catalog.submit(actor.clone(), command, Some(idempotency)).await?, Some(drawn))
@@ -184,8 +201,33 @@ impl Engine {
         announced: Announced,
         idempotency: Idempotency,
     ) -> Result<Sealed, Refusal> {
+        let is_fresh = self.is_fresh(item)?;
         let Asked { actor, command, idempotency } = seal_of(actor, item, size_bytes, announced, idempotency);
-        sealed(self.catalog.submit(actor, command, idempotency).await?)
+        self.confirmed(item, is_fresh, self.catalog.submit(actor, command, idempotency).await).await
+    }
+
+    /// Whether an upload is open, came in one stream, and lies where it can be read. Then its puts have shown it to be stored.
+    fn is_fresh(&self, item: ItemId) -> Result<bool, Refusal> {
+        let rows = self.catalog.read_here()?;
+        let read = || -> Result<bool, RowError> {
+            let is_resumed = upload::UPLOADS.read(&*rows, &item)?.is_some_and(|row| row.epoch > UploadEpoch(0));
+            Ok(!is_resumed && ITEMS.read(&*rows, &item)?.is_none() && !loss::lies_in_unreadable_volume(&*rows, item)?)
+        };
+        read().map_err(|error| broken(&error))
+    }
+
+    /// The seal of an upload, once its item is known to be readable. On this answer a camera's card is cleared.
+    async fn confirmed(
+        &self,
+        upload: ItemId,
+        is_fresh: bool,
+        answer: Result<Answer, Refusal>,
+    ) -> Result<Sealed, Refusal> {
+        let sealed = sealed(answer?)?;
+        if !is_fresh || sealed.item != upload {
+            self.confirm_stored(sealed.item).await?;
+        }
+        Ok(sealed)
     }
 
     /// Opens, stores and seals a small original in one go.
@@ -195,11 +237,12 @@ impl Engine {
     pub async fn ingest_original(
         &self,
         actor: Actor,
-        description: Description,
+        offered: impl Into<Offered>,
         data: Bytes,
         announced: Announced,
         idempotency: Idempotency,
     ) -> Result<(Sealed, UploadEnd), Refusal> {
+        let offered = offered.into();
         if data.len() > limits::SMALL_ORIGINAL_BYTES_MAX {
             return Err(Refusal::invalid(msg!(
                 "original-too-large-for-call",
@@ -212,13 +255,15 @@ impl Engine {
             match remembered_in(&rows, &actor, &idempotency)? {
                 Some(Outcome::Done(answer)) => {
                     let sealed = sealed(answer)?;
-                    let item = custody::item::sealed(&*rows, sealed.item).map_err(refusal_of)?;
-                    return Ok((sealed, item.original));
+                    let end = custody::item::sealed(&*rows, sealed.item).map_err(refusal_of)?.original;
+                    drop(rows);
+                    self.confirm_small(sealed.item, actor, offered, data).await?;
+                    return Ok((sealed, end));
                 }
                 // As above, and nothing is stored for such a key.
                 Some(Outcome::Refused(refusal)) => {
                     drop(rows);
-                    self.open_upload(actor, description, idempotency).await?;
+                    self.open_upload(actor, offered, idempotency).await?;
                     return Err(refusal);
                 }
                 None => {}
@@ -226,15 +271,40 @@ impl Engine {
             // A caller who may not open an upload is refused before any byte is stored.
             refuse_early(&*rows, &actor)?;
         }
-        let permit = self.chunk_permit().await;
-        let (key, open) = self.new_item(description).await?;
-        let (step, end) = self.place_small(open.item, key, data).await?;
+        let seal = self.small_seal(offered.clone(), data.clone()).await?;
+        let (new, end) = (seal.open.item, seal.end);
         check_announced(&end, announced)?;
-        drop(permit);
-        let new = open.item;
-        let seal = custody::Command::SealOriginal(SealOriginal { open, step, end });
-        let sealed = sealed(self.catalog.submit(actor, seal.into(), Some(idempotency)).await?)?;
+        let sealed =
+            sealed(self.catalog.submit(actor.clone(), custody::Command::from(seal).into(), Some(idempotency)).await?)?;
+        if offered.recovers.is_some() {
+            self.confirm_stored(sealed.item).await?;
+        } else if sealed.item != new {
+            self.confirm_small(sealed.item, actor, offered, data).await?;
+        }
         Ok((Sealed { was_there: sealed.item != new, ..sealed }, end))
+    }
+
+    /// Stores a small original under a new id, and makes the command that seals it.
+    async fn small_seal(&self, offered: Offered, data: Bytes) -> Result<SealOriginal, Refusal> {
+        let _permit = self.chunk_permit().await;
+        let (key, open) = self.new_item(offered).await?;
+        let (step, end) = self.place_small(open.item, key, data).await?;
+        Ok(SealOriginal { open, step, end })
+    }
+
+    /// Returns once a small item can be read. If it is lost, these bytes become the copy that it is recovered from.
+    async fn confirm_small(&self, item: ItemId, actor: Actor, offered: Offered, data: Bytes) -> Result<(), Refusal> {
+        if self.check_stored(item).await? == loss::Stored::Readable {
+            return Ok(());
+        }
+        // Also where an earlier copy waits: that one may be lost too.
+        let seal = self.small_seal(Offered { recovers: Some(item), ..offered }, data).await?;
+        match self.catalog.submit(actor, custody::Command::from(seal).into(), None).await {
+            // It has been recovered meanwhile.
+            Err(refusal) if refusal.reason == Reason::WrongState => {}
+            sealed => drop(sealed?),
+        }
+        self.confirm_stored(item).await
     }
 
     /// Whether this node's own rows know nothing against a new item under this key. They may be a moment old. That
@@ -273,6 +343,8 @@ impl Engine {
     async fn find_upload(&self, item: ItemId) -> Result<Opened, Refusal> {
         let rows = self.catalog.read().await?;
         if ITEMS.read(&*rows, &item).map_err(|error| broken(&error))?.is_some() {
+            drop(rows);
+            self.confirm_stored(item).await?;
             return Ok(Opened { item, committed_bytes: 0, sealed: true });
         }
         if let Some(Tombstone::Expired(..)) = tombstone(&*rows, item).map_err(|error| broken(&error))? {
@@ -283,11 +355,20 @@ impl Engine {
         Ok(Opened { item, committed_bytes: row.committed_bytes, sealed: false })
     }
 
-    async fn new_item(&self, description: Description) -> Result<(ItemKey, OpenUpload), Refusal> {
+    async fn new_item(&self, offered: Offered) -> Result<(ItemKey, OpenUpload), Refusal> {
         let item = ItemId::new(self.system.draw());
         let (key, wrapped) = self.catalog.new_item_key(item).await?;
         let wrapped_key = ByteVec::from(encode(&wrapped));
-        Ok((key, OpenUpload { item, description, wrapped_key, gateway: self.node }))
+        Ok((
+            key,
+            OpenUpload {
+                item,
+                description: offered.description,
+                wrapped_key,
+                gateway: self.node,
+                recovers: offered.recovers,
+            },
+        ))
     }
 
     /// Waits for room to hold one more chunk: this is where a fast client is slowed down.
@@ -448,8 +529,10 @@ impl UploadStream {
         idempotency: Idempotency,
     ) -> Result<(UploadEnd, Result<Sealed, Refusal>), Refusal> {
         let seal = seal_of(actor, self.id.item, size_bytes, announced, idempotency);
+        let (engine, item) = (self.engine.clone(), self.id.item);
+        let is_fresh = self.id.epoch == UploadEpoch(0) && engine.is_fresh(item)?;
         let (end, answer) = self.finish_with(Some(seal)).await?;
-        Ok((end, answer.expect("a seal was asked for").and_then(sealed)))
+        Ok((end, engine.confirmed(item, is_fresh, answer.expect("a seal was asked for")).await))
     }
 
     async fn finish_with(
@@ -691,7 +774,7 @@ fn runs_of(epoch: UploadEpoch, chunks: &[DurableChunk], is_only_chunk: bool) -> 
     runs
 }
 
-fn run_of(epoch: UploadEpoch, first: ChunkIndex, entry: ChunkEntry, placed: &Placed) -> ManifestRun {
+pub(crate) fn run_of(epoch: UploadEpoch, first: ChunkIndex, entry: ChunkEntry, placed: &Placed) -> ManifestRun {
     ManifestRun {
         first,
         epoch,

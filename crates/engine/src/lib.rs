@@ -20,6 +20,7 @@ pub mod health;
 pub mod ingest;
 pub mod key_ring;
 mod late;
+pub mod loss;
 pub mod machine;
 pub mod memory;
 pub mod migration;

@@ -39,8 +39,12 @@ use strongroom_types::{
 use crate::{
     confined::{self, Panicked},
     policies::{self, POLICY_CHANGES, PolicyChangeRow},
-    readings, rules, witnesses,
+    readings, rules,
+    rules::Awaited,
+    witnesses,
 };
+use strongroom_custody::ingest::upload::SealOriginal;
+use strongroom_custody::organisation::restore::RestoreCluster;
 
 use facts::filled_in;
 pub use facts::voters_now;
@@ -111,6 +115,37 @@ pub enum Command {
     /// What a registered node says of itself, signed by it: [`crate::registrations`].
     #[n(4)]
     NodeSays(#[n(0)] ByteVec),
+    /// Raises the version of the rules without waiting for lost nodes. A program that cannot read this entry stops before it.
+    #[n(5)]
+    RaiseRules,
+    /// Restores the cluster under this version of the rules, whatever version the restored rows have.
+    #[n(6)]
+    Restore(#[n(0)] u32, #[n(1)] Box<RestoreCluster>),
+}
+
+impl Command {
+    /// The first version of the rules that knows it. Before that, a replica may be unable to read it.
+    #[must_use]
+    pub const fn rules_version(&self) -> u32 {
+        use strongroom_custody::Command as Of;
+        match self {
+            Self::Custody(
+                Of::NoteLoss(_)
+                | Of::RecoverChunks(_)
+                | Of::WriteOff(_)
+                | Of::ResumeDisposal(_)
+                | Of::NoteErasedAgain(_)
+                | Of::TransferDisk(_),
+            )
+            | Self::Topology(topology::Command::AbandonVolume(_) | topology::Command::ReviveVolume(_)) => 3,
+            Self::Custody(Of::OpenUpload(open) | Of::SealOriginal(SealOriginal { open, .. }))
+                if open.recovers.is_some() =>
+            {
+                3
+            }
+            _ => 1,
+        }
+    }
 }
 
 impl From<strongroom_custody::Command> for Command {
@@ -135,6 +170,9 @@ pub enum Answer {
     /// Size of the newest published checkpoint.
     #[n(2)]
     Checkpoint(#[n(0)] u64),
+    /// The version of the rules from now on.
+    #[n(3)]
+    Rules(#[n(0)] u32),
 }
 
 /// Answer or refusal, as it is stored and sent.
@@ -238,7 +276,10 @@ fn give_up(rows: &mut dyn Rows, envelope: &Envelope, error: &str) -> Result<Outc
     let context = context_of(rows, envelope)?;
     let act = match &envelope.command {
         Command::Custody(command) => command.act(),
-        Command::Topology(_) | Command::NodeSays(_) | Command::PublishCheckpoint(_) => Act::NodeChange,
+        Command::Topology(_) | Command::NodeSays(_) | Command::PublishCheckpoint(_) | Command::RaiseRules => {
+            Act::NodeChange
+        }
+        Command::Restore(..) => Act::ClusterRestore,
         Command::Tick(_) => Act::ClockTick,
         Command::KeepCheckpoint(_) => Act::PackageRecord,
     };
@@ -299,7 +340,7 @@ fn decide(rows: &mut dyn Rows, envelope: &Envelope) -> Result<Outcome, RowError>
             Actor::Node(_) => {
                 let tick = readings::counted(rows, signed)?;
                 let outcome = decide_custody(rows, envelope, &strongroom_custody::Command::Tick(tick))?;
-                nodes::raise_rules(rows, envelope)?;
+                nodes::raise_rules(rows, envelope, Awaited::All)?;
                 Ok(outcome)
             }
             Actor::Client(_) => refuse(rows, envelope, only_nodes(msg!("to-tick-clock"))),
@@ -309,6 +350,22 @@ fn decide(rows: &mut dyn Rows, envelope: &Envelope) -> Result<Outcome, RowError>
             Actor::Node(by) => node_says(rows, envelope, *by, signed),
             Actor::Client(_) => refuse(rows, envelope, only_nodes(msg!("to-report-node-address"))),
         },
+        Command::RaiseRules => match &envelope.actor {
+            Actor::Node(_) => {
+                nodes::raise_rules(rows, envelope, Awaited::NotLost)?;
+                Ok(Outcome::Done(Answer::Rules(rules::version(rows)?)))
+            }
+            Actor::Client(_) => refuse(rows, envelope, only_nodes(msg!("to-change-topology"))),
+        },
+        Command::Restore(version, restore) => {
+            let before = rules::version(rows)?;
+            rules::set(rows, before.max(*version))?;
+            let outcome = decide_custody(rows, envelope, &restore.clone().into())?;
+            if matches!(outcome, Outcome::Refused(_)) {
+                rules::set(rows, before)?;
+            }
+            Ok(outcome)
+        }
         Command::KeepCheckpoint(seq) => match &envelope.actor {
             Actor::Node(_) => crate::packages::keep(rows, *seq),
             Actor::Client(_) => refuse(rows, envelope, only_nodes(msg!("to-publish-checkpoint"))),
@@ -347,7 +404,9 @@ fn refuse(rows: &mut dyn Rows, envelope: &Envelope, refusal: Refusal) -> Result<
     let context = context_of(rows, envelope)?;
     let record = match &envelope.command {
         Command::Custody(command) => strongroom_custody::apply::refused(rows, &context, command, &refusal)?,
-        Command::NodeSays(_) => strongroom_custody::apply::refused_act(rows, &context, Act::NodeChange, &refusal)?,
+        Command::NodeSays(_) | Command::RaiseRules | Command::Restore(..) => {
+            strongroom_custody::apply::refused_act(rows, &context, Act::NodeChange, &refusal)?
+        }
         Command::Topology(command) if is_recorded(command) => {
             strongroom_custody::apply::refused_act(rows, &context, Act::NodeChange, &refusal)?
         }

@@ -41,6 +41,20 @@ impl MemoryCatalog {
         self.rows.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
+    /// Decides by the newest rules from now on, as if every node had reported them.
+    pub fn raise_rules(&self) {
+        let mut rows = self.rows.lock().unwrap_or_else(PoisonError::into_inner);
+        crate::rules::set(&mut *rows, crate::rules::NEWEST).expect("rows in memory can be read");
+    }
+
+    /// The key of an item or upload, as a voter has it.
+    ///
+    /// # Errors
+    /// `NOT_FOUND` where there is none.
+    pub fn key(&self, item: ItemId) -> Result<ItemKey, Refusal> {
+        self.unwrapped(&self.state(), item)
+    }
+
     fn apply(&self, actor: Actor, command: Command, idempotency: Option<Idempotency>) -> Result<Answer, Refusal> {
         let envelope =
             Envelope { command, actor, wall: self.system.clock.wall(), seed: self.system.draw(), idempotency };

@@ -127,6 +127,24 @@ pub fn of_checkpoint(
     Ok((steps, text.map(|text| parsed(&text)).transpose()?))
 }
 
+/// Whether the newest checkpoint is under another of the cluster's policies than `pinned`. So it is for a moment while
+/// voters change: a disk would refuse the checkpoint although nothing is wrong.
+///
+/// # Errors
+/// [`RowError`] where the rows cannot be read.
+pub fn is_of_other_voters(rows: &dyn Rows, pinned: PolicyFingerprint) -> Result<bool, RowError> {
+    let Some(checkpoint) = crate::machine::CHECKPOINT.read(rows, &())? else { return Ok(false) };
+    if of_checkpoint(rows, checkpoint.size)?.1.is_none_or(|policy| policy.fingerprint() == pinned) {
+        return Ok(false);
+    }
+    for step in changes(rows)? {
+        if parsed(&step.before)?.fingerprint() == pinned || parsed(&step.after)?.fingerprint() == pinned {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 /// What proves a step under the policy before it.
 ///
 /// # Errors

@@ -18,6 +18,7 @@ use strongroom_codec::{
 use strongroom_custody::{
     self as custody, Actor,
     ingest::upload,
+    item::manifest::ManifestRun,
     item::{ItemRow, manifest::ManifestStep},
     request::session::{self, BeginSession, EndSession, Under},
 };
@@ -79,7 +80,7 @@ impl Ticket {
 }
 
 /// Where the chunks of a sealed item are.
-struct Original {
+pub(crate) struct Original {
     item: ItemId,
     size_bytes: u64,
     steps: Vec<ManifestStep>,
@@ -87,8 +88,40 @@ struct Original {
 }
 
 impl Original {
-    fn of(rows: &dyn Rows, item: ItemId) -> Result<Self, Refusal> {
+    pub(crate) fn of(rows: &dyn Rows, item: ItemId) -> Result<Self, Refusal> {
         let row: ItemRow = custody::item::sealed(rows, item).map_err(refusal_of)?;
+        Self::of_size(rows, item, row.original.size_bytes)
+    }
+
+    /// Where the committed chunks of an open upload are.
+    pub(crate) fn of_upload(rows: &dyn Rows, item: ItemId) -> Result<Self, Refusal> {
+        Self::of_size(rows, item, upload::read_upload(rows, item).map_err(refusal_of)?.committed_bytes)
+    }
+
+    /// Every chunk, in order.
+    pub(crate) fn chunks(&self) -> Result<Vec<StoredChunk>, Refusal> {
+        let mut chunks = Vec::new();
+        for run in self.steps.iter().flat_map(|step| &step.runs) {
+            for index in (run.first.0..).take(run.chunks.len()) {
+                chunks.push(self.in_run(run, ChunkIndex(index))?);
+            }
+        }
+        Ok(chunks)
+    }
+
+    fn in_run(&self, run: &ManifestRun, index: ChunkIndex) -> Result<StoredChunk, Refusal> {
+        let volume = self.volumes.iter().find(|(volume, _)| volume.id == run.volume);
+        volume
+            .and_then(|volume| StoredChunk::of(self.item, index, run, volume, self.size_bytes))
+            .ok_or_else(|| self.lacks(index))
+    }
+
+    fn lacks(&self, index: ChunkIndex) -> Refusal {
+        let message = msg!("manifest-chunk-missing", item = self.item, chunk = index);
+        Refusal::new(Reason::Corrupt, "G1", message, msg!("hint-operator-must-investigate"))
+    }
+
+    fn of_size(rows: &dyn Rows, item: ItemId, size_bytes: u64) -> Result<Self, Refusal> {
         let steps = upload::manifest(rows, item).map_err(|error| broken(&error))?;
         let ids: BTreeSet<VolumeId> = steps.iter().flat_map(|step| step.runs.iter().map(|run| run.volume)).collect();
         let volume = |id: VolumeId| {
@@ -97,18 +130,14 @@ impl Original {
             Ok((Arc::new(volume), read::bad_slots_of(rows, id, item).map_err(|error| broken(&error))?))
         };
         let volumes = ids.into_iter().map(volume).collect::<Result<_, Refusal>>()?;
-        Ok(Self { item, size_bytes: row.original.size_bytes, steps, volumes })
+        Ok(Self { item, size_bytes, steps, volumes })
     }
 
     /// A chunk, and what it is opened with.
     fn chunk(&self, key: &ItemKey, index: ChunkIndex) -> Result<(StoredChunk, Opening), Refusal> {
-        let lost = || {
-            let message = msg!("manifest-chunk-missing", item = self.item, chunk = index);
-            Refusal::new(Reason::Corrupt, "G1", message, msg!("hint-operator-must-investigate"))
-        };
-        let run = self.steps.iter().flat_map(|step| &step.runs).find(|run| run.holds(index)).ok_or_else(lost)?;
-        let volume = self.volumes.iter().find(|(volume, _)| volume.id == run.volume).ok_or_else(lost)?;
-        let chunk = StoredChunk::of(self.item, index, run, volume, self.size_bytes).ok_or_else(lost)?;
+        let run = self.steps.iter().flat_map(|step| &step.runs).find(|run| run.holds(index));
+        let run = run.ok_or_else(|| self.lacks(index))?;
+        let chunk = self.in_run(run, index)?;
         let opening = Opening {
             key: key.clone(),
             at: ChunkPosition { item: self.item, upload_epoch: run.epoch, index },
@@ -264,7 +293,12 @@ impl Engine {
         Ok(())
     }
 
-    async fn read_chunk(&self, original: &Original, key: &ItemKey, index: ChunkIndex) -> Result<Bytes, Refusal> {
+    pub(crate) async fn read_chunk(
+        &self,
+        original: &Original,
+        key: &ItemKey,
+        index: ChunkIndex,
+    ) -> Result<Bytes, Refusal> {
         let (mut chunk, opening) = original.chunk(key, index)?;
         self.follow_moves(&mut chunk)?;
         let decoded = match self.gather_open(&chunk, &opening).await? {

@@ -30,7 +30,13 @@ use strongroom_types::{
 use tokio::time::Instant;
 use tracing::{info, warn};
 
-use crate::{catalog::broken, gather::StoredChunk, system::Engine};
+use crate::{
+    catalog::broken,
+    gather::StoredChunk,
+    loss::{self, Probe},
+    system::Engine,
+};
+use strongroom_custody::loss::NoteLoss;
 
 /// Shards that are chosen together; what came of them is committed together.
 const CHOSEN_MAX: usize = 128;
@@ -112,9 +118,13 @@ impl Repairer {
         });
         let tried: Vec<_> = tries.buffer_unordered(AT_ONCE).collect().await;
         let (mut mended, mut report) = (Repaired::default(), Vec::new());
+        let mut lost = BTreeMap::<ItemId, Vec<ChunkIndex>>::new();
         for (row, tried) in tried {
             // What could not even be looked up now is looked up again.
-            let Tried { outcome, bytes } = tried?;
+            let Tried { outcome, bytes, is_lost } = tried?;
+            if is_lost {
+                lost.entry(row.item).or_default().push(row.chunk);
+            }
             mended.tried += 1;
             match outcome {
                 RepairOutcome::Repaired => {
@@ -134,6 +144,9 @@ impl Repairer {
             let (volume, slot, item, chunk) = shard_of(&row);
             report.push(TriedShard { volume, slot, item, chunk, outcome });
         }
+        // The mark takes their shards out of the queue, where they would keep others out.
+        let lost = lost.into_iter().map(|(item, chunks)| (item, chunks.into_iter().collect())).collect();
+        engine.note_loss(NoteLoss { lost, readable: Vec::new() }).await?;
         if !report.is_empty() {
             let report = RepairReport { node: engine.node, disk, shards: report };
             engine.catalog.submit(Actor::Node(engine.node), Command::SettleRepairs(report).into(), None).await?;
@@ -181,12 +194,14 @@ struct Tried {
     outcome: RepairOutcome,
     /// What was written.
     bytes: u64,
+    /// Whether its chunk has too few shards left, whoever answers.
+    is_lost: bool,
 }
 
 impl Engine {
     /// Makes one shard good on a disk of this node.
     async fn mend(&self, keeper: &dyn DiskKeeper, disk: DiskId, row: &RepairRow) -> Result<Tried, Refusal> {
-        let done = |outcome| Ok(Tried { outcome, bytes: 0 });
+        let done = |outcome| Ok(Tried { outcome, bytes: 0, is_lost: false });
         let needed = chunk_of(&*self.catalog.read_here()?, disk, row).map_err(|error| broken(&error))?;
         let Some(chunk) = needed else { return done(RepairOutcome::NotNeeded) };
         let address = chunk.address(row.slot);
@@ -198,7 +213,9 @@ impl Engine {
             }
         }
         let Ok(shard) = self.rebuild(&chunk, row.slot).await else {
-            return done(RepairOutcome::Hindered(Hindrance::TooFewShards));
+            let are_tracked = loss::are_tracked(&*self.catalog.read_here()?).map_err(|error| broken(&error))?;
+            let is_lost = are_tracked && matches!(self.probe(&chunk).await?, Probe::Lost);
+            return Ok(Tried { outcome: RepairOutcome::Hindered(Hindrance::TooFewShards), bytes: 0, is_lost });
         };
         let (checksum, bytes) = (crc32c(&shard.payload), shard.payload.len() as u64);
         if let Err(error) = keeper.mend(shard).await {
@@ -206,7 +223,7 @@ impl Engine {
         }
         let is_right = |header: ShardHeader| chunk.is_claimed_by(&header) && header.payload_crc32c == checksum;
         match keeper.scrub(disk, &address).await {
-            Ok(header) if is_right(header) => Ok(Tried { outcome: RepairOutcome::Repaired, bytes }),
+            Ok(header) if is_right(header) => Ok(Tried { outcome: RepairOutcome::Repaired, bytes, is_lost: false }),
             Ok(_) | Err(_) => done(RepairOutcome::Hindered(Hindrance::NotReadBack)),
         }
     }

@@ -145,7 +145,7 @@ pub fn command(order: &RestoreOrder) -> Envelope {
     let seed = Sha256::new().chain_update(b"strongroom restore\n").chain_update(encode(order)).finalize().into();
     let restore = RestoreCluster { order: order.clone(), now: RestoreNow::default() };
     Envelope {
-        command: strongroom_custody::Command::RestoreCluster(Box::new(restore)).into(),
+        command: crate::machine::Command::Restore(crate::rules::NEWEST, Box::new(restore)),
         actor: Actor::Node(order.plan.node),
         wall,
         seed,

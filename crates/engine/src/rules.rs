@@ -6,7 +6,7 @@
 //! the new command only from then on.
 
 use strongroom_custody::base::rules::{Rules, VERSION};
-use strongroom_topology::{NodeState, read};
+use strongroom_topology::{NodeState, Part, read, unreachable};
 use strongroom_types::{
     NodeId, Reason, Refusal, msg,
     rows::{RowError, Rows, Table},
@@ -14,6 +14,8 @@ use strongroom_types::{
 
 /// The newest version that this program knows.
 pub const NEWEST: u32 = Rules::NEWEST.0;
+/// The first version whose programs can read `Command::RaiseRules`.
+pub const RAISES_WITHOUT_LOST: u32 = 3;
 /// The newest version that the program of each node knows, as that says itself. Absent: 1.
 const KNOWN: Table<NodeId, u32> = Table::new(214, "known_rules");
 
@@ -62,16 +64,43 @@ pub(crate) fn note(rows: &mut dyn Rows, node: NodeId, known: u32) -> Result<(), 
     Ok(())
 }
 
-/// Raises the version to what every node knows. Answers with the one before and the one that counts now, where they differ.
-pub(crate) fn raise(rows: &mut dyn Rows) -> Result<Option<(u32, u32)>, RowError> {
-    let before = version(rows)?;
+/// Which nodes have to know a version before it counts. Removed nodes never have to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Awaited {
+    All,
+    /// Lost nodes may never report again, and closing their loss takes newer rules.
+    NotLost,
+}
+
+/// The newer version that the awaited nodes all know, if there is one.
+///
+/// # Errors
+/// [`RowError`] where the rows cannot be read.
+pub fn next(rows: &dyn Rows, awaited: Awaited) -> Result<Option<u32>, RowError> {
+    let away = if awaited == Awaited::NotLost { unreachable::away(rows)? } else { Vec::new() };
+    let is_lost = |node| away.iter().any(|row| row.lost && row.part == Part { node, disk: None });
     let mut all_know = u32::MAX;
-    for node in read::nodes(rows)?.into_iter().filter(|node| node.state != NodeState::Removed) {
+    for node in read::nodes(rows)?.into_iter().filter(|node| node.state != NodeState::Removed && !is_lost(node.id)) {
         all_know = all_know.min(known(rows, node.id)?);
     }
-    if all_know <= before || all_know == u32::MAX {
-        return Ok(None);
+    Ok((all_know > version(rows)? && all_know != u32::MAX).then_some(all_know))
+}
+
+pub(crate) fn set(rows: &mut dyn Rows, new: u32) -> Result<(), RowError> {
+    if version(rows)? != new {
+        VERSION.write(rows, &(), &new);
     }
-    VERSION.write(rows, &(), &all_know);
-    Ok(Some((before, all_know)))
+    Ok(())
+}
+
+/// Refuses to propose a command that needs a newer version than the cluster decides by.
+///
+/// # Errors
+/// `WRONG_STATE`, with both versions.
+pub fn refuse_newer(version: u32, needed: u32) -> Result<(), Refusal> {
+    if needed <= version {
+        return Ok(());
+    }
+    let message = msg!("command-needs-newer-rules", needed, version);
+    Err(Refusal::new(Reason::WrongState, "", message, msg!("hint-upgrade-every-node")))
 }

@@ -18,7 +18,9 @@ use futures::{StreamExt, stream};
 use strongroom_custody::{
     Actor,
     base::clock,
+    disposal::erasure,
     ingest::upload,
+    item::loss::{LOSSES, RECOVERED},
     item::{manifest, tombstone},
     organisation::scrub::{self, ScrubOrders},
 };
@@ -239,6 +241,10 @@ impl Scrubber {
             strange = self.strange(&*engine.catalog.read().await?, listed)?;
         }
         for (address, standing) in strange {
+            if let Err(GetError::Erased { .. }) = self.keeper.scrub(self.disk, &address).await {
+                // It went after it was listed.
+                continue;
+            }
             if standing == Standing::Misplaced {
                 counts.misplaced += 1;
                 warn!(disk = %self.disk, shard = %address, "the slot of this shard is elsewhere");
@@ -409,7 +415,11 @@ fn standing(rows: &dyn Rows, disk: DiskId, address: &ShardAddress) -> Result<Sta
         let is_here = slot.is_some_and(|slot| slot.disk == disk) && chunk.address(address.slot) == *address;
         return Ok(if is_here { Standing::Named } else { Standing::Misplaced });
     }
-    let goes = tombstone::tombstone(rows, address.item)?.is_some();
+    let goes = match tombstone::tombstone(rows, address.item)? {
+        Some(gone) => erasure::followed(rows, disk)? < Some(gone.record()),
+        // The shards that a recovered item has left behind go with the item.
+        None => RECOVERED.read(rows, &address.item)?.is_some() || LOSSES.read(rows, &address.item)?.is_some(),
+    };
     let comes = upload::UPLOADS.read(rows, &address.item)?.is_some();
     Ok(if goes || comes { Standing::Named } else { Standing::Extra })
 }

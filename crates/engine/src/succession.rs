@@ -38,6 +38,9 @@ pub struct Succession {
 /// Why a replacement does not lead from the voters before it to others.
 #[derive(Debug, thiserror::Error)]
 pub enum SuccessionError {
+    /// The steps do not decode.
+    #[error("could not read the steps")]
+    Steps(#[from] minicbor::decode::Error),
     /// The leaf does not decode.
     #[error("could not read its leaf")]
     Leaf(#[from] LeafError),
@@ -90,6 +93,17 @@ fn shown(rows: &dyn Rows, step: &PolicyChangeRow) -> Result<Succession, Refusal>
     };
     let (salt, leaf) = (*stored.salt.as_bytes(), leaf.to_bytes());
     Ok(Succession { record: stored.record, salt, leaf, proof: String::new(), next })
+}
+
+/// Every policy from `first` on, oldest first, by the encoded steps of [`all`].
+///
+/// # Errors
+/// [`SuccessionError`] for the first step that does not hold.
+pub fn history(first: Policy, steps: &[u8]) -> Result<Vec<Policy>, SuccessionError> {
+    let steps: Vec<Succession> = minicbor::decode(steps)?;
+    follow(first.clone(), steps.clone())?;
+    let later = steps.iter().map(|step| Ok(Policy::parse_canonical(&step.next)?));
+    std::iter::once(Ok(first)).chain(later).collect()
 }
 
 /// The policy that these replacements lead to from `first`.

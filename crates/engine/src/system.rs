@@ -55,6 +55,7 @@ pub struct Engine {
     pub(crate) faults: Arc<Faults>,
     pub(crate) volumes: Arc<Volumes>,
     pub(crate) turns: Arc<Turns>,
+    pub(crate) checks: Arc<crate::loss::Checks>,
     pub(crate) first_streams: Arc<FirstStreams>,
     /// One permit for each chunk that this node holds in memory, whatever for.
     pub(crate) chunks: Arc<Semaphore>,
@@ -81,6 +82,7 @@ impl Engine {
             health,
             faults: Arc::new(Faults::default()),
             turns: Arc::default(),
+            checks: Arc::default(),
             first_streams: Arc::default(),
             chunks: Arc::new(Semaphore::new(limits::GATEWAY_CHUNKS_IN_FLIGHT)),
             late_chunks: Arc::new(Semaphore::new(limits::GATEWAY_LATE_CHUNKS)),

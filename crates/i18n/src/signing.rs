@@ -198,6 +198,18 @@ pub fn told(text: &str) -> Vec<Message> {
             });
             reason(&mut tell);
         }
+        "loss.write-off" => {
+            tell(msg!("sign-loss-write-off", count = lines.all("lost").len()));
+            reason(&mut tell);
+        }
+        "disposal.resume" => {
+            tell(msg!("sign-disposal-resume", record = one("restore")));
+            reason(&mut tell);
+        }
+        "disk.transfer" => {
+            tell(msg!("sign-disk-transfer", disk = one("disk"), node = one("node")));
+            reason(&mut tell);
+        }
         "stray.adopt" => {
             tell(msg!("sign-found-slots-adopt", count = lines.all("slot").len()));
             reason(&mut tell);

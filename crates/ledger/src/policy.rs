@@ -161,6 +161,21 @@ pub enum VerifyError {
 }
 
 impl Policy {
+    /// The texts in a file of one policy or of several, oldest first. An empty line stands between two.
+    fn texts_in(history: &str) -> Vec<&str> {
+        let ends = history.match_indices("\n\n").map(|(at, _)| at + 1).chain([history.len()]);
+        let mut start = 0;
+        ends.map(|end| &history[std::mem::replace(&mut start, end + 1).min(end)..end]).collect()
+    }
+
+    /// Reads a file of one policy or of several, oldest first. There is at least one.
+    ///
+    /// # Errors
+    /// [`PolicyError`] of the first that does not read.
+    pub fn parse_history(history: &str) -> Result<Vec<Self>, PolicyError> {
+        Self::texts_in(history).into_iter().map(Self::parse_canonical).collect()
+    }
+
     /// A policy: one log, its voters, and outside witnesses under a rule. The order of keys does not matter.
     ///
     /// # Errors

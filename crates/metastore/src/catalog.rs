@@ -84,7 +84,9 @@ impl Applier for MachineApplier {
     fn admit(&self, from: NodeId, command: &Bytes) -> Result<(), String> {
         let envelope = read_envelope(command)?;
         // It is the first entry of a new group, which the node that it begins with writes before it starts.
-        if let Command::Custody(strongroom_custody::Command::RestoreCluster(_)) = envelope.command {
+        if let Command::Custody(strongroom_custody::Command::RestoreCluster(_)) | Command::Restore(..) =
+            envelope.command
+        {
             return Err(msg!("restore-refused-cluster-running").english());
         }
         match envelope.actor {
@@ -458,6 +460,18 @@ impl RaftCatalog {
         waits.then(|| self.unwrap(&*rows, item)).transpose()
     }
 
+    /// The keys of a lost item and of the upload that repeats it, for this voter itself. No call gives them to another node.
+    ///
+    /// # Errors
+    /// `NO_LEADER` where this node is no voter.
+    pub async fn recovery_keys(&self, item: ItemId, upload: ItemId) -> Result<Option<[ItemKey; 2]>, Refusal> {
+        let rows = self.read().await?;
+        if strongroom_engine::loss::copy_of(&*rows, item).map_err(|error| broken(&error))? != Some(upload) {
+            return Ok(None);
+        }
+        Ok(Some([self.unwrap(&*rows, item)?, self.unwrap(&*rows, upload)?]))
+    }
+
     fn unwrap(&self, rows: &dyn Rows, item: ItemId) -> Result<ItemKey, Refusal> {
         let bytes = ITEM_KEYS
             .read(rows, &item)
@@ -497,6 +511,10 @@ impl RaftCatalog {
 
     /// Commits commands in one entry, in their order, and gives the answer to each.
     async fn commit<const N: usize>(&self, asked: [Asked; N]) -> Result<[Result<Answer, Refusal>; N], Refusal> {
+        if let Some(needed @ 2..) = asked.iter().map(|asked| asked.command.rules_version()).max() {
+            let version = strongroom_engine::rules::version(&*self.read().await?).map_err(|error| broken(&error))?;
+            strongroom_engine::rules::refuse_newer(version, needed)?;
+        }
         let envelopes = asked.map(|asked| self.envelope(asked));
         let may_repeat = envelopes.iter().all(|envelope| envelope.idempotency.is_some());
         let envelopes = envelopes.map(|envelope| Bytes::from(encode(&envelope)));

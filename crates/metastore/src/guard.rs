@@ -3,7 +3,7 @@
 //! A voter that forgets its vote can vote twice; one that forgets what it cosigned can cosign a fork. Both happen
 //! when somebody puts an old disk image back. The guard remembers the newest vote, the checkpoint that was cosigned
 //! last and the entry that had been applied by then. A node whose databases are behind that does not open: it is
-//! wiped and rejoins under a new id. Applied state that is behind its own log is not a rollback but ordinary replay.
+//! wiped and returns as a learner. Applied state that is behind its own log is not a rollback but ordinary replay.
 //!
 //! Order: databases first, guard second, answer third. A crash in between leaves the databases ahead, which is fine.
 //!
@@ -41,7 +41,8 @@ const SLOTS: usize = 2;
 const WHAT: &str = "the rollback guard";
 
 /// What to do with a node whose metadata is lost or behind. The node cannot know whether the others still have theirs.
-pub(crate) const WHEN_LOST: &str = "delete nothing yet. If the cluster serves without this node, move its metadata away and let it rejoin under a new id. \
+pub(crate) const WHEN_LOST: &str = "delete nothing yet. If the cluster serves without this node, first replace it if it votes (`strongroom cluster voter replace`). \
+    Once it has no vote, move its metadata and its guard file away and start it: it returns as a learner with its disks. \
     If the other nodes have lost theirs too, keep keys and disks, and restore: `strongroom node load-backup`, \
     as docs/operate/restore.md says under \"All metadata is gone\"";
 

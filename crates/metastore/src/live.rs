@@ -23,9 +23,8 @@ use std::{
 };
 
 use rocksdb::{
-    BlockBasedIndexType, BlockBasedOptions, BottommostLevelCompaction, Cache, ColumnFamily, CompactOptions, DB,
-    DBCompressionType, FlushOptions, Options, ReadOptions, SnapshotWithThreadMode, WriteBatch, WriteOptions,
-    checkpoint::Checkpoint,
+    BlockBasedIndexType, BlockBasedOptions, Cache, ColumnFamily, DB, DBCompressionType, FlushOptions, Options,
+    ReadOptions, SnapshotWithThreadMode, WriteBatch, WriteOptions, checkpoint::Checkpoint,
 };
 use strongroom_custody::audit::set_hash::SetHash;
 use strongroom_types::rows::{RowError, Rows, TableId};
@@ -230,14 +229,23 @@ impl Live {
         checkpoint.create_checkpoint(path).tried("write a checkpoint of the state")
     }
 
-    /// Rewrites the column of wrapped keys to its bottom level, so that removed keys leave the disk.
-    pub(crate) fn compact_keys(&self) -> Result<(), StoreError> {
-        let cf = self.cf(KEYS)?;
+    /// Rewrites the column of wrapped keys to its bottom level, so that removed keys leave the disk. Answers with the
+    /// files that it had before.
+    pub(crate) fn compact_keys(&self) -> Result<Vec<PathBuf>, StoreError> {
         self.flush()?;
-        let mut options = CompactOptions::default();
-        options.set_bottommost_level_compaction(BottommostLevelCompaction::Force);
-        self.db.compact_range_cf_opt(cf, None::<&[u8]>, None::<&[u8]>, &options);
-        Ok(())
+        crate::rocks::rewrite(&self.db, KEYS, self.cf(KEYS)?)
+    }
+
+    /// The sequence number of the newest write.
+    pub(crate) fn sequence(&self) -> u64 {
+        self.db.latest_sequence_number()
+    }
+
+    /// Whether a reader still sees the rows as they were before this write. Compactions keep such rows for it.
+    pub(crate) fn has_reader_before(&self, sequence: u64) -> Result<bool, StoreError> {
+        let oldest = self.db.property_int_value("rocksdb.oldest-snapshot-sequence").tried("look for readers")?;
+        // Zero stands for no reader.
+        Ok(oldest.is_none_or(|oldest| (1..sequence).contains(&oldest)))
     }
 
     /// Recomputes the digest of the state, with the entry after which it stands so.
@@ -264,8 +272,9 @@ impl Live {
     }
 
     /// The folder is removed when its last reader is done.
-    pub(crate) fn mark_replaced(&self) {
+    pub(crate) fn mark_replaced(&self) -> PathBuf {
         self.folder.replaced.store(true, Ordering::Release);
+        self.folder.path.clone()
     }
 
     fn check_version(&self) -> Result<(), StoreError> {

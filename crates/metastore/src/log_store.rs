@@ -23,8 +23,8 @@ use openraft::{
     storage::{LogFlushed, RaftLogStorage},
 };
 use rocksdb::{
-    BottommostLevelCompaction, ColumnFamily, CompactOptions, DB, DBCompressionType, DBRecoveryMode, Direction,
-    FlushOptions, IteratorMode, Options, ReadOptions, WriteBatch, WriteOptions,
+    ColumnFamily, DB, DBCompressionType, DBRecoveryMode, Direction, FlushOptions, IteratorMode, Options, ReadOptions,
+    WriteBatch, WriteOptions,
 };
 use strongroom_types::NodeId;
 use tokio::sync::watch;
@@ -205,15 +205,12 @@ impl LogStore {
         Ok(self.log.guard.record_vote(vote)?)
     }
 
-    /// Removes the bytes of purged entries from the files of the database.
-    pub(crate) fn compact(&self) -> Result<(), StoreError> {
+    /// Rewrites the log without its purged entries, and answers with the files that it had before.
+    pub(crate) fn compact(&self) -> Result<Vec<std::path::PathBuf>, StoreError> {
         let cf = self.log.cf(LOG)?;
         // Flushed first, and all of it: the write-ahead log, which holds the entries too, goes with the memtables.
         self.log.db.flush_cfs_opt(&[cf, self.log.cf(META)?], &FlushOptions::default()).tried("flush the log")?;
-        let mut options = CompactOptions::default();
-        options.set_bottommost_level_compaction(BottommostLevelCompaction::Force);
-        self.log.db.compact_range_cf_opt(cf, None::<&[u8]>, None::<&[u8]>, &options);
-        Ok(())
+        crate::rocks::rewrite(&self.log.db, LOG, cf)
     }
 
     async fn run<T: Send + 'static>(

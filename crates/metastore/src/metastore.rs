@@ -250,6 +250,12 @@ pub enum ForgetError {
         /// The entry.
         through: u64,
     },
+    /// A long read still sees the removed rows.
+    #[error("a reader still sees the state from before")]
+    ReaderBehind,
+    /// A compaction failed, or a reader still has the file open.
+    #[error("{} may hold removed rows, and is still on the disk", .0.display())]
+    FileStays(std::path::PathBuf),
     /// An older snapshot is still being sent to another node.
     #[error("an older snapshot is still being read")]
     SnapshotInUse,
@@ -647,7 +653,8 @@ impl Metastore {
 
     /// Makes this node forget what the state no longer holds after entry `through` – wrapped keys above all: the
     /// column of keys is compacted to its bottom level, a snapshot is written after that, older ones are deleted,
-    /// and the log is purged and compacted. Run it on each metadata replica before a disposal is certified.
+    /// and the log is purged and compacted. It waits for readers of older rows first, and looks that the old files are gone.
+    /// Run it on each metadata replica before a disposal is certified.
     ///
     /// # Errors
     /// [`ForgetError`]; it may be asked again.
@@ -656,13 +663,21 @@ impl Metastore {
         let behind = |_| ForgetError::TooSlow { what: "the state", through };
         self.wait_applied(through, within).await.map_err(behind)?;
         let compacted = self.view();
-        let view = compacted.clone();
-        blocking(move || view.live.compact_keys()).await?;
+        let (view, sequence) = (compacted.clone(), compacted.live.sequence());
+        while view.live.has_reader_before(sequence)? {
+            if Instant::now() >= deadline {
+                return Err(ForgetError::ReaderBehind);
+            }
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+        let old_keys = blocking(move || view.live.compact_keys()).await?;
+        // Before the snapshot is written, which links every table that is in use.
+        await_removal(old_keys.into_iter().chain(self.core().state.replaced()).collect(), deadline).await?;
         let first = self.new_snapshot(deadline).await?;
         self.purge_log(through, deadline).await?;
         let core = self.core();
         let shared = Arc::clone(core);
-        blocking(move || shared.log.compact()).await?;
+        await_removal(blocking(move || shared.log.compact()).await?, deadline).await?;
         if !Arc::ptr_eq(&compacted.live, &self.view().live) {
             return Err(ForgetError::Replaced);
         }
@@ -943,4 +958,18 @@ fn has_stopped<E: std::error::Error>(error: E) -> HandleError {
 
 fn snapshot_answer(vote: crate::raft::Vote) -> InstallSnapshotResponse {
     InstallSnapshotResponse { response_cbor: encoding::to_bytes(&SnapshotAnswerRow { vote: vote.into() }).into() }
+}
+
+/// Waits until none of these files is on the disk.
+async fn await_removal(files: Vec<std::path::PathBuf>, deadline: Instant) -> Result<(), ForgetError> {
+    let deadline = deadline.min(Instant::now() + REMOVAL_TIMEOUT);
+    for file in files {
+        while file.try_exists().unwrap_or(true) {
+            if Instant::now() >= deadline {
+                return Err(ForgetError::FileStays(file));
+            }
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    }
+    Ok(())
 }

@@ -16,3 +16,20 @@ pub(crate) fn base_options() -> Options {
     }));
     options
 }
+
+/// Rewrites a column to its bottom level, and answers with the files that it had before. RocksDB's binding drops the errors
+/// of a compaction, so only the absence of those files shows that it worked.
+pub(crate) fn rewrite(
+    db: &rocksdb::DB,
+    name: &str,
+    column: &rocksdb::ColumnFamily,
+) -> Result<Vec<std::path::PathBuf>, crate::StoreError> {
+    use crate::store_error::Tried as _;
+    let files = db.live_files().tried("list the tables of a database")?;
+    let files = files.iter().filter(|file| file.column_family_name == name);
+    let files = files.map(|file| db.path().join(file.name.trim_start_matches('/'))).collect();
+    let mut options = rocksdb::CompactOptions::default();
+    options.set_bottommost_level_compaction(rocksdb::BottommostLevelCompaction::Force);
+    db.compact_range_cf_opt(column, None::<&[u8]>, None::<&[u8]>, &options);
+    Ok(files)
+}

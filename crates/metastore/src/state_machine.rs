@@ -48,6 +48,8 @@ struct State {
     folder: PathBuf,
     applier: Arc<dyn Applier>,
     live: RwLock<Arc<Live>>,
+    /// Folders of states that a snapshot replaced. Each stays until its last reader is done.
+    replaced: Mutex<Vec<std::path::PathBuf>>,
     /// How far the live database is. Changed only by apply and install, which openraft never runs at once.
     applied: Mutex<Applied>,
     /// What applying has taken since the last flush for that reason.
@@ -72,6 +74,7 @@ impl StateMachine {
             folder: folder.to_owned(),
             applier,
             live: RwLock::new(Arc::new(live)),
+            replaced: Mutex::default(),
             applied: Mutex::new(applied),
             unflushed: Mutex::default(),
             recent: Mutex::new(recent),
@@ -141,6 +144,13 @@ impl StateMachine {
 
     pub(crate) fn digest_at(&self, index: u64) -> Option<StateDigest> {
         self.state.recent.lock().unwrap_or_else(PoisonError::into_inner).at(index)
+    }
+
+    /// Folders of replaced states that are still on the disk.
+    pub(crate) fn replaced(&self) -> Vec<std::path::PathBuf> {
+        let mut replaced = self.state.replaced.lock().unwrap_or_else(PoisonError::into_inner);
+        replaced.retain(|folder| folder.exists());
+        replaced.clone()
     }
 
     pub(crate) fn snapshots(&self) -> &Snapshots {
@@ -297,7 +307,7 @@ impl State {
             let mut current = self.live.write().unwrap_or_else(PoisonError::into_inner);
             std::mem::replace(&mut *current, Arc::new(live))
         };
-        old.mark_replaced();
+        self.replaced.lock().unwrap_or_else(PoisonError::into_inner).push(old.mark_replaced());
         self.recent.lock().unwrap_or_else(PoisonError::into_inner).clear();
         tracing::info!(snapshot = manifest.snapshot_id, "snapshot installed");
         self.stands_at(applied);

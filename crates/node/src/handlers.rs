@@ -18,6 +18,7 @@ mod ingest;
 mod inspection;
 mod keys;
 mod ledger;
+pub(crate) mod loss;
 mod machines;
 mod mandate;
 mod organisation;
@@ -53,7 +54,8 @@ use strongroom_proto::{
     request::request_service_server::RequestServiceServer, secret::secret_service_server::SecretServiceServer,
 };
 use strongroom_proto::{
-    inbox::inbox_service_server::InboxServiceServer, search::search_service_server::SearchServiceServer,
+    inbox::inbox_service_server::InboxServiceServer, loss::loss_service_server::LossServiceServer,
+    search::search_service_server::SearchServiceServer,
 };
 use strongroom_topology::NodeState;
 use strongroom_types::limits;
@@ -74,6 +76,7 @@ pub(crate) fn routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::
         .add_service(CatalogServiceServer::new(edge.clone()))
         .add_service(SearchServiceServer::new(edge.clone()))
         .add_service(InboxServiceServer::new(edge.clone()))
+        .add_service(LossServiceServer::new(edge.clone()))
         .add_service(HoldServiceServer::new(edge.clone()))
         .add_service(CaseServiceServer::new(edge.clone()))
         .add_service(CorrectionServiceServer::new(edge.clone()))

@@ -53,6 +53,11 @@ impl Heartbeats {
         (boottime_ms - beat.answered_at_ms <= REACHABLE_MS).then(|| beat.answer.clone())
     }
 
+    /// How far a node had applied the log when it answered last, however long ago.
+    pub(crate) fn applied_index(&self, node: NodeId) -> Option<u64> {
+        self.lock().get(&node).map(|beat| beat.answer.applied_index)
+    }
+
     /// When a node answered last.
     pub(crate) fn answered_at_ms(&self, node: NodeId) -> Option<i64> {
         self.lock().get(&node).map(|beat| beat.answered_at_ms)

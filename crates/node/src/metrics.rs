@@ -148,6 +148,11 @@ pub(crate) fn repair_queue(queued: u64) {
     gauge!("strongroom_repair_queue_shards").set(queued as f64);
 }
 
+pub(crate) fn losses(lost_items: usize, is_frozen: bool) {
+    gauge!("strongroom_lost_items").set(lost_items as f64);
+    gauge!("strongroom_disposal_frozen").set(f64::from(u8::from(is_frozen)));
+}
+
 /// Counts a stream while it lasts.
 pub(crate) struct OpenStream(&'static str);
 

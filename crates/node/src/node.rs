@@ -67,6 +67,8 @@ pub(crate) struct Node {
     pub(crate) samples: Samples,
     pub(crate) clock_key: ClockKey,
     pub(crate) history: History,
+    /// Of a former voter that returns without metadata: the voters of now, and the index of the entry that names them.
+    pub(crate) returning: std::sync::OnceLock<(std::collections::BTreeSet<NodeId>, u64)>,
     pub(crate) settled: Settled,
     pub(crate) proving: crate::jobs::ProofTurns,
     pub(crate) draw_shares: DrawShares,
@@ -173,6 +175,9 @@ impl Node {
         for row in approved.iter().filter(counts) {
             voted.extend(row.wanted.iter().chain([&row.old, &row.new]).map(|node| node.0).filter(|node| *node > 0));
         }
+        if restored.is_none() && !approved.is_empty() {
+            voted.extend(self.genesis.voters.iter().map(|voter| voter.0));
+        }
         voted.extend(restored.iter().flat_map(|restored| &restored.plan.voters).map(|voter| voter.0));
         voted.sort_unstable();
         voted.dedup();
@@ -185,7 +190,22 @@ impl Node {
         let addresses = &group.members.addresses;
         let voter =
             |node: &NodeId| Voter { node_id: node.0, peer_address: addresses.get(node).cloned().unwrap_or_default() };
+        let voted = self.have_voted().map_err(|error| Status::internal(error.to_string()))?;
+        // A node that is silent now still has what it had applied.
+        let applied = |id: NodeId| match id == self.id {
+            true => Some(*self.metastore.applied_watch().borrow()),
+            false => self.beats.applied_index(id),
+        };
+        let is_removed =
+            |id| self.directory.node(id).is_some_and(|row| row.state == strongroom_topology::NodeState::Removed);
+        let voters: std::collections::BTreeSet<_> =
+            voted.into_iter().map(NodeId).chain(group.members.sets.iter().flatten().copied()).collect();
+        let behind = voters.into_iter().filter(|id| !is_removed(*id) && applied(*id) < Some(group.since.index));
+        let behind: Vec<_> = behind.collect();
         Ok(KnownVoters {
+            empty_node_ids: behind.iter().filter(|id| applied(**id) == Some(0)).map(|id| id.0).collect(),
+            behind_node_ids: behind.iter().map(|id| id.0).collect(),
+            lists_behind: true,
             term: group.since.term,
             log_index: group.since.index,
             sets: group.members.sets.iter().map(|set| VoterSet { voters: set.iter().map(voter).collect() }).collect(),

@@ -336,6 +336,7 @@ async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
         samples: Samples::at(config.meta_dir.with_file_name("samples")),
         clock_key,
         history: History::default(),
+        returning: std::sync::OnceLock::new(),
         settled: Settled::default(),
         proving: crate::jobs::ProofTurns::default(),
         draw_shares: DrawShares::open(&config.draws_dir)?,

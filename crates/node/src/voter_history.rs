@@ -6,6 +6,10 @@
 //! knows, and a newer set can only have replaced an older one with a majority that knows both. An entry of a log counts
 //! as said when it is applied. Answers of nodes outside these sets do not count.
 //!
+//! A node that has lost its vote may return without its metadata, as a learner. It has forgotten its promises, so with a node
+//! that still believes an earlier set of voters it could form a majority of that set. It therefore waits until every other present
+//! or former voter knows the newest set. Former voters without metadata return one at a time, the lowest id first.
+//!
 //! ```text
 //!  voters of the genesis file ─ asked ─▶ they name newer ones ─ asked ─▶ … ─▶ enough of the newest have answered
 //! ```
@@ -23,7 +27,11 @@ pub(crate) enum Verdict {
     Unclear,
     /// This node never voted.
     New,
-    /// It was a voter.
+    /// It was a voter, is none any more, and may return as a learner.
+    Former,
+    /// It was a voter, and is none any more. This node has to know the newest voters first.
+    FormerAwaiting(NodeId),
+    /// It was a voter, and may still be one.
     HasVoted {
         /// The voter that knows it.
         witness: NodeId,
@@ -33,6 +41,8 @@ pub(crate) enum Verdict {
 /// The answers so far.
 pub(crate) struct VoterHistory {
     own: NodeId,
+    /// Whether it takes part by the order of a restore.
+    is_restored: bool,
     genesis_voters: BTreeSet<NodeId>,
     /// Voters that are believed although no other one names them.
     proved: BTreeSet<NodeId>,
@@ -44,6 +54,8 @@ pub(crate) struct VoterHistory {
 struct Heard {
     /// It knows that this node voted.
     is_witness: bool,
+    /// The present and former voters that it sees in the way of this node's return; none where its program does not say.
+    in_the_way: Option<Vec<NodeId>>,
     /// Term and index of the entry that names the newest voters, and they; two sets while they change.
     newest: (u64, u64),
     sets: Vec<BTreeSet<NodeId>>,
@@ -57,7 +69,12 @@ struct Heard {
 impl VoterHistory {
     pub(crate) fn new(own: NodeId, genesis: &Genesis) -> Self {
         let genesis_voters: BTreeSet<_> = genesis.voters.iter().copied().collect();
-        Self { own, proved: genesis_voters.clone(), genesis_voters, heard: BTreeMap::new() }
+        Self { own, is_restored: false, proved: genesis_voters.clone(), genesis_voters, heard: BTreeMap::new() }
+    }
+
+    /// The same for a node that follows the order of a restore: what it did before that restore binds nobody.
+    pub(crate) fn after_restore(self) -> Self {
+        Self { is_restored: true, ..self }
     }
 
     /// Takes note of voters that proved themselves: those of the genesis may all be gone.
@@ -86,8 +103,16 @@ impl VoterHistory {
         // Voters of the genesis vote from the first entry on, whether they ever ran or not; but the first of them wrote it. Where the
         // cluster began anew since, another node did.
         let made_the_group = knows_cluster && !answer.restored && self.genesis_voters.first() == Some(&self.own);
+        if self.is_restored && knows_cluster && !answer.restored {
+            // It is catching up, and has not come to the restore yet.
+            return;
+        }
         let heard = self.heard.entry(from).or_default();
-        heard.is_witness |= answer.have_voted.contains(&self.own.0) || made_the_group || votes && !is_genesis_voter;
+        heard.is_witness = answer.have_voted.contains(&self.own.0) || made_the_group || votes && !is_genesis_voter;
+        let comes_later =
+            |node: &&u64| **node >= self.own.0 && (**node == self.own.0 || known.empty_node_ids.contains(node));
+        let in_the_way = known.behind_node_ids.iter().filter(|node| !comes_later(node)).copied().map(NodeId);
+        heard.in_the_way = known.lists_behind.then(|| in_the_way.collect());
         if !sets.is_empty() && (known.term, known.log_index) > heard.newest {
             heard.newest = (known.term, known.log_index);
             heard.sets = sets;
@@ -102,8 +127,20 @@ impl VoterHistory {
     pub(crate) fn verdict(&self) -> Verdict {
         let believed = self.believed();
         let heard = || self.heard.iter().filter(|(from, _)| believed.contains(from));
-        if let Some((witness, _)) = heard().find(|(_, heard)| heard.is_witness) {
-            return Verdict::HasVoted { witness: *witness };
+        // A node that is catching up speaks of the past, so only those with the newest voters decide.
+        let newest = heard().map(|(_, heard)| heard.newest).max();
+        let witness = heard().find(|(_, heard)| heard.is_witness && Some(heard.newest) == newest);
+        if witness.is_none() && heard().any(|(_, heard)| heard.is_witness) {
+            return Verdict::Unclear;
+        }
+        let sets = self.newest(&believed);
+        if let Some((witness, heard)) = witness {
+            if self.heard.values().any(|other| other.newest > heard.newest) && self.is_restored {
+                return Verdict::Unclear;
+            }
+            if heard.in_the_way.is_none() || sets.iter().any(|set| set.contains(&self.own)) {
+                return Verdict::HasVoted { witness: *witness };
+            }
         }
         // Once there is a cluster, a node that knows of none is as new as this one, and can say nothing about it.
         let is_created = self.is_created();
@@ -115,7 +152,20 @@ impl VoterHistory {
             let enough = (set.len() - set.len() / 2).min(others.len());
             others.into_iter().filter(counts).count() >= enough
         };
-        if self.newest(&believed).iter().all(is_enough) { Verdict::New } else { Verdict::Unclear }
+        match witness.map(|(_, heard)| heard.in_the_way.iter().flatten().next()) {
+            _ if !sets.iter().all(is_enough) => Verdict::Unclear,
+            None => Verdict::New,
+            Some(Some(node)) => Verdict::FormerAwaiting(*node),
+            Some(None) if sets.len() == 1 => Verdict::Former,
+            Some(None) => Verdict::Unclear,
+        }
+    }
+
+    /// The index of the entry that names the newest voters.
+    pub(crate) fn newest_index(&self) -> u64 {
+        let believed = self.believed();
+        let heard = self.heard.iter().filter(|(from, _)| believed.contains(from));
+        heard.map(|(_, heard)| heard.newest).max().unwrap_or_default().1
     }
 
     /// Whether there is a cluster already.
@@ -165,16 +215,17 @@ mod tests {
         };
         let log_index = since.trim().parse().expect("a number");
         let sets = sets.split('|').filter(|set| !set.trim().is_empty()).map(set).collect();
-        let voters = Some(KnownVoters { term: 1, log_index, sets, last_log_index: log_index });
+        let voters =
+            Some(KnownVoters { term: 1, log_index, sets, last_log_index: log_index, ..KnownVoters::default() });
         PingResponse { applied_index: log_index, have_voted: have_voted.to_vec(), voters, ..PingResponse::default() }
     }
 
     fn verdict(own: u64, answers: &[(u64, PingResponse)]) -> Verdict {
-        let mut census = VoterHistory::new(NodeId(own), &genesis(3));
+        let mut history = VoterHistory::new(NodeId(own), &genesis(3));
         for (from, answer) in answers {
-            census.note(NodeId(*from), answer);
+            history.note(NodeId(*from), answer);
         }
-        census.verdict()
+        history.verdict()
     }
 
     #[test]
@@ -209,33 +260,71 @@ mod tests {
     }
 
     #[test]
+    fn a_former_voter_returns_once_no_other_one_believes_an_earlier_set() {
+        let says = |behind: &[u64], empty: &[u64]| {
+            let mut answer = knows("1 4 5 @ 30", &[1, 2, 3, 4, 5]);
+            let known = answer.voters.as_mut().expect("it names voters");
+            (known.behind_node_ids, known.empty_node_ids, known.lists_behind) = (behind.into(), empty.into(), true);
+            vec![(1, answer.clone()), (4, answer)]
+        };
+        for (what, own, answers, expected) in [
+            ("all others know", 2, says(&[2], &[2]), Verdict::Former),
+            ("one does not", 2, says(&[2, 3], &[2]), Verdict::FormerAwaiting(NodeId(3))),
+            ("the first of two empty ones", 2, says(&[2, 3], &[2, 3]), Verdict::Former),
+            ("the second of them", 3, says(&[2, 3], &[2, 3]), Verdict::FormerAwaiting(NodeId(2))),
+            ("too few answer", 2, says(&[2], &[2])[..1].to_vec(), Verdict::Unclear),
+            (
+                "only a node that is behind knows",
+                2,
+                vec![(1, knows("1 2 3 @ 9", &[2])), (3, knows("1 2 3 @ 12", &[]))],
+                Verdict::Unclear,
+            ),
+            ("it still votes", 5, says(&[5], &[5]), Verdict::HasVoted { witness: NodeId(1) }),
+        ] {
+            assert_eq!(verdict(own, &answers), expected, "{what}");
+        }
+    }
+
+    #[test]
+    fn after_a_restore_a_node_that_is_catching_up_is_no_witness() {
+        let mut history = VoterHistory::new(NodeId(2), &genesis(3)).after_restore();
+        history.note(NodeId(1), &knows("1 2 3 @ 9", &[1, 2, 3]));
+        assert_eq!(history.verdict(), Verdict::Unclear);
+        history.believe([4, 5, 6].map(NodeId));
+        for voter in [4, 5] {
+            history.note(NodeId(voter), &PingResponse { restored: true, ..knows("4 5 6 @ 90", &[4, 5, 6]) });
+        }
+        assert_eq!(history.verdict(), Verdict::New);
+    }
+
+    #[test]
     fn what_is_in_a_log_has_to_be_applied_first() {
         let behind = PingResponse { applied_index: 5, ..knows("1 2 3 @ 9", &[1, 2]) };
-        let mut census = VoterHistory::new(NodeId(3), &genesis(3));
-        census.note(NodeId(1), &knows("1 2 3 @ 9", &[1, 2]));
-        census.note(NodeId(2), &behind);
-        assert_eq!(census.verdict(), Verdict::Unclear);
-        census.note(NodeId(2), &PingResponse { have_voted: vec![1, 2, 3], ..knows("1 2 3 @ 9", &[]) });
-        assert_eq!(census.verdict(), Verdict::HasVoted { witness: NodeId(2) });
+        let mut history = VoterHistory::new(NodeId(3), &genesis(3));
+        history.note(NodeId(1), &knows("1 2 3 @ 9", &[1, 2]));
+        history.note(NodeId(2), &behind);
+        assert_eq!(history.verdict(), Verdict::Unclear);
+        history.note(NodeId(2), &PingResponse { have_voted: vec![1, 2, 3], ..knows("1 2 3 @ 9", &[]) });
+        assert_eq!(history.verdict(), Verdict::HasVoted { witness: NodeId(2) });
     }
 
     #[test]
     fn voters_that_others_name_are_asked_where_they_are() {
-        let mut census = VoterHistory::new(NodeId(6), &genesis(3));
-        assert_eq!(census.addresses().count(), 0);
-        census.note(NodeId(1), &knows("1 3 4 @ 9", &[]));
-        assert_eq!(census.voters(), [1, 3, 4].map(NodeId).into());
-        assert!(census.addresses().any(|named| *named == (NodeId(4), "n4:1".to_owned())));
+        let mut history = VoterHistory::new(NodeId(6), &genesis(3));
+        assert_eq!(history.addresses().count(), 0);
+        history.note(NodeId(1), &knows("1 3 4 @ 9", &[]));
+        assert_eq!(history.voters(), [1, 3, 4].map(NodeId).into());
+        assert!(history.addresses().any(|named| *named == (NodeId(4), "n4:1".to_owned())));
     }
 
     #[test]
     fn voters_that_proved_themselves_are_enough_where_those_of_the_genesis_are_gone() {
-        let mut census = VoterHistory::new(NodeId(7), &genesis(3));
+        let mut history = VoterHistory::new(NodeId(7), &genesis(3));
         for voter in [4, 5] {
-            census.note(NodeId(voter), &knows("4 5 6 @ 90", &[1, 2, 3, 4, 5, 6]));
+            history.note(NodeId(voter), &knows("4 5 6 @ 90", &[1, 2, 3, 4, 5, 6]));
         }
-        assert_eq!(census.verdict(), Verdict::Unclear);
-        census.believe([NodeId(4)]);
-        assert_eq!(census.verdict(), Verdict::New);
+        assert_eq!(history.verdict(), Verdict::Unclear);
+        history.believe([NodeId(4)]);
+        assert_eq!(history.verdict(), Verdict::New);
     }
 }

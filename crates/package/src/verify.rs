@@ -61,6 +61,7 @@ impl fmt::Display for Trust {
 /// file is the sealed original.
 ///
 /// `policy` must have come from somewhere else than the receipt: published, printed on a stamped letter, or kept.
+/// It may be a history of several policies.
 ///
 /// # Errors
 /// [`ReceiptError`] naming the first thing that is wrong.
@@ -81,11 +82,10 @@ pub fn verify_receipt(
 fn trust(receipt: &Receipt, given: Option<&str>) -> Result<Trust, ReceiptError> {
     let own = receipt.seal().policy.fingerprint();
     let Some(given) = given else { return Ok(Trust::SelfConsistent { policy: own }) };
-    let given = Policy::parse_canonical(given).map_err(ReceiptError::GivenPolicy)?;
-    let policy = given.fingerprint();
-    match receipt.policies().rev().position(|held| *held == given) {
-        Some(voter_changes) => Ok(Trust::Trusted { policy, voter_changes }),
-        None => Err(ReceiptError::OtherPolicy { given: policy, receipt: own }),
+    let given = Policy::parse_history(given).map_err(ReceiptError::GivenPolicy)?;
+    match receipt.policies().rev().enumerate().find(|(_, held)| given.contains(held)) {
+        Some((voter_changes, policy)) => Ok(Trust::Trusted { policy: policy.fingerprint(), voter_changes }),
+        None => Err(ReceiptError::OtherPolicy { given: given[given.len() - 1].fingerprint(), receipt: own }),
     }
 }
 

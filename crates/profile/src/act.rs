@@ -434,6 +434,22 @@ acts! {
     402 StampAuthority "stamp.authority" [Security];
     /// The checkpoint of a day got its time-stamp.
     403 StampCheckpoint "stamp.checkpoint" [];
+    /// A node found that chunks of items have too few shards left.
+    410 ItemLose "item.lose" [];
+    /// Lost items can be read again.
+    411 ItemRecover "item.recover" [];
+    /// Lists lost items.
+    412 LossList "loss.list" [Custodian UnitHead Legal Archivist Head Inspector Ops Auditor];
+    /// Signs that lost items will not come back.
+    413 LossWriteOff "loss.write-off" [Legal Head];
+    /// A restore voids the approvals of a batch or removal.
+    414 DisposalVoid "disposal.void" [];
+    /// Signs that disposal may go on after a restore.
+    415 DisposalResume "disposal.resume" [Legal Head];
+    /// A disk came back with shards that it had erased, and erased them again.
+    416 DisposalEraseAgain "disposal.erase-again" [];
+    /// Gives a disk of a lost node to another node.
+    417 DiskTransfer "disk.transfer" [Ops Security];
     /// An original got its SM3 digest.
     404 ItemSm3 "item.sm3" [];
     /// A node says what a disk holds that restored metadata does not know.

@@ -53,5 +53,7 @@ named! {
         41 ConfirmPasskey = "confirm-passkey",
         42 CheckCertificate = "check-certificate",
         40 CheckDisowned = "check-disowned",
+        43 WriteOffLoss = "write-off-loss",
+        44 ResumeDisposal = "resume-disposal",
     }
 }

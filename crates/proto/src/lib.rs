@@ -41,6 +41,7 @@ pub use strongroom::inbox::v1 as inbox;
 pub use strongroom::ingest::v1 as ingest;
 pub use strongroom::inspection::v1 as inspection;
 pub use strongroom::ledger::v1 as ledger;
+pub use strongroom::loss::v1 as loss;
 pub use strongroom::mandate::v1 as mandate;
 /// Ids and arguments of what people read.
 pub use strongroom::message::v1 as message;

@@ -145,6 +145,14 @@ impl Disk {
         marker::format(path, marker)
     }
 
+    /// Marks a closed disk as another node's. Its shards stay.
+    ///
+    /// # Errors
+    /// [`MarkerError`] where it is not the expected disk, or is in use.
+    pub fn reassign(path: &Path, expected: &ExpectedMarker, to: strongroom_types::NodeId) -> Result<(), MarkerError> {
+        marker::reassign(path, expected, to)
+    }
+
     /// Whether [`Self::format`] would take the folder; it may be absent. Changes nothing.
     ///
     /// # Errors

@@ -167,6 +167,13 @@ pub(crate) fn format(path: &Path, marker: &DiskMarker) -> Result<(), MarkerError
     Ok(())
 }
 
+/// Writes another node into the marker, while it is locked.
+pub(crate) fn reassign(path: &Path, expected: &ExpectedMarker, node: NodeId) -> Result<(), MarkerError> {
+    let (marker, _lock) = open(path, expected)?;
+    let failed = |source| MarkerError::Io { path: path.to_owned(), what: "write the marker", source };
+    write(path, &DiskMarker { node, ..marker }).map_err(failed)
+}
+
 /// What an interrupted format leaves does not count: without a marker nothing was ever stored.
 pub(crate) fn refuse_a_folder_in_use(path: &Path) -> Result<(), MarkerError> {
     let failed = |source| MarkerError::Io { path: path.to_owned(), what: "list the folder", source };

@@ -112,8 +112,18 @@ pub fn item(globals: &Globals, item: &Item) -> Result<(), Failure> {
         "findings",
     ];
     let facts: Vec<_> = facts.into_iter().chain(here.into_iter().filter(|_| item.removed.is_none())).collect();
+    let loss = item.loss.as_ref().map(|loss| {
+        let (lost, size, record) = (loss.lost_bytes, loss.size_bytes, loss.record_seq);
+        match loss.signatures.last().filter(|_| loss.written_off) {
+            Some(signed) => msg!("item-loss-written-off", lost, size, record = signed.record_seq),
+            None => msg!("item-loss-open", lost, size, record),
+        }
+    });
+    let recovered =
+        (item.recovered_record_seq > 0).then(|| msg!("item-was-recovered", record = item.recovered_record_seq));
     let item = json::of(item);
     globals.output().show(&item, |page| {
+        loss.or(recovered).into_iter().for_each(|note| page.tell(note));
         page.thing(&item, &facts);
         prompts(page, &item);
     })
@@ -156,6 +166,7 @@ pub fn request(globals: &Globals, request: Option<Request>) -> Result<(), Failur
                 "state",
                 "act",
                 "items",
+                "lost items",
                 "facts=fields",
                 "requester",
                 "submitted=submitted_at",

@@ -61,6 +61,12 @@ pub fn present_shards_of(cluster: &Cluster, item: &str) -> Vec<StoredShard> {
     shards
 }
 
+/// Whether any disk holds a byte of the item's shards. Erasure leaves their headers.
+#[must_use]
+pub fn has_bytes_of(cluster: &Cluster, item: &str) -> bool {
+    shards_of(cluster, item).iter().any(|shard| shard.payload().iter().any(|&byte| byte != 0))
+}
+
 fn in_segment(node: &str, path: &PathBuf, item: &str) -> Vec<StoredShard> {
     let file = File::open(path).expect("opens");
     let (mut at, mut found) = (BLOCK_BYTES as u64, Vec::new());

@@ -146,6 +146,30 @@ pub enum Command {
     /// Volumes name the disks where their slots were found after that.
     #[n(40)]
     AdoptSlots(#[n(0)] Vec<OrphanSlot>),
+    /// Takes the shards of lost chunks out of the repair queue.
+    #[n(41)]
+    DropRepairs {
+        #[n(0)]
+        volume: VolumeId,
+        #[n(1)]
+        item: ItemId,
+        #[n(2)]
+        chunks: Vec<ChunkIndex>,
+    },
+    /// Stops counting a volume that holds nothing that can be kept.
+    #[n(42)]
+    AbandonVolume(#[n(0)] VolumeId),
+    /// Counts a volume again, if it is abandoned.
+    #[n(43)]
+    ReviveVolume(#[n(0)] VolumeId),
+    /// Gives a disk of a lost node to another node.
+    #[n(44)]
+    TransferDisk {
+        #[n(0)]
+        disk: DiskId,
+        #[n(1)]
+        to: NodeId,
+    },
 }
 
 /// Volumes whose slots are to go elsewhere, in the order in which they should.
@@ -458,6 +482,12 @@ pub enum Answer {
 /// A change of nodes or classes, or a fault, that the ledger records.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum Event {
+    /// A volume with lost slots stopped counting.
+    #[n(41)]
+    VolumeAbandoned {
+        #[n(0)]
+        volume: VolumeId,
+    },
     /// A node was registered.
     #[n(0)]
     NodeRegistered {

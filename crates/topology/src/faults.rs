@@ -133,6 +133,45 @@ pub(crate) fn forget_slot(rows: &mut dyn Rows, volume: VolumeId, slot: ShardInde
     Ok(())
 }
 
+/// Takes every bad shard of a chunk out of the queue.
+pub(crate) fn forget_chunk(
+    rows: &mut dyn Rows,
+    volume: &VolumeRow,
+    item: ItemId,
+    chunk: ChunkIndex,
+) -> Result<(), RowError> {
+    of_chunk(rows, volume, item, chunk)?.values().try_for_each(|row| take_out(rows, volume, row))
+}
+
+/// Gives the bad shards of a disk to the node that has the disk now.
+pub(crate) fn follow_disk(rows: &mut dyn Rows, disk: DiskId, node: NodeId) -> Result<(), RowError> {
+    for row in read::all(&REPAIRS_BY_DISK, rows, &disk)? {
+        if let Some(volume) = VOLUMES.read(rows, &row.volume)? {
+            take_out(rows, &volume, &row)?;
+            put_in(rows, &volume, &RepairRow { node, ..row })?;
+        }
+    }
+    Ok(())
+}
+
+/// The most queued shards that one chunk has in the slots that count, among the first page of each slot's queue.
+pub(crate) fn most_bad_in_a_chunk(
+    rows: &dyn Rows,
+    volume: &VolumeRow,
+    counts: impl Fn(&Slot) -> bool,
+) -> Result<usize, RowError> {
+    let mut bad = BTreeMap::<_, usize>::new();
+    // Nearly always nothing waits in a volume.
+    if !REPAIRS.scan(rows, &volume.id, None, 1)?.is_empty() {
+        for (slot, _) in (0..).map(ShardIndex).zip(&volume.slots).filter(|(_, place)| counts(place)) {
+            for (_, row) in REPAIRS.scan(rows, &InSlot { volume: volume.id, slot }, None, limits::PAGE_ROWS_MAX)? {
+                *bad.entry((row.item, row.chunk)).or_default() += 1;
+            }
+        }
+    }
+    Ok(bad.into_values().max().unwrap_or(0))
+}
+
 /// Gives the queue of data version 1 its order of urgency. Only a migration calls it.
 ///
 /// # Errors

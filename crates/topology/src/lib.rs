@@ -17,6 +17,7 @@
 pub mod command;
 pub mod durability;
 pub mod faults;
+pub mod losses;
 pub mod moves;
 pub mod name;
 pub mod read;
@@ -112,6 +113,10 @@ pub fn apply(rows: &mut dyn Rows, command: &Command) -> Result<Result<Applied, R
         Command::RebalanceSlots(seen) => rebalance::plan(rows, seen),
         Command::RestoreCluster => volumes::begin_anew(rows),
         Command::AdoptSlots(found) => volumes::adopt(rows, found),
+        Command::DropRepairs { volume, item, chunks } => losses::drop_repairs(rows, *volume, *item, chunks),
+        Command::AbandonVolume(volume) => losses::abandon(rows, *volume),
+        Command::ReviveVolume(volume) => losses::revive(rows, *volume),
+        Command::TransferDisk { disk, to } => losses::transfer_disk(rows, *disk, *to),
     };
     outcome::split(outcome)
 }

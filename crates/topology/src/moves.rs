@@ -188,6 +188,9 @@ pub(crate) fn plan(rows: &mut dyn Rows, asked: &PlanMoves) -> Outcome {
     }
     for id in asked.volumes.iter().take(MOVES_MAX) {
         let Some(mut volume) = VOLUMES.read(rows, id)?.filter(|volume| !volume.is_open()) else { continue };
+        if crate::losses::is_abandoned(rows, *id)? {
+            continue;
+        }
         let class = class_of(rows, &volume)?;
         if let Some(position) = under_way.iter().position(|row| row.volume == *id) {
             let row = under_way[position];
@@ -586,21 +589,25 @@ pub struct ClassRisk {
     pub writes: Option<ErasureScheme>,
 }
 
-/// What the volumes of each class survive where these nodes and disks are away as well.
+/// What the volumes of each class survive where these nodes and disks are away as well, and the `full` disks take nothing.
 ///
 /// # Errors
 /// [`RowError`] where the rows cannot be read.
-pub fn risks(rows: &dyn Rows, without: &[Part]) -> Result<Vec<ClassRisk>, RowError> {
+pub fn risks(rows: &dyn Rows, without: &[Part], full: &[DiskId]) -> Result<Vec<ClassRisk>, RowError> {
     let standing = Standing::read(rows)?;
     let gone = |slot: &Slot| without.iter().any(|part| part.has(slot));
     let whole = without.iter().filter(|part| part.disk.is_none()).map(|part| part.node);
     let nodes: Vec<_> = whole.chain(standing.lost.nodes.iter().copied()).collect();
     let disks: Vec<_> =
-        without.iter().filter_map(|part| part.disk).chain(standing.lost.disks.iter().copied()).collect();
+        without.iter().filter_map(|part| part.disk).chain(standing.lost.disks.iter().chain(full).copied()).collect();
     let candidates = Candidates::among(&standing.nodes, Avoid { nodes: &nodes, disks: &disks });
     let mut risks = empty_risks(rows, &candidates)?;
     read::each_volume(rows, |volume| {
-        let alive = volume.slots.iter().filter(|slot| standing.is_alive(slot) && !gone(slot)).count();
+        let is_alive = |slot: &Slot| standing.is_alive(slot) && !gone(slot);
+        let alive = volume.slots.iter().filter(|slot| is_alive(slot)).count();
+        // A volume survives what its weakest chunk does. Only reading tells whether that chunk is lost.
+        let bad = crate::faults::most_bad_in_a_chunk(rows, &volume, is_alive)?;
+        let alive = (alive - bad).max(alive.min(volume.scheme.data()));
         count_risk(&mut risks, &volume, alive);
         Ok(())
     })?;

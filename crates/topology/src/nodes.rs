@@ -194,7 +194,7 @@ fn by_id(mut disks: Vec<DiskRow>) -> Vec<DiskRow> {
     disks
 }
 
-fn living(rows: &dyn Rows, id: NodeId) -> Result<NodeRow, Stop> {
+pub(crate) fn living(rows: &dyn Rows, id: NodeId) -> Result<NodeRow, Stop> {
     let node = NODES.read(rows, &id)?.ok_or_else(|| Refusal::not_found(msg!("the-node", node = id)))?;
     if node.state == NodeState::Removed {
         let message = msg!("node-permanently-removed", node = id);

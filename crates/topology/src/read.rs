@@ -102,17 +102,17 @@ pub fn volumes(rows: &dyn Rows, after: Option<VolumeId>, limit: usize) -> Result
     Ok(VOLUMES.scan(rows, &(), after.as_deref(), limit)?.into_iter().map(|(_, volume)| volume).collect())
 }
 
-/// Shows every volume, by id, page by page.
+/// Shows every volume that is not abandoned, by id, page by page.
 pub(crate) fn each_volume(
     rows: &dyn Rows,
     mut show: impl FnMut(VolumeRow) -> Result<(), RowError>,
 ) -> Result<(), RowError> {
-    let mut after = None;
+    let (mut after, abandoned) = (None, all(&crate::row::ABANDONED, rows, &())?);
     loop {
         let page = volumes(rows, after, limits::PAGE_ROWS_MAX)?;
         let is_last = page.len() < limits::PAGE_ROWS_MAX;
         after = page.last().map(|volume| volume.id);
-        page.into_iter().try_for_each(&mut show)?;
+        page.into_iter().filter(|volume| abandoned.binary_search(&volume.id).is_err()).try_for_each(&mut show)?;
         if is_last {
             return Ok(());
         }

@@ -36,6 +36,8 @@ pub(crate) const MOVES: Table<VolumeId, MoveRow> = Table::new(185, "slot-moves")
 pub(crate) const LEFT: Table<LeftPlace, LeftPlace> = Table::new(186, "left-places");
 /// Nodes and disks that do not answer.
 pub(crate) const UNREACHABLE: Table<Part, UnreachableRow> = Table::new(187, "away");
+/// Volumes that no longer count, because they hold nothing that can be kept.
+pub(crate) const ABANDONED: Table<VolumeId, VolumeId> = Table::new(188, "abandoned-volumes");
 
 /// Places that slots have left, and that may have shards which the new ones lack.
 pub(crate) const OLD_PLACES: Table<LeftPlace, MoveRow> = Table::new(207, "old-places");

@@ -101,6 +101,9 @@ pub(crate) fn move_slot(rows: &mut dyn Rows, asked: &SlotMove) -> Outcome {
     let before = existing(rows, asked.volume)?;
     refuse_no_such_slot(&before, asked.slot)?;
     refuse_unmovable(&before, asked)?;
+    if crate::losses::is_abandoned(rows, before.id)? {
+        return Err(Refusal::not_found(msg!("the-volume", volume = before.id)).into());
+    }
     refuse_bad_target(rows, &before, asked)?;
     let position = usize::from(asked.slot.0);
     let planned = MOVES.read(rows, &before.id)?;
@@ -138,13 +141,23 @@ pub(crate) fn turn_back(rows: &mut dyn Rows, moved: &MoveRow) -> Result<(), RowE
 
 /// Counts a slot of a closed volume at its new place, and no more at the old one.
 fn carry_elsewhere(rows: &mut dyn Rows, bytes: u64, from: &Slot, to: &Slot) -> Result<(), RowError> {
-    change_use(rows, from, |disk| {
-        disk.volumes = disk.volumes.saturating_sub(1);
-        disk.closed_bytes = disk.closed_bytes.saturating_sub(bytes);
-    })?;
-    change_use(rows, to, |disk| {
+    uncount(rows, from, bytes)?;
+    count(rows, to, bytes)
+}
+
+/// Adds a slot of a closed volume to what its disk carries.
+pub(crate) fn count(rows: &mut dyn Rows, slot: &Slot, bytes: u64) -> Result<(), RowError> {
+    change_use(rows, slot, |disk| {
         disk.volumes += 1;
         disk.closed_bytes = disk.closed_bytes.saturating_add(bytes);
+    })
+}
+
+/// The reverse of [`count`].
+pub(crate) fn uncount(rows: &mut dyn Rows, slot: &Slot, bytes: u64) -> Result<(), RowError> {
+    change_use(rows, slot, |disk| {
+        disk.volumes = disk.volumes.saturating_sub(1);
+        disk.closed_bytes = disk.closed_bytes.saturating_sub(bytes);
     })
 }
 
@@ -243,6 +256,7 @@ pub(crate) fn adopt(rows: &mut dyn Rows, found: &[OrphanSlot]) -> Outcome {
         }
     }
     for mut after in changed.into_values() {
+        crate::losses::revive(rows, after.id)?;
         let before = existing(rows, after.id)?;
         match MOVES.read(rows, &after.id)? {
             Some(row) if row.moved => moves::keep_in_mind(rows, &row),
@@ -291,7 +305,7 @@ fn change_use(rows: &mut dyn Rows, slot: &Slot, change: impl FnOnce(&mut DiskUse
     Ok(())
 }
 
-fn existing(rows: &dyn Rows, id: VolumeId) -> Result<VolumeRow, Stop> {
+pub(crate) fn existing(rows: &dyn Rows, id: VolumeId) -> Result<VolumeRow, Stop> {
     Ok(VOLUMES.read(rows, &id)?.ok_or_else(|| Refusal::not_found(msg!("the-volume", volume = id)))?)
 }
 

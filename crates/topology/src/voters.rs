@@ -7,7 +7,17 @@ use std::collections::BTreeSet;
 
 use strongroom_types::NodeId;
 
+use strongroom_types::rows::{RowError, Rows};
+
 use crate::row::{NodeRow, NodeState};
+use crate::{read, unreachable};
+
+/// The voters, and the other nodes that are not lost.
+pub fn candidates(rows: &dyn Rows) -> Result<Vec<NodeRow>, RowError> {
+    let away = unreachable::away(rows)?;
+    let is_lost = |node| away.iter().any(|row| row.lost && row.part.node == node && row.part.disk.is_none());
+    Ok(read::nodes(rows)?.into_iter().filter(|node| node.voter || !is_lost(node.id)).collect())
+}
 
 /// So many voters, as far as there are nodes for it: those of now with others, or without some. Those that are `ready`, because they
 /// answer and hold what a voter holds, come first and stay longest among equals.
@@ -43,7 +53,7 @@ mod tests {
     use strongroom_types::rows::MemoryRows;
 
     use super::*;
-    use crate::{Command, Registration, apply, read};
+    use crate::{Command, Registration, apply};
 
     /// So many nodes in each district, counted through from n1, of whom these vote.
     fn nodes(districts: &[usize], voters: &[u64]) -> Vec<NodeRow> {

@@ -120,6 +120,8 @@ pub const GATEWAY_LATE_CHUNKS: usize = 8;
 pub const UNFINISHED_BYTES_MAX: usize = 192 << 20;
 /// Those of one caller.
 pub const UNFINISHED_BYTES_PER_CALLER_MAX: usize = 64 << 20;
+/// Receipts that one call gives.
+pub const RECEIPTS_PER_CALL_MAX: usize = 100;
 /// A call that is one message arrives within this, and what its bytes take at [`CALL_BYTES_PER_SECOND_MIN`].
 pub const CALL_RECEIVED_MS: u64 = 60 * 1000;
 /// The bytes of a call come no slower: an eighth of 256 kbit/s, for a station sends several originals at once.

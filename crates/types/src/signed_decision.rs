@@ -337,6 +337,24 @@ impl DecisionText {
         Self::of("stray.dispose").about_all("stray", items).about("reason", reason)
     }
 
+    /// Writes off the loss of these items.
+    #[must_use]
+    pub fn write_off(items: &[ItemId], reason: &str) -> Self {
+        Self::of("loss.write-off").about_all("lost", items).about("reason", reason)
+    }
+
+    /// Confirms that holds, cases and revocations are entered again after this restore.
+    #[must_use]
+    pub fn resume_disposal(restore: RecordSeq, reason: &str) -> Self {
+        Self::of("disposal.resume").about("restore", restore).about("reason", reason)
+    }
+
+    /// Gives a disk of a lost node to another node.
+    #[must_use]
+    pub fn transfer_disk(disk: DiskId, to: NodeId, reason: &str) -> Self {
+        Self::of("disk.transfer").about("disk", disk).about("node", to).about("reason", reason)
+    }
+
     /// Approves a removal to a classified carrier: what its receiver signs, and the key that they sign with.
     #[must_use]
     pub fn approve_removal(removal: RemovalId, statement: &[u8], receiver_key: &[u8]) -> Self {

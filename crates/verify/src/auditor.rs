@@ -21,7 +21,7 @@ impl Auditor {
     /// Connects as this identity, and trusts the policy that the context names.
     pub fn connect(context: &Context, identity: Option<&str>) -> Result<Self, Failure> {
         let policy = receipts::policy_of(context)?
-            .map(|text| Policy::parse_canonical(&text))
+            .map(|text| Policy::parse_history(&text).map(|mut history| history.remove(history.len() - 1)))
             .transpose()
             .map_err(|error| Failure::caused_by(msg!("context-policy-unreadable"), with_causes!(error)))?;
         let client = Client::connect(context, identity)?;
@@ -35,7 +35,7 @@ impl Auditor {
     async fn policy(&self) -> Result<Policy, Failure> {
         match &self.policy {
             Some(policy) => Ok(policy.clone()),
-            None => parse_policy(&self.client.ask(FetchPolicyRequest {}).await?.policy),
+            None => parse_policy(&self.client.ask(FetchPolicyRequest::default()).await?.policy),
         }
     }
 

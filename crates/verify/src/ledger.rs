@@ -17,7 +17,8 @@ pub(crate) struct Elsewhere {
 impl Elsewhere {
     /// The checkpoint is verified first: a damaged file must not accuse a cluster.
     pub(crate) fn read(path: &Path, proofs: &[PathBuf], policy: Option<&str>) -> Result<Self, Failure> {
-        let checkpoint = needed(policy)?.verify(text(path)?.as_bytes()).map_err(|error| unproved(path, &error))?;
+        let note = text(path)?;
+        let checkpoint = under_any(path, policy, |policy| policy.verify(note.as_bytes()))?;
         let proof =
             |path: &PathBuf| ConsistencyProof::parse_canonical(&text(path)?).map_err(|error| unproved(path, &error));
         Ok(Self { checkpoint, proofs: proofs.iter().map(proof).collect::<Result<_, _>>()? })
@@ -43,13 +44,24 @@ impl Elsewhere {
 pub(crate) fn inclusion(path: &Path, policy: Option<&str>) -> Result<(RecordSeq, VerifiedCheckpoint), Failure> {
     let proof = TlogProof::parse_canonical(&text(path)?).map_err(|error| unproved(path, &error))?;
     let leaf = proof.leaf().ok_or_else(|| Failure::failed(msg!("proof-leaf-missing")))?;
-    Ok((leaf.seq, proof.verify(&leaf, &needed(policy)?).map_err(|error| unproved(path, &error))?))
+    Ok((leaf.seq, under_any(path, policy, |policy| proof.verify(&leaf, policy))?))
 }
 
-/// The policy that was given, where nothing can be done without one.
-pub(crate) fn needed(policy: Option<&str>) -> Result<Policy, Failure> {
+/// Verifies under the newest of the given policies that takes it. The error is the newest policy's.
+fn under_any<E: std::error::Error>(
+    path: &Path,
+    policies: Option<&str>,
+    verify: impl Fn(&Policy) -> Result<VerifiedCheckpoint, E>,
+) -> Result<VerifiedCheckpoint, Failure> {
+    let policies = needed(policies)?;
+    let found = policies.iter().rev().find_map(|policy| verify(policy).ok());
+    found.map_or_else(|| verify(&policies[policies.len() - 1]), Ok).map_err(|error| unproved(path, &error))
+}
+
+/// The policies that were given, oldest first, where nothing can be done without one.
+pub(crate) fn needed(policy: Option<&str>) -> Result<Vec<Policy>, Failure> {
     let policy = policy.ok_or_else(|| Failure::usage(msg!("verification-policy-required")))?;
-    Policy::parse_canonical(policy)
+    Policy::parse_history(policy)
         .map_err(|error| Failure::caused_by(msg!("given-policy-unreadable"), with_causes!(error)))
 }
 

@@ -158,7 +158,8 @@ impl Verification {
             (Some(typed), _) => {
                 digits(typed).parse().map(Some).map_err(|_| Failure::usage(msg!("policy-fingerprint-invalid")))
             }
-            (None, Some(_)) => Ok(Some(ledger::needed(policy)?.fingerprint())),
+            // A package holds the chain from the first policy to its own, so the oldest one vouches for every package.
+            (None, Some(_)) => Ok(Some(ledger::needed(policy)?[0].fingerprint())),
             (None, None) => Ok(None),
         }
     }

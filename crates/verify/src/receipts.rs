@@ -84,7 +84,9 @@ pub fn verify_proof<T: Provable>(
     let own = proof.policy().fingerprint();
     match policy {
         None => Ok((verdict, Trust::SelfConsistent { policy: own })),
-        Some(given) if given == proof.policy().to_string() => {
+        Some(given)
+            if strongroom_ledger::Policy::parse_history(given).is_ok_and(|given| given.contains(proof.policy())) =>
+        {
             Ok((verdict, Trust::Trusted { policy: own, voter_changes: 0 }))
         }
         Some(_) => Err(Failure::failed(msg!("named-receipt-policy-mismatch", name))),

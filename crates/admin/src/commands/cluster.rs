@@ -9,6 +9,7 @@ mod outsiders;
 mod plans;
 mod restore;
 mod risks;
+mod transfer;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -96,6 +97,10 @@ pub(crate) enum Cluster {
         #[command(subcommand)]
         step: Option<orphans::Orphans>,
     },
+    /// Gives a disk of a lost node to another node, with its shards; two people of ops or security must sign
+    ///
+    /// Example: strongroom cluster transfer-disk DISK --to n7 --reason 系统盘损坏
+    TransferDisk(transfer::TransferDisk),
     #[command(flatten)]
     Machine(Machine),
     /// Advances the clock; trial clusters only
@@ -198,6 +203,7 @@ impl Cluster {
             Self::TimeAuthority(authority) => return authority.run(globals).await,
             Self::Restore(restore) => return restore.run(globals),
             Self::Orphans { step } => return orphans::run(globals, step).await,
+            Self::TransferDisk(transfer) => return transfer.run(globals).await,
             Self::Admission(admission) => match admission.run_offline(globals)? {
                 Some(admission) => Self::Admission(admission),
                 None => return Ok(()),
@@ -212,6 +218,7 @@ impl Cluster {
             | Self::Witness(_)
             | Self::TimeAuthority(_)
             | Self::Restore(_)
+            | Self::TransferDisk(_)
             | Self::Orphans { .. } => Ok(()),
             Self::Admit { request, keys_of } => admission::propose(globals, &client, &request, keys_of).await,
             Self::Admission(admission) => admission.run(globals, &client).await,

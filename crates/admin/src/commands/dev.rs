@@ -186,7 +186,11 @@ async fn add_node(dir: &Path, new: node::NewNode, output: Output) -> Result<(), 
     let mut cluster = DevFolder::open(dir)?;
     let machine = node::prepare(&cluster, &new, &clock::system()?)?;
     let admitted = node::admit(&cluster.context()?, &machine).await?;
-    let name = node::join(&mut cluster, machine, admitted, new.can_vote, &Passphrase::default().on_demand(output))?;
+    // After a restore only the present voters have the ledger's key.
+    let leader = health::status(&cluster).await?.map(|status| status.leader).filter(|leader| !leader.is_empty());
+    let no_voter = || Failure::failed(msg!("dev-cluster-no-voter"));
+    let keys_from = new.can_vote.then(|| leader.as_deref().ok_or_else(no_voter)).transpose()?;
+    let name = node::join(&mut cluster, machine, admitted, keys_from, &Passphrase::default().on_demand(output))?;
     process::start(&cluster.node(&name)?)?;
     health::wait(&cluster, slice::from_ref(&name), UP_TIMEOUT).await?;
     let node = cluster.node(&name)?;

@@ -57,7 +57,12 @@ impl Fsck {
             if !report.unchecked.is_empty() {
                 page.tell(msg!("fsck-unchecked-disk-count", count = report.unchecked.len()));
             }
-            if is_good {
+            if !report.written_off.is_empty() {
+                page.tell(msg!("fsck-written-off-count", count = report.written_off.len()));
+            }
+            if is_good && (report.records.is_none() || !report.unchecked.is_empty()) {
+                page.tell(msg!("fsck-no-faults-in-part"));
+            } else if is_good {
                 page.tell(msg!("fsck-no-faults"));
             }
         })?;
@@ -95,5 +100,6 @@ fn shown(report: &Report) -> Value {
         "troubles": troubles.collect::<Vec<_>>(),
         "damaged_items": named(&report.damaged),
         "lost_items": named(&report.lost),
+        "written_off_items": named(&report.written_off),
     })
 }

@@ -186,6 +186,9 @@ pub(crate) enum Node {
         /// The node's configuration
         #[arg(long, value_name = "FILE")]
         config: PathBuf,
+        /// Takes over a disk of this lost node, with its shards, after `cluster transfer-disk`
+        #[arg(long, value_name = "NODE")]
+        from: Option<strongroom_types::NodeId>,
     },
     /// Removes a disk from a node's configuration and waits until the node has closed it, so that it can be unmounted.
     /// Deletes nothing
@@ -259,7 +262,7 @@ impl Node {
             Self::Migrate(migrate) => migrate.run(globals.output()),
             Self::Run { config, log_json } => run(&config, if log_json { LogFormat::Json } else { LogFormat::Text }),
             Self::CheckConfig { file } => check(globals, &file),
-            Self::AddDisk { folder, config } => disks::add(globals, &folder, &config),
+            Self::AddDisk { folder, config, from } => disks::add(globals, &folder, &config, from),
             Self::RemoveDisk { folder, config, failed } => {
                 if !failed {
                     disks::refuse_in_use(&folder)?;

@@ -14,6 +14,7 @@ use strongroom_proto::disposal::{
     CloseLostRequest, ExecuteDisposalRequest, FetchCertificateRequest, ListDisposalsRequest, PlanDisposalRequest,
     ProposeDisposalRequest, ProposedItem, ShowDisposalRequest, SignDisposalRequest, WithdrawDisposalRequest,
 };
+use strongroom_proto::loss::{ResumeDisposalRequest, ShowFreezeRequest};
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, or_empty, tell_of_more};
 use strongroom_types::{BatchId, DiskId, ItemId, NodeId, PrincipalId, id::IdError, limits, msg};
@@ -93,6 +94,14 @@ pub(crate) enum Disposal {
     ///
     /// Example: strongroom disposal close-lost --disk 9a1b… --reason "burnt with the machine room"
     CloseLost(CloseLost),
+    /// Ends the freeze after a restore, once later holds, cases and revocations are entered again; legal and the head must both sign
+    ///
+    /// Example: strongroom disposal resume --reason 已与纸质台账核对
+    Resume {
+        /// What you compared the cluster with
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+    },
 }
 
 /// A proposal.
@@ -213,6 +222,7 @@ impl Disposal {
                 let what = ("batch", batch);
                 return shown::written(globals, what, "certificate", &path, &certificate, "strongroom verify");
             }
+            Self::Resume { reason } => return resume(globals, &client, reason).await,
             Self::CloseLost(lost) => {
                 let record = client.decide(lost.request()?).await?.record_seq;
                 return globals.output().thing(&json!({ "record": record }), &["record"]);
@@ -266,6 +276,21 @@ fn batch_page(page: &mut Page, batch: &Value) {
             "signed=execution.signatures",
         ],
     );
+}
+
+async fn resume(globals: &Globals, client: &Client, reason: String) -> Result<(), Failure> {
+    let freeze = client.ask(ShowFreezeRequest {}).await?;
+    if !freeze.frozen {
+        return Err(Failure::failed(msg!("disposal-is-not-frozen")));
+    }
+    let request = ResumeDisposalRequest { restore_record_seq: freeze.restore_record_seq, reason, ..Default::default() };
+    let record = client.decide(request).await?.record_seq;
+    let frozen = client.ask(ShowFreezeRequest {}).await?.frozen;
+    let json = serde_json::json!({ "record": record, "frozen": frozen });
+    globals.output().show(&json, |page| {
+        page.thing(&json, &["record"]);
+        page.tell(if frozen { msg!("disposal-resume-signed") } else { msg!("disposal-resumed") });
+    })
 }
 
 #[cfg(test)]

@@ -56,7 +56,11 @@ pub(crate) enum Ledger {
         new_size: u64,
     },
     /// Shows the verification policy for checkpoints, and compares it with the context's
-    Policy,
+    Policy {
+        /// Prints one file with every policy that the cluster has had, which verifies receipts and certificates of any age
+        #[arg(long)]
+        history: bool,
+    },
     /// Hourly digests of all data that determines retention
     #[command(subcommand)]
     Digest(digest::Digest),
@@ -91,7 +95,8 @@ impl Ledger {
                 let proof = auditor.consistency(ProveConsistencyRequest { old_size, new_size }).await?.to_string();
                 globals.output().show(&json!({ "proof": proof }), |page| page.line(proof.trim_end()))
             }
-            Self::Policy => policy(globals, &auditor).await,
+            Self::Policy { history: false } => policy(globals, &auditor).await,
+            Self::Policy { history: true } => policy_history(globals, &auditor).await,
             Self::Digest(command) => command.run(globals, &auditor).await,
             Self::Export { to } => export::records(globals, &auditor, &to).await,
             Self::Rows { to } => export::rows(globals, &auditor, &to).await,
@@ -210,8 +215,39 @@ async fn prove(globals: &Globals, auditor: &Auditor, seq: RecordSeq, to: Option<
     })
 }
 
+/// Prints the policies only if each follows from the one before, and both ends are tied to the context's.
+async fn policy_history(globals: &Globals, auditor: &Auditor) -> Result<(), Failure> {
+    let told = auditor.client.ask(FetchPolicyRequest { history: true }).await?;
+    let policies = strongroom_engine::succession::history(parse_policy(&told.first_policy)?, &told.successions)
+        .map_err(|error| Failure::caused_by(msg!("policy-history-unproved"), with_causes!(error)))?;
+    match auditor.policy.as_ref().map(|own| policies.iter().position(|policy| policy == own)) {
+        None | Some(Some(0)) => {}
+        Some(None) => {
+            return Err(Failure::failed(msg!("policy-differs-from-context")).hint(msg!("hint-fetch-new-policy")));
+        }
+        // Anybody can put a policy of their own before a chain, but the ledger's first record names the true one.
+        Some(Some(_)) => {
+            let newest = Auditor { client: auditor.client.clone(), policy: policies.last().cloned() };
+            let (leaf, ..) = newest.prove_inclusion(RecordSeq(0)).await?;
+            let request = ListRecordsRequest { page_size: 1, ..Default::default() };
+            let first = auditor.client.ask(request).await?.records.into_iter().next().unwrap_or_default();
+            let record = strongroom_custody::Record::from_bytes(&first.record).ok();
+            let named = record.as_ref().and_then(|record| record.bytes(strongroom_custody::Fact::Policy));
+            if check_record(&first)? != leaf || named != Some(policies[0].fingerprint().as_bytes()) {
+                return Err(Failure::failed(msg!("policy-history-unproved")));
+            }
+        }
+    }
+    let history = policies.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n");
+    let fingerprints: Vec<_> = policies.iter().map(|policy| policy.fingerprint().to_string()).collect();
+    let output = globals.output();
+    output.show(&json!({ "fingerprints": fingerprints, "history": history }), |page| page.line(history.trim_end()))?;
+    output.talk(output.say(&msg!("policy-history-fingerprints", fingerprints = fingerprints.join("\n"))));
+    Ok(())
+}
+
 async fn policy(globals: &Globals, auditor: &Auditor) -> Result<(), Failure> {
-    let told = parse_policy(&auditor.client.ask(FetchPolicyRequest {}).await?.policy)?;
+    let told = parse_policy(&auditor.client.ask(FetchPolicyRequest::default()).await?.policy)?;
     let same = auditor.policy.as_ref().map(|own| *own == told);
     let json = json!({
         "fingerprint": told.fingerprint().to_string(),

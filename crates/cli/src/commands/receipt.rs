@@ -31,7 +31,7 @@ impl Receipt {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let Self::Fetch { item, to } = self;
         let policy = receipts::policy_of(&globals.context()?)?;
-        let request = FetchReceiptRequest { item_id: item.into() };
+        let request = FetchReceiptRequest { item_id: item.into(), check_stored: false };
         let receipt = globals.client(Usual::Station)?.ask(request).await?.receipt;
         receipts::verifier(CustodyRecords, policy)(&receipt).map_err(Failure::failed)?;
         let path = to.unwrap_or_else(|| PathBuf::from(format!("{item}.receipt")));

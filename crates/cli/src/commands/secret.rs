@@ -36,7 +36,7 @@ pub(crate) enum Secret {
     ///
     /// Example: strongroom --as station secret seal-device D7 --envelope MF-0031 --found-by recorder --reason "疑似国家秘密，未上传"
     SealDevice(SealDevice),
-    /// Generates the receiver's key pair, offline: NAME.key stays with the receiver, NAME.pub goes into the proposal.
+    /// Generates the receiver's key pair, offline: NAME.key stays with the receiver, NAME.pub goes to the sender.
     /// An OpenSSL key also works
     ///
     /// Example: strongroom secret key lisi --to /media/keys

@@ -143,7 +143,7 @@ async fn receipt(v: &Visit) -> Answer {
     let (index, name) = file(v, &copy)?;
     let GrantedItem { item_id, mut receipt, .. } = copy.items[index].clone();
     if receipt.is_empty() {
-        receipt = v.ask(FetchReceiptRequest { item_id }).await?.receipt;
+        receipt = v.ask(FetchReceiptRequest { item_id, check_stored: false }).await?.receipt;
     }
     Ok(Reply::download(&format!("{name}.receipt"), BYTES, receipt))
 }

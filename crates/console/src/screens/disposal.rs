@@ -41,6 +41,7 @@ pub(super) const TABS: &[(&str, &str, &str)] = &[
     ("/corrections", "更正", "Corrections"),
     ("/quarantine", "隔离待核", "Quarantine"),
     ("/removals", "移交涉密载体", "Removals"),
+    ("/losses", "灭失资料", "Losses"),
 ];
 
 async fn due(v: &Visit) -> Answer {

@@ -150,7 +150,7 @@ fn title(v: &Visit, entry: &InboxEntry) -> String {
 /// Mostly it is what people wrote, which is not translated.
 fn text(v: &Visit, InboxEntry { kind, text, text_typed, .. }: &InboxEntry) -> String {
     match Kind::from_name(kind) {
-        Some(Kind::TendMachines) => v.tell(text, text_typed.as_ref()),
+        Some(Kind::TendMachines | Kind::WriteOffLoss | Kind::ResumeDisposal) => v.tell(text, text_typed.as_ref()),
         Some(Kind::ChangeDisk) => v.value("disk.reason", text),
         Some(Kind::CheckRefusals) => t!(v, "{text} 次", "{text} times"),
         _ => text.clone(),
@@ -163,6 +163,7 @@ fn if_left(v: &Visit, kind: Kind) -> Option<&'static str> {
         (Kind::ApproveRequest, "到期未批即失效", "It lapses if nobody decides"),
         (Kind::ConfirmOral, "逾期未确认即停止提供", "Unconfirmed, nothing more is handed out"),
         (Kind::ReleaseHold, "不签署则继续暂缓", "Unsigned, the hold stands"),
+        (Kind::ResumeDisposal, "不签署则继续暂停销毁", "Unsigned, disposal stays frozen"),
         (Kind::ApproveCorrection, "不批准则维持原状", "Unsigned, nothing changes"),
         (Kind::ApproveUnits, "不批准则维持原状", "Unsigned, nothing changes"),
         (Kind::ApproveDisposal, "不批准则继续保存", "Unsigned, the items are kept"),
@@ -178,6 +179,7 @@ fn address(entry: &InboxEntry) -> Option<String> {
     let id = segment(&entry.subject);
     Some(match Kind::from_name(&entry.kind)? {
         Kind::ApproveRequest | Kind::AttestPaper | Kind::ConfirmOral | Kind::CarryOut => format!("/requests/{id}"),
+        Kind::WriteOffLoss | Kind::ResumeDisposal => "/losses".to_owned(),
         Kind::ReleaseHold => format!("/hold/{id}"),
         Kind::ApproveCorrection => format!("/corrections/{id}"),
         Kind::ApproveDisposal | Kind::ExecuteDisposal | Kind::SignDisposal => format!("/disposals/{id}"),
@@ -219,6 +221,8 @@ const fn english(kind: Kind) -> &'static str {
         Kind::AttestPaper => "Attest the signed form of",
         Kind::ConfirmOral => "Confirm the oral approval of",
         Kind::CarryOut => "Carry out request",
+        Kind::WriteOffLoss => "Recover or write off lost items",
+        Kind::ResumeDisposal => "Resume disposal after restore",
         Kind::ReleaseHold => "Release hold",
         Kind::ApproveCorrection => "Approve correction",
         Kind::ApproveDisposal => "Approve disposal",

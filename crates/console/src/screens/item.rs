@@ -76,7 +76,7 @@ async fn show(v: &Visit) -> Answer {
 
 async fn receipt(v: &Visit) -> Answer {
     let item = entry(v).await?;
-    let receipt = v.ask(FetchReceiptRequest { item_id: item.item_id.clone() }).await?.receipt;
+    let receipt = v.ask(FetchReceiptRequest { item_id: item.item_id.clone(), check_stored: false }).await?.receipt;
     let facts = (v.console.verify_receipt)(&receipt).map_err(|detail| ClientError::Protocol { detail })?;
     if facts.item != v.parse("item")? {
         let detail = v.t("回执属于另一件资料", "the receipt is of another item");
@@ -142,6 +142,18 @@ fn notes(v: &Visit, item: &Item) -> Markup {
         parts::note(Tone::Amber, html! { (words) " " (parts::button(v, &address, verb)) })
     };
     html! {
+        @if let Some(loss) = &item.loss {
+            (parts::note(Tone::Amber, html! {
+                (parts::loss_tag(v, loss)) " "
+                (t!(v, "{} 中有 {} 无法读出。", "Of {}, {} cannot be read.", parts::size(loss.size_bytes), parts::size(loss.lost_bytes)))
+                " " (parts::record(v, loss.record_seq)) " " (parts::button(v, "/losses", v.t("灭失资料", "Losses")))
+            }))
+        } @else if item.recovered_record_seq > 0 {
+            (parts::note(Tone::Plain, html! {
+                (v.t("此资料曾无法读出，现已恢复，与入库时一致。", "This item was lost, and is recovered as it was sealed."))
+                " " (parts::record(v, item.recovered_record_seq))
+            }))
+        }
         @if let Some(gone) = &item.removed {
             @let words = t!(v, "已移至涉密载体 {}，由{}保管。", "It was moved to the classified carrier {}, which {} has.", gone.carrier, gone.organ);
             (note(&words, format!("/removals/{}", segment(&gone.removal_id)), &gone.removal_id))

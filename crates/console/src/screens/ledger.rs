@@ -170,7 +170,7 @@ async fn checkpoint_file(v: &Visit) -> Answer {
 }
 
 async fn policy_file(v: &Visit) -> Answer {
-    let file = v.ask(FetchPolicyRequest {}).await?.policy;
+    let file = v.ask(FetchPolicyRequest::default()).await?.policy;
     Ok(Reply::download("policy.tlog-policy", "application/octet-stream", file))
 }
 

@@ -123,6 +123,9 @@ async fn show(v: &Visit) -> Answer {
         .action(super::forms::button(v, "requests", &request.request_id))
         .action(parts::print_button(v))
         .show(html! {
+            @if !request.lost_item_ids.is_empty() {
+                (parts::note(parts::Tone::Amber, t!(v, "其中 {} 件资料已灭失或部分灭失，无法完整提供。", "Items that are lost or damaged, and cannot be handed out whole: {}", request.lost_item_ids.len())))
+            }
             (parts::chain(v, &chain(v, &request, &people, unit)))
             .split.wide {
                 .stack {

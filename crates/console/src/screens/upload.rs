@@ -233,7 +233,7 @@ async fn seal(v: &Visit) -> Answer {
         Err(error) => return anew(error.into()),
     };
     if sealed.receipt.is_empty() {
-        sealed.receipt = v.ask(FetchReceiptRequest { item_id: sealed.item_id }).await?.receipt;
+        sealed.receipt = v.ask(FetchReceiptRequest { item_id: sealed.item_id, check_stored: false }).await?.receipt;
     }
     let facts = (v.console.verify_receipt)(&sealed.receipt).map_err(|detail| ClientError::Protocol { detail })?;
     if (facts.cluster, facts.size_bytes, facts.sha256) != (v.client.cluster(), size_bytes, sha256) {

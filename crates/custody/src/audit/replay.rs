@@ -131,6 +131,7 @@ const STEPS: &[(Act, Step)] = &[
     (Act::UnitChange, change_unit),
     (Act::DisposalPropose, propose_disposal),
     (Act::DisposalApprove, decide_disposal),
+    (Act::DisposalVoid, void_disposal),
     (Act::DisposalWithdraw, withdraw_disposal),
     (Act::DisposalExecute, execute_disposal),
     (Act::DisposalSign, sign_disposal),
@@ -835,6 +836,15 @@ fn decide_disposal(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> 
         row.approvals.push(said.seq);
     }
     replay.put(&DISPOSALS, &key, &row)
+}
+
+/// No row that counts holds the approvals of a removal.
+fn void_disposal(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
+    if said.record.facts.contains_key(&Fact::Removal) {
+        return Ok(());
+    }
+    let (key, row) = batch(replay, said)?;
+    replay.put(&DISPOSALS, &key, &KeptBatch { state: said.text(Fact::State)?.to_owned(), approvals: Vec::new(), ..row })
 }
 
 fn withdraw_disposal(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | 1 | Records hold English sentences. |
 //! | 2 | Records hold message ids with arguments, so that wording is no part of the rules. |
+//! | 3 | Losses are marked, recovered or written off. A restore voids approvals and freezes disposal. Disks can change nodes. |
 
 use strongroom_types::{
     Message, Refusal, msg,
@@ -21,7 +22,13 @@ pub struct Rules(pub u32);
 
 impl Rules {
     /// The newest version that this program knows.
-    pub const NEWEST: Self = Self(2);
+    pub const NEWEST: Self = Self(3);
+
+    /// Whether these rules know losses, the freeze after a restore, and their commands.
+    #[must_use]
+    pub const fn tracks_losses(self) -> bool {
+        self.0 >= 3
+    }
 
     /// The version by which the cluster decides now.
     ///

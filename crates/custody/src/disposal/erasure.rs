@@ -83,6 +83,17 @@ pub struct NoteErasure {
     pub vkey: String,
 }
 
+/// What a disk erased a second time, because it came back from an older image. Proposed by the disk's node.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct NoteErasedAgain {
+    #[n(0)]
+    pub disk: DiskId,
+    #[n(1)]
+    pub order: RecordSeq,
+    #[n(2)]
+    pub shards: u64,
+}
+
 /// A replica confirms that it holds no key of a batch any more. Proposed by its node.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct AttestKeys {
@@ -492,6 +503,21 @@ pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteErasure) -> Result
         note_batch(decision, node, command, batch)?;
     }
     Ok(command.order)
+}
+
+/// Records that shards had outlived their erasure: a certificate may have said otherwise meanwhile.
+pub(crate) fn note_again(decision: &mut Decision<'_>, command: &NoteErasedAgain) -> Result<RecordSeq, Stop> {
+    let node = decision.node()?;
+    let order = ERASE_ORDERS.read(&*decision.rows, &command.order)?;
+    let order = order.ok_or_else(|| Refusal::not_found(msg!("the-erase-order", order = command.order)))?;
+    let mut facts = BTreeMap::from([
+        (Fact::Order, Value::from(command.order.0)),
+        (Fact::Node, node.to_string().into()),
+        (Fact::Disk, command.disk.as_bytes().as_slice().into()),
+        (Fact::Shards, command.shards.into()),
+    ]);
+    facts.extend(order.batch.map(|batch| named(&*decision.rows, batch)).transpose()?);
+    Ok(decision.record(Act::DisposalEraseAgain, "C4", Vec::new(), facts))
 }
 
 fn note_batch(decision: &mut Decision<'_>, node: NodeId, command: &NoteErasure, batch: BatchId) -> Result<(), Stop> {

@@ -44,6 +44,7 @@ use crate::{
         self, Class, RestrictionKind,
         retention::{self, KeepReason, Keeper},
     },
+    registers::freeze,
     registers::{
         access::{self, PrincipalRow, different_person, role_refused, within_unit},
         decision::Decision,
@@ -544,6 +545,7 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
     let mut row = read(&*decision.rows, command.removal)?;
     about_items(decision, &row)?;
     within_units(&executor, &row)?;
+    freeze::refuse_frozen(&*decision.rows)?;
     let Some(signed) = row.signed.clone().filter(|_| row.state == RemovalState::Signed) else {
         return Err(too_early(&row, msg!("hint-removal-must-be-signed")).into());
     };

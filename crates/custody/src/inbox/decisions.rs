@@ -14,12 +14,18 @@ use crate::{
     },
     inbox::{Desk, Entry, LIST_COST_MAX, TYPED, name_in},
     ingest::quarantine::{QUARANTINE_RELEASES, ReleaseQuarantine},
+    item::{
+        ITEMS,
+        loss::{LOSSES, OPEN_LOSSES},
+    },
+    keeping::transfer::within_item,
     keeping::{
         case::{ArchiveCase, CASES, CaseState, Term},
         correction::{ApproveCorrection, CORRECTIONS},
         hold::{HOLDS, HoldState, ReleaseHold},
         transfer::{AnswerCase, CASE_OFFERS},
     },
+    organisation::after_restore::ResumeDisposal,
     organisation::{
         admission::{ADMISSIONS, ApproveNode, Candidate},
         proposal::{ApproveProfile, PROPOSALS},
@@ -28,6 +34,7 @@ use crate::{
         voters,
     },
     registers::access::whole_agency,
+    registers::freeze,
     request::{
         self, ApproveRequest, REQUESTS_DUE, RequestRow, RequestState, Standing,
         approval::{self, AttestPaper, ConfirmOral},
@@ -39,6 +46,7 @@ use crate::{
         card::{Field, Position},
     },
 };
+use strongroom_types::msg;
 
 /// Every request that is pending or granted has an end that is still to come, so the others are never read.
 pub(super) fn requests(desk: &mut Desk<'_>) -> Result<(), Stop> {
@@ -97,6 +105,41 @@ pub(super) fn request(desk: &mut Desk<'_>, row: &RequestRow) -> Result<(), Stop>
         desk.try_step(entry(Kind::CarryOut, until, rule.executors), begin(under))?;
     }
     Ok(())
+}
+
+/// One entry for all lost items that wait for this person's office. It is overdue from the start, and so stands at the top.
+pub(super) fn losses(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    let mut entry = Entry::new(Kind::WriteOffLoss, &"");
+    desk.each(&OPEN_LOSSES, &(), |desk, _, id| {
+        let (Some(row), Some(item)) = (LOSSES.read(desk.rows, &id)?, ITEMS.read(desk.rows, &id)?) else {
+            return Ok(());
+        };
+        let is_signed = row.signatures.iter().any(|step| step.by == desk.who.id || !desk.has(other_office(step.role)));
+        if !is_signed && within_item(desk.rows, desk.who, id, &item).is_ok() {
+            entry.items += 1;
+            entry.since = Some(entry.since.map_or(row.found_at, |since| since.min(row.found_at)));
+        }
+        Ok(())
+    })?;
+    if entry.items > 0 {
+        let concern = msg!("items-lost", count = entry.items);
+        desk.add(Entry { due: entry.since, concern, rule: "G1".to_owned(), ..entry }, Act::LossWriteOff);
+    }
+    Ok(())
+}
+
+const fn other_office(role: Role) -> Role {
+    if matches!(role, Role::Legal) { Role::Head } else { Role::Legal }
+}
+
+pub(super) fn frozen(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    let Some(row) = freeze::in_force(desk.rows)? else { return Ok(()) };
+    let mut entry =
+        Entry { concern: row.concern(), due: Some(row.state_at), ..Entry::new(Kind::ResumeDisposal, &row.restore) };
+    if let Some(first) = row.signatures.first() {
+        entry = Entry { roles: vec![other_office(first.role)], ..entry.begun(&first.by, first.at, first.seq) };
+    }
+    desk.try_step(entry, ResumeDisposal { restore: row.restore, reason: TYPED.to_owned() }.into())
 }
 
 pub(super) fn holds(desk: &mut Desk<'_>) -> Result<(), Stop> {

@@ -24,6 +24,7 @@ use crate::{
     disposal::erasure,
     field::{activity, long_term, naming},
     ingest::derivation,
+    item::loss::{COPIES, LOSSES},
     item::{
         Description, ITEM_KEYS, ITEMS, ITEMS_BY_UNIT, ItemRow, LabelValue, UploadEnd, index,
         manifest::{self, MANIFEST, ManifestRun, ManifestStep},
@@ -86,6 +87,9 @@ pub struct UploadRow {
     /// The item that its recording was already when it was to be sealed. It never becomes another one.
     #[n(9)]
     pub repeats: Option<ItemId>,
+    /// The lost item that it has to be a copy of. It never becomes an item of its own.
+    #[n(10)]
+    pub recovers: Option<ItemId>,
 }
 
 /// What came of an upload that repeats an item stays this long, for callers who did not get the answer.
@@ -103,6 +107,9 @@ pub struct OpenUpload {
     /// Node that took the call.
     #[n(3)]
     pub gateway: NodeId,
+    /// The lost item that the original is a copy of, whatever its description says.
+    #[n(4)]
+    pub recovers: Option<ItemId>,
 }
 
 /// Gives an upload to a new stream.
@@ -196,6 +203,7 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenUpload) -> Result<
         progress_at: now,
         end: None,
         repeats: None,
+        recovers: command.recovers,
     };
     ITEM_KEYS.write(decision.rows, &command.item, &command.wrapped_key);
     write_upload(decision.rows, command.item, &row);
@@ -268,7 +276,7 @@ pub(crate) fn seal(decision: &mut Decision<'_>, command: &Seal) -> Result<(ItemI
         )
     })?;
     compare(command, &end)?;
-    let before = sealed_before(&*decision.rows, &row.description, &end)?;
+    let before = sealed_before(&*decision.rows, (&row.description, row.recovers), &end)?;
     if let Some(before) = row.repeats.or(before) {
         return repeated(decision, command.item, row, before);
     }
@@ -289,6 +297,9 @@ fn repeated(
 ) -> Result<(ItemId, RecordSeq, UnixMillis), Stop> {
     let item = sealed(&*decision.rows, before)?;
     if row.repeats.is_none() {
+        if decision.rules.tracks_losses() && ITEM_KEYS.read(&*decision.rows, &upload)?.is_some() {
+            COPIES.write(decision.rows, &before, &(before, upload));
+        }
         remove_upload_index(decision.rows, upload, &row);
         row.repeats = Some(before);
         row.progress_at = clock::read(&*decision.rows)?.t.plus_ms(REPEATED_MS - limits::UPLOAD_EXPIRY_MS);
@@ -311,7 +322,14 @@ pub(crate) fn seal_original(
         return Err(Refusal::invalid(msg!("upload-single-call-too-large")).into());
     }
     check_runs(&command.step, ChunkIndex(0), UploadEpoch(0))?;
-    if let Some(before) = sealed_before(&*decision.rows, &command.open.description, &command.end)? {
+    if let Some(before) =
+        sealed_before(&*decision.rows, (&command.open.description, command.open.recovers), &command.end)?
+    {
+        if command.open.recovers.is_some() {
+            // The item is recovered out of this copy.
+            ITEM_KEYS.write(decision.rows, &item, &command.open.wrapped_key);
+            manifest::write(decision.rows, item, ChunkIndex(0), &command.step);
+        }
         // Its chunk is on the disks already.
         let row = UploadRow {
             description: command.open.description.clone(),
@@ -324,6 +342,7 @@ pub(crate) fn seal_original(
             progress_at: clock::read(&*decision.rows)?.t,
             end: Some(command.end),
             repeats: None,
+            recovers: command.open.recovers,
         };
         count(decision.rows, |counters| counters.uploads += 1)?;
         return repeated(decision, item, row, before);
@@ -351,8 +370,15 @@ pub(crate) fn expire(decision: &mut Decision<'_>, command: &ExpireUploads) -> Re
         if UPLOADS_KEPT.read(&*decision.rows, &item)?.is_some() {
             continue;
         }
-        UPLOADS.remove(decision.rows, &item);
-        count(decision.rows, |counters| counters.uploads -= 1)?;
+        if let Some(lost) = row.repeats
+            && COPIES.read(&*decision.rows, &lost)? == Some((lost, item))
+            && LOSSES.read(&*decision.rows, &lost)?.is_some()
+        {
+            // It may be all that is left of that item.
+            let progress_at = now.plus_ms(REPEATED_MS - limits::UPLOAD_EXPIRY_MS);
+            write_upload(decision.rows, item, &UploadRow { progress_at, ..row });
+            continue;
+        }
         expire_upload(decision, item, &row)?;
         expired += 1;
     }
@@ -377,7 +403,16 @@ pub(crate) fn keep_open(rows: &mut dyn Rows, seq: RecordSeq, lost_histories: u8)
     }
 }
 
+/// Expires the copy from which an item has been recovered. It has a key of its own, and must not outlive that item.
+pub(crate) fn expire_copy(decision: &mut Decision<'_>, copy: ItemId, row: &UploadRow) -> Result<(), Stop> {
+    remove_upload_index(decision.rows, copy, row);
+    UPLOADS_KEPT.remove(decision.rows, &copy);
+    expire_upload(decision, copy, row)
+}
+
 fn expire_upload(decision: &mut Decision<'_>, item: ItemId, row: &UploadRow) -> Result<(), Stop> {
+    UPLOADS.remove(decision.rows, &item);
+    count(decision.rows, |counters| counters.uploads -= 1)?;
     let seq = decision.next_seq();
     let debris = EraseList::new([EraseTarget::Item(item)]).expect("one target is a list");
     let mut facts = BTreeMap::from([
@@ -385,6 +420,11 @@ fn expire_upload(decision: &mut Decision<'_>, item: ItemId, row: &UploadRow) -> 
         (Fact::SizeBytes, row.committed_bytes.into()),
     ]);
     facts.extend(erasure::permit_facts(decision, Fact::EraseRoot, &debris)?);
+    if let Some(repeated) = row.repeats
+        && COPIES.read(&*decision.rows, &repeated)? == Some((repeated, item))
+    {
+        COPIES.remove(decision.rows, &repeated);
+    }
     ITEM_KEYS.remove(decision.rows, &item);
     tombstone::bury(decision.rows, item, &Tombstone::Expired(row.description.unit.clone(), seq));
     erasure::order(decision.rows, seq, None, debris);
@@ -446,7 +486,15 @@ fn check_open(decision: &Decision<'_>, station: &PrincipalRow, command: &OpenUpl
         )
         .into());
     }
-    derivation::check(&*decision.rows, station, description)?;
+    match command.recovers {
+        // Nothing is derived by it.
+        Some(item) if LOSSES.read(&*decision.rows, &item)?.is_some() => {}
+        Some(item) => {
+            let (message, remedy) = (msg!("item-not-lost", item), msg!("hint-list-losses"));
+            return Err(Refusal::new(Reason::WrongState, "G1", message, remedy).into());
+        }
+        None => derivation::check(&*decision.rows, station, description)?,
+    }
     check_description(description).map_err(Stop::from)
 }
 
@@ -592,11 +640,19 @@ fn same_original(command: &Seal, item: &ItemRow) -> Result<(ItemId, RecordSeq, U
 
 /// The item that this very recording is already, where it is one: a station that comes back after its idempotency key was
 /// forgotten, or another one that the same camera is docked at, gets that item and no second one.
+/// A copy of a lost item is that item, or is refused.
 fn sealed_before(
     rows: &(impl Rows + ?Sized),
-    description: &Description,
+    (description, recovers): (&Description, Option<ItemId>),
     original: &UploadEnd,
-) -> Result<Option<ItemId>, RowError> {
+) -> Result<Option<ItemId>, Stop> {
+    if let Some(item) = recovers {
+        if sealed(rows, item)?.original == *original {
+            return Ok(Some(item));
+        }
+        let (message, remedy) = (msg!("copy-differs-from-item", item), msg!("hint-copy-must-be-original"));
+        return Err(Refusal::new(Reason::DigestMismatch, "G1", message, remedy).into());
+    }
     let Some(id) = RECORDINGS.read(rows, &recording(description, original))? else { return Ok(None) };
     Ok(ITEMS.read(rows, &id)?.map(|_| id))
 }

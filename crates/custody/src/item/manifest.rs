@@ -1,5 +1,7 @@
 //! Where the chunks of an original are.
 
+use std::collections::BTreeSet;
+
 use strongroom_types::{
     ChunkDigest, ChunkIndex, ItemId, PlacementEpoch, ShardIndex, SubtreeValue, UploadEpoch, VolumeId,
     rows::{Key, RowError, Rows, Table},
@@ -48,6 +50,14 @@ impl ManifestRun {
     pub fn holds(&self, chunk: ChunkIndex) -> bool {
         chunk.0.checked_sub(self.first.0).is_some_and(|position| position < self.chunks.len() as u64)
     }
+
+    /// The run of one of its chunks alone.
+    #[must_use]
+    pub fn only(&self, chunk: ChunkIndex) -> Option<Self> {
+        let entry = *self.chunks.get(usize::try_from(chunk.0.checked_sub(self.first.0)?).ok()?)?;
+        let absent = self.absent.iter().copied().filter(|absent| absent.chunk == chunk).collect();
+        Some(Self { first: chunk, chunks: vec![entry], absent, ..*self })
+    }
 }
 
 /// A shard that was not durable when its chunk counted.
@@ -84,6 +94,35 @@ pub(crate) fn write(rows: &mut dyn Rows, item: ItemId, first: ChunkIndex, step: 
     for run in &step.runs {
         VOLUME_ITEMS.write(rows, &(run.volume, item), &());
     }
+}
+
+/// Replaces the places of single chunks in the steps of an item. Each of `moved` is the run of one chunk.
+pub(crate) fn relocate(rows: &mut dyn Rows, item: ItemId, steps: Vec<ManifestStep>, moved: &[ManifestRun]) {
+    let (mut left, mut kept) = (BTreeSet::new(), BTreeSet::new());
+    for step in steps {
+        if !step.runs.iter().any(|run| moved.iter().any(|one| run.holds(one.first))) {
+            kept.extend(step.runs.iter().map(|run| run.volume));
+            continue;
+        }
+        let mut runs = Vec::<ManifestRun>::new();
+        for old in &step.runs {
+            left.insert(old.volume);
+            for one in (old.first.0..).map_while(|chunk| old.only(ChunkIndex(chunk))) {
+                let one = moved.iter().find(|new| new.first == one.first).cloned().unwrap_or(one);
+                let place = |run: &ManifestRun| (run.epoch, run.volume, run.placement_epoch);
+                kept.insert(one.volume);
+                match runs.last_mut() {
+                    Some(last) if place(last) == place(&one) => {
+                        last.chunks.extend(one.chunks);
+                        last.absent.extend(one.absent);
+                    }
+                    Some(_) | None => runs.push(one),
+                }
+            }
+        }
+        write(rows, item, step.runs[0].first, &ManifestStep { runs });
+    }
+    left.difference(&kept).for_each(|volume| VOLUME_ITEMS.remove(rows, &(*volume, item)));
 }
 
 /// Removes up to `limit` steps of an item that is gone, and says how many there were.

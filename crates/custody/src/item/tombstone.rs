@@ -124,6 +124,16 @@ impl Tombstone {
         }
     }
 
+    /// The record by which it went, which is also the order to erase its shards.
+    #[must_use]
+    pub const fn record(&self) -> RecordSeq {
+        match self {
+            Self::Disposed(was) => was.disposed_by,
+            Self::Expired(_, seq) => *seq,
+            Self::Removed(was) => was.removed_by,
+        }
+    }
+
     /// What became of it, in a few words.
     #[must_use]
     pub fn told(&self) -> Message {

@@ -25,6 +25,7 @@ use crate::{
     ingest::upload::UPLOADS,
     item::{ITEMS, tombstone::TOMBSTONES},
     organisation::restore,
+    registers::freeze,
     registers::{access, decision::Decision},
 };
 
@@ -72,12 +73,12 @@ pub struct DisposeOrphans {
     pub reason: String,
 }
 
-/// Whether one person has signed an adoption, and the second has not.
+/// Whether one person has signed a decision of this act, and the second has not.
 ///
 /// # Errors
 /// [`RowError`] where the rows cannot be read.
-pub fn adoption_waits(rows: &dyn Rows) -> Result<bool, RowError> {
-    Ok(FIRST_SIGNED.read(rows, &signed_key(Act::OrphanAdopt))?.is_some())
+pub fn awaits_second(rows: &dyn Rows, act: Act) -> Result<bool, RowError> {
+    Ok(FIRST_SIGNED.read(rows, &signed_key(act))?.is_some())
 }
 
 /// Whether a disk still has to be looked through.
@@ -176,6 +177,7 @@ pub(crate) fn dispose(decision: &mut Decision<'_>, command: &DisposeOrphans) -> 
             return Err(not_listed(item));
         }
     }
+    freeze::refuse_frozen(&*decision.rows)?;
     if is_second {
         let list = EraseList::new(command.items.iter().copied().map(EraseTarget::Item)).expect("they were counted");
         facts.extend(erasure::permit_facts(decision, Fact::EraseRoot, &list)?);
@@ -187,7 +189,7 @@ pub(crate) fn dispose(decision: &mut Decision<'_>, command: &DisposeOrphans) -> 
 }
 
 /// Takes a signature under a list. Answers whether another person has signed the same list before, and the facts for the record.
-fn sign<T: minicbor::Encode<()>>(
+pub(super) fn sign<T: minicbor::Encode<()>>(
     decision: &mut Decision<'_>,
     act: Act,
     list: &[T],
@@ -205,14 +207,18 @@ fn sign<T: minicbor::Encode<()>>(
         FIRST_SIGNED.write(decision.rows, &key, &(by.id, digest));
         return Ok((false, facts));
     };
-    access::different_person(&by.id, &first, msg!("orphan-decision-needs-two-people"))?;
+    let steps = match act {
+        Act::DiskTransfer => msg!("disk-transfer-needs-two-people"),
+        _ => msg!("orphan-decision-needs-two-people"),
+    };
+    access::different_person(&by.id, &first, steps)?;
     FIRST_SIGNED.remove(decision.rows, &key);
     facts.insert(Fact::DecidedBy, names(&[first, by.id]).into());
     Ok((true, facts))
 }
 
 fn signed_key(act: Act) -> u64 {
-    u64::from(act == Act::OrphanDispose)
+    u64::from(act == Act::OrphanDispose) + 2 * u64::from(act == Act::DiskTransfer)
 }
 
 fn not_listed(stray: &dyn std::fmt::Display) -> Stop {

@@ -18,6 +18,7 @@ use crate::{
         hold::{HOLDS, HoldState},
     },
     organisation::proposal::PROPOSALS,
+    registers::freeze,
     registers::{
         access::{PRINCIPALS, PrincipalRow},
         console::{Console, STEPS_THROUGH},
@@ -27,7 +28,8 @@ use crate::{
 };
 
 /// Acts whose console is remembered, because a second step follows.
-const FIRST_STEPS: [Act; 6] = [
+const FIRST_STEPS: [Act; 7] = [
+    Act::DisposalResume,
     Act::ProfilePropose,
     Act::DisposalApprove,
     Act::SecretApprove,
@@ -37,7 +39,8 @@ const FIRST_STEPS: [Act; 6] = [
 ];
 
 /// Acts that change the machines, or erase without a disposal.
-const BY_CERTIFICATE: [Act; 8] = [
+const BY_CERTIFICATE: [Act; 9] = [
+    Act::DiskTransfer,
     Act::ConsoleSet,
     Act::VoterApprove,
     Act::KeysApprove,
@@ -138,6 +141,7 @@ fn first_step(rows: &dyn Rows, act: Act, subject: &str) -> Result<Option<RecordS
         Act::CorrectionApprove => {
             named(subject, |CorrectionId(id)| CORRECTIONS.read(rows, &newest_first(id)))?.map(|row| row.proposed.seq)
         }
+        Act::DisposalResume => freeze::in_force(rows)?.and_then(|row| Some(row.signatures.first()?.seq)),
         Act::ProfileApprove => named(subject, |name| PROPOSALS.read(rows, &name))?.map(|row| row.seq),
         Act::PasskeyRegister => named(subject, |key| PASSKEYS.read(rows, &key))?.map(|row| row.invited),
         Act::HoldRelease => match named(subject, |id| HOLDS.read(rows, &id))?.map(|row| row.state) {

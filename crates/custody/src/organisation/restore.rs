@@ -30,6 +30,7 @@ use crate::{
         step::Stop,
     },
     ingest::upload,
+    organisation::after_restore,
     organisation::{lapsed, rotation},
     registers::{access, decision::Decision, signature},
 };
@@ -344,7 +345,11 @@ pub(crate) fn restore(decision: &mut Decision<'_>, command: &RestoreCluster) -> 
         (Fact::PolicyText, plan.policy.as_str().into()),
         (Fact::RestoreOrder, encode(order).as_slice().into()),
     ]);
-    Ok(decision.record(Act::ClusterRestore, "C3", Vec::new(), facts))
+    decision.record(Act::ClusterRestore, "C3", Vec::new(), facts);
+    if decision.rules.tracks_losses() {
+        after_restore::void(decision, (seq, clock.wall), &row.decided_by[0])?;
+    }
+    Ok(seq)
 }
 
 /// Who signed, where each of them still may: records of before may know them and not that they left since.

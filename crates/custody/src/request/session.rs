@@ -25,6 +25,7 @@ use crate::{
     inspection::draw,
     item::{ItemRow, refuse_quarantined, sealed, tombstone},
     keeping::{self, case, transfer::within_item},
+    registers::freeze,
     registers::{
         access::{self, PRINCIPALS, PrincipalRow, role_refused},
         decision::{About, Decision},
@@ -517,7 +518,8 @@ pub(super) fn refuse_foreign(row: &SessionRow, id: SessionId, reader: &Principal
 
 pub(super) fn check_running(rows: &(impl Rows + ?Sized), id: SessionId, row: &SessionRow) -> Result<(), Stop> {
     let now = clock::read(rows)?.now();
-    if row.ended.is_some() || clock::is_over(row.ends_at, SESSION_MS, now) {
+    if row.ended.is_some() || clock::is_over(row.ends_at, SESSION_MS, now) || freeze::is_before_restore(rows, row.seq)?
+    {
         let message = msg!("session-ended", session = id);
         return Err(Refusal::new(Reason::GrantEnded, "C5", message, msg!("hint-begin-another-session")).into());
     }

@@ -108,6 +108,7 @@ pub(crate) fn description(unit: &str) -> Description {
 pub(crate) fn open(number: u8, unit: &str) -> OpenUpload {
     OpenUpload {
         item: item(number),
+        recovers: None,
         description: description(unit),
         wrapped_key: vec![number; 4].into(),
         gateway: GATEWAY,
@@ -629,6 +630,12 @@ fn act_of(command: &Command) -> Act {
         Command::SetTimeAuthority(_) => Act::StampAuthority,
         Command::StampCheckpoint(_) => Act::StampCheckpoint,
         Command::NoteSm3(_) => Act::ItemSm3,
+        Command::NoteLoss(_) => Act::ItemLose,
+        Command::RecoverChunks(_) => Act::ItemRecover,
+        Command::WriteOff(_) => Act::LossWriteOff,
+        Command::ResumeDisposal(_) => Act::DisposalResume,
+        Command::NoteErasedAgain(_) => Act::DisposalEraseAgain,
+        Command::TransferDisk(_) => Act::DiskTransfer,
         Command::NoteOrphans(_) => Act::OrphanNote,
         Command::AdoptOrphans(_) => Act::OrphanAdopt,
         Command::DisposeOrphans(_) => Act::OrphanDispose,
@@ -738,6 +745,8 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         Command::BindCase(bind) => bind.items.iter().take(limits::BATCH_ITEMS_MAX).copied().collect(),
         Command::PlaceHold(place) => place.scope.items.iter().take(limits::BATCH_ITEMS_MAX).copied().collect(),
         Command::ProposeCorrection(propose) => propose.mistake.item().into_iter().collect(),
+        Command::RecoverChunks(recover) => vec![recover.item],
+        Command::WriteOff(loss) => loss.items.iter().take(limits::PAGE_ROWS_MAX).copied().collect(),
         Command::DisposeOrphans(dispose) => dispose.items.iter().take(limits::ERASE_TARGETS_MAX).copied().collect(),
         Command::NoteSm3(note) => vec![note.item],
         Command::ProposeDisposal(propose) => {
@@ -760,6 +769,10 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         | Command::NoteAuthorities(_)
         | Command::ChangeMachine(_)
         | Command::ApplyPlan(_)
+        | Command::NoteLoss(_)
+        | Command::ResumeDisposal(_)
+        | Command::NoteErasedAgain(_)
+        | Command::TransferDisk(_)
         | Command::RestoreCluster(_)
         | Command::ReturnNode(_)
         | Command::ApproveRequest(_)

@@ -415,6 +415,7 @@ fn upload() -> UploadRow {
         progress_at: START,
         end: None,
         repeats: None,
+        recovers: None,
     }
 }
 

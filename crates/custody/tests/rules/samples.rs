@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use strongroom_custody::{
     Command,
     base::clock::Reading,
+    disposal::erasure::NoteErasedAgain,
     disposal::{
         ApproveDisposal, DiskOfNode, ExecuteDisposal, ProposeDisposal, ProposedItem, SignDisposal, WithdrawDisposal,
         erasure::{AttestKeys, CloseLost, Keeper, NoteErasure, ReleaseSlots, SweepDisposed},
@@ -38,6 +39,7 @@ use strongroom_custody::{
         consequence::{About, EnterConsequence},
         draw::{CommitDraw, RecordDraw, RevealDraw, TargetInspection},
     },
+    item::manifest::ManifestStep,
     item::sm3::NoteSm3,
     item::{manifest::AbsentShard, query::HoldQuery},
     keeping::{
@@ -47,6 +49,7 @@ use strongroom_custody::{
         hold::{HoldScope, PlaceHold, ReleaseHold},
         transfer::{AnswerCase, OfferCase},
     },
+    loss::{NoteLoss, RecoverChunks, WriteOff},
     organisation::{
         admission::{ApproveNode, Candidate, ProposeNode, WithdrawNode},
         certificates::{NoteAuthorities, NoteCertificate},
@@ -65,6 +68,7 @@ use strongroom_custody::{
         unit_change::{ApproveUnitChange, Moved, ProposeUnitChange, Subject, UnitChange, WithdrawUnitChange},
         voters::{ApproveVoter, ProposeVoter, VotersNow, WithdrawVoter},
     },
+    organisation::{after_restore::ResumeDisposal, disk_transfer::TransferDisk},
     registers::backups::{BeginBackup, FinishBackup, ForgetFolder},
     registers::console::{Console, SetConsoles},
     registers::equipment::DeviceAsset,
@@ -269,6 +273,14 @@ pub(crate) fn of_clients() -> Vec<Command> {
             impossible: None,
         })),
         Command::DisposeOrphans(DisposeOrphans { items: vec![item(9)], reason: "sent again".to_owned() }),
+        Command::WriteOff(WriteOff { items: vec![item(1)], reason: "burnt".to_owned() }),
+        Command::ResumeDisposal(ResumeDisposal { restore: RecordSeq(7), reason: "compared".to_owned() }),
+        Command::TransferDisk(Box::new(TransferDisk {
+            disk: stray().disk,
+            to: NodeId(2),
+            reason: "moved".to_owned(),
+            impossible: None,
+        })),
         Command::ProposeDisposal(ProposeDisposal {
             items: vec![
                 ProposedItem { item: item(7), basis: String::new() },
@@ -746,6 +758,17 @@ pub(crate) fn of_nodes() -> Vec<Command> {
             time: UnixMillis(1_800_000_000_000),
         }),
         Command::NoteSm3(NoteSm3 { item: item(1), digest: [3; 32] }),
+        Command::NoteLoss(NoteLoss {
+            lost: vec![(item(1), [0, 2].map(ChunkIndex).into_iter().collect())],
+            readable: vec![],
+        }),
+        Command::RecoverChunks(RecoverChunks {
+            item: item(1),
+            upload: item(2),
+            step: ManifestStep { runs: vec![] },
+            bytes: 9,
+        }),
+        Command::NoteErasedAgain(NoteErasedAgain { disk: stray().disk, order: RecordSeq(7), shards: 2 }),
         Command::NoteOrphans(NoteOrphans {
             disk: stray().disk,
             slots: vec![stray()],
@@ -894,6 +917,12 @@ pub(crate) const fn number(command: &Command) -> u16 {
         Command::SetTimeAuthority(_) => 402,
         Command::StampCheckpoint(_) => 403,
         Command::NoteSm3(_) => 404,
+        Command::NoteLoss(_) => 410,
+        Command::RecoverChunks(_) => 411,
+        Command::WriteOff(_) => 413,
+        Command::ResumeDisposal(_) => 415,
+        Command::NoteErasedAgain(_) => 416,
+        Command::TransferDisk(_) => 417,
         Command::NoteOrphans(_) => 243,
         Command::AdoptOrphans(_) => 244,
         Command::DisposeOrphans(_) => 245,
@@ -958,6 +987,7 @@ fn there_is_a_sample_of_every_command() {
             .chain(331..=332)
             .chain(340..=342)
             .chain(400..=404)
+            .chain([410, 411, 413, 415, 416, 417])
             .collect::<Vec<_>>()
     );
 }

@@ -66,6 +66,9 @@ fn what_is_signed_is_what_ends_retention_opens_footage_or_says_who_may() {
         Act::PasskeyOffer,
         Act::PasskeyConfirm,
         Act::PasskeyRegister,
+        Act::LossWriteOff,
+        Act::DisposalResume,
+        Act::DiskTransfer,
     ];
     let known: BTreeSet<_> = expected.map(Act::name).into_iter().collect();
     assert!(acts.is_subset(&known), "{acts:?}");

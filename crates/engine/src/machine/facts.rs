@@ -14,6 +14,8 @@ use strongroom_custody::{
     },
     ingest::upload::{CommitProgress, SealOriginal},
     inspection::draw::{self, CommitDraw, RecordDraw},
+    loss::RecoverChunks,
+    organisation::disk_transfer::TransferDisk,
     organisation::{
         admission::{self, ApproveNode, Candidate, ProposeNode},
         machines::ChangeMachine,
@@ -75,6 +77,15 @@ pub(super) fn filled_in(
         let adopt = topology::Command::AdoptSlots(told.slots.clone());
         let impossible = topology::apply(&mut Overlay::new(rows), &adopt)?.err();
         return Ok(Ok(Some(Of::AdoptOrphans(Box::new(AdoptOrphans { impossible, ..(**told).clone() })))));
+    }
+    if let Of::TransferDisk(told) = command {
+        let transfer = topology::Command::TransferDisk { disk: told.disk, to: told.to };
+        let impossible = topology::apply(&mut Overlay::new(rows), &transfer)?.err();
+        return Ok(Ok(Some(Of::TransferDisk(Box::new(TransferDisk { impossible, ..(**told).clone() })))));
+    }
+    if let Of::RecoverChunks(told) = command {
+        let filled = |step| Of::RecoverChunks(RecoverChunks { step, ..told.clone() });
+        return Ok(late::step(rows, &told.step)?.map(|step| step.map(filled)));
     }
     if let Of::ReleaseSlots(_) = command {
         let left = topology::moves::left(rows, limits::ERASE_TARGETS_MAX)?;

@@ -1,9 +1,13 @@
 //! What a granted command of custody means for the other parts of the state: votes, nodes and disks, volumes, shards to make good.
 
+use std::collections::BTreeMap;
+
 use strongroom_custody::{
     Actor,
     base::{clock, step::Stop},
     disposal::erasure::ReleaseSlots,
+    ingest::upload,
+    item::loss::LOSSES,
     item::manifest::ManifestStep,
     organisation::{
         admission::{self, ApproveNode},
@@ -14,10 +18,12 @@ use strongroom_custody::{
         voters::{self, ApproveVoter},
     },
 };
+use strongroom_profile::act::Act;
 use strongroom_topology::{
     self as topology, AbsentShards, DiskState, LeftPlace, NodeState, NodeUpdate, Part, Reachability, ReachabilityNote,
     RebalanceStep,
 };
+use strongroom_types::{ChunkIndex, VolumeId};
 use strongroom_types::{
     EraseTarget, ItemId, Message, NodeId, RecordSeq, Refusal, UnixMillis, limits,
     rows::{RowError, Rows},
@@ -74,7 +80,7 @@ pub(super) fn follow_up(
         return Err(RowError::Corrupt { table: "nodes", detail: refusal.to_string() });
     }
     if let strongroom_custody::Command::AdoptOrphans(adopted) = command
-        && !orphans::adoption_waits(rows)?
+        && !orphans::awaits_second(rows, Act::OrphanAdopt)?
         && let Err(refusal) = topology::apply(rows, &topology::Command::AdoptSlots(adopted.slots.clone()))?
     {
         return Err(RowError::Corrupt { table: "volumes", detail: refusal.to_string() });
@@ -103,7 +109,64 @@ pub(super) fn follow_up(
         fill_volumes(rows, &seal.step, seal.end.size_bytes)?;
         queue_absent(rows, envelope, (seal.open.item, seal.open.gateway), &seal.step)?;
     }
+    follow_losses(rows, envelope, command)
+}
+
+/// What losses and their end mean for the repair queue, for abandoned volumes and for disks.
+fn follow_losses(
+    rows: &mut dyn Rows,
+    envelope: &Envelope,
+    command: &strongroom_custody::Command,
+) -> Result<(), RowError> {
+    use strongroom_custody::Command as Of;
+    let mut commands = Vec::new();
+    match command {
+        Of::NoteLoss(note) => {
+            for (item, chunks) in &note.lost {
+                for (volume, chunks) in by_volume(rows, *item, |chunk| chunks.contains(chunk))? {
+                    commands.push(topology::Command::DropRepairs { volume, item: *item, chunks });
+                }
+            }
+            for (item, chunks) in &note.readable {
+                let volumes = by_volume(rows, *item, |chunk| chunks.contains(chunk))?.into_keys();
+                commands.extend(volumes.map(topology::Command::ReviveVolume));
+            }
+        }
+        // An open upload does not keep a volume from being abandoned, but an item does.
+        Of::Seal(seal) if topology::losses::any_abandoned(rows)? && LOSSES.read(rows, &seal.item)?.is_none() => {
+            commands.extend(by_volume(rows, seal.item, |_| true)?.into_keys().map(topology::Command::ReviveVolume));
+        }
+        Of::RecoverChunks(recovered) => {
+            fill_volumes(rows, &recovered.step, recovered.bytes)?;
+            if let Actor::Node(node) = &envelope.actor {
+                queue_absent(rows, envelope, (recovered.item, *node), &recovered.step)?;
+            }
+        }
+        Of::TransferDisk(transfer) if !orphans::awaits_second(rows, Act::DiskTransfer)? => {
+            commands.push(topology::Command::TransferDisk { disk: transfer.disk, to: transfer.to });
+        }
+        _ => {}
+    }
+    for command in commands {
+        // A transfer was tried before, and the others are refused only for a volume that does not exist.
+        let _ = topology::apply(rows, &command)?;
+    }
     Ok(())
+}
+
+/// The wanted chunks of an item, by the volume that holds them.
+fn by_volume(
+    rows: &dyn Rows,
+    item: ItemId,
+    is_wanted: impl Fn(ChunkIndex) -> bool,
+) -> Result<BTreeMap<VolumeId, Vec<ChunkIndex>>, RowError> {
+    let mut found = BTreeMap::<_, Vec<_>>::new();
+    for run in upload::manifest(rows, item)?.into_iter().flat_map(|step| step.runs) {
+        for chunk in (run.first.0..).take(run.chunks.len()).map(ChunkIndex).filter(|chunk| is_wanted(*chunk)) {
+            found.entry(run.volume).or_default().push(chunk);
+        }
+    }
+    Ok(found)
 }
 
 /// Applies what operators decide about a node or disk; over an overlay it says what that would come to. What its record says is

@@ -41,6 +41,10 @@ pub(super) fn decide_topology(
             if let Some(refusal) = fault_not_of_a_chunk(rows, told)? {
                 return refuse(rows, envelope, refusal);
             }
+            if strongroom_custody::item::loss::is_lost(rows, told.item, told.chunk)? {
+                // Nothing can be repaired of it.
+                return Ok(Outcome::Done(Answer::Topology(topology::Answer::Done)));
+            }
             let seen_at = clock::read(rows)?.bounded_wall(envelope.wall);
             filled = topology::Command::NoteShardFault(ShardFault { seen_at, ..*told });
             &filled
@@ -75,8 +79,9 @@ pub(super) fn node_says(
 }
 
 /// Raises the version of the rules where every node knows a newer one, with a record: what comes after this entry goes by it.
-pub(super) fn raise_rules(rows: &mut dyn Rows, envelope: &Envelope) -> Result<(), RowError> {
-    let Some((before, now)) = rules::raise(rows)? else { return Ok(()) };
+pub(super) fn raise_rules(rows: &mut dyn Rows, envelope: &Envelope, awaited: rules::Awaited) -> Result<(), RowError> {
+    let (before, Some(now)) = (rules::version(rows)?, rules::next(rows, awaited)?) else { return Ok(()) };
+    rules::set(rows, now)?;
     let Actor::Node(by) = &envelope.actor else { return Ok(()) };
     let facts = BTreeMap::from([(Fact::State, Rules(before).fact(&msg!("state-rules-raised", before, now)))]);
     let record = node_change(*by, clock::read(rows)?.bounded_wall(envelope.wall), Act::NodeChange, Vec::new(), facts);
@@ -144,6 +149,11 @@ fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Resu
             }
             refusal(msg!("old-place-release-wrong-node"), Message::none())
         }
+        topology::Command::AbandonVolume(volume) if !crate::loss::has_nothing_to_keep(rows, *volume)? => {
+            refusal(msg!("volume-has-footage-to-keep", volume), Message::none())
+        }
+        topology::Command::DropRepairs { .. } => refusal(msg!("volume-change-follows-loss"), Message::none()),
+        topology::Command::TransferDisk { .. } => refusal(msg!("disk-transfer-needs-two-people"), Message::none()),
         topology::Command::AdoptSlots(_) => refusal(msg!("orphan-decision-needs-two-people"), Message::none()),
         topology::Command::RestoreCluster => refusal(msg!("restore-decision-needs-two-people"), Message::none()),
         topology::Command::UpdateNode(_) => refusal(msg!("node-update-needs-own-signature"), Message::none()),
@@ -176,6 +186,8 @@ fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Resu
         | topology::Command::PlanMoves(_)
         | topology::Command::RebalanceSlots(_)
         | topology::Command::NoteReturn(_)
+        | topology::Command::AbandonVolume(_)
+        | topology::Command::ReviveVolume(_)
         | topology::Command::NoteReachability(_) => None,
     })
 }
@@ -237,6 +249,10 @@ pub(super) const fn is_recorded(command: &topology::Command) -> bool {
         | topology::Command::ForgetLeft { .. }
         | topology::Command::RestoreCluster
         | topology::Command::AdoptSlots(_)
+        | topology::Command::DropRepairs { .. }
+        | topology::Command::AbandonVolume(_)
+        | topology::Command::ReviveVolume(_)
+        | topology::Command::TransferDisk { .. }
         // A node that reports nonsense must not be able to fill the ledger with it.
         | topology::Command::NoteShardFault(_)
         | topology::Command::SettleRepairs(_)
@@ -283,6 +299,9 @@ fn event_record(rules: Rules, event: &topology::Event, by: NodeId, wall: UnixMil
             )),
         )]),
         Event::PartLost { part, since } => part_facts(part, rules.fact(&msg!("state-lost-since", time = since))),
+        Event::VolumeAbandoned { volume } => {
+            BTreeMap::from([(Fact::State, rules.fact(&msg!("state-volume-abandoned", volume)))])
+        }
         Event::PartBack { part } => part_facts(part, "back".into()),
         Event::DiskStateChanged { node, disk, state } => {
             part_facts(&Part { node: *node, disk: Some(*disk) }, state.to_string().into())
@@ -332,6 +351,7 @@ fn event_record(rules: Rules, event: &topology::Event, by: NodeId, wall: UnixMil
         | Event::VoterSetChanged { .. }
         | Event::PartLost { .. }
         | Event::PartBack { .. }
+        | Event::VolumeAbandoned { .. }
         | Event::DiskStateChanged { .. }
         | Event::SlotsRebalanced { .. }
         | Event::ClassDefined { .. } => (Act::NodeChange, Vec::new()),

@@ -114,7 +114,7 @@ async fn a_node_put_back_in_time_does_not_open() {
     copy_folder(&old_image, &cluster.folder(N1));
     let refused = cluster.start(N1).await.unwrap_err();
     assert!(matches!(refused, OpenError::Guard(GuardError::RollbackSuspected { .. })), "{refused}");
-    assert!(refused.to_string().contains("rejoin under a new id"), "{refused}");
+    assert!(refused.to_string().contains("returns as a learner"), "{refused}");
     std::fs::remove_dir_all(cluster.folder(N1)).unwrap();
     let refused = cluster.start(N1).await.unwrap_err();
     assert!(matches!(refused, OpenError::Guard(GuardError::RollbackSuspected { .. })), "{refused}");
@@ -161,7 +161,7 @@ async fn a_damaged_log_is_refused_and_a_torn_end_is_not() {
     std::fs::write(&wal, damaged).unwrap();
     let refused = cluster.start(N1).await.unwrap_err();
     assert!(matches!(refused, OpenError::Store(StoreError::LogShort { .. })), "{refused}");
-    assert!(refused.to_string().contains("rejoin under a new id"), "{refused}");
+    assert!(refused.to_string().contains("returns as a learner"), "{refused}");
     std::fs::write(&wal, [good.as_slice(), &[0x5a; 5]].concat()).unwrap();
     cluster.start(N1).await.unwrap();
     cluster.leader().await;
@@ -251,6 +251,26 @@ async fn what_is_forgotten_is_on_no_disk_any_more() {
     // RocksDB removes files that are no longer needed in the background.
     eventually("the key is on no disk", || !on_disk(&cluster.folder(N1), secret.as_bytes())).await;
     cluster.agree().await;
+    cluster.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_key_is_not_called_forgotten_while_a_long_read_keeps_it() {
+    let cluster = Cluster::of(1, |_| {}).await;
+    let (store, secret) = (cluster.store(N1), "wrappedkeyofadisposeditem");
+    store.propose(format!("key k {secret}")).await.unwrap();
+    let view = store.view();
+    let long_read = view.rows();
+    let removed = store.propose("delkey k").await.unwrap();
+    let waits = store.forget_through(removed.log_index, std::time::Duration::from_secs(2)).await.unwrap_err();
+    assert!(matches!(waits, crate::ForgetError::ReaderBehind), "{waits}");
+
+    drop(long_read);
+    drop(view);
+    store.forget_through(removed.log_index, DEADLINE).await.unwrap();
+    assert!(!on_disk(&cluster.folder(N1).join("state"), secret.as_bytes()), "it is gone when that is said");
+    store.snapshot_now(DEADLINE).await.unwrap();
+    eventually("the key is on no disk", || !on_disk(&cluster.folder(N1), secret.as_bytes())).await;
     cluster.end().await;
 }
 

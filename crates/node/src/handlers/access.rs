@@ -4,6 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use futures::{Stream, StreamExt, stream};
+use strongroom_custody::request::session;
 use strongroom_custody::{
     base::step::Stop,
     field::{activity, naming::Names},
@@ -12,6 +13,7 @@ use strongroom_custody::{
 };
 use strongroom_engine::Snapshot;
 use strongroom_profile::act::Act;
+use strongroom_proto::access::{ListReceiptsRequest, ListReceiptsResponse};
 use strongroom_proto::{
     access::{
         BeginCopyOutRequest, BeginCopyOutResponse, BeginViewRequest, BeginViewResponse, EndSessionRequest, GrantedItem,
@@ -35,8 +37,12 @@ const READ_STALL: Duration = Duration::from_millis(limits::READ_STALL_MS);
 /// The first message of a read.
 const MESSAGE_BYTES_MIN: usize = 64 << 10;
 
+/// Room in an answer for the lengths and tags of a thousand receipts.
+const FRAMING_BYTES: usize = 16 << 10;
+
 service! { AccessService, caller, asked;
     begin_copy_out(BeginCopyOutRequest) => begin_copy_out(caller, asked).await?;
+    list_receipts(ListReceiptsRequest) => list_receipts(caller, asked).await?;
     begin_view(BeginViewRequest) => begin_view(caller, asked).await?;
     end_session(EndSessionRequest) => {
         let session = convert::fixed("session_id", &asked.session_id)?;
@@ -67,11 +73,51 @@ async fn begin_copy_out(caller: Caller, asked: BeginCopyOutRequest) -> Result<Be
         .begin(caller.actor(), under, asked.registered.into_iter().collect(), caller.idempotency()?)
         .await?;
     let rows = caller.rows().await?;
-    let mut items = begun.items.iter().map(|item| granted(&caller, &rows, *item)).collect::<Result<Vec<_>, _>>()?;
+    let describe = |item: &ItemId| Ok(described(*item, sealed(&rows, *item)?));
+    let mut items = begun.items.iter().map(describe).collect::<Result<Vec<_>, Stop>>()?;
     if request.is_some() {
         name(&*rows, &begun.items, &mut items)?;
     }
-    Ok(BeginCopyOutResponse { session_id: begun.session.into(), items, record_seq: begun.seq.0 })
+    let mut answer = BeginCopyOutResponse {
+        session_id: begun.session.into(),
+        items,
+        record_seq: begun.seq.0,
+        receipts_left_out: asked.without_receipts,
+    };
+    // Each change of voters makes every receipt longer, and the use of the grant is spent by now.
+    let mut room = limits::MESSAGE_BYTES_MAX.saturating_sub(prost::Message::encoded_len(&answer) + FRAMING_BYTES);
+    for (granted, item) in answer.items.iter_mut().zip(&begun.items).filter(|_| !asked.without_receipts) {
+        let receipt = receipt(&caller, &rows, *item)?;
+        let Some(left) = room.checked_sub(receipt.len()) else {
+            answer.receipts_left_out = true;
+            break;
+        };
+        (granted.receipt, room) = (receipt, left);
+    }
+    Ok(answer)
+}
+
+async fn list_receipts(caller: Caller, asked: ListReceiptsRequest) -> Result<ListReceiptsResponse, Stop> {
+    let session = convert::fixed("session_id", &asked.session_id)?;
+    if asked.item_ids.len() > limits::RECEIPTS_PER_CALL_MAX {
+        return Err(Refusal::invalid(msg!("too-many-receipts-asked", max = limits::RECEIPTS_PER_CALL_MAX)).into());
+    }
+    let items =
+        asked.item_ids.iter().map(|item| convert::fixed("item_ids", item)).collect::<Result<Vec<ItemId>, _>>()?;
+    let may_read = |look: &crate::edge::ReadContext<'_>, ()| {
+        items.iter().try_for_each(|item| session::check_read(look.rows, &caller.key, session, *item).map(drop))
+    };
+    caller.look(Act::SessionRead, (), may_read).await?;
+    let rows = caller.rows().await?;
+    let receipts = items.iter().map(|item| receipt(&caller, &rows, *item)).collect::<Result<Vec<_>, _>>()?;
+    let first = receipts.iter().find(|receipt| !receipt.is_empty()).cloned().unwrap_or_default();
+    // The first byte is left out, so that no receipt's beginning is empty.
+    let alike = |receipt: &Bytes| receipt[1..].iter().rev().zip(first.iter().rev()).take_while(|(a, b)| a == b).count();
+    let shared = receipts.iter().filter(|receipt| !receipt.is_empty()).map(alike).min().unwrap_or(0);
+    Ok(ListReceiptsResponse {
+        beginnings: receipts.iter().map(|receipt| receipt.slice(..receipt.len().saturating_sub(shared))).collect(),
+        shared_end: first.slice(first.len() - shared..),
+    })
 }
 
 async fn begin_view(caller: Caller, asked: BeginViewRequest) -> Result<BeginViewResponse, Stop> {
@@ -84,7 +130,8 @@ async fn begin_view(caller: Caller, asked: BeginViewRequest) -> Result<BeginView
         .engine()
         .begin(caller.actor(), under, asked.registered.into_iter().collect(), caller.idempotency()?)
         .await?;
-    let item = granted(&caller, &caller.rows().await?, item)?;
+    let rows = caller.rows().await?;
+    let item = GrantedItem { receipt: receipt(&caller, &rows, item)?, ..described(item, sealed(&rows, item)?) };
     Ok(BeginViewResponse { session_id: begun.session.into(), item: Some(item), record_seq: begun.seq.0 })
 }
 
@@ -112,14 +159,17 @@ async fn read(caller: Caller, asked: ReadRequest) -> Result<Answers<ReadResponse
     Ok(Box::pin(until_stalled(messages, stall)))
 }
 
-fn granted(caller: &Caller, rows: &Snapshot, item: ItemId) -> Result<GrantedItem, Stop> {
-    let row = ITEMS.read(&**rows, &item)?.ok_or_else(|| Refusal::not_found(msg!("the-sealed-item", item)))?;
-    let receipt = match caller.engine().receipt_now(rows, item) {
-        Ok(receipt) => receipt.into(),
-        Err(refusal) if refusal.reason == Reason::ReceiptPending => Bytes::new(),
-        Err(refusal) => return Err(refusal.into()),
-    };
-    Ok(GrantedItem { receipt, ..described(item, row) })
+fn sealed(rows: &Snapshot, item: ItemId) -> Result<ItemRow, Stop> {
+    Ok(ITEMS.read(&**rows, &item)?.ok_or_else(|| Refusal::not_found(msg!("the-sealed-item", item)))?)
+}
+
+/// The receipt of an item; empty while its checkpoint is not cosigned.
+fn receipt(caller: &Caller, rows: &Snapshot, item: ItemId) -> Result<Bytes, Refusal> {
+    match caller.engine().receipt_now(rows, item) {
+        Ok(receipt) => Ok(receipt.into()),
+        Err(refusal) if refusal.reason == Reason::ReceiptPending => Ok(Bytes::new()),
+        Err(refusal) => Err(refusal),
+    }
 }
 
 /// An item without its receipt.

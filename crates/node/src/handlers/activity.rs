@@ -235,12 +235,14 @@ enum Fixity {
     Unknown,
 }
 
-/// An activity is complete only while nothing of it waits for repair (R-003-5c).
+/// An activity is complete only while nothing of it is lost or waits for repair (R-003-5c).
 fn fixity(rows: &dyn Rows, report: &ActivityReport) -> Result<Fixity, RowError> {
     let (mut steps_left, mut bad) = (FIXITY_STEPS_MAX, 0);
     for item in report.items.iter().filter(|item| item.counts) {
         let Some((volumes, steps)) = upload::volumes_of(rows, item.id, steps_left)? else { return Ok(Fixity::Unknown) };
         steps_left -= steps;
+        // The shards of lost chunks are not in the repair queue.
+        bad += usize::from(strongroom_custody::item::loss::LOSSES.read(rows, &item.id)?.is_some());
         for volume in volumes {
             bad += strongroom_topology::read::bad_shards_of(rows, volume, item.id)?;
         }

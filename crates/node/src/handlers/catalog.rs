@@ -387,6 +387,8 @@ pub(super) fn item_message(
         |(name, values): (&String, &Vec<LabelValue>)| values.last().map(|label| (name.clone(), label.value.clone()));
     Ok(Item {
         item_id: id.into(),
+        loss: super::loss::of_item(look.rows, id, row)?,
+        recovered_record_seq: strongroom_custody::item::loss::RECOVERED.read(look.rows, &id)?.map_or(0, |seq| seq.0),
         device_id: about.device.to_string(),
         unit_id: about.unit.to_string(),
         file_name: if hides { String::new() } else { about.file_name.clone() },

@@ -61,6 +61,9 @@ const SHOWN_MAX: usize = 100;
 /// Nodes that are asked at once whether they could vote.
 const ASKED_MAX: usize = 100;
 
+/// Lost items that a status names.
+const LOST_NAMED_MAX: usize = 100;
+
 service! { ClusterService, caller, asked;
     plan_voter(PlanVoterRequest) => plan(caller, asked).await?;
     propose_voter(ProposeVoterRequest) records Box::new(ProposeVoter {
@@ -125,7 +128,8 @@ async fn plan(caller: Caller, asked: PlanVoterRequest) -> Result<PlanVoterRespon
     let wanted = match count {
         0 => Vec::new(),
         _ => {
-            let nodes = caller.look(Act::ClusterStatus, (), |look, ()| Ok(read::nodes(look.rows)?)).await?;
+            let nodes = caller.look(Act::ClusterStatus, (), |look, ()| Ok(topology_voters::candidates(look.rows)?));
+            let nodes = nodes.await?;
             let could_vote = |node: &NodeRow| {
                 let (catalog, id) = (Arc::clone(&catalog), node.id);
                 async move { catalog.could_vote(id).await.is_ok().then_some(id) }
@@ -193,7 +197,7 @@ pub(super) fn status(look: &ReadContext<'_>, _: ShowStatusRequest) -> Result<Sho
     let clock = clock::read(rows)?;
     let counters = COUNTERS.read(rows, &())?.unwrap_or_default();
     let nodes = read::nodes(rows)?;
-    let (risks, repair_queue) = (machines::risks(rows, &machines::out_now(node, &nodes))?, faults::queued(rows)?);
+    let (risks, repair_queue) = (machines::risks(node, rows, &machines::out_now(node, &nodes))?, faults::queued(rows)?);
     let shown = nodes.iter().filter(|row| row.state != NodeState::Removed);
     let concerns = machines::concerns(look, &nodes, &risks, repair_queue)?;
     let shown = shown.map(|row| node_status(node, rows, row, &raft)).collect::<Result<Vec<_>, _>>()?;
@@ -201,6 +205,10 @@ pub(super) fn status(look: &ReadContext<'_>, _: ShowStatusRequest) -> Result<Sho
     Ok(ShowStatusResponse {
         cluster_id: cluster.cluster.into(),
         rules_version: Some(rules_version),
+        lost_item_ids: strongroom_custody::item::loss::open(rows, LOST_NAMED_MAX)?
+            .into_iter()
+            .map(Into::into)
+            .collect(),
         rules_held_back_by: crate::version::holding_back(rules_version, &shown),
         nodes: shown,
         volumes: newest_volumes(rows)?.iter().map(|row| volume_status(node, rows, row)).collect::<Result<_, _>>()?,

@@ -14,6 +14,7 @@ use strongroom_engine::{
     Idempotency,
     ingest::{Announced, Sealed, UploadStream},
 };
+use strongroom_engine::{ingest::Offered, loss::Stored};
 use strongroom_profile::{act::Act, derived::Method};
 use strongroom_proto::{
     convert,
@@ -67,7 +68,7 @@ async fn open(caller: Caller, asked: OpenUploadRequest) -> Result<OpenUploadResp
         let told = msg!("upload-size-field-too-large", max = limits::ORIGINAL_BYTES_MAX);
         return Err(Refusal::invalid(told).into());
     }
-    let description = description(asked.original)?;
+    let description = offered(asked.original)?;
     let opened = caller.engine().open_upload(caller.actor(), description, caller.idempotency()?).await?;
     Ok(OpenUploadResponse {
         item_id: opened.item.into(),
@@ -118,7 +119,7 @@ async fn seal_response(caller: &Caller, sealed: &Sealed) -> Result<SealResponse,
 }
 
 async fn ingest(caller: Caller, asked: IngestOriginalRequest) -> Result<IngestOriginalResponse, Stop> {
-    let description = description(asked.original)?;
+    let description = offered(asked.original)?;
     let announced = announced(&asked.blake3, &asked.sha256)?;
     metrics::bytes_in(asked.data.len());
     let idempotency = caller.idempotency()?;
@@ -153,11 +154,24 @@ async fn ingest(caller: Caller, asked: IngestOriginalRequest) -> Result<IngestOr
 
 async fn fetch_receipt(caller: Caller, asked: FetchReceiptRequest) -> Result<FetchReceiptResponse, Stop> {
     let id = convert::fixed("item_id", &asked.item_id)?;
+    let reading = Reading::of_item(Act::ReceiptFetch, id);
+    if asked.check_stored {
+        // Before the check of the unit: a client takes that refusal for a sign that the item is there.
+        caller.look(reading, id, |look, id| item::sealed(look.rows, id).map(drop)).await?;
+        if caller.engine().check_stored(id).await? == Stored::Lost {
+            return Ok(FetchReceiptResponse { receipt: Bytes::new(), lost: true });
+        }
+    }
     let sealed_by = |look: &ReadContext<'_>, id| {
         let row = item::sealed(look.rows, id)?;
         if !look.principal.roles.iter().any(|role| Act::ItemShow.roles().contains(role)) {
             // A station: its unit's originals, which it could send again.
             within_unit(&look.principal, &row.description.unit)?;
+            // A station that does not ask for the check would clear its card on this receipt.
+            if item::loss::LOSSES.read(look.rows, &id)?.is_some() {
+                let (message, remedy) = (msg!("item-bytes-lost", item = id), msg!("hint-recover-from-this-file"));
+                return Err(Refusal::new(Reason::ShardsMissing, "G1", message, remedy).into());
+            }
             return Ok(row.seq);
         }
         within_item(look.rows, &look.principal, id, &row)?;
@@ -167,8 +181,8 @@ async fn fetch_receipt(caller: Caller, asked: FetchReceiptRequest) -> Result<Fet
         }
         Ok(row.seq)
     };
-    let seq = caller.look(Reading::of_item(Act::ReceiptFetch, id), id, sealed_by).await?;
-    Ok(FetchReceiptResponse { receipt: caller.engine().receipt(id, seq).await?.into() })
+    let seq = caller.look(reading, id, sealed_by).await?;
+    Ok(FetchReceiptResponse { receipt: caller.engine().receipt(id, seq).await?.into(), lost: false })
 }
 
 /// The receipt; empty while its checkpoint is not yet cosigned.
@@ -301,6 +315,11 @@ fn within_message(data: UploadData) -> Result<UploadData, Status> {
     let refusal =
         Refusal::invalid(msg!("upload-message-too-large", max = limits::CHUNK_BYTES, bytes = data.data.len()));
     Err(status_of(&refusal))
+}
+
+fn offered(original: Option<OriginalDescription>) -> Result<Offered, Refusal> {
+    let recovers = original.as_ref().map(|sent| convert::optional_fixed("recovers_item_id", &sent.recovers_item_id));
+    Ok(Offered { recovers: recovers.transpose()?.flatten(), description: description(original)? })
 }
 
 fn description(original: Option<OriginalDescription>) -> Result<Description, Refusal> {

@@ -70,9 +70,15 @@ fn consistency(look: &ReadContext<'_>, asked: ProveConsistencyRequest) -> Result
     Ok(ProveConsistencyResponse { new_size: proof.new_size, hashes })
 }
 
-fn policy(look: &ReadContext<'_>, _: FetchPolicyRequest) -> Result<FetchPolicyResponse, Stop> {
+fn policy(look: &ReadContext<'_>, asked: FetchPolicyRequest) -> Result<FetchPolicyResponse, Stop> {
     let policy = policies::current(look.rows)?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?;
-    Ok(FetchPolicyResponse { policy: policy.into() })
+    let mut answer = FetchPolicyResponse { policy: policy.into(), ..FetchPolicyResponse::default() };
+    if asked.history {
+        answer.first_policy =
+            policies::of_checkpoint(look.rows, 0)?.1.map(|first| first.to_string()).unwrap_or_default().into();
+        answer.successions = strongroom_types::rows::encode(&strongroom_engine::succession::all(look.rows)?).into();
+    }
+    Ok(answer)
 }
 
 /// Follows the digests back, each of which names the one before it.

@@ -166,7 +166,7 @@ pub(super) fn plan(look: &ReadContext<'_>, mut asked: PlanMachineRequest) -> Res
         moving_bytes,
         stuck_volumes,
         lasts_ms: lasts_ms(moving_bytes, usual_rate(look.node)),
-        risks: risks(&changed, &without)?,
+        risks: risks(look.node, &changed, &without)?,
         risks_afterwards: afterwards.into_iter().map(|risk| class_risk(&changed, risk)).collect::<Result<_, _>>()?,
         planned_for,
         fullest_permille: ahead.before.0,
@@ -329,7 +329,7 @@ pub(super) fn stop(
     let gone: BTreeSet<_> = silent(node, &nodes).into_iter().chain(unanswered).chain(stopped.iter().copied()).collect();
     let whole = gone.iter().map(|node| Part { node: *node, disk: None });
     let parts: Vec<_> = whole.chain(out_now(node, &nodes)).collect();
-    let risks = risks(rows, &parts)?;
+    let risks = risks(node, rows, &parts)?;
     let mut concerns = concerns_of(&risks);
     // Those on nodes that are gone are counted with their nodes already.
     let mut bad_shards = 0;
@@ -383,8 +383,11 @@ pub(super) fn silent(node: &Node, nodes: &[NodeRow]) -> Vec<NodeId> {
 }
 
 /// What the volumes of each class survive without these nodes and disks.
-pub(super) fn risks(rows: &dyn Rows, without: &[Part]) -> Result<Vec<ClassRisk>, RowError> {
-    moves::risks(rows, without)?.into_iter().map(|risk| class_risk(rows, risk)).collect()
+pub(super) fn risks(node: &Node, rows: &dyn Rows, without: &[Part]) -> Result<Vec<ClassRisk>, RowError> {
+    let answers = read::nodes(rows)?.into_iter().filter_map(|row| node.beats.fresh(row.id, node.boottime_ms()));
+    let unwritable = answers.flat_map(|answer| answer.disks).filter(|disk| !disk.why.is_empty());
+    let full: Vec<_> = unwritable.filter_map(|disk| DiskId::try_from(&disk.disk_id[..]).ok()).collect();
+    moves::risks(rows, without, &full)?.into_iter().map(|risk| class_risk(rows, risk)).collect()
 }
 
 fn class_risk(rows: &dyn Rows, risk: moves::ClassRisk) -> Result<ClassRisk, RowError> {
@@ -399,6 +402,13 @@ fn class_risk(rows: &dyn Rows, risk: moves::ClassRisk) -> Result<ClassRisk, RowE
     };
     // The weakest volumes come first, so an item that lies in several counts as what its weakest survives.
     let mut counted = BTreeSet::new();
+    for item in strongroom_custody::item::loss::open(rows, ITEMS_COUNTED_MAX)? {
+        let run = strongroom_custody::ingest::upload::run_of(rows, item, strongroom_types::ChunkIndex(0))?;
+        let volume = run.map(|run| read::volume(rows, run.volume)).transpose()?.flatten();
+        told.unreadable_items +=
+            u64::from(volume.is_some_and(|it| it.class == risk.class.name) && counted.insert(item));
+    }
+    told.more_items = counted.len() >= ITEMS_COUNTED_MAX;
     for (spares, volume) in risk.weakened {
         let mut after = None;
         loop {
@@ -437,7 +447,7 @@ pub(super) fn concerns(
     bad_shards: u64,
 ) -> Result<Vec<Message>, RowError> {
     let ReadContext { rows, node, .. } = *look;
-    let mut concerns = concerns_of(risks);
+    let mut concerns = [super::loss::concerns(rows)?, concerns_of(risks)].concat();
     for risk in risks {
         if let Some(count @ 1..) = risk.volumes_by_spares.first() {
             let message = msg!("class-volumes-without-redundancy", count, class = risk.class_name);

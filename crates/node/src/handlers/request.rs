@@ -224,6 +224,7 @@ fn message(rows: &dyn Rows, row: &RequestRow, now: UnixMillis) -> Result<Request
         request_id: row.id.to_string(),
         act: wire_act(row.act).into(),
         item_ids: item_ids(&row.items),
+        lost_item_ids: super::loss::among(rows, &row.items)?,
         fields: row.fields.clone().into_iter().collect(),
         state: wire_state(request::standing(row, &rule, now)).into(),
         requester: row.requester.to_string(),

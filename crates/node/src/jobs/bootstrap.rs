@@ -36,8 +36,9 @@ pub(super) async fn run(node: Arc<Node>, on_fatal: FatalHook) {
         let id = node.id;
         return on_fatal(&format!(
             "{id} has no metadata, but {witness} knows that it has taken part as a voter: its metadata and its guard were lost, and with them what \
-             it had answered for. It must not vote as if it had never voted. Put its data back as it was last, or let it rejoin under \
-             a new id, and let two people give its vote to another node: `strongroom cluster voter replace {id} NEW`"
+             it had answered for. It must not vote as if it had never voted. Put its data back as it was last. Or let two \
+             people give its vote to another node, with `strongroom cluster voter replace {id} NEW`; then it starts as a learner, \
+             with its disks"
         ));
     }
     node.history.becomes_known();
@@ -62,7 +63,7 @@ enum Past {
     Known,
     /// It never voted, and there is no cluster yet.
     NoCluster,
-    /// It never voted in the cluster that there is.
+    /// It never voted in the cluster that there is, or has lost its vote since.
     New,
     /// It voted, and has forgotten it.
     HasVoted {
@@ -73,7 +74,8 @@ enum Past {
 
 /// Asks the others until it is certain whether this node, which has no metadata, was ever a voter.
 async fn find_past(node: &Node) -> Past {
-    let mut census = VoterHistory::new(node.id, &node.genesis);
+    let history = VoterHistory::new(node.id, &node.genesis);
+    let mut history = if node.begins_anew { history.after_restore() } else { history };
     let mut round = 0_usize;
     loop {
         if node.ready.is_turned_away() {
@@ -82,25 +84,35 @@ async fn find_past(node: &Node) -> Past {
             continue;
         }
         let others = node.directory.others(node.id);
-        census.believe(others.iter().filter(|other| other.voter).map(|other| other.id));
+        history.believe(others.iter().filter(|other| other.voter).map(|other| other.id));
         let others = others.into_iter().map(|other| (other.id, other.peer_address));
         // Where a voter is said to be may be a lie, and where it was may be out of date.
-        let asked: BTreeSet<_> = others.chain(census.addresses().cloned()).collect();
+        let asked: BTreeSet<_> = others.chain(history.addresses().cloned()).collect();
         let answers = asked.iter().map(|(other, address)| ask(node, *other, address));
         for ((other, _), answer) in asked.iter().zip(join_all(answers).await) {
             if let Some(answer) = answer {
-                census.note(*other, &answer);
+                history.note(*other, &answer);
             }
         }
-        match census.verdict() {
-            Verdict::New if census.is_created() => return Past::New,
+        match history.verdict() {
+            Verdict::New if history.is_created() => return Past::New,
             Verdict::New => return Past::NoCluster,
             Verdict::HasVoted { witness } => return Past::HasVoted { witness },
             Verdict::Unclear if round.is_multiple_of(ROUNDS_TO_SAY) => {
-                let voters: Vec<_> = census.voters().iter().map(ToString::to_string).collect();
+                let voters: Vec<_> = history.voters().iter().map(ToString::to_string).collect();
                 tracing::info!(node_id = %node.id, voters = voters.join(" "), "asks the voters whether it ever was one");
             }
-            Verdict::Unclear => {}
+            Verdict::Former => {
+                tracing::warn!(node_id = %node.id, "this former voter has no metadata, and returns as a learner");
+                node.returning.get_or_init(|| (history.voters(), history.newest_index()));
+                return Past::New;
+            }
+            Verdict::FormerAwaiting(other) if round.is_multiple_of(ROUNDS_TO_SAY) => tracing::warn!(
+                node_id = %node.id,
+                peer_id = %other,
+                "this former voter has no metadata, and waits until that node knows the present voters: start or remove it"
+            ),
+            Verdict::Unclear | Verdict::FormerAwaiting(_) => {}
         }
         round += 1;
         tokio::time::sleep(INTERVAL).await;

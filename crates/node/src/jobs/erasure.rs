@@ -2,19 +2,28 @@
 //!
 //! Each disk is taken through the orders in their order: the permit is built from this replica's rows, verified by the
 //! disk itself, and only then erased against; what was done is signed and committed. A disk that was away goes on where
-//! it stopped. A permit that does not verify is refused by the disk, recorded, and tried again later: nothing goes.
+//! it stopped. A disk that comes back from an older image follows the orders that it has forgotten again. A permit that does not verify is refused by the disk, recorded, and tried again later: nothing goes.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+use strongroom_custody::disposal::erasure::NoteErasedAgain;
 use strongroom_custody::{
     Actor,
     disposal::erasure::{self, EraseOrderRow, NoteErasure, SweepDisposed},
     item::tombstone::UNSWEPT,
     organisation::register::NoteRefusal,
 };
+use strongroom_engine::policies;
 use strongroom_engine::{Catalog, catalog::broken, disposal::permit_proof};
 use strongroom_profile::act::Act;
 use strongroom_shardstore::{DiskKeeper, DiskStat, DiskState, Erasure, PermitError};
+use strongroom_shardstore::{GetError, ShardAddress};
+use strongroom_topology::scrubs;
+use strongroom_types::UnixMillis;
+use strongroom_types::{
+    ChunkIndex, EraseTarget, ItemId, PlacementEpoch, ShardIndex, UploadEpoch, VolumeId,
+    rows::{RowError, Rows},
+};
 use strongroom_types::{DiskId, ErrorKind, RecordSeq, Refusal, limits, msg};
 
 use super::{
@@ -26,6 +35,8 @@ use crate::{metrics, node::Node};
 const INTERVAL: Duration = Duration::from_secs(1);
 /// After a refused permit, or an erase that failed: whatever is wrong is not mended in a second.
 const TIMEOUT: Duration = Duration::from_secs(60);
+/// After the cluster asked to try again.
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// Orders that one look takes.
 const ORDERS_PER_LOOK: usize = 64;
 
@@ -42,7 +53,7 @@ pub(super) async fn run(node: Arc<Node>) {
 }
 
 async fn keep_following(node: &Node, disk: DiskId) {
-    let mut unsaid = Unsaid::new();
+    let (mut unsaid, mut is_compared, mut searched) = (Unsaid::new(), false, None);
     loop {
         tokio::time::sleep(INTERVAL).await;
         // The cluster takes no word of a disk that it has not been told of yet.
@@ -50,9 +61,31 @@ async fn keep_following(node: &Node, disk: DiskId) {
             continue;
         }
         let Some(stat) = node.local.stat().into_iter().find(|stat| stat.disk == disk) else { continue };
-        if let Err(failure) = follow(node, &stat, &mut unsaid).await {
+        let followed = match stat.state {
+            DiskState::InService | DiskState::Full => {
+                async {
+                    let extra = scrub_with_extra(node, disk)?.filter(|pass| searched != Some(*pass));
+                    if extra.is_some() && follow_forgotten(node, &stat, Compare::Every).await? {
+                        searched = extra;
+                    }
+                    is_compared = is_compared || follow_forgotten(node, &stat, Compare::Newest).await?;
+                    if is_compared { follow(node, &stat, &mut unsaid).await } else { Ok(()) }
+                }
+                .await
+            }
+            // What comes back under this id may be an older image.
+            DiskState::Rebuilding | DiskState::Failed { .. } => {
+                is_compared = false;
+                Ok(())
+            }
+        };
+        if let Err(failure) = followed {
+            let is_brief =
+                matches!(&failure, Failure::Cluster(refusal) if refusal.reason.kind() == ErrorKind::TryAgain);
             failure.tell(node, disk).await;
-            tokio::time::sleep(TIMEOUT).await;
+            // The disk may be swapped meanwhile.
+            is_compared = false;
+            tokio::time::sleep(if is_brief { RETRY_INTERVAL } else { TIMEOUT }).await;
         }
     }
 }
@@ -96,12 +129,14 @@ impl Failure {
 
 /// Follows the orders that a disk has not followed yet, as far as the voters have cosigned them.
 async fn follow(node: &Node, stat: &DiskStat, unsaid: &mut Unsaid) -> Result<(), Failure> {
-    match stat.state {
-        DiskState::InService | DiskState::Full => {}
-        DiskState::Rebuilding | DiskState::Failed { .. } => return Ok(()),
-    }
-    for (seq, order) in next_orders(node, stat)? {
+    let orders = next_orders(&*node.catalog.read_here()?, stat).map_err(|error| broken(&error))?;
+    let last = orders.last().map(|(seq, ..)| *seq);
+    for (seq, order, is_awaited) in orders {
         let Some(now) = erase(node, stat.disk, seq, &order).await? else { return Ok(()) };
+        // One note covers all orders before it that nobody awaits of this disk.
+        if !is_awaited && Some(seq) != last {
+            continue;
+        }
         let erased = unsaid.entry(seq).or_default();
         erased.shards += now.shards;
         erased.payload_bytes += now.payload_bytes;
@@ -113,18 +148,102 @@ async fn follow(node: &Node, stat: &DiskStat, unsaid: &mut Unsaid) -> Result<(),
     Ok(())
 }
 
-fn next_orders(node: &Node, stat: &DiskStat) -> Result<Vec<(RecordSeq, EraseOrderRow)>, Refusal> {
-    let view = node.metastore.view();
-    let rows = &*view.rows();
-    let read = |error: &dyn std::error::Error| broken(error);
-    let followed = erasure::followed(rows, stat.disk).map_err(|error| read(&error))?;
-    let orders = erasure::orders(rows, followed, ORDERS_PER_LOOK).map_err(|error| read(&error))?;
-    let owes = erasure::pending(rows, erasure::Keeper::Disk(stat.disk), 1).map_err(|error| read(&error))?;
-    if followed.is_none() && owes.is_empty() && stat.shards == 0 {
+/// The next orders of a disk, each with whether a batch has a part for this disk in it.
+fn next_orders(rows: &dyn Rows, stat: &DiskStat) -> Result<Vec<(RecordSeq, EraseOrderRow, bool)>, RowError> {
+    let (followed, keeper) = (erasure::followed(rows, stat.disk)?, erasure::Keeper::Disk(stat.disk));
+    let mut orders = erasure::orders(rows, followed, ORDERS_PER_LOOK)?;
+    if followed.is_none() && stat.shards == 0 && erasure::pending(rows, keeper, 1)?.is_empty() {
         // A new disk: what was erased before it came was never on it. The last order tells where it begins.
-        return Ok(orders.into_iter().next_back().into_iter().collect());
+        while let Some(last) = orders.pop() {
+            orders = erasure::orders(rows, Some(last.0), limits::PAGE_ROWS_MAX)?;
+            if orders.is_empty() {
+                orders.push(last);
+                break;
+            }
+        }
     }
-    Ok(orders)
+    let with_part = |(seq, order): (RecordSeq, EraseOrderRow)| {
+        let part = order.batch.map(|batch| erasure::PARTS.read(rows, &(batch, keeper))).transpose()?.flatten();
+        Ok((seq, order, part.is_some()))
+    };
+    orders.into_iter().map(with_part).collect()
+}
+
+/// Which orders a disk is asked about.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Compare {
+    /// Those behind the last one that it remembers: a disk follows orders in sequence.
+    Newest,
+    /// An older image may have followed newer orders before anybody looked.
+    Every,
+}
+
+/// When the newest scrub of a disk began, if it found shards that nothing names.
+fn scrub_with_extra(node: &Node, disk: DiskId) -> Result<Option<UnixMillis>, Refusal> {
+    let pass = scrubs::of_disk(&*node.catalog.read_here()?, disk).map_err(|error| broken(&error))?;
+    Ok(pass.filter(|pass| pass.counts.extra > 0).map(|pass| pass.began))
+}
+
+/// Erases again by the orders that the cluster counts as followed and that the disk does not remember. Answers whether
+/// that is done.
+async fn follow_forgotten(node: &Node, stat: &DiskStat, compare: Compare) -> Result<bool, Failure> {
+    let (disk, read) = (stat.disk, |error: RowError| broken(&error));
+    let followed = erasure::followed(&*node.catalog.read().await?, disk).map_err(read)?;
+    let Some(followed) = followed.filter(|_| stat.shards > 0) else { return Ok(true) };
+    let newest = erasure::ERASE_ORDERS.read(&*node.catalog.read_here()?, &followed).map_err(read)?;
+    if let Some(order) = newest.filter(|_| compare == Compare::Newest)
+        && remembers(node, disk, &order).await == Some(true)
+    {
+        return Ok(true);
+    }
+    let (mut forgotten, mut after) = (Vec::new(), None);
+    while after < Some(followed) {
+        let page = erasure::orders(&*node.catalog.read_here()?, after, limits::PAGE_ROWS_MAX).map_err(read)?;
+        after = page.last().map(|(seq, _)| *seq).or(Some(followed));
+        for (seq, order) in page.into_iter().filter(|(seq, _)| *seq <= followed) {
+            match remembers(node, disk, &order).await {
+                Some(true) if compare == Compare::Newest => forgotten.clear(),
+                Some(false) => forgotten.push(seq),
+                Some(true) | None => {}
+            }
+        }
+    }
+    for seq in forgotten {
+        let Some(order) = erasure::ERASE_ORDERS.read(&*node.catalog.read_here()?, &seq).map_err(read)? else {
+            continue;
+        };
+        let Some(Erasure { shards, .. }) = erase(node, disk, seq, &order).await? else { return Ok(false) };
+        if shards > 0 {
+            tracing::warn!(%disk, order = %seq, shards, "the disk is an older image: erased shards were back, and are erased again");
+            let note = strongroom_custody::Command::from(NoteErasedAgain { disk, order: seq, shards });
+            if let Err(refusal) = node.catalog.submit(Actor::Node(node.id), note.into(), None).await {
+                tracing::warn!(error = %refusal, "a repeated erasure was not recorded");
+            }
+        }
+    }
+    Ok(true)
+}
+
+/// Whether a disk refuses the shards that an order erased; none where the order is about other disks only.
+async fn remembers(node: &Node, disk: DiskId, order: &EraseOrderRow) -> Option<bool> {
+    let any = ShardAddress {
+        item: ItemId::new([0; 16]),
+        index: ChunkIndex(0),
+        upload_epoch: UploadEpoch(0),
+        volume: VolumeId(0),
+        placement_epoch: PlacementEpoch(0),
+        slot: ShardIndex(0),
+    };
+    let address = order.list.targets().iter().find_map(|target| match *target {
+        EraseTarget::Item(item) => {
+            Some(ShardAddress { item, index: ChunkIndex(0), upload_epoch: UploadEpoch(u32::MAX), ..any })
+        }
+        EraseTarget::Upload(item, upload_epoch, index) => Some(ShardAddress { item, index, upload_epoch, ..any }),
+        EraseTarget::Slot(left, volume, slot, placement_epoch) => {
+            (left == disk).then_some(ShardAddress { volume, placement_epoch, slot, ..any })
+        }
+    })?;
+    Some(matches!(node.local.0.scrub(disk, &address).await, Err(GetError::Erased { .. })))
 }
 
 /// Erases one order on one disk; nothing where no cosigned checkpoint covers it yet.
@@ -139,7 +258,12 @@ async fn erase(node: &Node, disk: DiskId, seq: RecordSeq, order: &EraseOrderRow)
     })?;
     let proof = {
         let view = node.metastore.view();
-        let proof = permit_proof(&*view.rows(), seq, order, newest)?;
+        let rows = view.rows();
+        let pinned = disks.policy(disk).map_err(|error| Failure::Permit(seq, error))?;
+        if policies::is_of_other_voters(&*rows, pinned).map_err(|error| broken(&error))? {
+            return Ok(None);
+        }
+        let proof = permit_proof(&*rows, seq, order, newest)?;
         let Some(proof) = proof else { return Ok(None) };
         proof
     };

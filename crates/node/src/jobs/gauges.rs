@@ -2,7 +2,10 @@
 
 use std::{sync::Arc, time::Duration};
 
-use strongroom_custody::registers::backups;
+use strongroom_custody::{
+    item::loss,
+    registers::{backups, freeze},
+};
 use strongroom_topology::{faults, scrubs};
 
 use crate::{metrics, node::Node};
@@ -20,6 +23,7 @@ pub(super) async fn run(node: Arc<Node>) {
         }
         metrics::shard_faults(&node.engine.faults().counts());
         repair_queue(&node);
+        losses(&node);
         scrub_ages(&node);
         newest_backup(&node);
         metrics::upkeep();
@@ -32,6 +36,16 @@ fn repair_queue(node: &Node) {
     match faults::queued(&*view.rows()) {
         Ok(queued) => metrics::repair_queue(queued),
         Err(error) => tracing::error!(%error, "the repair queue could not be read"),
+    }
+}
+
+fn losses(node: &Node) {
+    let view = node.metastore.view();
+    let rows = view.rows();
+    match loss::open(&*rows, crate::handlers::loss::COUNTED_MAX).and_then(|lost| Ok((lost, freeze::in_force(&*rows)?)))
+    {
+        Ok((lost, freeze)) => metrics::losses(lost.len(), freeze.is_some()),
+        Err(error) => tracing::error!(%error, "rows could not be read"),
     }
 }
 

@@ -148,7 +148,12 @@ async fn show(node: &Node, disk: DiskId) -> bool {
             return false;
         }
     };
-    let proof = match node.catalog.read_here().and_then(|rows| checkpoint_proof(&*rows, newest)) {
+    let Ok(pinned) = node.local.0.policy(disk) else { return true };
+    let proof = node.catalog.read_here().and_then(|rows| {
+        let waits = policies::is_of_other_voters(&*rows, pinned).map_err(|error| broken(&error))?;
+        if waits { Ok(None) } else { checkpoint_proof(&*rows, newest) }
+    });
+    let proof = match proof {
         Ok(Some(proof)) => proof,
         Ok(None) => return true,
         Err(error) => {

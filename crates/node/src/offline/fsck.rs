@@ -16,6 +16,7 @@ use std::{
 use anyhow::{Context, bail, ensure};
 use futures::future::join_all;
 use strongroom_codec::{erasure, seal::GcmTag};
+use strongroom_custody::item::loss::LOSSES;
 use strongroom_custody::item::manifest;
 use strongroom_engine::{StoredChunk, machine::CHECKPOINT, policies};
 use strongroom_ledger::{Frontier, commitment, tree};
@@ -23,6 +24,7 @@ use strongroom_metastore::{OpenError, StoreError, offline::Replica};
 use strongroom_shardstore::{
     self as shardstore, Disk, DiskConfig, ExpectedMarker, GetError, MarkerError, StoreSettings,
 };
+use strongroom_topology::moves;
 use strongroom_topology::{NodeState, read};
 use strongroom_types::{DiskId, ItemId, Message, RecordSeq, ShardIndex, argument, msg, rows::Rows};
 use tokio::runtime::Handle;
@@ -39,8 +41,10 @@ pub struct Report {
     pub troubles: Vec<(PathBuf, Message)>,
     /// Items with a shard that is missing or bad.
     pub damaged: BTreeSet<ItemId>,
-    /// Those of them that cannot be read, even if all disks that were not looked at are good.
+    /// Those of them that cannot be read, even if all disks that were not looked at and are not lost are good.
     pub lost: BTreeSet<ItemId>,
+    /// Items whose loss is written off. Their lost chunks are not looked for.
+    pub written_off: BTreeSet<ItemId>,
     /// Disks of the cluster that were not looked at, because their nodes were not named.
     pub unchecked: BTreeSet<DiskId>,
 }
@@ -216,21 +220,30 @@ impl Check<'_> {
         let mut last_volume = None;
         while let Some(volume) = read::volumes(rows, last_volume, 1)?.pop() {
             last_volume = Some(volume.id);
-            if !volume.slots.iter().any(|slot| self.report.disks.contains_key(&slot.disk)) {
+            let alive = moves::alive_slots(rows, &volume)?;
+            let unseen = alive.iter().filter(|slot| !self.report.disks.contains_key(&slot.disk)).count();
+            if unseen == volume.slots.len() {
                 continue;
             }
             let mut last_item = None;
             while let Some(item) = manifest::in_volume(rows, volume.id, last_item, 1)?.pop() {
                 last_item = Some(item);
+                let loss = LOSSES.read(rows, &item)?;
                 for chunk in StoredChunk::all_of(rows, &volume, item)? {
-                    self.chunk(&chunk).await;
+                    match loss.as_ref().filter(|loss| loss.chunks.contains(chunk.index)) {
+                        Some(loss) if loss.is_written_off() => drop(self.report.written_off.insert(item)),
+                        // The cluster has asked the disks that are not looked at here.
+                        Some(_) => self.chunk(&chunk, 0).await,
+                        None => self.chunk(&chunk, unseen).await,
+                    }
                 }
             }
         }
         Ok(())
     }
 
-    async fn chunk(&mut self, chunk: &StoredChunk) {
+    /// `unseen` slots may have a good shard on disks that are not looked at.
+    async fn chunk(&mut self, chunk: &StoredChunk, unseen: usize) {
         let (scheme, slots) = (chunk.volume.scheme, &chunk.volume.slots);
         let here =
             (0..).map(ShardIndex).zip(slots).filter_map(|(slot, place)| Some((slot, self.disks.get(&place.disk)?)));
@@ -259,7 +272,8 @@ impl Check<'_> {
                 self.report.damaged.insert(chunk.item);
             }
         }
-        if good_at_most + slots.len() - found.len() < scheme.data() {
+        if good_at_most + unseen < scheme.data() {
+            self.report.damaged.insert(chunk.item);
             self.report.lost.insert(chunk.item);
         }
         for (slot, state) in found {

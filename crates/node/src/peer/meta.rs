@@ -193,6 +193,12 @@ impl Meta {
 
     /// The rows name the voters that are wanted. The log also has those that still vote, or already do.
     fn follows(&self, node: NodeId) -> bool {
+        // While a former voter replays the log, rows and log name voters of the past, among them removed ones.
+        if let Some((voters, since)) = self.node.returning.get()
+            && *self.node.metastore.applied_watch().borrow() < *since
+        {
+            return voters.contains(&node);
+        }
         self.node.directory.node(node).is_some_and(|row| row.voter) || self.node.metastore.may_lead(node)
     }
 

@@ -277,7 +277,7 @@ fn metadata_of_one_voter_put_back_is_found_and_the_others_go_on(stage: &Stage, i
     for _ in 0..2 {
         let said = cluster.refused(1, &["dev", "start", voter, "--dir", &cluster.dir()]);
         assert!(said.contains(&format!("rollback suspected on node {voter}")), "{said}");
-        assert!(said.contains("let it rejoin under a new id"), "{said}");
+        assert!(said.contains("it returns as a learner"), "{said}");
     }
     // Two of three voters are enough, so the one that is away has no part in this.
     cluster.done(&["item", "label", stage.item("quiet"), "place=bridge"]);

@@ -17,13 +17,13 @@ use crate::BINARY;
 const PAGE: &str = include_str!("../../../../docs/operate/restore.md");
 
 /// One step of a runbook: where it is to be done, and the commands.
-struct Step {
-    place: String,
-    commands: String,
+pub(crate) struct Step {
+    pub(crate) place: String,
+    pub(crate) commands: String,
 }
 
 /// The steps under a heading of the page.
-fn steps(heading: &str) -> Vec<Step> {
+pub(crate) fn steps(heading: &str) -> Vec<Step> {
     let start = PAGE.find(&format!("### {heading}\n")).expect("the heading is on the page");
     let section = &PAGE[start + 4..];
     let section = &section[..section.find("\n#").unwrap_or(section.len())];
@@ -42,14 +42,14 @@ fn steps(heading: &str) -> Vec<Step> {
 }
 
 /// The machines of a cluster, each with a shell in which `systemctl`, `sudo` and `hostname` are its own.
-struct Machines<'a> {
+pub(crate) struct Machines<'a> {
     cluster: &'a Cluster,
     stick: PathBuf,
     programs: PathBuf,
 }
 
 impl<'a> Machines<'a> {
-    fn of(cluster: &'a Cluster) -> Self {
+    pub(crate) fn of(cluster: &'a Cluster) -> Self {
         let (stick, programs) = (cluster.path("stick"), cluster.path("programs"));
         fs::create_dir_all(&stick).expect("a folder");
         fs::create_dir_all(&programs).expect("a folder");
@@ -89,13 +89,18 @@ impl<'a> Machines<'a> {
         self.shell(machine, commands).output().expect("a shell")
     }
 
-    fn done(&self, machine: &str, commands: &str) {
+    pub(crate) fn done(&self, machine: &str, commands: &str) {
         let ran = self.run(machine, commands);
         assert!(ran.status.success(), "{commands} on {machine}: {}", text(&ran.stderr));
     }
 
     /// Somebody who has one identity, as everybody has at their own desk.
-    fn at_desk(&self, person: &str, commands: &str) {
+    pub(crate) fn at_desk(&self, person: &str, commands: &str) {
+        let ran = self.try_at_desk(person, commands);
+        assert!(ran.status.success(), "{commands} as {person}: {}", text(&ran.stderr));
+    }
+
+    pub(crate) fn try_at_desk(&self, person: &str, commands: &str) -> Output {
         let whole = fs::read_to_string(self.cluster.file("context.toml")).expect("reads");
         let (head, _) = whole.split_once("[identities.").expect("identities");
         let desk = self.cluster.path(&format!("desk-of-{person}"));
@@ -108,7 +113,8 @@ impl<'a> Machines<'a> {
         let own = format!("[identities.{person}]\ncertificate = \"{own}.pem\"\nkey = \"{own}.key\"\n");
         fs::write(&context, format!("default-identity = \"{person}\"\n{head}{own}")).expect("writes");
         let ran = self.shell("desk", commands).env("STRONGROOM_CONTEXT", &context).output().expect("a shell");
-        assert!(ran.status.success(), "{commands} as {person}: {}", text(&ran.stderr));
+        eprint!("{}", text(&ran.stderr));
+        ran
     }
 
     /// The command is killed again and again, each time a little later; then it is said again.
@@ -141,13 +147,13 @@ fn roles(cluster: &Cluster) -> BTreeMap<String, String> {
     nodes.iter().map(|node| (word(node, "name"), word(node, "raft_role"))).collect()
 }
 
-fn voters(cluster: &Cluster) -> Vec<String> {
+pub(crate) fn voters(cluster: &Cluster) -> Vec<String> {
     let votes = |role: &String| ["leader", "voter"].contains(&role.as_str());
     roles(cluster).into_iter().filter(|(_, role)| votes(role)).map(|(name, _)| name).collect()
 }
 
 /// Plays a runbook: `left` are the machines that are left, the first of them a voter where there is one.
-fn play(machines: &Machines<'_>, heading: &str, left: &[&str]) {
+pub(crate) fn play(machines: &Machines<'_>, heading: &str, left: &[&str]) {
     for Step { place, commands } in steps(heading) {
         match place.as_str() {
             "1. On every machine that is left" => left.iter().for_each(|machine| machines.done(machine, &commands)),
@@ -299,6 +305,10 @@ fn c3_all_metadata_is_gone_and_a_backup_brings_it_back() {
     assert_eq!(cluster.ingest(&before.0)["item"], item);
     assert_eq!(cluster.json(&["cluster", "strays"])["items"], json!([later["item"]]));
     let stray_shards = || holders(&cluster, later["item"].as_str().expect("an id")).len();
+    cluster.refused(3, &["--as", "legal", "cluster", "strays", "dispose", "--reason", "disposal is frozen"]);
+    for person in ["legal", "head"] {
+        cluster.done(&["--as", person, "disposal", "resume", "--reason", "no hold is missing"]);
+    }
     for person in ["legal", "head"] {
         assert_eq!(stray_shards(), 8);
         cluster.done(&["--as", person, "cluster", "strays", "dispose", "--reason", "sent again"]);
@@ -358,7 +368,7 @@ fn holders(cluster: &Cluster, item: &str) -> Vec<String> {
 }
 
 /// Keys and disks stay, and the key-encryption key is fetched from the safe.
-fn lose_metadata(machines: &Machines<'_>, nodes: &[&str]) {
+pub(crate) fn lose_metadata(machines: &Machines<'_>, nodes: &[&str]) {
     fs::copy(machines.cluster.file("nodes/n1/keys/kek"), machines.stick.join("kek")).expect("copies");
     machines.cluster.on("kill", nodes);
     for node in nodes {

@@ -26,6 +26,7 @@ mod keys;
 mod language;
 mod leaving;
 mod links;
+mod losses;
 mod moves;
 mod network;
 mod organisation;

@@ -238,7 +238,7 @@ fn risks_say_what_is_lost_with_a_district() {
     let volume = filled(&mut rows);
     let risk = |rows: &MemoryRows, nodes: &[u64]| {
         let parts: Vec<_> = nodes.iter().copied().map(whole).collect();
-        let mut risks = moves::risks(rows, &parts).expect("reads");
+        let mut risks = moves::risks(rows, &parts, &[]).expect("reads");
         let risk = risks.remove(0);
         (risk.volumes_by_spares, risk.unreadable, risk.writes.map(|scheme| scheme.to_string()))
     };

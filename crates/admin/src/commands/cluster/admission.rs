@@ -51,7 +51,7 @@ pub(crate) enum Admission {
     Write {
         /// The machine's request file
         request: PathBuf,
-        /// The node number assigned when it was proposed
+        /// The node's name, as `cluster admit` printed it
         #[arg(long)]
         node: NodeId,
         /// Folder that `strongroom cluster create` wrote

@@ -125,6 +125,7 @@ impl Plan {
             if let Some(by) = &planned.missed_by {
                 page.tell(msg!("restore-loses-known-records", source = by));
             }
+            page.tell(msg!("restore-voids-approvals"));
             page.tell(msg!("hint-sign-restore-next"));
         })
     }

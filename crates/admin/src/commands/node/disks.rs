@@ -12,8 +12,10 @@ use strongroom_client::Failure;
 use strongroom_engine::Genesis;
 use strongroom_node::config::RawDisk;
 use strongroom_node::{Config, RawConfig};
+use strongroom_shardstore::ExpectedMarker;
 use strongroom_shardstore::{Disk, DiskMarker};
 use strongroom_terminal::session::Globals;
+use strongroom_types::NodeId;
 use strongroom_types::{DiskId, msg, with_causes};
 
 /// A node closes a disk within this time after the cluster has removed it.
@@ -22,7 +24,7 @@ const NOTICED: Duration = Duration::from_secs(5);
 const CLOSED: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-pub(super) fn add(globals: &Globals, folder: &Path, file: &Path) -> Result<(), Failure> {
+pub(super) fn add(globals: &Globals, folder: &Path, file: &Path, from: Option<NodeId>) -> Result<(), Failure> {
     let (mut raw, config) = load(file)?;
     let genesis = fs::read(&config.genesis).map_err(Failure::file("read", &config.genesis))?;
     let genesis = Genesis::from_bytes(&genesis)
@@ -41,6 +43,21 @@ pub(super) fn add(globals: &Globals, folder: &Path, file: &Path) -> Result<(), F
     let disk = match Disk::read_marker(folder) {
         // Formatted before an interruption, or taken out earlier.
         Ok(found) if found == marker(found.disk) => found.disk,
+        Ok(found) if found == DiskMarker { node: found.node, ..marker(found.disk) } => {
+            let (disk, owner, node) = (found.disk, found.node, config.node);
+            if from != Some(owner) {
+                let message = msg!("disk-of-other-node", path = folder.display(), node = owner);
+                return Err(Failure::failed(message).hint(msg!("hint-transfer-disk", disk, node, owner)));
+            }
+            let expected = ExpectedMarker { cluster: found.cluster, node: owner, genesis: found.genesis };
+            Disk::reassign(folder, &expected, node).map_err(|error| {
+                Failure::caused_by(msg!("disk-setup-failed", path = folder.display()), with_causes!(error))
+            })?;
+            disk
+        }
+        _ if from.is_some() => {
+            return Err(Failure::failed(msg!("folder-not-disk-of-cluster", path = folder.display())));
+        }
         // Perhaps it is only not mounted: then this would format the file system below it.
         _ if is_named => return Err(named_already(folder)),
         _ => {

@@ -109,6 +109,9 @@ fn notes_of(output: Output, asked: &Ingest, item: &IngestedItem) -> Vec<String> 
     if item.lost_as.is_some() {
         notes.push(output.say(&msg!("ingest-lost-item-resent")).to_owned());
     }
+    if item.recovered {
+        notes.push(output.say(&msg!("ingest-lost-item-recovered")));
+    }
     if item.is_gone {
         notes.push(output.say(&msg!("ingest-erased-item-not-resent")).to_owned());
     }
@@ -193,6 +196,7 @@ fn outcome_json(asked: &Ingest, outcome: &Outcome) -> Value {
         "copy_of": item.copy_of,
         "lost_as": item.lost_as.map(|lost| lost.to_string()),
         "gone": item.is_gone,
+        "recovered": item.recovered,
         "sealed_otherwise": sealed_otherwise,
     })
 }

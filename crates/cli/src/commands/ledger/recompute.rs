@@ -135,8 +135,11 @@ impl<'a> Audit<'a> {
         };
         let head = match policy {
             Some(policy) => {
-                let policy = Policy::parse_canonical(policy).map_err(|error| unreadable(&error))?;
-                policy.verify(head.checkpoint.as_bytes()).map_err(|error| unreadable(&error))?.head()
+                let history = Policy::parse_history(policy).map_err(|error| unreadable(&error))?;
+                history[history.len() - 1]
+                    .verify(head.checkpoint.as_bytes())
+                    .map_err(|error| unreadable(&error))?
+                    .head()
             }
             None => {
                 let signed = SignedCheckpoint::parse_canonical(head.checkpoint.as_bytes());

@@ -50,6 +50,7 @@ use strongroom_proto::ledger::{
     ListTimeStampsRequest, ListWitnessesRequest, ProveConsistencyRequest, ProveInclusionRequest,
     SetTimeAuthorityRequest, SetWitnessRequest,
 };
+use strongroom_proto::loss;
 use strongroom_proto::package::{
     FetchItemProofsRequest, ListPackagesRequest, OpenPackageRequest, PreviewPackageRequest, ReceivePackageRequest,
     RecordPackageRequest,
@@ -134,6 +135,7 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
             ..Default::default()
         }),
         row("/strongroom.ingest.v1.IngestService/FetchReceipt", Act::ReceiptFetch, |_| FetchReceiptRequest {
+            check_stored: true,
             item_id: NOTHING,
         }),
         row("/strongroom.catalog.v1.CatalogService/ShowItem", Act::ItemShow, |_| ShowItemRequest { item_id: NOTHING }),
@@ -787,7 +789,7 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
             old_size: 1,
             new_size: 1,
         }),
-        row("/strongroom.ledger.v1.LedgerService/FetchPolicy", Act::LedgerProve, |_| FetchPolicyRequest {}),
+        row("/strongroom.ledger.v1.LedgerService/FetchPolicy", Act::LedgerProve, |_| FetchPolicyRequest::default()),
         row("/strongroom.ledger.v1.LedgerService/ListWitnesses", Act::LedgerProve, |_| ListWitnessesRequest {}),
         row("/strongroom.ledger.v1.LedgerService/ListTimeStamps", Act::LedgerProve, |_| {
             ListTimeStampsRequest::default()
@@ -905,6 +907,24 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         }),
         row("/strongroom.backup.v1.BackupService/DisposeStrays", Act::OrphanDispose, |key| DisposeStraysRequest {
             idempotency_key: key,
+            ..Default::default()
+        }),
+        row("/strongroom.access.v1.AccessService/ListReceipts", Act::SessionRead, |_| {
+            strongroom_proto::access::ListReceiptsRequest { session_id: vec![7; 16].into(), item_ids: Vec::new() }
+        }),
+        row("/strongroom.loss.v1.LossService/ListLosses", Act::LossList, |_| loss::ListLossesRequest::default()),
+        row("/strongroom.loss.v1.LossService/ShowFreeze", Act::LossList, |_| loss::ShowFreezeRequest {}),
+        row("/strongroom.loss.v1.LossService/WriteOffLosses", Act::LossWriteOff, |key| loss::WriteOffLossesRequest {
+            idempotency_key: key,
+            ..Default::default()
+        }),
+        row("/strongroom.loss.v1.LossService/ResumeDisposal", Act::DisposalResume, |key| loss::ResumeDisposalRequest {
+            idempotency_key: key,
+            ..Default::default()
+        }),
+        row("/strongroom.loss.v1.LossService/TransferDisk", Act::DiskTransfer, |key| loss::TransferDiskRequest {
+            idempotency_key: key,
+            disk_id: vec![7; 16].into(),
             ..Default::default()
         }),
         row("/strongroom.cluster.v1.ClusterService/ShowClock", Act::ClockShow, |_| ShowClockRequest {}),

@@ -86,7 +86,7 @@ async fn a_station_serves_its_unit(world: &World, unit: &str, item: &Bytes) {
     };
     let path = "/strongroom.ingest.v1.IngestService/IngestOriginal";
     assert_eq!(refused("ingest", ask::<_, IngestOriginalResponse>(&station, path, small).await), Reason::OutsideUnit);
-    let fetch = FetchReceiptRequest { item_id: item.clone() };
+    let fetch = FetchReceiptRequest { check_stored: true, item_id: item.clone() };
     let path = "/strongroom.ingest.v1.IngestService/FetchReceipt";
     assert_eq!(refused("receipt", ask::<_, FetchReceiptResponse>(&station, path, fetch).await), Reason::OutsideUnit);
 }

@@ -31,7 +31,7 @@ use tonic::transport::Channel;
 
 use crate::authorisation::calls::original;
 use crate::authorisation::grants::{
-    APPROVE, COPY_OUT, END, REJECT, SUBMIT, VIEW, granted, sign, signed_decision, submission, submit,
+    APPROVE, COPY_OUT, END, REJECT, SUBMIT, VIEW, assent, granted, sign, submission, submit,
 };
 use crate::authorisation::wire::{ask, ask_signed, call_all, refused};
 use crate::authorisation::world::World;

@@ -1,0 +1,228 @@
+//! `strongroom loss`: items that cannot be read any more, their recovery from copies, and their write-off.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs::{self, File},
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use clap::{Args, Subcommand};
+use serde_json::json;
+use strongroom_client::{Client, IngestOptions, Original, ReceiptPlace, Station, card, failure::Failure, file_name};
+use strongroom_engine::receipt::CustodyRecords;
+use strongroom_i18n::json;
+use strongroom_package::FileDigests;
+use strongroom_proto::{
+    convert,
+    loss::{ListLossesRequest, Loss as LostItem, WriteOffLossesRequest},
+};
+use strongroom_terminal::{
+    session::{Globals, Usual},
+    shown,
+};
+use strongroom_types::{CaseId, DeviceId, HoldId, ItemId, UnitId, UnixMillis, limits, msg, with_causes};
+use strongroom_verify::receipts;
+
+const COLUMNS: [&str; 9] = [
+    "item",
+    "loss.state=state",
+    "unit",
+    "file=file_name",
+    "lost size=lost_bytes",
+    "cases",
+    "holds",
+    "found at",
+    "written off",
+];
+
+/// What can be done about losses.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Loss {
+    /// Lists lost and damaged items, with their cases and holds
+    ///
+    /// Example: strongroom --output csv loss list --unit U1
+    List {
+        #[command(flatten)]
+        filter: Filter,
+        /// Include losses that are written off
+        #[arg(long)]
+        written_off: bool,
+    },
+    /// Recovers lost items from copies, such as a camera's card, a disc or a package
+    ///
+    /// Example: strongroom loss recover /media/disc
+    Recover {
+        /// Files, or folders to search; a copy is recognised by its digest, whatever its name
+        #[arg(required = true, value_name = "PATH")]
+        paths: Vec<PathBuf>,
+    },
+    /// Signs that lost items will not come back; legal and the head must both sign. Erases nothing
+    ///
+    /// Example: strongroom loss write-off --all --reason 机房火灾，无副本
+    WriteOff {
+        /// The items
+        #[arg(required_unless_present = "all", conflicts_with_all = ["all", "unit", "case", "hold"], value_name = "ITEM")]
+        items: Vec<ItemId>,
+        /// Every lost item that the filters match
+        #[arg(long)]
+        all: bool,
+        #[command(flatten)]
+        filter: Filter,
+        /// Reason
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+    },
+}
+
+/// Which losses.
+#[derive(Debug, Args)]
+pub(crate) struct Filter {
+    /// Only items of this unit
+    #[arg(long)]
+    unit: Option<UnitId>,
+    /// Only items that are evidence in this case
+    #[arg(long)]
+    case: Option<CaseId>,
+    /// Only items that this hold covers
+    #[arg(long)]
+    hold: Option<HoldId>,
+}
+
+impl Filter {
+    fn request(self, written_off_too: bool) -> ListLossesRequest {
+        let (unit_id, case_id, hold_id) =
+            (shown::or_empty(self.unit), shown::or_empty(self.case), shown::or_empty(self.hold));
+        ListLossesRequest { unit_id, case_id, hold_id, written_off_too, ..Default::default() }
+    }
+}
+
+impl Loss {
+    pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
+        let usual = if matches!(self, Self::Recover { .. }) { Usual::Custodian } else { Usual::Legal };
+        let client = globals.client(usual)?;
+        match self {
+            Self::List { filter, written_off } => {
+                shown::list(globals, &client, filter.request(written_off), usize::MAX, &COLUMNS).await
+            }
+            Self::Recover { paths } => recover(globals, &client, &paths).await,
+            Self::WriteOff { items, filter, reason, .. } => {
+                write_off(globals, &client, (&items, filter.request(false)), &reason).await
+            }
+        }
+    }
+}
+
+async fn all(client: &Client, request: ListLossesRequest) -> Result<Vec<LostItem>, Failure> {
+    Ok(client.list(request, usize::MAX).await?.rows)
+}
+
+/// Signs the named items, or all that `request` lists. First signatures and second ones get separate records.
+async fn write_off(
+    globals: &Globals,
+    client: &Client,
+    (named, request): (&[ItemId], ListLossesRequest),
+    reason: &str,
+) -> Result<(), Failure> {
+    let (named, mut losses) = (shown::ids(named), all(client, request).await?);
+    losses.retain(|loss| named.is_empty() || named.contains(&loss.item_id));
+    if let Some(item) = named.iter().find(|item| losses.iter().all(|loss| loss.item_id != **item)) {
+        return Err(
+            Failure::failed(msg!("item-has-no-open-loss", item = hex::encode(item))).hint(msg!("hint-list-losses"))
+        );
+    }
+    let me = client.ask(strongroom_proto::identity::WhoAmIRequest {}).await?.person.unwrap_or_default().principal_id;
+    let is_mine = |loss: &LostItem| loss.signatures.iter().any(|signed| signed.principal_id == me);
+    // A person who has signed everything is refused by the cluster, with the reason.
+    if !losses.iter().all(is_mine) {
+        losses.retain(|loss| !is_mine(loss));
+    }
+    let (second, first): (Vec<_>, Vec<_>) = losses.iter().partition(|loss| !loss.signatures.is_empty());
+    let mut records = Vec::new();
+    for batch in [&second, &first].into_iter().flat_map(|losses| losses.chunks(limits::PAGE_ROWS_MAX)) {
+        let item_ids = batch.iter().map(|loss| loss.item_id.clone()).collect();
+        let request = WriteOffLossesRequest { item_ids, reason: reason.to_owned(), ..Default::default() };
+        records.push(client.decide(request).await?.record_seq);
+    }
+    let items: Vec<_> = losses.iter().map(json::of).collect();
+    let json = json!({ "items": items, "written_off": second.len(), "waiting": first.len(), "records": records });
+    globals.output().show(&json, |page| {
+        page.things(&json["items"], &COLUMNS[..7]);
+        let records = strongroom_types::Joint::Comma.of(&records);
+        page.tell(match items.len() {
+            0 => msg!("no-open-losses"),
+            _ => msg!("losses-signed", written_off = second.len(), waiting = first.len(), records),
+        });
+    })
+}
+
+async fn recover(globals: &Globals, client: &Client, paths: &[PathBuf]) -> Result<(), Failure> {
+    let request = ListLossesRequest { written_off_too: true, ..Default::default() };
+    let (output, mut wanted) = (globals.output(), BTreeMap::<_, Vec<_>>::new());
+    for loss in all(client, request).await? {
+        wanted.entry((loss.size_bytes, loss.blake3.to_vec())).or_default().push(loss);
+    }
+    let sizes: BTreeSet<_> = wanted.keys().map(|(size, _)| *size).collect();
+    let found = card::look(paths, None);
+    let (mut recovered, mut failures) =
+        (Vec::new(), Vec::from_iter(found.unread.into_iter().map(|(_, failure)| failure)));
+    let bar = output.counter("files", found.files.len() as u64);
+    for file in &found.files {
+        let outcome = async {
+            if !sizes.contains(&fs::metadata(file).map_err(Failure::file("read", file))?.len()) {
+                return Ok(());
+            }
+            let digests = File::open(file).and_then(|mut open| FileDigests::of(&mut open));
+            let digests = digests.map_err(Failure::file("read", file))?;
+            for loss in wanted.remove(&(digests.size_bytes, digests.blake3.as_bytes().to_vec())).unwrap_or_default() {
+                let item = send(globals, client, file, &loss).await?;
+                recovered.push(json!({ "item": item.to_string(), "file": file_name::shown(file) }));
+            }
+            Ok(())
+        };
+        failures.extend(outcome.await.err());
+        bar.inc(1);
+    }
+    bar.finish_and_clear();
+    let still_lost = all(client, ListLossesRequest::default()).await?.len();
+    let json = json!({ "recovered": recovered, "files": found.files.len(), "still_lost": still_lost });
+    output.show(&json, |page| {
+        page.things(&json["recovered"], &["item", "file"]);
+        page.tell(msg!("losses-recovered", recovered = recovered.len(), files = found.files.len(), still_lost));
+    })?;
+    match failures.into_iter().next() {
+        Some(failure) => Err(failure),
+        None if recovered.is_empty() => {
+            Err(Failure::failed(msg!("no-copy-of-lost-item")).hint(msg!("hint-copy-must-be-original")))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Sends a copy of a lost item, and returns once the item can be read.
+async fn send(globals: &Globals, client: &Client, file: &Path, loss: &LostItem) -> Result<ItemId, Failure> {
+    let item = convert::fixed("item_id", &loss.item_id).map_err(|refusal| Failure::failed(refusal.message))?;
+    // An empty memory, so that the file is sent whatever this machine knows of it.
+    let memory = tempfile::tempdir().map_err(Failure::file("create", &std::env::temp_dir()))?;
+    let options = IngestOptions {
+        receipt: ReceiptPlace::Nowhere,
+        recovers: Some(item),
+        ..IngestOptions::new(Arc::new(Station::new(memory.path().to_owned())))
+    };
+    // The item keeps its own description. This one is of a paper at a desk, which every sender may bring.
+    let original = Original {
+        device: DeviceId::DESK.parse().expect("it is a name"),
+        unit: loss.unit_id.parse().map_err(|error| Failure::failed(with_causes!(error)))?,
+        file_name: String::new(),
+        file_name_bytes: None,
+        recorded_start: UnixMillis(0),
+        recorded_end: UnixMillis(0),
+        activity: None,
+        labels: BTreeMap::new(),
+        media_type: Some(strongroom_types::MediaType::Document),
+        device_proof: None,
+        derived: None,
+    };
+    let verify = receipts::verifier(CustodyRecords, receipts::policy_of(&globals.context()?)?);
+    Ok(client.ingest_file(file, &original, &options, &verify, |_| {}).await?.item)
+}

@@ -1,0 +1,150 @@
+//! 灭失资料: items that cannot be read any more, their write-off, and the end of the freeze after a restore.
+
+use maud::{Markup, html};
+use strongroom_profile::act::Act;
+use strongroom_proto::loss::{
+    ListLossesRequest, Loss, OfficeSignature, ResumeDisposalRequest, ShowFreezeRequest, WriteOffLossesRequest,
+};
+
+use crate::form::{Field, Form};
+use crate::handler::routes;
+use crate::parts::matter::{self, named, table, taken, two_lines};
+use crate::parts::{self, Facts, Tone, cells};
+use crate::reply::{Answer, Page};
+use crate::sign::Signing;
+use crate::time;
+use crate::visit::Visit;
+use crate::words::t;
+
+routes! {
+    Page "/losses" [LossList] list;
+    Form "/losses/write-off" [LossWriteOff] write_off;
+    Form "/losses/resume-disposal" [DisposalResume] resume;
+}
+
+/// Items that one signature covers: few enough to be read on the page that is signed.
+const SIGNED_MAX: usize = 100;
+
+async fn list(v: &Visit) -> Answer {
+    let (losses, next) = v.page(ListLossesRequest { written_off_too: true, ..Default::default() }).await?;
+    let freeze = v.ask(ShowFreezeRequest {}).await?;
+    let mut page = Page::new(v.t("灭失资料", "Losses"));
+    if v.may(Act::LossWriteOff) && losses.iter().any(|loss| is_my_turn(v, loss)) {
+        page = page.action(parts::sign_button(v, "/losses/write-off", v.t("核销", "Write off")));
+    }
+    page.show(html! {
+        (matter::tabs(v, super::disposal::TABS))
+        @if freeze.frozen {
+            (parts::note(Tone::Amber, html! {
+                (frozen(v, freeze.state_at_unix_ms)) " "
+                @if v.may(Act::DisposalResume) && is_open_to_me(v, &freeze.signatures) {
+                    (parts::sign_button(v, "/losses/resume-disposal", v.t("恢复销毁", "Resume disposal")))
+                }
+            }))
+        }
+        .box { p.dim { (explanation(v)) } (rows(v, &losses).next(v, &next).show(v.t("没有已发现的灭失", "No loss has been found"))) }
+    })
+}
+
+async fn write_off(v: &Visit) -> Answer {
+    let (mut losses, mut request) = (Vec::new(), ListLossesRequest { page_size: 1000, ..Default::default() });
+    while losses.len() < SIGNED_MAX {
+        let page = v.ask(request.clone()).await?;
+        losses.extend(page.losses.into_iter().filter(|loss| is_my_turn(v, loss)));
+        request.page_token = page.next_page_token;
+        if request.page_token.is_empty() {
+            break;
+        }
+    }
+    // One record holds first signatures or second ones, and the second ones end a matter.
+    let most = losses.iter().map(|loss| loss.signatures.len()).max();
+    losses.retain(|loss| Some(loss.signatures.len()) == most);
+    losses.truncate(SIGNED_MAX);
+    let Some(first) = losses.first() else { return v.done("/losses") };
+    let title = t!(v, "核销 {} 件灭失资料", "Write off lost items: {}", losses.len());
+    let about = || html! { p { (explanation(v)) } (rows(v, &losses).show("")) };
+    Form::new(&title, "/losses")
+        .about(about())
+        .field(Field::reason(v).preset(&first.reason))
+        .button(v.t("下一步：签署", "Go on to sign"))
+        .filled(v)?;
+    let item_ids = losses.iter().map(|loss| loss.item_id.clone()).collect();
+    let request = WriteOffLossesRequest { item_ids, reason: v.text("reason"), ..Default::default() };
+    Signing::new(title, "/losses".to_owned()).about(about()).decide(v, request).await?;
+    v.done("/losses")
+}
+
+async fn resume(v: &Visit) -> Answer {
+    let freeze = v.ask(ShowFreezeRequest {}).await?;
+    if !freeze.frozen {
+        return v.done("/losses");
+    }
+    let title = v.t("恢复销毁", "Resume disposal");
+    let about = || {
+        let facts = Facts::new()
+            .fact(v.t("集群重建", "Restore"), parts::record(v, freeze.restore_record_seq))
+            .fact(v.t("已签署", "Signed"), signatures(v, &freeze.signatures));
+        html! { p { (frozen(v, freeze.state_at_unix_ms)) } (facts) }
+    };
+    Form::new(title, "/losses")
+        .about(about())
+        .field(Field::reason(v))
+        .button(v.t("下一步：签署", "Go on to sign"))
+        .filled(v)?;
+    let (restore_record_seq, reason) = (freeze.restore_record_seq, v.text("reason"));
+    let request = ResumeDisposalRequest { restore_record_seq, reason, ..Default::default() };
+    Signing::new(title.to_owned(), "/losses".to_owned()).about(about()).decide(v, request).await?;
+    v.done("/losses")
+}
+
+fn rows(v: &Visit, losses: &[Loss]) -> parts::Table {
+    let row = |loss: &Loss| {
+        let name = if loss.file_name.is_empty() { hex::encode(&loss.item_id) } else { loss.file_name.clone() };
+        cells![
+            two_lines(parts::link(v, &parts::item_address(&loss.item_id), &name), v.unit(&loss.unit_id)),
+            two_lines(
+                parts::loss_tag(v, loss),
+                format!("{} / {}", parts::size(loss.lost_bytes), parts::size(loss.size_bytes))
+            ),
+            html! {
+                @for case in &loss.case_ids { div { (named(v, "case", case)) } }
+                @for hold in &loss.hold_ids { div { (named(v, "hold", hold)) } }
+            },
+            two_lines(time::at(v, loss.found_at_unix_ms), parts::record(v, loss.record_seq)),
+            signatures(v, &loss.signatures),
+        ]
+    };
+    table(v, "资料|情况|案件与暂缓销毁|发现|核销签署", "Item|State|Cases and holds|Found|Write-off signed by")
+        .rows(losses.iter().map(row))
+}
+
+fn signatures(v: &Visit, signed: &[OfficeSignature]) -> Markup {
+    html! { @for one in signed { div { (taken(v, &one.principal_id, one.taken_at_unix_ms, one.record_seq)) } } }
+}
+
+fn is_my_turn(v: &Visit, loss: &Loss) -> bool {
+    !loss.written_off && is_open_to_me(v, &loss.signatures)
+}
+
+/// Whether the visitor has not signed, and holds an office that has not.
+fn is_open_to_me(v: &Visit, signed: &[OfficeSignature]) -> bool {
+    let offices = Act::LossWriteOff.roles().iter().filter(|role| v.me.roles.contains(role));
+    signed.iter().all(|one| one.principal_id != v.me.name)
+        && offices.into_iter().any(|role| signed.iter().all(|one| one.role != role.name()))
+}
+
+fn explanation(v: &Visit) -> &'static str {
+    v.t(
+        "这些资料的分片已不足以读出。记录仪、光盘或移送包中的原件副本可以恢复资料。没有副本的，由法制部门和局主要负责人共同核销；核销不删除任何内容。",
+        "Too few shards are left to read these items. A copy of the original from a camera, a disc or a package recovers an item. Legal and the head together write off the others, which deletes nothing.",
+    )
+}
+
+fn frozen(v: &Visit, state_at_ms: i64) -> String {
+    t!(
+        v,
+        "集群已按 {} 的元数据重建，销毁暂停。此后作出的暂缓销毁、案件关联和撤销须重新录入，再由法制部门和局主要负责人签署。",
+        "The cluster was restored from metadata of {}, and disposal is frozen. Enter later holds, case bindings and revocations again; then legal and the head sign.",
+        time::full(state_at_ms)
+    )
+}

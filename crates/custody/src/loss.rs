@@ -1,0 +1,218 @@
+//! Losses 灭失 (rule G1): nodes mark what cannot be read, a copy brings it back, or legal and the head write it off.
+//!
+//! ```text
+//!  readable ── a node finds too few shards ──▶ lost ── legal and the head ──▶ written off
+//!      ▲────── the shards return, or a copy is taken back ──┴────────────────────────┘
+//! ```
+//!
+//! No step erases anything. A copy is taken back under the same item, chunk by chunk, and only with the names that the
+//! manifest has had since the seal.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strongroom_profile::act::Act;
+use strongroom_types::{ChunkIndex, ItemId, Message, Reason, RecordSeq, Refusal, limits, msg};
+
+use crate::{
+    base::{
+        check::{check_reason, names},
+        record::{Fact, Value},
+        step::Stop,
+    },
+    ingest::upload::{self, UPLOADS},
+    item::{
+        ITEMS, ItemRow,
+        loss::{self, Chunks, LOSSES, LossRow, RECOVERED},
+        manifest::{self, ManifestStep},
+        sealed,
+    },
+    keeping::transfer::within_item,
+    registers::{decision::Decision, freeze},
+};
+
+/// Items in one command.
+pub const ITEMS_MAX: usize = limits::PAGE_ROWS_MAX;
+
+/// What a node found when it tried to read chunks.
+#[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct NoteLoss {
+    /// Chunks with too few good shards, even if every silent disk that is not lost had one.
+    #[n(0)]
+    pub lost: Vec<(ItemId, Chunks)>,
+    /// Marked chunks that it has read and verified.
+    #[n(1)]
+    pub readable: Vec<(ItemId, Chunks)>,
+}
+
+/// Gives lost chunks the volumes where a node has stored them again.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct RecoverChunks {
+    #[n(0)]
+    pub item: ItemId,
+    /// The upload that brought the copy.
+    #[n(1)]
+    pub upload: ItemId,
+    /// One run for each chunk, in order.
+    #[n(2)]
+    pub step: ManifestStep,
+    /// Plain bytes in them.
+    #[n(3)]
+    pub bytes: u64,
+}
+
+/// Signs that lost items will not come back. Legal and the head each sign.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct WriteOff {
+    #[n(0)]
+    pub items: Vec<ItemId>,
+    #[n(1)]
+    pub reason: String,
+}
+
+/// Answers how many items were marked or unmarked.
+pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteLoss) -> Result<u32, Stop> {
+    decision.node()?;
+    check_count(command.lost.len() + command.readable.len())?;
+    let (mut marked, mut recovered) = (Vec::new(), Vec::new());
+    for (id, chunks) in &command.lost {
+        let Some(item) = ITEMS.read(&*decision.rows, id)? else { continue };
+        let (size, known) = (item.original.size_bytes, LOSSES.read(&*decision.rows, id)?);
+        let before = known.as_ref().map(|row| row.chunks.within(size)).unwrap_or_default();
+        let after = &before | &chunks.within(size);
+        if after == before {
+            continue;
+        }
+        let chunks = after.into_iter().collect();
+        // People have signed for less than is lost now, so it is a new loss.
+        let row = if let Some(row) = known.filter(|row| row.signatures.is_empty()) {
+            LossRow { chunks, ..row }
+        } else {
+            marked.push(*id);
+            let (found_at, seq) = (decision.wall, decision.next_seq());
+            LossRow { item: *id, chunks, found_at, seq, signatures: Vec::new(), reason: String::new() }
+        };
+        loss::write(decision.rows, &row);
+    }
+    let mut count = marked.len();
+    if !marked.is_empty() {
+        decision.record(Act::ItemLose, "G1", marked, BTreeMap::new());
+    }
+    for (id, chunks) in &command.readable {
+        let Some(item) = ITEMS.read(&*decision.rows, id)? else { continue };
+        if unmark(decision, *id, &item, &chunks.within(item.original.size_bytes))? {
+            recovered.push(*id);
+        }
+    }
+    count += recovered.len();
+    if !recovered.is_empty() {
+        decision.record(Act::ItemRecover, "G1", recovered, BTreeMap::new());
+    }
+    Ok(u32::try_from(count).expect("at most ITEMS_MAX"))
+}
+
+/// Answers how many chunks were taken back.
+pub(crate) fn recover(decision: &mut Decision<'_>, command: &RecoverChunks) -> Result<u32, Stop> {
+    decision.node()?;
+    let (id, runs) = (command.item, &command.step.runs);
+    let item = sealed(&*decision.rows, id)?;
+    let copy = UPLOADS.read(&*decision.rows, &command.upload)?.filter(|copy| copy.repeats == Some(id));
+    let chunks: BTreeSet<_> = runs.iter().map(|run| run.first).collect();
+    let is_step = (1..=limits::PROGRESS_CHUNKS).contains(&runs.len())
+        && chunks.len() == runs.len()
+        && Chunks::from_iter(chunks.iter().copied()).bytes(item.original.size_bytes) == command.bytes;
+    let Some(copy) = copy.filter(|_| is_step) else { return Err(not_the_chunks(id).into()) };
+    for run in runs {
+        let old = upload::run_of(&*decision.rows, id, run.first)?.and_then(|old| old.only(run.first));
+        let is_same = old.is_some_and(|old| old.epoch == run.epoch && old.chunks == run.chunks)
+            && run.absent.iter().all(|absent| absent.chunk == run.first);
+        if !is_same || !loss::is_lost(&*decision.rows, id, run.first)? {
+            return Err(not_the_chunks(id).into());
+        }
+    }
+    let steps = upload::manifest(&*decision.rows, id)?;
+    manifest::relocate(decision.rows, id, steps, runs);
+    if unmark(decision, id, &item, &chunks)? {
+        let facts = BTreeMap::from([
+            (Fact::Principal, Value::from(&copy.opened_by)),
+            (Fact::SizeBytes, item.original.size_bytes.into()),
+            (Fact::Blake3, item.original.blake3.as_bytes().as_slice().into()),
+            (Fact::Sha256, item.original.sha256.as_bytes().as_slice().into()),
+        ]);
+        decision.record(Act::ItemRecover, "G1", vec![id], facts);
+        upload::expire_copy(decision, command.upload, &copy)?;
+    }
+    Ok(u32::try_from(runs.len()).expect("at most a step"))
+}
+
+/// The first office to sign an item proposes its write-off, and the other one completes it.
+pub(crate) fn write_off(decision: &mut Decision<'_>, command: &WriteOff) -> Result<RecordSeq, Stop> {
+    let by = decision.authorize(Act::LossWriteOff)?;
+    check_reason(&command.reason)?;
+    check_count(command.items.len())?;
+    let (seq, mut deciders) = (decision.next_seq(), BTreeSet::new());
+    let (mut completed, mut bytes) = (0_u64, 0_u64);
+    for id in &command.items {
+        let item = sealed(&*decision.rows, *id)?;
+        within_item(&*decision.rows, &by, *id, &item)?;
+        let Some(mut row) = LOSSES.read(&*decision.rows, id)?.filter(|row| !row.is_written_off()) else {
+            let message = msg!("item-has-no-open-loss", item = id);
+            return Err(Refusal::new(Reason::WrongState, "G1", message, msg!("hint-list-losses")).into());
+        };
+        let step = freeze::office_step(decision, &by, row.signatures.first())?;
+        if row.signatures.is_empty() {
+            row.reason.clone_from(&command.reason);
+        }
+        row.signatures.push(step);
+        if row.is_written_off() {
+            completed += 1;
+            deciders.extend(row.signatures.iter().map(|step| step.by.clone()));
+        }
+        bytes += row.chunks.bytes(item.original.size_bytes);
+        loss::write(decision.rows, &row);
+    }
+    // One record says one thing of all its items.
+    if ![0, command.items.len() as u64].contains(&completed) {
+        let message = msg!("write-off-mixes-steps");
+        return Err(Refusal::new(Reason::WrongState, "G1", message, msg!("hint-list-losses")).into());
+    }
+    let mut facts = BTreeMap::from([
+        (Fact::ReasonGiven, Value::from(command.reason.as_str())),
+        (Fact::SizeBytes, bytes.into()),
+        (Fact::State, if completed == 0 { "proposed" } else { "written-off" }.into()),
+    ]);
+    if completed > 0 {
+        facts.insert(Fact::DecidedBy, names(&Vec::from_iter(deciders)).into());
+    }
+    decision.record(Act::LossWriteOff, "G1", command.items.clone(), facts);
+    Ok(seq)
+}
+
+/// Takes chunks out of an item's loss. Answers whether that ends the loss; then the next record has to say so.
+fn unmark(
+    decision: &mut Decision<'_>,
+    id: ItemId,
+    item: &ItemRow,
+    readable: &BTreeSet<ChunkIndex>,
+) -> Result<bool, Stop> {
+    let Some(row) = LOSSES.read(&*decision.rows, &id)? else { return Ok(false) };
+    let left = &row.chunks.within(item.original.size_bytes) - readable;
+    if !left.is_empty() {
+        loss::write(decision.rows, &LossRow { chunks: left.into_iter().collect(), ..row });
+        return Ok(false);
+    }
+    loss::remove(decision.rows, id)?;
+    let seq = decision.next_seq();
+    RECOVERED.write(decision.rows, &id, &seq);
+    Ok(true)
+}
+
+fn check_count(count: usize) -> Result<(), Refusal> {
+    if (1..=ITEMS_MAX).contains(&count) {
+        return Ok(());
+    }
+    Err(Refusal::invalid(msg!("loss-item-count-invalid", max = ITEMS_MAX, count)))
+}
+
+fn not_the_chunks(item: ItemId) -> Refusal {
+    Refusal::new(Reason::OriginalImmutable, "G1", msg!("recovered-chunks-differ", item), Message::none())
+}

@@ -1,0 +1,133 @@
+//! What a restore voids, and how disposal resumes (rule C4).
+//!
+//! The restored metadata does not know what was decided after it: an approval in it may have been withdrawn, a grant
+//! revoked, and an item put under a hold. So no approval or grant outlives a restore, and disposal is frozen.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strongroom_profile::act::Act;
+use strongroom_types::{PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg, rows::Table};
+
+use crate::{
+    base::{
+        check::{check_reason, every, names},
+        record::{Fact, Value},
+        step::Stop,
+    },
+    disposal::{
+        self, BatchRow, BatchState, DISPOSALS,
+        removal::{self, REMOVALS, RemovalRow, RemovalState},
+    },
+    registers::{
+        access,
+        decision::Decision,
+        freeze::{self, FREEZE, FreezeRow},
+    },
+    request::{
+        self, REQUESTS_DUE, RequestState, RevokeRequest,
+        mandate::{MANDATES, MandateEnd},
+        viewlist::{ListClosed, VIEW_LISTS},
+    },
+};
+
+/// Signs that holds, cases and revocations are entered again. Legal and the head each sign.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct ResumeDisposal {
+    /// The record of the restore.
+    #[n(0)]
+    pub restore: RecordSeq,
+    /// What the signer compared the cluster with.
+    #[n(1)]
+    pub reason: String,
+}
+
+/// Freezes disposal, and voids approvals and grants in the name of a person who signed the restore.
+pub(super) fn void(
+    decision: &mut Decision<'_>,
+    (restore, state_at): (RecordSeq, UnixMillis),
+    by: &PrincipalId,
+) -> Result<(), Stop> {
+    FREEZE.write(decision.rows, &(), &FreezeRow { restore, state_at, signatures: Vec::new() });
+    void_disposals(decision, restore)?;
+    let reason = format!("{} {restore}", Act::ClusterRestore.name());
+    let mut requests = BTreeSet::new();
+    for (key, ()) in keyed(decision, &REQUESTS_DUE)? {
+        requests.insert(request::due_of(&key)?.1);
+    }
+    for id in requests {
+        let row = request::read(&*decision.rows, id)?;
+        if row.state != RequestState::Pending || !row.approvals.is_empty() {
+            request::disown(decision, by, &RevokeRequest { request: id, reason: reason.clone() })?;
+        }
+    }
+    let at = decision.wall;
+    for (key, mut row) in keyed(decision, &VIEW_LISTS)?.into_iter().filter(|(_, row)| row.is_open(at)) {
+        row.closed = Some(ListClosed { by: by.clone(), at, result: reason.clone(), seq: restore });
+        decision.rows.write(VIEW_LISTS.id, &key, strongroom_types::rows::encode(&row));
+    }
+    for (key, mut row) in keyed(decision, &MANDATES)? {
+        for mandate in row.mandates.iter_mut().filter(|mandate| mandate.revoked.is_none() && at < mandate.until) {
+            mandate.revoked = Some(MandateEnd { by: by.clone(), at, reason: reason.clone(), seq: restore });
+        }
+        decision.rows.write(MANDATES.id, &key, strongroom_types::rows::encode(&row));
+    }
+    Ok(())
+}
+
+/// Takes batches and removals back to their proposal. A removal that its receiver has signed for only waits for the freeze.
+fn void_disposals(decision: &mut Decision<'_>, restore: RecordSeq) -> Result<(), Stop> {
+    let facts = |about| BTreeMap::from([about, (Fact::State, "proposed".into()), (Fact::Entry, restore.0.into())]);
+    for row in every(&DISPOSALS, &*decision.rows)? {
+        if matches!(row.state, BatchState::LegalApproved | BatchState::Approved) {
+            decision.record(Act::DisposalVoid, "C4", Vec::new(), facts((Fact::Batch, Value::from(row.id))));
+            disposal::write(decision.rows, &BatchRow { state: BatchState::Proposed, approvals: Vec::new(), ..row });
+        }
+    }
+    for row in every(&REMOVALS, &*decision.rows)? {
+        if matches!(row.state, RemovalState::SecrecyApproved | RemovalState::Approved) {
+            decision.record(Act::DisposalVoid, "C4", Vec::new(), facts((Fact::Removal, Value::from(row.id))));
+            let row = RemovalRow { state: RemovalState::Proposed, approvals: Vec::new(), handed: None, ..row };
+            removal::write(decision.rows, &row);
+        }
+    }
+    Ok(())
+}
+
+pub(crate) fn resume(decision: &mut Decision<'_>, command: &ResumeDisposal) -> Result<RecordSeq, Stop> {
+    let by = decision.authorize(Act::DisposalResume)?;
+    access::whole_agency(&by)?;
+    check_reason(&command.reason)?;
+    let Some(mut row) = freeze::in_force(&*decision.rows)?.filter(|row| row.restore == command.restore) else {
+        let message = msg!("disposal-not-frozen", record = command.restore);
+        return Err(Refusal::new(Reason::WrongState, "C4", message, msg!("hint-see-cluster-status")).into());
+    };
+    row.signatures.push(freeze::office_step(decision, &by, row.signatures.first())?);
+    FREEZE.write(decision.rows, &(), &row);
+    let mut facts = BTreeMap::from([
+        (Fact::Entry, Value::from(row.restore.0)),
+        (Fact::ReasonGiven, command.reason.as_str().into()),
+    ]);
+    if let [first, second] = &row.signatures[..] {
+        facts.insert(Fact::DecidedBy, names(&[first.by.clone(), second.by.clone()]).into());
+    }
+    Ok(decision.record(Act::DisposalResume, "C4", Vec::new(), facts))
+}
+
+/// Every row of a table, with its stored key.
+fn keyed<K: strongroom_types::rows::Key, V>(
+    decision: &Decision<'_>,
+    table: &Table<K, V>,
+) -> Result<Vec<(Vec<u8>, V)>, Stop>
+where
+    V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
+{
+    let mut found = Vec::<(Vec<u8>, V)>::new();
+    loop {
+        let after = found.last().map(|(key, _)| key.as_slice());
+        let page = table.scan(&*decision.rows, &(), after, limits::PAGE_ROWS_MAX)?;
+        if page.is_empty() {
+            return Ok(found);
+        }
+        found.extend(page);
+    }
+}

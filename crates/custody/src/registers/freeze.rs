@@ -1,0 +1,76 @@
+//! The freeze after a restore (rule C4). Restored metadata may lack holds, case bindings and revocations, so nothing is
+//! disposed of until legal and the head have signed that those are entered again.
+
+use strongroom_types::{
+    Message, Reason, RecordSeq, Refusal, Role, UnixMillis, msg,
+    rows::{RowError, Rows, Table},
+};
+
+use crate::{
+    base::step::{RoleStepRow, Stop},
+    registers::{
+        access::{self, PrincipalRow},
+        decision::Decision,
+    },
+};
+
+/// The freeze of the newest restore. The row stays when the freeze has ended.
+pub const FREEZE: Table<(), FreezeRow> = Table::new(115, "disposal_freeze");
+
+/// The two offices that end a freeze or write a loss off.
+const OFFICES: [Role; 2] = [Role::Legal, Role::Head];
+
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct FreezeRow {
+    /// The record of the restore.
+    #[n(0)]
+    pub restore: RecordSeq,
+    /// The time of the restored metadata: later decisions may be missing.
+    #[n(1)]
+    pub state_at: UnixMillis,
+    /// Signatures under its end: none, the first office's, or both.
+    #[n(2)]
+    pub signatures: Vec<RoleStepRow>,
+}
+
+/// The freeze, while it is in force.
+///
+/// # Errors
+/// [`RowError`] where the rows cannot be read.
+pub fn in_force(rows: &(impl Rows + ?Sized)) -> Result<Option<FreezeRow>, RowError> {
+    Ok(FREEZE.read(rows, &())?.filter(|row| row.signatures.len() < OFFICES.len()))
+}
+
+/// Whether a record comes from before a restore that voided grants.
+pub(crate) fn is_before_restore(rows: &(impl Rows + ?Sized), seq: RecordSeq) -> Result<bool, RowError> {
+    Ok(FREEZE.read(rows, &())?.is_some_and(|row| seq < row.restore))
+}
+
+/// Refuses a step that leads to an erasure, while the freeze is in force.
+pub(crate) fn refuse_frozen(rows: &(impl Rows + ?Sized)) -> Result<(), Stop> {
+    let Some(row) = in_force(rows)? else { return Ok(()) };
+    Err(Refusal::new(Reason::WrongState, "C4", row.concern(), msg!("hint-resume-disposal")).into())
+}
+
+impl FreezeRow {
+    /// What people are told of it.
+    #[must_use]
+    pub fn concern(&self) -> Message {
+        msg!("disposal-frozen-after-restore", record = self.restore, time = self.state_at)
+    }
+}
+
+/// A person's step in a decision of legal and the head. The second step is another person's, in the other office.
+pub(crate) fn office_step(
+    decision: &Decision<'_>,
+    by: &PrincipalRow,
+    first: Option<&RoleStepRow>,
+) -> Result<RoleStepRow, Refusal> {
+    if let Some(first) = first {
+        access::different_person(&by.id, &first.by, msg!("decision-needs-legal-and-head"))?;
+    }
+    let open: Vec<_> = OFFICES.into_iter().filter(|role| first.is_none_or(|first| first.role != *role)).collect();
+    let role = open.iter().copied().find(|role| by.roles.contains(role));
+    let role = role.ok_or_else(|| access::role_refused(by, msg!("to-sign-for-other-office"), &open, "C5"))?;
+    Ok(RoleStepRow { by: by.id.clone(), role, at: decision.wall, seq: decision.next_seq() })
+}

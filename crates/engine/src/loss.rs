@@ -1,0 +1,496 @@
+//! Finds out whether an item can be read, marks what cannot, and takes a copy back.
+//!
+//! "Stored" is said only of an item whose chunks were just read and verified. "Lost" is said only where every disk that is
+//! not lost has answered, or the silent ones could not make up the difference. Everything between is "unknown".
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::{Arc, Mutex, PoisonError},
+    time::Duration,
+};
+
+use futures::{StreamExt, stream};
+use strongroom_codec::seal::{self, ChunkPosition, ItemKey};
+use strongroom_custody::{
+    Actor, Command,
+    base::rules::Rules,
+    ingest::upload,
+    item::{
+        ITEMS,
+        loss::{COPIES, Chunks, LOSSES},
+        manifest::{self, ManifestStep},
+    },
+    loss::{ITEMS_MAX, NoteLoss, RecoverChunks},
+    organisation::orphans::ORPHAN_SLOTS,
+};
+use strongroom_topology::{self as topology, CloseReason, VolumeRow, losses, moves, read};
+use strongroom_types::{
+    ChunkIndex, ItemId, Message, Reason, Refusal, ShardIndex, VolumeId, limits, msg,
+    rows::{Key, RowError, Rows},
+};
+use tokio::sync::watch;
+use tracing::{info, warn};
+
+use crate::{
+    catalog::broken,
+    faults::BadShard,
+    gather::{Lack, StoredChunk},
+    ingest::run_of,
+    place::ChunkId,
+    read::Original,
+    system::{Engine, off_the_runtime},
+};
+
+/// A call waits this long for a check or a recovery, and is then told to come back.
+const CALL_WAIT: Duration = Duration::from_secs(5);
+/// The result of a check waits this long for its caller to come back.
+const RESULT_KEPT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+/// Items that one node checks at once.
+const CHECKS_MAX: usize = 256;
+/// Chunks of one item that are read at once.
+const AT_ONCE: usize = 2;
+
+/// What reading an item came to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Stored {
+    /// Every chunk was read and verified.
+    Readable,
+    /// A chunk has too few shards left.
+    Lost,
+}
+
+/// What asking for every shard of a chunk came to.
+pub(crate) enum Probe {
+    /// It was verified, without the shards of these slots.
+    Readable(Vec<ShardIndex>),
+    Lost,
+    Unknown,
+}
+
+type Check = watch::Receiver<Option<Result<Stored, Refusal>>>;
+
+/// Checks that run on this node. They outlive the call that began them, because a large item takes longer than a call.
+#[derive(Default)]
+pub(crate) struct Checks(Mutex<BTreeMap<ItemId, Check>>);
+
+impl Checks {
+    fn lock(&self) -> std::sync::MutexGuard<'_, BTreeMap<ItemId, Check>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn end(&self, item: ItemId, check: &Check) {
+        let mut checks = self.lock();
+        if checks.get(&item).is_some_and(|known| known.same_channel(check)) {
+            checks.remove(&item);
+        }
+    }
+}
+
+impl Engine {
+    /// Reads and verifies every chunk of a sealed item, without its key, and marks those that are lost.
+    ///
+    /// # Errors
+    /// `RECEIPT_PENDING` while the check goes on, and `PROMISE_UNMET` where too few nodes answer to know.
+    pub async fn check_stored(&self, item: ItemId) -> Result<Stored, Refusal> {
+        let mut check = self.begin_check(item)?;
+        let ended = tokio::time::timeout(CALL_WAIT, check.wait_for(Option::is_some)).await;
+        let result = ended.ok().and_then(|result| result.ok()?.clone());
+        let result = result.ok_or_else(|| pending(msg!("item-check-running", item)))?;
+        self.checks.end(item, &check);
+        result
+    }
+
+    /// Returns once an item that was sealed before can be read. If it is lost and a copy has come, this waits for its recovery.
+    ///
+    /// # Errors
+    /// `UPLOAD_EXPIRED` where it is lost and no copy has come; those of [`Self::check_stored`].
+    pub(crate) async fn confirm_stored(&self, item: ItemId) -> Result<(), Refusal> {
+        let deadline = tokio::time::Instant::now() + CALL_WAIT;
+        loop {
+            if !self.awaits_recovery(item).await? {
+                if self.check_stored(item).await? == Stored::Readable {
+                    return Ok(());
+                }
+                if !self.awaits_recovery(item).await? {
+                    let remedy = msg!("hint-resend-in-new-upload");
+                    return Err(Refusal::new(Reason::UploadExpired, "G1", msg!("item-bytes-lost", item), remedy));
+                }
+            }
+            if tokio::time::Instant::now() >= deadline {
+                return Err(pending(msg!("item-recovery-running", item)));
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    async fn awaits_recovery(&self, item: ItemId) -> Result<bool, Refusal> {
+        Ok(copy_of(&*self.catalog.read().await?, item).map_err(|error| broken(&error))?.is_some())
+    }
+
+    fn begin_check(&self, item: ItemId) -> Result<Check, Refusal> {
+        let mut checks = self.checks.lock();
+        if let Some(check) = checks.get(&item) {
+            return Ok(check.clone());
+        }
+        if checks.len() >= CHECKS_MAX {
+            return Err(pending(msg!("item-check-running", item)));
+        }
+        let ((result, check), engine) = (watch::channel(None), self.clone());
+        checks.insert(item, check.clone());
+        drop(checks);
+        tokio::spawn(async move {
+            let own = result.subscribe();
+            result.send_replace(Some(engine.read_all(item).await));
+            let checks = Arc::clone(&engine.checks);
+            drop(engine);
+            tokio::time::sleep(RESULT_KEPT).await;
+            checks.end(item, &own);
+        });
+        Ok(check)
+    }
+
+    async fn read_all(&self, item: ItemId) -> Result<Stored, Refusal> {
+        let (chunks, marked) = {
+            let rows = self.catalog.read().await?;
+            let chunks = Original::of(&*rows, item)?.chunks()?;
+            (chunks, marked(&*rows, item).map_err(|error| broken(&error))?)
+        };
+        let marked = &marked;
+        let probes = stream::iter(chunks).map(|chunk| async move {
+            let _permit = self.chunk_permit().await;
+            // Nearly always the first k shards are good.
+            let is_read = !marked.contains(chunk.index) && self.verify(&chunk).await;
+            Ok((if is_read { Probe::Readable(Vec::new()) } else { self.probe(&chunk).await? }, chunk))
+        });
+        let probes: Vec<Result<_, Refusal>> = probes.buffer_unordered(AT_ONCE).boxed().collect().await;
+        let probes = probes.into_iter().collect::<Result<Vec<_>, _>>()?;
+        self.note_probes(item, marked, &probes).await?;
+        if probes.iter().any(|(probe, _)| matches!(probe, Probe::Lost)) {
+            return Ok(Stored::Lost);
+        }
+        if probes.iter().any(|(probe, _)| matches!(probe, Probe::Unknown)) {
+            let remedy = msg!("hint-keep-file-until-readable");
+            return Err(Refusal::new(Reason::PromiseUnmet, "G1", msg!("item-readability-unknown", item), remedy));
+        }
+        Ok(Stored::Readable)
+    }
+
+    /// Commits what differs from the marks of an item, and queues the bad shards of chunks that are readable again.
+    async fn note_probes(&self, item: ItemId, marked: &Chunks, probes: &[(Probe, StoredChunk)]) -> Result<(), Refusal> {
+        let (mut lost, mut readable) = (Vec::new(), Vec::new());
+        for (probe, chunk) in probes {
+            match probe {
+                Probe::Lost if !marked.contains(chunk.index) => lost.push(chunk.index),
+                Probe::Readable(bad) if marked.contains(chunk.index) => readable.push((chunk, bad)),
+                Probe::Lost | Probe::Readable(_) | Probe::Unknown => {}
+            }
+        }
+        let of_item = |chunks: Chunks| Vec::from_iter((!chunks.is_empty()).then_some((item, chunks)));
+        let readable_chunks = readable.iter().map(|(chunk, _)| chunk.index).collect();
+        self.note_loss(NoteLoss { lost: of_item(lost.into_iter().collect()), readable: of_item(readable_chunks) })
+            .await?;
+        for (chunk, bad) in readable {
+            for slot in bad {
+                let place = chunk.volume.slots[usize::from(slot.0)];
+                let fault = topology::FaultKind::Missing;
+                let bad = BadShard { address: chunk.address(*slot), node: place.node, disk: place.disk, fault };
+                if let Err(refusal) = self.report_fault(&bad).await {
+                    warn!(error = %refusal, shard = %bad.address, "bad shard was not queued for repair");
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Commits a note unless it is empty, and waits until this node's rows show it.
+    pub(crate) async fn note_loss(&self, note: NoteLoss) -> Result<(), Refusal> {
+        if note == NoteLoss::default() {
+            return Ok(());
+        }
+        if let Some((item, _)) = note.lost.first() {
+            tracing::error!(items = note.lost.len(), item_id = %item, "chunks have too few shards left and are lost");
+        }
+        self.catalog.submit(Actor::Node(self.node), Command::from(note).into(), None).await?;
+        self.catalog.read().await.map(drop)
+    }
+
+    /// Asks every slot that is not lost for its shard of a chunk.
+    pub(crate) async fn probe(&self, chunk: &StoredChunk) -> Result<Probe, Refusal> {
+        let place = whereabouts(&*self.catalog.read().await?, chunk).map_err(|error| broken(&error))?;
+        let Some(Whereabouts { chunk, alive, may_be_elsewhere }) = place else { return Ok(Probe::Unknown) };
+        let needed = chunk.volume.scheme.data();
+        let (mut good, mut bad, mut silent) = (Vec::new(), Vec::new(), 0);
+        if alive.len() >= needed {
+            for (slot, shard) in futures::future::join_all(alive.iter().map(|slot| self.fetch(&chunk, *slot))).await {
+                match shard {
+                    Ok(shard) => good.push((slot, shard)),
+                    Err(Lack::Bad) => bad.push(slot),
+                    Err(Lack::Silent) => silent += 1,
+                }
+            }
+        }
+        if chunk.decode(&good).await.is_ok() {
+            return Ok(Probe::Readable(bad));
+        }
+        let is_open = may_be_elsewhere || (silent > 0 && good.len() + silent >= needed);
+        Ok(if is_open { Probe::Unknown } else { Probe::Lost })
+    }
+
+    /// Marks the chunks of a volume that has too few slots left. No shard is read for that.
+    ///
+    /// # Errors
+    /// Why the catalog cannot be asked or told now.
+    pub async fn mark_unreadable(&self, volume: VolumeId) -> Result<(), Refusal> {
+        let mut after = None;
+        loop {
+            let page = unmarked(&*self.catalog.read().await?, volume, after).map_err(|error| broken(&error))?;
+            let Some((last, note)) = page else { return Ok(()) };
+            self.note_loss(note).await?;
+            after = Some(last);
+        }
+    }
+
+    /// Tries the marked chunks of every item again, and takes the mark off those that can be read.
+    ///
+    /// # Errors
+    /// Why the catalog cannot be asked or told now.
+    pub async fn recheck_losses(&self) -> Result<(), Refusal> {
+        let mut after = None::<Vec<u8>>;
+        loop {
+            let (row, chunks) = {
+                let rows = self.catalog.read_here()?;
+                let next = LOSSES.scan(&*rows, &(), after.as_deref(), 1).map_err(|error| broken(&error))?.pop();
+                let Some((_, row)) = next else { return Ok(()) };
+                let mut chunks = Original::of(&*rows, row.item)?.chunks()?;
+                let unreadable = unreadable_volumes(&*rows, &chunks).map_err(|error| broken(&error))?;
+                chunks.retain(|chunk| row.chunks.contains(chunk.index) && !unreadable.contains(&chunk.volume.id));
+                (row, chunks)
+            };
+            after = Some(row.item.to_bytes());
+            let mut probes = Vec::new();
+            for chunk in chunks {
+                probes.push((self.probe(&chunk).await?, chunk));
+            }
+            self.note_probes(row.item, &row.chunks, &probes).await?;
+            tokio::task::yield_now().await;
+        }
+    }
+
+    /// Abandons the volumes that have lost slots and nothing left to keep, so that their nodes can be removed.
+    ///
+    /// # Errors
+    /// Why the catalog cannot be asked or told now.
+    pub async fn abandon_volumes(&self) -> Result<(), Refusal> {
+        let volumes = losses::with_lost_slots(&*self.catalog.read_here()?).map_err(|error| broken(&error))?;
+        for (volume, _) in volumes {
+            if has_nothing_to_keep(&*self.catalog.read_here()?, volume.id).map_err(|error| broken(&error))? {
+                let command = topology::Command::AbandonVolume(volume.id);
+                self.catalog.submit(Actor::Node(self.node), command.into(), None).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Lets abandoned volumes count again whose slots have returned, if there is anything in them to keep.
+    ///
+    /// # Errors
+    /// Why the catalog cannot be asked or told now.
+    pub async fn revive_volumes(&self) -> Result<(), Refusal> {
+        let volumes = losses::abandoned(&*self.catalog.read_here()?).map_err(|error| broken(&error))?;
+        for volume in volumes {
+            let is_back =
+                |rows: &dyn Rows| Ok(moves::spares(rows, volume)?.is_some() && !has_nothing_to_keep(rows, volume)?);
+            if is_back(&*self.catalog.read_here()?).map_err(|error: RowError| broken(&error))? {
+                self.catalog
+                    .submit(Actor::Node(self.node), topology::Command::ReviveVolume(volume).into(), None)
+                    .await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Stores the lost chunks of an item again, out of the upload that repeats it. `key` is the item's, and `copy` the
+    /// upload with its own key.
+    ///
+    /// Each chunk is sealed under its old key and nonce. Other bytes would give another name, and are never stored.
+    ///
+    /// # Errors
+    /// Where the copy cannot be read, is not the original, or finds no volume.
+    pub async fn recover(&self, item: ItemId, key: &ItemKey, copy: (ItemId, &ItemKey)) -> Result<(), Refusal> {
+        let (mut lost, source) = {
+            let rows = self.catalog.read().await?;
+            let marked = marked(&*rows, item).map_err(|error| broken(&error))?;
+            let mut chunks = Original::of(&*rows, item)?.chunks()?;
+            chunks.retain(|chunk| marked.contains(chunk.index));
+            (chunks, Original::of_upload(&*rows, copy.0)?)
+        };
+        // A put does not replace a corrupt shard, so the chunks have to go to another volume.
+        let open: BTreeSet<_> = lost.iter().filter(|chunk| chunk.volume.is_open()).map(|it| it.volume.id).collect();
+        for volume in open {
+            let close = topology::Command::CloseVolume { volume, why: CloseReason::Superseded };
+            self.catalog.submit(Actor::Node(self.node), close.into(), None).await?;
+        }
+        self.catalog.read().await?;
+        self.volumes.forget();
+        while !lost.is_empty() {
+            let (mut runs, mut bytes) = (Vec::new(), 0);
+            for chunk in lost.drain(..lost.len().min(limits::PROGRESS_CHUNKS)).collect::<Vec<_>>() {
+                let _permit = self.chunk_permit().await;
+                let plain = self.read_chunk(&source, copy.1, chunk.index).await?;
+                let (index, epoch, key) = (chunk.index, chunk.upload_epoch, key.clone());
+                let position = ChunkPosition { item, upload_epoch: epoch, index };
+                let sealed = off_the_runtime(plain.len(), move || seal::seal(&key, position, plain.into())).await;
+                if sealed.name != chunk.entry.name {
+                    let message = msg!("recovered-chunks-differ", item);
+                    return Err(Refusal::new(Reason::Corrupt, "G1", message, msg!("hint-operator-must-investigate")));
+                }
+                let placed = self.place(ChunkId { item, epoch, index }, &sealed).await?;
+                runs.push(run_of(epoch, index, chunk.entry, &placed));
+                bytes += chunk.plain_bytes as u64;
+            }
+            let step = RecoverChunks { item, upload: copy.0, step: ManifestStep { runs }, bytes };
+            self.catalog.submit(Actor::Node(self.node), Command::from(step).into(), None).await?;
+        }
+        info!(item_id = %item, "a lost item is recovered from a copy");
+        Ok(())
+    }
+}
+
+/// Whether the cluster's rules know losses.
+///
+/// # Errors
+/// [`RowError`] where the rows cannot be read.
+pub fn are_tracked(rows: &dyn Rows) -> Result<bool, RowError> {
+    Ok(Rules::read(rows)?.tracks_losses())
+}
+
+/// The upload that can bring a lost item back.
+///
+/// # Errors
+/// [`RowError`] where the rows cannot be read.
+pub fn copy_of(rows: &dyn Rows, item: ItemId) -> Result<Option<ItemId>, RowError> {
+    if LOSSES.read(rows, &item)?.is_none() {
+        return Ok(None);
+    }
+    Ok(COPIES.read(rows, &item)?.map(|(_, upload)| upload))
+}
+
+/// Lost items of which a copy has come, each with its upload.
+///
+/// # Errors
+/// [`RowError`] where the rows cannot be read.
+pub fn recoverable(rows: &dyn Rows) -> Result<Vec<(ItemId, ItemId)>, RowError> {
+    let (mut found, mut after) = (Vec::new(), None::<Vec<u8>>);
+    let is_any_lost = !LOSSES.scan(rows, &(), None, 1)?.is_empty();
+    while is_any_lost && found.len() < limits::PAGE_ROWS_MAX {
+        let page = COPIES.scan(rows, &(), after.as_deref(), limits::PAGE_ROWS_MAX)?;
+        let Some((last, _)) = page.last() else { break };
+        after = Some(last.clone());
+        for (_, (item, upload)) in page {
+            found.extend(LOSSES.read(rows, &item)?.map(|_| (item, upload)));
+        }
+    }
+    Ok(found)
+}
+
+/// Whether a volume with a lost slot may be abandoned: every sealed chunk in it is written off, and so are some, or
+/// it cannot be read anyway.
+pub(crate) fn has_nothing_to_keep(rows: &dyn Rows, id: VolumeId) -> Result<bool, RowError> {
+    let Some(volume) = read::volume(rows, id)? else { return Ok(false) };
+    let alive = moves::alive_slots(rows, &volume)?.len();
+    let is_unreadable = alive < volume.scheme.data();
+    let (mut has_loss, mut after) = (false, None);
+    while let Some(item) = manifest::in_volume(rows, id, after, 1)?.pop() {
+        after = Some(item);
+        let is_given_up = match LOSSES.read(rows, &item)? {
+            Some(row) => {
+                has_loss = true;
+                let chunks = StoredChunk::all_of(rows, &volume, item)?;
+                row.is_written_off() && chunks.iter().all(|chunk| row.chunks.contains(chunk.index))
+            }
+            None if ITEMS.read(rows, &item)?.is_some() => false,
+            // An open upload is checked at its seal.
+            None => is_unreadable || upload::stored_bytes(rows, item)?.is_none(),
+        };
+        if !is_given_up {
+            return Ok(false);
+        }
+    }
+    let awaits_adoption = !ORPHAN_SLOTS.scan(rows, &id, None, 1)?.is_empty();
+    Ok(alive < volume.slots.len() && (has_loss || is_unreadable) && !awaits_adoption)
+}
+
+/// Whether an upload has chunks in a volume that has too few slots left.
+pub(crate) fn lies_in_unreadable_volume(rows: &dyn Rows, upload: ItemId) -> Result<bool, RowError> {
+    if topology::unreachable::away(rows)?.is_empty() && !losses::any_abandoned(rows)? {
+        return Ok(false);
+    }
+    for volume in upload::volumes_of(rows, upload, usize::MAX)?.map(|(volumes, _)| volumes).unwrap_or_default() {
+        if moves::spares(rows, volume)?.is_none() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// A chunk as it lies now.
+struct Whereabouts {
+    chunk: StoredChunk,
+    /// Its slots that are not lost.
+    alive: Vec<ShardIndex>,
+    may_be_elsewhere: bool,
+}
+
+/// None where the chunk has left that volume.
+fn whereabouts(rows: &dyn Rows, chunk: &StoredChunk) -> Result<Option<Whereabouts>, RowError> {
+    let Some(volume) = read::volume(rows, chunk.volume.id)?.map(Arc::new) else { return Ok(None) };
+    let Some(chunk) = StoredChunk::one_of(rows, &volume, chunk.item, chunk.index)? else { return Ok(None) };
+    let alive = moves::alive_slots(rows, &volume)?;
+    let slots = (0..).map(ShardIndex).zip(&volume.slots).filter(|(_, place)| alive.contains(place));
+    let alive = slots.map(|(slot, _)| slot).collect();
+    Ok(Some(Whereabouts { chunk, alive, may_be_elsewhere: may_be_elsewhere(rows, &volume)? }))
+}
+
+/// Whether shards of a volume may lie at a place that a slot has left, or at one that people have yet to adopt.
+fn may_be_elsewhere(rows: &dyn Rows, volume: &VolumeRow) -> Result<bool, RowError> {
+    let moved = moves::of_volume(rows, volume.id)?.filter(|row| row.moved);
+    let old = moved.into_iter().chain(moves::old_places(rows, volume.id)?);
+    let old = VolumeRow { slots: old.map(|row| row.from).collect(), ..volume.clone() };
+    Ok(!moves::alive_slots(rows, &old)?.is_empty() || !ORPHAN_SLOTS.scan(rows, &volume.id, None, 1)?.is_empty())
+}
+
+fn marked(rows: &dyn Rows, item: ItemId) -> Result<Chunks, RowError> {
+    Ok(LOSSES.read(rows, &item)?.map(|row| row.chunks).unwrap_or_default())
+}
+
+fn unreadable_volumes(rows: &dyn Rows, chunks: &[StoredChunk]) -> Result<BTreeSet<VolumeId>, RowError> {
+    let mut unreadable = BTreeSet::new();
+    for volume in chunks.iter().map(|chunk| chunk.volume.id).collect::<BTreeSet<_>>() {
+        unreadable.extend(moves::spares(rows, volume)?.is_none().then_some(volume));
+    }
+    Ok(unreadable)
+}
+
+/// The last item of the next page of a volume, and a note of the chunks on that page that have no mark. None after the
+/// last page, and where the volume may be readable after all.
+fn unmarked(rows: &dyn Rows, id: VolumeId, after: Option<ItemId>) -> Result<Option<(ItemId, NoteLoss)>, RowError> {
+    let Some(volume) = read::volume(rows, id)? else { return Ok(None) };
+    if moves::spares(rows, id)?.is_some() || may_be_elsewhere(rows, &volume)? {
+        return Ok(None);
+    }
+    let (items, mut note) = (manifest::in_volume(rows, id, after, ITEMS_MAX)?, NoteLoss::default());
+    for item in &items {
+        let marked = marked(rows, *item)?;
+        let chunks = StoredChunk::all_of(rows, &volume, *item)?.into_iter().map(|chunk| chunk.index);
+        let chunks: Chunks = chunks.filter(|chunk: &ChunkIndex| !marked.contains(*chunk)).collect();
+        if !chunks.is_empty() && ITEMS.read(rows, item)?.is_some() {
+            note.lost.push((*item, chunks));
+        }
+    }
+    Ok(items.last().map(|last| (*last, note)))
+}
+
+fn pending(message: Message) -> Refusal {
+    Refusal::new(Reason::ReceiptPending, "G1", message, msg!("hint-ask-again-shortly"))
+}

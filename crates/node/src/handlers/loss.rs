@@ -1,0 +1,150 @@
+//! Lost items and their write-off, the freeze after a restore, and the transfer of a disk.
+
+use bytes::Bytes;
+use strongroom_custody::{
+    base::step::{RoleStepRow, Stop},
+    item::{
+        self, ItemRow,
+        loss::{self, LOSSES, LossRow},
+    },
+    keeping::{self, case, retention::Keepers, transfer::within_item},
+    loss::WriteOff,
+    organisation::{after_restore::ResumeDisposal, disk_transfer::TransferDisk},
+    registers::freeze,
+};
+use strongroom_profile::act::Act;
+use strongroom_proto::{
+    convert,
+    loss::{
+        ByteRange, ListLossesRequest, ListLossesResponse, Loss, OfficeSignature, ResumeDisposalRequest,
+        ShowFreezeRequest, ShowFreezeResponse, TransferDiskRequest, WriteOffLossesRequest,
+        loss_service_server::LossService,
+    },
+};
+use strongroom_topology::read;
+use strongroom_types::{
+    CaseId, HoldId, ItemId, Message, NodeId, RecordSeq, UnitId, msg,
+    rows::{RowError, Rows},
+};
+
+use super::{page::Page, service::service, wire::texts};
+use crate::edge::ReadContext;
+
+/// Lost items that a status counts.
+pub(crate) const COUNTED_MAX: usize = 20_000;
+/// Ranges of one item that an answer names.
+const RANGES_MAX: usize = 100;
+
+service! { LossService, caller, asked;
+    list_losses(ListLossesRequest) => caller.look(Act::LossList, asked, list).await?;
+    write_off_losses(WriteOffLossesRequest) records WriteOff {
+        items: asked.item_ids.iter().map(|item| convert::fixed("item_ids", item)).collect::<Result<_, _>>()?,
+        reason: asked.reason,
+    };
+    show_freeze(ShowFreezeRequest) => caller.look(Act::LossList, asked, frozen).await?;
+    resume_disposal(ResumeDisposalRequest) records ResumeDisposal {
+        restore: RecordSeq(asked.restore_record_seq),
+        reason: asked.reason,
+    };
+    transfer_disk(TransferDiskRequest) => {
+        let (disk, to) = (convert::fixed("disk_id", &asked.disk_id)?, NodeId(asked.node_id));
+        let record_seq = caller.record(Box::new(TransferDisk { disk, to, reason: asked.reason, impossible: None })).await?;
+        let taker = read::node(&*caller.rows().await?, to)?;
+        Response { record_seq, transferred: taker.is_some_and(|row| row.disks.iter().any(|own| own.id == disk)) }
+    };
+}
+
+fn list(look: &ReadContext<'_>, asked: ListLossesRequest) -> Result<ListLossesResponse, Stop> {
+    let unit: Option<UnitId> = convert::optional_parsed("unit_id", &asked.unit_id)?;
+    let case: Option<CaseId> = convert::optional_parsed("case_id", &asked.case_id)?;
+    let hold: Option<HoldId> = convert::optional_parsed("hold_id", &asked.hold_id)?;
+    let (page, keepers) = (Page::of(asked.page_size, &asked.page_token), Keepers::load(look.rows)?);
+    let sees_items = look.principal.roles.iter().any(|role| Act::ItemShow.roles().contains(role));
+    let (losses, next_page_token) = page.fill(look.rows, &LOSSES, &(), |_, row| {
+        let item = item::sealed(look.rows, row.item)?;
+        let is_wanted = (asked.written_off_too || !row.is_written_off())
+            && unit.as_ref().is_none_or(|unit| *unit == item.description.unit)
+            && within_item(look.rows, &look.principal, row.item, &item).is_ok();
+        if !is_wanted {
+            return Ok(None);
+        }
+        let mut loss = message(&row, &item);
+        if sees_items {
+            let is_hidden = keeping::in_effect(look.rows, row.item)?.restriction.is_some()
+                && !keeping::sees_restricted(&look.principal);
+            loss.file_name = if is_hidden { String::new() } else { item.description.file_name.clone() };
+            loss.blake3 = item.original.blake3.into();
+            loss.case_ids = texts(case::ever_of_item(look.rows, row.item)?.iter().map(|(case, _)| &case.id));
+            loss.hold_ids = texts(keepers.holds(row.item, &item)?);
+        }
+        let fits = case.as_ref().is_none_or(|case| loss.case_ids.contains(&case.to_string()))
+            && hold.as_ref().is_none_or(|hold| loss.hold_ids.contains(&hold.to_string()));
+        Ok(fits.then_some(loss))
+    })?;
+    Ok(ListLossesResponse { losses, next_page_token })
+}
+
+/// The loss of an item, if it has one, without what only some may see.
+pub(super) fn of_item(rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<Option<Loss>, RowError> {
+    Ok(LOSSES.read(rows, &id)?.map(|row| message(&row, item)))
+}
+
+/// Those of these items that are lost or damaged.
+pub(super) fn among(rows: &dyn Rows, items: &[ItemId]) -> Result<Vec<Bytes>, RowError> {
+    let mut lost = Vec::new();
+    // Nearly always nothing is lost.
+    if !LOSSES.scan(rows, &(), None, 1)?.is_empty() {
+        for item in items {
+            lost.extend(LOSSES.read(rows, item)?.map(|row| Bytes::from(row.item)));
+        }
+    }
+    Ok(lost)
+}
+
+fn message(row: &LossRow, item: &ItemRow) -> Loss {
+    let size_bytes = item.original.size_bytes;
+    let lost_bytes = row.chunks.bytes(size_bytes);
+    let range = |(first, end): (u64, u64)| ByteRange { offset_bytes: first, length_bytes: end - first };
+    Loss {
+        item_id: row.item.into(),
+        state: if lost_bytes == size_bytes { "lost" } else { "damaged" }.to_owned(),
+        size_bytes,
+        lost_bytes,
+        ranges: row.chunks.byte_ranges(size_bytes).take(RANGES_MAX).map(range).collect(),
+        found_at_unix_ms: row.found_at.0,
+        record_seq: row.seq.0,
+        written_off: row.is_written_off(),
+        signatures: row.signatures.iter().map(signature).collect(),
+        reason: row.reason.clone(),
+        unit_id: item.description.unit.to_string(),
+        ..Loss::default()
+    }
+}
+
+fn signature(step: &RoleStepRow) -> OfficeSignature {
+    OfficeSignature {
+        principal_id: step.by.to_string(),
+        role: step.role.name().to_owned(),
+        taken_at_unix_ms: step.at.0,
+        record_seq: step.seq.0,
+    }
+}
+
+fn frozen(look: &ReadContext<'_>, _: ShowFreezeRequest) -> Result<ShowFreezeResponse, Stop> {
+    Ok(freeze::in_force(look.rows)?.map_or_else(ShowFreezeResponse::default, |row| ShowFreezeResponse {
+        frozen: true,
+        restore_record_seq: row.restore.0,
+        state_at_unix_ms: row.state_at.0,
+        signatures: row.signatures.iter().map(signature).collect(),
+    }))
+}
+
+/// What `cluster status` has to say of losses and of a freeze.
+pub(super) fn concerns(rows: &dyn Rows) -> Result<Vec<Message>, RowError> {
+    let lost = match loss::open(rows, COUNTED_MAX)?.len() {
+        0 => None,
+        COUNTED_MAX => Some(msg!("items-lost-at-least", count = COUNTED_MAX)),
+        count => Some(msg!("items-lost", count)),
+    };
+    Ok(lost.into_iter().chain(freeze::in_force(rows)?.map(|row| row.concern())).collect())
+}

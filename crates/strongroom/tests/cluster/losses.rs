@@ -1,0 +1,310 @@
+//! A real cluster loses more than its policy covers: old disk images, burnt nodes, a dead system disk, full disks.
+
+use std::fs;
+use std::io::Write as _;
+use std::os::unix::process::ExitStatusExt as _;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::{Value, json};
+use strongroom_testkit::{Cluster, Shape, bytes, damage, wait_for};
+
+use crate::BINARY;
+
+mod disasters;
+mod rounds;
+
+/// An original that the cluster has acknowledged.
+struct Film {
+    item: String,
+    file: PathBuf,
+    content: Vec<u8>,
+}
+
+impl Film {
+    fn ingest(cluster: &Cluster, name: &str, size: usize) -> Self {
+        let content = bytes(size, name.bytes().map(u64::from).sum());
+        let (file, told) = cluster.ingest_bytes(name, &content);
+        Self { item: told["item"].as_str().expect("an id").to_owned(), file, content }
+    }
+
+    /// Whether three people can copy it out. What comes out is the original.
+    fn is_readable(&self, cluster: &Cluster) -> bool {
+        let request = cluster.submit(&self.item);
+        cluster.done(&["--as", "approver", "request", "approve", &request]);
+        let to = tempfile::tempdir().expect("a folder");
+        let ran =
+            cluster.run(&["--as", "archivist", "--output", "json", "copy-out", &request, "--to", &text(to.path())]);
+        let Some(copied) = serde_json::from_slice::<Value>(&ran.stdout).ok().filter(|_| ran.status.success()) else {
+            return false;
+        };
+        assert!(fs::read(copied["items"][0]["path"].as_str().expect("a path")).expect("reads") == self.content);
+        true
+    }
+}
+
+fn text(path: &Path) -> String {
+    path.display().to_string()
+}
+
+fn system(words: &[&str]) {
+    assert!(Command::new(words[0]).args(&words[1..]).status().expect("runs").success(), "{words:?}");
+}
+
+/// The items of `loss list`, sorted.
+fn listed(cluster: &Cluster, filter: &[&str]) -> Vec<String> {
+    let losses = cluster.json(&[&["loss", "list"], filter].concat());
+    losses.as_array().expect("a list").iter().map(|loss| loss["item"].as_str().expect("an id").to_owned()).collect()
+}
+
+fn sorted<'a>(films: impl IntoIterator<Item = &'a Film>) -> Vec<String> {
+    let mut items: Vec<_> = films.into_iter().map(|film| film.item.clone()).collect();
+    items.sort();
+    items
+}
+
+fn concerns(cluster: &Cluster) -> String {
+    cluster.status()["concerns"].to_string()
+}
+
+/// Stops the nodes, copies their disks aside or back, and starts them.
+fn images(cluster: &Cluster, nodes: &[&str], back: bool) {
+    cluster.on("stop", nodes);
+    for node in nodes {
+        let (disk, image) = (text(&cluster.file(&format!("nodes/{node}/disk0"))), text(&cluster.path(node)));
+        let [from, to] = if back { [&image, &disk] } else { [&disk, &image] };
+        system(&["rm", "-rf", to]);
+        system(&["cp", "-a", from, to]);
+    }
+    cluster.on("start", nodes);
+    wait_for("all nodes", || !concerns(cluster).contains("does not answer"));
+}
+
+fn burn(cluster: &Cluster, nodes: &[&str]) {
+    cluster.on("kill", nodes);
+    for node in nodes {
+        system(&["rm", "-rf", &text(&cluster.file(&format!("nodes/{node}/disk0")))]);
+        system(&["rm", "-rf", &text(&cluster.file(&format!("nodes/{node}/data")))]);
+    }
+}
+
+fn declare_lost(cluster: &Cluster, node: &str) {
+    wait_for("its silence", || cluster.run(&["cluster", "lost", node, "--reason", "burnt"]).status.success());
+}
+
+fn add_node(cluster: &Cluster, district: &str) {
+    cluster.done(&["dev", "add-node", "--can-vote", "--district", district, "--dir", &cluster.dir()]);
+}
+
+fn pass_days(cluster: &Cluster, days: &str) {
+    wait_for("a clock", || {
+        cluster.run(&["cluster", "advance-clock", "--days", days, "--reason", "a test"]).status.success()
+    });
+}
+
+/// Lets the retention of these items end, and has both offices approve their disposal as `DSP-1`.
+fn approve_disposal(cluster: &Cluster, films: &[&Film]) {
+    pass_days(cluster, "200");
+    let mut propose = vec!["--as", "archivist", "disposal", "propose", "--basis", "due"];
+    propose.extend(films.iter().flat_map(|film| ["--item", &film.item]));
+    wait_for("a trusted clock", || cluster.run(&propose).status.success());
+    pass_days(cluster, "8");
+    for person in ["legal", "head"] {
+        cluster.done(&["--as", person, "disposal", "approve", "DSP-1"]);
+    }
+}
+
+const EXECUTE: [&str; 9] =
+    ["--as", "custodian", "disposal", "execute", "DSP-1", "--supervisor", "inspector", "--supervisor", "unit-head"];
+
+fn execute(cluster: &Cluster) {
+    cluster.done(&EXECUTE);
+    wait_for("the erasure", || {
+        let execution = &cluster.json(&["disposal", "show", "DSP-1"])["execution"];
+        execution["disks_pending"] == 0 && execution["replicas_pending"] == 0
+    });
+}
+
+fn hold(cluster: &Cluster, film: &Film) {
+    cluster.done(&["hold", "place", "appeal", "--authority", "court", "--reason", "appeal", "--item", &film.item]);
+}
+
+/// How many shards the running nodes have together.
+fn shards(cluster: &Cluster) -> u64 {
+    let status = cluster.status();
+    let disks = status["nodes"].as_array().expect("nodes").iter().flat_map(|node| node["disks"].as_array()).flatten();
+    disks.filter_map(|disk| disk["shards"].as_u64()).sum()
+}
+
+fn logs(cluster: &Cluster, node: &str) -> String {
+    fs::read_to_string(cluster.file(&format!("nodes/{node}/node.log"))).expect("a log")
+}
+
+#[test]
+fn g1_footage_on_old_disk_images_is_listed_and_comes_back_under_its_own_item() {
+    let cluster = Cluster::up(BINARY, Shape::default());
+    let kept = Film::ingest(&cluster, "kept", 20_000);
+    images(&cluster, &["n4", "n5", "n6"], false);
+    let films = [("card", 6_000_000), ("second-station", 5_000_000), ("disc", 30_000)];
+    let [card, second, disc] = films.map(|(name, size)| Film::ingest(&cluster, name, size));
+    hold(&cluster, &disc);
+    cluster.wait_until_repaired();
+    images(&cluster, &["n4", "n5", "n6"], true);
+
+    // The station that has the file finds the loss itself.
+    let again = cluster.ingest(&card.file);
+    assert_eq!(
+        (&again["item"], &again["recovered"], &again["already_ingested"]),
+        (&json!(card.item), &json!(true), &json!(false))
+    );
+    assert!(card.is_readable(&cluster));
+
+    cluster.done(&["cluster", "scrub", "start", "--reason", "a test"]);
+    wait_for("the list", || listed(&cluster, &[]) == sorted([&second, &disc]));
+    assert_eq!(listed(&cluster, &["--hold", "appeal"]), [disc.item.clone()]);
+    assert_eq!(listed(&cluster, &["--unit", "U9"]), [""; 0]);
+    let status = cluster.status();
+    assert_eq!(
+        (&status["lost_items"], &status["risks"][0]["unreadable_items"]),
+        (&json!(sorted([&second, &disc])), &json!(2))
+    );
+    assert_eq!(cluster.json(&["item", "show", &disc.item])["loss"]["state"], "lost");
+    assert_eq!(cluster.json(&["request", "show", &cluster.submit(&disc.item)])["lost_items"], json!([disc.item]));
+    assert!(cluster.json(&["inbox"]).to_string().contains("write-off-loss"));
+    let for_ops = cluster.json(&["--as", "ops", "loss", "list"]).to_string();
+    assert!(
+        for_ops.contains(&disc.item) && !for_ops.contains("appeal") && !for_ops.contains("second-station"),
+        "{for_ops}"
+    );
+
+    // Another station has no receipt, and sends every byte.
+    let other = cluster.path("other");
+    fs::create_dir_all(&other).expect("a folder");
+    fs::write(other.join("second-station"), &second.content).expect("writes");
+    let file = text(&other.join("second-station"));
+    let times = ["--recorded-start", "2026-03-01T09:30:00+08:00", "--recorded-end", "2026-03-01T09:31:00"];
+    let words = [&["ingest", &file, "--device", "D1", "--unit", "U1", "--label", "place=gate"], &times[..]].concat();
+    let sent = cluster.command(&words).env("STRONGROOM_STATE", other.join("state")).output().expect("runs");
+    assert!(sent.status.success() && String::from_utf8_lossy(&sent.stdout).contains(&second.item), "{sent:?}");
+    assert!(second.is_readable(&cluster));
+
+    let mut almost = disc.content.clone();
+    almost[9] ^= 1;
+    fs::write(other.join("证据1.mp4"), almost).expect("writes");
+    assert!(cluster.refused(1, &["loss", "recover", &text(&other)]).contains("none of these files"));
+    fs::write(other.join("证据1.mp4"), &disc.content).expect("writes");
+    assert_eq!(cluster.json(&["loss", "recover", &text(&other)])["recovered"][0]["item"], disc.item);
+    assert!(disc.is_readable(&cluster) && kept.is_readable(&cluster));
+    assert_eq!((listed(&cluster, &["--written-off"]).len(), &cluster.status()["items"]), (0, &json!(4)));
+    assert!(cluster.json(&["item", "history", &disc.item]).to_string().contains("item.recover"));
+}
+
+#[test]
+fn c4_an_old_disk_image_erases_again() {
+    let cluster = Cluster::up(BINARY, Shape::default());
+    let [gone, kept] = ["gone", "kept"].map(|name| Film::ingest(&cluster, name, 30_000));
+    cluster.wait_until_repaired();
+    images(&cluster, &["n5"], false);
+    approve_disposal(&cluster, &[&gone]);
+    execute(&cluster);
+    wait_for("six shards", || shards(&cluster) == 6);
+    images(&cluster, &["n5"], true);
+    wait_for("the record", || cluster.json(&["ledger", "records"]).to_string().contains("disposal.erase-again"));
+    wait_for("six shards again", || shards(&cluster) == 6);
+    assert!(!damage::has_bytes_of(&cluster, &gone.item) && damage::has_bytes_of(&cluster, &kept.item));
+    assert!(kept.is_readable(&cluster));
+}
+
+#[test]
+fn c3_the_disks_of_a_dead_voter_count_again_and_a_large_request_is_copied_out_after_the_change() {
+    let cluster = Cluster::up(BINARY, Shape::default());
+    let film = Film::ingest(&cluster, "film", 6_000_000);
+    let card = cluster.path("card");
+    fs::create_dir_all(&card).expect("a folder");
+    (0..1000).for_each(|number| fs::write(card.join(format!("{number}.mp4")), format!("{number}")).expect("writes"));
+    let many = cluster.json(&["ingest", &text(&card), "--device", "D1", "--unit", "U1"]);
+    cluster.wait_until_repaired();
+
+    cluster.on("kill", &["n3"]);
+    system(&["rm", "-rf", &text(&cluster.file("nodes/n3/data"))]);
+    system(&["find", &text(&cluster.file("nodes/n3")), "-name", "guard.cbor*", "-delete"]);
+    add_node(&cluster, "d3");
+    let replace = ["cluster", "voter", "replace", "n3", "n7", "--reason", "its system disk died"];
+    wait_for("a node that could vote", || cluster.json(&[&replace[..], &["--dry-run"]].concat())["possible"] == true);
+    let proposal = cluster.json(&replace)["proposal"].as_str().expect("a number").to_owned();
+    cluster.done(&["--as", "security", "cluster", "voter", "approve", &proposal]);
+    wait_for("the change", || cluster.json(&["cluster", "voter", "list"])[0]["state"] == "settled");
+    wait_for("its vote", || cluster.status()["nodes"][6]["raft_role"] != "learner");
+    cluster.on("start", &["n3"]);
+
+    let mut submit = vec!["request", "submit", "--act", "copy", "--reason", "a test"];
+    submit.extend(
+        many.as_array().expect("items").iter().flat_map(|one| ["--item", one["item"].as_str().expect("an id")]),
+    );
+    cluster.done(&submit);
+    cluster.done(&["--as", "approver", "request", "approve", "REQ-1"]);
+    let copied = text(&cluster.path("copied"));
+    cluster.done(&["--as", "archivist", "copy-out", "REQ-1", "--to", &copied]);
+    let files: Vec<_> = fs::read_dir(&copied).expect("a folder").flatten().map(|file| text(&file.path())).collect();
+    let originals: Vec<_> = files.iter().filter_map(|file| file.strip_suffix(".receipt")).collect();
+    assert_eq!(originals.len(), 1000);
+    cluster.done(&["verify", originals[0], originals[999]]);
+
+    // Only the former voter's shards and those of a dead node's disk keep the film readable.
+    cluster.on("kill", &["n6"]);
+    burn(&cluster, &["n4", "n5"]);
+    for node in ["n4", "n5", "n6"] {
+        declare_lost(&cluster, node);
+    }
+    wait_for("the mark", || listed(&cluster, &[]).contains(&film.item));
+    let (folder, config) = (text(&cluster.file("nodes/n6/disk0")), text(&cluster.file("nodes/n7/node.toml")));
+    let add = ["node", "add-disk", &folder, "--config", &config];
+    let said = cluster.refused(1, &add);
+    let disk = said.split("transfer-disk ").nth(1).and_then(|rest| rest.split(' ').next()).expect("it names the disk");
+    for (person, is_decided) in [("ops", false), ("security", true)] {
+        let transfer = ["--as", person, "cluster", "transfer-disk", disk, "--to", "n7", "--reason", "its board died"];
+        assert_eq!(cluster.json(&transfer)["decided"], is_decided);
+    }
+    cluster.done(&[&add[..], &["--from", "n6"]].concat());
+    wait_for("the end of the mark", || !listed(&cluster, &[]).contains(&film.item));
+    assert!(film.is_readable(&cluster));
+    for node in cluster.names() {
+        assert!(!logs(&cluster, &node).contains("refused a permit"), "{node}");
+    }
+}
+
+#[test]
+fn a_full_cluster_says_that_it_takes_no_footage() {
+    let cluster = Cluster::up(BINARY, Shape { nodes: 3, scheme: "2+1", ..Shape::default() });
+    let nodes = ["n1", "n2", "n3"];
+    cluster.on("stop", &nodes);
+    for node in nodes {
+        let file = cluster.file(&format!("nodes/{node}/node.toml"));
+        let config = fs::read_to_string(&file).expect("reads").replace("disk0\"\n", "disk0\"\ncapacity = \"16MiB\"\n");
+        fs::write(file, config).expect("writes");
+    }
+    cluster.on("start", &nodes);
+    let is_taken = |number: &u64| {
+        let file = cluster.path(&format!("{number}.mp4"));
+        fs::write(&file, bytes(12_000_000, *number)).expect("writes");
+        cluster.run(&["ingest", &text(&file), "--device", "D1", "--unit", "U1", "--timeout", "8s"]).status.success()
+    };
+    assert!((0..9).take_while(is_taken).count() < 9, "the disks fill up");
+    wait_for("the concern", || concerns(&cluster).contains("takes no footage"));
+    assert_eq!(cluster.status()["risks"][0]["new_scheme"], Value::Null);
+}
+
+#[test]
+fn the_program_leaves_no_core_dump() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let pipe = text(&folder.path().join("node.toml"));
+    system(&["mkfifo", &pipe]);
+    let script = format!("ulimit -c \"$(ulimit -H -c)\"; exec {BINARY} node run --config {pipe}");
+    let mut node = Command::new("sh").args(["-c", &script]).current_dir(folder.path()).spawn().expect("runs");
+    // The pipe opens when the program reads its configuration.
+    let mut config = fs::File::create(&pipe).expect("opens");
+    config.write_all(b"\n").expect("writes");
+    system(&["sh", "-c", &format!("kill -ABRT {}", node.id())]);
+    let ended = node.wait().expect("ends");
+    assert_eq!((ended.signal(), ended.core_dumped()), (Some(6), false));
+}
