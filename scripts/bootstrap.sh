@@ -113,6 +113,7 @@ axe=$HOME/.cache/strongroom/axe-core-$axe_version.js
 if needs test; then
     if ! has openssl; then missing+=(openssl); fi
     if ! has genisoimage; then missing+=(genisoimage); fi
+    if ! has qemu-x86_64; then missing+=(qemu-user); fi
     if ! has 7z; then missing+=(p7zip-full); fi
     if ! has unzip; then missing+=(unzip); fi
     if ! has chromedriver; then missing+=(chromium chromium-driver); fi

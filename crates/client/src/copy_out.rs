@@ -309,7 +309,7 @@ impl Client {
     ) -> Result<(SessionId, Vec<CopiedItem>), CopyOutError> {
         let session = fixed("session_id", &begun.session_id).map_err(wrong_answer)?;
         let mut items = Vec::with_capacity(begun.items.len());
-        let mut receipts = Vec::new().into_iter();
+        let (mut receipts, mut unreadable) = (Vec::new().into_iter(), None);
         for (index, (granted, name)) in begun.items.iter().zip(names).enumerate() {
             if begun.receipts_left_out && receipts.len() == 0 {
                 receipts = self.receipts(&begun.session_id, &begun.items[index..]).await?.into_iter();
@@ -322,8 +322,16 @@ impl Client {
                 let (item, total_bytes) = (wanted.item, wanted.size_bytes);
                 progress(CopyOutProgress { item, name: name.clone(), index, count, done_bytes, total_bytes });
             };
-            fetch.run(&mut tell).await?;
-            let receipt = keep_receipt(&path, &receipts.next().unwrap_or_else(|| granted.receipt.clone()))?;
+            let receipt = receipts.next().unwrap_or_else(|| granted.receipt.clone());
+            match fetch.run(&mut tell).await {
+                // A lost item does not keep the others back.
+                Err(CopyOutError::Client(error)) if error.is(Reason::ShardsMissing) => {
+                    unreadable.get_or_insert(error);
+                    continue;
+                }
+                fetched => fetched?,
+            }
+            let receipt = keep_receipt(&path, &receipt)?;
             items.push(CopiedItem {
                 item: wanted.item,
                 path,
@@ -333,7 +341,7 @@ impl Client {
                 receipt,
             });
         }
-        Ok((session, items))
+        unreadable.map_or(Ok((session, items)), |error| Err(error.into()))
     }
 }
 

@@ -282,7 +282,7 @@ impl Client {
     ///
     /// # Errors
     /// [`ClientError`], also where the answer holds another request or none: people sign what it says.
-    pub(crate) async fn show_request(&self, request: RequestId) -> Result<request::Request, ClientError> {
+    pub async fn show_request(&self, request: RequestId) -> Result<request::Request, ClientError> {
         let request_id = request.to_string();
         let shown = self.ask(request::ShowRequestRequest { request_id: request_id.clone() }).await?.request;
         shown

@@ -64,6 +64,14 @@ pub fn tell_of_more(globals: &Globals, is_cut: bool) {
     }
 }
 
+/// Says that so many of the items at hand cannot be read.
+pub fn tell_of_lost(globals: &Globals, count: usize) {
+    if count > 0 {
+        let output = globals.output();
+        output.talk(output.say(&msg!("lost-among-these", count)));
+    }
+}
+
 /// What the rules would answer.
 pub fn refused(lang: Lang, [reason, rule]: [&str; 2], message: Message, remedy: Message) -> String {
     let reason = Message::term(reason);

@@ -4,10 +4,12 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::json;
+use strongroom_client::CopyOutError;
 use strongroom_client::Failure;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::RequestId;
+use strongroom_types::{Reason, msg};
 
 use crate::copied::{Bars, ITEMS, item_json};
 
@@ -32,6 +34,9 @@ impl CopyOut {
         let copied =
             client.copy_out(self.request, &parse::once(self.fields)?, &self.to, |progress| bars.tell(&progress)).await;
         bars.finish();
+        if matches!(&copied, Err(CopyOutError::Client(error)) if error.is(Reason::ShardsMissing)) {
+            output.talk(output.say(&msg!("copy-out-others-copied", request = self.request)));
+        }
         let copied = copied?;
         let json = json!({
             "request": copied.request.to_string(),

@@ -245,7 +245,11 @@ impl List {
             text,
             ..Default::default()
         };
-        shown::list(globals, client, request, self.limit, &shown::ITEMS).await
+        let (output, listed) = (globals.output(), client.list(request, self.limit).await?);
+        shown::tell_of_more(globals, listed.is_cut);
+        output.things(&listed.rows.iter().map(json::of).collect::<Vec<_>>(), &shown::ITEMS)?;
+        shown::tell_of_lost(globals, listed.rows.iter().filter(|item| item.loss.is_some()).count());
+        Ok(())
     }
 }
 

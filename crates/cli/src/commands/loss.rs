@@ -61,7 +61,7 @@ pub(crate) enum Loss {
     ///
     /// Example: strongroom loss write-off --all --reason 机房火灾，无副本
     WriteOff {
-        /// The items
+        /// Lost items
         #[arg(required_unless_present = "all", conflicts_with_all = ["all", "unit", "case", "hold"], value_name = "ITEM")]
         items: Vec<ItemId>,
         /// Every lost item that the filters match
@@ -137,6 +137,11 @@ async fn write_off(
     if !losses.iter().all(is_mine) {
         losses.retain(|loss| !is_mine(loss));
     }
+    let items: Vec<_> = losses.iter().map(json::of).collect();
+    let held = losses.iter().filter(|loss| !loss.hold_ids.is_empty()).count();
+    if held > 0 {
+        globals.output().talk(globals.output().say(&msg!("write-off-covers-held", count = held)));
+    }
     let (second, first): (Vec<_>, Vec<_>) = losses.iter().partition(|loss| !loss.signatures.is_empty());
     let mut records = Vec::new();
     for batch in [&second, &first].into_iter().flat_map(|losses| losses.chunks(limits::PAGE_ROWS_MAX)) {
@@ -144,7 +149,6 @@ async fn write_off(
         let request = WriteOffLossesRequest { item_ids, reason: reason.to_owned(), ..Default::default() };
         records.push(client.decide(request).await?.record_seq);
     }
-    let items: Vec<_> = losses.iter().map(json::of).collect();
     let json = json!({ "items": items, "written_off": second.len(), "waiting": first.len(), "records": records });
     globals.output().show(&json, |page| {
         page.things(&json["items"], &COLUMNS[..7]);
@@ -160,6 +164,9 @@ async fn recover(globals: &Globals, client: &Client, paths: &[PathBuf]) -> Resul
     let request = ListLossesRequest { written_off_too: true, ..Default::default() };
     let (output, mut wanted) = (globals.output(), BTreeMap::<_, Vec<_>>::new());
     for loss in all(client, request).await? {
+        if loss.blake3.is_empty() {
+            return Err(Failure::usage(msg!("loss-digests-not-shown")).hint(msg!("hint-recover-as-custodian")));
+        }
         wanted.entry((loss.size_bytes, loss.blake3.to_vec())).or_default().push(loss);
     }
     let sizes: BTreeSet<_> = wanted.keys().map(|(size, _)| *size).collect();

@@ -167,7 +167,10 @@ impl Request {
                 let (act, item_ids, fields) = (act.wire().into(), ids(&items), form(reason, fields)?);
                 client.ask(SubmitRequestRequest { act, item_ids, fields, ..Default::default() }).await?.request
             }
-            Self::Approve { request } => client.approve_request(request).await?.request,
+            Self::Approve { request } => {
+                shown::tell_of_lost(globals, client.show_request(request).await?.lost_item_ids.len());
+                client.approve_request(request).await?.request
+            }
             Self::Reject { request, reason } => {
                 let request_id = request.to_string();
                 client.ask(RejectRequestRequest { request_id, reason, ..Default::default() }).await?.request

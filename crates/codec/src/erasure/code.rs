@@ -138,6 +138,15 @@ mod tests {
     use super::*;
 
     #[test]
+    #[cfg(target_arch = "x86_64")]
+    fn a_processor_without_avx2_encodes_and_repairs() {
+        let mut emulated = std::process::Command::new("qemu-x86_64");
+        emulated.args(["-cpu", "IvyBridge"]).arg(std::env::current_exe().expect("this program"));
+        let ran = emulated.args(["parity_has_these_bytes", "a_shard_is_made_anew"]).output().expect("qemu-user");
+        assert!(ran.status.success() && String::from_utf8_lossy(&ran.stdout).contains("2 passed"), "{ran:?}");
+    }
+
+    #[test]
     fn the_table_gives_what_the_kernels_give() {
         let inputs: [Vec<u8>; 3] =
             [1_u8, 7, 101].map(|step| (0..=255_u8).map(|byte| byte.wrapping_mul(step)).collect());

@@ -110,7 +110,7 @@ fn nodes(v: &Visit, status: &ShowStatusResponse, repair: &ShowRepairResponse) ->
         let away = repair.away.iter().find(|away| away.node == node.name && away.disk_id.is_empty());
         let state = html! {
             (parts::tag(if node.state == "healthy" { Tone::Green } else { Tone::Amber }, v.value("state", &node.state)))
-            @if let Some(away) = away { span.small.dim { (v.t("在别处重建的起始时间：", "rebuilt elsewhere from ")) (time::at(v, away.lost_unix_ms)) } }
+            @if let Some(away) = away { span.small.dim { (v.t("按灭失处理的起始时间：", "counts as lost from ")) (time::at(v, away.lost_unix_ms)) } }
         };
         let (full, good) = match disks().count() {
             0 => (String::new(), String::new()),

@@ -61,16 +61,24 @@ async fn write_off(v: &Visit) -> Answer {
     losses.retain(|loss| Some(loss.signatures.len()) == most);
     losses.truncate(SIGNED_MAX);
     let Some(first) = losses.first() else { return v.done("/losses") };
-    let title = t!(v, "核销 {} 件灭失资料", "Write off lost items: {}", losses.len());
-    let about = || html! { p { (explanation(v)) } (rows(v, &losses).show("")) };
-    Form::new(&title, "/losses")
-        .about(about())
+    let title = v.t("核销灭失资料", "Write off lost items");
+    let about = |losses: &[Loss]| html! { p { (explanation(v)) } (rows(v, losses).show("")) };
+    let choices = losses.iter().map(|loss| (hex::encode(&loss.item_id), name(loss))).collect();
+    // A held item is written off only where somebody ticks it.
+    let free = losses.iter().filter(|loss| loss.hold_ids.is_empty()).map(|loss| hex::encode(&loss.item_id));
+    Form::new(title, "/losses")
+        .about(about(&losses))
+        .field(free.fold(Field::several("item", v.t("资料", "Items"), choices), Field::preset))
         .field(Field::reason(v).preset(&first.reason))
         .button(v.t("下一步：签署", "Go on to sign"))
         .filled(v)?;
-    let item_ids = losses.iter().map(|loss| loss.item_id.clone()).collect();
+    let item_ids = v.item_ids()?;
+    losses.retain(|loss| item_ids.contains(&loss.item_id));
+    if losses.len() != item_ids.len() {
+        return Err(v.mistake(v.t("清单已变化，请重新勾选。", "The list has changed. Tick the items again.")));
+    }
     let request = WriteOffLossesRequest { item_ids, reason: v.text("reason"), ..Default::default() };
-    Signing::new(title, "/losses".to_owned()).about(about()).decide(v, request).await?;
+    Signing::new(title.to_owned(), "/losses".to_owned()).about(about(&losses)).decide(v, request).await?;
     v.done("/losses")
 }
 
@@ -99,9 +107,8 @@ async fn resume(v: &Visit) -> Answer {
 
 fn rows(v: &Visit, losses: &[Loss]) -> parts::Table {
     let row = |loss: &Loss| {
-        let name = if loss.file_name.is_empty() { hex::encode(&loss.item_id) } else { loss.file_name.clone() };
         cells![
-            two_lines(parts::link(v, &parts::item_address(&loss.item_id), &name), v.unit(&loss.unit_id)),
+            two_lines(parts::link(v, &parts::item_address(&loss.item_id), &name(loss)), v.unit(&loss.unit_id)),
             two_lines(
                 parts::loss_tag(v, loss),
                 format!("{} / {}", parts::size(loss.lost_bytes), parts::size(loss.size_bytes))
@@ -111,11 +118,15 @@ fn rows(v: &Visit, losses: &[Loss]) -> parts::Table {
                 @for hold in &loss.hold_ids { div { (named(v, "hold", hold)) } }
             },
             two_lines(time::at(v, loss.found_at_unix_ms), parts::record(v, loss.record_seq)),
-            signatures(v, &loss.signatures),
+            html! { (signatures(v, &loss.signatures)) (parts::typed(&loss.reason)) },
         ]
     };
     table(v, "资料|情况|案件与暂缓销毁|发现|核销签署", "Item|State|Cases and holds|Found|Write-off signed by")
         .rows(losses.iter().map(row))
+}
+
+fn name(loss: &Loss) -> String {
+    if loss.file_name.is_empty() { hex::encode(&loss.item_id) } else { loss.file_name.clone() }
 }
 
 fn signatures(v: &Visit, signed: &[OfficeSignature]) -> Markup {
@@ -135,8 +146,8 @@ fn is_open_to_me(v: &Visit, signed: &[OfficeSignature]) -> bool {
 
 fn explanation(v: &Visit) -> &'static str {
     v.t(
-        "这些资料的分片已不足以读出。记录仪、光盘或移送包中的原件副本可以恢复资料。没有副本的，由法制部门和局主要负责人共同核销；核销不删除任何内容。",
-        "Too few shards are left to read these items. A copy of the original from a camera, a disc or a package recovers an item. Legal and the head together write off the others, which deletes nothing.",
+        "这些资料的分片已不足以读出。记录仪、光盘或移送包中的原件副本可以恢复资料：请保管员运行 strongroom loss recover。没有副本的，由法制部门和局主要负责人共同核销；核销不删除任何内容。",
+        "Too few shards are left to read these items. A copy of the original from a camera, a disc or a package recovers an item: a custodian runs strongroom loss recover. Legal and the head together write off the others, which deletes nothing.",
     )
 }
 

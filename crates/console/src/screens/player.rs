@@ -55,6 +55,11 @@ async fn begin(v: &Visit) -> Answer {
         granted(v, &item_id).await?
     };
     let is_strange = !item.file_name.is_empty() && Element::of(&item.file_name).is_none();
+    if item.loss.as_ref().is_some_and(|loss| loss.lost_bytes == loss.size_bytes) {
+        return Err(v.mistake(
+            v.t("此资料已灭失，恢复后方可查阅。", "This item is lost, and cannot be viewed until it is recovered."),
+        ));
+    }
     Form::new(v.t("查阅", "View"), item_address(&item_id))
         .about(parts::items(v, &[item]))
 .about(granted)

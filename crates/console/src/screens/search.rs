@@ -229,6 +229,7 @@ fn hold_button(v: &Visit) -> Markup {
 fn marks(v: &Visit, item: &Item) -> Markup {
     let missing = v.join(item.labels_missing.iter().map(|label| v.word(Of::Label, label)));
     html! {
+        @if let Some(loss) = &item.loss { (parts::loss_tag(v, loss)) }
         @if item.quarantined { (parts::tag(Tone::Amber, v.t("隔离中", "in quarantine"))) }
         @if !item.hold_ids.is_empty() { (parts::tag(Tone::Blue, v.t("暂缓销毁", "on hold"))) }
         @if !item.restriction.is_empty() { (parts::tag(Tone::Plain, v.t("限制处理", "restricted"))) }

@@ -7,10 +7,10 @@ use strongroom_custody::{
         self, ItemRow,
         loss::{self, LOSSES, LossRow},
     },
-    keeping::{self, case, retention::Keepers, transfer::within_item},
+    keeping::{self, case, hold, retention::Keepers, transfer::within_item},
     loss::WriteOff,
     organisation::{after_restore::ResumeDisposal, disk_transfer::TransferDisk},
-    registers::freeze,
+    registers::{freeze, unit::UNITS},
 };
 use strongroom_profile::act::Act;
 use strongroom_proto::{
@@ -23,7 +23,7 @@ use strongroom_proto::{
 };
 use strongroom_topology::read;
 use strongroom_types::{
-    CaseId, HoldId, ItemId, Message, NodeId, RecordSeq, UnitId, msg,
+    CaseId, HoldId, ItemId, Message, NodeId, RecordSeq, Refusal, UnitId, msg,
     rows::{RowError, Rows},
 };
 
@@ -60,6 +60,15 @@ fn list(look: &ReadContext<'_>, asked: ListLossesRequest) -> Result<ListLossesRe
     let hold: Option<HoldId> = convert::optional_parsed("hold_id", &asked.hold_id)?;
     let (page, keepers) = (Page::of(asked.page_size, &asked.page_token), Keepers::load(look.rows)?);
     let sees_items = look.principal.roles.iter().any(|role| Act::ItemShow.roles().contains(role));
+    // A filter that cannot match would look like an answer: that nothing is lost.
+    if !sees_items && (case.is_some() || hold.is_some()) {
+        return Err(Refusal::invalid(msg!("loss-filter-needs-catalogue")).into());
+    }
+    let case = case.map(|case| case::read(look.rows, &case)).transpose()?.map(|row| row.id);
+    hold.as_ref().map(|hold| hold::read(look.rows, hold)).transpose()?;
+    if let Some(unit) = &unit {
+        UNITS.read(look.rows, unit)?.ok_or_else(|| Refusal::not_found(msg!("the-unit", unit)))?;
+    }
     let (losses, next_page_token) = page.fill(look.rows, &LOSSES, &(), |_, row| {
         let item = item::sealed(look.rows, row.item)?;
         let is_wanted = (asked.written_off_too || !row.is_written_off())

@@ -448,6 +448,16 @@ pub(super) fn concerns(
 ) -> Result<Vec<Message>, RowError> {
     let ReadContext { rows, node, .. } = *look;
     let mut concerns = [super::loss::concerns(rows)?, concerns_of(risks)].concat();
+    for row in nodes {
+        let open = node.beats.fresh(row.id, node.boottime_ms()).map(|answer| answer.disks).unwrap_or_default();
+        for owner in nodes.iter().filter(|owner| owner.id != row.id) {
+            let taken =
+                owner.disks.iter().filter(|disk| open.iter().any(|open| open.disk_id == disk.id.as_bytes()[..]));
+            concerns.extend(
+                taken.map(|disk| msg!("disk-not-transferred", node = row.id, disk = disk.id, owner = owner.id)),
+            );
+        }
+    }
     for risk in risks {
         if let Some(count @ 1..) = risk.volumes_by_spares.first() {
             let message = msg!("class-volumes-without-redundancy", count, class = risk.class_name);

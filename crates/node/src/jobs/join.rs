@@ -15,6 +15,8 @@ use crate::node::Node;
 
 /// Between two rounds of asking.
 const INTERVAL: Duration = Duration::from_secs(1);
+/// After the cluster found a disk or key to be another node's: each refusal is a record.
+const AFTER_CONFLICT: Duration = Duration::from_secs(60);
 /// One call.
 const DEADLINE: Duration = Duration::from_secs(5);
 
@@ -34,6 +36,10 @@ pub(super) async fn run(node: Arc<Node>) {
                     }
                     node.ready.turned_away(Some(said.clone()));
                     heard = said;
+                }
+                Answer::Conflict(said) => {
+                    tracing::warn!(node_id = %node.id, error = said, "the cluster does not take this node's registration");
+                    tokio::time::sleep(AFTER_CONFLICT).await;
                 }
                 Answer::Silence => {}
             },
@@ -69,6 +75,8 @@ enum Answer {
     TakenIn,
     /// Why not, and who can mend it.
     Refused(String),
+    /// A disk or key of this node is another's.
+    Conflict(String),
     Silence,
 }
 
@@ -85,6 +93,9 @@ async fn tell(node: &Node, request: &JoinRequest) -> Answer {
                 let refusal = status::to_refusal(&said);
                 if refusal.reason.kind() == ErrorKind::RefusedByPolicy {
                     return Answer::Refused(format!("{refusal}: {}", refusal.remedy.english()));
+                }
+                if refusal.reason == strongroom_types::Reason::AlreadyExists {
+                    return Answer::Conflict(refusal.to_string());
                 }
                 tracing::debug!(peer_id = %other.id, error = said.message(), "not taken in");
             }

@@ -68,7 +68,6 @@ fn hindered(cluster: &Cluster, item: &str) -> BTreeSet<(String, String)> {
 #[test]
 fn bad_shards_on_two_nodes_are_read_around_named_and_mended_and_on_three_the_read_ends_with_an_error() {
     let cluster = Cluster::up(BINARY, Shape::default());
-    let mut waiting = 0;
     for (seed, (what, harm)) in (1..).zip(HARMS) {
         let (_, other) = cluster.ingest_bytes(&format!("other-{what}"), &bytes(CHUNK, 100 + seed));
         let (file, item) = cluster.ingest_bytes(&format!("file-{what}"), &bytes(CHUNK, seed));
@@ -91,7 +90,7 @@ fn bad_shards_on_two_nodes_are_read_around_named_and_mended_and_on_three_the_rea
             (records.len(), nodes)
         };
         wait(&(2, nodes_of(&shards[..2])), what, blamed);
-        wait(&waiting, what, || cluster.status()["repair_queue"].as_u64().expect("a count"));
+        wait(&0, what, || cluster.status()["repair_queue"].as_u64().expect("a count"));
         assert!(!records(&cluster, item, "shard.mend").is_empty(), "{what}: that it is good again is on record");
         let mended = present_shards_of(&cluster, item);
         let payloads = |shards: &[StoredShard]| shards[2..].iter().map(StoredShard::payload).collect::<Vec<_>>();
@@ -111,9 +110,8 @@ fn bad_shards_on_two_nodes_are_read_around_named_and_mended_and_on_three_the_rea
         let left: Vec<_> =
             left.filter(|entry| entry.file_name().to_string_lossy().ends_with(&format!("file-{what}"))).collect();
         assert!(left.is_empty(), "{what}: {left:?}");
-        let why = "too few good shards answer".to_owned();
-        let stuck = nodes_of(&mended[..3]).into_iter().map(|node| (node, why.clone())).collect();
-        wait(&stuck, what, || hindered(&cluster, item));
-        waiting += 3;
+        // The item is marked, and its shards keep no others out of the queue.
+        wait(&Value::from("lost"), what, || cluster.json(&["item", "show", item])["loss"]["state"].clone());
+        wait(&BTreeSet::new(), what, || hindered(&cluster, item));
     }
 }

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use strongroom_testkit::{Cluster, Shape, bytes, damage, wait_for};
 
 use crate::BINARY;
+use crate::console::world::World;
 
 mod disasters;
 mod rounds;
@@ -162,7 +163,15 @@ fn g1_footage_on_old_disk_images_is_listed_and_comes_back_under_its_own_item() {
     cluster.done(&["cluster", "scrub", "start", "--reason", "a test"]);
     wait_for("the list", || listed(&cluster, &[]) == sorted([&second, &disc]));
     assert_eq!(listed(&cluster, &["--hold", "appeal"]), [disc.item.clone()]);
-    assert_eq!(listed(&cluster, &["--unit", "U9"]), [""; 0]);
+    // A filter that cannot match is no empty list.
+    for filter in [["--unit", "U9"], ["--case", "typo"], ["--hold", "typo"]] {
+        let ran = cluster.run(&[&["loss", "list"], &filter[..]].concat());
+        assert!(!ran.status.success() && String::from_utf8_lossy(&ran.stderr).contains("there is no"), "{ran:?}");
+    }
+    assert!(!cluster.run(&["--as", "ops", "loss", "list", "--hold", "appeal"]).status.success());
+    assert!(cluster.refused(2, &["--as", "ops", "loss", "recover", &text(&disc.file)]).contains("digests"));
+    assert!(String::from_utf8_lossy(&cluster.run(&["item", "list"]).stderr).contains("lost or damaged: 2"));
+    a_lost_item_keeps_no_other_back(&cluster, &disc, &kept);
     let status = cluster.status();
     assert_eq!(
         (&status["lost_items"], &status["risks"][0]["unreadable_items"]),
@@ -199,6 +208,40 @@ fn g1_footage_on_old_disk_images_is_listed_and_comes_back_under_its_own_item() {
     assert!(cluster.json(&["item", "history", &disc.item]).to_string().contains("item.recover"));
 }
 
+fn a_lost_item_keeps_no_other_back(cluster: &Cluster, lost: &Film, kept: &Film) {
+    let submit =
+        ["request", "submit", "--act", "copy", "--reason", "a test", "--item", &lost.item, "--item", &kept.item];
+    let request = cluster.json(&submit)["request"].as_str().expect("a number").to_owned();
+    let approved = cluster.run(&["--as", "approver", "request", "approve", &request]);
+    assert!(String::from_utf8_lossy(&approved.stderr).contains("lost or damaged: 1"), "{approved:?}");
+    let to = cluster.path("partly");
+    assert!(!cluster.run(&["--as", "archivist", "copy-out", &request, "--to", &text(&to)]).status.success());
+    let mut files = fs::read_dir(to).expect("a folder").flatten();
+    assert!(files.any(|file| fs::read(file.path()).is_ok_and(|bytes| bytes == kept.content)));
+}
+
+#[test]
+fn g1_the_console_shows_losses_and_two_offices_write_off_what_they_tick() {
+    let world = World::up();
+    let cluster = &world.cluster;
+    let [held, free] = ["held", "free"].map(|name| Film::ingest(cluster, name, 30_000));
+    hold(cluster, &held);
+    cluster.wait_until_repaired();
+    for film in [&held, &free] {
+        damage::shards_of(cluster, &film.item).iter().for_each(damage::StoredShard::zero);
+    }
+    cluster.done(&["cluster", "scrub", "start", "--reason", "a test"]);
+    wait_for("the list", || listed(cluster, &[]) == sorted([&held, &free]));
+    for office in ["legal", "head"] {
+        let visitor = world.with_passkey(office);
+        visitor.get("/items").ok().says("已灭失");
+        visitor.get(&format!("/view/{}", free.item)).says("恢复后方可查阅");
+        let form = visitor.get("/losses/write-off");
+        visitor.sign(&visitor.submit(&form, "/losses/write-off", &[("reason", "无副本")])).ok().says("无副本");
+    }
+    assert_eq!((listed(cluster, &[]), listed(cluster, &["--written-off"]).len()), (vec![held.item], 2));
+}
+
 #[test]
 fn c4_an_old_disk_image_erases_again() {
     let cluster = Cluster::up(BINARY, Shape::default());
@@ -213,6 +256,30 @@ fn c4_an_old_disk_image_erases_again() {
     wait_for("six shards again", || shards(&cluster) == 6);
     assert!(!damage::has_bytes_of(&cluster, &gone.item) && damage::has_bytes_of(&cluster, &kept.item));
     assert!(kept.is_readable(&cluster));
+}
+
+#[test]
+fn c4_a_new_disk_follows_only_the_last_of_the_old_orders_to_erase() {
+    let cluster = Cluster::up(BINARY, Shape { nodes: 3, scheme: "2+1", ..Shape::default() });
+    let films = ["a", "b", "c"].map(|name| Film::ingest(&cluster, name, 2000));
+    pass_days(&cluster, "200");
+    for film in &films {
+        let propose = ["--as", "archivist", "disposal", "propose", "--basis", "due", "--item", &film.item];
+        wait_for("a trusted clock", || cluster.run(&propose).status.success());
+    }
+    pass_days(&cluster, "8");
+    for batch in ["DSP-1", "DSP-2", "DSP-3"] {
+        for person in ["legal", "head"] {
+            cluster.done(&["--as", person, "disposal", "approve", batch]);
+        }
+        cluster.done(&EXECUTE.map(|word| if word == "DSP-1" { batch } else { word }));
+    }
+    wait_for("the erasure", || shards(&cluster) == 0);
+    add_node(&cluster, "d1");
+    let followed = || logs(&cluster, "n4").matches("an order to erase was followed").count();
+    wait_for("its first order", || followed() > 0);
+    cluster.on("stop", &["n4"]);
+    assert_eq!(followed(), 1);
 }
 
 #[test]
@@ -261,11 +328,15 @@ fn c3_the_disks_of_a_dead_voter_count_again_and_a_large_request_is_copied_out_af
     let add = ["node", "add-disk", &folder, "--config", &config];
     let said = cluster.refused(1, &add);
     let disk = said.split("transfer-disk ").nth(1).and_then(|rest| rest.split(' ').next()).expect("it names the disk");
+    // Mounted before it is transferred, the disk is a concern.
+    cluster.on("stop", &["n7"]);
+    cluster.done(&[&add[..], &["--from", "n6"]].concat());
+    cluster.on("start", &["n7"]);
+    wait_for("the concern", || concerns(&cluster).contains("belongs to n6"));
     for (person, is_decided) in [("ops", false), ("security", true)] {
         let transfer = ["--as", person, "cluster", "transfer-disk", disk, "--to", "n7", "--reason", "its board died"];
         assert_eq!(cluster.json(&transfer)["decided"], is_decided);
     }
-    cluster.done(&[&add[..], &["--from", "n6"]].concat());
     wait_for("the end of the mark", || !listed(&cluster, &[]).contains(&film.item));
     assert!(film.is_readable(&cluster));
     for node in cluster.names() {

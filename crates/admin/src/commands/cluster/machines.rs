@@ -187,7 +187,10 @@ impl Which {
         if self.dry_run {
             return show_plan(globals, &planned);
         }
-        if planned.reason.is_empty() && planned.moving_bytes > 0 {
+        let unreadable: u64 = planned.risks.iter().map(|risk| risk.unreadable_volumes).sum();
+        if change == "lost" && lost_in_ms == 0 && unreadable > 0 {
+            globals.output().talk(globals.output().say(&msg!("loss-leaves-volumes-unreadable", count = unreadable)));
+        } else if planned.reason.is_empty() && planned.moving_bytes > 0 && planned.moving_volumes > 0 {
             globals.output().talk(told(globals.output(), &planned));
         }
         if planned.stuck_volumes > 0 {
