@@ -113,7 +113,7 @@ impl<'a> Machines<'a> {
         let own = format!("[identities.{person}]\ncertificate = \"{own}.pem\"\nkey = \"{own}.key\"\n");
         fs::write(&context, format!("default-identity = \"{person}\"\n{head}{own}")).expect("writes");
         let ran = self.shell("desk", commands).env("STRONGROOM_CONTEXT", &context).output().expect("a shell");
-        eprint!("{}", text(&ran.stderr));
+        eprintln!("{}", text(&ran.stderr));
         ran
     }
 

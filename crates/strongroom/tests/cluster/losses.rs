@@ -162,7 +162,7 @@ fn g1_footage_on_old_disk_images_is_listed_and_comes_back_under_its_own_item() {
 
     cluster.done(&["cluster", "scrub", "start", "--reason", "a test"]);
     wait_for("the list", || listed(&cluster, &[]) == sorted([&second, &disc]));
-    assert_eq!(listed(&cluster, &["--hold", "appeal"]), [disc.item.clone()]);
+    assert_eq!(listed(&cluster, &["--hold", "appeal"]), sorted([&disc]));
     // A filter that cannot match is no empty list.
     for filter in [["--unit", "U9"], ["--case", "typo"], ["--hold", "typo"]] {
         let ran = cluster.run(&[&["loss", "list"], &filter[..]].concat());
