@@ -166,7 +166,13 @@ impl Engine {
         let probes: Vec<Result<_, Refusal>> = probes.buffer_unordered(AT_ONCE).boxed().collect().await;
         let probes = probes.into_iter().collect::<Result<Vec<_>, _>>()?;
         self.note_probes(item, marked, &probes).await?;
-        if probes.iter().any(|(probe, _)| matches!(probe, Probe::Lost)) {
+        // A mark stands until the chunk is read, so a copy is taken without waiting for disks that may never answer.
+        let is_lost = |(probe, chunk): &(Probe, StoredChunk)| match probe {
+            Probe::Lost => true,
+            Probe::Unknown => marked.contains(chunk.index),
+            Probe::Readable(_) => false,
+        };
+        if probes.iter().any(is_lost) {
             return Ok(Stored::Lost);
         }
         if probes.iter().any(|(probe, _)| matches!(probe, Probe::Unknown)) {

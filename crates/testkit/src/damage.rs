@@ -41,6 +41,10 @@ pub fn shards_of(cluster: &Cluster, item: &str) -> Vec<StoredShard> {
     let mut found = Vec::new();
     for node in cluster.names() {
         let folder = cluster.file(&format!("nodes/{node}/disk0/segments"));
+        if !folder.exists() {
+            // Its disk is destroyed.
+            continue;
+        }
         for entry in fs::read_dir(folder).expect("segments") {
             let path = entry.expect("an entry").path();
             if path.extension().is_some_and(|extension| extension == "seg") {

@@ -12,7 +12,7 @@ use crate::coming_back::Machines;
 
 #[test]
 fn g1_after_a_disaster_every_claim_is_true() {
-    let seeds = std::env::var("DISASTERS").unwrap_or_else(|_| "6..7".to_owned());
+    let seeds = std::env::var("DISASTERS").unwrap_or_else(|_| "7..8".to_owned());
     let (first, end) = seeds.split_once("..").expect("a range");
     for seed in first.parse::<u64>().expect("a number")..end.parse().expect("a number") {
         eprintln!("seed {seed}");
