@@ -112,9 +112,7 @@ impl<'a> Machines<'a> {
         let own = format!("{folder}/identities/{person}");
         let own = format!("[identities.{person}]\ncertificate = \"{own}.pem\"\nkey = \"{own}.key\"\n");
         fs::write(&context, format!("default-identity = \"{person}\"\n{head}{own}")).expect("writes");
-        let ran = self.shell("desk", commands).env("STRONGROOM_CONTEXT", &context).output().expect("a shell");
-        eprintln!("{}", text(&ran.stderr));
-        ran
+        self.shell("desk", commands).env("STRONGROOM_CONTEXT", &context).output().expect("a shell")
     }
 
     /// The command is killed again and again, each time a little later; then it is said again.

@@ -87,7 +87,6 @@ fn pass_an_audit(cluster: &Cluster, policy: &str) {
         [&export, &rows].into_iter().for_each(|file| drop(fs::remove_file(file)));
         rows_then_records.into_iter().chain([&recompute[..]]).all(|words| {
             let ran = cluster.run_in(&own, words);
-            eprintln!("{}", String::from_utf8_lossy(&ran.stderr));
             ran.status.success()
         })
     });
