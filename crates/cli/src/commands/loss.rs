@@ -181,8 +181,13 @@ async fn recover(globals: &Globals, client: &Client, paths: &[PathBuf]) -> Resul
             }
             let digests = File::open(file).and_then(|mut open| FileDigests::of(&mut open));
             let digests = digests.map_err(Failure::file("read", file))?;
-            for loss in wanted.remove(&(digests.size_bytes, digests.blake3.as_bytes().to_vec())).unwrap_or_default() {
-                let item = send(globals, client, file, &loss).await?;
+            let Some(losses) = wanted.get_mut(&(digests.size_bytes, digests.blake3.as_bytes().to_vec())) else {
+                return Ok(());
+            };
+            // After a failure the item waits for the next copy.
+            while let Some(loss) = losses.last() {
+                let item = send(globals, client, file, loss).await?;
+                losses.pop();
                 recovered.push(json!({ "item": item.to_string(), "file": file_name::shown(file) }));
             }
             Ok(())
@@ -197,7 +202,11 @@ async fn recover(globals: &Globals, client: &Client, paths: &[PathBuf]) -> Resul
         page.things(&json["recovered"], &["item", "file"]);
         page.tell(msg!("losses-recovered", recovered = recovered.len(), files = found.files.len(), still_lost));
     })?;
-    match failures.into_iter().next() {
+    let last = failures.pop();
+    for failure in failures {
+        output.talk(failure.told(output.lang).trim_end());
+    }
+    match last {
         Some(failure) => Err(failure),
         None if recovered.is_empty() => {
             Err(Failure::failed(msg!("no-copy-of-lost-item")).hint(msg!("hint-copy-must-be-original")))

@@ -197,6 +197,8 @@ fn g1_footage_on_old_disk_images_is_listed_and_comes_back_under_its_own_item() {
     assert!(sent.status.success() && String::from_utf8_lossy(&sent.stdout).contains(&second.item), "{sent:?}");
     assert!(second.is_readable(&cluster));
 
+    let said = cluster.refused(1, &["loss", "recover", "no-disc", "no-card"]);
+    assert!(said.contains("no-disc") && said.contains("no-card"), "{said}");
     let mut almost = disc.content.clone();
     almost[9] ^= 1;
     fs::write(other.join("证据1.mp4"), almost).expect("writes");
