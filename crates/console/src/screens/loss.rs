@@ -58,8 +58,10 @@ async fn write_off(v: &Visit) -> Answer {
     }
     // One record holds first signatures or second ones, and the second ones end a matter.
     let most = losses.iter().map(|loss| loss.signatures.len()).max();
+    let waiting = losses.len();
     losses.retain(|loss| Some(loss.signatures.len()) == most);
     losses.truncate(SIGNED_MAX);
+    let is_cut = losses.len() < waiting || !request.page_token.is_empty();
     let Some(first) = losses.first() else { return v.done("/losses") };
     let title = v.t("核销灭失资料", "Write off lost items");
     let about = |losses: &[Loss]| html! { p { (explanation(v)) } (rows(v, losses).show("")) };
@@ -68,6 +70,10 @@ async fn write_off(v: &Visit) -> Answer {
     let free = losses.iter().filter(|loss| loss.hold_ids.is_empty()).map(|loss| hex::encode(&loss.item_id));
     Form::new(title, "/losses")
         .about(about(&losses))
+        .about(html! { @if is_cut { (parts::note(Tone::Plain, v.t(
+            "这里只列出一部分。其余的在这些核销后列出，也可用 strongroom loss write-off 核销。",
+            "These are not all. The others follow once these are signed; strongroom loss write-off takes any of them.",
+        ))) } })
         .field(free.fold(Field::several("item", v.t("资料", "Items"), choices), Field::preset))
         .field(Field::reason(v).preset(&first.reason))
         .button(v.t("下一步：签署", "Go on to sign"))
