@@ -351,9 +351,12 @@ def machines(item: str) -> None:
     run("cluster voter list")
     request = run(f"--as legal request submit --act copy --item {item} --reason x")["request"]
     run(f"--as approver request approve {request}")
+    # While a node with a shard is away, the item is not yet lost, and its bad shards stay in the repair queue.
+    run("dev stop n3 --dir c")
     damage(item)
     run(f"--as archivist copy-out {request} --to damaged", 1)
     run("cluster status", until=lambda status: status["bad_shards"])
+    run("dev start n3 --dir c")
     # These are the last to appear.
     awaited = ["shard_faults_total", *["shards_mended_total", "scrub_age_seconds"] * has("cluster scrub")]
     deadline = time.monotonic() + PATIENCE_SECONDS
@@ -362,8 +365,6 @@ def machines(item: str) -> None:
         for node in run("dev status --dir c")["nodes"]:
             seen.update(metrics(node["metrics"]))
         time.sleep(0.3)
-    run("dev stop n3 --dir c")
-    run("dev start n3 --dir c")
     run("dev kill n3 --dir c")
 
 
