@@ -1,8 +1,12 @@
 //! Seeded disasters beyond the policy, each on a cluster of its own. `DISASTERS=0..300` chooses the seeds.
 //!
 //! Afterwards every acknowledged item is readable, listed as lost, or unknown to a cluster that says it was restored. Nothing
-//! under a hold is erased, and no shard of a disposed item remains. At the end the station brings everything back.
+//! under a hold is erased, and no shard or key of a disposed item remains. At the end the station brings everything back.
 
+use std::fs;
+use std::path::Path;
+
+use strongroom_custody::ingest::upload::OpenUpload;
 use strongroom_testkit::{Cluster, Random, Shape, damage, wait_for};
 
 use super::disasters::{ALL, restore_backup};
@@ -28,6 +32,7 @@ fn round(seed: u64) {
     let imaged: Vec<_> = ALL.into_iter().filter(|_| random.below(2) == 0 && is_set_back).collect();
     let mut film = |name: &str| Film::ingest(&cluster, name, *random.one_of(&[900, 40_000, 5_000_000]));
     let [held, due] = ["held", "due"].map(&mut film);
+    let [held_key, due_key] = [&held, &due].map(|film| wrapped_key(&cluster, film));
     if !imaged.is_empty() {
         images(&cluster, &imaged, false);
     }
@@ -72,9 +77,11 @@ fn round(seed: u64) {
     assert_eq!(is_disposed, is_executed_early || !(is_restored || is_burnt));
     if is_disposed {
         wait_for("no shard of it", || !damage::has_bytes_of(&cluster, &due.item));
+        assert!(!holds(&cluster, &due_key), "a replica has the key of a disposed item");
     } else {
         films.push(due);
     }
+    assert!(holds(&cluster, &held_key), "the search finds a key that is kept");
     films.push(held);
 
     cluster.done(&["cluster", "scrub", "start", "--reason", "after a disaster"]);
@@ -87,4 +94,36 @@ fn round(seed: u64) {
         assert!(film.is_readable(&cluster), "the station has said that it is there");
     }
     wait_for("an empty list", || listed(&cluster, &[]).is_empty());
+}
+
+/// The random end of an item's wrapped key, from the command in the Raft log that opened its upload.
+fn wrapped_key(cluster: &Cluster, film: &Film) -> Vec<u8> {
+    let id = hex::decode(&film.item).expect("an id");
+    let key = find_in_metadata(cluster, &|bytes| {
+        // The command is an array that begins with the id, and each has a header of one byte.
+        let mut places = (2..bytes.len()).filter(|at| bytes[*at..].starts_with(&id));
+        places
+            .find_map(|at| minicbor::decode::<OpenUpload>(&bytes[at - 2..]).ok())
+            .map(|open| open.wrapped_key.to_vec())
+    });
+    key.expect("the log has the command").last_chunk::<24>().expect("a key is longer").to_vec()
+}
+
+fn holds(cluster: &Cluster, key: &[u8]) -> bool {
+    find_in_metadata(cluster, &|bytes| bytes.windows(key.len()).find(|window| *window == key).map(<[u8]>::to_vec))
+        .is_some()
+}
+
+fn find_in_metadata(cluster: &Cluster, find: &dyn Fn(&[u8]) -> Option<Vec<u8>>) -> Option<Vec<u8>> {
+    fn within(path: &Path, find: &dyn Fn(&[u8]) -> Option<Vec<u8>>) -> Option<Vec<u8>> {
+        match fs::read_dir(path) {
+            Ok(entries) => entries.flatten().find_map(|entry| within(&entry.path(), find)),
+            // A running node deletes files.
+            Err(_) => find(&fs::read(path).ok()?),
+        }
+    }
+    fs::read_dir(cluster.file("nodes"))
+        .expect("reads")
+        .flatten()
+        .find_map(|node| within(&node.path().join("data"), find))
 }
