@@ -139,7 +139,9 @@ fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
             page.line("");
         }
         Ok(Found::Certificate(certified)) => {
-            let told = output.say(&msg!("verify-disposal-complete"));
+            let is_whole = certified.verdict.lost == 0 && certified.verdict.backups.is_none();
+            let told =
+                output.say(&if is_whole { msg!("verify-disposal-complete") } else { msg!("verify-disposal-partial") });
             page.line(lang.pair(format!("✓ {path}"), told));
             certificate_facts(page, &certified.verdict);
             page.line(receipts::trust_text(output.lang, certified.trust));
@@ -147,7 +149,11 @@ fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
         }
         Ok(Found::Removal(certified)) => {
             let verdict = &certified.verdict;
-            let told = output.say(&msg!("verify-removal-complete"));
+            let told = output.say(&if verdict.lost == 0 {
+                msg!("verify-removal-complete")
+            } else {
+                msg!("verify-removal-partial")
+            });
             page.line(lang.pair(format!("✓ {path}"), told));
             removal_facts(page, output, verdict);
             page.line(receipts::trust_text(output.lang, certified.trust));
@@ -209,7 +215,7 @@ fn certificate_facts(page: &mut Page, verdict: &CertificateVerdict) {
         ("disks erased", verdict.disks_erased.to_string()),
         ("replicas without keys", verdict.replicas_clean.to_string()),
         ("closed as lost", verdict.lost.to_string()),
-        ("backups with keys (until)", verdict.backups.clone().unwrap_or_default()),
+        ("backups with keys (at least until)", verdict.backups.clone().unwrap_or_default()),
         ("checkpoint", verdict.checkpoint.head().size.to_string()),
         ("cluster", verdict.cluster.to_string()),
     ]);
