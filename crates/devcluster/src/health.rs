@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use strongroom_client::{Client, ClientSettings, Context, Failure};
+use strongroom_proto::cluster::NodeStatus;
 use strongroom_proto::cluster::ShowStatusResponse;
 use strongroom_types::{Message, msg, with_causes};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -101,7 +102,14 @@ fn fault(status: &ShowStatusResponse, healthy: &[String]) -> Option<Message> {
         return Some(msg!("dev-nodes-not-all-registered", registered = known, total = nodes));
     }
     let bad = status.nodes.iter().find(|node| node.state != "healthy" && healthy.contains(&node.name));
-    bad.map(|node| msg!("dev-node-state", node = node.name, state = Message::term(&node.state)))
+    if let Some(node) = bad {
+        return Some(msg!("dev-node-state", node = node.name, state = Message::term(&node.state)));
+    }
+    // A new cluster starts under the oldest rules, until all nodes have said which they know.
+    let is_this_build = |node: &NodeStatus| node.commit == strongroom_node::version::commit();
+    let (version, needed) = (status.rules_version?, strongroom_engine::rules::NEWEST);
+    (version < needed && status.nodes.iter().all(is_this_build))
+        .then(|| msg!("command-needs-newer-rules", needed, version))
 }
 
 /// A client of one node alone, with little patience.
@@ -115,8 +123,6 @@ fn look_at(context: &Context, endpoint: &str) -> Result<Client, Failure> {
 
 #[cfg(test)]
 mod tests {
-    use strongroom_proto::cluster::NodeStatus;
-
     use super::*;
 
     #[test]

@@ -15,7 +15,8 @@ pub fn set_commit(commit: &'static str) {
     COMMIT.get_or_init(|| commit);
 }
 
-pub(crate) fn commit() -> &'static str {
+#[must_use]
+pub fn commit() -> &'static str {
     COMMIT.get().unwrap_or(&"unknown")
 }
 

@@ -66,9 +66,7 @@ async fn look(node: &Node, round: &mut Option<Round>) -> Result<(), Refusal> {
     let read = |error: RowError| broken(&error);
     let (are_tracked, without_lost) = {
         let rows = node.catalog.read_here()?;
-        let without_lost = rules::next(&*rows, Awaited::NotLost).map_err(read)?;
-        let is_held_back = without_lost > rules::next(&*rows, Awaited::All).map_err(read)?;
-        (loss::are_tracked(&*rows).map_err(read)?, without_lost.filter(|_| is_held_back))
+        (loss::are_tracked(&*rows).map_err(read)?, rules::next(&*rows, Awaited::NotLost).map_err(read)?)
     };
     if without_lost.is_some_and(|version| version >= rules::RAISES_WITHOUT_LOST) {
         node.catalog.submit(Actor::Node(node.id), Command::RaiseRules, None).await?;
