@@ -404,6 +404,21 @@ pub fn parts(
     stored.into_iter().map(|(key, row)| Ok((keeper_of(&key[8..])?, row))).collect()
 }
 
+/// All parts of a batch: one for each disk and replica.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn all_parts(rows: &(impl Rows + ?Sized), batch: BatchId) -> Result<Vec<(Keeper, PartRow)>, RowError> {
+    let mut all: Vec<(Keeper, PartRow)> = Vec::new();
+    loop {
+        let page = parts(rows, batch, all.last().map(|(keeper, _)| *keeper), limits::PAGE_ROWS_MAX)?;
+        if page.is_empty() {
+            return Ok(all);
+        }
+        all.extend(page);
+    }
+}
+
 /// What a keeper has not done, oldest first: orders and their batches.
 ///
 /// # Errors

@@ -119,7 +119,7 @@ fn show(look: &ReadContext<'_>, id: BatchId) -> Result<ShowDisposalResponse, Sto
     let row = disposal::read(rows, id)?;
     visible(&look.principal, &row.units)?;
     let items = disposal::items(rows, id)?;
-    let parts = erasure::parts(rows, id, None, limits::PAGE_ROWS_MAX)?;
+    let parts = erasure::all_parts(rows, id)?;
     Ok(ShowDisposalResponse {
         disposal: Some(message(&row)),
         items: items.iter().map(|(id, row)| item_message(look, *id, row)).collect::<Result<_, _>>()?,

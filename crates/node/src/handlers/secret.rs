@@ -184,7 +184,7 @@ fn show(look: &ReadContext<'_>, id: RemovalId) -> Result<ShowRemovalResponse, St
     }
     let cluster = CLUSTER.read(rows, &())?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?.cluster;
     let statement = removal::statement_of(rows, cluster, &row)?.to_bytes();
-    let parts = erasure::parts(rows, removal::number(id), None, limits::PAGE_ROWS_MAX)?;
+    let parts = erasure::all_parts(rows, removal::number(id))?;
     Ok(ShowRemovalResponse {
         removal: Some(message(&row, sees)),
         items: items.iter().map(|(id, row)| item_message(*id, row, sees)).collect(),
