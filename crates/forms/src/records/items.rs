@@ -145,6 +145,9 @@ async fn rows(reader: &Reader<'_>, mut hits: Vec<Hit>) -> Result<Vec<Values>, Fo
                 row.insert(name.to_owned(), label.clone());
             }
         }
+        if item.loss.is_some() {
+            row.insert("preservation_status".to_owned(), "已灭失或损毁，无法完整读取".to_owned());
+        }
         row.insert("seq".to_owned(), (rows.len() + 1).to_string());
         rows.push(row);
     }

@@ -40,7 +40,7 @@ use strongroom_proto::{
 };
 use strongroom_types::{
     ActivityId, Joint, Message, RecordSeq, Refusal, UnitId, UnixMillis, msg,
-    rows::{RowError, Rows, Table},
+    rows::{RowError, Table},
 };
 
 use super::{
@@ -219,7 +219,7 @@ fn show(look: &ReadContext<'_>, id: ActivityId) -> Result<ShowActivityResponse, 
     let row = activity::read(look.rows, &id)?;
     within_unit(&look.principal, &row.unit)?;
     let report = report::of(look.rows, &row, look.now()?)?;
-    let fixity = fixity(look.rows, &report)?;
+    let fixity = fixity(look, &report)?;
     let prompts = long_term::prompts_of_activity(look.rows, &id)?.into_iter().map(catalog::prompt).collect();
     Ok(ShowActivityResponse { report: Some(WireReport { prompts, ..shown::report(&row, &report, fixity) }) })
 }
@@ -231,12 +231,17 @@ enum Fixity {
     Good,
     /// So many do.
     Bad(u32),
-    /// They are too many to be looked at together.
+    /// They are too many to be looked at together, or too many of their disks do not answer.
     Unknown,
 }
 
 /// An activity is complete only while nothing of it is lost or waits for repair (R-003-5c).
-fn fixity(rows: &dyn Rows, report: &ActivityReport) -> Result<Fixity, RowError> {
+fn fixity(look: &ReadContext<'_>, report: &ActivityReport) -> Result<Fixity, RowError> {
+    let rows = look.rows;
+    let out = super::machines::out_now(look.node, &strongroom_topology::read::nodes(rows)?);
+    let is_out = |slot: &&strongroom_topology::Slot| {
+        out.iter().any(|part| part.node == slot.node && part.disk.is_none_or(|disk| disk == slot.disk))
+    };
     let (mut steps_left, mut bad) = (FIXITY_STEPS_MAX, 0);
     for item in report.items.iter().filter(|item| item.counts) {
         let Some((volumes, steps)) = upload::volumes_of(rows, item.id, steps_left)? else { return Ok(Fixity::Unknown) };
@@ -244,6 +249,10 @@ fn fixity(rows: &dyn Rows, report: &ActivityReport) -> Result<Fixity, RowError> 
         // The shards of lost chunks are not in the repair queue.
         bad += usize::from(strongroom_custody::item::loss::LOSSES.read(rows, &item.id)?.is_some());
         for volume in volumes {
+            let row = strongroom_topology::read::volume(rows, volume)?;
+            if bad == 0 && row.is_some_and(|row| row.slots.iter().filter(is_out).count() > row.scheme.parity()) {
+                return Ok(Fixity::Unknown);
+            }
             bad += strongroom_topology::read::bad_shards_of(rows, volume, item.id)?;
         }
     }
