@@ -66,6 +66,19 @@ impl MetadataSpace {
         Ok(space(&self.folder)?.available_bytes)
     }
 
+    /// Earlier metadata that a restore or a migration has set aside. It holds item keys, and no disposal reaches it.
+    pub(crate) fn old_folders(&self) -> io::Result<Vec<String>> {
+        let (Some(parent), Some(name)) = (self.folder.parent(), self.folder.file_name()) else { return Ok(Vec::new()) };
+        let (beginning, mut found) = (format!("{}-", name.to_string_lossy()), Vec::new());
+        for entry in fs::read_dir(parent)? {
+            let entry = entry?;
+            if entry.file_name().to_string_lossy().starts_with(&beginning) && entry.path().is_dir() {
+                found.push(entry.path().display().to_string());
+            }
+        }
+        Ok(found)
+    }
+
     /// Lays the reserve aside again once there is room for it and as much besides.
     pub(crate) fn keep_reserve(&self) {
         let path = self.folder.join(RESERVE_FILE);

@@ -278,6 +278,7 @@ impl Node {
             restored: false,
             // 0 would say nothing.
             metadata_free_bytes: self.room.free_bytes().map_or(0, |free| free.max(1)),
+            old_metadata: self.room.old_folders().unwrap_or_default(),
             moves: self.arrivals.told(),
             moved_bytes_per_second: self.arrivals.bytes_per_second(),
             certificates_end_unix_ms: self

@@ -69,6 +69,9 @@ async fn forget(node: &Node) -> Result<(), String> {
     if batches.is_empty() {
         return Ok(());
     }
+    if let Some(folder) = node.room.old_folders().map_err(|error| error.to_string())?.first() {
+        return Err(format!("{folder} holds the same keys: delete it"));
+    }
     // The rows show the batches as executed, so that everything up to this entry is past their keys.
     let forgotten = node.metastore.forget_through(applied, WITHIN).await.map_err(|error| error.to_string())?;
     let cluster = node.genesis.create.cluster.cluster;

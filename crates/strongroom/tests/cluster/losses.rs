@@ -122,6 +122,10 @@ const EXECUTE: [&str; 9] =
 
 fn execute(cluster: &Cluster) {
     cluster.done(&EXECUTE);
+    wait_until_erased(cluster);
+}
+
+fn wait_until_erased(cluster: &Cluster) {
     wait_for("the erasure", || {
         let execution = &cluster.json(&["disposal", "show", "DSP-1"])["execution"];
         execution["disks_pending"] == 0 && execution["replicas_pending"] == 0

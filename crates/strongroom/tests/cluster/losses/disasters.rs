@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::json;
 use strongroom_testkit::{Cluster, Shape, wait_for};
 
-use super::{EXECUTE, Film, add_node, approve_disposal, burn, concerns, execute, hold, listed, sorted, text};
+use super::{EXECUTE, Film, add_node, approve_disposal, burn, concerns, hold, listed, sorted, text};
 use crate::BINARY;
 use crate::coming_back::{Machines, Step, lose_metadata, play, steps, voters};
 
@@ -55,7 +55,12 @@ fn c4_a_restore_that_loses_a_hold_erases_nothing_until_both_offices_have_signed(
     for person in ["legal", "head"] {
         cluster.done(&["--as", person, "disposal", "approve", "DSP-1"]);
     }
-    execute(&cluster);
+    // The metadata from before the restore has the same keys.
+    cluster.done(&EXECUTE);
+    wait_for("the warning", || concerns(&cluster).contains("meta-before-"));
+    assert_ne!(cluster.json(&["disposal", "show", "DSP-1"])["execution"]["replicas_pending"], 0);
+    super::system(&["sh", "-c", "rm -r \"$0\"/nodes/*/data/meta-before-*", &cluster.dir()]);
+    super::wait_until_erased(&cluster);
     assert!(held.is_readable(&cluster));
     cluster.refused(3, &["item", "show", &due.item]);
 
