@@ -70,6 +70,8 @@ pub struct Scrubber {
     pass: Option<(ScrubRow, Instant)>,
     /// Whether the disk was sampled since it was taken up.
     is_sampled: bool,
+    /// Whether the sample has queued a missing shard that the pass has not counted yet.
+    has_queued: bool,
 }
 
 /// What the pass through a disk does next.
@@ -86,7 +88,7 @@ enum Next {
 impl Scrubber {
     #[must_use]
     pub fn new(keeper: Arc<dyn DiskKeeper>, disk: DiskId) -> Self {
-        Self { keeper, disk, pass: None, is_sampled: false }
+        Self { keeper, disk, pass: None, is_sampled: false, has_queued: false }
     }
 
     /// Takes the pass a little further, where its time has come. Answers how long to wait before the next step.
@@ -108,12 +110,15 @@ impl Scrubber {
         if let Some(row) = committed.filter(|row| ours != Some(row.began)) {
             self.pass = Some((row, Instant::now()));
         }
-        let pass = self.pass.as_ref().map(|(row, _)| row);
+        let pass = self.pass.map(|(row, _)| row);
         let hurries = pass.is_some_and(|pass| pass.asked_for && pass.place != ScrubPlace::Done);
         let is_emptied = !self.is_sampled && !hurries && self.lacks_a_sample(engine).await?;
         self.is_sampled |= !hurries && !is_emptied;
-        let next =
-            if is_emptied { Next::Begin { asked_for: true } } else { next(pass, &orders, (now, wall), stat.shards) };
+        let next = if is_emptied {
+            Next::Begin { asked_for: true }
+        } else {
+            next(pass.as_ref(), &orders, (now, wall), stat.shards)
+        };
         match next {
             Next::Rest(time) => return Ok(time.min(POLL_EVERY)),
             Next::Begin { asked_for } => {
@@ -129,7 +134,13 @@ impl Scrubber {
             }
             Next::Go => {}
         }
-        let Some((row, _)) = self.pass else { return Ok(POLL_EVERY) };
+        let Some((mut row, _)) = self.pass else { return Ok(POLL_EVERY) };
+        if self.has_queued {
+            // The status warns of a pass that has found a shard missing, so that is committed at once.
+            row.counts.missing += 1;
+            say(engine, ScrubReport { place: Some(row.place), ..report(engine, self.disk, stat, row.counts) }).await?;
+            (self.pass, self.has_queued) = (Some((row, Instant::now())), false);
+        }
         let (place, counts) = match row.place {
             ScrubPlace::Named { volume, after } => self.read_named(engine, (volume, after), row.counts, busy).await?,
             ScrubPlace::Listed { after } => self.look_up_listed(engine, after, row.counts, busy).await?,
@@ -140,13 +151,15 @@ impl Scrubber {
     }
 
     /// Whether one of a few shards that have to be on the disk is not.
-    async fn lacks_a_sample(&self, engine: &Engine) -> Result<bool, Refusal> {
+    async fn lacks_a_sample(&mut self, engine: &Engine) -> Result<bool, Refusal> {
         let sample = sample(&*engine.catalog.read_here()?, self.disk).map_err(|error| broken(&error))?;
         for address in sample {
             if let Err(GetError::NotFound { .. } | GetError::Corrupt { what: Corruption::SegmentMissing { .. }, .. }) =
                 self.keeper.scrub(self.disk, &address).await
             {
                 warn!(disk = %self.disk, shard = %address, "the disk lacks what it held: all of it is looked through now");
+                let bad = BadShard { address, node: engine.node, disk: self.disk, fault: FaultKind::Missing };
+                self.has_queued = engine.queue_for_repair(bad).await?;
                 return Ok(true);
             }
         }
@@ -463,8 +476,8 @@ impl Engine {
         Ok(Looked { bytes: 0, fault: is_queued.then_some(fault) })
     }
 
-    /// Whether the shard waits for repair now. One that does not have to be there any more is refused, and so is one for
-    /// which there is no room for long: the next pass finds it again.
+    /// Whether the shard waits for repair now. One that does not have to be there any more does not.
+    /// Without room in the queue the step fails, and the pass repeats it.
     async fn queue_for_repair(&self, bad: BadShard) -> Result<bool, Refusal> {
         for _ in 0..NO_ROOM_TRIES {
             let volume =
@@ -480,7 +493,6 @@ impl Engine {
                 Err(refusal) => return Err(refusal),
             }
         }
-        warn!(shard = %bad.address, "the repair queue has no room for a bad shard");
-        Ok(false)
+        Err(Refusal::new(Reason::WrongState, "", msg!("scrub-queue-has-no-room"), msg!("hint-repair-queued-shards")))
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
+use strongroom_custody::disposal::erasure::{self, Keeper};
 use strongroom_custody::{
     base::{clock, step::Stop},
     item::manifest,
@@ -29,6 +30,7 @@ use strongroom_topology::{
     rebalance::{self, Ahead},
     unreachable,
 };
+use strongroom_topology::{ScrubPlace, scrubs};
 use strongroom_types::{
     DiskId, KeyHash, Message, NodeId, Reason, Refusal, UnixMillis, limits, msg,
     rows::{Overlay, RowError, Rows},
@@ -335,6 +337,7 @@ pub(super) fn stop(
     let mut bad_shards = 0;
     for row in living.iter().filter(|row| !gone.contains(&row.id)) {
         bad_shards += faults::bad_on_node(rows, row.id)?;
+        concerns.extend(being_searched(rows, row)?);
     }
     if bad_shards > 0 {
         concerns.push(msg!("bad-shards-await-repair", count = bad_shards));
@@ -344,6 +347,13 @@ pub(super) fn stop(
     if 2 * left <= voters.len() {
         let message = msg!("voter-quorum-lost", remaining = left, voters = voters.len());
         concerns.insert(0, message);
+    } else {
+        let staying = voters.iter().filter(|voter| !gone.contains(voter));
+        let answers: Vec<_> = staying.filter_map(|voter| node.beats.fresh(*voter, node.boottime_ms())).collect();
+        let unfit = unfit_voters(&answers, node.metastore.metrics().last_applied);
+        if 2 * (left - unfit.len()) <= voters.len() {
+            concerns.extend(unfit.into_iter().map(|node| msg!("voter-cannot-stand-in", node)));
+        }
     }
     let possible = concerns.is_empty();
     if !possible {
@@ -356,6 +366,31 @@ pub(super) fn stop(
         concerns_typed: typed::all(&concerns),
         risks,
     })
+}
+
+/// Voters that answer, but would hold up commits or uploads if a majority needed them.
+fn unfit_voters(answers: &[PingResponse], applied_index: u64) -> Vec<NodeId> {
+    /// An answer is some seconds old.
+    const BEHIND_ENTRIES_MAX: u64 = 10_000;
+    let is_unfit = |answer: &&PingResponse| {
+        (1..limits::METADATA_ROOM_FOR_UPLOADS).contains(&answer.metadata_free_bytes)
+            || applied_index.saturating_sub(answer.applied_index) > BEHIND_ENTRIES_MAX
+    };
+    answers.iter().filter(is_unfit).map(|answer| NodeId(answer.node_id)).collect()
+}
+
+/// Disks that are known to lack shards, while the repair queue does not have all of those yet.
+fn being_searched(rows: &dyn Rows, node: &NodeRow) -> Result<Vec<Message>, RowError> {
+    let mut concerns = Vec::new();
+    for disk in &node.disks {
+        let pass = scrubs::of_disk(rows, disk.id)?;
+        if pass.is_some_and(|pass| {
+            pass.asked_for && pass.counts.missing > 0 && matches!(pass.place, ScrubPlace::Named { .. })
+        }) {
+            concerns.push(msg!("disk-lacks-shards-scrub-unfinished", disk = disk.id.short(), node = node.id));
+        }
+    }
+    Ok(concerns)
 }
 
 /// What cannot be read now: nodes that do not answer, and disks of the others that have failed or build their index.
@@ -494,6 +529,10 @@ pub(super) fn concerns(
             concerns.push(message);
         }
         concerns.extend(running_out(row.id, &answer, node.system.clock.wall()));
+        if !answer.old_metadata.is_empty() && !erasure::pending(rows, Keeper::Replica(row.id), 1)?.is_empty() {
+            concerns.push(msg!("old-metadata-keeps-keys", node = row.id, folders = answer.old_metadata.join(", ")));
+        }
+        concerns.extend(being_searched(rows, row)?);
     }
     if clock::trusted(&clock::read(rows)?).is_err() {
         let message = msg!("clock-skew-blocks-disposal");
@@ -555,6 +594,19 @@ fn mixed_releases(node: &Node, nodes: &[NodeRow]) -> Option<Message> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_voter_that_is_full_or_far_behind_cannot_stand_in_for_another() {
+        let room = limits::METADATA_ROOM_FOR_UPLOADS;
+        let answers = [(1, room, 49_000), (2, room - 1, 50_000), (3, room, 1), (4, 0, 50_000)];
+        let answers = answers.map(|(node_id, metadata_free_bytes, applied_index)| PingResponse {
+            node_id,
+            metadata_free_bytes,
+            applied_index,
+            ..Default::default()
+        });
+        assert_eq!(unfit_voters(&answers, 50_000), [NodeId(2), NodeId(3)]);
+    }
 
     #[test]
     fn a_node_is_not_healthy_when_its_room_or_its_certificate_runs_out() {
