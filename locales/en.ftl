@@ -2736,3 +2736,24 @@ voter-cannot-stand-in = { $node } is far behind or has no room for metadata, and
 verify-disposal-partial = disposed of, and erased wherever the cluster could reach; lost parts or backups may hold more
 verify-removal-partial = transferred to a classified carrier, and erased wherever the cluster could reach; lost parts may hold more
 scrub-queue-has-no-room = the repair queue has no room for a bad shard
+
+## facts of recordings
+
+media-facts-too-long = what was read of the file is too long: at most { $codecs } codecs, names of { $name } bytes and a path of { $path } bytes
+media-position-invalid = { $text } is no position: give latitude and longitude with six decimals, such as 31.808100,121.657000
+item-correction-changes-nothing = item { $item } has these times and this type already
+item-correction-times-invalid = a recording starts in 2001 or later, and ends neither before its start nor more than 7 days after it
+item-correction-type-invalid = only a device's recording can become video, audio or a photo, and nothing can become a document
+item-correction-limit = item { $item } has been corrected { $max } times, which is the limit
+hint-check-card-or-name-files = an unplugged card looks empty: check that it is mounted; to take a file that was left out, name it
+label-skipped-other-files = settings, programs and small unknown files; name one to take it
+ingest-known-by-samples = known by samples and times, and not read whole: run with --reread before you clear the card
+derive-frame-is-elsewhere = no picture begins at { $asked }: the still shows and states that of { $shown }
+derive-timeline-unknown = the file has no timestamps, or they jump back, so a position in it is ambiguous
+hint-derive-playable-or-import = `strongroom derive playable` still works; or cut it with another program and use `strongroom derive import`
+derive-timeline-made-up = the file has no timestamps, or they jump back: times in the copy are not those of the recording
+derive-no-picture = the file has no picture that can be decoded there
+derive-clip-differs = the clip would differ from the original in tracks, codecs or shape: { $made } in place of { $original }
+derive-tracks-left-out = tracks that are neither film nor sound are left out: { $count }
+ffmpeg-timed-out = { $program } was stopped after { $minutes } minutes
+ffmpeg-killed = { $program } was ended by signal { $signal }; it may use { $gib } GiB of memory

@@ -2713,3 +2713,24 @@ voter-cannot-stand-in = { $node } 落后太多或元数据空间不足，其余�
 verify-disposal-partial = 已销毁，集群能够触及之处均已清除；已丢失的部件或备份中可能仍有残留
 verify-removal-partial = 已移交涉密载体，集群能够触及之处均已清除；已丢失的部件中可能仍有残留
 scrub-queue-has-no-room = 修复队列已满，无法登记坏分片
+
+## facts of recordings
+
+media-facts-too-long = 从文件读取的信息过长：编码至多 { $codecs } 种，名称至多 { $name } 字节，路径至多 { $path } 字节
+media-position-invalid = { $text } 不是位置：请给出带六位小数的纬度和经度，如 31.808100,121.657000
+item-correction-changes-nothing = 资料 { $item } 的时间和类型已是如此
+item-correction-times-invalid = 录制的开始时间不早于 2001 年，结束时间不早于开始时间，且至多晚 7 天
+item-correction-type-invalid = 只有设备的记录可以更正为录像、录音或照片，不能更正为文书
+item-correction-limit = 资料 { $item } 已更正 { $max } 次，达到上限
+hint-check-card-or-name-files = 已拔出的存储卡看起来是空的：请确认已挂载；要入库被略过的文件，请直接指定该文件
+label-skipped-other-files = 设置、程序和未知的小文件；需要入库的请直接指定
+ingest-known-by-samples = 仅凭抽样和时间认出，未完整读取：清空存储卡之前请加 --reread 再运行一次
+derive-frame-is-elsewhere = { $asked } 处没有新的画面：截图及其标注的时间为 { $shown }
+derive-timeline-unknown = 该文件没有时间戳或时间戳倒退，无法确定其中的位置
+hint-derive-playable-or-import = 仍可使用 `strongroom derive playable`；或用其他程序剪辑后以 `strongroom derive import` 导入
+derive-timeline-made-up = 该文件没有时间戳或时间戳倒退：副本中的时间不是录制时间
+derive-no-picture = 该文件在此处没有可以解码的画面
+derive-clip-differs = 剪辑的轨道、编码或画面形状与原件不符：原件为 { $original }，剪辑为 { $made }
+derive-tracks-left-out = 未包含画面和声音以外的轨道：{ $count } 条
+ffmpeg-timed-out = { $program } 运行 { $minutes } 分钟后被终止
+ffmpeg-killed = { $program } 被信号 { $signal } 终止；它至多可用 { $gib } GiB 内存

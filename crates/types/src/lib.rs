@@ -14,6 +14,7 @@ pub mod digest;
 pub mod erase;
 pub mod id;
 pub mod limits;
+pub mod media_facts;
 pub mod media_type;
 pub mod message;
 mod named;

@@ -26,6 +26,26 @@ impl MediaType {
     /// Every one.
     pub const ALL: [Self; 4] = [Self::Video, Self::Audio, Self::Photo, Self::Document];
 
+    /// What the ending of a file's name says. The rules ask this of items that were sealed without a type, so a change
+    /// needs a new rules version.
+    #[must_use]
+    pub fn of_name(file_name: &str) -> Option<Self> {
+        match file_name.rsplit_once('.')?.1.to_ascii_lowercase().as_str() {
+            "mp4" | "m4v" | "mov" | "avi" | "mkv" | "webm" | "ts" | "mts" | "m2ts" | "mpg" | "mpeg" | "ps" | "vob"
+            | "wmv" | "asf" | "flv" | "3gp" | "dav" | "264" | "265" | "h264" | "h265" => Some(Self::Video),
+            "wav" | "mp3" | "m4a" | "aac" | "amr" | "flac" | "ogg" | "opus" | "wma" => Some(Self::Audio),
+            "jpg" | "jpeg" | "png" | "heic" | "tif" | "tiff" | "bmp" | "dng" | "webp" => Some(Self::Photo),
+            "pdf" | "ofd" | "doc" | "docx" | "xls" | "xlsx" | "wps" | "txt" => Some(Self::Document),
+            _ => None,
+        }
+    }
+
+    /// Whether it records a stretch of time.
+    #[must_use]
+    pub const fn has_length(self) -> bool {
+        matches!(self, Self::Video | Self::Audio)
+    }
+
     /// The name on the wire and on the command line.
     #[must_use]
     pub const fn name(self) -> &'static str {

@@ -21,6 +21,7 @@ const LAYERS: &[(&str, Layer)] = &[
     ("strongroom-derive", Layer::At(0)),
     ("strongroom-types", Layer::At(1)),
     ("strongroom-profile", Layer::At(2)),
+    ("strongroom-media", Layer::At(2)),
     ("strongroom-proto", Layer::At(3)),
     ("strongroom-codec", Layer::At(3)),
     ("strongroom-ledger", Layer::At(3)),

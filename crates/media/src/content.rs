@@ -1,0 +1,98 @@
+//! What the content of a file says, and which parser reads it.
+
+use strongroom_types::MediaType;
+use strongroom_types::media_facts::{CODECS_MAX, Position};
+
+use crate::reader::{ReadAt, Reader};
+use crate::{Stamp, audio, matroska, mp4, mpeg, photo, riff};
+
+/// A longer length is a broken header.
+const LENGTH_MS_MAX: u64 = 7 * 24 * 3600 * 1000;
+const HEAD_BYTES: u64 = 4096;
+
+/// Formats that are recognised and not read further. Some hold film or sound alone, so that the name has to tell.
+const OTHERS: [(&[u8], &str, Option<MediaType>); 6] = [
+    (b"%PDF-", "pdf", Some(MediaType::Document)),
+    (b"DHAV", "dhav", Some(MediaType::Video)),
+    (b"FLV\x01", "flv", Some(MediaType::Video)),
+    (b"fLaC", "flac", Some(MediaType::Audio)),
+    (b"OggS", "ogg", None),
+    (b"\x30\x26\xb2\x75\x8e\x66\xcf\x11", "asf", None),
+];
+
+/// What the content of a file says. Whatever is empty is unknown.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Content {
+    pub media_type: Option<MediaType>,
+    /// Such as `mp4`.
+    pub container: &'static str,
+    /// Of each track, in ffmpeg's names where we know them.
+    pub codecs: Vec<String>,
+    pub length_ms: Option<u64>,
+    /// Width and height as stored, before any rotation.
+    pub picture: Option<(u32, u32)>,
+    pub start: Option<Stamp>,
+    pub position: Option<Position>,
+    /// Whether it ends before its headers say so, or lacks its index.
+    pub is_unfinished: bool,
+}
+
+/// Reads what a file says of itself.
+pub fn probe(size_bytes: u64, read_at: &mut ReadAt<'_>) -> Content {
+    let (mut reader, mut content) = (Reader::new(size_bytes, read_at), Content::default());
+    let head = reader.read(0, HEAD_BYTES).unwrap_or_default();
+    // Each parser leaves a file alone that is not its own, and keeps what it has read when it comes to a fault.
+    for parse in [photo::read, mp4::read, riff::read, matroska::read, mpeg::read, other, audio::read] {
+        if content.container.is_empty() {
+            parse(&head, &mut reader, &mut content);
+        }
+    }
+    content.length_ms = content.length_ms.filter(|ms| (1..=LENGTH_MS_MAX).contains(ms) && !reader.has_failed);
+    content.is_unfinished &= !reader.has_failed;
+    content
+}
+
+fn other(head: &[u8], _: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
+    (_, content.container, content.media_type) = OTHERS.into_iter().find(|(magic, ..)| head.starts_with(magic))?;
+    Some(())
+}
+
+impl Content {
+    /// Notes a track of film or sound.
+    pub(crate) fn add_track(&mut self, media_type: MediaType, codec: &str) {
+        if self.media_type != Some(MediaType::Video) {
+            self.media_type = Some(media_type);
+        }
+        let plain = codec.chars().filter(|letter| letter.is_ascii_alphanumeric() || *letter == '_').take(24);
+        let codec = plain.collect::<String>().to_ascii_lowercase();
+        if self.codecs.len() < CODECS_MAX {
+            self.codecs.push(if codec.is_empty() { "unknown".to_owned() } else { codec });
+        }
+    }
+
+    /// Notes the size of the first picture.
+    pub(crate) fn add_picture(&mut self, width: u64, height: u64) {
+        let side = |pixels| u32::try_from(pixels).ok().filter(|pixels| (1..=1 << 17).contains(pixels));
+        self.picture = self.picture.or_else(|| side(width).zip(side(height)));
+    }
+}
+
+/// The usual name of a codec that MP4 or AVI gives in four letters.
+pub(crate) fn codec_of(letters: &[u8]) -> String {
+    let letters = String::from_utf8_lossy(letters).to_ascii_lowercase();
+    let name = match letters.as_str() {
+        "avc1" | "avc3" | "h264" | "x264" => "h264",
+        "hvc1" | "hev1" | "hevc" | "h265" => "hevc",
+        "mp4v" | "fmp4" | "xvid" | "divx" | "dx50" => "mpeg4",
+        "jpeg" | "mjpg" => "mjpeg",
+        "s263" => "h263",
+        "sowt" | "twos" | "lpcm" | "ipcm" | "in24" | "raw " => "pcm",
+        "alaw" => "pcm_alaw",
+        "ulaw" => "pcm_mulaw",
+        "ima4" => "adpcm",
+        "samr" => "amr_nb",
+        "sawb" => "amr_wb",
+        other => other,
+    };
+    name.to_owned()
+}

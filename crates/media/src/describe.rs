@@ -1,0 +1,240 @@
+//! Weighs the sources of each fact. What people typed comes first. Then the start is that of the name, the content or
+//! the file system, and the length that of the content, the name or the file system.
+
+use std::collections::BTreeSet;
+
+use strongroom_types::media_facts::{Finding, MediaFacts, PATH_BYTES_MAX, Source};
+use strongroom_types::{MediaType, UnixMillis};
+
+use crate::{Content, Kind, Stamp, kind, name};
+
+/// Sources that are further apart disagree.
+const TOLERANCE_MS: u64 = 2 * 60 * 1000;
+/// No camera writes to one file for longer.
+const RECORDING_MS_MAX: i64 = 24 * 3600 * 1000;
+
+/// A file as its folder lists it.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Entry<'a> {
+    /// From the folder that was named, with `/` between its parts.
+    pub path: &'a str,
+    pub size_bytes: u64,
+    pub modified: UnixMillis,
+    pub created: Option<UnixMillis>,
+    /// Whether the camera itself wrote these times. Elsewhere they may be those of a copy.
+    pub is_on_card: bool,
+    /// Whether they were stored without a zone, and the mount does not say how it reads them.
+    pub is_zone_assumed: bool,
+}
+
+/// What the sender typed.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Typed {
+    pub start: Option<UnixMillis>,
+    pub end: Option<UnixMillis>,
+    pub media_type: Option<MediaType>,
+}
+
+/// What an original is sealed as. Where the length is unknown, it ends when it starts.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Described {
+    pub start: UnixMillis,
+    pub end: UnixMillis,
+    pub media_type: Option<MediaType>,
+    pub facts: MediaFacts,
+}
+
+/// Decides each fact of a file.
+#[must_use]
+pub fn describe(entry: &Entry<'_>, content: &Content, typed: &Typed) -> Described {
+    let file_name = entry.path.rsplit('/').next().unwrap_or_default();
+    let named_type = MediaType::of_name(file_name);
+    let is_companion = typed.media_type.is_none() && kind(entry.path, entry.size_bytes, content) == Kind::Companion;
+    let (media_type, type_source) =
+        first([(typed.media_type, Source::Typed), (content.media_type, Source::Content), (named_type, Source::Name)]);
+    let is_timed = !is_companion && media_type.is_none_or(MediaType::has_length);
+
+    let stamped = content.start.map(Stamp::readings).unwrap_or_default();
+    let read_length = content.length_ms.and_then(|ms| i64::try_from(ms).ok());
+    let (named, named_length) = of_name(file_name, &stamped, read_length.unwrap_or(0));
+    let written = entry.created.filter(|_| entry.is_on_card).map(|created| entry.modified.since_ms(created));
+    let guessed = [(named_length, Source::Name), (written, Source::FileSystem)];
+    let [by_name, by_card] =
+        guessed.map(|(ms, source)| (ms.filter(|ms| is_timed && (2001..=RECORDING_MS_MAX).contains(ms)), source));
+    let (length, length_source) = first([(read_length, Source::Content), by_name, by_card]);
+    let length = length.unwrap_or(0);
+
+    let of_file = entry.modified.plus_ms(-length);
+    let by_end = typed.end.map(|end| end.plus_ms(-length));
+    // Another source can tell in which zone the content's time is, and whether it is the start or the end.
+    let confirmed = [typed.start, named, by_end, Some(of_file)]
+        .into_iter()
+        .flatten()
+        .find_map(|other| near(&stamped, length, other));
+    let of_content = confirmed.or_else(|| stamped.first().copied());
+    let (start, start_source) = first([
+        (typed.start, Source::Typed),
+        (by_end.filter(|_| length > 0), Source::Typed),
+        (named, Source::Name),
+        (of_content, Source::Content),
+        (by_end, Source::Typed),
+    ]);
+    let (start, start_source) = start.map_or((of_file, Source::FileSystem), |start| (start, start_source));
+    let end = typed.end.unwrap_or_else(|| start.plus_ms(length));
+
+    let others =
+        [named, of_content, Some(of_file).filter(|_| entry.is_on_card && !entry.is_zone_assumed && length > 0)];
+    let is_far = |one: i64, other: i64| one.abs_diff(other) > TOLERANCE_MS;
+    let times_disagree = others.into_iter().flatten().any(|other| is_far(other.0, start.0))
+        || read_length.is_some_and(|length| is_far(length, end.since_ms(start)));
+    let is_zone_assumed = match start_source {
+        Source::Content => confirmed.is_none() && stamped.len() > 1,
+        source => source == Source::FileSystem && entry.is_zone_assumed,
+    };
+    // One container holds film, or sound alone.
+    let differs = |other: MediaType| {
+        content.media_type.is_some_and(|read| read != other && !(read.has_length() && other.has_length()))
+    };
+    let types_disagree =
+        typed.media_type.or(named_type).is_some_and(|said| said != MediaType::Document && differs(said));
+    let findings: BTreeSet<_> = [
+        (
+            content.is_unfinished || (entry.size_bytes == 0 && media_type.is_some_and(MediaType::has_length)),
+            Finding::Unfinished,
+        ),
+        (times_disagree && !is_companion, Finding::TimesDisagree),
+        (types_disagree, Finding::TypesDisagree),
+        (is_zone_assumed, Finding::ZoneAssumed),
+        (kind::is_deleted(entry.path), Finding::FoundDeleted),
+    ]
+    .into_iter()
+    .filter_map(|(is_found, finding)| is_found.then_some(finding))
+    .collect();
+
+    let facts = MediaFacts {
+        start_source,
+        length_source: match end.since_ms(start) {
+            ..=0 => Source::Unknown,
+            sealed if sealed == length && typed.start.zip(typed.end).is_none() => length_source,
+            _ => Source::Typed,
+        },
+        type_source,
+        container: content.container.to_owned(),
+        codecs: content.codecs.clone(),
+        picture: content.picture,
+        position: content.position,
+        path: if entry.path == file_name || entry.path.len() > PATH_BYTES_MAX {
+            String::new()
+        } else {
+            entry.path.to_owned()
+        },
+        findings,
+        is_companion,
+        companion_of: None,
+    };
+    Described { start, end, media_type, facts }
+}
+
+fn first<T, const N: usize>(candidates: [(Option<T>, Source); N]) -> (Option<T>, Source) {
+    candidates.into_iter().find(|(value, _)| value.is_some()).unwrap_or((None, Source::Unknown))
+}
+
+/// The start that a content's time gives, where it agrees with another source.
+fn near(readings: &[UnixMillis], length_ms: i64, other: UnixMillis) -> Option<UnixMillis> {
+    let starts = readings.iter().flat_map(|at| [*at, at.plus_ms(-length_ms)]);
+    starts.filter(|start| start.0.abs_diff(other.0) <= TOLERANCE_MS).min_by_key(|start| start.0.abs_diff(other.0))
+}
+
+/// The start in a name, and the length where an end follows it. Of unrelated times, that counts which the content
+/// confirms, or else the latest: a serial number is older than the recording.
+fn of_name(file_name: &str, stamped: &[UnixMillis], length_ms: i64) -> (Option<UnixMillis>, Option<i64>) {
+    let times = name::times(file_name);
+    let span = times
+        .windows(2)
+        .map(|pair| (pair[0], pair[1].since_ms(pair[0])))
+        .rfind(|(_, ms)| (1..=RECORDING_MS_MAX).contains(ms));
+    if let Some((start, ms)) = span {
+        return (Some(start), Some(ms));
+    }
+    let confirmed = times.iter().find(|at| near(stamped, length_ms, **at).is_some());
+    (confirmed.or_else(|| times.iter().max()).copied(), None)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(time: &str) -> UnixMillis {
+        format!("2026-01-05T{time}:00+08:00").parse().expect("a time")
+    }
+
+    /// Start, minutes, their sources, and the findings.
+    fn told(entry: &Entry<'_>, content: &Content, typed: &Typed) -> String {
+        let Described { start, end, facts, .. } = describe(entry, content, typed);
+        let findings: String = facts.findings.iter().map(|finding| format!(" {}", finding.name())).collect();
+        let (time, minutes) = (&start.to_string()[11..16], end.since_ms(start) / 60_000);
+        format!("{time} {} {minutes} {}{findings}", facts.start_source.name(), facts.length_source.name())
+    }
+
+    #[test]
+    fn each_fact_has_its_best_source_and_a_disagreement_is_a_finding() {
+        let film = |start| Content {
+            media_type: Some(MediaType::Video),
+            container: "mp4",
+            length_ms: Some(600_000),
+            start,
+            ..Content::default()
+        };
+        // What a phone writes at 08:30, and what a camera does.
+        let [utc, local] = ["08:30", "16:30"].map(|time| Some(Stamp::NominalUtc(at(time))));
+        let (named, plain) = ("VID_20260105083000.mp4", "MOV0001.mp4");
+        for (path, content, modified, expected) in [
+            (named, film(None), "17:00", "08:30 name 10 content"),
+            (named, film(utc), "17:00", "08:30 name 10 content"),
+            (named, film(local), "17:00", "08:30 name 10 content"),
+            (named, film(Some(Stamp::NominalUtc(at("08:40")))), "17:00", "08:30 name 10 content"),
+            (named, film(Some(Stamp::Certain(at("09:30")))), "17:00", "08:30 name 10 content TIME_SOURCES_DISAGREE"),
+            (named, Content::default(), "17:00", "08:30 name 0 unknown"),
+            ("20260105083000-20260105084500.dav", Content::default(), "17:00", "08:30 name 15 name"),
+            ("20260105083000_导出20260301090000.mp4", film(local), "17:00", "08:30 name 10 content"),
+            (plain, film(utc), "08:40", "08:30 content 10 content"),
+            (plain, film(local), "08:40", "08:30 content 10 content"),
+            (plain, film(local), "23:00", "08:30 content 10 content TIME_ZONE_ASSUMED"),
+            (plain, film(None), "08:40", "08:30 file-system 10 content"),
+            ("a.jpg", film(None), "08:40", "08:30 file-system 10 content TYPE_SOURCES_DISAGREE"),
+            ("LOST.DIR/77", film(None), "08:40", "08:30 file-system 10 content FOUND_DELETED"),
+        ] {
+            let entry =
+                Entry { path, size_bytes: 1, modified: at(modified), created: Some(at("08:00")), ..Entry::default() };
+            assert_eq!(told(&entry, &content, &Typed::default()), expected, "{path} {content:?}");
+        }
+
+        let card = Entry {
+            path: plain,
+            size_bytes: 1,
+            modified: at("08:40"),
+            created: Some(at("08:20")),
+            is_on_card: true,
+            is_zone_assumed: true,
+        };
+        assert_eq!(
+            told(&card, &Content::default(), &Typed::default()),
+            "08:20 file-system 20 file-system TIME_ZONE_ASSUMED"
+        );
+        let log = Entry { path: "a.log", is_zone_assumed: false, ..card };
+        assert_eq!(told(&log, &Content::default(), &Typed::default()), "08:40 file-system 0 unknown");
+
+        let copy = Entry { path: named, size_bytes: 1, ..Entry::default() };
+        for (start, end, expected) in [
+            (Some("08:31"), None, "08:31 typed 10 content"),
+            (None, Some("08:41"), "08:31 typed 10 content"),
+            (Some("09:30"), None, "09:30 typed 10 content TIME_SOURCES_DISAGREE"),
+            (Some("08:30"), Some("09:30"), "08:30 typed 60 typed TIME_SOURCES_DISAGREE"),
+        ] {
+            assert_eq!(
+                told(&copy, &film(None), &Typed { start: start.map(at), end: end.map(at), media_type: None }),
+                expected
+            );
+        }
+    }
+}

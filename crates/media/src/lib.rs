@@ -1,0 +1,24 @@
+//! What a file is, how long it lasts and when it was recorded.
+//!
+//! [`probe`] reads what the content says. [`describe`] weighs that against the name, the file system and what people
+//! typed, and keeps the source of each fact. Neither fails: what they cannot establish is unknown. Reading is bounded in
+//! bytes, calls and memory, whatever the file claims of itself.
+
+mod audio;
+mod content;
+mod describe;
+mod kind;
+mod matroska;
+mod mp4;
+mod mpeg;
+mod name;
+mod photo;
+mod reader;
+mod riff;
+mod stamp;
+
+pub use content::{Content, probe};
+pub use describe::{Described, Entry, Typed, describe};
+pub use kind::{Kind, is_bin, kind};
+pub use reader::ReadAt;
+pub use stamp::Stamp;

@@ -1,0 +1,269 @@
+//! MP4 and QuickTime, also in fragments or cut short.
+//!
+//! The walk through the boxes is ours and `mp4-atom` decodes the leaves: its own walk loads all sample tables, and refuses
+//! a whole file for one box that a camera wrote oddly.
+
+use std::collections::BTreeMap;
+
+use mp4_atom::{Atom, Mvhd, Tfdt, Tfhd, Trex, Trun, TrunSamples};
+use strongroom_types::media_facts::Position;
+use strongroom_types::{MediaType, UnixMillis};
+
+use crate::content::codec_of;
+use crate::reader::{Reader, big, ms, places};
+use crate::{Content, Stamp};
+
+/// From 1904, where MP4 counts from, to 1970.
+const EPOCH_SECONDS: i64 = 2_082_844_800;
+/// Most boxes inside another.
+const CHILDREN_MAX: usize = 1024;
+/// The last fragments are looked for in so much of the end of a file, before all are walked through.
+const TAIL_BYTES: [u64; 2] = [1 << 20, 8 << 20];
+
+/// A box. Its end is the one that it claims, and may lie behind that of the file.
+#[derive(Clone, Copy)]
+struct Span {
+    kind: [u8; 4],
+    body: u64,
+    end: u64,
+}
+
+/// What the fragments of a track are measured with.
+#[derive(Clone, Copy, Default)]
+struct Track {
+    units_per_second: u64,
+    sample_units: u32,
+    /// Where its samples begin and end, as far as they were read.
+    from: Option<u64>,
+    to: u64,
+}
+
+pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
+    if !matches!(head.get(4..8)?, b"ftyp" | b"moov" | b"mdat" | b"wide") {
+        return None;
+    }
+    let brand = head.get(8..12).filter(|_| head[4] == b'f');
+    content.container = if brand.is_none_or(|brand| brand == b"qt  ") { "mov" } else { "mp4" };
+    let (mut at, mut moov, mut first_fragment) = (0, None, None);
+    while let Some(span) = span_at(reader, at) {
+        match &span.kind {
+            b"moov" if moov.is_none() => moov = Some(span),
+            b"moof" => {
+                first_fragment = Some(at);
+                break;
+            }
+            _ => {}
+        }
+        content.is_unfinished |= span.end > reader.size_bytes && matches!(&span.kind, b"moov" | b"mdat");
+        at = span.end;
+    }
+    content.is_unfinished |= moov.is_none();
+    let inside = children(reader, moov?);
+    let header: Mvhd = leaf(reader, &inside)?;
+    // Writers without a clock put the start of 1904 or of 1970.
+    let seconds =
+        i64::try_from(header.creation_time).ok().filter(|seconds| (EPOCH_SECONDS + 1..1 << 33).contains(seconds));
+    content.start = seconds.map(|seconds| Stamp::NominalUtc(UnixMillis((seconds - EPOCH_SECONDS) * 1000)));
+    content.position = position(reader, &inside);
+
+    let mut tracks = BTreeMap::new();
+    for trak in inside.iter().filter(|span| &span.kind == b"trak") {
+        tracks.extend(track(reader, *trak, content));
+    }
+    if let Some(first) = first_fragment {
+        for span in inside_of(reader, &inside, &[b"mvex"]) {
+            if let Some(defaults) = leaf::<Trex>(reader, &[span]) {
+                tracks
+                    .entry(defaults.track_id)
+                    .and_modify(|track| track.sample_units = defaults.default_sample_duration);
+            }
+        }
+        content.length_ms = fragments(reader, first, tracks, content);
+    } else if !content.is_unfinished && header.duration != u64::from(u32::MAX) {
+        content.length_ms = ms(header.duration, header.timescale.into());
+    }
+    Some(())
+}
+
+/// Notes a track of film or sound, and answers its id.
+fn track(reader: &mut Reader<'_, '_>, trak: Span, content: &mut Content) -> Option<(u32, Track)> {
+    let inside = children(reader, trak);
+    let media = inside_of(reader, &inside, &[b"mdia"]);
+    let media_type = match body(reader, &media, b"hdlr", 12)?.get(8..)? {
+        b"vide" => MediaType::Video,
+        b"soun" => MediaType::Audio,
+        _ => return None,
+    };
+    let tables = inside_of(reader, &media, &[b"minf", b"stbl"]);
+    let entry = body(reader, &tables, b"stsd", 512).unwrap_or_default();
+    content.add_track(media_type, &codec(&entry).unwrap_or_default());
+    if let (MediaType::Video, Some(width), Some(height)) = (media_type, big(&entry, 40, 2), big(&entry, 42, 2)) {
+        content.add_picture(width, height);
+    }
+    content.is_unfinished |= last_chunk(reader, &tables).is_some_and(|offset| offset >= reader.size_bytes);
+
+    // Both headers begin with a version, on which the width of their times depends.
+    let (header, timing) = (body(reader, &inside, b"tkhd", 24)?, body(reader, &media, b"mdhd", 32)?);
+    let after_times = |bytes: &[u8]| if bytes.first() == Some(&1) { (20, 8) } else { (12, 4) };
+    let id = u32::try_from(big(&header, after_times(&header).0, 4)?).ok()?;
+    let (at, width) = after_times(&timing);
+    let has_samples = last_chunk(reader, &tables).is_some();
+    let to = big(&timing, at + 4, width).filter(|_| has_samples).unwrap_or(0);
+    Some((id, Track { units_per_second: big(&timing, at, 4)?, sample_units: 0, from: has_samples.then_some(0), to }))
+}
+
+/// `mp4a` and `mp4v` name their codec in a descriptor.
+fn codec(entry: &[u8]) -> Option<String> {
+    let letters = entry.get(12..16)?;
+    let Some(esds) = places(entry, b"esds").next() else { return Some(codec_of(letters)) };
+    // Each descriptor is a tag and a length of up to four bytes. The second begins with the object type.
+    let behind_length = |at: usize| Some(at + 2 + entry.get(at + 1..)?.iter().take(4).position(|byte| *byte < 0x80)?);
+    let name = match entry.get(behind_length(behind_length(esds + 8)? + 3)?)? {
+        0x40 | 0x66..=0x68 => "aac",
+        0x69 | 0x6b => "mp3",
+        0x20 => "mpeg4",
+        0x6c => "mjpeg",
+        _ => "",
+    };
+    Some(name.to_owned())
+}
+
+/// The offset of a track's last chunk; none where the track has no samples outside fragments.
+fn last_chunk(reader: &mut Reader<'_, '_>, tables: &[Span]) -> Option<u64> {
+    let span = tables.iter().find(|span| matches!(&span.kind, b"stco" | b"co64"))?;
+    let width = if &span.kind == b"stco" { 4 } else { 8 };
+    let last = big(&reader.read(span.body, 8)?, 4, 4)?.checked_sub(1)?;
+    big(&reader.read(span.body + 8 + last * width as u64, 8)?, 0, width)
+}
+
+/// The length up to the end of the last whole fragment.
+fn fragments(
+    reader: &mut Reader<'_, '_>,
+    first: u64,
+    mut tracks: BTreeMap<u32, Track>,
+    content: &mut Content,
+) -> Option<u64> {
+    let before = tracks.clone();
+    let has_times = walk(reader, first, 4, &mut tracks).has_times;
+    let tail = TAIL_BYTES.into_iter().filter(|_| has_times).find_map(|bytes| {
+        let from = reader.size_bytes.checked_sub(bytes).filter(|from| *from > first)?;
+        let tail = reader.read(from, bytes)?;
+        let found: Vec<_> = places(&tail, b"moof\0\0\0\x10mfhd").collect();
+        // The last may be cut, and film and sound may have fragments of their own.
+        (from + *found.iter().rev().nth(2)? as u64).checked_sub(4)
+    });
+    let mut walked = tail.map(|from| walk(reader, from, usize::MAX, &mut tracks)).filter(|walked| walked.has_times);
+    if walked.is_none() {
+        tracks = before;
+        walked = Some(walk(reader, first, usize::MAX, &mut tracks));
+    }
+    content.is_unfinished |= walked?.is_cut;
+    let from = tracks.values().filter_map(|track| ms(track.from?, track.units_per_second)).min()?;
+    tracks.values().filter_map(|track| ms(track.to, track.units_per_second)).max()?.checked_sub(from)
+}
+
+struct Walked {
+    /// Whether every fragment says when it begins, so that earlier ones need not be read.
+    has_times: bool,
+    is_cut: bool,
+}
+
+/// Adds up to `count` fragments to their tracks, each once its data is there.
+fn walk(reader: &mut Reader<'_, '_>, mut at: u64, mut count: usize, tracks: &mut BTreeMap<u32, Track>) -> Walked {
+    let (mut walked, mut waiting) = (Walked { has_times: true, is_cut: false }, None);
+    while let Some(span) = span_at(reader, at).filter(|_| count > 0) {
+        if span.end > reader.size_bytes {
+            walked.is_cut = matches!(&span.kind, b"moof" | b"mdat");
+            break;
+        }
+        if &span.kind == b"moof" {
+            waiting = Some(span);
+        } else if let Some(moof) = waiting.take_if(|_| &span.kind == b"mdat") {
+            for traf in children(reader, moof).into_iter().filter(|span| &span.kind == b"traf") {
+                walked.has_times &= add_run(reader, traf, tracks).unwrap_or(true);
+            }
+            count -= 1;
+        }
+        at = span.end;
+    }
+    walked.is_cut |= waiting.is_some();
+    walked
+}
+
+/// Answers whether the run says when it begins.
+fn add_run(reader: &mut Reader<'_, '_>, traf: Span, tracks: &mut BTreeMap<u32, Track>) -> Option<bool> {
+    let inside = children(reader, traf);
+    let header: Tfhd = leaf(reader, &inside)?;
+    let track = tracks.get_mut(&header.track_id)?;
+    let usual = header.default_sample_duration.unwrap_or(track.sample_units);
+    let stated = leaf::<Tfdt>(reader, &inside).map(|time| time.base_media_decode_time);
+    track.to = stated.unwrap_or(track.to);
+    track.from.get_or_insert(track.to);
+    for span in inside {
+        let units = match leaf::<Trun>(reader, &[span]).map(|run| run.samples) {
+            Some(TrunSamples::Inherited { count, .. }) => u64::from(count) * u64::from(usual),
+            Some(TrunSamples::Explicit(samples)) => {
+                samples.iter().map(|one| u64::from(one.duration.unwrap_or(usual))).sum()
+            }
+            None => 0,
+        };
+        track.to = track.to.saturating_add(units);
+    }
+    Some(stated.is_some())
+}
+
+/// From `©xyz`, in ISO 6709 such as `+31.8081+121.6570/`, or from 3GPP's `loci`.
+fn position(reader: &mut Reader<'_, '_>, moov: &[Span]) -> Option<Position> {
+    let inside = inside_of(reader, moov, &[b"udta"]);
+    if let Some(bytes) = body(reader, &inside, b"\xa9xyz", 64) {
+        let text = std::str::from_utf8(bytes.get(4..)?).ok()?;
+        let signs: Vec<_> = text.match_indices(['+', '-', '/']).map(|(at, _)| at).collect();
+        let degrees = |part: usize| {
+            let (whole, fraction) = text.get(*signs.get(part)?..*signs.get(part + 1)?)?.split_once('.')?;
+            format!("{whole}{fraction:0<6.6}").parse().ok()
+        };
+        return Position::new(degrees(0)?, degrees(1)?);
+    }
+    let bytes = body(reader, &inside, b"loci", 256)?;
+    let at = 8 + bytes.get(6..)?.iter().position(|byte| *byte == 0)?;
+    let degrees = |at| Some(i64::from(u32::try_from(big(&bytes, at, 4)?).ok()?.cast_signed()) * 1_000_000 / 65_536);
+    Position::new(degrees(at + 4)?, degrees(at)?)
+}
+
+fn span_at(reader: &mut Reader<'_, '_>, at: u64) -> Option<Span> {
+    let head = reader.read(at, 16)?;
+    let (head_bytes, size) = match big(&head, 0, 4)? {
+        0 => (8, reader.size_bytes - at),
+        1 => (16, big(&head, 8, 8)?),
+        size => (8, size),
+    };
+    let kind = *head.get(4..)?.first_chunk()?;
+    (size >= head_bytes).then(|| Span { kind, body: at + head_bytes, end: at.saturating_add(size) })
+}
+
+fn children(reader: &mut Reader<'_, '_>, parent: Span) -> Vec<Span> {
+    let (mut at, mut found) = (parent.body, Vec::new());
+    while at < parent.end && found.len() < CHILDREN_MAX {
+        let Some(span) = span_at(reader, at) else { break };
+        at = span.end;
+        found.push(span);
+    }
+    found
+}
+
+/// The boxes at the end of a path that starts among these.
+fn inside_of(reader: &mut Reader<'_, '_>, spans: &[Span], path: &[&[u8; 4]]) -> Vec<Span> {
+    path.iter().fold(spans.to_vec(), |spans, kind| {
+        spans.iter().find(|span| &span.kind == *kind).map(|span| children(reader, *span)).unwrap_or_default()
+    })
+}
+
+/// The beginning of the first box of a kind.
+fn body(reader: &mut Reader<'_, '_>, spans: &[Span], kind: &[u8; 4], bytes_max: u64) -> Option<Vec<u8>> {
+    let span = spans.iter().find(|span| &span.kind == kind)?;
+    reader.read(span.body, (span.end - span.body).min(bytes_max))
+}
+
+fn leaf<T: Atom>(reader: &mut Reader<'_, '_>, spans: &[Span]) -> Option<T> {
+    T::decode_body(&mut body(reader, spans, &T::KIND.into(), 1 << 20)?.as_slice()).ok()
+}

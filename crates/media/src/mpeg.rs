@@ -1,0 +1,234 @@
+//! MPEG transport and program streams. They have no header, so the length is that between the first and the last
+//! timestamp, pauses included. It is unknown where samples in between show that the clock jumps back.
+
+use std::collections::BTreeMap;
+
+use h264_reader::nal::sps::SeqParameterSet;
+use h264_reader::rbsp::{self, BitReader};
+use strongroom_types::MediaType::{self, Audio, Video};
+
+use crate::Content;
+use crate::reader::{Reader, big, ms, places};
+
+const PACKET_BYTES: usize = 188;
+const TICKS_PER_SECOND: u64 = 90_000;
+/// Timestamps have 33 bits, and wrap after 26.5 hours.
+const WRAP: u64 = 1 << 33;
+/// Pictures are stored out of order, and sound beside them, by less than this.
+const DISORDER_TICKS: u64 = 2 * TICKS_PER_SECOND;
+/// Read at each end, and at each of the places in between.
+const END_BYTES: u64 = 2 << 20;
+const SAMPLE_BYTES: u64 = 128 << 10;
+const SAMPLES: u64 = 8;
+
+/// The beginning of a packet of one stream.
+struct Packet<'a> {
+    /// The PID, or the stream id in a program stream.
+    stream: u64,
+    is_video: bool,
+    ticks: Option<u64>,
+    payload: &'a [u8],
+}
+
+pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
+    // Camcorders put four bytes before each packet.
+    let stride =
+        [PACKET_BYTES, PACKET_BYTES + 4].into_iter().find(|stride| is_aligned(head, stride - PACKET_BYTES, *stride));
+    // One make puts a header of its own before the stream.
+    let is_program = [0, 40].iter().any(|at| head.get(*at..).is_some_and(|rest| rest.starts_with(b"\0\0\x01\xba")));
+    content.container = if stride.is_some() { "mpegts" } else { is_program.then_some("mpeg")? };
+    content.is_unfinished = stride.is_some_and(|stride| !reader.size_bytes.is_multiple_of(stride as u64));
+
+    let size = reader.size_bytes;
+    let mut parts = vec![(0, if size <= 3 * END_BYTES { size } else { END_BYTES })];
+    if size > 3 * END_BYTES {
+        let step = (size - 2 * END_BYTES) / SAMPLES;
+        parts.extend((0..SAMPLES).map(|sample| (END_BYTES + sample * step + step / 2, SAMPLE_BYTES)));
+        parts.push((size - END_BYTES, END_BYTES));
+    }
+    let mut timeline = Timeline::default();
+    for (offset, count) in parts {
+        let bytes = reader.read(offset, count)?;
+        let (packets, types) = stride.map_or_else(|| of_program(&bytes), |stride| of_transport(&bytes, stride));
+        if offset == 0 {
+            tracks(&packets, &types, content);
+        }
+        let stamped = packets.iter().filter(|packet| packet.ticks.is_some()).count();
+        // Recorders reserve room, and what they have not filled says nothing.
+        if stamped == 0 && offset + count == size {
+            return None;
+        }
+        packets.iter().try_for_each(|packet| timeline.add(packet))?;
+    }
+    content.length_ms = timeline.length_ms();
+    Some(())
+}
+
+#[derive(Default)]
+struct Timeline {
+    first: Option<u64>,
+    /// Of each stream, counted from a little before the first timestamp.
+    ticks: BTreeMap<(bool, u64), Vec<u64>>,
+}
+
+impl Timeline {
+    /// None where the clock jumps back.
+    fn add(&mut self, packet: &Packet<'_>) -> Option<()> {
+        let Some(ticks) = packet.ticks else { return Some(()) };
+        let since = (ticks + WRAP + DISORDER_TICKS - *self.first.get_or_insert(ticks)) % WRAP;
+        let earlier = self.ticks.entry((packet.is_video, packet.stream)).or_default();
+        let is_in_order = since < WRAP / 2 && earlier.last().is_none_or(|last| since + DISORDER_TICKS >= *last);
+        earlier.push(since);
+        is_in_order.then_some(())
+    }
+
+    fn length_ms(self) -> Option<u64> {
+        let (mut from, mut to) = (u64::MAX, 0);
+        for ((is_video, _), mut ticks) in self.ticks {
+            ticks.sort_unstable();
+            // The last picture lasts as long as the shortest.
+            let steps = ticks.windows(2).map(|pair| pair[1] - pair[0]).filter(|step| is_video && *step > 0);
+            let lasts = steps.min().filter(|step| *step <= TICKS_PER_SECOND).unwrap_or(0);
+            (from, to) = (from.min(*ticks.first()?), to.max(ticks.last()? + lasts));
+        }
+        ms(to.checked_sub(from)?, TICKS_PER_SECOND)
+    }
+}
+
+fn tracks(packets: &[Packet<'_>], types: &BTreeMap<u64, u8>, content: &mut Content) {
+    let mut seen = Vec::new();
+    for packet in packets {
+        if seen.contains(&packet.stream) || seen.len() >= 64 {
+            continue;
+        }
+        seen.push(packet.stream);
+        let Some((media_type, codec)) = track(packet, types.get(&packet.stream).copied()) else { continue };
+        content.add_track(media_type, codec);
+        let mut of_it = packets.iter().filter(|other| other.stream == packet.stream);
+        if let Some((width, height)) = of_it.find_map(|packet| picture(packet.payload, codec)) {
+            content.add_picture(width, height);
+        }
+    }
+}
+
+/// By the stream's type in the program map, or else by how it begins. The types from 0x90 on are those of GB/T 28181.
+fn track(packet: &Packet<'_>, stream_type: Option<u8>) -> Option<(MediaType, &'static str)> {
+    let first_unit = places(packet.payload, b"\0\0\x01").next().and_then(|at| packet.payload.get(at + 3));
+    Some(match (stream_type, first_unit, packet.payload) {
+        (Some(1 | 2), ..) => (Video, "mpeg2video"),
+        (Some(0x10), ..) => (Video, "mpeg4"),
+        (Some(0x1b), ..) => (Video, "h264"),
+        (Some(0x24), ..) => (Video, "hevc"),
+        (Some(0x0f | 0x11), ..) => (Audio, "aac"),
+        (Some(0x81), ..) => (Audio, "ac3"),
+        (Some(0x90), ..) => (Audio, "pcm_alaw"),
+        (Some(0x91), ..) => (Audio, "pcm_mulaw"),
+        (_, Some(0xb3), _) if packet.is_video => (Video, "mpeg2video"),
+        (_, Some(0x09 | 0x27 | 0x67), _) if packet.is_video => (Video, "h264"),
+        (_, Some(0x40 | 0x46), _) if packet.is_video => (Video, "hevc"),
+        _ if packet.is_video => (Video, ""),
+        (.., [0xff, 0xf4 | 0xf5 | 0xfc | 0xfd, ..]) => (Audio, "mp2"),
+        (.., [0xff, 0xe2 | 0xe3 | 0xf2 | 0xf3 | 0xfa | 0xfb, ..]) => (Audio, "mp3"),
+        (Some(3 | 4), ..) => (Audio, ""),
+        (None, ..) if (0xc0..0xe0).contains(&packet.stream) => (Audio, ""),
+        _ => return None,
+    })
+}
+
+fn picture(payload: &[u8], codec: &str) -> Option<(u64, u64)> {
+    places(payload, b"\0\0\x01").take(8).find_map(|at| match (codec, &payload[at + 3..]) {
+        ("mpeg2video", unit @ [0xb3, ..]) => big(unit, 1, 3).map(|size| (size >> 12, size & 0xfff)),
+        ("h264", unit @ [kind, ..]) if kind & 0x1f == 7 => {
+            let end = places(unit, b"\0\0\x01").next().unwrap_or(unit.len());
+            let unit = rbsp::decode_nal(&unit[..=unit[..end].iter().rposition(|byte| *byte != 0)?]).ok()?;
+            let (width, height) = SeqParameterSet::from_bits(BitReader::new(&*unit)).ok()?.pixel_dimensions().ok()?;
+            Some((width.into(), height.into()))
+        }
+        _ => None,
+    })
+}
+
+fn is_aligned(bytes: &[u8], at: usize, stride: usize) -> bool {
+    (0..5).all(|packet| bytes.get(at + packet * stride) == Some(&0x47))
+}
+
+/// The packets of a part of a transport stream, and the types that its program maps give the streams.
+fn of_transport(bytes: &[u8], stride: usize) -> (Vec<Packet<'_>>, BTreeMap<u64, u8>) {
+    let (mut packets, mut types) = (Vec::new(), BTreeMap::new());
+    let first = (0..stride).find(|at| is_aligned(bytes, *at, stride)).unwrap_or(bytes.len());
+    for packet in bytes[first..].chunks(stride).filter_map(<[u8]>::first_chunk::<PACKET_BYTES>) {
+        let is_beginning = packet[0] == 0x47 && packet[1] & 0xc0 == 0x40;
+        let skipped = if packet[3] & 0x20 == 0 { 4 } else { 5 + usize::from(packet[4]) };
+        let Some(payload) = packet.get(skipped..).filter(|_| is_beginning) else { continue };
+        if let [0, 2, ..] = payload {
+            types.extend(program_map(&payload[1..]).unwrap_or_default());
+        }
+        packets.extend(pes(payload, big(packet, 1, 2).map(|pid| pid & 0x1fff)));
+    }
+    (packets, types)
+}
+
+fn program_map(section: &[u8]) -> Option<Vec<(u64, u8)>> {
+    let length = |at| usize::try_from(big(section, at, 2)? & 0xfff).ok();
+    let (mut at, end, mut types) = (12 + length(10)?, length(1)?.checked_sub(1)?, Vec::new());
+    while at < end {
+        types.push((big(section, at + 1, 2)? & 0x1fff, *section.get(at)?));
+        at += 5 + length(at + 3)?;
+    }
+    Some(types)
+}
+
+/// The same of a program stream. Sound can look like the start of a packet, so each is passed over as a whole.
+fn of_program(bytes: &[u8]) -> (Vec<Packet<'_>>, BTreeMap<u64, u8>) {
+    let (mut packets, mut types) = (Vec::new(), BTreeMap::new());
+    let mut at = places(bytes, b"\0\0\x01\xba").next().unwrap_or(bytes.len());
+    while let Some(found) = bytes.get(at..).and_then(|rest| places(rest, b"\0\0\x01").next()) {
+        let rest = &bytes[at + found..];
+        let length = big(rest, 4, 2).filter(|_| rest[3] > 0xba).and_then(|length| usize::try_from(length + 6).ok());
+        let packet = &rest[..length.unwrap_or(3).min(rest.len())];
+        if packet.get(3) == Some(&0xbc) {
+            types.extend(stream_map(packet).unwrap_or_default());
+        }
+        packets.extend(pes(packet, None));
+        at += found + packet.len();
+    }
+    (packets, types)
+}
+
+fn stream_map(packet: &[u8]) -> Option<Vec<(u64, u8)>> {
+    let length = |at| usize::try_from(big(packet, at, 2)?).ok();
+    let (mut at, mut types) = (12 + length(8)?, Vec::new());
+    let end = at + length(at - 2)?;
+    while at < end {
+        types.push((big(packet, at + 1, 1)?, *packet.get(at)?));
+        at += 4 + length(at + 2)?;
+    }
+    Some(types)
+}
+
+/// A packet of film or sound. In a transport stream, AC-3 comes as private data.
+fn pes(bytes: &[u8], pid: Option<u64>) -> Option<Packet<'_>> {
+    let [0, 0, 1, id @ (0xbd | 0xc0..=0xef), _, _, header @ ..] = bytes else { return None };
+    let (stamp, payload) = if header.first()? & 0xc0 == 0x80 {
+        (header.get(3..).filter(|_| header[1] & 0x80 != 0), header.get(3 + usize::from(*header.get(2)?)..)?)
+    } else {
+        // MPEG-1 has stuffing and the size of a buffer before its timestamps.
+        let rest = &header[header.iter().position(|byte| *byte != 0xff)?..];
+        let rest = if rest[0] & 0xc0 == 0x40 { rest.get(2..)? } else { rest };
+        match rest.first()? >> 4 {
+            2 => (Some(rest), rest.get(5..)?),
+            3 => (Some(rest), rest.get(10..)?),
+            _ => (None, &rest[1..]),
+        }
+    };
+    let bits = stamp.and_then(|stamp| big(stamp, 0, 5));
+    let ticks = bits.map(|bits| (bits >> 3 & 0x1_c000_0000) | (bits >> 2 & 0x3fff_8000) | (bits >> 1 & 0x7fff));
+    // Makers stamp their private data by clocks of their own.
+    let is_timed = *id != 0xbd || payload.starts_with(b"\x0b\x77");
+    Some(Packet {
+        stream: pid.unwrap_or_else(|| (*id).into()),
+        is_video: *id >= 0xe0,
+        ticks: ticks.filter(|_| is_timed),
+        payload,
+    })
+}

@@ -1,0 +1,65 @@
+//! Reads parts of a file within a budget, and numbers out of those parts.
+
+use std::io;
+
+/// Bare sound has no index, so all its frames are counted: this is over four hours at 128 kbit/s.
+const BYTES_MAX: u64 = 256 << 20;
+/// A day of fragments of one second, at two calls each.
+const CALLS_MAX: u32 = 200_000;
+/// Longest part that is in memory.
+const PART_BYTES_MAX: u64 = 8 << 20;
+
+/// Fills a buffer from an offset. It is never asked for bytes behind the end.
+pub type ReadAt<'a> = dyn FnMut(u64, &mut [u8]) -> io::Result<()> + 'a;
+
+pub(crate) struct Reader<'a, 'b> {
+    read_at: &'a mut ReadAt<'b>,
+    pub(crate) size_bytes: u64,
+    spent_bytes: u64,
+    calls: u32,
+    /// Whether a read failed or passed the budget. All later ones fail too.
+    pub(crate) has_failed: bool,
+}
+
+impl<'a, 'b> Reader<'a, 'b> {
+    pub(crate) fn new(size_bytes: u64, read_at: &'a mut ReadAt<'b>) -> Self {
+        Self { read_at, size_bytes, spent_bytes: 0, calls: 0, has_failed: false }
+    }
+
+    /// Up to `count` bytes: fewer at the end of the file or above the limit of a part, and none behind the end.
+    pub(crate) fn read(&mut self, offset: u64, count: u64) -> Option<Vec<u8>> {
+        let count = count.min(self.size_bytes.checked_sub(offset)?).min(PART_BYTES_MAX);
+        (self.spent_bytes, self.calls) = (self.spent_bytes.saturating_add(count), self.calls.saturating_add(1));
+        self.has_failed |= self.spent_bytes > BYTES_MAX || self.calls > CALLS_MAX;
+        if self.has_failed {
+            return None;
+        }
+        let mut bytes = vec![0; usize::try_from(count).ok()?];
+        self.has_failed = (self.read_at)(offset, &mut bytes).is_err();
+        (!self.has_failed).then_some(bytes)
+    }
+}
+
+/// A big-endian number of `count` bytes, at most eight.
+pub(crate) fn big(bytes: &[u8], at: usize, count: usize) -> Option<u64> {
+    Some(bytes.get(at..)?.get(..count)?.iter().fold(0, |sum, byte| sum << 8 | u64::from(*byte)))
+}
+
+/// A little-endian number of `count` bytes, at most eight.
+pub(crate) fn little(bytes: &[u8], at: usize, count: usize) -> Option<u64> {
+    Some(bytes.get(at..)?.get(..count)?.iter().rfold(0, |sum, byte| sum << 8 | u64::from(*byte)))
+}
+
+/// Milliseconds of so many units.
+pub(crate) fn ms(units: u64, units_per_second: u64) -> Option<u64> {
+    u64::try_from((u128::from(units) * 1000).checked_div(units_per_second.into())?).ok()
+}
+
+/// The places at which a pattern begins.
+pub(crate) fn places<'a>(bytes: &'a [u8], pattern: &'a [u8]) -> impl Iterator<Item = usize> + 'a {
+    bytes
+        .windows(pattern.len())
+        .enumerate()
+        .filter(move |(_, there)| there[0] == pattern[0] && *there == pattern)
+        .map(|(at, _)| at)
+}

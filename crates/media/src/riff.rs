@@ -1,0 +1,135 @@
+//! WAV and AVI.
+
+use jiff::civil::DateTime;
+use strongroom_types::MediaType;
+
+use crate::content::codec_of;
+use crate::reader::{Reader, little, ms};
+use crate::{Content, Stamp, stamp};
+
+const CHUNKS_MAX: usize = 1024;
+
+/// A chunk. A list goes by the kind of its content.
+#[derive(Clone, Copy)]
+struct Chunk {
+    kind: [u8; 4],
+    body: u64,
+    /// As it claims.
+    end: u64,
+}
+
+pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
+    match (head.get(..4)?, head.get(8..12)?) {
+        (b"RIFF", b"WAVE") => wav(reader, content),
+        (b"RIFF", b"AVI ") => avi(reader, content),
+        _ => None,
+    }
+}
+
+fn wav(reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
+    (content.container, content.media_type, content.is_unfinished) = ("wav", Some(MediaType::Audio), true);
+    let inside = chunks(reader, 12, u64::MAX);
+    let format = body(reader, &inside, b"fmt ")?;
+    let codec = sound_codec(&format)?;
+    content.add_track(MediaType::Audio, codec);
+    let made = body(reader, &inside, b"bext").and_then(|bytes| stamp::local(bytes.get(320..338)?));
+    content.start = made.map(Stamp::Certain);
+
+    let data = inside.iter().find(|chunk| &chunk.kind == b"data")?;
+    content.is_unfinished = data.end > reader.size_bytes || data.end == data.body;
+    // A recorder that lost its power has written no size. What lies behind may be sound or not.
+    let bytes = data.end.min(reader.size_bytes).saturating_sub(data.body);
+    let blocks = bytes.checked_div(little(&format, 12, 2)?)?;
+    let samples = match codec {
+        "pcm" | "pcm_alaw" | "pcm_mulaw" => blocks,
+        "adpcm" => blocks * little(&format, 18, 2)?,
+        _ if content.is_unfinished => return None,
+        _ => little(&body(reader, &inside, b"fact")?, 0, 4)?,
+    };
+    content.length_ms = ms(samples, little(&format, 4, 4)?);
+    Some(())
+}
+
+fn avi(reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
+    content.container = "avi";
+    // Above 1 GiB, further lists follow the first.
+    let parts = chunks(reader, 0, u64::MAX);
+    let is_cut =
+        |part: &Chunk| part.kind.starts_with(b"AVI") && (part.end > reader.size_bytes || part.end <= part.body);
+    content.is_unfinished = parts.iter().any(is_cut);
+    let lists = chunks(reader, 12, u64::MAX);
+    let header = lists.iter().find(|chunk| &chunk.kind == b"hdrl")?;
+    let inside = chunks(reader, header.body, header.end);
+    content.start = body(reader, &inside, b"IDIT").and_then(|text| digitised(&text));
+    let mut length_ms = None;
+    for stream in inside.iter().filter(|chunk| &chunk.kind == b"strl") {
+        let inside = chunks(reader, stream.body, stream.end);
+        let (header, format) = (body(reader, &inside, b"strh")?, body(reader, &inside, b"strf")?);
+        match header.get(..4)? {
+            b"vids" => {
+                content.add_track(MediaType::Video, &codec_of(format.get(16..20)?));
+                content.add_picture(little(&format, 4, 4)?, little(&format, 8, 4)?);
+            }
+            b"auds" => content.add_track(MediaType::Audio, sound_codec(&format)?),
+            _ => continue,
+        }
+        let units = little(&header, 32, 4)? * little(&header, 20, 4)?;
+        length_ms = length_ms.max(ms(units, little(&header, 24, 4)?));
+    }
+    // The header counts the frames of all lists, so a file that ends between two of them lacks some.
+    let frames = |reader: &mut Reader<'_, '_>, chunks: &[Chunk], kind, at| little(&body(reader, chunks, kind)?, at, 4);
+    if let Some(extended) = inside.iter().find(|chunk| &chunk.kind == b"odml") {
+        let extended = chunks(reader, extended.body, extended.end);
+        let is_continued = frames(reader, &extended, b"dmlh", 0) > frames(reader, &inside, b"avih", 16);
+        content.is_unfinished |= is_continued && parts.iter().all(|part| &part.kind != b"AVIX");
+    }
+    content.length_ms = length_ms.filter(|_| !content.is_unfinished);
+    Some(())
+}
+
+/// `Mon Jan 05 08:30:00 2026`, or digits in the order of their size.
+fn digitised(text: &[u8]) -> Option<Stamp> {
+    let words = String::from_utf8_lossy(text.get(4..24).unwrap_or_default());
+    let spelled = DateTime::strptime("%b %d %H:%M:%S %Y", &*words).ok().map(|time| time.to_string());
+    stamp::local(spelled.as_ref().map_or(text, String::as_bytes)).map(Stamp::Certain)
+}
+
+fn sound_codec(format: &[u8]) -> Option<&'static str> {
+    let tag = match little(format, 0, 2)? {
+        0xfffe => little(format, 24, 2)?,
+        tag => tag,
+    };
+    Some(match tag {
+        1 | 3 => "pcm",
+        2 | 0x11 => "adpcm",
+        6 => "pcm_alaw",
+        7 => "pcm_mulaw",
+        0x50 => "mp2",
+        0x55 => "mp3",
+        0xff => "aac",
+        0x2000 => "ac3",
+        _ => "",
+    })
+}
+
+fn chunks(reader: &mut Reader<'_, '_>, mut at: u64, end: u64) -> Vec<Chunk> {
+    let mut found = Vec::new();
+    while at < end && found.len() < CHUNKS_MAX {
+        let Some(chunk) = chunk_at(reader, at) else { break };
+        at = chunk.end.max(chunk.body).next_multiple_of(2);
+        found.push(chunk);
+    }
+    found
+}
+
+fn chunk_at(reader: &mut Reader<'_, '_>, at: u64) -> Option<Chunk> {
+    let head = reader.read(at, 12)?;
+    let skipped = if matches!(head.get(..4)?, b"RIFF" | b"LIST") { 8 } else { 0 };
+    let body = at + if skipped > 0 { 12 } else { 8 };
+    Some(Chunk { kind: *head.get(skipped..)?.first_chunk()?, body, end: at + 8 + little(&head, 4, 4)? })
+}
+
+fn body(reader: &mut Reader<'_, '_>, chunks: &[Chunk], kind: &[u8; 4]) -> Option<Vec<u8>> {
+    let chunk = chunks.iter().find(|chunk| &chunk.kind == kind)?;
+    reader.read(chunk.body, chunk.end.saturating_sub(chunk.body).min(512))
+}

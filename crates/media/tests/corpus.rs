@@ -1,0 +1,272 @@
+//! Files that ffmpeg makes, read by us and by ffprobe, whole and cut short. `CORPUS_TO=DIR` keeps them, as seeds for fuzzing.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use proptest::prelude::*;
+use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
+use strongroom_media::{Content, Entry, Stamp, Typed, describe, probe};
+use strongroom_types::{MediaType, UnixMillis};
+
+const H264: &str = "-c:v libx264 -preset ultrafast -pix_fmt yuv420p -g 10";
+const HEVC: &str = "-c:v libx265 -preset ultrafast -pix_fmt yuv420p -x265-params log-level=none:keyint=10";
+
+/// Ending, options, and the codecs that we have to name.
+const FILMS: [(&str, &str, &str, &str); 17] = [
+    ("mp4", H264, "-c:a aac", "h264 aac"),
+    ("mp4", H264, "-bf 2 -c:a aac -movflags faststart", "h264 aac"),
+    ("mp4", HEVC, "-c:a libmp3lame", "hevc mp3"),
+    ("mp4", H264, "-c:a aac -movflags frag_keyframe", "h264 aac"),
+    ("mp4", H264, "-c:a aac -movflags frag_keyframe+empty_moov+separate_moof", "h264 aac"),
+    ("mov", H264, "-c:a pcm_alaw", "h264 pcm_alaw"),
+    ("mov", "-c:v mjpeg", "-c:a pcm_s16le", "mjpeg pcm"),
+    ("avi", H264, "-c:a adpcm_ima_wav", "h264 adpcm"),
+    ("avi", "-c:v mjpeg", "-c:a pcm_mulaw", "mjpeg pcm_mulaw"),
+    ("avi", "-c:v mpeg4", "-c:a libmp3lame", "mpeg4 mp3"),
+    ("mkv", HEVC, "-c:a ac3", "hevc ac3"),
+    ("webm", "-c:v libvpx -deadline realtime", "-c:a libopus", "vp8 opus"),
+    ("ts", H264, "-bf 2 -c:a aac", "h264 aac"),
+    ("ts", HEVC, "-c:a ac3", "hevc ac3"),
+    ("m2ts", H264, "-c:a mp2 -output_ts_offset 95440", "h264 mp2"),
+    ("mpg", "-c:v mpeg2video -bf 2", "-c:a mp2", "mpeg2video mp2"),
+    ("vob", H264, "-c:a mp2", "h264 mp2"),
+];
+
+const TIMELINES: [(&str, &str); 4] = [
+    ("plain", ""),
+    ("variable", "-vf select='lt(mod(n,7),4)+gt(t,5)' -fps_mode vfr"),
+    ("paused", "-vf select='not(between(t,2,4))' -fps_mode vfr"),
+    ("wide-two-sounds", "-vf setsar=4/3 -map 0 -map 1 -map 1"),
+];
+
+const SOUNDS: [(&str, &str, &str); 11] = [
+    ("wav", "-c:a pcm_s16le", "pcm"),
+    ("wav", "-c:a pcm_s24le -ac 2 -ar 96000", "pcm"),
+    ("wav", "-c:a pcm_alaw -ar 8000", "pcm_alaw"),
+    ("wav", "-c:a adpcm_ima_wav", "adpcm"),
+    ("wav", "-c:a adpcm_ms", "adpcm"),
+    ("mp3", "-b:a 64k", "mp3"),
+    ("mp3", "-q:a 5 -ar 22050", "mp3"),
+    ("mp3", "-q:a 5 -write_xing 0", "mp3"),
+    ("aac", "", "aac"),
+    ("m4a", "", "aac"),
+    ("mka", "-c:a flac", "flac"),
+];
+
+fn run(program: &str, line: &str, file: &Path) -> String {
+    let ran = Command::new(program)
+        .args(["-v", "error"])
+        .args(line.split_whitespace())
+        .arg(file)
+        .output()
+        .expect("it is installed");
+    assert!(ran.status.success() || program == "ffprobe", "{line}: {ran:?}");
+    String::from_utf8_lossy(&ran.stdout).into_owned()
+}
+
+fn make(folder: &Path, name: &str, line: &str) -> Vec<u8> {
+    run("ffmpeg", line, &folder.join(name));
+    let bytes = fs::read(folder.join(name)).expect("reads");
+    if let Some(kept) = std::env::var_os("CORPUS_TO").filter(|_| bytes.len() < 200_000) {
+        fs::write(Path::new(&kept).join(name), &bytes).expect("writes");
+    }
+    bytes
+}
+
+fn read(bytes: &[u8]) -> Content {
+    probe(bytes.len() as u64, &mut |offset, buffer| {
+        buffer.copy_from_slice(&bytes[usize::try_from(offset).expect("small")..][..buffer.len()]);
+        Ok(())
+    })
+}
+
+/// ffprobe only estimates the length of bare sound, and believes the header of a cut file. There its packets count.
+fn seconds(file: &Path, by_packets: bool) -> f64 {
+    if !by_packets {
+        return run("ffprobe", "-show_entries format=duration -of csv=p=0", file).trim().parse().expect("a length");
+    }
+    let packets = run("ffprobe", "-show_entries packet=pts_time,duration_time -of csv=p=0", file);
+    let times = |line: &str| {
+        let mut numbers = line.split(',').map(|number| number.parse::<f64>().ok());
+        Some((numbers.next()??, numbers.next().flatten().unwrap_or(0.0)))
+    };
+    let (from, to) = packets
+        .lines()
+        .filter_map(times)
+        .fold((f64::MAX, f64::MIN), |(from, to), (at, lasts)| (from.min(at), to.max(at + lasts)));
+    to - from
+}
+
+fn off_by(content: &Content, seconds: f64) -> Option<f64> {
+    content.length_ms.map(|ms| f64::from(u32::try_from(ms).expect("small")) / 1000.0 - seconds)
+}
+
+/// Answers what is wrong with our reading of a file, whole and cut.
+fn faults(folder: &Path, name: &str, bytes: &[u8], (media_type, codecs): (MediaType, &str)) -> Vec<String> {
+    let (content, mut faults) = (read(bytes), Vec::new());
+    let is_bare = ["mp3", "aac", "amr"].contains(&content.container);
+    let off = off_by(&content, seconds(&folder.join(name), is_bare));
+    let has_size =
+        media_type == MediaType::Video && !(content.container.starts_with("mpeg") && codecs.starts_with("hevc"));
+    let mut named = content.codecs.clone();
+    named.sort_by_key(|codec| codecs.find(codec.as_str()));
+    if content.media_type != Some(media_type)
+        || named.join(" ") != codecs
+        || content.picture != has_size.then_some((96, 64))
+        || content.is_unfinished
+        || off.is_none_or(|off| off.abs() > 0.1)
+    {
+        faults.push(format!("{name}: off by {off:?}: {content:?}"));
+    }
+
+    let (cut, file) = (&bytes[..bytes.len() * 2 / 3 + 1], folder.join(format!("cut-{name}")));
+    fs::write(&file, cut).expect("writes");
+    let content = read(cut);
+    // A fragment or a packet that is cut does not count, although ffprobe still finds frames in it.
+    let off = content.length_ms.and_then(|_| off_by(&content, seconds(&file, true)));
+    let can_tell = content.container != "mpeg" && !is_bare;
+    if off.is_some_and(|off| !(-0.7..=0.1).contains(&off)) || (can_tell && !content.is_unfinished) {
+        faults.push(format!("{name}, cut: off by {off:?}: {content:?}"));
+    }
+    faults
+}
+
+/// No change of a file makes the parsers panic, and what they answer can be described.
+fn mutate(bytes: &[u8]) {
+    let config = Config { cases: 150, failure_persistence: None, ..Config::default() };
+    let mut runner = TestRunner::new_with_rng(config, TestRng::deterministic_rng(RngAlgorithm::ChaCha));
+    let headers = prop_oneof![0..bytes.len().min(1500), bytes.len().saturating_sub(3000)..bytes.len()];
+    let changes = prop::collection::vec((headers, prop_oneof![Just(0), Just(0xff), any::<u8>()], 1..5_usize), 1..12);
+    let outcome = runner.run(&(changes, prop_oneof![Just(bytes.len()), 0..bytes.len()]), |(changes, size)| {
+        let mut changed = bytes.to_vec();
+        for (at, byte, count) in changes {
+            changed[at..(at + count).min(bytes.len())].fill(byte);
+        }
+        let described = describe(&Entry::default(), &read(&changed[..size]), &Typed::default());
+        prop_assert!(described.start <= described.end);
+        Ok(())
+    });
+    outcome.expect("holds");
+}
+
+#[test]
+fn films_agree_with_ffprobe_and_cut_ones_claim_no_more_than_they_hold() {
+    let (folder, mut wrong) = (tempfile::tempdir().expect("a folder"), Vec::new());
+    for (number, (ending, video, rest, codecs)) in FILMS.into_iter().enumerate() {
+        for (timeline, options) in TIMELINES {
+            let name = format!("{number}-{timeline}.{ending}");
+            let line =
+                format!("-f lavfi -i testsrc=s=96x64:r=25 -f lavfi -i sine=r=48000 -t 6 {options} {video} {rest}");
+            let bytes = make(folder.path(), &name, &line);
+            let second = codecs.split(' ').nth(1).filter(|_| options.contains("-map")).map(|sound| format!(" {sound}"));
+            wrong.extend(faults(
+                folder.path(),
+                &name,
+                &bytes,
+                (MediaType::Video, &(codecs.to_owned() + &second.unwrap_or_default())),
+            ));
+            if options.is_empty() {
+                mutate(&bytes[..if name.ends_with("ts") { 20_000 } else { bytes.len() }]);
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+fn sound_agrees_with_ffprobe() {
+    let (folder, mut wrong) = (tempfile::tempdir().expect("a folder"), Vec::new());
+    for (number, (ending, options, codec)) in SOUNDS.into_iter().enumerate() {
+        let name = format!("sound-{number}.{ending}");
+        let bytes = make(folder.path(), &name, &format!("-f lavfi -i sine -t 7.3 {options}"));
+        wrong.extend(faults(folder.path(), &name, &bytes, (MediaType::Audio, codec)));
+        mutate(&bytes);
+    }
+    // Debian's ffmpeg encodes no AMR: these are frames of 12.2 kbit/s.
+    let amr = [b"#!AMR\n".to_vec(), [[0x3c; 32]; 365].concat()].concat();
+    fs::write(folder.path().join("a.amr"), &amr).expect("writes");
+    wrong.extend(faults(folder.path(), "a.amr", &amr, (MediaType::Audio, "amr_nb")));
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+fn of_a_large_film_only_the_ends_are_read() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let noise =
+        "-f lavfi -i color=s=320x240:r=25,noise=alls=99:allf=t -t 20 -c:v libx264 -preset ultrafast -qp 20 -g 3";
+    make(folder.path(), "large.mp4", noise);
+    for (name, options) in
+        [("a.mp4", ""), ("b.mp4", "-movflags frag_keyframe+empty_moov"), ("c.ts", ""), ("d.vob", ""), ("e.ismv", "")]
+    {
+        let bytes =
+            make(folder.path(), name, &format!("-i {} -c copy {options}", folder.path().join("large.mp4").display()));
+        let mut read_bytes = 0;
+        let content = probe(bytes.len() as u64, &mut |offset, buffer| {
+            read_bytes += buffer.len();
+            buffer.copy_from_slice(&bytes[usize::try_from(offset).expect("small")..][..buffer.len()]);
+            Ok(())
+        });
+        assert!(off_by(&content, 20.0).is_some_and(|off| off.abs() < 0.1), "{name}: {content:?}");
+        assert!(bytes.len() > 20 << 20 && read_bytes < 6 << 20, "{name}: {read_bytes} of {}", bytes.len());
+        if content.container.starts_with("mpeg") {
+            assert_eq!(read(&[&bytes[..], &bytes[..]].concat()).length_ms, None, "{name}: its clock starts again");
+        }
+    }
+}
+
+#[test]
+fn the_start_and_the_place_are_read_and_a_failing_card_makes_them_unknown() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let at = |time: &str| time.parse::<UnixMillis>().expect("a time");
+    let said = "-f lavfi -i testsrc=s=96x64 -t 1 -metadata creation_time=2026-01-05T08:30:00Z -metadata location=+31.8081-121.6570/";
+    for (name, position) in
+        [("a.mov", Some("31.808100,-121.657000")), ("a.mp4", Some("31.808090,-121.656997")), ("a.mkv", None)]
+    {
+        let content = read(&make(folder.path(), name, said));
+        assert_eq!(content.start, Some(Stamp::NominalUtc(at("2026-01-05T08:30:00Z"))), "{name}");
+        assert_eq!(content.position.map(|position| position.to_string()).as_deref(), position, "{name}");
+    }
+    let plain = folder.path().join("a.mp4");
+    let turned =
+        read(&make(folder.path(), "turned.mp4", &format!("-i {} -c copy -metadata:s:v rotate=90", plain.display())));
+    assert_eq!((turned.picture, turned.length_ms), (Some((96, 64)), Some(1000)));
+
+    let bytes = fs::read(plain).expect("reads");
+    let failing = probe(bytes.len() as u64, &mut |offset, buffer| {
+        (offset == 0)
+            .then(|| buffer.copy_from_slice(&bytes[..buffer.len()]))
+            .ok_or_else(|| std::io::ErrorKind::Other.into())
+    });
+    assert_eq!(failing, Content { container: "mp4", ..Content::default() });
+
+    let photo = with_exif(&make(folder.path(), "a.jpg", "-f lavfi -i testsrc=s=96x64 -frames:v 1"));
+    if let Some(kept) = std::env::var_os("CORPUS_TO") {
+        fs::write(Path::new(&kept).join("exif.jpg"), &photo).expect("writes");
+    }
+    let content = read(&photo);
+    assert_eq!((content.media_type, content.picture), (Some(MediaType::Photo), Some((96, 64))));
+    assert_eq!(content.start, Some(Stamp::Certain(at("2026-01-05T08:30:00+09:00"))));
+    assert_eq!(content.position.expect("a place").to_string(), "-31.500000,121.010000");
+    mutate(&photo);
+}
+
+fn with_exif(jpeg: &[u8]) -> Vec<u8> {
+    use exif::{Field, In, Tag, Value};
+    let text = |text: &str| Value::Ascii(vec![text.into()]);
+    let degrees = |parts: [u32; 3]| Value::Rational(parts.map(|part| (part, 1).into()).into());
+    let fields = [
+        (Tag::DateTimeOriginal, text("2026:01:05 08:30:00")),
+        (Tag::OffsetTimeOriginal, text("+09:00")),
+        (Tag::GPSLatitude, degrees([31, 30, 0])),
+        (Tag::GPSLatitudeRef, text("S")),
+        (Tag::GPSLongitude, degrees([121, 0, 36])),
+        (Tag::GPSLongitudeRef, text("E")),
+    ];
+    let fields = fields.map(|(tag, value)| Field { tag, ifd_num: In::PRIMARY, value });
+    let (mut writer, mut tiff) = (exif::experimental::Writer::new(), std::io::Cursor::new(Vec::new()));
+    fields.iter().for_each(|field| writer.push_field(field));
+    writer.write(&mut tiff, false).expect("writes");
+    let size = u16::try_from(tiff.get_ref().len() + 8).expect("small").to_be_bytes();
+    [&jpeg[..2], b"\xff\xe1", &size, b"Exif\0\0", tiff.get_ref(), &jpeg[2..]].concat()
+}

@@ -1,0 +1,125 @@
+//! What a sender has read of a file, and where each fact came from. The cluster stores it as the sender's word.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use crate::{ItemId, named};
+
+/// Most tracks whose codec is named.
+pub const CODECS_MAX: usize = 16;
+/// Longest name of a container or a codec.
+pub const FORMAT_BYTES_MAX: usize = 32;
+/// Longest path on a card.
+pub const PATH_BYTES_MAX: usize = 4096;
+
+named! {
+    /// Where a fact came from.
+    pub enum Source {
+        0 Unknown = "unknown",
+        /// The sender gave it.
+        1 Typed = "typed",
+        /// The file's name.
+        2 Name = "name",
+        3 Content = "content",
+        /// The file's times. Those of a copy may be the time of copying.
+        4 FileSystem = "file-system",
+        /// The original that the item was derived from.
+        5 Original = "original",
+        /// A correction after the seal.
+        6 Correction = "correction",
+    }
+}
+
+named! {
+    /// What a sender found odd about a file.
+    pub enum Finding {
+        /// It is empty, cut short, or lacks its index.
+        0 Unfinished = "UNFINISHED",
+        1 TimesDisagree = "TIME_SOURCES_DISAGREE",
+        2 TypesDisagree = "TYPE_SOURCES_DISAGREE",
+        /// Its only time was read as Beijing time, and may be 8 hours off.
+        3 ZoneAssumed = "TIME_ZONE_ASSUMED",
+        /// It lay in a recycle bin, or among recovered files.
+        4 FoundDeleted = "FOUND_DELETED",
+    }
+}
+
+/// Whatever is empty is unknown.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct MediaFacts {
+    #[n(0)]
+    pub start_source: Source,
+    #[n(1)]
+    pub length_source: Source,
+    #[n(2)]
+    pub type_source: Source,
+    #[n(3)]
+    pub container: String,
+    #[n(4)]
+    pub codecs: Vec<String>,
+    /// Width and height.
+    #[n(5)]
+    pub picture: Option<(u32, u32)>,
+    /// Personal data, so it is in no record.
+    #[n(6)]
+    pub position: Option<Position>,
+    /// Where it lay on its card; empty for a file that was named by itself.
+    #[n(7)]
+    pub path: String,
+    #[n(8)]
+    pub findings: BTreeSet<Finding>,
+    /// Whether it is a log, a track or a preview. Those need no labels and close no gaps.
+    #[n(9)]
+    pub is_companion: bool,
+    /// The recording of the same name, as long as which a companion is kept.
+    #[n(10)]
+    pub companion_of: Option<ItemId>,
+}
+
+impl MediaFacts {
+    /// Nothing is known.
+    pub const UNKNOWN: Self = Self {
+        start_source: Source::Unknown,
+        length_source: Source::Unknown,
+        type_source: Source::Unknown,
+        container: String::new(),
+        codecs: Vec::new(),
+        picture: None,
+        position: None,
+        path: String::new(),
+        findings: BTreeSet::new(),
+        is_companion: false,
+        companion_of: None,
+    };
+}
+
+/// Latitude and longitude in millionths of a degree, in whichever datum the device uses.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct Position(#[n(0)] i32, #[n(1)] i32);
+
+impl Position {
+    /// None off the earth, and at 0, 0, which devices write before they have a fix.
+    #[must_use]
+    pub fn new(latitude: i64, longitude: i64) -> Option<Self> {
+        let within =
+            |part: i64, max: u32| i32::try_from(part).ok().filter(|part| part.unsigned_abs() <= max * 1_000_000);
+        Some(Self(within(latitude, 90)?, within(longitude, 180)?)).filter(|position| *position != Self(0, 0))
+    }
+
+    /// Reads what [`Position`] prints.
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
+        let part = |text: &str| {
+            text.split_once('.')
+                .filter(|(_, fraction)| fraction.len() == 6)
+                .and_then(|(whole, fraction)| format!("{whole}{fraction}").parse().ok())
+        };
+        text.split_once(',').and_then(|(latitude, longitude)| Self::new(part(latitude)?, part(longitude)?))
+    }
+}
+
+impl fmt::Display for Position {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:.6},{:.6}", f64::from(self.0) / 1e6, f64::from(self.1) / 1e6)
+    }
+}
