@@ -1,30 +1,32 @@
-//! Runs ffmpeg on an original. The same work gives the same bytes again, and no file is written over another.
+//! Makes clips, stills and playable copies with ffmpeg. The same work gives the same bytes again, and no file is written
+//! over another.
+//!
+//! Positions are those that a player shows: from the file's first timestamp, pauses included. What a result shows is
+//! measured, and that is stated in place of what was asked for.
+
+mod run;
+mod streams;
 
 use std::fs::File;
-use std::io;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::str::FromStr;
 use std::time::Duration;
 
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::Item;
-use strongroom_types::{UnixMillis, msg, with_causes};
-use tokio::io::{AsyncBufReadExt as _, BufReader};
-use tokio::process::Command;
+use strongroom_types::{UnixMillis, msg};
 
 use crate::Failure;
 use crate::report::Reporter;
+use run::{Job, Micros};
+use streams::Streams;
 
-/// Formats of recorders alone: a playlist that is named like a film would read other files, or the network.
-const INPUT: &str = "-v error -protocol_whitelist file -format_whitelist \
-    mov,avi,matroska,mpegts,mpeg,asf,flv,dhav,h264,hevc,wav,mp3,aac,amr,ogg,flac";
-const PLAYABLE: &str = "-map 0:v:0? -map 0:a:0? -vf pad=ceil(iw/2)*2:ceil(ih/2)*2 -c:v libx264 -preset veryfast -crf 20 \
-    -pix_fmt yuv420p -c:a aac -movflags +faststart";
+const PLAYABLE: &str = "-c:v libx264 -preset veryfast -crf 20 -pix_fmt yuv420p -c:a aac -movflags +faststart";
+const EVEN_SIDES: &str = "pad=ceil(iw/2)*2:ceil(ih/2)*2";
 /// Of the original's name, so that the new one fits a file system.
 const NAME_LETTERS_MAX: usize = 48;
-/// A picture is stored at most this long before it is shown.
-const STORED_EARLY_MS: u32 = 1000;
+/// Positions are typed in milliseconds, and timestamps are finer.
+const HALF_A_MILLISECOND: Micros = Micros(500);
 
 /// Milliseconds from the start of a recording.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,112 +43,194 @@ pub enum Work {
 pub struct Film<'a> {
     path: PathBuf,
     item: &'a Item,
-    /// None where the file does not say.
-    length: Option<Offset>,
-    /// Whether its streams fit into an MP4 file as they are. The G.711 sound of many cameras does not.
-    fits_mp4: bool,
-    /// Without an index, as in MPEG-TS, ffmpeg seeks to the key frame after a moment, and not to the one before.
-    has_index: bool,
+    streams: Streams,
     /// Of ffmpeg.
     version: String,
+}
+
+/// How a work is done.
+struct Plan {
+    method: Method,
+    /// Of the file's name.
+    ending: String,
+    input: String,
+    output: String,
+    /// The original's timestamp of the first picture, or of the first sound where there is none.
+    first: Micros,
 }
 
 impl<'a> Film<'a> {
     pub async fn open(path: &Path, item: &'a Item) -> Result<Self, Failure> {
         let path = std::path::absolute(path).map_err(Failure::file("read", path))?;
-        let version = succeeded(Command::new("ffmpeg").arg("-version").output().await)?;
-        let asked = "-show_entries format=duration,format_name:stream=codec_name -of default=nw=1";
-        let found =
-            succeeded(Command::new("ffprobe").args(INPUT.split(' ')).args(asked.split(' ')).arg(&path).output().await)?;
-        let values = |name: &'static str| found.lines().filter_map(move |line| line.strip_prefix(name));
-        let length = values("duration=").find_map(|seconds| seconds.parse().ok());
-        let fits_mp4 = values("codec_name=").all(|codec| ["h264", "hevc", "aac"].contains(&codec));
-        let has_index =
-            values("format_name=").any(|name| ["mov,", "avi", "matroska"].iter().any(|known| name.starts_with(known)));
-        Ok(Self {
-            path,
-            item,
-            length,
-            fits_mp4,
-            has_index,
-            version: version.split(' ').nth(2).unwrap_or_default().to_owned(),
-        })
+        Ok(Self { version: run::version().await?, streams: Streams::of(&path).await?, path, item })
     }
 
-    /// Refuses a moment after the end: ffmpeg would give other pictures than the item is said to show.
+    /// Refuses a position that is ambiguous or after the end: ffmpeg would give other pictures than the item is said to show.
     pub fn check(&self, work: Work) -> Result<(), Failure> {
-        match (work, self.length) {
-            (Work::Clip(_, last) | Work::Still(last), Some(length)) if last > length => {
+        let (Work::Clip(_, last) | Work::Still(last)) = work else { return Ok(()) };
+        if !self.streams.has_timeline {
+            return Err(Failure::failed(msg!("derive-timeline-unknown")).hint(msg!("hint-derive-playable-or-import")));
+        }
+        match self.streams.length.map(Offset::of) {
+            Some(length) if last > length => {
                 Err(Failure::usage(msg!("recording-position-past-end", length, position = last)))
             }
-            _ => Ok(()),
+            Some(_) | None => Ok(()),
         }
     }
 
     pub async fn make(&self, reporter: &dyn Reporter, work: Work, folder: &Path) -> Result<Made, Failure> {
-        let (method, part, seek, ending, settings) = match work {
-            Work::Clip(start, end) => {
-                let ending = format!("{start}-{end}.{}", if self.fits_mp4 { "mp4" } else { "mkv" });
-                let key = self.key_frame_before(start).await?;
-                let start = if self.has_index { start } else { Offset(key.0.saturating_sub(STORED_EARLY_MS)) };
-                // Without the last option, the pictures from the key frame to the start would be in the file and hidden.
-                let settings =
-                    format!("-t {} -map 0:v? -map 0:a? -c copy -avoid_negative_ts make_zero", Offset(end.0 - start.0));
-                (Method::Clip, Some((key.min(start), end)), start, ending, settings)
-            }
-            Work::Playable => (Method::Transcode, None, Offset(0), "h264.mp4".to_owned(), PLAYABLE.to_owned()),
-            Work::Still(at) => (
-                Method::Still,
-                Some((at, at)),
-                at,
-                format!("{at}.png"),
-                format!("-frames:v 1 -vf {} -c:v png -f image2pipe", self.mark(at)),
-            ),
+        let plan = match work {
+            Work::Clip(start, end) => self.clip(start, end),
+            Work::Playable => self.playable(),
+            Work::Still(at) => self.still(at).await?,
         };
         let stem: String =
             self.path.file_stem().unwrap_or_default().to_string_lossy().chars().take(NAME_LETTERS_MAX).collect();
-        let name = format!("{stem}.{}", ending.replace(':', ""));
+        let name = format!("{stem}.{}", plan.ending.replace(':', ""));
         let file = folder.join(&name);
-        let seek = if seek.0 > 0 { format!("-ss {seek} ") } else { String::new() };
-        // Said after the input, it reads from the beginning: slow, and exact.
-        let (seek, skip) = if self.has_index { (seek.as_str(), "") } else { ("", seek.as_str()) };
         let draft =
             tempfile::Builder::new().suffix(&name).tempfile_in(folder).map_err(Failure::file("write", folder))?;
-        let settings = format!("{skip}{settings} -bitexact");
 
-        let mut command = Command::new("ffmpeg");
-        command.args(format!("-y -progress pipe:1 -abort_on empty_output {INPUT} -fflags +genpts {seek}-i").split(' '));
-        command.arg(&self.path).args(settings.split(' ')).arg(draft.path());
-        let length = part.map(|(start, end)| Offset(end.0 - start.0)).or(self.length);
-        let ended = run(reporter, command, length).await;
+        let total = self.streams.length.map_or(0, |length| u64::from(Offset::of(length).0 / 1000));
+        let bar = reporter.count("seconds", total);
+        let (input, output) = (
+            format!("-y -progress pipe:1 -abort_on empty_output {}", plan.input),
+            format!("{} -bitexact", plan.output),
+        );
+        let follow = |line: &str| {
+            if let Some(Ok(done_us)) = line.strip_prefix("out_time_us=").map(str::parse::<u64>) {
+                bar.set_position(total.min(done_us / 1_000_000));
+            }
+        };
         // It passes over what it cannot read, as at the end of a file whose camera lost its power.
-        let had_errors = ended.as_ref().is_ok_and(|ended| !ended.stderr.is_empty());
-        succeeded(ended)?;
-        if had_errors {
-            reporter.note(&reporter.say(&msg!("ffmpeg-reported-errors")));
-        }
-        let remark = if had_errors { " (with errors)" } else { "" };
+        let had_errors = self.job(&input, &output, Some(draft.path())).run(follow).await?;
+        drop(bar);
+        let part = self.shown(work, &plan, draft.path()).await?;
+
+        let notes = [
+            had_errors.then(|| msg!("ffmpeg-reported-errors")),
+            (!self.streams.has_timeline).then(|| msg!("derive-timeline-made-up")),
+            match (work, part) {
+                (Work::Still(asked), Some((shown, _))) => {
+                    (asked != shown).then(|| msg!("derive-frame-is-elsewhere", asked, shown))
+                }
+                _ => (self.streams.others > 0).then(|| msg!("derive-tracks-left-out", count = self.streams.others)),
+            },
+        ];
+        notes.iter().flatten().for_each(|note| reporter.note(&reporter.say(note)));
 
         // One that is there may be of a run whose upload broke off.
         if !file.exists() || digest_of(reporter, &file)? != digest_of(reporter, draft.path())? {
             let kept = draft.as_file().sync_all().and_then(|()| Ok(draft.persist_noclobber(&file)?));
             kept.map_err(Failure::file("write", &file))?;
         }
-        let tool = format!(
-            "ffmpeg {} -fflags +genpts {seek}-i {} {settings}{remark}",
-            self.version,
-            hex::encode(&self.item.item_id)
-        );
-        Ok(Made { file, method: method.name().to_owned(), tool, part })
+        let (original, remark) = (hex::encode(&self.item.item_id), if had_errors { " (with errors)" } else { "" });
+        let tool = format!("ffmpeg {} {} -i {original} {output}{remark}", self.version, plan.input);
+        Ok(Made { file, method: plan.method.name().to_owned(), tool, part })
     }
 
-    /// Where a clip has to begin to show `moment`. Key frames can be half a minute apart; sound alone has none.
-    async fn key_frame_before(&self, moment: Offset) -> Result<Offset, Failure> {
-        let until = Offset(moment.0.saturating_add(2 * STORED_EARLY_MS));
-        let entries = "packet=pts_time,dts_time,flags:format=start_time";
-        let asked = format!("{INPUT} -select_streams V:0 -read_intervals %+{until} -show_entries {entries} -of csv");
-        let found = succeeded(Command::new("ffprobe").args(asked.split(' ')).arg(&self.path).output().await)?;
-        Ok(last_key_frame(&found, moment))
+    /// Copies packets from the last key frame before the start. It reads from the beginning, because seeking is not exact
+    /// in a file without an index.
+    fn clip(&self, start: Offset, end: Offset) -> Plan {
+        let (from, to) = (self.timestamp(start), self.timestamp(end));
+        let keys = self.streams.keys_up_to(from + HALF_A_MILLISECOND);
+        let (first, skip) = match keys {
+            [] => (from, format!("-ss {from} ")),
+            [only] => (only.shown, String::new()),
+            [.., key] => (key.shown, format!("-ss {} ", key.stored - HALF_A_MILLISECOND)),
+        };
+        let container = self.streams.container_for_copy();
+        // The original's timecode would be wrong for a part.
+        let no_timecode = if container == "mkv" { "" } else { " -write_tmcd 0" };
+        // Without `make_zero`, the pictures from the key frame to the start would be in the file and hidden.
+        let output = format!("{skip}-to {to} -map 0:V? -map 0:a? -c copy -avoid_negative_ts make_zero{no_timecode}");
+        Plan {
+            method: Method::Clip,
+            ending: format!("{start}-{end}.{container}"),
+            input: "-fflags +genpts -copyts".to_owned(),
+            output,
+            first,
+        }
+    }
+
+    /// Pictures keep their times, and pauses in the sound become silence.
+    fn playable(&self) -> Plan {
+        let first = self.streams.zero;
+        let (input, filters) = if self.streams.has_timeline {
+            let sound = format!("asetpts=PTS-({first})/TB,aresample=async=1:min_hard_comp=0.03:first_pts=0");
+            (
+                "-fflags +genpts -copyts",
+                format!(
+                    "-vf setpts=PTS-({first})/TB,{EVEN_SIDES} -af {sound} -fps_mode:v vfr -enc_time_base:v 1:90000"
+                ),
+            )
+        } else {
+            ("-fflags +genpts", format!("-vf {EVEN_SIDES}"))
+        };
+        let output = format!("-map 0:V? -map 0:a? {filters} {PLAYABLE} -write_tmcd 0");
+        Plan { method: Method::Transcode, ending: "h264.mp4".to_owned(), input: input.to_owned(), output, first }
+    }
+
+    /// Finds the picture that a player shows at a position: the last that begins by then, or else the first of all.
+    async fn still(&self, at: Offset) -> Result<Plan, Failure> {
+        let wanted = self.timestamp(at) + HALF_A_MILLISECOND;
+        let keys = self.streams.keys_up_to(wanted);
+        let until = wanted.max(keys.last().ok_or_else(|| Failure::failed(msg!("derive-no-picture")))?.shown)
+            + Micros(1_000_000);
+        // From one key frame earlier, because a seek can land behind its target.
+        let seek = keys
+            .iter()
+            .rev()
+            .nth(1)
+            .filter(|_| keys.len() > 2)
+            .map(|key| format!(" -seek_timestamp 1 -noaccurate_seek -ss {}", key.stored));
+        let list = format!(
+            "-map 0:V:0 -vf settb=AVTB,trim=end_pts={},scale=2:2 -fps_mode passthrough -enc_time_base 1:1000000 -f framecrc pipe:1",
+            until.0
+        );
+        for seek in seek.into_iter().chain([String::new()]) {
+            let (input, mut found) = (format!("-fflags +genpts -copyts{seek}"), None);
+            let note = |line: &str| {
+                let shown = line.split(',').nth(2).and_then(|pts| pts.trim().parse().ok()).map(Micros);
+                found = shown.filter(|shown| *shown <= wanted || (found.is_none() && seek.is_empty())).or(found);
+            };
+            self.job(&input, &list, None).run(note).await?;
+            let Some(first) = found else { continue };
+            let shown = Offset::of(first - self.streams.zero);
+            let shape = if self.streams.has_square_pixels() { "" } else { "scale=iw*sar:ih,setsar=1," };
+            let filters = format!("settb=AVTB,trim=start_pts={},{shape}{}", first.0, self.mark(shown));
+            let output = format!("-map 0:V:0 -frames:v 1 -vf {filters} -fps_mode passthrough -c:v png -f image2pipe");
+            return Ok(Plan { method: Method::Still, ending: format!("{shown}.png"), input, output, first });
+        }
+        Err(Failure::failed(msg!("derive-no-picture")))
+    }
+
+    /// The part of the original that a result shows. A clip of another shape is refused.
+    async fn shown(&self, work: Work, plan: &Plan, result: &Path) -> Result<Option<(Offset, Offset)>, Failure> {
+        let mut start = plan.first - self.streams.zero;
+        if matches!(work, Work::Still(_)) {
+            return Ok(Some((Offset::of(start), Offset::of(start))));
+        }
+        let made = Streams::of(result).await?;
+        if matches!(work, Work::Clip(..)) {
+            if !made.is_part_of(&self.streams) {
+                let message = msg!("derive-clip-differs", made = made.shape(), original = self.streams.shape());
+                return Err(Failure::failed(message).hint(msg!("hint-derive-playable-or-import")));
+            }
+            // Sound may begin before the first picture.
+            start = made.keys_up_to(made.zero).first().map_or(start, |key| start - (key.shown - made.zero));
+        }
+        let length = made.length.filter(|_| self.streams.has_timeline);
+        Ok(length.map(|length| (Offset::of(start), Offset::of(start + length))))
+    }
+
+    fn timestamp(&self, at: Offset) -> Micros {
+        self.streams.zero + Micros(i64::from(at.0) * 1000)
+    }
+
+    fn job<'b>(&'b self, input: &'b str, output: &'b str, to: Option<&'b Path>) -> Job<'b> {
+        Job { program: "ffmpeg", input, file: &self.path, output, to, length: self.streams.length }
     }
 
     /// A strip below the picture, which hides nothing of it: the time by the device's clock, then the original and the place in it.
@@ -162,50 +246,11 @@ impl<'a> Film<'a> {
     }
 }
 
-/// Reads ffprobe's list of packets. Pictures without a key frame before `moment` are taken from the beginning.
-fn last_key_frame(found: &str, moment: Offset) -> Offset {
-    let first_time = |line: &str| line.split(',').find_map(|field| field.parse::<Offset>().ok());
-    let zero = found.lines().find(|line| line.starts_with("format,")).and_then(first_time).map_or(0, |zero| zero.0);
-    let keys = found.lines().filter(|line| line.contains(",K")).filter_map(first_time);
-    let last = keys.map(|key| Offset(key.0.saturating_sub(zero))).filter(|key| *key <= moment).max();
-    if found.contains("packet,") { last.unwrap_or(Offset(0)) } else { moment }
-}
-
-async fn run(
-    reporter: &dyn Reporter,
-    mut command: Command,
-    length: Option<Offset>,
-) -> io::Result<std::process::Output> {
-    let mut child =
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true).spawn()?;
-    let mut lines = BufReader::new(child.stdout.take().expect("it is piped")).lines();
-    let bar = reporter.count("seconds", length.map_or(0, |length| u64::from(length.0 / 1000)));
-    let follow = async {
-        while let Ok(Some(line)) = lines.next_line().await {
-            if let Some(Ok(done_us)) = line.strip_prefix("out_time_us=").map(str::parse::<u64>) {
-                bar.set_position(done_us / 1_000_000);
-            }
-        }
-    };
-    let ((), ended) = tokio::join!(follow, child.wait_with_output());
-    drop(bar);
-    ended
-}
-
-/// What a program wrote, where it did its work.
-fn succeeded(ended: io::Result<std::process::Output>) -> Result<String, Failure> {
-    let ended = ended.map_err(|error| {
-        Failure::caused_by(msg!("ffmpeg-launch-failed"), with_causes!(error)).hint(msg!("hint-install-ffmpeg"))
-    })?;
-    if ended.status.success() {
-        return Ok(String::from_utf8_lossy(&ended.stdout).into_owned());
-    }
-    let said = String::from_utf8_lossy(&ended.stderr);
-    Err(Failure::failed(msg!("ffmpeg-command-failed", error = said.trim().lines().next_back().unwrap_or_default()))
-        .hint(msg!("hint-import-derived-file")))
-}
-
 impl Offset {
+    fn of(time: Micros) -> Self {
+        Self(u32::try_from(((time + HALF_A_MILLISECOND).0 / 1000).max(0)).unwrap_or(u32::MAX))
+    }
+
     pub fn after(self, start: UnixMillis) -> UnixMillis {
         start.plus_ms(self.0.into())
     }
@@ -249,3 +294,6 @@ pub fn digest_of(reporter: &dyn Reporter, path: &Path) -> Result<blake3::Hash, F
     });
     digest.map_err(Failure::file("read", path))
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,136 @@
+//! Runs ffmpeg or ffprobe on a file that nobody vouches for: with no other protocol, and with limits on time and memory.
+
+use std::fmt;
+use std::ops::{Add, Sub};
+use std::os::unix::process::ExitStatusExt as _;
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Duration;
+
+use rustix::process::{Pid, Resource, Rlimit, prlimit};
+use strongroom_types::{msg, with_causes};
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
+use tokio::process::Command;
+
+use crate::Failure;
+
+/// Formats of recorders alone: a playlist that is named like a film would read other files, or the network.
+const INPUT: &str = "-v error -protocol_whitelist file -format_whitelist \
+    mov,avi,matroska,mpegts,mpeg,asf,flv,dhav,h264,hevc,wav,mp3,aac,amr,ogg,flac";
+const MEMORY_GIB_MAX: u64 = 4;
+/// A run may take this long, a second more for each MB of the file, and 20 times the film's length, up to a day.
+const TIMEOUT_MIN: Duration = Duration::from_secs(600);
+const TIMEOUT_MAX: Duration = Duration::from_secs(24 * 3600);
+/// Of the program's errors, the first name the cause.
+const ERROR_BYTES_MAX: u64 = 1024;
+
+/// A timestamp or a length, in microseconds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Micros(pub(super) i64);
+
+/// One run. Its options are split at spaces.
+pub(super) struct Job<'a> {
+    pub(super) program: &'static str,
+    pub(super) input: &'a str,
+    pub(super) file: &'a Path,
+    pub(super) output: &'a str,
+    pub(super) to: Option<&'a Path>,
+    pub(super) length: Option<Micros>,
+}
+
+impl Job<'_> {
+    /// Gives each line of its output to `each`, and answers whether it reported errors that it survived.
+    pub(super) async fn run(&self, mut each: impl FnMut(&str)) -> Result<bool, Failure> {
+        let (program, mut command) = (self.program, Command::new(self.program));
+        command.args(INPUT.split_whitespace()).args(self.input.split_terminator(' ')).arg("-i").arg(self.file);
+        command
+            .args(self.output.split(' '))
+            .args(self.to.map(|to| std::path::absolute(to).unwrap_or_else(|_| to.to_owned())));
+        command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
+        let mut child = command.spawn().map_err(not_run)?;
+        if let Some(pid) = child.id().and_then(|pid| Pid::from_raw(pid.cast_signed())) {
+            let bytes = Some(MEMORY_GIB_MAX << 30);
+            // This fails only where the limit is lower already, or the program has ended.
+            let _ = prlimit(Some(pid), Resource::Data, Rlimit { current: bytes, maximum: bytes });
+        }
+        let (stdout, mut stderr) = child.stdout.take().zip(child.stderr.take()).expect("they are piped");
+        let follow = async {
+            let mut lines = BufReader::new(stdout).split(b'\n');
+            while let Some(line) = lines.next_segment().await? {
+                each(&String::from_utf8_lossy(&line));
+            }
+            Ok(())
+        };
+        let errors = async {
+            let mut first = Vec::new();
+            (&mut stderr).take(ERROR_BYTES_MAX).read_to_end(&mut first).await?;
+            tokio::io::copy(&mut stderr, &mut tokio::io::sink()).await.map(|_| first)
+        };
+        let timeout = self.timeout();
+        let ended = tokio::time::timeout(timeout, async { tokio::try_join!(follow, errors, child.wait()) }).await;
+        let message = match ended {
+            Ok(Ok(((), errors, status))) if status.success() => return Ok(!errors.is_empty()),
+            Ok(Ok(((), errors, status))) => match status.signal() {
+                Some(signal) => msg!("ffmpeg-killed", program, signal = i64::from(signal), gib = MEMORY_GIB_MAX),
+                None => msg!("ffmpeg-command-failed", error = cause(&String::from_utf8_lossy(&errors))),
+            },
+            Ok(Err(error)) => return Err(not_run(error)),
+            Err(_) => msg!("ffmpeg-timed-out", program, minutes = timeout.as_secs() / 60),
+        };
+        Err(Failure::failed(message).hint(msg!("hint-import-derived-file")))
+    }
+
+    fn timeout(&self) -> Duration {
+        let size_mb = self.file.metadata().map_or(0, |metadata| metadata.len() / 1_000_000);
+        let length = Duration::from_micros(self.length.map_or(0, |length| length.0.unsigned_abs()));
+        TIMEOUT_MAX.min(TIMEOUT_MIN + Duration::from_secs(size_mb) + 20 * length)
+    }
+}
+
+pub(super) async fn version() -> Result<String, Failure> {
+    let ran = Command::new("ffmpeg").arg("-version").output().await.map_err(not_run)?;
+    Ok(String::from_utf8_lossy(&ran.stdout).split(' ').nth(2).unwrap_or_default().to_owned())
+}
+
+fn not_run(error: std::io::Error) -> Failure {
+    Failure::caused_by(msg!("ffmpeg-launch-failed"), with_causes!(error)).hint(msg!("hint-install-ffmpeg"))
+}
+
+/// The first lines, without the addresses before them. The last one says only that it failed.
+fn cause(errors: &str) -> String {
+    let plain = errors.lines().map(|line| {
+        line.strip_prefix('[').and_then(|line| line.split_once("] ")).map_or(line, |(_, text)| text).trim()
+    });
+    plain.take(3).collect::<Vec<_>>().join("; ")
+}
+
+impl Micros {
+    /// Seconds with six decimals, as ffprobe prints them.
+    pub(super) fn parse(text: &str) -> Option<Self> {
+        let (whole, fraction) = text.split_once('.').filter(|(_, fraction)| fraction.len() == 6)?;
+        format!("{whole}{fraction}").parse().ok().map(Self)
+    }
+}
+
+impl fmt::Display for Micros {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (sign, size) = (if self.0 < 0 { "-" } else { "" }, self.0.unsigned_abs());
+        write!(f, "{sign}{}.{:06}", size / 1_000_000, size % 1_000_000)
+    }
+}
+
+impl Add for Micros {
+    type Output = Self;
+
+    fn add(self, other: Self) -> Self {
+        Self(self.0.saturating_add(other.0))
+    }
+}
+
+impl Sub for Micros {
+    type Output = Self;
+
+    fn sub(self, other: Self) -> Self {
+        Self(self.0.saturating_sub(other.0))
+    }
+}

@@ -1,0 +1,160 @@
+//! Films whose pictures and sound say their own time: the grey of two halves is the frame, and the pitch is the second.
+
+use std::process::Command;
+
+use strongroom_i18n::Lang;
+
+use super::*;
+use crate::report::Progress;
+
+const FRAME_MS: u32 = 100;
+const H264: &str = "-c:v libx264 -preset ultrafast -qp 10 -pix_fmt yuv420p -g 20";
+
+struct Quiet;
+
+impl Reporter for Quiet {
+    fn lang(&self) -> Lang {
+        Lang::En
+    }
+
+    fn note(&self, _: &str) {}
+
+    fn bytes(&self, _: &str, _: u64) -> Progress {
+        Progress::new(|_| {})
+    }
+
+    fn count(&self, _: &'static str, _: u64) -> Progress {
+        Progress::new(|_| {})
+    }
+}
+
+fn ffmpeg(line: &str) -> Vec<u8> {
+    let ran =
+        Command::new("ffmpeg").args(["-v", "error"]).args(line.split_whitespace()).output().expect("it is installed");
+    assert!(ran.status.success(), "{line}: {ran:?}");
+    ran.stdout
+}
+
+/// 30 seconds, without those from 5 to 17 if it pauses.
+fn film(file: &Path, pauses: bool, options: &str) {
+    let picture = "color=s=96x64:r=10,geq=lum='30+10*if(lt(X,48),floor(N/20),mod(N,20))':cb=128:cr=128";
+    let pause = if pauses {
+        "-vf select='not(between(t,4.95,16.95))' -af aselect='not(between(t,5,17))' -fps_mode vfr"
+    } else {
+        ""
+    };
+    let sound = "aevalsrc='sin(2*PI*(400+100*floor(t))*t)':s=16000";
+    ffmpeg(&format!("-f lavfi -i {picture} -f lavfi -i {sound} -t 30 {pause} {options} {}", file.display()));
+}
+
+/// The time that each picture says, with the position at which a player shows it.
+async fn pictures(file: &Path) -> Vec<(u32, u32)> {
+    let (zero, name) = (Streams::of(file).await.expect("reads").zero, file.display());
+    let each = format!("-copyts -i {name} -an -fps_mode passthrough -enc_time_base 1:1000000");
+    let listed = String::from_utf8(ffmpeg(&format!("{each} -f framecrc -"))).expect("text");
+    let positions = listed.lines().filter_map(|line| line.split(',').nth(2)?.trim().parse().ok());
+    let greys = ffmpeg(&format!("{each} -vf crop=iw:16:0:8,format=yuv420p,scale=8:2:flags=area -f rawvideo -"));
+    let digit = |grey: u8| (u32::from(grey) - 25) / 10;
+    let said = greys.chunks(24).map(|picture| (20 * digit(picture[1]) + digit(picture[6])) * FRAME_MS);
+    said.zip(positions.map(|at| Offset::of(Micros(at) - zero).0)).collect()
+}
+
+/// The second that the sound says around a position.
+async fn second_heard(file: &Path, at_ms: u32) -> usize {
+    let zero = Streams::of(file).await.expect("reads").zero;
+    let filters = format!("asetpts=PTS-({zero})/TB,aresample=16000:async=1:first_pts=0");
+    let sound = ffmpeg(&format!("-copyts -i {} -map 0:a:0 -af {filters} -f s8 -", file.display()));
+    let window = &sound[(at_ms as usize - 250) * 16..][..8000];
+    let hertz = window.windows(2).filter(|pair| (pair[0] ^ pair[1]) & 0x80 != 0).count();
+    (hertz - 350) / 100
+}
+
+#[tokio::test]
+async fn every_still_clip_and_playable_copy_shows_the_time_that_it_states() {
+    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    for (name, pauses, options) in [
+        ("paused.ts", true, format!("{H264} -bf 2 -c:a aac")),
+        ("paused.mp4", true, format!("{H264} -bf 2 -c:a aac")),
+        ("paused.mkv", true, format!("{H264} -c:a pcm_alaw")),
+        ("plain.avi", false, format!("{H264} -c:a pcm_s16le")),
+        ("plain.mpg", false, "-c:v mpeg2video -q:v 2 -bf 2 -g 15 -c:a mp2".to_owned()),
+    ] {
+        let (path, made) = (folder.path().join(name), folder.path().join(name.replace('.', "-")));
+        std::fs::create_dir(&made).expect("a folder");
+        film(&path, pauses, &options);
+        let (original, film) = (pictures(&path).await, Film::open(&path, &item).await.expect("opens"));
+        let position_of =
+            |said: u32| original.iter().find(|picture| picture.0 == said).expect("it is of the original").1;
+        let make = async |work| film.make(&Quiet, work, &made).await.expect(name);
+
+        for at in [0, 4260, 11_000, 23_470] {
+            let Made { file, part, .. } = make(Work::Still(Offset(at))).await;
+            let on_screen = original.iter().rfind(|picture| picture.1 <= at).unwrap_or(&original[0]);
+            assert_eq!((pictures(&file).await[0].0, part.expect("a time").0.0), *on_screen, "{name} at {at}");
+        }
+        for (work, from, to) in [
+            (Work::Clip(Offset(3000), Offset(20_000)), 3000, 20_000),
+            (Work::Clip(Offset(22_500), Offset(26_000)), 22_500, 26_000),
+            (Work::Playable, 200, 29_900),
+        ] {
+            let Made { file, part, .. } = make(work).await;
+            let ((start, end), shown) = (part.expect("a part"), pictures(&file).await);
+            assert!(start.0 <= from && end.0 + FRAME_MS >= to && end.0 < to + 600, "{name} {work:?}: {start} to {end}");
+            let wanted = original.iter().filter(|picture| (from..to).contains(&picture.1));
+            assert!(
+                wanted.into_iter().all(|picture| shown.iter().any(|(said, _)| *said == picture.0)),
+                "{name} {work:?}: {shown:?}"
+            );
+            for (said, at) in shown {
+                assert!(
+                    (start.0 + at).abs_diff(position_of(said)) <= 2,
+                    "{name} {work:?} from {start}: {said} at {at}"
+                );
+            }
+            let second = to / 1000 - 2;
+            assert_eq!(
+                second_heard(&file, position_of(second * 1000 + 500) - start.0).await,
+                second as usize,
+                "{name} {work:?}"
+            );
+        }
+    }
+}
+
+#[tokio::test]
+async fn shape_and_tracks_stay_and_what_cannot_be_done_is_refused_with_its_cause() {
+    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let at = |name: &str| folder.path().join(name);
+    let flat = at("flat.mov").display().to_string();
+    ffmpeg(&format!(
+        "-f lavfi -i testsrc=s=96x64:r=10 -f lavfi -i sine -t 6 -map 0 -map 1 -map 1 -vf setsar=2 {H264} -c:a pcm_s16le {flat}"
+    ));
+    ffmpeg(&format!(
+        "-i {flat} -map 0 -c copy -metadata:s:v rotate=90 -timecode 08:00:00:00 {}",
+        at("turned.mov").display()
+    ));
+    let film = Film::open(&at("turned.mov"), &item).await.expect("opens");
+    for (work, shape) in [
+        (Work::Clip(Offset(2000), Offset(4000)), "h264 96x64 2:1 90°, pcm_s16le, pcm_s16le"),
+        (Work::Playable, "h264 64x96 1:2 0°, aac, aac"),
+    ] {
+        let made = film.make(&Quiet, work, folder.path()).await.expect("is made");
+        assert_eq!(Streams::of(&made.file).await.expect("reads").shape(), shape);
+    }
+    let still = std::fs::read(film.make(&Quiet, Work::Still(Offset(0)), folder.path()).await.expect("is made").file)
+        .expect("reads");
+    assert_eq!(still[16..24], [0, 0, 0, 32, 0, 0, 0, 98], "upright, with square pixels and its strip");
+
+    let stream = ffmpeg(&format!("-i {flat} -an -c copy -f mpegts -"));
+    std::fs::write(at("twice.ts"), stream.repeat(2)).expect("writes");
+    let film = Film::open(&at("twice.ts"), &item).await.expect("opens");
+    assert!(film.check(Work::Still(Offset(0))).is_err_and(|why| why.told(Lang::En).contains("jump back")));
+    assert!(film.make(&Quiet, Work::Playable, folder.path()).await.expect("is made").part.is_none());
+
+    std::fs::write(at("list.mp4"), "ffconcat version 1.0\nfile flat.mov\n").expect("writes");
+    std::fs::write(at("cut.mov"), &std::fs::read(&flat).expect("reads")[..5000]).expect("writes");
+    for (name, cause) in [("list.mp4", "whitelist"), ("cut.mov", "moov atom not found")] {
+        let why = Film::open(&at(name), &item).await.err().expect("is refused").told(Lang::En);
+        assert!(why.contains(cause), "{why}");
+    }
+}
