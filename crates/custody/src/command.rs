@@ -40,6 +40,7 @@ use crate::{
     ingest::{
         label::{self, LabelActivity, LabelItem},
         quarantine::{self, ReleaseQuarantine},
+        statement::{self as item_statement, CorrectItem},
         upload::{self, CommitProgress, ExpireUploads, OpenUpload, ResumeUpload, Seal, SealOriginal},
     },
     inspection::{
@@ -327,6 +328,7 @@ commands! {
     243 NoteOrphans(NoteOrphans) OrphanNote [], orphans::note => Recorded;
     244 AdoptOrphans(Box<AdoptOrphans>) OrphanAdopt [], orphans::adopt => Recorded;
     245 DisposeOrphans(DisposeOrphans) OrphanDispose [items ..ERASE_TARGETS_MAX], orphans::dispose => Recorded;
+    420 CorrectItem(CorrectItem) ItemCorrect [item], item_statement::correct => Recorded;
     410 NoteLoss(NoteLoss) ItemLose [], loss::note => Changed;
     411 RecoverChunks(RecoverChunks) ItemRecover [item], loss::recover => Changed;
     413 WriteOff(WriteOff) LossWriteOff [items ..PAGE_ROWS_MAX], loss::write_off => Recorded;

@@ -38,7 +38,7 @@ use crate::{
         ITEM_KEYS, ITEMS, ITEMS_BY_UNIT, ItemRow,
         derived::DERIVED_ITEMS,
         index,
-        recording::{RECORDINGS, recording},
+        recording::{self, RECORDINGS, recording},
         refuse_quarantined, sealed, sm3,
         tombstone::{self, Tombstone},
     },
@@ -688,9 +688,11 @@ pub(crate) fn take_out(
     if let Some(derived) = &item.description.derived {
         DERIVED_ITEMS.remove(decision.rows, &(derived.from, id));
     }
-    let recording = recording(&item.description, &item.original);
-    if RECORDINGS.read(&*decision.rows, &recording)? == Some(id) {
-        RECORDINGS.remove(decision.rows, &recording);
+    let known_by = recording::content(&item.description, &item.original);
+    for digest in known_by.into_iter().chain([recording(&item.as_sealed(), &item.original)]) {
+        if RECORDINGS.read(&*decision.rows, &digest)? == Some(id) {
+            RECORDINGS.remove(decision.rows, &digest);
+        }
     }
     ITEM_KEYS.remove(decision.rows, &id);
     DISPOSAL_BY_ITEM.remove(decision.rows, &id);

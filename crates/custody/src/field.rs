@@ -16,3 +16,4 @@ pub mod naming;
 pub mod notice;
 pub mod report;
 pub mod statement;
+pub mod unassigned;

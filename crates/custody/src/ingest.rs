@@ -3,4 +3,6 @@
 mod derivation;
 pub mod label;
 pub mod quarantine;
+mod seal;
+pub mod statement;
 pub mod upload;

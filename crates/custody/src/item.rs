@@ -14,7 +14,9 @@ use std::collections::BTreeMap;
 use minicbor::bytes::ByteVec;
 use strongroom_types::{
     ActivityId, DeviceId, ItemDigest, ItemId, MediaType, PrincipalId, Reason, RecordSeq, Refusal, Sha256Digest, UnitId,
-    UnixMillis, msg,
+    UnixMillis,
+    media_facts::MediaFacts,
+    msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -31,6 +33,9 @@ pub const ITEMS_BY_UNIT: Table<(UnitId, u64), ItemId> = Table::new(10, "items_by
 
 /// Records that speak of an item.
 pub const RECORDS_BY_ITEM: Table<(ItemId, RecordSeq), ()> = Table::new(16, "records_by_item");
+
+/// An earlier device time (before 2001 in Beijing) is that of a clock that was never set: they begin in 1970, 1980 or 2000.
+pub const DEVICE_TIME_MIN: UnixMillis = UnixMillis(978_278_400_000);
 
 /// Catalogue data of an original, sent before its bytes.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -68,6 +73,9 @@ pub struct Description {
     /// Present where it is no original, and was made of one.
     #[n(10)]
     pub derived: Option<Box<derived::Derivation>>,
+    /// What the sender read of the file, and where the times and the type came from.
+    #[n(11)]
+    pub facts: Option<Box<MediaFacts>>,
 }
 
 impl Description {
@@ -75,6 +83,25 @@ impl Description {
     #[must_use]
     pub fn is_paper(&self) -> bool {
         self.media_type == Some(MediaType::Document)
+    }
+
+    /// Whether it is a log, a track or a preview beside the recordings.
+    #[must_use]
+    pub fn is_companion(&self) -> bool {
+        self.facts.as_ref().is_some_and(|facts| facts.is_companion)
+    }
+
+    /// Whether it is film or sound, and so counts as recorded time. Senders need not give a type.
+    #[must_use]
+    pub fn has_length(&self) -> bool {
+        let media_type = self.media_type.or_else(|| MediaType::of_name(&self.file_name));
+        !self.is_companion() && media_type.is_some_and(MediaType::has_length)
+    }
+
+    /// None where it is unknown: a recording does not end when it starts, or before.
+    #[must_use]
+    pub fn length_ms(&self) -> Option<i64> {
+        Some(self.recorded_end.since_ms(self.recorded_start)).filter(|ms| *ms > 0)
     }
 }
 
@@ -105,7 +132,7 @@ pub struct UploadEnd {
 /// A sealed item.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ItemRow {
-    /// Catalogue data as the sender gave it.
+    /// Catalogue data as the sender gave it, with corrections applied.
     #[n(0)]
     pub description: Description,
     /// Length and digests.
@@ -132,6 +159,40 @@ pub struct ItemRow {
     /// Findings, such as `CLOCK_FAULT` (G4).
     #[n(8)]
     pub findings: Vec<String>,
+    /// What else was said of it, oldest first.
+    #[n(9)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub statements: Vec<Statement>,
+}
+
+impl ItemRow {
+    /// The description with the times and the type that its receipt has.
+    #[must_use]
+    pub fn as_sealed(&self) -> Description {
+        let now = self.description.clone();
+        let Some(first) = self.statements.iter().find(|statement| statement.is_replaced) else { return now };
+        Description { recorded_start: first.start, recorded_end: first.end, media_type: first.media_type, ..now }
+    }
+}
+
+/// Values that a correction replaced, or those under which the same recording came again.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct Statement {
+    #[n(0)]
+    pub is_replaced: bool,
+    #[n(1)]
+    pub file_name: String,
+    #[n(2)]
+    pub start: UnixMillis,
+    #[n(3)]
+    pub end: UnixMillis,
+    #[n(4)]
+    pub media_type: Option<MediaType>,
+    /// Who corrected or sent it.
+    #[n(5)]
+    pub by: PrincipalId,
+    #[n(6)]
+    pub seq: RecordSeq,
 }
 
 /// Value that a label had.

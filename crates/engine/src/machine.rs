@@ -133,6 +133,7 @@ impl Command {
                 Of::NoteLoss(_)
                 | Of::RecoverChunks(_)
                 | Of::WriteOff(_)
+                | Of::CorrectItem(_)
                 | Of::ResumeDisposal(_)
                 | Of::NoteErasedAgain(_)
                 | Of::TransferDisk(_),
@@ -140,6 +141,11 @@ impl Command {
             | Self::Topology(topology::Command::AbandonVolume(_) | topology::Command::ReviveVolume(_)) => 3,
             Self::Custody(Of::OpenUpload(open) | Of::SealOriginal(SealOriginal { open, .. }))
                 if open.recovers.is_some() =>
+            {
+                3
+            }
+            Self::Custody(Of::DockDevice(dock))
+                if dock.docking.offset_ms.is_none() || dock.docking.at_station.is_some() =>
             {
                 3
             }

@@ -370,6 +370,7 @@ fn open(number: u8) -> OpenUpload {
         media_type: None,
         device_proof: None,
         derived: None,
+        facts: None,
         file_name_bytes: None,
     };
     OpenUpload { item: item(number), recovers: None, description, wrapped_key: vec![number].into(), gateway: NodeId(1) }

@@ -171,6 +171,7 @@ fn seal(number: u8) -> Command {
         media_type: None,
         device_proof: None,
         derived: None,
+        facts: None,
         file_name_bytes: None,
     };
     let end = UploadEnd { size_bytes: 9, blake3: ItemDigest::new([number; 32]), sha256: Sha256Digest::new([6; 32]) };

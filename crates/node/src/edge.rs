@@ -348,6 +348,11 @@ impl Caller {
     pub(crate) async fn rows(&self) -> Result<Snapshot, Refusal> {
         self.edge.catalog().read().await
     }
+
+    /// The rows of this replica, which may be a little behind.
+    pub(crate) fn rows_here(&self) -> Result<Snapshot, Refusal> {
+        self.edge.catalog().read_here()
+    }
 }
 
 /// A caller's signature: eight bytes of the signer's time, then the signature (`DECISION_HEADER`).

@@ -302,6 +302,7 @@ mod tests {
             media_type: None,
             device_proof: None,
             derived: None,
+            facts: None,
             file_name_bytes: None,
         };
         let open =

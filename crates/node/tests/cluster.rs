@@ -399,6 +399,7 @@ fn description(file_name: &str) -> OriginalDescription {
         activity_id: "A1".to_owned(),
         labels: [("place".to_owned(), "东街".to_owned()), ("kind".to_owned(), "patrol".to_owned())].into(),
         media_type: "video".to_owned(),
+        facts: None,
         device_proof: Some(DeviceProof { scheme: "sha256".to_owned(), value: vec![7; 32].into() }),
         ..OriginalDescription::default()
     }

@@ -450,6 +450,10 @@ acts! {
     416 DisposalEraseAgain "disposal.erase-again" [];
     /// Gives a disk of a lost node to another node.
     417 DiskTransfer "disk.transfer" [Ops Security];
+    /// Corrects the times or the type with which an item was sealed.
+    420 ItemCorrect "item.correct" [Custodian Legal];
+    /// A recording that is an item has come again under another name or time.
+    421 ItemRepeat "item.repeat" [];
     /// An original got its SM3 digest.
     404 ItemSm3 "item.sm3" [];
     /// A node says what a disk holds that restored metadata does not know.

@@ -50,6 +50,10 @@ named! {
         20 Met = "met",
         /// 抽查不符合.
         21 NotMet = "not-met",
+        /// 未归入执法活动的资料.
+        22 Unassigned = "unassigned",
+        /// 录制时间不明: of those, the ones whose clock was so wrong that lateness is unknown.
+        23 Undated = "undated",
     }
 }
 
@@ -59,7 +63,14 @@ impl Figure {
     pub const fn stands_open(self) -> bool {
         matches!(
             self,
-            Self::NotRecorded | Self::Late | Self::NotBroughtIn | Self::LabelledLate | Self::Unlabelled | Self::Gaps
+            Self::NotRecorded
+                | Self::Late
+                | Self::NotBroughtIn
+                | Self::LabelledLate
+                | Self::Unlabelled
+                | Self::Gaps
+                | Self::Unassigned
+                | Self::Undated
         )
     }
 }

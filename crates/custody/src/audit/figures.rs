@@ -24,10 +24,12 @@ use crate::{
         deadline::Standing,
         device::{DEVICE_ENTRIES, DEVICE_INCIDENTS},
         gaps::Gap,
-        report::{self, ItemReport, Preservation},
+        report::{self, Preservation},
     },
+    field::{activity::row::ItemTimesRow, unassigned},
     inspection::{self, InspectionOf, draw::DRAWS},
     item,
+    item::ItemRow,
     registers::{access::PRINCIPALS, equipment::DEVICES},
 };
 
@@ -82,12 +84,35 @@ pub fn of_activity(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: Uni
             device: Some(item.item.description.device.clone()),
             ..one(figure)
         };
-        counted.extend(item_figures(item).map(of_item));
+        counted.extend(item_figures(&item.item, &item.times, item.ingest, item.label).map(of_item));
     }
     let gap = |gap: &Gap| Counted { detail: format!("{} – {}", gap.from, gap.to), at: gap.from, ..one(Figure::Gaps) };
     // Where nothing was recorded at all, that is said already.
     counted.extend(report.gaps.iter().filter(|gap| is_recorded && gap.is_open()).map(gap));
     Ok(counted)
+}
+
+/// What a recording without an activity adds to the figures. It counts for whoever had the device, or else for nobody.
+///
+/// # Errors
+/// [`Stop`] where a row cannot be read.
+pub fn of_item(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow, now: UnixMillis) -> Result<Vec<Counted>, Stop> {
+    let Some(alone) = unassigned::of(rows, id, item, now)? else { return Ok(Vec::new()) };
+    let one = |(figure, at, seq)| Counted {
+        figure,
+        detail: String::new(),
+        unit: Some(item.description.unit.clone()),
+        person: alone.times.user.as_ref().map(ToString::to_string).unwrap_or_default(),
+        at,
+        seq,
+        activity: None,
+        item: Some(id),
+        device: Some(item.description.device.clone()),
+        request: None,
+    };
+    let marks = [Figure::Unassigned].into_iter().chain(alone.started.is_none().then_some(Figure::Undated));
+    let marks = marks.map(|figure| (figure, alone.started.unwrap_or(item.sealed_at), item.seq));
+    Ok(marks.chain(item_figures(item, &alone.times, alone.ingest, alone.label)).map(one).collect())
 }
 
 /// What became of the recording that an activity has to have: one figure for each activity.
@@ -102,14 +127,18 @@ const fn fate(preservation: Preservation, is_recorded: bool) -> Figure {
     }
 }
 
-fn item_figures(item: &ItemReport) -> impl Iterator<Item = (Figure, UnixMillis, RecordSeq)> {
-    let (sealed, labelled) = (&item.item, &item.times);
-    let ingest = match item.ingest {
+fn item_figures(
+    sealed: &ItemRow,
+    labelled: &ItemTimesRow,
+    ingest: Standing,
+    label: Standing,
+) -> impl Iterator<Item = (Figure, UnixMillis, RecordSeq)> + use<> {
+    let ingest = match ingest {
         Standing::OnTime => Some(Figure::OnTime),
         Standing::Late => Some(Figure::Late),
         Standing::Open | Standing::Due | Standing::Warned | Standing::Overdue => None,
     };
-    let label = match item.label {
+    let label = match label {
         Standing::Late => Some(Figure::LabelledLate),
         Standing::Overdue => Some(Figure::Unlabelled),
         Standing::Open | Standing::Due | Standing::Warned | Standing::OnTime => None,

@@ -465,6 +465,11 @@ fn seal(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
         let from = ItemId::try_from(from).map_err(|error| error.to_message())?;
         replay.put(&ITEMS_BY_PAPER, &(said.item()?, from), &from)?;
     }
+    let mut form = said.record.text(Fact::Form).unwrap_or_default().lines();
+    if let Some(film) = form.find_map(|line| line.strip_prefix("companion_of=")) {
+        let film: ItemId = parsed(film, Message::term("item"))?;
+        replay.put(&ITEMS_BY_PAPER, &(said.item()?, film), &film)?;
+    }
     replay.put(&ITEMS, &said.item()?, &row)
 }
 

@@ -500,6 +500,7 @@ fn item(row: &ItemRow) -> KeptItem {
         let first = values.iter().find(|value| value.seq == row.seq)?;
         Some((name.clone(), first.value.clone()))
     });
+    let as_sealed = row.as_sealed();
     KeptItem {
         retention: row.retention.clone(),
         seq: row.seq,
@@ -507,8 +508,8 @@ fn item(row: &ItemRow) -> KeptItem {
         unit: row.description.unit.clone(),
         device: row.description.device.clone(),
         activity: row.description.activity.clone(),
-        recorded_start: row.description.recorded_start,
-        recorded_end: row.description.recorded_end,
+        recorded_start: as_sealed.recorded_start,
+        recorded_end: as_sealed.recorded_end,
         first_labels: labels_digest(&first.collect()),
         labels,
         quarantined: row.quarantined,

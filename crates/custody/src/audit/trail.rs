@@ -18,18 +18,15 @@ use crate::{
     },
     field::{
         activity::{self, ACTIVITIES, row::ActivityRow},
-        device::{self, DEVICE_ENTRIES, row::DeviceEntry},
-        interruption,
+        device, interruption,
     },
     inspection::consequence,
     item::{ITEMS, RECORDS_BY_ITEM},
+    keeping::shared,
 };
 
 /// Most records of one trail: what has more is followed item by item.
 const RECORDS_MAX: usize = 50_000;
-
-/// Entries that are looked through for the last time that a device changed hands.
-const ENTRIES_BACK_MAX: u64 = 1000;
 
 /// The records of a trail, and what was late or stands open.
 #[derive(Clone, Debug, Default)]
@@ -46,12 +43,13 @@ pub struct Trail {
 pub fn of_item(rows: &(impl Rows + ?Sized), id: ItemId, now: UnixMillis) -> Result<Trail, Stop> {
     let mut trail = Trail::default();
     trail.add_item(rows, id)?;
-    let Some(about) = ITEMS.read(rows, &id)?.map(|row| row.description) else { return Ok(trail) };
-    let activity = about.activity.map(|activity| ACTIVITIES.read(rows, &activity)).transpose()?.flatten();
-    if let Some(activity) = activity {
+    let Some(item) = ITEMS.read(rows, &id)? else { return Ok(trail) };
+    trail.open = figures::of_item(rows, id, &item, now)?;
+    for activity in shared::current_activities(rows, id, &item)? {
+        let Some(activity) = ACTIVITIES.read(rows, &activity)? else { continue };
         trail.add_activity(rows, &activity)?;
         let open = figures::of_activity(rows, &activity, now)?;
-        trail.open = open.into_iter().filter(|one| one.item.is_none_or(|item| item == id)).collect();
+        trail.open.extend(open.into_iter().filter(|one| one.item.is_none_or(|item| item == id)));
     }
     trail.open.retain(|one| one.figure.stands_open());
     Ok(trail)
@@ -118,27 +116,10 @@ impl Trail {
         from: UnixMillis,
         to: UnixMillis,
     ) -> Result<(), Stop> {
-        let count = device::custody(rows, device)?.entries;
-        let entry = |number: u64| -> Result<DeviceEntry, RowError> {
-            let missing =
-                || RowError::Corrupt { table: DEVICE_ENTRIES.name, detail: format!("{device} lacks {number}") };
-            DEVICE_ENTRIES.read(rows, &(device.clone(), number))?.ok_or_else(missing)
-        };
-        // Entries are in the order of time: the first one after `from` is found by halving.
-        let (mut low, mut high) = (0, count);
-        while low < high {
-            let middle = low + (high - low) / 2;
-            if entry(middle)?.at <= from { low = middle + 1 } else { high = middle }
-        }
-        for number in (low.saturating_sub(ENTRIES_BACK_MAX)..low).rev() {
-            let before = entry(number)?;
-            if before.moved_to.is_some() {
-                self.records.insert(before.seq);
-                break;
-            }
-        }
+        let (count, low) = device::history::first_after(rows, device, from)?;
+        self.records.extend(device::history::last_move_before(rows, device, low)?.map(|entry| entry.seq));
         for number in low..count {
-            let entry = entry(number)?;
+            let entry = device::history::entry(rows, device, number)?;
             if entry.at > to {
                 break;
             }

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | 1 | Records hold English sentences. |
 //! | 2 | Records hold message ids with arguments, so that wording is no part of the rules. |
-//! | 3 | Losses are marked, recovered or written off. A restore voids approvals and freezes disposal. Disks can change nodes. |
+//! | 3 | Losses are marked, recovered or written off. A restore voids approvals and freezes disposal. Disks can change nodes. Items have media facts and corrections. |
 
 use strongroom_types::{
     Message, Refusal, msg,
@@ -27,6 +27,12 @@ impl Rules {
     /// Whether these rules know losses, the freeze after a restore, and their commands.
     #[must_use]
     pub const fn tracks_losses(self) -> bool {
+        self.0 >= 3
+    }
+
+    /// Whether these rules know media facts, and go by the time of a recording where earlier ones went by its seal.
+    #[must_use]
+    pub const fn knows_media(self) -> bool {
         self.0 >= 3
     }
 

@@ -16,6 +16,7 @@ use strongroom_types::{
 };
 
 use crate::{
+    base::rules::Rules,
     base::{
         check::{self, check_text, refuse_future, required},
         cluster::newest_first,
@@ -423,8 +424,10 @@ pub fn read(rows: &(impl Rows + ?Sized), id: &ActivityId) -> Result<ActivityRow,
 pub struct Attached {
     /// Every item that was ever attached, also detached ones and those of other units.
     pub rows: Vec<(ItemId, AttachedRow)>,
-    /// Those that count as recordings of the activity.
+    /// Those that count as recordings of the activity, photos included.
     pub recordings: Vec<Recording>,
+    /// Those of them that are film or sound: only they are recorded time.
+    pub timed: Vec<Recording>,
     /// False if there are more items than were read.
     pub whole: bool,
 }
@@ -436,8 +439,9 @@ pub fn recordings(rows: &(impl Rows + ?Sized), activity: &ActivityRow) -> Result
         let start = key.len().saturating_sub(16);
         let id = ItemId::try_from(&key[start..])
             .map_err(|error| RowError::Corrupt { table: ACTIVITY_ITEMS.name, detail: error.to_string() })?;
-        if row.detached.is_none() {
-            attached.recordings.extend(recorded(rows, activity, id)?);
+        if let Some((recording, has_length)) = recorded(rows, activity, id)?.filter(|_| row.detached.is_none()) {
+            attached.recordings.push(recording);
+            attached.timed.extend(has_length.then_some(recording));
         }
         attached.rows.push((id, row));
     }
@@ -451,16 +455,21 @@ pub fn recording_of(
     item: ItemId,
 ) -> Result<Option<Recording>, RowError> {
     match ACTIVITY_ITEMS.read(rows, &(activity.id.clone(), item))? {
-        Some(row) if row.detached.is_none() => recorded(rows, activity, item),
+        Some(row) if row.detached.is_none() => Ok(recorded(rows, activity, item)?.map(|(recording, _)| recording)),
         Some(_) | None => Ok(None),
     }
 }
 
-/// Items of another unit, items in quarantine and papers from a desk do not count.
-fn recorded(rows: &(impl Rows + ?Sized), activity: &ActivityRow, id: ItemId) -> Result<Option<Recording>, RowError> {
+/// With whether it is film or sound. Items of another unit, items in quarantine, companions and papers from a desk do not count.
+fn recorded(
+    rows: &(impl Rows + ?Sized),
+    activity: &ActivityRow,
+    id: ItemId,
+) -> Result<Option<(Recording, bool)>, RowError> {
     let Some(item) = ITEMS.read(rows, &id)? else { return Ok(None) };
     if item.quarantined
         || item.description.device.is_desk()
+        || item.description.is_companion()
         || !unit::same(rows, &item.description.unit, &activity.unit)?
     {
         return Ok(None);
@@ -469,7 +478,7 @@ fn recorded(rows: &(impl Rows + ?Sized), activity: &ActivityRow, id: ItemId) -> 
     let start = times.corrected(item.description.recorded_start);
     // The device's clock was set back while it recorded: the length is unknown, so only the start counts.
     let end = times.corrected(item.description.recorded_end).max(start);
-    Ok(Some(Recording { item: id, start, end }))
+    Ok(Some((Recording { item: id, start, end }, item.description.has_length())))
 }
 
 /// A finding if the recording began after the activity's end 事后补录. The earliest end that was ever given counts.
@@ -484,6 +493,12 @@ pub(crate) fn facts(id: &ActivityId, unit: &UnitId) -> BTreeMap<Fact, Value> {
 }
 
 fn times_at_seal(rows: &(impl Rows + ?Sized), about: &Description) -> Result<ItemTimesRow, RowError> {
+    if Rules::read(rows)?.knows_media() {
+        let clock = device::history::clock_of(rows, &about.device, about.recorded_end.max(about.recorded_start))?;
+        let times = ItemTimesRow { clock, ..ItemTimesRow::default() };
+        let user = device::history::holder_at(rows, &about.device, times.corrected(about.recorded_start))?;
+        return Ok(ItemTimesRow { user, ..times });
+    }
     let device = device::custody(rows, &about.device)?;
     let user = match device.place {
         Place::Person(holder) => Some(holder),

@@ -202,6 +202,24 @@ pub fn label(rules: &IngestDeadlines, activity: &ActivityRow, recorded: Option<U
     Some(Deadline { warnings, ..counted(activity, &[due.start], recorded, after(due.hours)) })
 }
 
+/// When an item without an activity must be ingested and labelled: as if an activity had ended with it.
+#[must_use]
+pub fn of_item(rules: &IngestDeadlines, ended: UnixMillis, seq: RecordSeq) -> (Option<Deadline>, Option<Deadline>) {
+    let at = |due| Deadline {
+        first: due,
+        current: due,
+        earliest: due,
+        usual: due,
+        seq,
+        warnings: Vec::new(),
+        assumed: true,
+    };
+    (
+        rules.due.map(|due| at(usual_due(due, ended))),
+        rules.label.as_ref().map(|due| at(ended.plus_ms(due.hours * HOUR_MS))),
+    )
+}
+
 /// State at `now` of something that was done at `done`, or is not done yet.
 #[must_use]
 pub fn standing(deadline: Option<&Deadline>, done: Option<UnixMillis>, now: UnixMillis) -> Standing {

@@ -17,6 +17,7 @@
 //! A device that may hold a state secret is not docked but sealed in an envelope, wherever it is. Only the secrecy
 //! office brings it back to the store (requirements B10).
 
+pub mod history;
 pub mod row;
 
 use std::collections::BTreeMap;
@@ -382,21 +383,26 @@ pub(crate) fn dock(decision: &mut Decision<'_>, command: &DockDevice) -> Result<
     }
     let (device, mut row) = own(decision, &who, &command.device)?;
     let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceCheck)?;
-    required(msg!("the-device-clock-reference"), &docking.against, &rule)?;
+    if docking.offset_ms.is_some() {
+        required(msg!("the-device-clock-reference"), &docking.against, &rule)?;
+    }
+    for text in docking.at_station.iter().flat_map(|said| [&said.id, &said.bay, &docking.against]) {
+        check_text(Message::term("docking"), text)?;
+    }
     looked(decision, &command.device, &mut row, (docking.un_ingested, None), &rule)?;
     let mut findings = Vec::new();
-    if docking.offset_ms.unsigned_abs() > CLOCK_OFFSET_MS_MAX {
+    if docking.offset_ms.is_some_and(|offset_ms| offset_ms.unsigned_abs() > CLOCK_OFFSET_MS_MAX) {
         findings.push("CLOCK_OFFSET".to_owned());
     }
     if docking.shows_time == Some(false) {
         findings.push("TIME_NOT_SHOWN".to_owned());
     }
     let mut facts = facts(&command.device, &device);
-    facts.insert(Fact::ClockOffset, docking.offset_ms.to_string().into());
+    facts.extend(docking.offset_ms.map(|offset_ms| (Fact::ClockOffset, offset_ms.to_string().into())));
     facts.insert(Fact::UnIngested, docking.un_ingested.into());
     finding_fact(&mut facts, &findings);
-    row.clock = Some(ClockOffset {
-        offset_ms: docking.offset_ms,
+    row.clock = docking.offset_ms.map(|offset_ms| ClockOffset {
+        offset_ms,
         measured_at: decision.wall,
         against: docking.against.clone(),
         entry: row.entries,

@@ -341,7 +341,7 @@ fn check_voice_note(
 fn resumed(decision: &Decision<'_>, activity: &ActivityRow, at: UnixMillis) -> Result<bool, Stop> {
     let recordings = activity::recordings(&*decision.rows, activity)?;
     let begins_after = |recording: &Recording| recording.start.plus_ms(GAP_TOLERANCE_MS) >= at;
-    Ok(recordings.recordings.iter().any(begins_after))
+    Ok(if decision.rules.knows_media() { recordings.timed } else { recordings.recordings }.iter().any(begins_after))
 }
 
 fn interruption_facts(command: &RecordInterruption, activity: &ActivityRow) -> BTreeMap<Fact, Value> {

@@ -9,6 +9,7 @@ use strongroom_types::{
 };
 
 use crate::{
+    base::rules::Rules,
     field::{
         activity::{self, ACTIVITIES, row::Officer},
         deadline::IngestDeadlines,
@@ -17,6 +18,9 @@ use crate::{
     keeping::shared,
     registers::unit::UNITS,
 };
+
+/// What labels and registers say of an end or a length that nobody knows.
+pub const UNKNOWN: &str = "不明";
 
 /// The known labels of an item, under the names that profiles have for them.
 ///
@@ -38,7 +42,15 @@ pub fn of(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<BTr
     if let Some(user) = &times.user {
         known.extend([("officer", user.to_string()), ("user_identity", user.to_string())]);
     }
-    for activity in shared::activities_of(rows, id, item)? {
+    let activities = if Rules::read(rows)?.knows_media() {
+        if about.has_length() && about.length_ms().is_none() {
+            known.insert("rec_end", UNKNOWN.to_owned());
+        }
+        shared::current_activities(rows, id, item)?
+    } else {
+        shared::activities_of(rows, id, item)?.into_iter().collect()
+    };
+    for activity in activities {
         let Some(row) = ACTIVITIES.read(rows, &activity)? else { continue };
         let each = |part: fn(&Officer) -> String| row.officers.iter().map(part).collect::<Vec<_>>().join("、");
         let officers = each(|officer| format!("{} {}", officer.name, officer.certificate));
@@ -72,7 +84,7 @@ pub fn untyped(
     let has = |name: &String| newest(name).is_some_and(|label| !label.value.trim().is_empty());
     let mut fields = rules.labels_required.iter().filter(|field| !has(&field.name) && !has(&field.words)).peekable();
     let mut untyped = Untyped::default();
-    if fields.peek().is_none() || item.description.derived.is_some() {
+    if fields.peek().is_none() || item.description.derived.is_some() || item.description.is_companion() {
         return Ok(untyped);
     }
     let mut known = of(rows, id, item)?;

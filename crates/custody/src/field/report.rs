@@ -99,8 +99,9 @@ pub fn of(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: UnixMillis) 
     let rules = deadline::of_profile(&in_force::profile_of(rows, &activity.unit)?);
     let (interruptions, exemptions) = interruption::of_activity(rows, activity)?;
     let attached = activity::recordings(rows, activity)?;
-    let recordings = attached.recordings;
-    let recorded = recordings.iter().map(|recording| recording.end).max();
+    let (recordings, timed) = (attached.recordings, attached.timed);
+    // The end of a log says nothing of the activity.
+    let recorded = timed.iter().map(|film| film.end).chain(recordings.iter().map(|any| any.start)).max();
     let (ingest_due, label_due) =
         (deadline::ingest(&rules, activity, recorded), deadline::label(&rules, activity, recorded));
     let due = (ingest_due.as_ref(), label_due.as_ref());
@@ -109,11 +110,11 @@ pub fn of(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: UnixMillis) 
     for (id, row) in attached.rows {
         items.extend(item_report(rows, activity, (id, row), counts.contains(&id), (&rules, due), now)?);
     }
-    let gaps = gaps_of(activity, &recordings, &interruptions);
+    let gaps = gaps_of(activity, &timed, &interruptions);
     let preservation = preservation(activity, &recordings, &gaps, &exemptions, attached.whole);
     let ingest = whole_standing(ingest_due.as_ref(), &items, explained(activity, &exemptions), now);
     let missing_angles = missing_angles(activity, &items);
-    let findings = findings(activity, &recordings, &exemptions, &missing_angles, preservation);
+    let findings = findings(activity, &timed, &exemptions, &missing_angles, preservation);
     Ok(ActivityReport {
         items,
         gaps,

@@ -9,37 +9,35 @@ use minicbor::bytes::ByteVec;
 use strongroom_profile::{act::Act, words::check_label_name};
 use strongroom_types::{
     ChunkIndex, EraseList, EraseTarget, ItemId, MediaType, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal,
-    Role, UnixMillis, UploadEpoch, VolumeId, limits, msg,
+    Role, UnixMillis, UploadEpoch, VolumeId, limits,
+    media_facts::{CODECS_MAX, FORMAT_BYTES_MAX, PATH_BYTES_MAX},
+    msg,
     rows::{Key, RowError, Rows, Table},
 };
 
 use crate::{
     base::{
-        check::{self, check_text},
-        clock::{self, ClockRow},
-        cluster::{COUNTERS, CountersRow, newest_first},
+        check::check_text,
+        clock,
+        cluster::{COUNTERS, CountersRow},
         record::{Fact, Value},
         step::Stop,
     },
     disposal::erasure,
-    field::{activity, long_term, naming},
-    ingest::derivation,
+    ingest::{derivation, seal::seal_item, statement},
     item::loss::{COPIES, LOSSES},
     item::{
-        Description, ITEM_KEYS, ITEMS, ITEMS_BY_UNIT, ItemRow, LabelValue, UploadEnd, index,
+        Description, ITEM_KEYS, ITEMS, ItemRow, UploadEnd,
         manifest::{self, MANIFEST, ManifestRun, ManifestStep},
         recording::{RECORDINGS, recording},
-        sealed, sm3,
+        sealed,
         tombstone::{self, Tombstone},
     },
-    keeping::retention,
     registers::{
         access::{PrincipalRow, role_refused, within_unit},
         decision::Decision,
-        equipment::{DEVICES, DeviceRow},
-        unit::{self, UNITS},
+        unit::UNITS,
     },
-    rulebook::in_force::{ProfileRow, newest_profile},
 };
 
 /// Open uploads.
@@ -184,9 +182,6 @@ pub struct ExpireUploads {
     pub limit: u32,
 }
 
-/// An earlier device time (before 2001 in Beijing) is that of a clock that was never set: they begin in 1970, 1980 or 2000.
-const DEVICE_TIME_MIN: UnixMillis = UnixMillis(978_278_400_000);
-
 /// Opens an upload for a station's unit. Its epoch 0 belongs to the first stream at the node that took the call.
 pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenUpload) -> Result<ItemId, Stop> {
     let station = decision.authorize(Act::UploadOpen)?;
@@ -297,6 +292,9 @@ fn repeated(
 ) -> Result<(ItemId, RecordSeq, UnixMillis), Stop> {
     let item = sealed(&*decision.rows, before)?;
     if row.repeats.is_none() {
+        if decision.rules.knows_media() && row.recovers.is_none() {
+            statement::note_repeat(decision, (before, item.clone()), &row.description, &row.opened_by);
+        }
         if decision.rules.tracks_losses() && ITEM_KEYS.read(&*decision.rows, &upload)?.is_some() {
             COPIES.write(decision.rows, &before, &(before, upload));
         }
@@ -540,6 +538,14 @@ fn check_description(description: &Description) -> Result<(), Refusal> {
         check_label_name(name)?;
         check_text(Message::text(name), value)?;
     }
+    if let Some(facts) = &description.facts
+        && (facts.codecs.len() > CODECS_MAX
+            || facts.path.len() > PATH_BYTES_MAX
+            || facts.codecs.iter().chain([&facts.container]).any(|name| name.len() > FORMAT_BYTES_MAX))
+    {
+        let message = msg!("media-facts-too-long", codecs = CODECS_MAX, name = FORMAT_BYTES_MAX, path = PATH_BYTES_MAX);
+        return Err(Refusal::invalid(message));
+    }
     if let Some(proof) = &description.device_proof {
         check_label_name(&proof.scheme)?;
         if proof.value.is_empty() || proof.value.len() > limits::TEXT_BYTES_MAX {
@@ -653,55 +659,12 @@ fn sealed_before(
         let (message, remedy) = (msg!("copy-differs-from-item", item), msg!("hint-copy-must-be-original"));
         return Err(Refusal::new(Reason::DigestMismatch, "G1", message, remedy).into());
     }
-    let Some(id) = RECORDINGS.read(rows, &recording(description, original))? else { return Ok(None) };
-    Ok(ITEMS.read(rows, &id)?.map(|_| id))
-}
-
-/// Writes the item, its retention and its record.
-fn seal_item(
-    decision: &mut Decision<'_>,
-    item: ItemId,
-    description: Description,
-    original: UploadEnd,
-    station: &PrincipalRow,
-) -> Result<(ItemId, RecordSeq, UnixMillis), Stop> {
-    let clock = clock::read(decision.rows)?;
-    let sealed_at = decision.wall;
-    let (version, profile) = profile_of(decision.rows, &description)?;
-    let seq = decision.next_seq();
-    let device = DEVICES.read(decision.rows, &description.device)?;
-    let quarantined = device.is_none() && !description.device.is_desk();
-    let mut findings = findings(&description, &clock, sealed_at, device.as_ref());
-    findings.extend(activity::findings_at_seal(decision.rows, &description, &profile.profile, sealed_at)?);
-    let row = ItemRow {
-        labels: first_labels(&description, station, seq),
-        findings,
-        retention: retention::at_seal(&profile, version, clock.start(sealed_at)),
-        sent_by: station.id.clone(),
-        description,
-        original,
-        sealed_at,
-        seq,
-        quarantined,
-    };
-    derivation::note_seal(decision.rows, station, item, &row)?;
-    ITEMS.write(decision.rows, &item, &row);
-    RECORDINGS.write(decision.rows, &recording(&row.description, &row.original), &item);
-    activity::note_seal(decision.rows, item, &row, &profile.profile)?;
-    naming::number(decision.rows, item, &row, &profile.profile)?;
-    ITEMS_BY_UNIT.write(decision.rows, &(row.description.unit.clone(), newest_first(seq.0)), &item);
-    index::add(decision.rows, item, &row);
-    if let Some(source) = &profile.profile.sm3 {
-        sm3::queue(decision.rows, item, &source.rule);
+    if let Some(id) = RECORDINGS.read(rows, &recording(description, original))?
+        && ITEMS.read(rows, &id)?.is_some()
+    {
+        return Ok(Some(id));
     }
-    count(decision.rows, |counters| counters.items += 1)?;
-    let floor = profile.profile.floor.as_ref();
-    let rule = floor.map_or_else(|| profile.profile.open_floor_rule(), |floor| (&floor.source).into());
-    let facts = seal_facts(decision, &row)?;
-    let texts: Vec<_> = row.description.labels.values().map(String::as_str).collect();
-    long_term::look_at_item(decision, (item, &row), &texts, &profile.profile)?;
-    decision.record(Act::ItemSeal, rule, vec![item], facts);
-    Ok((item, seq, sealed_at))
+    Ok(statement::same_recording(rows, description, original)?)
 }
 
 fn stream_facts(row: &UploadRow) -> BTreeMap<Fact, Value> {
@@ -710,99 +673,6 @@ fn stream_facts(row: &UploadRow) -> BTreeMap<Fact, Value> {
         (Fact::Node, row.gateway.to_string().into()),
         (Fact::Count, u64::from(row.epoch.0).into()),
     ])
-}
-
-fn profile_of(rows: &dyn Rows, description: &Description) -> Result<(u64, ProfileRow), Stop> {
-    // A station may name a unit that has ended since: its successor's profile governs what it sends.
-    newest_profile(rows, &unit::current(rows, &description.unit)?.profile)
-}
-
-fn first_labels(
-    description: &Description,
-    station: &PrincipalRow,
-    seq: RecordSeq,
-) -> BTreeMap<String, Vec<LabelValue>> {
-    let value = |value: &String| vec![LabelValue { value: value.clone(), by: station.id.clone(), seq }];
-    description.labels.iter().map(|(name, text)| (name.clone(), value(text))).collect()
-}
-
-/// Findings never refuse: footage is taken as it comes, and what is odd about it is written beside it.
-fn findings(
-    description: &Description,
-    clock: &ClockRow,
-    sealed_at: UnixMillis,
-    device: Option<&DeviceRow>,
-) -> Vec<String> {
-    let mut findings = Vec::new();
-    let (start, end) = (description.recorded_start, description.recorded_end);
-    if start.max(end) > sealed_at.max(clock.t) || start.min(end) < DEVICE_TIME_MIN {
-        findings.push("CLOCK_FAULT".to_owned());
-    }
-    if end < start {
-        findings.push("CLOCK_SET_BACK".to_owned());
-    }
-    match device {
-        None if description.device.is_desk() => {}
-        None => findings.push("UNREGISTERED_DEVICE".to_owned()),
-        Some(device) if !device.device_type.records() => findings.push("DEVICE_DOES_NOT_RECORD".to_owned()),
-        Some(_) => {}
-    }
-    findings
-}
-
-fn seal_facts(decision: &Decision<'_>, row: &ItemRow) -> Result<BTreeMap<Fact, Value>, Stop> {
-    let cluster = decision.cluster()?;
-    let mut facts = BTreeMap::from([
-        (Fact::Cluster, Value::from(cluster.cluster.as_bytes().as_slice())),
-        (Fact::SizeBytes, row.original.size_bytes.into()),
-        (Fact::Blake3, row.original.blake3.as_bytes().as_slice().into()),
-        (Fact::Sha256, row.original.sha256.as_bytes().as_slice().into()),
-        (Fact::Device, row.description.device.as_str().into()),
-        (Fact::Unit, row.description.unit.as_str().into()),
-        (Fact::FileName, row.description.file_name.as_str().into()),
-        (Fact::RecordedStart, row.description.recorded_start.into()),
-        (Fact::RecordedEnd, row.description.recorded_end.into()),
-        (Fact::RetentionStart, row.retention.start.into()),
-        (Fact::Profile, format!("{}@{}", row.retention.profile, row.retention.version).into()),
-        (Fact::SealedAt, row.sealed_at.into()),
-        (Fact::Policy, cluster.policy_digest.as_slice().into()),
-    ]);
-    if let Some(until) = row.retention.floor_until {
-        facts.insert(Fact::FloorUntil, until.into());
-    }
-    if let Some(bytes) = &row.description.file_name_bytes {
-        facts.insert(Fact::FileNameBytes, bytes.as_slice().into());
-    }
-    if let Some(media_type) = row.description.media_type {
-        facts.insert(Fact::MediaType, media_type.name().into());
-    }
-    if let Some(proof) = &row.description.device_proof {
-        facts.insert(Fact::DeviceScheme, proof.scheme.as_str().into());
-        facts.insert(Fact::DeviceProof, proof.value.as_slice().into());
-    }
-    if let Some(derived) = &row.description.derived {
-        facts.insert(Fact::DerivedFrom, derived.from.as_bytes().as_slice().into());
-        facts.insert(Fact::Method, derived.method.name().into());
-        facts.insert(Fact::Tool, derived.tool.as_str().into());
-        facts.insert(Fact::Request, derived.request.into());
-    }
-    if let Some(activity) = &row.description.activity {
-        facts.insert(Fact::Activity, activity.as_str().into());
-    }
-    if !row.description.labels.is_empty() {
-        // The digest alone: receipts carry this record, and labels name people.
-        facts.insert(Fact::LabelsDigest, check::labels_digest(&row.description.labels).as_slice().into());
-    }
-    if row.quarantined {
-        facts.insert(Fact::Quarantined, true.into());
-    }
-    if cluster.trial {
-        facts.insert(Fact::Trial, true.into());
-    }
-    if !row.findings.is_empty() {
-        facts.insert(Fact::Finding, row.findings.join(" ").into());
-    }
-    Ok(facts)
 }
 
 fn write_upload(rows: &mut dyn Rows, item: ItemId, row: &UploadRow) {
@@ -814,7 +684,7 @@ fn remove_upload_index(rows: &mut dyn Rows, item: ItemId, row: &UploadRow) {
     UPLOADS_BY_PROGRESS.remove(rows, &(row.progress_at, item));
 }
 
-fn count(rows: &mut dyn Rows, change: impl FnOnce(&mut CountersRow)) -> Result<(), RowError> {
+pub(super) fn count(rows: &mut dyn Rows, change: impl FnOnce(&mut CountersRow)) -> Result<(), RowError> {
     let mut counters = COUNTERS.read(rows, &())?.unwrap_or_default();
     change(&mut counters);
     COUNTERS.write(rows, &(), &counters);

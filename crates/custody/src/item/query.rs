@@ -58,8 +58,10 @@ impl HoldQuery {
         activities: impl IntoIterator<Item = &'a ActivityId>,
     ) -> Result<bool, RowError> {
         let about = &item.description;
-        let latest = about.recorded_start.max(about.recorded_end).max(item.sealed_at);
-        let earliest = about.recorded_start.min(about.recorded_end).min(item.sealed_at);
+        let others = item.statements.iter().flat_map(|statement| [statement.start, statement.end]);
+        let times = others.chain([about.recorded_start, about.recorded_end]);
+        let (earliest, latest) =
+            times.fold((item.sealed_at, item.sealed_at), |(min, max), at| (min.min(at), max.max(at)));
         let covers = self.unit.as_ref().is_none_or(|unit| about.unit == *unit)
             && self.device.as_ref().is_none_or(|device| about.device == *device)
             && self.activity.as_ref().is_none_or(|wanted| activities.into_iter().any(|activity| activity == wanted))

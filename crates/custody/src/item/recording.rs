@@ -8,13 +8,21 @@ use strongroom_types::{
 use crate::item::{Description, UploadEnd};
 
 const RECORDING_DOMAIN: &[u8] = b"strongroom recording 1\n";
+const CONTENT_DOMAIN: &[u8] = b"strongroom content 1\n";
 
-/// Sealed items by what makes their recordings known again ([`recording`]).
+/// Sealed items by what makes their recordings known again: [`recording`], and from rules version 3 on [`content`].
 pub const RECORDINGS: Table<RecordingDigest, ItemId> = Table::new(59, "recordings");
 
-/// The digest by which a recording is recognised when it is uploaded again, by the same station or another. It covers
-/// the bytes, and what the sender said of them: device, unit, file name, times, activity, labels and the device's
-/// signature. If any of that differs, the copy becomes an item of its own, so that nothing that was said is lost.
+/// The digest of a device's bytes, whatever was said of them. Empty files, papers and derived items have none.
+#[must_use]
+pub fn content(description: &Description, original: &UploadEnd) -> Option<RecordingDigest> {
+    let known_by = encode(&(original, &description.device, &description.unit));
+    let digest = blake3::Hasher::new().update(CONTENT_DOMAIN).update(&known_by).finalize();
+    (original.size_bytes > 0 && !description.device.is_desk()).then(|| RecordingDigest::new(*digest.as_bytes()))
+}
+
+/// The digest of the bytes and of all that the sender said of them: device, unit, file name, times, activity, labels and
+/// the device's signature.
 #[must_use]
 pub fn recording(description: &Description, original: &UploadEnd) -> RecordingDigest {
     let Description { device, unit, file_name, file_name_bytes, recorded_start, recorded_end, .. } = description;

@@ -79,6 +79,24 @@ pub fn activities_of(
     Ok(item.description.activity.iter().cloned().chain(attached).collect())
 }
 
+/// Activities that an item is in now: those that it was sent with or attached to, and not taken out of.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn current_activities(
+    rows: &(impl Rows + ?Sized),
+    id: ItemId,
+    item: &ItemRow,
+) -> Result<Vec<ActivityId>, RowError> {
+    let mut current = Vec::new();
+    for activity in activities_of(rows, id, item)? {
+        if ACTIVITY_ITEMS.read(rows, &(activity.clone(), id))?.is_some_and(|row| row.detached.is_none()) {
+            current.push(activity);
+        }
+    }
+    Ok(current)
+}
+
 /// The keeping of an activity; empty if nothing was set.
 ///
 /// # Errors

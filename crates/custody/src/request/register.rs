@@ -15,6 +15,7 @@ use strongroom_types::{
 };
 
 use crate::{
+    base::rules::Rules,
     base::{
         check::{check_text, every},
         step::Stop,
@@ -22,6 +23,7 @@ use crate::{
     field::{activity::ACTIVITIES, known as labels},
     item::{ITEMS, ItemRow},
     keeping::hold::{self, HOLDS, HoldScope, HoldState, PlaceHold},
+    keeping::shared,
     registers::{access::PRINCIPALS, decision::Decision, equipment::DEVICES, unit::UNITS},
     request::{self, RequestRow, session::SessionRow},
 };
@@ -150,12 +152,22 @@ fn of_recording(
     // These are labels, too, and have the same values there.
     let mut fields = labels::of(rows, id, item)?;
     fields.retain(|field, _| ["device_no", "officers", "rec_start", "rec_end"].contains(field));
-    fields.insert("duration", length(about.recorded_end.since_ms(about.recorded_start)));
+    let knows_media = Rules::read(rows)?.knows_media();
+    let duration = match about.length_ms() {
+        None if knows_media => if about.has_length() { labels::UNKNOWN } else { "—" }.to_owned(),
+        known => length(known.unwrap_or(0)),
+    };
+    fields.insert("duration", duration);
     let ending = about.file_name.rsplit_once('.').map(|(_, ending)| ending.to_uppercase());
     fields.extend(ending.map(|ending| ("format", ending)));
     let device = DEVICES.read(rows, &about.device)?;
     fields.extend(device.map(|device| ("brand_model", device.brand_model)));
-    let activity = about.activity.as_ref().map(|activity| ACTIVITIES.read(rows, activity)).transpose()?.flatten();
+    let current = if knows_media {
+        shared::current_activities(rows, id, item)?.into_iter().next()
+    } else {
+        about.activity.clone()
+    };
+    let activity = current.as_ref().map(|activity| ACTIVITIES.read(rows, activity)).transpose()?.flatten();
     if let Some(activity) = activity {
         fields.insert("place", activity.place);
         // The first officer records.

@@ -18,11 +18,7 @@ use crate::{
         deadline, known,
     },
     item::ItemRow,
-    keeping::{
-        self, Class,
-        case::CASES_BY_ITEM,
-        shared::{self, ACTIVITY_ITEMS},
-    },
+    keeping::{self, Class, case::CASES_BY_ITEM, shared},
     registers::unit,
     rulebook::in_force::newest_profile,
 };
@@ -120,10 +116,8 @@ impl Card {
 
     pub(super) fn of(rows: &dyn Rows, id: ItemId, item: &ItemRow, times: &ItemTimesRow) -> Result<Self, RowError> {
         let mut lines = own_lines(item, times);
-        for activity in shared::activities_of(rows, id, item)? {
-            if ACTIVITY_ITEMS.read(rows, &(activity.clone(), id))?.is_some_and(|row| row.detached.is_none()) {
-                lines.extend(activity_lines(rows, &activity, item)?);
-            }
+        for activity in shared::current_activities(rows, id, item)? {
+            lines.extend(activity_lines(rows, &activity, item)?);
         }
         let cases = CASES_BY_ITEM.scan(rows, &id, None, limits::CARD_LINES_MAX)?;
         lines.extend(cases.iter().map(|(_, case)| line(Field::Case, case.as_str())));
@@ -168,7 +162,7 @@ impl Position {
         Self(Self::first_of(at).0 | u128::from(newest_first(item.seq.0)))
     }
 
-    /// By the corrected start of the recording. The correction is fixed at the seal, so a card never moves.
+    /// By the corrected start of the recording. The offset is fixed at the seal, so a card moves only when the start is corrected.
     pub(super) fn of_card(rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<(Self, ItemTimesRow), RowError> {
         let times = activity::times(rows, id)?;
         Ok((Self::of(times.corrected(item.description.recorded_start), item), times))

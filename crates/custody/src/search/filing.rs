@@ -131,8 +131,17 @@ pub(crate) fn touched(
 /// Done after the changes of a command are written.
 pub(crate) fn refile(rows: &mut dyn Rows, touched: Touched) -> Result<(), RowError> {
     let mut dropped = BTreeMap::new();
+    let mut steps = Vec::new();
     for (id, before) in touched {
         let after = ITEMS.read(rows, &id)?;
+        let start = |row: &Option<ItemRow>| row.as_ref().map(|row| row.description.recorded_start);
+        if start(&before).zip(start(&after)).is_some_and(|(was, is)| was != is) {
+            // The card leaves its position, and is filed at another.
+            steps.push((id, before.clone(), None));
+        }
+        steps.push((id, before, after));
+    }
+    for (id, before, after) in steps {
         let Some(item) = after.as_ref().or(before.as_ref()) else { continue };
         let (position, times) = Position::of_card(rows, id, item)?;
         let key = (item.description.unit.clone(), position);

@@ -63,7 +63,8 @@ fn fault() -> Command {
 
 fn docking() -> Command {
     let docking = Docking {
-        offset_ms: 0,
+        offset_ms: Some(0),
+        at_station: None,
         against: String::new(),
         battery_percent: None,
         free_bytes: None,

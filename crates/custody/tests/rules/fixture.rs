@@ -101,6 +101,7 @@ pub(crate) fn description(unit: &str) -> Description {
         media_type: None,
         device_proof: None,
         derived: None,
+        facts: None,
         file_name_bytes: None,
     }
 }
@@ -604,6 +605,7 @@ fn act_of(command: &Command) -> Act {
         Command::RestrictItem(restrict) if restrict.kind.is_some() => Act::ItemRestrict,
         Command::RestrictItem(_) => Act::ItemUnrestrict,
         Command::ClassifyItem(_) => Act::ItemClassify,
+        Command::CorrectItem(_) => Act::ItemCorrect,
         Command::ReleaseQuarantine(_) => Act::QuarantineRelease,
         Command::OpenCase(_) => Act::CaseOpen,
         Command::BindCase(_) => Act::CaseBind,
@@ -741,6 +743,7 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         Command::TriggerItem(trigger) => vec![trigger.item],
         Command::RestrictItem(restrict) => vec![restrict.item],
         Command::ClassifyItem(classify) => vec![classify.item],
+        Command::CorrectItem(correct) => vec![correct.item],
         Command::ReleaseQuarantine(release) => vec![release.item],
         Command::BindCase(bind) => bind.items.iter().take(limits::BATCH_ITEMS_MAX).copied().collect(),
         Command::PlaceHold(place) => place.scope.items.iter().take(limits::BATCH_ITEMS_MAX).copied().collect(),

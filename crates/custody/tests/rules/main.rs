@@ -14,6 +14,7 @@ mod derived;
 mod determinism;
 mod disposals;
 mod draws;
+mod facts;
 mod golden;
 mod holds;
 mod inboxes;

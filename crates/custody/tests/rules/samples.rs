@@ -32,6 +32,7 @@ use strongroom_custody::{
     ingest::{
         label::{LabelActivity, LabelItem},
         quarantine::ReleaseQuarantine,
+        statement::CorrectItem,
         upload::{ExpireUploads, ResumeUpload, Seal, SealOriginal},
     },
     inspection::{
@@ -190,6 +191,13 @@ pub(crate) fn of_clients() -> Vec<Command> {
         }),
         Command::RestrictItem(RestrictItem { item: item(8), kind: None, reason: "withdrawn".to_owned() }),
         Command::ClassifyItem(ClassifyItem { item: item(8), class: Class::TradeSecret, basis: "recipe".to_owned() }),
+        Command::CorrectItem(CorrectItem {
+            item: item(8),
+            start: Some(START),
+            end: None,
+            media_type: None,
+            reason: "8 hours late".to_owned(),
+        }),
         Command::ReleaseQuarantine(ReleaseQuarantine { item: item(8), reason: "ours".to_owned() }),
         Command::OpenCase(OpenCase {
             case: id("城罚〔2026〕1号"), unit: id("U1"), title: "占道经营".to_owned()
@@ -399,7 +407,8 @@ fn of_devices() -> Vec<Command> {
 
 pub(crate) fn docking(offset_ms: i64, un_ingested: u64) -> Docking {
     Docking {
-        offset_ms,
+        offset_ms: Some(offset_ms),
+        at_station: None,
         against: "station".to_owned(),
         battery_percent: Some(80),
         free_bytes: Some(1 << 33),
@@ -821,6 +830,7 @@ pub(crate) const fn number(command: &Command) -> u16 {
         Command::TriggerItem(_) => 22,
         Command::RestrictItem(_) => 23,
         Command::ClassifyItem(_) => 24,
+        Command::CorrectItem(_) => 420,
         Command::ReleaseQuarantine(_) => 25,
         Command::OpenCase(_) => 26,
         Command::BindCase(_) => 27,

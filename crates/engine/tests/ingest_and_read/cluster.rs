@@ -237,6 +237,7 @@ pub(crate) fn description() -> Description {
         media_type: None,
         device_proof: None,
         derived: None,
+        facts: None,
         file_name_bytes: None,
     }
 }

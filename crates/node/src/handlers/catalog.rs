@@ -26,6 +26,7 @@ use strongroom_custody::{
     },
     registers::equipment::DEVICES,
 };
+use strongroom_custody::{field::unassigned, ingest::statement::CorrectItem, item::Statement};
 use strongroom_profile::act::Act;
 use strongroom_proto::typed;
 use strongroom_proto::{
@@ -37,6 +38,11 @@ use strongroom_proto::{
     },
     convert,
 };
+use strongroom_proto::{
+    catalog::{CorrectItemRequest, ItemStatement},
+    ingest::MediaFacts as WireFacts,
+};
+use strongroom_types::media_facts::MediaFacts;
 use strongroom_types::{
     ActivityId, DeviceId, ItemId, MediaType, Message, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{MemoryRows, RowError, Rows},
@@ -105,6 +111,13 @@ service! { CatalogService, caller, asked;
         class: convert::one_of("class", &asked.class, Class::from_name, &Class::ALL.map(Class::name))?,
         basis: asked.basis,
     };
+    correct_item(CorrectItemRequest) records CorrectItem {
+        item: item_id(&asked.item_id)?,
+        start: convert::optional_instant("recorded_start_unix_ms", asked.recorded_start_unix_ms)?,
+        end: convert::optional_instant("recorded_end_unix_ms", asked.recorded_end_unix_ms)?,
+        media_type: convert::optional_parsed("media_type", &asked.media_type)?,
+        reason: asked.reason,
+    };
     release_quarantine(ReleaseQuarantineRequest) => {
         let item = item_id(&asked.item_id)?;
         let record_seq = caller.record(ReleaseQuarantine { item, reason: asked.reason }).await?;
@@ -130,7 +143,16 @@ fn show(look: &ReadContext<'_>, id: ItemId) -> Result<ShowItemResponse, Stop> {
             let hides = !item.restriction.is_empty() && !keeping::sees_restricted(&look.principal);
             let prompts = if hides { Vec::new() } else { long_term::prompts_of_item(look.rows, id, &row)? };
             let derived_item_ids = item::derived::made_of(look.rows, id)?.into_iter().map(Into::into).collect();
-            Item { derived_item_ids, prompts: prompts.into_iter().map(prompt).collect(), ..item }
+            let alone = unassigned::of(look.rows, id, &row, look.now()?)?.filter(|alone| alone.ingest_due.is_some());
+            let ingest_due_unix_ms = alone.as_ref().and_then(|alone| alone.ingest_due).map(|due| due.0);
+            let ingest = text(alone.map(|alone| alone.ingest.name()));
+            Item {
+                derived_item_ids,
+                ingest_due_unix_ms,
+                ingest,
+                prompts: prompts.into_iter().map(prompt).collect(),
+                ..item
+            }
         }
     };
     Ok(ShowItemResponse { item: Some(item) })
@@ -257,15 +279,15 @@ impl Filter {
         })
     }
 
-    fn fits(&self, id: ItemId, row: &ItemRow) -> bool {
+    fn fits(&self, id: ItemId, row: &ItemRow, activities: &[ActivityId]) -> bool {
         let about = &row.description;
         self.device.as_ref().is_none_or(|device| about.device == *device)
-            && self.activity.as_ref().is_none_or(|activity| about.activity.as_ref() == Some(activity))
+            && self.activity.as_ref().is_none_or(|activity| activities.contains(activity))
             && self.period.overlaps(&Recorded::of(id, row))
-            && (self.text.is_empty() || self.speaks_of(id, row))
+            && (self.text.is_empty() || self.speaks_of(id, row, activities))
     }
 
-    fn speaks_of(&self, id: ItemId, row: &ItemRow) -> bool {
+    fn speaks_of(&self, id: ItemId, row: &ItemRow, activities: &[ActivityId]) -> bool {
         let has = |text: &str| text.to_lowercase().contains(&self.text);
         let about = &row.description;
         has(&id.to_string())
@@ -273,7 +295,8 @@ impl Filter {
             || has(&row.original.sha256.to_string())
             || has(&about.file_name)
             || has(about.device.as_str())
-            || about.activity.as_ref().is_some_and(|activity| has(activity.as_str()))
+            || activities.iter().any(|activity| has(activity.as_str()))
+            || row.statements.iter().any(|statement| has(&statement.file_name))
             || row.labels.values().filter_map(|values| values.last()).any(|label| has(&label.value))
     }
 }
@@ -287,7 +310,7 @@ fn list(look: &ReadContext<'_>, asked: ListItemsRequest) -> Result<ListItemsResp
     let page = Page::of(asked.page_size, &asked.page_token);
     let mut show = |id: ItemId| -> Result<Option<Item>, Stop> {
         let row = ITEMS.read(look.rows, &id)?.ok_or_else(|| missing(id))?;
-        if !filter.fits(id, &row) {
+        if !filter.fits(id, &row, &shared::current_activities(look.rows, id, &row)?) {
             return Ok(None);
         }
         let item = item_message(look, &keepers, &mut names, id, &row)?;
@@ -429,8 +452,31 @@ pub(super) fn item_message(
         device_proof: about.device_proof.as_ref().map_or_else(Bytes::new, |proof| Bytes::copy_from_slice(&proof.value)),
         device_type: text(device.map(|device| device.device_type.name())),
         prompts: Vec::new(),
+        activity_ids: texts(shared::current_activities(look.rows, id, row)?),
+        length_ms: about.length_ms(),
+        media: Some(media(row, hides)),
+        other_statements: row.statements.iter().map(|statement| other_statement(statement, hides)).collect(),
+        ingest_due_unix_ms: None,
+        ingest: String::new(),
         known_labels: if hides { BTreeMap::new() } else { named.labels_known },
     })
+}
+
+fn media(row: &ItemRow, hides: bool) -> WireFacts {
+    let facts = row.description.facts.as_deref().map_or_else(|| WireFacts::from(&MediaFacts::UNKNOWN), WireFacts::from);
+    if hides { WireFacts { position: String::new(), path: String::new(), ..facts } } else { facts }
+}
+
+fn other_statement(statement: &Statement, hides: bool) -> ItemStatement {
+    ItemStatement {
+        replaced: statement.is_replaced,
+        file_name: if hides { String::new() } else { statement.file_name.clone() },
+        recorded_start_unix_ms: statement.start.0,
+        recorded_end_unix_ms: statement.end.0,
+        media_type: text(statement.media_type),
+        by: statement.by.to_string(),
+        record_seq: statement.seq.0,
+    }
 }
 
 fn hold_of(by: &Keeper) -> Option<String> {

@@ -8,8 +8,8 @@ use strongroom_custody::{
         device::{
             self as register, DEVICE_ENTRIES,
             row::{
-                self, AnswerOffer, ConfirmFault, CorrectEntry, DeviceCustodyRow, DockDevice, Docking, OfferDevice,
-                Place, ReportFault, ReportLoss, RestoreDevice, SendToRepair, Way, What,
+                self, AnswerOffer, AtStation, ConfirmFault, CorrectEntry, DeviceCustodyRow, DockDevice, Docking,
+                OfferDevice, Place, ReportFault, ReportLoss, RestoreDevice, SendToRepair, Way, What,
             },
         },
         keeper::{KEEPERS, KeeperTerm, NameKeeper},
@@ -95,8 +95,14 @@ service! { DeviceService, caller, asked;
     dock_device(DockDeviceRequest) records DockDevice {
         device: device_id(&asked.device_id)?,
         docking: Docking {
-            offset_ms: asked.offset_ms,
-            against: asked.against,
+            offset_ms: (!asked.clock_unmeasured).then_some(asked.offset_ms),
+            against: if asked.clock_unmeasured { String::new() } else { asked.against },
+            at_station: Some(AtStation {
+                id: asked.docking_id,
+                bay: asked.bay,
+                at: convert::optional_instant("station_time_unix_ms", asked.station_time_unix_ms)?,
+            })
+            .filter(|said| *said != AtStation::default()),
             battery_percent: asked.battery_percent.map(percent).transpose()?,
             free_bytes: asked.free_bytes,
             un_ingested: asked.un_ingested,
@@ -316,7 +322,10 @@ fn told(what: &What) -> (&'static str, Vec<(&'static str, String)>) {
         What::Docked(docking) => (
             "docked",
             vec![
-                ("clock_offset_ms", docking.offset_ms.to_string()),
+                ("clock_offset_ms", text(docking.offset_ms)),
+                ("docking", text(docking.at_station.as_ref().map(|said| &said.id))),
+                ("bay", text(docking.at_station.as_ref().map(|said| &said.bay))),
+                ("station_time", text(docking.at_station.as_ref().and_then(|said| said.at))),
                 ("against", docking.against.clone()),
                 ("battery_percent", text(docking.battery_percent)),
                 ("free_bytes", text(docking.free_bytes)),

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use minicbor::bytes::ByteVec;
+use strongroom_custody::base::rules::Rules;
 use strongroom_custody::{
     base::step::Stop,
     item::{self, Description, DeviceProof, derived::Derivation},
@@ -14,6 +15,7 @@ use strongroom_engine::{
     Idempotency,
     ingest::{Announced, Sealed, UploadStream},
 };
+use strongroom_engine::{Snapshot, catalog::broken};
 use strongroom_engine::{ingest::Offered, loss::Stored};
 use strongroom_profile::{act::Act, derived::Method};
 use strongroom_proto::{
@@ -68,7 +70,7 @@ async fn open(caller: Caller, asked: OpenUploadRequest) -> Result<OpenUploadResp
         let told = msg!("upload-size-field-too-large", max = limits::ORIGINAL_BYTES_MAX);
         return Err(Refusal::invalid(told).into());
     }
-    let description = offered(asked.original)?;
+    let description = offered(&caller, asked.original).await?;
     let opened = caller.engine().open_upload(caller.actor(), description, caller.idempotency()?).await?;
     Ok(OpenUploadResponse {
         item_id: opened.item.into(),
@@ -119,7 +121,7 @@ async fn seal_response(caller: &Caller, sealed: &Sealed) -> Result<SealResponse,
 }
 
 async fn ingest(caller: Caller, asked: IngestOriginalRequest) -> Result<IngestOriginalResponse, Stop> {
-    let description = offered(asked.original)?;
+    let description = offered(&caller, asked.original).await?;
     let announced = announced(&asked.blake3, &asked.sha256)?;
     metrics::bytes_in(asked.data.len());
     let idempotency = caller.idempotency()?;
@@ -317,9 +319,15 @@ fn within_message(data: UploadData) -> Result<UploadData, Status> {
     Err(status_of(&refusal))
 }
 
-fn offered(original: Option<OriginalDescription>) -> Result<Offered, Refusal> {
+async fn offered(caller: &Caller, original: Option<OriginalDescription>) -> Result<Offered, Refusal> {
     let recovers = original.as_ref().map(|sent| convert::optional_fixed("recovers_item_id", &sent.recovers_item_id));
-    Ok(Offered { recovers: recovers.transpose()?.flatten(), description: description(original)? })
+    let mut offered = Offered { recovers: recovers.transpose()?.flatten(), description: description(original)? };
+    // Nodes of earlier releases would store the item without its facts, and the replicas would differ.
+    let is_stored = |rows: Snapshot| Rules::read(&*rows).map(Rules::knows_media).map_err(|error| broken(&error));
+    if offered.description.facts.is_some() && !is_stored(caller.rows_here()?)? && !is_stored(caller.rows().await?)? {
+        offered.description.facts = None;
+    }
+    Ok(offered)
 }
 
 fn description(original: Option<OriginalDescription>) -> Result<Description, Refusal> {
@@ -332,6 +340,7 @@ fn description(original: Option<OriginalDescription>) -> Result<Description, Ref
         recorded_end: convert::instant("original.recorded_end_unix_ms", original.recorded_end_unix_ms)?,
         activity: convert::optional_parsed("original.activity_id", &original.activity_id)?,
         labels: original.labels,
+        facts: original.facts.map(TryInto::try_into).transpose()?.map(Box::new),
         derived: original.derived.map(derivation).transpose()?.map(Box::new),
         media_type: convert::optional_parsed("original.media_type", &original.media_type)?,
         device_proof: original

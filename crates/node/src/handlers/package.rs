@@ -104,6 +104,18 @@ fn about(rows: &dyn Rows, item: ItemId, row: &ItemRow) -> Result<BTreeMap<String
         ("sent_by", row.sent_by.to_string()),
         ("sealed_at", row.sealed_at.to_string()),
     ];
+    if let Some(facts) = &said.facts {
+        about.extend(
+            [("start_source", facts.start_source), ("length_source", facts.length_source)]
+                .map(|(name, source)| (name, source.name().to_owned())),
+        );
+    }
+    about.extend(
+        row.statements
+            .iter()
+            .rfind(|statement| statement.is_replaced)
+            .map(|last| ("corrected_by_record", last.seq.0.to_string())),
+    );
     if let Some(clock) = &times.clock {
         about.extend([
             ("clock_offset_ms", clock.offset_ms.to_string()),

@@ -69,7 +69,11 @@ fn find(look: &ReadContext<'_>, asked: SearchItemsRequest) -> Result<SearchItems
             break;
         }
         let has = |field| card.texts(field).next().is_some();
-        let all = |field| texts(card.texts(field)).join("、");
+        // A card holds only the beginning of a long text.
+        let marked = |text: &str| {
+            format!("{text}{}", if text.chars().count() >= limits::CARD_LINE_CHARS_MAX { "…" } else { "" })
+        };
+        let all = |field| card.texts(field).map(marked).collect::<Vec<_>>().join("、");
         let hit = Hit {
             item: Some(item_message(look, &keepers, &mut names, card.item, &item::sealed(look.rows, card.item)?)?),
             started_unix_ms: position.instant().0,

@@ -212,7 +212,7 @@ pub struct Correction {
 /// Clock offset, time of labelling and user of an item. The times that its device gave are not changed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct ItemTimesRow {
-    /// Offset of the device's clock, as measured last before the seal.
+    /// Offset of the device's clock, as the docking that brought the item measured it.
     #[n(0)]
     pub clock: Option<ClockOffset>,
     /// When it first had every label that it needs.
@@ -220,7 +220,7 @@ pub struct ItemTimesRow {
     pub labelled_at: Option<UnixMillis>,
     #[n(2)]
     pub labelled_seq: Option<RecordSeq>,
-    /// The person who had the device, or who brought it back with this recording on it.
+    /// The person who had the device when the recording started.
     #[n(3)]
     pub user: Option<PrincipalId>,
 }

@@ -250,9 +250,9 @@ impl What {
 /// Result of the check at docking (R-000-7, R-002-5).
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Docking {
-    /// The device's clock minus the reference.
+    /// The device's clock minus the reference; none if it could not be read.
     #[n(0)]
-    pub offset_ms: i64,
+    pub offset_ms: Option<i64>,
     /// The reference.
     #[n(1)]
     pub against: String,
@@ -266,6 +266,21 @@ pub struct Docking {
     /// Whether its picture shows the time 影像同步显示摄录时间; none if nobody looked (R-003-3).
     #[n(5)]
     pub shows_time: Option<bool>,
+    #[n(6)]
+    pub at_station: Option<AtStation>,
+}
+
+/// What a station says of a docking. Whatever is empty, it has not said.
+#[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct AtStation {
+    /// Its own name for the docking.
+    #[n(0)]
+    pub id: String,
+    #[n(1)]
+    pub bay: String,
+    /// By its own clock.
+    #[n(2)]
+    pub at: Option<UnixMillis>,
 }
 
 named! {

@@ -123,7 +123,8 @@ impl Walk {
                     break;
                 }
                 self.looked += 1;
-                if item.description.is_paper() || item.description.derived.is_some() {
+                if item.description.is_paper() || item.description.is_companion() || item.description.derived.is_some()
+                {
                     continue;
                 }
                 if item.sealed_at >= from && query.covers(rows, &item)? {

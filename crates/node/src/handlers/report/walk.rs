@@ -1,4 +1,4 @@
-//! The way through a period: first the activities that began in it, unit by unit, then its records, newest first. Each page
+//! The way through a period: first the activities that began in it, unit by unit, then the recordings without one, then its records, newest first. Each page
 //! goes a bounded part of it.
 
 use bytes::Bytes;
@@ -10,8 +10,13 @@ use strongroom_custody::{
     keeping::shared::ACTIVITY_ITEMS,
     registers::unit::UNITS,
 };
+use strongroom_custody::{
+    field::unassigned,
+    item::{self, ITEMS_BY_UNIT},
+};
 use strongroom_ledger::tree;
 use strongroom_proto::convert;
+use strongroom_types::rows::Table;
 use strongroom_types::{
     RecordSeq, Refusal, UnitId, UnixMillis, limits, msg,
     rows::{Key, RowError, Rows},
@@ -74,12 +79,15 @@ enum At {
     Start,
     /// Behind this key of an activity.
     Activities(Vec<u8>),
+    /// Behind this key of an item.
+    Items(Vec<u8>),
     /// At this record.
     Records(RecordSeq),
 }
 
 const ACTIVITIES: u8 = 0;
 const RECORDS: u8 = 1;
+const ITEMS: u8 = 2;
 
 impl Place {
     pub(super) fn of(size: u32, token: &[u8]) -> Result<Self, Refusal> {
@@ -87,6 +95,7 @@ impl Place {
         let at = match token.split_first() {
             None => At::Start,
             Some((&ACTIVITIES, key)) => At::Activities(key.to_vec()),
+            Some((&ITEMS, key)) => At::Items(key.to_vec()),
             Some((&RECORDS, seq)) => At::Records(RecordSeq(u64::from_be_bytes(seq.try_into().map_err(|_| other())?))),
             Some(_) => return Err(other()),
         };
@@ -106,7 +115,7 @@ impl Place {
     pub(super) const fn seq(&self) -> Option<RecordSeq> {
         match self.at {
             At::Records(seq) => Some(seq),
-            At::Start | At::Activities(_) => None,
+            At::Start | At::Activities(_) | At::Items(_) => None,
         }
     }
 }
@@ -125,10 +134,10 @@ pub(super) fn both<M>(
     look: &ReadContext<'_>,
     (period, unit, among): (&Period, Option<&UnitId>, Among),
     place: Place,
-    of_activity: impl FnMut(Vec<Counted>) -> Result<Vec<M>, Stop>,
+    mut show: impl FnMut(Vec<Counted>) -> Result<Vec<M>, Stop>,
     of_record: impl FnMut(RecordSeq, &Record) -> Result<Vec<M>, Stop>,
 ) -> Result<(Vec<M>, Bytes), Stop> {
-    let after = match place.at {
+    let (stage, after) = match place.at {
         At::Records(seq) => {
             return match among {
                 Among::All => records(look.rows, period, seq, place.size, of_record),
@@ -138,29 +147,50 @@ pub(super) fn both<M>(
                 }
             };
         }
-        At::Activities(key) => key,
-        At::Start => Vec::new(),
+        At::Items(key) => (ITEMS, key),
+        At::Activities(key) => (ACTIVITIES, key),
+        At::Start => (ACTIVITIES, Vec::new()),
     };
-    let (found, next) = activities(look, (period, unit), after, place.size, of_activity)?;
+    let (rows, now) = (look.rows, look.now()?);
+    let (found, next) = if stage == ACTIVITIES {
+        by_unit(look, (&ACTIVITIES_BY_UNIT, unit), after, place.size, |id, looked| {
+            let row = activity::read(rows, &id)?;
+            // A later correction moves nothing into another month.
+            if !period.holds(row.earliest_start) {
+                return Ok((!period.is_before(row.opened_at)).then(Vec::new));
+            }
+            *looked += ACTIVITY_ITEMS.scan(rows, &id, None, limits::ACTIVITY_ITEMS_MAX)?.len();
+            show(figures::of_activity(rows, &row, now)?).map(Some)
+        })?
+    } else {
+        by_unit(look, (&ITEMS_BY_UNIT, unit), after, place.size, |id, looked| {
+            let row = item::sealed(rows, id)?;
+            if !period.holds(unassigned::started(&row, &activity::times(rows, id)?).unwrap_or(row.sealed_at)) {
+                return Ok((!period.is_before(row.sealed_at)).then(Vec::new));
+            }
+            *looked += 2;
+            show(figures::of_item(rows, id, &row, now)?).map(Some)
+        })?
+    };
     match next {
-        Some(key) => Ok((found, [&[ACTIVITIES][..], &key].concat().into())),
-        None => Ok((found, Place::at(period.newest(look.rows)?))),
+        Some(key) => Ok((found, [&[stage][..], &key].concat().into())),
+        None if stage == ACTIVITIES => Ok((found, vec![ITEMS].into())),
+        None => Ok((found, Place::at(period.newest(rows)?))),
     }
 }
 
-/// Activities that began in the period. One is opened after it began, so that in each unit, newest first, the search ends at
-/// the first one that was opened before the period.
-fn activities<M>(
+/// Goes through the activities or items of each unit, newest first. They are entered after they began, so `show` ends a unit
+/// with none at the first that was entered before the period. It adds the rows that it has read to a count.
+fn by_unit<V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>, M>(
     look: &ReadContext<'_>,
-    (period, asked): (&Period, Option<&UnitId>),
+    (table, asked): (&Table<(UnitId, u64), V>, Option<&UnitId>),
     after: Vec<u8>,
     size: usize,
-    mut show: impl FnMut(Vec<Counted>) -> Result<Vec<M>, Stop>,
+    mut show: impl FnMut(V, &mut usize) -> Result<Option<Vec<M>>, Stop>,
 ) -> Result<(Vec<M>, Option<Vec<u8>>), Stop> {
-    let (rows, now) = (look.rows, look.now()?);
     let (mut shown, mut looked) = (Vec::new(), 0);
     let wanted = |unit: &UnitId| look.principal.covers(unit) && asked.is_none_or(|asked| asked == unit);
-    let mut units: Vec<_> = every(&UNITS, rows)?.into_iter().map(|row| row.id).filter(wanted).collect();
+    let mut units: Vec<_> = every(&UNITS, look.rows)?.into_iter().map(|row| row.id).filter(wanted).collect();
     units.sort_by_key(Key::to_bytes);
     for unit in units {
         let within = unit.to_bytes();
@@ -171,23 +201,16 @@ fn activities<M>(
         }
         let mut key = is_begun.then(|| after.clone());
         'unit: loop {
-            let found = ACTIVITIES_BY_UNIT.scan(rows, &unit, key.as_deref(), limits::PAGE_ROWS_MAX)?;
+            let found = table.scan(look.rows, &unit, key.as_deref(), limits::PAGE_ROWS_MAX)?;
             let are_last = found.len() < limits::PAGE_ROWS_MAX;
             for (next, id) in found {
                 if shown.len() >= size || looked >= page::ROWS_MAX {
-                    // Behind no activity of this unit: where the unit's own keys begin.
+                    // Behind no row of this unit: where the unit's own keys begin.
                     return Ok((shown, Some(key.unwrap_or(within))));
                 }
-                let row = activity::read(rows, &id)?;
                 looked += 1;
-                if period.is_before(row.opened_at) {
-                    break 'unit;
-                }
-                // A later correction moves nothing into another month.
-                if period.holds(row.earliest_start) {
-                    looked += ACTIVITY_ITEMS.scan(rows, &id, None, limits::ACTIVITY_ITEMS_MAX)?.len();
-                    shown.extend(show(figures::of_activity(rows, &row, now)?)?);
-                }
+                let Some(more) = show(id, &mut looked)? else { break 'unit };
+                shown.extend(more);
                 key = Some(next);
             }
             if are_last {

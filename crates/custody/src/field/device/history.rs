@@ -1,0 +1,83 @@
+//! What a device's register says of the time of a recording: who had the device, and how far its clock was off.
+
+use strongroom_types::{
+    DeviceId, PrincipalId, UnixMillis,
+    rows::{RowError, Rows},
+};
+
+use crate::{
+    field::device::{
+        self, DEVICE_ENTRIES,
+        row::{ClockOffset, DeviceEntry, Docking, Place, What},
+    },
+    item::DEVICE_TIME_MIN,
+};
+
+/// Entries that are looked through. What lies further back is unknown.
+const ENTRIES_BACK_MAX: u64 = 1000;
+/// A camera may record until it is docked, and the docking is entered by another clock.
+const DOCKING_TOLERANCE_MS: i64 = 60_000;
+
+/// The offset of the docking that brought a recording: the first after its end. None where that docking measured nothing,
+/// or there was none. Clocks are set at dockings, so the offset of another one says nothing.
+pub(crate) fn clock_of(
+    rows: &(impl Rows + ?Sized),
+    id: &DeviceId,
+    end: UnixMillis,
+) -> Result<Option<ClockOffset>, RowError> {
+    let count = device::custody(rows, id)?.entries;
+    // The oldest docking so far that the recording can precede, and when it ended by that docking's offset.
+    let mut found = None;
+    for number in (count.saturating_sub(ENTRIES_BACK_MAX)..count).rev() {
+        let DeviceEntry { at, what: What::Docked(Docking { offset_ms, against, .. }), .. } = entry(rows, id, number)?
+        else {
+            continue;
+        };
+        if let Some((clock, _)) = found.take_if(|(_, ended)| *ended > at.plus_ms(DOCKING_TOLERANCE_MS)) {
+            return Ok(clock);
+        }
+        let ended = end.plus_ms(offset_ms.unwrap_or(0).saturating_neg());
+        let clock = offset_ms.map(|offset_ms| ClockOffset { offset_ms, measured_at: at, against, entry: number });
+        found = (DEVICE_TIME_MIN..=at.plus_ms(DOCKING_TOLERANCE_MS)).contains(&ended).then_some((clock, ended));
+    }
+    Ok(found.filter(|_| count <= ENTRIES_BACK_MAX).and_then(|(clock, _)| clock))
+}
+
+/// The person who had the device at a time.
+pub(crate) fn holder_at(
+    rows: &(impl Rows + ?Sized),
+    id: &DeviceId,
+    at: UnixMillis,
+) -> Result<Option<PrincipalId>, RowError> {
+    let (_, after) = first_after(rows, id, at)?;
+    Ok(match last_move_before(rows, id, after)?.and_then(|entry| entry.moved_to) {
+        Some(Place::Person(holder)) => Some(holder),
+        Some(Place::Store | Place::Repair(_) | Place::Lost(_) | Place::Sealed(..)) | None => None,
+    })
+}
+
+/// The number of entries, and that of the first one after a time. They are in the order of time.
+pub(crate) fn first_after(rows: &(impl Rows + ?Sized), id: &DeviceId, at: UnixMillis) -> Result<(u64, u64), RowError> {
+    let count = device::custody(rows, id)?.entries;
+    let (mut low, mut high) = (0, count);
+    while low < high {
+        let middle = low + (high - low) / 2;
+        if entry(rows, id, middle)?.at <= at { low = middle + 1 } else { high = middle }
+    }
+    Ok((count, low))
+}
+
+/// The last entry before this one that moved the device.
+pub(crate) fn last_move_before(
+    rows: &(impl Rows + ?Sized),
+    id: &DeviceId,
+    number: u64,
+) -> Result<Option<DeviceEntry>, RowError> {
+    let mut before = (number.saturating_sub(ENTRIES_BACK_MAX)..number).rev().map(|number| entry(rows, id, number));
+    before.find(|entry| entry.as_ref().is_ok_and(|entry| entry.moved_to.is_some()) || entry.is_err()).transpose()
+}
+
+pub(crate) fn entry(rows: &(impl Rows + ?Sized), id: &DeviceId, number: u64) -> Result<DeviceEntry, RowError> {
+    let missing = || RowError::Corrupt { table: DEVICE_ENTRIES.name, detail: format!("{id} lacks {number}") };
+    DEVICE_ENTRIES.read(rows, &(id.clone(), number))?.ok_or_else(missing)
+}

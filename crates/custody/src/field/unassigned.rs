@@ -1,0 +1,71 @@
+//! Recordings that no activity accounts for. They have deadlines of their own, so that registering no visit hides nothing.
+
+use strongroom_types::{ItemId, UnixMillis, rows::Rows};
+
+use crate::{
+    base::step::Stop,
+    field::{
+        activity::{self, ACTIVITIES, row::ItemTimesRow},
+        deadline::{self, Standing},
+    },
+    item::{DEVICE_TIME_MIN, ItemRow},
+    keeping::shared,
+    rulebook::in_force,
+};
+
+/// A recording that starts later than this after its seal has a wrong clock.
+const AHEAD_MS_MAX: i64 = 3600 * 1000;
+
+/// How a recording without an activity stands.
+#[derive(Clone, Debug)]
+pub struct Unassigned {
+    pub times: ItemTimesRow,
+    /// In corrected time; none where the device's clock was too wrong to tell.
+    pub started: Option<UnixMillis>,
+    pub ingest_due: Option<UnixMillis>,
+    pub ingest: Standing,
+    pub label: Standing,
+}
+
+/// The corrected start of a recording, where it is plausible.
+#[must_use]
+pub fn started(item: &ItemRow, times: &ItemTimesRow) -> Option<UnixMillis> {
+    Some(times.corrected(item.description.recorded_start))
+        .filter(|at| (DEVICE_TIME_MIN..=item.sealed_at.plus_ms(AHEAD_MS_MAX)).contains(at))
+}
+
+/// None for an item that counts for an activity, or is no recording.
+///
+/// # Errors
+/// [`Stop`] where a row cannot be read.
+pub fn of(
+    rows: &(impl Rows + ?Sized),
+    id: ItemId,
+    item: &ItemRow,
+    now: UnixMillis,
+) -> Result<Option<Unassigned>, Stop> {
+    let about = &item.description;
+    if about.device.is_desk() || about.is_paper() || about.is_companion() {
+        return Ok(None);
+    }
+    for activity in shared::current_activities(rows, id, item)? {
+        // A station can name an activity that nobody opens.
+        if let Some(activity) = ACTIVITIES.read(rows, &activity)?
+            && activity::recording_of(rows, &activity, id)?.is_some()
+        {
+            return Ok(None);
+        }
+    }
+    let (times, rules) = (activity::times(rows, id)?, deadline::of_profile(&in_force::profile_of(rows, &about.unit)?));
+    let started = started(item, &times);
+    let length_ms = about.length_ms().filter(|_| about.has_length()).unwrap_or(0);
+    let (ingest_due, label_due) =
+        started.map(|at| deadline::of_item(&rules, at.plus_ms(length_ms), item.seq)).unwrap_or_default();
+    Ok(Some(Unassigned {
+        ingest: deadline::standing(ingest_due.as_ref(), Some(item.sealed_at), now),
+        label: deadline::standing(label_due.as_ref(), times.labelled_at, now),
+        ingest_due: ingest_due.map(|due| due.earliest),
+        started,
+        times,
+    }))
+}

@@ -1,0 +1,216 @@
+//! The seal: an item, its retention and its record in one entry.
+
+use std::collections::BTreeMap;
+
+use strongroom_profile::act::Act;
+use strongroom_types::{
+    ItemId, RecordSeq, UnixMillis,
+    media_facts::MediaFacts,
+    rows::{RowError, Rows},
+};
+
+use crate::{
+    base::{
+        check,
+        clock::{self, ClockRow},
+        cluster::newest_first,
+        record::{Fact, Value},
+        step::Stop,
+    },
+    field::{activity, long_term, naming},
+    ingest::{derivation, upload::count},
+    item::{
+        DEVICE_TIME_MIN, Description, ITEMS, ITEMS_BY_UNIT, ItemRow, LabelValue, UploadEnd, index,
+        recording::{self, RECORDINGS, recording},
+        sm3,
+    },
+    keeping::{paper, retention},
+    registers::{
+        access::PrincipalRow,
+        decision::Decision,
+        equipment::{DEVICES, DeviceRow},
+        unit,
+    },
+    rulebook::in_force::{ProfileRow, newest_profile},
+};
+
+/// Writes the item, its retention and its record.
+pub(super) fn seal_item(
+    decision: &mut Decision<'_>,
+    item: ItemId,
+    mut description: Description,
+    original: UploadEnd,
+    station: &PrincipalRow,
+) -> Result<(ItemId, RecordSeq, UnixMillis), Stop> {
+    let clock = clock::read(decision.rows)?;
+    let sealed_at = decision.wall;
+    let (version, profile) = profile_of(decision.rows, &description)?;
+    let seq = decision.next_seq();
+    let device = DEVICES.read(decision.rows, &description.device)?;
+    let quarantined = device.is_none() && !description.device.is_desk();
+    let mut findings = findings(&description, &clock, sealed_at, device.as_ref());
+    findings.extend(activity::findings_at_seal(decision.rows, &description, &profile.profile, sealed_at)?);
+    findings
+        .extend(description.facts.iter().flat_map(|facts| &facts.findings).map(|finding| finding.name().to_owned()));
+    tie_companion(decision.rows, item, &mut description)?;
+    let row = ItemRow {
+        statements: Vec::new(),
+        labels: first_labels(&description, station, seq),
+        findings,
+        retention: retention::at_seal(&profile, version, clock.start(sealed_at)),
+        sent_by: station.id.clone(),
+        description,
+        original,
+        sealed_at,
+        seq,
+        quarantined,
+    };
+    derivation::note_seal(decision.rows, station, item, &row)?;
+    ITEMS.write(decision.rows, &item, &row);
+    RECORDINGS.write(decision.rows, &recording(&row.description, &row.original), &item);
+    if let Some(content) = recording::content(&row.description, &row.original).filter(|_| decision.rules.knows_media())
+        && RECORDINGS.read(&*decision.rows, &content)?.is_none()
+    {
+        RECORDINGS.write(decision.rows, &content, &item);
+    }
+    activity::note_seal(decision.rows, item, &row, &profile.profile)?;
+    naming::number(decision.rows, item, &row, &profile.profile)?;
+    ITEMS_BY_UNIT.write(decision.rows, &(row.description.unit.clone(), newest_first(seq.0)), &item);
+    index::add(decision.rows, item, &row);
+    if let Some(source) = &profile.profile.sm3 {
+        sm3::queue(decision.rows, item, &source.rule);
+    }
+    count(decision.rows, |counters| counters.items += 1)?;
+    let floor = profile.profile.floor.as_ref();
+    let rule = floor.map_or_else(|| profile.profile.open_floor_rule(), |floor| (&floor.source).into());
+    let facts = seal_facts(decision, &row)?;
+    let texts: Vec<_> = row.description.labels.values().map(String::as_str).collect();
+    long_term::look_at_item(decision, (item, &row), &texts, &profile.profile)?;
+    decision.record(Act::ItemSeal, rule, vec![item], facts);
+    Ok((item, seq, sealed_at))
+}
+
+fn profile_of(rows: &dyn Rows, description: &Description) -> Result<(u64, ProfileRow), Stop> {
+    // A station may name a unit that has ended since: its successor's profile governs what it sends.
+    newest_profile(rows, &unit::current(rows, &description.unit)?.profile)
+}
+
+fn first_labels(
+    description: &Description,
+    station: &PrincipalRow,
+    seq: RecordSeq,
+) -> BTreeMap<String, Vec<LabelValue>> {
+    let value = |value: &String| vec![LabelValue { value: value.clone(), by: station.id.clone(), seq }];
+    description.labels.iter().map(|(name, text)| (name.clone(), value(text))).collect()
+}
+
+/// Findings never refuse: footage is taken as it comes, and what is odd about it is written beside it.
+fn findings(
+    description: &Description,
+    clock: &ClockRow,
+    sealed_at: UnixMillis,
+    device: Option<&DeviceRow>,
+) -> Vec<String> {
+    let mut findings = Vec::new();
+    let (start, end) = (description.recorded_start, description.recorded_end);
+    if start.max(end) > sealed_at.max(clock.t) || start.min(end) < DEVICE_TIME_MIN {
+        findings.push("CLOCK_FAULT".to_owned());
+    }
+    if end < start {
+        findings.push("CLOCK_SET_BACK".to_owned());
+    }
+    match device {
+        None if description.device.is_desk() => {}
+        None => findings.push("UNREGISTERED_DEVICE".to_owned()),
+        Some(device) if !device.device_type.records() => findings.push("DEVICE_DOES_NOT_RECORD".to_owned()),
+        Some(_) => {}
+    }
+    findings
+}
+
+fn seal_facts(decision: &Decision<'_>, row: &ItemRow) -> Result<BTreeMap<Fact, Value>, Stop> {
+    let cluster = decision.cluster()?;
+    let mut facts = BTreeMap::from([
+        (Fact::Cluster, Value::from(cluster.cluster.as_bytes().as_slice())),
+        (Fact::SizeBytes, row.original.size_bytes.into()),
+        (Fact::Blake3, row.original.blake3.as_bytes().as_slice().into()),
+        (Fact::Sha256, row.original.sha256.as_bytes().as_slice().into()),
+        (Fact::Device, row.description.device.as_str().into()),
+        (Fact::Unit, row.description.unit.as_str().into()),
+        (Fact::FileName, row.description.file_name.as_str().into()),
+        (Fact::RecordedStart, row.description.recorded_start.into()),
+        (Fact::RecordedEnd, row.description.recorded_end.into()),
+        (Fact::RetentionStart, row.retention.start.into()),
+        (Fact::Profile, format!("{}@{}", row.retention.profile, row.retention.version).into()),
+        (Fact::SealedAt, row.sealed_at.into()),
+        (Fact::Policy, cluster.policy_digest.as_slice().into()),
+    ]);
+    if let Some(until) = row.retention.floor_until {
+        facts.insert(Fact::FloorUntil, until.into());
+    }
+    if let Some(bytes) = &row.description.file_name_bytes {
+        facts.insert(Fact::FileNameBytes, bytes.as_slice().into());
+    }
+    if let Some(media_type) = row.description.media_type {
+        facts.insert(Fact::MediaType, media_type.name().into());
+    }
+    facts.extend(row.description.facts.as_deref().and_then(media_form).map(|form| (Fact::Form, form.into())));
+    if let Some(proof) = &row.description.device_proof {
+        facts.insert(Fact::DeviceScheme, proof.scheme.as_str().into());
+        facts.insert(Fact::DeviceProof, proof.value.as_slice().into());
+    }
+    if let Some(derived) = &row.description.derived {
+        facts.insert(Fact::DerivedFrom, derived.from.as_bytes().as_slice().into());
+        facts.insert(Fact::Method, derived.method.name().into());
+        facts.insert(Fact::Tool, derived.tool.as_str().into());
+        facts.insert(Fact::Request, derived.request.into());
+    }
+    if let Some(activity) = &row.description.activity {
+        facts.insert(Fact::Activity, activity.as_str().into());
+    }
+    if !row.description.labels.is_empty() {
+        // The digest alone: receipts carry this record, and labels name people.
+        facts.insert(Fact::LabelsDigest, check::labels_digest(&row.description.labels).as_slice().into());
+    }
+    if row.quarantined {
+        facts.insert(Fact::Quarantined, true.into());
+    }
+    if cluster.trial {
+        facts.insert(Fact::Trial, true.into());
+    }
+    if !row.findings.is_empty() {
+        facts.insert(Fact::Finding, row.findings.join(" ").into());
+    }
+    Ok(facts)
+}
+
+/// Keeps a companion as long as its recording. A link to anything but a recording of the same device is dropped.
+fn tie_companion(rows: &mut dyn Rows, id: ItemId, description: &mut Description) -> Result<(), RowError> {
+    let Some(facts) = &mut description.facts else { return Ok(()) };
+    let Some(film) = facts.companion_of.take().filter(|_| facts.is_companion) else { return Ok(()) };
+    let about = ITEMS.read(rows, &film)?.map(|row| row.description);
+    if about.is_some_and(|about| {
+        about.device == description.device && about.unit == description.unit && !about.is_companion()
+    }) {
+        facts.companion_of = Some(film);
+        paper::about_items(rows, id, &[film]);
+    }
+    Ok(())
+}
+
+/// The facts as lines of one text, which the verifiers of every release can decode. Position and path stay out.
+fn media_form(facts: &MediaFacts) -> Option<String> {
+    let lines = [
+        ("start_source", facts.start_source.name().to_owned()),
+        ("length_source", facts.length_source.name().to_owned()),
+        ("type_source", facts.type_source.name().to_owned()),
+        ("container", facts.container.clone()),
+        ("codecs", facts.codecs.join(" ")),
+        ("picture", facts.picture.map(|(width, height)| format!("{width}x{height}")).unwrap_or_default()),
+        ("companion", if facts.is_companion { "yes" } else { "" }.to_owned()),
+        ("companion_of", facts.companion_of.map(|film| film.to_string()).unwrap_or_default()),
+    ];
+    check::form(
+        &lines.into_iter().filter(|(_, text)| !text.is_empty()).map(|(name, text)| (name.to_owned(), text)).collect(),
+    )
+}

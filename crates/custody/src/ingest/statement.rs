@@ -1,0 +1,181 @@
+//! What is said of an item after its seal: a correction of its times or type, and another name or time under which the
+//! same recording comes. Both are appended. The receipt keeps the sealed values, and holds cover every time that was given.
+
+use std::collections::BTreeMap;
+
+use strongroom_profile::act::Act;
+use strongroom_types::{
+    ItemId, MediaType, PrincipalId, RecordSeq, Refusal, UnixMillis,
+    media_facts::{MediaFacts, Source},
+    msg,
+    rows::{RowError, Rows},
+};
+
+use crate::{
+    base::{
+        check::check_given,
+        record::{Fact, Value},
+        step::Stop,
+    },
+    field::{
+        activity::{self, ITEM_TIMES},
+        device::history,
+        naming,
+    },
+    item::{
+        DEVICE_TIME_MIN, Description, ITEMS, ItemRow, Statement, UploadEnd, index,
+        recording::{self, RECORDINGS},
+        sealed,
+    },
+    keeping::shared,
+    keeping::transfer::within_item,
+    registers::decision::Decision,
+    rulebook::in_force::newest_profile,
+};
+
+/// Most corrections of one item, and most other names and times.
+const STATEMENTS_MAX: usize = 16;
+const LENGTH_MS_MAX: i64 = 7 * 24 * 3600 * 1000;
+const CORRECTED: &str = "FACTS_CORRECTED";
+
+/// Corrects what an item was sealed as.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct CorrectItem {
+    #[n(0)]
+    pub item: ItemId,
+    /// Without an end, the length stays.
+    #[n(1)]
+    pub start: Option<UnixMillis>,
+    #[n(2)]
+    pub end: Option<UnixMillis>,
+    #[n(3)]
+    pub media_type: Option<MediaType>,
+    #[n(4)]
+    pub reason: String,
+}
+
+pub(crate) fn correct(decision: &mut Decision<'_>, command: &CorrectItem) -> Result<RecordSeq, Stop> {
+    let who = decision.authorize(Act::ItemCorrect)?;
+    check_given(msg!("the-reason"), &command.reason, "G4")?;
+    let (id, mut item) = (command.item, sealed(decision.rows, command.item)?);
+    within_item(decision.rows, &who, id, &item)?;
+    if item.statements.iter().filter(|statement| statement.is_replaced).count() >= STATEMENTS_MAX {
+        return Err(Refusal::invalid(msg!("item-correction-limit", item = id, max = STATEMENTS_MAX)).into());
+    }
+    let about = corrected(&item.description, command)?;
+
+    index::remove(decision.rows, id, &item);
+    let before = std::mem::replace(&mut item.description, about);
+    item.statements.push(Statement { is_replaced: true, ..statement(&before, &who.id, decision.next_seq()) });
+    if !item.findings.iter().any(|finding| finding == CORRECTED) {
+        item.findings.push(CORRECTED.to_owned());
+    }
+    ITEMS.write(decision.rows, &id, &item);
+    index::add(decision.rows, id, &item);
+    if item.description.recorded_start != before.recorded_start {
+        let mut times = activity::times(decision.rows, id)?;
+        times.user =
+            history::holder_at(decision.rows, &before.device, times.corrected(item.description.recorded_start))?;
+        ITEM_TIMES.write(decision.rows, &id, &times);
+        let (_, profile) = newest_profile(decision.rows, &item.retention.profile)?;
+        naming::number(decision.rows, id, &item, &profile.profile)?;
+    }
+
+    let mut facts = facts(&item.description);
+    let was = format!(
+        "{} – {} {}",
+        before.recorded_start,
+        before.recorded_end,
+        before.media_type.map_or("", MediaType::name)
+    );
+    facts.insert(Fact::Before, was.trim_end().into());
+    facts.insert(Fact::ReasonGiven, command.reason.as_str().into());
+    Ok(decision.record(Act::ItemCorrect, "G4", vec![id], facts))
+}
+
+fn corrected(before: &Description, command: &CorrectItem) -> Result<Description, Refusal> {
+    let start = command.start.unwrap_or(before.recorded_start);
+    let end = command.end.unwrap_or_else(|| {
+        command.start.map_or(before.recorded_end, |start| start.plus_ms(before.length_ms().unwrap_or(0)))
+    });
+    let media_type = command.media_type.or(before.media_type);
+    let (is_moved, is_retyped) = (start != before.recorded_start, media_type != before.media_type);
+    let is_retimed = is_moved || end != before.recorded_end;
+    if !is_retimed && !is_retyped {
+        return Err(Refusal::invalid(msg!("item-correction-changes-nothing", item = command.item)));
+    }
+    if is_retimed && (start < DEVICE_TIME_MIN || !(0..=LENGTH_MS_MAX).contains(&end.since_ms(start))) {
+        return Err(Refusal::invalid(msg!("item-correction-times-invalid")));
+    }
+    // A paper is kept by what it is about, and needs no labels.
+    if is_retyped && (before.device.is_desk() || media_type == Some(MediaType::Document)) {
+        return Err(Refusal::invalid(msg!("item-correction-type-invalid")));
+    }
+    let mut facts = before.facts.clone().unwrap_or_else(|| Box::new(MediaFacts::UNKNOWN));
+    let is_resized = end.since_ms(start) != before.recorded_end.since_ms(before.recorded_start);
+    for (is_changed, source) in [
+        (is_moved, &mut facts.start_source),
+        (is_resized, &mut facts.length_source),
+        (is_retyped, &mut facts.type_source),
+    ] {
+        if is_changed {
+            *source = Source::Correction;
+        }
+    }
+    facts.is_companion &= !is_retyped;
+    Ok(Description { recorded_start: start, recorded_end: end, media_type, facts: Some(facts), ..before.clone() })
+}
+
+/// The item that has these bytes of this device. An upload that brings another activity, label or signature is not that
+/// item, because holds and proofs go by those.
+pub(super) fn same_recording(
+    rows: &(impl Rows + ?Sized),
+    said: &Description,
+    original: &UploadEnd,
+) -> Result<Option<ItemId>, RowError> {
+    let id = recording::content(said, original).map(|digest| RECORDINGS.read(rows, &digest)).transpose()?.flatten();
+    let Some((id, item)) = id.zip(id.map(|id| ITEMS.read(rows, &id)).transpose()?.flatten()) else { return Ok(None) };
+    let activities = shared::activities_of(rows, id, &item)?;
+    let has_label = |(name, text): (&String, &String)| {
+        item.labels.get(name).is_some_and(|values| values.iter().any(|label| label.value == *text))
+    };
+    let adds_nothing = said.activity.as_ref().is_none_or(|activity| activities.contains(activity))
+        && said.labels.iter().all(has_label)
+        && (said.device_proof.is_none() || said.device_proof == item.description.device_proof);
+    let has_room = item.statements.iter().filter(|statement| !statement.is_replaced).count() < STATEMENTS_MAX;
+    Ok((adds_nothing && (has_room || is_known(&item, said))).then_some(id))
+}
+
+/// Appends the name and the times under which an item's recording has come again, if they are new.
+pub(super) fn note_repeat(
+    decision: &mut Decision<'_>,
+    (id, mut item): (ItemId, ItemRow),
+    said: &Description,
+    by: &PrincipalId,
+) {
+    if is_known(&item, said) {
+        return;
+    }
+    let mut facts = facts(said);
+    facts.insert(Fact::FileName, said.file_name.as_str().into());
+    let seq = decision.record(Act::ItemRepeat, "C1", vec![id], facts);
+    item.statements.push(statement(said, by, seq));
+    ITEMS.write(decision.rows, &id, &item);
+}
+
+fn is_known(item: &ItemRow, said: &Description) -> bool {
+    let others = item.statements.iter().map(|statement| (&statement.file_name, statement.start, statement.end));
+    let [own, new] =
+        [&item.description, said].map(|about| (&about.file_name, about.recorded_start, about.recorded_end));
+    others.chain([own]).any(|known| known == new)
+}
+
+fn statement(about: &Description, by: &PrincipalId, seq: RecordSeq) -> Statement {
+    let Description { recorded_start: start, recorded_end: end, media_type, .. } = *about;
+    Statement { is_replaced: false, file_name: about.file_name.clone(), start, end, media_type, by: by.clone(), seq }
+}
+
+fn facts(about: &Description) -> BTreeMap<Fact, Value> {
+    let times = [(Fact::RecordedStart, about.recorded_start.into()), (Fact::RecordedEnd, about.recorded_end.into())];
+    times.into_iter().chain(about.media_type.map(|known| (Fact::MediaType, known.name().into()))).collect()
+}

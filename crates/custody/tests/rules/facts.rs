@@ -1,0 +1,207 @@
+//! Times, lengths and types: what counts as recorded, whose footage it is, and what is said of an item after its seal.
+
+use strongroom_custody::{
+    Answer, Command, Fact,
+    audit::figures,
+    field::{
+        activity,
+        device::row::{AnswerOffer, DockDevice, Docking, OfferDevice, Way},
+        known,
+        report::Preservation,
+    },
+    ingest::statement::CorrectItem,
+    item::{Description, query::HoldQuery},
+    keeping::retention::Keeper,
+    search::filing::CARDS,
+};
+use strongroom_profile::act::Act;
+use strongroom_types::{
+    MediaType, Reason, UnixMillis,
+    media_facts::{Finding, MediaFacts, Position, Source},
+};
+
+use crate::{
+    activities::{opened, report},
+    devices::{dock, staffed},
+    fixture::{Cluster, DAY, HOUR, START, id, item, small},
+    samples::docking,
+};
+
+fn seal(cluster: &mut Cluster, number: u8, change: impl FnOnce(&mut Description)) -> Answer {
+    let mut seal = small(number, "U1");
+    change(&mut seal.open.description);
+    cluster.done("station", Command::SealOriginal(seal))
+}
+
+fn alone_at(at: UnixMillis) -> impl FnOnce(&mut Description) {
+    move |about| (about.activity, about.recorded_start, about.recorded_end) = (None, at, at.plus_ms(HOUR / 6))
+}
+
+fn correction(start: Option<UnixMillis>, end: Option<UnixMillis>, media_type: Option<MediaType>) -> Command {
+    Command::CorrectItem(CorrectItem { item: item(1), start, end, media_type, reason: "FAT times".to_owned() })
+}
+
+fn counted(cluster: &Cluster, number: u8) -> Vec<&'static str> {
+    let counted = figures::of_item(&cluster.rows, item(number), &cluster.item(number), cluster.wall).expect("reads");
+    counted.iter().map(|one| one.figure.name()).collect()
+}
+
+#[test]
+fn only_film_and_sound_close_a_gap() {
+    let mut cluster = opened();
+    for (number, name, media_type) in
+        [(1, "day.log", None), (2, "a.jpg", Some(MediaType::Photo)), (3, "a.mp4", Some(MediaType::Document))]
+    {
+        seal(&mut cluster, number, |about| (about.file_name, about.media_type) = (name.to_owned(), media_type));
+        assert_eq!(report(&cluster).preservation, Preservation::Gaps(1), "{name}");
+    }
+    seal(&mut cluster, 4, |about| {
+        about.facts = Some(Box::new(MediaFacts { is_companion: true, ..MediaFacts::UNKNOWN }))
+    });
+    assert_eq!(report(&cluster).preservation, Preservation::Gaps(1), "a preview");
+    seal(&mut cluster, 5, |about| (about.file_name, about.media_type) = ("7".to_owned(), Some(MediaType::Audio)));
+    assert_eq!(report(&cluster).preservation, Preservation::Complete);
+}
+
+#[test]
+fn the_seal_has_sources_and_findings_but_no_position_and_a_companion_stays_with_its_film() {
+    let mut cluster = Cluster::new();
+    let facts = MediaFacts {
+        start_source: Source::Name,
+        position: Position::new(31_808_100, 121_657_000),
+        findings: [Finding::Unfinished].into(),
+        ..MediaFacts::UNKNOWN
+    };
+    seal(&mut cluster, 1, |about| (about.recorded_end, about.facts) = (about.recorded_start, Some(Box::new(facts))));
+    assert_eq!(
+        cluster.last_record().text(Fact::Form),
+        Some("length_source=unknown\nstart_source=name\ntype_source=unknown")
+    );
+    assert_eq!(cluster.item(1).findings, ["UNFINISHED"]);
+    assert_eq!(known::of(&cluster.rows, item(1), &cluster.item(1)).expect("reads")["rec_end"], known::UNKNOWN);
+
+    for (number, film, is_tied) in [(2, 1, true), (3, 9, false), (4, 2, false)] {
+        let facts = MediaFacts { is_companion: true, companion_of: Some(item(film)), ..MediaFacts::UNKNOWN };
+        seal(&mut cluster, number, |about| about.facts = Some(Box::new(facts)));
+        assert_eq!(cluster.kept(number).iter().any(|kept| matches!(kept.by, Keeper::Footage(..))), is_tied, "{number}");
+        assert_eq!(counted(&cluster, number), [""; 0]);
+    }
+    let mut long = small(5, "U1");
+    long.open.description.facts = Some(Box::new(MediaFacts { container: "x".repeat(33), ..MediaFacts::UNKNOWN }));
+    cluster.refused("station", Command::SealOriginal(long), Reason::InvalidArgument);
+}
+
+#[test]
+fn officer_and_offset_are_those_of_the_recording_however_late_it_is_sealed() {
+    let mut cluster = staffed();
+    let give = |cluster: &mut Cluster, way, from: &str, to: &str| {
+        let (accessories, content) = (String::new(), String::new());
+        let un_ingested = (way == Way::HandOver).then_some(1);
+        cluster.done(
+            from,
+            Command::OfferDevice(OfferDevice {
+                device: id("D1"),
+                way,
+                to: Some(id(to)),
+                accessories,
+                content,
+                un_ingested,
+            }),
+        );
+        cluster.done(to, Command::AnswerOffer(AnswerOffer { device: id("D1"), declined: None }));
+    };
+    let begun = cluster.wall;
+    give(&mut cluster, Way::Issue, "custodian", "recorder");
+    cluster.pass(DAY);
+    cluster.done("station", dock(5000, 1));
+    give(&mut cluster, Way::HandOver, "recorder", "recorder-2");
+    cluster.pass(DAY);
+    cluster.done(
+        "station",
+        Command::DockDevice(DockDevice { device: id("D1"), docking: Docking { offset_ms: None, ..docking(0, 1) } }),
+    );
+    cluster.pass(DAY);
+    cluster.done("station", dock(-7000, 1));
+    cluster.pass(DAY);
+    for (number, day, user, offset_ms) in [
+        (11, -1, None, Some(5000)),
+        (12, 0, Some("recorder"), Some(5000)),
+        (13, 1, Some("recorder-2"), None),
+        (14, 2, Some("recorder-2"), Some(-7000)),
+        (15, 3, Some("recorder-2"), None),
+    ] {
+        seal(&mut cluster, number, alone_at(begun.plus_ms(day * DAY + HOUR)));
+        let times = activity::times(&cluster.rows, item(number)).expect("reads");
+        assert_eq!((times.user, times.clock.map(|clock| clock.offset_ms)), (user.map(id), offset_ms), "day {day}");
+    }
+}
+
+#[test]
+fn the_same_bytes_of_a_device_are_one_item_and_another_name_is_appended() {
+    let mut cluster = Cluster::new();
+    let first = seal(&mut cluster, 1, |_| {});
+    let again = |cluster: &mut Cluster, upload: u8, change: &dyn Fn(&mut Description)| {
+        let mut seal = small(1, "U1");
+        seal.open.item = item(upload);
+        change(&mut seal.open.description);
+        cluster.done("station", Command::SealOriginal(seal))
+    };
+    for upload in [2, 3] {
+        let renamed =
+            |about: &mut Description| (about.file_name, about.activity) = ("MOV0001_IMP.mp4".to_owned(), None);
+        assert_eq!(again(&mut cluster, upload, &renamed), first);
+        assert_eq!(
+            cluster.item(1).statements.iter().map(|said| &said.file_name).collect::<Vec<_>>(),
+            ["MOV0001_IMP.mp4"]
+        );
+    }
+    assert_eq!(cluster.last_record().act, Act::ItemRepeat);
+    // A hold on the other activity has to reach what was sent with it.
+    assert_ne!(again(&mut cluster, 4, &|about| about.activity = Some(id("A-8"))), first);
+    assert_ne!(again(&mut cluster, 5, &|about| about.device = id("D2")), first);
+}
+
+#[test]
+fn a_correction_moves_the_item_and_holds_cover_both_times() {
+    let (mut cluster, wrong) = (Cluster::new(), START.plus_ms(-4 * DAY));
+    seal(&mut cluster, 1, alone_at(wrong));
+    let (sealed, right) = (cluster.item(1), START.plus_ms(-HOUR));
+    assert!(counted(&cluster, 1).starts_with(&["unassigned", "late"]));
+
+    cluster.refused("recorder", correction(Some(right), None, None), Reason::RoleNotAllowed);
+    for refused in [
+        correction(Some(wrong), None, None),
+        correction(None, Some(wrong.plus_ms(-1)), None),
+        correction(Some(UnixMillis(0)), None, None),
+        correction(None, None, Some(MediaType::Document)),
+    ] {
+        cluster.refused("legal", refused, Reason::InvalidArgument);
+    }
+    cluster.done("legal", correction(Some(right), None, None));
+    cluster.done("custodian", correction(None, None, Some(MediaType::Audio)));
+
+    let row = cluster.item(1);
+    assert_eq!((row.description.recorded_start, row.description.length_ms()), (right, Some(HOUR / 6)));
+    assert_eq!(Description { facts: None, ..row.as_sealed() }, sealed.description);
+    assert_eq!((&row.retention, &row.findings[..]), (&sealed.retention, &["FACTS_CORRECTED".to_owned()][..]));
+    assert!(counted(&cluster, 1).starts_with(&["unassigned", "on-time"]));
+    let hold = HoldQuery { to: Some(wrong.plus_ms(1)), ..HoldQuery::default() };
+    assert!(hold.covers(&cluster.rows, &row).expect("reads"));
+    let cards = CARDS.scan(&cluster.rows, &(), None, 9).expect("reads");
+    let starts: Vec<_> = cards
+        .iter()
+        .filter_map(|(key, _)| Some(strongroom_custody::search::card::Position::ending(key)?.instant()))
+        .collect();
+    assert_eq!(starts, [right]);
+}
+
+#[test]
+fn a_recording_is_in_the_figures_exactly_while_no_activity_has_it() {
+    let mut cluster = Cluster::new();
+    seal(&mut cluster, 1, |_| {});
+    seal(&mut cluster, 2, alone_at(UnixMillis(0)));
+    assert_eq!(counted(&cluster, 1), ["unassigned", "on-time"], "nobody has opened its activity");
+    assert_eq!(counted(&cluster, 2), ["unassigned", "undated"]);
+    cluster.done("recorder", crate::activities::open("A-7", "U1"));
+    assert_eq!(counted(&cluster, 1), [""; 0]);
+}

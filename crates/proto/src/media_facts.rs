@@ -1,0 +1,56 @@
+//! Media facts to the wire and back.
+
+use strongroom_types::media_facts::{Finding, MediaFacts, Position, Source};
+use strongroom_types::{Message, Refusal, msg};
+
+use crate::{convert, ingest};
+
+impl From<&MediaFacts> for ingest::MediaFacts {
+    fn from(facts: &MediaFacts) -> Self {
+        Self {
+            start_source: facts.start_source.name().to_owned(),
+            length_source: facts.length_source.name().to_owned(),
+            type_source: facts.type_source.name().to_owned(),
+            container: facts.container.clone(),
+            codecs: facts.codecs.clone(),
+            width: facts.picture.map(|(width, _)| width),
+            height: facts.picture.map(|(_, height)| height),
+            position: facts.position.map(|position| position.to_string()).unwrap_or_default(),
+            path: facts.path.clone(),
+            findings: facts.findings.iter().map(|finding| finding.name().to_owned()).collect(),
+            companion: facts.is_companion,
+            companion_of_item_id: facts.companion_of.map(Into::into).unwrap_or_default(),
+        }
+    }
+}
+
+impl TryFrom<ingest::MediaFacts> for MediaFacts {
+    type Error = Refusal;
+
+    fn try_from(sent: ingest::MediaFacts) -> Result<Self, Refusal> {
+        let source = |field, name: &str| match name {
+            "" => Ok(Source::Unknown),
+            name => convert::one_of(field, name, Source::from_name, &Source::ALL.map(Source::name)),
+        };
+        let finding = |name: &String| {
+            convert::one_of("facts.findings", name, Finding::from_name, &Finding::ALL.map(Finding::name))
+        };
+        let position = |text: &String| {
+            Position::parse(text)
+                .ok_or_else(|| Refusal::invalid(msg!("media-position-invalid", text = Message::quoted(text))))
+        };
+        Ok(Self {
+            start_source: source("facts.start_source", &sent.start_source)?,
+            length_source: source("facts.length_source", &sent.length_source)?,
+            type_source: source("facts.type_source", &sent.type_source)?,
+            picture: sent.width.zip(sent.height),
+            position: Some(&sent.position).filter(|text| !text.is_empty()).map(position).transpose()?,
+            findings: sent.findings.iter().map(finding).collect::<Result<_, _>>()?,
+            is_companion: sent.companion,
+            companion_of: convert::optional_fixed("facts.companion_of_item_id", &sent.companion_of_item_id)?,
+            container: sent.container,
+            codecs: sent.codecs,
+            path: sent.path,
+        })
+    }
+}
