@@ -142,6 +142,7 @@ pub(crate) fn original(file: &Path) -> Result<Original> {
         media_type: None,
         device_proof: None,
         derived: None,
+        facts: None,
     })
 }
 

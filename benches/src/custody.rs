@@ -178,6 +178,7 @@ fn seal(station: KeyHash, item: ItemId) -> Result<ByteVec> {
             media_type: None,
             device_proof: None,
             derived: None,
+            facts: None,
             file_name_bytes: None,
         },
         wrapped_key: ByteVec::from(vec![1; 72]),

@@ -9,6 +9,7 @@ mod catalogue;
 mod client;
 mod cluster;
 mod custody;
+mod facts;
 mod package;
 mod peer;
 mod repair;
@@ -71,6 +72,8 @@ enum Part {
     Catalogue,
     /// A package against a plain read, and its verification against hashing. Only where it is named.
     Package,
+    /// Reading the facts of a large film, against hashing it. It needs ffmpeg. Only where it is named.
+    Facts,
 }
 
 /// What this program does as a process of its own, so that a client's CPU time is apart from the bench's.
@@ -123,7 +126,10 @@ fn measure(arguments: &Arguments) -> Result<()> {
     if arguments.only.contains(&Part::Seals) {
         report::print_seals(&cluster::measure_seals(&binary, scale)?);
     }
-    if arguments.only == [Part::Seals] {
+    if arguments.only.contains(&Part::Facts) {
+        facts::measure()?;
+    }
+    if arguments.only == [Part::Seals] || arguments.only == [Part::Facts] {
         return Ok(());
     }
     if is_asked(Part::Stages) || is_asked(Part::Repair) {

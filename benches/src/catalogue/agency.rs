@@ -91,6 +91,7 @@ pub(super) fn seal(number: u64, random: &mut Random) -> Result<(ItemId, Command)
         media_type: None,
         device_proof: None,
         derived: None,
+        facts: None,
         file_name_bytes: None,
     };
     let open = OpenUpload {

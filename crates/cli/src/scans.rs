@@ -38,6 +38,7 @@ pub(crate) async fn paper(
         media_type: Some(MediaType::Document),
         device_proof: None,
         derived: None,
+        facts: None,
     };
     Ok(client.ingest_file(scan, &original, &options, &verify, |_| {}).await?.item)
 }

@@ -1,27 +1,36 @@
-//! What there is to ingest: files that were named, and everything in folders but what is no footage for certain.
+//! What there is to ingest: the files that were named, and the recordings and their companions in folders.
 //!
-//! Footage is taken as it comes, empty files too: that a recording was begun is worth knowing. Left out are the tool's own
-//! files and what operating systems leave on a card; both are said.
+//! Footage is taken as it comes, empty files too: that a recording was begun is worth knowing. What is left out is listed.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Read as _};
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
+use strongroom_media::{Content, Described, Entry, Kind, Typed};
 use strongroom_types::UnixMillis;
 
-use crate::Failure;
+use crate::{Failure, file, file_name};
 
 /// Files to ingest, in order.
 #[derive(Debug, Default)]
 pub struct Found {
-    pub files: Vec<PathBuf>,
+    pub files: Vec<FoundFile>,
     /// Their bytes together.
     pub size_bytes: u64,
     pub skipped: BTreeMap<Why, Vec<PathBuf>>,
     /// Folders that could not be read to the end. What was seen of them is among the files.
     pub unread: Vec<(PathBuf, Failure)>,
+}
+
+#[derive(Clone, Debug)]
+pub struct FoundFile {
+    pub path: PathBuf,
+    /// Its path from the folder that was named, as people read it.
+    pub within: String,
+    pub is_companion: bool,
 }
 
 /// Why something is not ingested.
@@ -35,19 +44,18 @@ pub enum Why {
     Proof,
     /// A link, a pipe: nothing that a device recorded.
     Special,
+    /// Settings, programs, and small files of no known kind.
+    Other,
 }
 
 /// What operating systems leave on cards, in lower case.
-const SYSTEM: [&str; 11] = [
+const SYSTEM: [&str; 8] = [
     ".ds_store",
     ".fseventsd",
     ".spotlight-v100",
     ".temporaryitems",
-    ".trashes",
-    "$recycle.bin",
     "desktop.ini",
     "indexervolumeguid",
-    "lost+found",
     "system volume information",
     "thumbs.db",
 ];
@@ -55,38 +63,74 @@ const SYSTEM: [&str; 11] = [
 /// Looks at everything that was named. `proofs` is how the names of files end that a device signed.
 pub fn look(paths: &[PathBuf], proofs: Option<&str>) -> Found {
     let (mut found, mut seen) = (Found::default(), BTreeSet::new());
-    // The last is looked at first.
-    let mut left: Vec<PathBuf> = paths.iter().rev().cloned().collect();
     let named: BTreeSet<&PathBuf> = paths.iter().collect();
-    while let Some(path) = left.pop() {
+    // The last is looked at first.
+    let mut left: Vec<_> = paths.iter().rev().map(|path| (path.clone(), None::<String>)).collect();
+    while let Some((path, folder)) = left.pop() {
         if !seen.insert(path.clone()) {
             continue;
         }
+        let (is_named, name) = (named.contains(&path), file_name::of(&path).0);
+        let within = format!("{}{name}", folder.as_deref().unwrap_or_default());
         // What was named may be a link; in a folder a link leads away from the card.
-        let metadata = if named.contains(&path) { fs::metadata(&path) } else { fs::symlink_metadata(&path) };
+        let metadata = if is_named { fs::metadata(&path) } else { fs::symlink_metadata(&path) };
         let Ok(metadata) = metadata else {
             // Reading it will say why not.
-            found.files.push(path);
+            found.files.push(FoundFile { path, within, is_companion: false });
             continue;
         };
-        if let Some(why) = left_out(&path, proofs) {
+        // A shell names the receipts and signatures in a folder too.
+        if let Some(why) =
+            left_out(&path, proofs).filter(|why| !(is_named && metadata.is_file() && *why == Why::System))
+        {
             found.skipped.entry(why).or_default().push(path);
         } else if metadata.is_dir() {
-            let mut inside = Vec::new();
-            if let Err(error) = list(&path, &mut inside) {
-                let failure = Failure::file("read", &path)(error);
-                found.unread.push((path, failure));
+            let (mut inside, is_bin) = (Vec::new(), strongroom_media::is_bin(&name));
+            match list(&path, &mut inside) {
+                Ok(()) => {}
+                // Only root may look into `lost+found`.
+                Err(error) if is_bin && error.kind() == io::ErrorKind::PermissionDenied => {
+                    found.skipped.entry(Why::System).or_default().push(path)
+                }
+                Err(error) => found.unread.push((path.clone(), Failure::file("read", &path)(error))),
             }
             inside.sort_unstable_by(|a, b| b.cmp(a));
-            left.append(&mut inside);
-        } else if metadata.is_file() {
-            found.size_bytes += metadata.len();
-            found.files.push(path);
-        } else {
+            let folder = if folder.is_some() || is_bin { within + "/" } else { String::new() };
+            left.extend(inside.into_iter().map(|path| (path, Some(folder.clone()))));
+        } else if !metadata.is_file() {
             found.skipped.entry(Why::Special).or_default().push(path);
+        } else {
+            let kind = kind(&path, &within, metadata.len());
+            if kind == Kind::Other && !is_named {
+                found.skipped.entry(Why::Other).or_default().push(path);
+            } else {
+                found.size_bytes += metadata.len();
+                found.files.push(FoundFile { path, within, is_companion: kind == Kind::Companion });
+            }
         }
     }
     found
+}
+
+/// A file is left out only when its content has been seen.
+fn kind(path: &Path, within: &str, size_bytes: u64) -> Kind {
+    let by = |content: &Content| strongroom_media::kind(within, size_bytes, content);
+    if by(&Content::default()) == Kind::Recording {
+        return Kind::Recording;
+    }
+    match File::open(path).map(|file| probe(&file, size_bytes)) {
+        Ok((content, true)) => by(&content),
+        Ok((_, false)) | Err(_) => Kind::Recording,
+    }
+}
+
+/// With whether every read succeeded.
+fn probe(file: &File, size_bytes: u64) -> (Content, bool) {
+    let mut is_read = true;
+    let content = strongroom_media::probe(size_bytes, &mut |offset, buffer| {
+        file.read_exact_at(buffer, offset).inspect_err(|_| is_read = false)
+    });
+    (content, is_read)
 }
 
 fn list(folder: &Path, inside: &mut Vec<PathBuf>) -> io::Result<()> {
@@ -118,17 +162,42 @@ fn is_receipt(path: &Path) -> bool {
     read.is_ok_and(|count| String::from_utf8_lossy(&head[..count]).contains("\"strongroom-receipt/"))
 }
 
-/// No camera writes to one file for longer: then the file's times say nothing of its beginning.
-const RECORDING_MAX: Duration = Duration::from_secs(24 * 3600);
+/// Reads the facts of a file. `within` is its path on its card, or its name. It blocks.
+///
+/// # Errors
+/// Where the file cannot be opened. One that fails later has unknown facts.
+pub fn describe(path: &Path, within: &str, typed: &Typed) -> Result<Described, Failure> {
+    let read = || -> io::Result<_> {
+        let file = File::open(path)?;
+        let metadata = file.metadata()?;
+        let zone = file::mount_of(&metadata).and_then(|(kind, options)| card_zone(&kind, &options));
+        let time = |time| unix_millis(time).plus_ms(zone.map_or(0, |(shift_minutes, _)| shift_minutes * 60_000));
+        let entry = Entry {
+            path: within,
+            size_bytes: metadata.len(),
+            modified: time(metadata.modified()?),
+            created: metadata.created().ok().map(time),
+            is_on_card: zone.is_some(),
+            is_zone_assumed: zone.is_some_and(|(_, is_stated)| !is_stated),
+        };
+        Ok(strongroom_media::describe(&entry, &probe(&file, metadata.len()).0, typed))
+    };
+    read().map_err(Failure::file("read", path))
+}
 
-/// Start and end of a recording by its file, which its device last writes to when the recording ends. A film says how long it
-/// is; of others the creation of the file tells when they began.
-pub fn times_of(film: Option<Duration>, created: Option<SystemTime>, modified: SystemTime) -> (UnixMillis, UnixMillis) {
-    // Cards keep the last writing to two seconds, and may so have it before the creation.
-    let written = || created.and_then(|created| modified.duration_since(created).ok());
-    let long = film.or_else(written).filter(|long| *long <= RECORDING_MAX).unwrap_or_default();
-    let end = unix_millis(modified);
-    (end.plus_ms(-i64::try_from(long.as_millis()).unwrap_or(0)), end)
+/// For a camera's file system: the minutes that turn its times into those of Beijing, and whether the mount states how it
+/// reads them. FAT stores the camera's local time, and Linux takes that for UTC unless told otherwise.
+fn card_zone(kind: &str, options: &str) -> Option<(i64, bool)> {
+    const CHINA_MINUTES: i64 = 8 * 60;
+    let stated =
+        |option: &str| if option == "tz=UTC" { Some(0) } else { option.strip_prefix("time_offset=")?.parse().ok() };
+    let stated: Option<i64> = options.split(',').find_map(stated);
+    match kind {
+        "vfat" | "msdos" | "exfat" => Some((stated.unwrap_or(0) - CHINA_MINUTES, stated.is_some())),
+        // exFAT in the zone of the driver's process, or NTFS in UTC.
+        "fuseblk" => Some((0, false)),
+        _ => None,
+    }
 }
 
 pub fn unix_millis(time: SystemTime) -> UnixMillis {
@@ -147,11 +216,14 @@ mod tests {
     fn a_card_is_taken_whole_but_for_what_is_no_footage() {
         let card = tempfile::tempdir().expect("a folder");
         let at = |name: &str| card.path().join(name);
-        for folder in ["DCIM/101", "DCIM/100", "System Volume Information", "empty"] {
+        for folder in ["DCIM/101", "DCIM/100", "System Volume Information", "empty", "$RECYCLE.BIN"] {
             fs::create_dir_all(at(folder)).expect("a folder");
         }
         for (name, content) in [
+            ("$RECYCLE.BIN/$I1.amr", "a note"),
+            ("$RECYCLE.BIN/$R1.amr", "#!AMR\n|"),
             ("DCIM/100/b.mp4", "footage"),
+            ("DCIM/100/b.log", "log"),
             ("DCIM/100/b.mp4.sig", "signed"),
             ("DCIM/100/b.mp4.receipt", "{\n  \"format\": \"strongroom-receipt/1\",\n"),
             ("DCIM/100/._b.mp4", "a Mac"),
@@ -161,34 +233,41 @@ mod tests {
             ("DCIM/101/other.receipt", "of a shop"),
             ("System Volume Information/WPSettings.dat", "Windows"),
             ("lonely.sig", "of nothing"),
+            ("wifi.ini", "password"),
         ] {
             fs::write(at(name), content).expect("writes");
         }
         std::os::unix::fs::symlink(at("DCIM/100/b.mp4"), at("link")).expect("links");
         let found = look(&[card.path().to_owned(), at("DCIM/100/b.mp4")], Some(".sig"));
-        let files = ["DCIM/100/b.mp4", "DCIM/101/a.mp4", "DCIM/101/other.receipt", "lonely.sig"].map(at);
-        assert_eq!((found.files, found.size_bytes), (files.into(), 7 + 9 + 10));
+        let files: Vec<_> = found.files.iter().map(|file| (file.within.as_str(), file.is_companion)).collect();
+        assert_eq!(
+            files,
+            [
+                ("$RECYCLE.BIN/$R1.amr", false),
+                ("DCIM/100/b.log", true),
+                ("DCIM/100/b.mp4", false),
+                ("DCIM/101/a.mp4", false)
+            ]
+        );
+        assert_eq!(found.size_bytes, 7 + 3 + 7);
         let counts: Vec<_> = found.skipped.iter().map(|(why, paths)| (*why, paths.len())).collect();
-        assert_eq!(counts, [(Why::Ours, 1), (Why::System, 4), (Why::Proof, 1), (Why::Special, 1)]);
+        assert_eq!(counts, [(Why::Ours, 1), (Why::System, 4), (Why::Proof, 1), (Why::Special, 1), (Why::Other, 4)]);
 
         // What is named is taken, a link as well; what is not there will be said.
-        let found = look(&[at("link"), at("absent")], None);
-        assert_eq!(found.files, [at("link"), at("absent")]);
+        let named = ["link", "absent", "wifi.ini", "DCIM/100/Thumbs.db"].map(at);
+        assert!(look(&named, None).files.iter().map(|file| &file.path).eq(&named));
     }
 
     #[test]
-    fn a_recording_ends_with_the_last_writing_and_began_as_its_file_says() {
-        let at = |seconds: u64| SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
-        for (film, created, modified, expected) in [
-            (None, Some(1000), 1300, (1000, 1300)),
-            (None, None, 1300, (1300, 1300)),
-            // To two seconds, and copied from elsewhere.
-            (None, Some(1301), 1300, (1300, 1300)),
-            (None, Some(1000), 1000 + 2 * 24 * 3600, (173_800, 173_800)),
-            (Some(60), Some(9000), 1300, (1240, 1300)),
+    fn the_times_of_a_card_are_those_of_beijing_however_it_is_mounted() {
+        for (kind, options, expected) in [
+            ("vfat", "ro,utf8", Some((-480, false))),
+            ("vfat", "ro,tz=UTC", Some((-480, true))),
+            ("exfat", "ro,time_offset=480", Some((0, true))),
+            ("fuseblk", "ro", Some((0, false))),
+            ("ext4", "rw", None),
         ] {
-            let (start, end) = times_of(film.map(Duration::from_secs), created.map(at), at(modified));
-            assert_eq!((start.0 / 1000, end.0 / 1000), expected, "{film:?} {created:?} {modified}");
+            assert_eq!(card_zone(kind, options), expected, "{kind} {options}");
         }
     }
 }

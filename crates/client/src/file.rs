@@ -143,20 +143,26 @@ impl FileState {
 
 /// Whether a file lies on what a camera writes: a memory card, or a disc. Those are evidence, and are emptied afterwards.
 pub(crate) fn is_on_card(metadata: &Metadata) -> bool {
-    let mounts = fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
-    kind_of_mount(&mounts, metadata.dev()).is_some_and(|kind| CARDS.contains(&kind))
+    mount_of(metadata).is_some_and(|(kind, _)| CARDS.contains(&kind.as_str()))
+}
+
+/// The kind of a file's file system, and its options.
+pub(crate) fn mount_of(metadata: &Metadata) -> Option<(String, String)> {
+    let mounts = fs::read_to_string("/proc/self/mountinfo").ok()?;
+    let mut words = kind_of_mount(&mounts, metadata.dev())?.split(' ').map(str::to_owned);
+    words.next().zip(words.nth(1))
 }
 
 /// File systems of cards and discs, as the kernel names them; `fuseblk` is exFAT and NTFS where the kernel knows neither.
 const CARDS: [&str; 7] = ["vfat", "msdos", "exfat", "fuseblk", "ntfs3", "iso9660", "udf"];
 
-/// The kind of file system of a device, by the kernel's table of mounts: `36 35 98:0 / /mnt rw shared:1 - ext4 /dev/sda rw`.
+/// Kind, source and options of a device's file system, by the kernel's table of mounts: `36 35 98:0 / /mnt rw shared:1 - ext4 /dev/sda rw`.
 fn kind_of_mount(mounts: &str, device: u64) -> Option<&str> {
     let major = (device >> 8 & 0xfff) | (device >> 32 & 0xffff_f000);
     let minor = (device & 0xff) | (device >> 12 & 0xffff_ff00);
     let number = format!("{major}:{minor}");
     let line = mounts.lines().find(|line| line.split(' ').nth(2) == Some(&number))?;
-    line.split_once(" - ")?.1.split(' ').next()
+    Some(line.split_once(" - ")?.1)
 }
 
 #[cfg(test)]
@@ -167,7 +173,11 @@ mod tests {
     fn the_kind_of_a_file_system_is_found_by_its_device() {
         let mounts = "22 1 254:0 / / rw,relatime shared:1 - ext4 /dev/vda rw\n\
                       31 22 7:300 / /media/card\\0401 rw,relatime shared:7 master:2 - vfat /dev/loop3 rw,utf8\n";
-        for (device, kind) in [(254 << 8, Some("ext4")), (7 << 8 | 0x10_002c, Some("vfat")), (9 << 8, None)] {
+        for (device, kind) in [
+            (254 << 8, Some("ext4 /dev/vda rw")),
+            (7 << 8 | 0x10_002c, Some("vfat /dev/loop3 rw,utf8")),
+            (9 << 8, None),
+        ] {
             assert_eq!(kind_of_mount(mounts, device), kind, "{device:#x}");
         }
     }

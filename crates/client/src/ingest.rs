@@ -36,6 +36,7 @@ use strongroom_proto::ingest::{
 };
 use strongroom_proto::rpc::Call;
 use strongroom_proto::status::to_refusal;
+use strongroom_types::media_facts::MediaFacts;
 use strongroom_types::{
     ActivityId, ClusterId, DeviceId, IdempotencyKey, ItemDigest, ItemId, MediaType, Message, Reason, RecordSeq,
     Refusal, Sha256Digest, ToMessage, UnitId, UnixMillis, limits, msg,
@@ -92,6 +93,8 @@ pub struct Original {
     pub device_proof: Option<(String, Bytes)>,
     /// Present where the file was made of an item, and is no original.
     pub derived: Option<Derivation>,
+    /// What was read of the file, and where the times and the type came from.
+    pub facts: Option<MediaFacts>,
 }
 
 /// Where the receipt goes.
@@ -240,6 +243,8 @@ pub struct IngestedItem {
     pub is_gone: bool,
     /// True where the item was lost in the cluster, and this file has brought it back.
     pub recovered: bool,
+    /// False where the file was known by samples and times alone. That is no reason to clear a card.
+    pub is_read_whole: bool,
 }
 
 /// Why a file was not ingested.
@@ -450,6 +455,7 @@ impl Ingest<'_> {
             }
             // Not known there any more: it is sent again.
             let Some(mut done) = self.sealed_before(item, blake3, progress).await? else { break };
+            done.is_read_whole = !looks_the_same || self.reader.is_sampled_whole();
             // One that is gone was moved here, or its card was mounted elsewhere.
             done.copy_of = Some(sealed.path).filter(|path| *path != self.shown_path() && Path::new(path).exists());
             if !looks_the_same && done.copy_of.is_none() {
@@ -972,6 +978,7 @@ impl Ingest<'_> {
             device_id: original.device.to_string(),
             unit_id: original.unit.to_string(),
             derived: original.derived.clone(),
+            facts: original.facts.as_ref().map(Into::into),
             recovers_item_id: self.recovers.get().copied().map(Into::into).unwrap_or_default(),
             file_name: original.file_name.clone(),
             file_name_bytes: original.file_name_bytes.clone().unwrap_or_default(),
@@ -1127,6 +1134,7 @@ fn item_of(facts: &ReceiptFacts, receipt: Bytes, receipt_path: Option<PathBuf>) 
         lost_as: None,
         is_gone: false,
         recovered: false,
+        is_read_whole: true,
     }
 }
 

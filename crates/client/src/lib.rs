@@ -21,7 +21,6 @@ pub mod card;
 pub mod ffmpeg;
 pub mod file_name;
 pub mod media;
-pub mod mp4;
 pub mod player;
 pub mod reading;
 

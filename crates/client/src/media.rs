@@ -1,9 +1,6 @@
-//! What the command line and the console both know of media: what a file's name says of it, and which bytes a player asks for.
+//! What a player is told of a file, and which bytes it asks for.
 
 use std::ops::Range;
-use std::path::Path;
-
-use strongroom_types::MediaType;
 
 /// The bytes that a `Range` header asks for; none where it cannot be met. Of several ranges, which players do not ask
 /// for, none is met.
@@ -35,21 +32,6 @@ pub fn content_type(file_name: &str) -> &'static str {
         Some("jpg" | "jpeg") => "image/jpeg",
         Some("png") => "image/png",
         Some(_) | None => "application/octet-stream",
-    }
-}
-
-/// What a file is made of, as far as its name says.
-#[must_use]
-pub fn of_file(file: &Path) -> Option<MediaType> {
-    let ending = file.extension()?.to_str()?.to_ascii_lowercase();
-    match ending.as_str() {
-        "mp4" | "mov" | "avi" | "mkv" | "ts" | "m2ts" | "mpg" | "mpeg" | "wmv" | "3gp" | "dav" => {
-            Some(MediaType::Video)
-        }
-        "wav" | "mp3" | "m4a" | "aac" | "amr" | "flac" | "ogg" | "wma" => Some(MediaType::Audio),
-        "jpg" | "jpeg" | "png" | "heic" | "tif" | "tiff" | "bmp" | "dng" => Some(MediaType::Photo),
-        "pdf" | "ofd" | "doc" | "docx" | "txt" => Some(MediaType::Document),
-        _ => None,
     }
 }
 

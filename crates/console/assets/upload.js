@@ -4,7 +4,7 @@ import { sha256 } from "./sha256.js";
 
 const byId = id => document.getElementById(id);
 const form = byId("upload"), list = byId("list"), words = list.dataset;
-const HOUR_MS = 3600 * 1000, ATTEMPTS_MAX = 12, ROUNDS_MAX = 5;
+const HOUR_MS = 3600 * 1000, ATTEMPTS_MAX = 12, ROUNDS_MAX = 5, BLOCK_BYTES = 256 * 1024;
 const entries = new Set();
 let isBusy = false, adding = 0;
 
@@ -12,30 +12,19 @@ const size = bytes => bytes < 1e9 ? `${(bytes / 1e6).toFixed(1)} MB` : `${(bytes
 const inBeijing = ms => new Date(ms + 8 * HOUR_MS).toISOString().slice(0, 19);
 const unfinished = () => [...entries].filter(entry => !entry.item);
 
-// What MP4 and QuickTime files say of their length: `moov` holds `mvhd`. No decoder is needed for it.
-const filmMs = async file => {
-  for (let at = 0, boxes = 0; at + 40 <= file.size && boxes < 1000; boxes++) {
-    const box = new DataView(await file.slice(at, at + 40).arrayBuffer());
-    const kind = String.fromCharCode(...new Uint8Array(box.buffer, 4, 4));
-    if (kind === "mvhd") {
-      return 1000 * (box.getUint8(8) ? Number(box.getBigUint64(32)) / box.getUint32(28) : box.getUint32(24) / box.getUint32(20));
-    }
-    at += kind === "moov" ? 8 : box.getUint32(0) === 1 ? Number(box.getBigUint64(8)) : box.getUint32(0) || file.size;
+// The console reads the facts, and asks for the blocks of the file that it needs. `start` is what somebody has typed.
+const factsOf = async (file, path, start = "") => {
+  for (let blocks = ""; ;) {
+    const parts = blocks.split(".").filter(Boolean).map(number => file.slice(number * BLOCK_BYTES, (Number(number) + 1) * BLOCK_BYTES));
+    const answer = await put("facts", { path, size: file.size, modified_ms: file.lastModified, start, blocks }, new Blob(parts));
+    if (!answer.more) return answer;
+    blocks += answer.more;
   }
-};
-
-// A recording begins when its name says, and ends when its file was last written.
-const times = async file => {
-  const digits = file.name.match(/(20\d\d)\D?([01]\d)\D?([0-3]\d)\D?([0-2]\d)\D?([0-5]\d)\D?([0-5]\d)/);
-  const named = digits ? Date.parse(`${digits.slice(1, 4).join("-")}T${digits.slice(4).join(":")}+08:00`) : NaN;
-  const written = /^(video|audio)/.test(file.type) && file.lastModified - named;
-  const length = Math.round([await filmMs(file).catch(() => 0), written].find(ms => ms > 0 && ms < 12 * HOUR_MS) ?? 0);
-  return { start: named || file.lastModified - length, length };
 };
 
 const sum = () => {
   const left = unfinished().length + adding;
-  list.hidden = !entries.size;
+  list.hidden = !list.querySelector("tbody tr");
   if (isBusy) byId("begun")?.remove();
   byId("start").disabled = isBusy || adding > 0 || !left;
   byId("unfinished").hidden = !left;
@@ -65,15 +54,22 @@ const add = async source => {
       return;
     }
     const file = source.isFile ? await new Promise((done, fail) => source.file(done, fail)) : source;
-    const { start, length } = await times(file);
-    const entry = addRow(file.name, { file, length });
-    entry.part("input").value = inBeijing(start);
-    entry.part(".length").textContent = length ? new Date(length).toISOString().slice(11, 19).replace(/^00:/, "") : "—";
+    const path = source.fullPath?.slice(1) || file.name, facts = await factsOf(file, path);
+    const entry = addRow(file.name, { file, path, read: facts.read });
+    entry.part("input").value = inBeijing(Number(facts.start_ms));
+    entry.shown = entry.part("input").value;
+    entry.part(".source").textContent = facts.source;
+    entry.part(".length").textContent = facts.length || "—";
+    if (facts.left_out) {
+      entries.delete(entry);
+      entry.part("input").disabled = true;
+      say(entry, facts.left_out);
+    }
     entry.part(".size").textContent = size(file.size);
-  } catch {
+  } catch ({ text }) {
     const entry = addRow(source.name, {});
     entry.part("input").disabled = true;
-    say(entry, words.unreadable, "late");
+    say(entry, text || words.unreadable, "late");
   }
 };
 
@@ -101,11 +97,12 @@ const put = (path, query, body, progress) => new Promise((done, fail) => {
 
 // Answers what was sealed, or `anew` where this upload can never be.
 const attempt = async (entry, asked) => {
-  const { file, length, round } = entry;
+  const { file, path, round } = entry, start = entry.part("input").value;
   const tell = (text, bytes) => { say(entry, `${text} ${size(bytes)}`); entry.part("progress").value = bytes / (file.size || 1); };
   entry.sha256 ||= await sha256(file, bytes => tell(words.reads, bytes)).catch(() => { throw { text: words.unreadable }; });
   const facts = { ...asked, size: file.size, sha256: entry.sha256 };
-  const opened = await put("open", { ...facts, name: file.name, start: entry.part("input").value, length_ms: length, round });
+  const { read } = start === entry.shown ? entry : await factsOf(file, path, start);
+  const opened = await put("open", { ...facts, name: file.name, read, round });
   if (opened.anew) return opened;
   if ("offset" in opened) {
     const offset = Number(opened.offset);

@@ -148,7 +148,7 @@ pub(crate) fn items(v: &Visit, items: &[Item]) -> Markup {
         if one.size_bytes == 0 {
             return cells![item(v, one), "", "", "", tail];
         }
-        let length = time::length(one.recorded_end_unix_ms.saturating_sub(one.recorded_start_unix_ms));
+        let length = time::recorded(v, one.recorded_start_unix_ms, one.recorded_end_unix_ms, &one.media_type);
         cells![item(v, one), time::at(v, one.recorded_start_unix_ms), length, size(one.size_bytes), tail]
     };
     Table::new(&heads).numbers(&[2, 3]).rows(items.iter().map(row)).show(v.t("没有资料。", "No items."))

@@ -62,6 +62,15 @@ pub(crate) fn length(ms: i64) -> String {
     }
 }
 
+/// The length of a recording. One that ends when it starts has an unknown length, unless it is no film or sound.
+pub(crate) fn recorded(v: &Visit, start_ms: i64, end_ms: i64, media_type: &str) -> String {
+    match end_ms.saturating_sub(start_ms) {
+        ms @ 1.. => length(ms),
+        _ if ["photo", "document"].contains(&media_type) => String::new(),
+        _ => v.t("不明", "unknown").to_owned(),
+    }
+}
+
 /// Roughly how long: 3 天, 5 小时, 12 分钟.
 pub(crate) fn span(v: &Visit, ms: i64) -> String {
     match ms.unsigned_abs() / 1000 {

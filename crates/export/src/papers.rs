@@ -75,6 +75,8 @@ impl Papers {
         let mut said = self.said.clone();
         said.insert("package_no".to_owned(), part.name.clone());
         said.insert("disc_no".to_owned(), format!("{}/{}", part.number, part.count));
-        (self.dossier.only(&part.items.iter().map(|item| item.item).collect::<Vec<_>>()), said)
+        let copies: Vec<_> =
+            part.items.iter().map(|item| (item.item, item.path.rsplit('/').next().unwrap_or_default())).collect();
+        (self.dossier.only(&copies), said)
     }
 }

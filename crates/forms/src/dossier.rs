@@ -1,5 +1,7 @@
 //! The records of one request, read once, from which all its forms are filled.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use strongroom_client::Client;
 use strongroom_i18n::chinese;
@@ -43,12 +45,16 @@ impl Dossier {
         Box::pin(async { Self::read(&mut Reader::new(client).await?, request).await }).await
     }
 
-    /// The same for some of its items, such as those of one disc. They keep their numbers.
+    /// The same for some of its items, such as those of one disc, under the names of their copies. They keep their numbers.
     #[must_use]
-    pub fn only(&self, items: &[ItemId]) -> Self {
-        let items: Vec<_> = items.iter().map(ToString::to_string).collect();
+    pub fn only(&self, copies: &[(ItemId, &str)]) -> Self {
+        let names: BTreeMap<_, _> = copies.iter().map(|(item, name)| (item.to_string(), *name)).collect();
         let mut part = self.clone();
-        part.facts.rows.retain(|row| row.get("item").is_some_and(|item| items.contains(item)));
+        part.facts.rows.retain_mut(|row| {
+            let name = row.get("item").and_then(|item| names.get(item));
+            row.extend(name.map(|name| ("file_name".to_owned(), (*name).to_owned())));
+            name.is_some()
+        });
         part
     }
 

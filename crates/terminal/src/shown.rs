@@ -104,8 +104,20 @@ pub fn item(globals: &Globals, item: &Item) -> Result<(), Failure> {
         "device signed=device_proof",
         "unit",
         "recorded start",
+        "start source=media.start_source",
         "recorded end",
-        "activity",
+        "length",
+        "length source=media.length_source",
+        "container=media.container",
+        "codecs=media.codecs",
+        "picture",
+        "position=media.position",
+        "path on card=media.path",
+        "companion=media.companion",
+        "other statements",
+        "activity=activities",
+        "ingest due",
+        "ingest",
         "labels",
         "known labels",
         "labels missing",
@@ -129,8 +141,19 @@ pub fn item(globals: &Globals, item: &Item) -> Result<(), Failure> {
     });
     let recovered =
         (item.recovered_record_seq > 0).then(|| msg!("item-was-recovered", record = item.recovered_record_seq));
-    let item = json::of(item);
-    globals.output().show(&item, |page| {
+    let is_unknown = item.length_ms.is_none() && ["video", "audio"].contains(&item.media_type.as_str());
+    let length = item
+        .length_ms
+        .map(|ms| format!("{:02}:{:02}:{:02}.{:03}", ms / 3_600_000, ms / 60_000 % 60, ms / 1000 % 60, ms % 1000));
+    let picture = item.media.as_ref().and_then(|media| Some(format!("{}x{}", media.width?, media.height?)));
+    let json = json::of(item);
+    let mut item = json.clone();
+    (item["length"], item["picture"]) =
+        (length.or_else(|| is_unknown.then(|| "unknown".to_owned())).into(), picture.into());
+    if is_unknown {
+        item["recorded_end"].take();
+    }
+    globals.output().show(&json, |page| {
         loss.or(recovered).into_iter().for_each(|note| page.tell(note));
         page.thing(&item, &facts);
         prompts(page, &item);

@@ -197,6 +197,7 @@ impl<'a> Story<'a> {
             media_type: Some(MediaType::Video),
             device_proof: None,
             derived: None,
+            facts: None,
         };
         let verify = receipts::verifier(CustodyRecords, Some(self.policy.clone()));
         let item = self

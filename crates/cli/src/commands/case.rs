@@ -10,6 +10,7 @@ use strongroom_proto::case::{
     ListTransfersRequest, OfferCaseRequest, OpenCaseRequest, Outcome as WireOutcome, RenumberCaseRequest,
     ReopenCaseRequest, ShowCaseRequest,
 };
+use strongroom_proto::catalog::ListItemsRequest;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, ids, or_empty};
 use strongroom_types::{ActivityId, CaseId, ItemId, UnitId, UnixMillis, limits};
@@ -190,9 +191,11 @@ impl Case {
                 let mut items = if activity.is_some() { items.read_if_any()? } else { items.read()? };
                 if let Some(activity) = activity {
                     let request = ShowActivityRequest { activity_id: activity.to_string() };
-                    let report = client.ask(request).await?.report.unwrap_or_default();
-                    let of_it = report.items.iter().filter(|item| item.detached_because.is_empty());
-                    let of_it = of_it.filter_map(|item| ItemId::try_from(&item.item_id[..]).ok());
+                    // This refuses a number that nobody has opened. Its report ends at 1,000 items, and the list does not.
+                    client.ask(request).await?;
+                    let request = ListItemsRequest { activity_id: activity.to_string(), ..Default::default() };
+                    let listed = client.list(request, usize::MAX).await?.rows;
+                    let of_it = listed.iter().rev().filter_map(|item| ItemId::try_from(&item.item_id[..]).ok());
                     items.extend(of_it.filter(|item| !items.contains(item)).collect::<Vec<_>>());
                 }
                 return bind(globals, &client, &case, items).await;

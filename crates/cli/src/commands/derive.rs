@@ -12,8 +12,9 @@ use bytes::Bytes;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
 use strongroom_client::ffmpeg::{Film, Made, Offset, Work, digest_of};
-use strongroom_client::{Client, ClientError, Failure, IngestOptions, IngestProgress, Original, file_name, media};
+use strongroom_client::{Client, ClientError, Failure, IngestOptions, IngestProgress, Original, card, file_name};
 use strongroom_engine::receipt::CustodyRecords;
+use strongroom_media::Typed;
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_proto::convert;
@@ -22,6 +23,7 @@ use strongroom_proto::request::ShowRequestRequest;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::signals;
+use strongroom_types::media_facts::{Finding, MediaFacts, Source};
 use strongroom_types::{DeviceId, ItemId, Reason, RequestId, UnixMillis, msg};
 use strongroom_verify::receipts;
 
@@ -35,7 +37,7 @@ pub(crate) enum Derive {
     /// Example: strongroom derive clip out/MOV0001.MP4 --request REQ-1 --start 1:30 --end 2:10 --to made
     Clip {
         #[command(flatten)]
-        source: Source,
+        source: CopiedOut,
         /// Start position in the recording, such as 1:30
         #[arg(long, value_name = "TIME")]
         start: Offset,
@@ -44,11 +46,11 @@ pub(crate) enum Derive {
         end: Offset,
     },
     /// Transcodes footage, such as H.265 or AVI, to a copy that browsers can play (H.264)
-    Playable(Source),
+    Playable(CopiedOut),
     /// Extracts still images, each captioned with its time and its original
     Stills {
         #[command(flatten)]
-        source: Source,
+        source: CopiedOut,
         /// Position in the recording, such as 1:30.5 (repeatable)
         #[arg(long, value_name = "TIME", required = true)]
         at: Vec<Offset>,
@@ -74,7 +76,7 @@ pub(crate) enum Derive {
 }
 
 #[derive(Debug, Args)]
-pub(crate) struct Source {
+pub(crate) struct CopiedOut {
     /// The original, as it was copied out
     file: PathBuf,
     /// Folder to write to
@@ -123,7 +125,7 @@ impl Derive {
     }
 }
 
-impl Source {
+impl CopiedOut {
     /// The item of the request that the file is, bit for bit.
     async fn original(&self, output: Output, client: &Client) -> Result<Item, Failure> {
         let request = client
@@ -161,7 +163,23 @@ impl Grant {
         let (recorded_start, recorded_end) =
             part.map_or((start, end), |(from, to)| (from.after(start), to.after(start)));
         let mut json = json!({ "file": file.display().to_string(), "derived_from": hex::encode(&original.item_id), "method": method });
+        (json["start"], json["end"]) =
+            (part.map(|(from, _)| from.to_string()).into(), part.map(|(_, to)| to.to_string()).into());
         let (file_name, file_name_bytes) = file_name::of(&file);
+        let read = card::describe(&file, &file_name, &Typed::default())?;
+        let length_source = if recorded_end > recorded_start {
+            if part.is_some() { Source::Content } else { Source::Original }
+        } else {
+            Source::Unknown
+        };
+        let facts = MediaFacts {
+            start_source: Source::Original,
+            length_source,
+            // Its name and times are those of its making.
+            findings: read.facts.findings.iter().copied().filter(|finding| *finding == Finding::Unfinished).collect(),
+            is_companion: false,
+            ..read.facts
+        };
         let about = Original {
             device: DeviceId::DESK.parse().expect("it is a name"),
             unit: convert::parsed("unit_id", &original.unit_id).map_err(ClientError::from)?,
@@ -171,7 +189,8 @@ impl Grant {
             recorded_end,
             activity: None,
             labels: BTreeMap::new(),
-            media_type: media::of_file(&file),
+            media_type: read.media_type,
+            facts: Some(facts),
             device_proof: None,
             derived: Some(Derivation {
                 from_item_id: original.item_id.clone(),
@@ -204,5 +223,5 @@ async fn item(client: &Client, item_id: Bytes) -> Result<Item, Failure> {
 }
 
 fn show(output: Output, items: &[Value]) -> Result<(), Failure> {
-    output.things(items, &["item", "method", "size=size_bytes", "file"])
+    output.things(items, &["item", "method", "start", "end", "size=size_bytes", "file"])
 }

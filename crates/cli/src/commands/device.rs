@@ -154,9 +154,9 @@ pub(crate) enum Device {
     DockCheck {
         /// The device
         device: DeviceId,
-        /// The device's clock minus the reference, in milliseconds
+        /// The device's clock minus the reference, in milliseconds; omit it if the clock was not read
         #[arg(long, allow_hyphen_values = true, value_name = "MS")]
-        offset_ms: i64,
+        offset_ms: Option<i64>,
         /// Reference clock for the offset
         #[arg(long, default_value = "station", value_name = "TEXT")]
         against: String,
@@ -402,7 +402,8 @@ impl Device {
             Self::DockCheck { device, offset_ms, against, battery, free_bytes, un_ingested, shows_time } => {
                 let request = device::DockDeviceRequest {
                     device_id: device.to_string(),
-                    offset_ms,
+                    offset_ms: offset_ms.unwrap_or(0),
+                    clock_unmeasured: offset_ms.is_none(),
                     against,
                     battery_percent: battery,
                     free_bytes,

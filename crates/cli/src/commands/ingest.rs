@@ -4,6 +4,7 @@ mod options;
 mod summary;
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::io::{self, IsTerminal as _};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -13,15 +14,17 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::StreamExt as _;
 use indicatif::ProgressBar;
-use strongroom_client::card::{self, Found, times_of};
+use strongroom_client::card::{self, Found, FoundFile};
 use strongroom_client::{
     Client, Failure, IngestError, IngestOptions, IngestProgress, IngestedItem, Original, ReceiptPlace, VerifyReceipt,
-    file_name, mp4,
+    file_name,
 };
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_i18n::units::short_size;
+use strongroom_media::{Described, Typed};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
+use strongroom_types::ItemId;
 use strongroom_types::{Message, Reason, msg};
 use strongroom_verify::receipts;
 use tokio::time::{Instant, interval_at};
@@ -83,21 +86,25 @@ impl Ingest {
     }
 
     /// What the command line and the file itself say of the file.
-    fn original(&self, file: &Path) -> Result<Original, Failure> {
-        let metadata = std::fs::metadata(file).map_err(Failure::file("read", file))?;
-        let modified = metadata.modified().map_err(Failure::file("read", file))?;
-        let (start, end) = times_of(mp4::length(file), metadata.created().ok(), modified);
+    async fn original(&self, found: &FoundFile, companion_of: Option<ItemId>) -> Result<Original, Failure> {
+        let typed = Typed { start: self.recorded_start, end: self.recorded_end, media_type: self.media_type };
+        let (file, FoundFile { path, within, .. }) = (found.path.as_path(), found.clone());
+        let read = tokio::task::spawn_blocking(move || card::describe(&path, &within, &typed)).await;
+        let Described { start, end, media_type, mut facts } =
+            read.map_err(|_| Failure::failed(msg!("file-thread-died")))??;
+        facts.companion_of = companion_of;
         let (file_name, file_name_bytes) = file_name::of(file);
         Ok(Original {
             device: self.device.clone(),
             unit: self.unit.clone(),
             file_name,
             file_name_bytes,
-            recorded_start: self.recorded_start.unwrap_or(start),
-            recorded_end: self.recorded_end.unwrap_or(end),
+            recorded_start: start,
+            recorded_end: end,
             activity: self.activity.clone(),
             labels: self.labels.iter().cloned().collect::<BTreeMap<_, _>>(),
-            media_type: self.media_type.or_else(|| strongroom_client::media::of_file(file)),
+            media_type,
+            facts: Some(facts),
             device_proof: self.device_proof(file)?,
             derived: None,
         })
@@ -128,22 +135,29 @@ impl Run<'_> {
             }
         };
         outcomes.iter().for_each(|(_, outcome)| tell(outcome));
-        let files = futures::stream::iter(found.files.into_iter().enumerate());
-        let mut ended = files
-            .map(|(position, file)| async move { (position, Box::pin(self.one(&file)).await, file) })
-            .buffer_unordered(AT_ONCE);
+        let (companions, recordings): (Vec<_>, Vec<_>) =
+            found.files.into_iter().enumerate().partition(|(_, file)| file.is_companion);
         let mut ticks = interval_at(Instant::now() + TELL_PERIOD, TELL_PERIOD);
-        loop {
-            tokio::select! {
-                next = ended.next() => {
-                    let Some((position, ended, file)) = next else { break };
-                    let outcome = Outcome { file, ended };
-                    tell(&outcome);
-                    outcomes.push((position, outcome));
-                }
-                _ = ticks.tick(), if !io::stderr().is_terminal() => {
-                    let (done, sent) = (outcomes.len(), short_size(self.bar.position()));
-                    output.talk(output.say(&msg!("ingest-progress", done, count, sent, size = short_size(size_bytes))));
+        // Companions come last, because each names the item of its recording.
+        for files in [recordings, companions] {
+            let items = &by_stem(outcomes.iter().map(|(_, outcome)| outcome));
+            let mut ended = futures::stream::iter(files)
+                .map(|(position, file)| async move {
+                    (position, Box::pin(self.one(&file, recording_of(&file.path, items))).await, file.path)
+                })
+                .buffer_unordered(AT_ONCE);
+            loop {
+                tokio::select! {
+                    next = ended.next() => {
+                        let Some((position, ended, file)) = next else { break };
+                        let outcome = Outcome { file, ended };
+                        tell(&outcome);
+                        outcomes.push((position, outcome));
+                    }
+                    _ = ticks.tick(), if !io::stderr().is_terminal() => {
+                        let (done, sent) = (outcomes.len(), short_size(self.bar.position()));
+                        output.talk(output.say(&msg!("ingest-progress", done, count, sent, size = short_size(size_bytes))));
+                    }
                 }
             }
         }
@@ -152,11 +166,11 @@ impl Run<'_> {
         outcomes.into_iter().map(|(_, outcome)| outcome).collect()
     }
 
-    async fn one(&self, file: &Path) -> Result<IngestedItem, Failure> {
+    async fn one(&self, found: &FoundFile, companion_of: Option<ItemId>) -> Result<IngestedItem, Failure> {
         if self.waited_in_vain.load(Ordering::Relaxed) {
             return Err(Failure::failed(msg!("ingest-skipped-after-timeout")));
         }
-        let original = self.asked.original(file)?;
+        let (file, original) = (found.path.as_path(), self.asked.original(found, companion_of).await?);
         let total = std::fs::metadata(file).map_err(Failure::file("read", file))?.len();
         let mut seen = 0;
         let mut see = |through: u64| {
@@ -201,6 +215,24 @@ impl Run<'_> {
             ));
         });
     }
+}
+
+/// The sealed files by their names without endings, each with its folder.
+type Stems = BTreeMap<OsString, Vec<(Option<PathBuf>, ItemId)>>;
+
+fn by_stem<'a>(outcomes: impl Iterator<Item = &'a Outcome>) -> Stems {
+    let mut stems = Stems::new();
+    for Outcome { file, ended } in outcomes {
+        let sealed = ended.as_ref().ok().map(|item| (file.parent().map(Path::to_owned), item.item));
+        stems.entry(file.file_stem().unwrap_or_default().to_ascii_lowercase()).or_default().extend(sealed);
+    }
+    stems
+}
+
+/// The recording of the same name in the same folder, or else the only one of that name.
+fn recording_of(companion: &Path, stems: &Stems) -> Option<ItemId> {
+    let named = stems.get(&companion.file_stem()?.to_ascii_lowercase())?;
+    named.iter().find(|(folder, _)| named.len() == 1 || folder.as_deref() == companion.parent()).map(|(_, item)| *item)
 }
 
 /// What a device signed is sealed with its original or not at all: whoever brings it later must not take it for stored.

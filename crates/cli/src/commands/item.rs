@@ -9,15 +9,15 @@ use strongroom_client::{Client, Failure, delete};
 use strongroom_custody::keeping::{Class, RestrictionKind};
 use strongroom_i18n::json;
 use strongroom_proto::catalog::{
-    ClassifyItemRequest, ExplainItemRequest, ExtendItemRequest, LabelActivityRequest, LabelItemRequest,
-    ListItemRecordsRequest, ListItemsRequest, ReleaseQuarantineRequest, RestrictItemRequest, ShowItemRequest,
-    TriggerItemRequest, UnrestrictItemRequest,
+    ClassifyItemRequest, CorrectItemRequest, ExplainItemRequest, ExtendItemRequest, LabelActivityRequest,
+    LabelItemRequest, ListItemRecordsRequest, ListItemsRequest, ReleaseQuarantineRequest, RestrictItemRequest,
+    ShowItemRequest, TriggerItemRequest, UnrestrictItemRequest,
 };
 use strongroom_terminal::output::Format;
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, or_empty};
-use strongroom_types::{ActivityId, DeviceId, ItemId, UnitId, UnixMillis, msg};
+use strongroom_types::{ActivityId, DeviceId, ItemId, MediaType, UnitId, UnixMillis, msg};
 
 /// What can be done with items.
 #[derive(Debug, Subcommand)]
@@ -61,6 +61,23 @@ pub(crate) enum Item {
         /// Every item of this activity
         #[arg(long)]
         activity: Option<ActivityId>,
+    },
+    /// Corrects the times or the media type of an item; earlier values stay visible
+    Correct {
+        /// The item
+        item: ItemId,
+        /// The right start by the device's clock; without --recorded-end the length stays
+        #[arg(long, value_parser = parse::moment, value_name = "TIME", required_unless_present_any = ["recorded_end", "media_type"])]
+        recorded_start: Option<UnixMillis>,
+        /// The right end by the device's clock; the start itself means an unknown length
+        #[arg(long, value_parser = parse::moment, value_name = "TIME")]
+        recorded_end: Option<UnixMillis>,
+        /// The right media type: `video`, `audio` or `photo`
+        #[arg(long)]
+        media_type: Option<MediaType>,
+        /// Reason
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
     },
     /// Lists the records about an item, in ledger order
     History {
@@ -190,6 +207,17 @@ impl Item {
                 return Err(delete::attempt(&context, globals.identity_in(&context, Usual::Legal), item).await?);
             }
             Self::Label { what, activity } => return label(globals, &client, what, activity).await,
+            Self::Correct { item, recorded_start, recorded_end, media_type, reason } => {
+                let request = CorrectItemRequest {
+                    item_id: item.into(),
+                    recorded_start_unix_ms: recorded_start.map(|at| at.0),
+                    recorded_end_unix_ms: recorded_end.map(|at| at.0),
+                    media_type: or_empty(media_type),
+                    reason,
+                    ..Default::default()
+                };
+                (item, client.ask(request).await?.record_seq)
+            }
             Self::Extend { item, until, reason } => {
                 let (item_id, until_unix_ms) = (item.into(), until.0);
                 let request = ExtendItemRequest { item_id, until_unix_ms, reason, ..Default::default() };

@@ -170,11 +170,18 @@ async fn recover(globals: &Globals, client: &Client, paths: &[PathBuf]) -> Resul
         wanted.entry((loss.size_bytes, loss.blake3.to_vec())).or_default().push(loss);
     }
     let sizes: BTreeSet<_> = wanted.keys().map(|(size, _)| *size).collect();
-    let found = card::look(paths, None);
+    let mut found = card::look(paths, None);
+    // Only the digest says whether a file is wanted.
+    let files: Vec<_> = found
+        .files
+        .into_iter()
+        .map(|file| file.path)
+        .chain(found.skipped.remove(&card::Why::Other).unwrap_or_default())
+        .collect();
     let (mut recovered, mut failures) =
         (Vec::new(), Vec::from_iter(found.unread.into_iter().map(|(_, failure)| failure)));
-    let bar = output.counter("files", found.files.len() as u64);
-    for file in &found.files {
+    let bar = output.counter("files", files.len() as u64);
+    for file in &files {
         let outcome = async {
             if !sizes.contains(&fs::metadata(file).map_err(Failure::file("read", file))?.len()) {
                 return Ok(());
@@ -197,10 +204,10 @@ async fn recover(globals: &Globals, client: &Client, paths: &[PathBuf]) -> Resul
     }
     bar.finish_and_clear();
     let still_lost = all(client, ListLossesRequest::default()).await?.len();
-    let json = json!({ "recovered": recovered, "files": found.files.len(), "still_lost": still_lost });
+    let json = json!({ "recovered": recovered, "files": files.len(), "still_lost": still_lost });
     output.show(&json, |page| {
         page.things(&json["recovered"], &["item", "file"]);
-        page.tell(msg!("losses-recovered", recovered = recovered.len(), files = found.files.len(), still_lost));
+        page.tell(msg!("losses-recovered", recovered = recovered.len(), files = files.len(), still_lost));
     })?;
     let last = failures.pop();
     for failure in failures {
@@ -238,6 +245,7 @@ async fn send(globals: &Globals, client: &Client, file: &Path, loss: &LostItem) 
         media_type: Some(strongroom_types::MediaType::Document),
         device_proof: None,
         derived: None,
+        facts: None,
     };
     let verify = receipts::verifier(CustodyRecords, receipts::policy_of(&globals.context()?)?);
     Ok(client.ingest_file(file, &original, &options, &verify, |_| {}).await?.item)

@@ -127,6 +127,11 @@ impl Reader {
         self.look.size_bytes
     }
 
+    /// Whether its samples are all of it.
+    pub(super) const fn is_sampled_whole(&self) -> bool {
+        self.size_bytes() <= SAMPLES * SAMPLE_BYTES
+    }
+
     /// Whether it lies on a camera's card.
     pub(super) const fn is_on_card(&self) -> bool {
         self.is_on_card

@@ -199,7 +199,10 @@ pub(super) fn fingerprint(original: &Original) -> String {
         media_type,
         device_proof,
         derived,
+        facts,
     } = original;
+    let read =
+        facts.as_ref().map(|facts| prost::Message::encode_to_vec(&strongroom_proto::ingest::MediaFacts::from(facts)));
     let facts = serde_json::json!([
         device.as_str(),
         unit.as_str(),
@@ -213,5 +216,5 @@ pub(super) fn fingerprint(original: &Original) -> String {
         device_proof.as_ref().map(|(scheme, value)| (scheme, hex::encode(value))),
     ]);
     let derived = derived.as_ref().map(prost::Message::encode_to_vec).unwrap_or_default();
-    hex::encode(Sha256::digest([facts.to_string().into_bytes(), derived].concat()))
+    hex::encode(Sha256::digest([facts.to_string().into_bytes(), derived, read.unwrap_or_default()].concat()))
 }

@@ -17,6 +17,7 @@ fn original() -> Original {
         media_type: None,
         device_proof: None,
         derived: None,
+        facts: None,
     }
 }
 

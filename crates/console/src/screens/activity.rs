@@ -200,7 +200,12 @@ fn recorded(v: &Visit, report: &ActivityReport, items: &[Item]) -> Markup {
                 format!("{} {}", one.device_id, one.angle)
             ),
             two_lines(time::at(v, one.corrected_start_unix_ms), by_device),
-            time::length(one.recorded_end_unix_ms.saturating_sub(one.recorded_start_unix_ms)),
+            time::recorded(
+                v,
+                one.recorded_start_unix_ms,
+                one.recorded_end_unix_ms,
+                item.map_or("", |item| &item.media_type)
+            ),
             state,
         ]
     });

@@ -197,7 +197,7 @@ fn corrected(v: &Visit, correction: &str, propose: &str) -> Markup {
 
 /// The activities in which these items were recorded. One that cannot be read is named all the same.
 async fn matters(v: &Visit, items: &[Item]) -> Markup {
-    let ids: BTreeSet<_> = items.iter().map(|item| item.activity_id.clone()).filter(|id| !id.is_empty()).collect();
+    let ids: BTreeSet<_> = items.iter().flat_map(|item| item.activity_ids.clone()).collect();
     let (mut reports, mut unread) = (Vec::new(), Vec::new());
     for id in ids {
         match v.ask(ShowActivityRequest { activity_id: id.clone() }).await {

@@ -29,6 +29,7 @@ routes! {
     Form "/items/{item}/restrict" [ItemRestrict] change::restrict;
     Form "/items/{item}/unrestrict" [ItemUnrestrict] change::unrestrict;
     Form "/items/{item}/classify" [ItemClassify] change::classify;
+    Form "/items/{item}/correct" [ItemCorrect] change::correct;
 }
 
 /// The newest records that are shown without being asked for.
@@ -94,11 +95,12 @@ async fn entry(v: &Visit) -> Result<Item, Stop> {
 async fn activity(v: &Visit, item: &Item) -> Markup {
     let is_open = item.restriction.is_empty() && item.class != "state-secret";
     let is_reached = parts::filter::units(v).iter().any(|unit| unit.unit_id == item.unit_id);
-    if item.activity_id.is_empty() || !is_open || !is_reached || !v.may(Act::ActivityShow) {
+    let Some(activity_id) = item.activity_ids.first().filter(|_| is_open && is_reached && v.may(Act::ActivityShow))
+    else {
         return html! {};
-    }
+    };
     // A station may name an activity that nobody has opened yet.
-    let shown = v.ask(ShowActivityRequest { activity_id: item.activity_id.clone() }).await;
+    let shown = v.ask(ShowActivityRequest { activity_id: activity_id.clone() }).await;
     let Some(mut report) = shown.ok().and_then(|shown| shown.report) else { return html! {} };
     report.items.retain(|one| one.counts);
     report.items.sort_by_key(|one| one.corrected_start_unix_ms);
@@ -197,6 +199,7 @@ fn actions(v: &Visit, item: &Item) -> Markup {
                 @if item.restriction.is_empty() { (own("restrict", v.t("限制处理", "Restrict"))) }
                 @else { (own("unrestrict", v.t("解除限制", "End the restriction"))) }
                 (own("classify", v.t("定密", "Classify")))
+                (own("correct", v.t("更正时间或种类", "Correct times or type")))
                 (with("/activities/attach", v.t("归入执法活动", "Add to an activity")))
                 (with("/lists/new", v.t("交付查阅", "Give for review")))
                 (with("/inspections/target", v.t("定向检查", "Inspect")))
@@ -213,12 +216,26 @@ fn actions(v: &Visit, item: &Item) -> Markup {
 fn facts(v: &Visit, item: &Item) -> Facts {
     let named = |path: &str, name: &str| parts::link(v, &format!("{path}/{}", segment(name)), name);
     let (start, end) = (item.recorded_start_unix_ms, item.recorded_end_unix_ms);
+    let media = item.media.clone().unwrap_or_default();
+    let source = |name: &str| t!(v, "来源：{}", "source: {}", v.value("start source", name));
+    let length = time::recorded(v, start, end, &item.media_type);
+    let picture = media.width.zip(media.height).map(|(width, height)| format!("{width}×{height}"));
+    let format: Vec<_> = [media.container.clone()].into_iter().chain(media.codecs.clone()).chain(picture).collect();
+    let others = html! { @for one in &item.other_statements { div {
+        (if one.replaced { v.t("更正前：", "before a correction: ") } else { v.t("另一次上传：", "another upload: ") })
+        (time::full(one.recorded_start_unix_ms)) " – " (time::full(one.recorded_end_unix_ms)) " "
+        (parts::typed(&one.file_name)) " " (parts::record(v, one.record_seq))
+    } } };
     Facts::new()
         .fact(
             v.t("录制", "Recorded"),
-            html! { (time::full(start)) br; small.dim { (v.t("设备时间", "by the device's clock")) } },
+            html! { (time::full(start)) br; small.dim { (v.t("设备时间", "by the device's clock")) " · " (source(&media.start_source)) } },
         )
-        .fact(v.t("时长", "Length"), time::length(end.saturating_sub(start)))
+        .fact(v.t("时长", "Length"), html! { (length) @if item.length_ms.is_some() { br; small.dim { (source(&media.length_source)) } } })
+        .fact(v.t("曾有记载", "Also stated"), others)
+        .fact(v.t("格式", "Format"), format.join(" ").trim())
+        .fact(v.t("位置", "Position"), &media.position)
+        .fact(v.t("卡上路径", "Path on the card"), &media.path)
         .fact(
             v.t("大小", "Size"),
             html! { (parts::size(item.size_bytes)) " " (v.value("media type", &item.media_type)) },
@@ -230,7 +247,8 @@ fn facts(v: &Visit, item: &Item) -> Facts {
             v.t("设备", "Device"),
             if item.device_type.is_empty() { parts::typed(&item.device_id) } else { named("/device", &item.device_id) },
         )
-        .fact(v.t("执法活动", "Activity"), named("/activity", &item.activity_id))
+        .fact(v.t("执法活动", "Activity"), html! { @for id in &item.activity_ids { div { (named("/activity", id)) } } })
+.fact(v.t("入库期限", "Ingest due"), html! { @if let Some(due) = item.ingest_due_unix_ms { (time::full(due)) " " (v.value("ingest", &item.ingest)) } })
         .fact(v.t("暂缓销毁", "Holds"), html! { @for hold in &item.hold_ids { div { (named("/hold", hold)) } } })
         .fact(
             v.t("入库", "Sealed"),

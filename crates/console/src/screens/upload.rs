@@ -1,21 +1,19 @@
 //! 上传: for units without a station, and for scans of signed forms. The console keeps nothing of an upload.
 //!
 //! ```text
-//!  upload.js: SHA-256 of the file ─ open ─┬─ the rest, from what is committed ─┬─ seal ─ receipt, verified here ─ labels
+//!  upload.js: facts, SHA-256 ────── open ─┬─ the rest, from what is committed ─┬─ seal ─ receipt, verified here ─ labels
 //!                                         └────────── broken: again ───────────┘
 //! ```
 //!
 //! The idempotency key is made of the file's digest and what is said of it, so the same file goes on where it stopped, tomorrow
 //! or at another PC. The rest is sent in one request and not in slices: every stream of an upload is a record in the ledger.
 
-use std::path::Path;
-
 use futures::{StreamExt as _, future::ready};
 use http::{StatusCode, header};
 use maud::{Markup, html};
 use prost::Message as _;
 use sha2::{Digest as _, Sha256};
-use strongroom_client::{ClientError, media};
+use strongroom_client::ClientError;
 use strongroom_profile::{act::Act, words::Of};
 use strongroom_proto::activity::ListActivitiesRequest;
 use strongroom_proto::admin::ListDevicesRequest;
@@ -32,9 +30,12 @@ use crate::reply::{Answer, Page, Reply, Stop};
 use crate::visit::Visit;
 use crate::{time, url};
 
+mod facts;
+
 routes! {
     Page "/upload" [UploadOpen] page;
     Page "/upload/receipts" [UploadOpen] receipts;
+    Put "/upload/facts" [UploadOpen] facts::read;
     Put "/upload/open" [UploadOpen] open;
     Put "/upload/alive" [UploadOpen] alive;
     Put "/upload/{item}/bytes" [UploadResume] send;
@@ -160,7 +161,7 @@ fn list(v: &Visit) -> Markup {
         } } }
         template #row { tr {
             td { a.name {} }
-            td { input type="datetime-local" step="1" required aria-label=(start); }
+            td { input type="datetime-local" step="1" required aria-label=(start); .source.small.dim {} }
             td.length {}
             td.size.nowrap {}
             td { progress max="1" value="0" aria-label=(v.t("进度", "Progress")) {} .state {} }
@@ -184,18 +185,16 @@ fn list(v: &Visit) -> Markup {
 
 /// Opens the upload of a file, or finds it again.
 async fn open(v: &Visit) -> Answer {
-    let (file_name, recorded_start_unix_ms) = (v.text("name"), v.instant("start")?);
-    let is_scan = v.get("device") == DeviceId::DESK;
-    let media_type = if is_scan { Some(MediaType::Document) } else { media::of_file(Path::new(&file_name)) };
+    let (file_name, mut read) = (v.text("name"), facts::answered(v)?);
+    if v.get("device") == DeviceId::DESK {
+        (read.media_type, read.facts) = (MediaType::Document.name().to_owned(), None);
+    }
     let original = OriginalDescription {
         device_id: v.text("device"),
         unit_id: v.text("unit"),
         file_name,
-        recorded_start_unix_ms,
-        recorded_end_unix_ms: recorded_start_unix_ms.saturating_add(v.parse::<u32>("length_ms")?.into()),
         activity_id: v.text("activity"),
-        media_type: media_type.map(|known| known.name().to_owned()).unwrap_or_default(),
-        ..Default::default()
+        ..read
     };
     let mut asked =
         OpenUploadRequest { original: Some(original), size_bytes: Some(v.parse("size")?), ..Default::default() };

@@ -127,20 +127,23 @@ async fn hits(reader: &Reader<'_>, ids: &[Bytes]) -> Result<Vec<Hit>, FormError>
 async fn rows(reader: &Reader<'_>, mut hits: Vec<Hit>) -> Result<Vec<Values>, FormError> {
     hits.sort_by_key(|hit| hit.started_unix_ms);
     let devices = reader.ask(ListDevicesRequest {}).await?.devices;
-    let (mut rows, mut reports) = (Vec::new(), BTreeMap::from([(String::new(), None)]));
+    let (mut rows, mut reports) = (Vec::new(), BTreeMap::new());
     for mut hit in hits {
         let item = convert::required("item", hit.item.take())?;
-        if !reports.contains_key(&item.activity_id) {
-            let shown = reader.ask_if_there(ShowActivityRequest { activity_id: item.activity_id.clone() }).await?;
-            reports.insert(item.activity_id.clone(), shown.and_then(|shown| shown.report));
+        for activity_id in &item.activity_ids {
+            if !reports.contains_key(activity_id) {
+                let shown = reader.ask_if_there(ShowActivityRequest { activity_id: activity_id.clone() }).await?;
+                reports.insert(activity_id.clone(), shown.and_then(|shown| shown.report));
+            }
         }
         let mut row = row(reader, &hit, &item, devices.iter().find(|device| device.device_id == item.device_id));
-        let of_activity = reports[&item.activity_id].as_ref().and_then(|report| of_activity(reader, &item, report));
+        let of_activity = item.activity_ids.iter().find_map(|id| of_activity(reader, &item, reports[id].as_ref()?));
         row.extend(of_activity.into_iter().flatten().filter(|(_, text)| !text.is_empty()));
         for name in LABELS {
             // The annex asks that the list says what the label says; elsewhere the registers know better.
-            if let Some(label) =
-                item.labels.get(name).filter(|_| name == "record_item" || first(&row, &[name]).is_empty())
+            // A search gives only the beginning of a long text.
+            let is_its_beginning = |label: &str| label.starts_with(first(&row, &[name]).trim_end_matches('…'));
+            if let Some(label) = item.labels.get(name).filter(|label| name == "record_item" || is_its_beginning(label))
             {
                 row.insert(name.to_owned(), label.clone());
             }
@@ -157,7 +160,18 @@ async fn rows(reader: &Reader<'_>, mut hits: Vec<Hit>) -> Result<Vec<Values>, Fo
 fn row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> Values {
     let length_ms = item.recorded_end_unix_ms.saturating_sub(item.recorded_start_unix_ms);
     let mark = if time(hit.started_unix_ms) == time(item.recorded_start_unix_ms) { "" } else { "（推算）" };
-    let [start, end] = [0, length_ms].map(|ms| time(hit.started_unix_ms.saturating_add(ms)) + mark);
+    let [mut start, mut end] = [0, length_ms].map(|ms| time(hit.started_unix_ms.saturating_add(ms)) + mark);
+    let duration = match u64::try_from(length_ms) {
+        Ok(ms @ 1..) => length(ms),
+        _ if ["photo", "document"].contains(&item.media_type.as_str()) => "—".to_owned(),
+        _ => {
+            "不明".clone_into(&mut end);
+            end.clone()
+        }
+    };
+    if item.media.as_ref().is_some_and(|media| media.start_source == "file-system") {
+        start.push_str("（据文件时间）");
+    }
     let (id, is_desk) = (hex::encode(&item.item_id), item.device_id == DeviceId::DESK);
     let nature = match hex::encode(&item.derived_from_item_id).as_str() {
         "" if is_desk => "扫描件".to_owned(),
@@ -168,7 +182,7 @@ fn row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> 
     values! {
         item: id,
         file_name: or(&item.file_name, &id),
-        format: or(&ending.to_uppercase(), "未注明"),
+        format: or(&or(ending, item.media.as_ref().map_or("", |media| media.container.as_str())).to_uppercase(), "未注明"),
         media_type: item.media_type,
         nature: nature,
         size: item.size_bytes,
@@ -183,7 +197,7 @@ fn row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> 
         rec_end: end,
         start: start,
         end: end,
-        duration: length(u64::try_from(length_ms).unwrap_or(0)),
+        duration: duration,
         officer: hit.officers.join("、"),
         officers: hit.officers.join("、"),
         recorder: recorder(item, &hit.officers.join("、")),

@@ -17,6 +17,7 @@ mod damage;
 mod disposal;
 mod docking;
 mod draws;
+mod facts;
 mod faults;
 mod founding;
 mod growing;

@@ -248,6 +248,7 @@ fn machine_and_commands() -> (MemoryRows, Vec<Vec<u8>>) {
         media_type: None,
         device_proof: None,
         derived: None,
+        facts: None,
         file_name_bytes: None,
     };
     let item = strongroom_types::ItemId::new([9; 16]);

@@ -25,7 +25,7 @@ pub(crate) struct Ingest {
     /// (default: taken from the file)
     #[arg(long, value_name = "TIME", value_parser = parse::moment)]
     pub(super) recorded_start: Option<UnixMillis>,
-    /// End of the recording by the device's clock (default: the file's modification time)
+    /// End of the recording by the device's clock (default: the start and the length that the file gives)
     #[arg(long, value_name = "TIME", value_parser = parse::moment)]
     pub(super) recorded_end: Option<UnixMillis>,
     /// Enforcement activity
@@ -34,7 +34,7 @@ pub(crate) struct Ingest {
     /// Label (repeatable)
     #[arg(long = "label", value_parser = parse::pair, value_name = "NAME=VALUE")]
     pub(super) labels: Vec<(String, String)>,
-    /// Media type: `video`, `audio`, `photo` or `document` (default: from each file's extension, if it is a known one)
+    /// Media type: `video`, `audio`, `photo` or `document` (default: from each file's content, or else its extension)
     #[arg(long)]
     pub(super) media_type: Option<MediaType>,
     /// Scheme and file extension of the device's own signature or digest, stored beside each file:

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
-use strongroom_client::card::Why;
+use strongroom_client::card::{FoundFile, Why};
 use strongroom_client::{Failure, IngestedItem, SealedAs, file_name};
 use strongroom_i18n::units::short_size;
 use strongroom_terminal::output::Output;
@@ -22,9 +22,9 @@ pub(super) struct Outcome {
 const NAMES_SHOWN: usize = 5;
 
 /// What the bar is called.
-pub(super) fn title(output: Output, files: &[PathBuf]) -> String {
+pub(super) fn title(output: Output, files: &[FoundFile]) -> String {
     match files {
-        [one] => one.file_name().unwrap_or_default().to_string_lossy().into_owned(),
+        [one] => one.path.file_name().unwrap_or_default().to_string_lossy().into_owned(),
         files => format!("{} {}", files.len(), output.say(&msg!("label-files-after-count"))),
     }
 }
@@ -37,6 +37,7 @@ pub(super) fn skipped(output: Output, skipped: &BTreeMap<Why, Vec<PathBuf>>) {
             Why::System => (output.say(&msg!("label-skipped-system-files")), true),
             Why::Proof => (output.say(&msg!("label-skipped-signature-files")), false),
             Why::Special => (output.say(&msg!("label-skipped-special-files")), true),
+            Why::Other => (output.say(&msg!("label-skipped-other-files")), true),
         };
         let names = if names { paths.iter().map(|path| file_name::shown(path)).collect() } else { Vec::new() };
         let names = if names.is_empty() { String::new() } else { output.lang.pair("", some(output, &names)) };
@@ -47,9 +48,6 @@ pub(super) fn skipped(output: Output, skipped: &BTreeMap<Why, Vec<PathBuf>>) {
 
 /// Shows what became of each file, then what somebody should look at.
 pub(super) fn outcomes(output: Output, asked: &Ingest, outcomes: &[Outcome]) -> Result<(), Failure> {
-    if outcomes.is_empty() {
-        output.talk(output.say(&msg!("ingest-no-files")));
-    }
     let rows: Vec<_> = outcomes.iter().filter_map(|outcome| outcome.ended.as_ref().ok()).map(row).collect();
     output.show(&outcomes.iter().map(|outcome| outcome_json(asked, outcome)).collect(), |page| {
         if !rows.is_empty() {
@@ -79,6 +77,7 @@ pub(super) fn failure(outcomes: Vec<Outcome>) -> Result<(), Failure> {
     let count = outcomes.len();
     let mut failures: Vec<_> = outcomes.into_iter().filter_map(|outcome| outcome.ended.err()).collect();
     match (failures.len(), count) {
+        (_, 0) => Err(Failure::failed(msg!("ingest-no-files")).hint(msg!("hint-check-card-or-name-files"))),
         (0, _) => Ok(()),
         (_, 1) => Err(failures.remove(0)),
         (failed, _) => Err(failures.remove(0).of_several(failed, count)),
@@ -111,6 +110,9 @@ fn notes_of(output: Output, asked: &Ingest, item: &IngestedItem) -> Vec<String> 
     }
     if item.recovered {
         notes.push(output.say(&msg!("ingest-lost-item-recovered")));
+    }
+    if !item.is_read_whole {
+        notes.push(output.say(&msg!("ingest-known-by-samples")));
     }
     if item.is_gone {
         notes.push(output.say(&msg!("ingest-erased-item-not-resent")).to_owned());
@@ -197,6 +199,7 @@ fn outcome_json(asked: &Ingest, outcome: &Outcome) -> Value {
         "lost_as": item.lost_as.map(|lost| lost.to_string()),
         "gone": item.is_gone,
         "recovered": item.recovered,
+        "read_whole": item.is_read_whole,
         "sealed_otherwise": sealed_otherwise,
     })
 }

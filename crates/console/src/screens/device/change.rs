@@ -192,17 +192,19 @@ pub(super) async fn check(v: &Visit) -> Answer {
         vec![("true".to_owned(), v.t("是", "yes").to_owned()), ("false".to_owned(), v.t("否", "no").to_owned())];
     form(v, v.t("登记设备检查", "Record a check"))
         .field(Field::number("offset", v.t("设备时钟快了几秒", "Seconds that its clock is ahead")).hint(v.t(
-            "准确填 0，慢了填负数。此后入库的录像按这个数推算时间。",
-            "0 if it is right, negative if it is behind. Times of what is ingested next are corrected by it.",
-        )))
+            "准确填 0，慢了填负数，未校验留空。上次检查以来录制、此后入库的录像按这个数推算时间。",
+            "0 if it is right, negative if it is behind, empty if unread. It corrects what was recorded since the last check and is ingested next.",
+        )).optional())
         .field(Field::text("against", v.t("校时依据", "Compared with")).preset(v.t("北京时间", "Beijing time")))
         .field(left_on_it(v))
         .field(Field::number("battery", v.t("电量（%）", "Battery, in percent")).optional())
         .field(Field::choice("shows_time", v.t("画面显示时间", "Its picture shows the time"), answers).optional())
         .filled(v)?;
+    let offset = v.optional::<i32>("offset")?;
     v.ask(DockDeviceRequest {
         device_id: v.text("id"),
-        offset_ms: i64::from(v.parse::<i32>("offset")?) * 1000,
+        offset_ms: i64::from(offset.unwrap_or(0)) * 1000,
+        clock_unmeasured: offset.is_none(),
         against: v.text("against"),
         battery_percent: v.optional("battery")?,
         un_ingested: v.parse("left")?,

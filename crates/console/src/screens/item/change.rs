@@ -1,10 +1,10 @@
-//! What people add to an item's entry: labels, a longer term, a restriction, a class.
+//! What people add to an item's entry: labels, a longer term, a restriction, a class, a correction.
 
 use maud::html;
 use strongroom_profile::words::Of;
 use strongroom_proto::catalog::{
-    ClassifyItemRequest, ExtendItemRequest, Item, LabelItemRequest, RestrictItemRequest, TriggerItemRequest,
-    UnrestrictItemRequest,
+    ClassifyItemRequest, CorrectItemRequest, ExtendItemRequest, Item, LabelItemRequest, RestrictItemRequest,
+    TriggerItemRequest, UnrestrictItemRequest,
 };
 
 use super::entry;
@@ -130,6 +130,37 @@ pub(super) async fn classify(v: &Visit) -> Answer {
         .filled(v)?;
     let (class, basis) = (v.text("class"), v.text("basis"));
     v.ask(ClassifyItemRequest { item_id: item.item_id.clone(), class, basis, ..Default::default() }).await?;
+    v.done(&item_address(&item.item_id))
+}
+
+pub(super) async fn correct(v: &Visit) -> Answer {
+    let item = entry(v).await?;
+    let example =
+        t!(v, "现为 {}；不改则留空", "now {}; leave it empty to keep it", time::full(item.recorded_start_unix_ms));
+    form(v, &item, v.t("更正时间或种类", "Correct times or type"))
+        .field(Field::text("start", v.t("开始录制（设备时间）", "Start (device time)")).hint(example).optional())
+        .field(
+            Field::number("seconds", v.t("时长（秒）", "Length in seconds"))
+                .hint(v.t("不明填 0；不改则留空", "0 if unknown; leave it empty to keep it"))
+                .optional(),
+        )
+        .field(
+            Field::choice("type", v.t("资料种类", "Media type"), v.values("media type", &["video", "audio", "photo"]))
+                .optional(),
+        )
+        .field(Field::reason(v))
+        .filled(v)?;
+    let start = v.optional::<strongroom_types::UnixMillis>("start")?.map(|at| at.0);
+    let end = |seconds: u32| start.unwrap_or(item.recorded_start_unix_ms).saturating_add(i64::from(seconds) * 1000);
+    v.ask(CorrectItemRequest {
+        item_id: item.item_id.clone(),
+        recorded_start_unix_ms: start,
+        recorded_end_unix_ms: v.optional("seconds")?.map(end),
+        media_type: v.text("type"),
+        reason: v.text("reason"),
+        ..Default::default()
+    })
+    .await?;
     v.done(&item_address(&item.item_id))
 }
 

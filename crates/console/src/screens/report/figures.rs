@@ -23,7 +23,7 @@ enum Column {
     Punctuality,
 }
 
-const COLUMNS: [(Column, &str, &str); 17] = [
+const COLUMNS: [(Column, &str, &str); 19] = [
     (Column::Count(Figure::Activities), "执法活动", "Activities"),
     (Column::Count(Figure::Recorded), "已记录", "Recorded"),
     (Column::Count(Figure::Exempt), "免录", "Exempt"),
@@ -35,6 +35,8 @@ const COLUMNS: [(Column, &str, &str); 17] = [
     (Column::Count(Figure::Late), "逾期入库", "Late"),
     (Column::Punctuality, "按时率", "Share on time"),
     (Column::Count(Figure::NotBroughtIn), "逾期未入库", "Overdue"),
+    (Column::Count(Figure::Unassigned), "未归入活动", "Without activity"),
+    (Column::Count(Figure::Undated), "录制时间不明", "Time unknown"),
     (Column::Interruptions, "中断已登记", "Gaps explained"),
     (Column::Count(Figure::Gaps), "间断未说明", "Gaps open"),
     (Column::Count(Figure::LabelledLate), "逾期标注", "Labels late"),
@@ -63,10 +65,10 @@ pub(super) async fn month(v: &Visit) -> Answer {
     }
     let by = [("", v.t("单位", "Unit")), ("person", v.t("人员", "Person"))];
     let note = v.t(
-        "统计本月开始的执法活动及其资料，截至此刻；不属于任何执法活动的资料不计入。记录率＝已记录÷（执法活动－免录－涉密封存）。按时率＝按时入库÷（按时入库＋逾期入库），按件计。按人员分列时，执法活动计入列名第一的执法人员。",
-        "Activities that began in this month and their items, as they stand now; items of no activity are not counted. \
+        "统计本月开始的执法活动及其资料，以及本月录制而未归入活动的资料，截至此刻。记录率＝已记录÷（执法活动－免录－涉密封存）。按时率＝按时入库÷（按时入库＋逾期入库），按件计。按人员分列时，执法活动计入列名第一的执法人员，其余资料计入录制时的设备持有人。",
+        "Activities that began in this month with their items, and recordings without an activity, as they stand now. \
          Coverage = recorded ÷ (activities − exempt − device sealed). Share on time = on time ÷ (on time + late), of items. \
-         By person, an activity counts for the officer who is named first.",
+         By person, an activity counts for the officer who is named first, and other recordings for whoever had the device.",
     );
     answer(v, &sheet, &html! { (month.field(v)) (filter::choice(v, "by", v.t("分列", "A line for each"), &by)) }, note)
 }

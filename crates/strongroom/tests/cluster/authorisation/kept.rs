@@ -9,8 +9,8 @@ use strongroom_proto::case::{
     ShowCaseRequest,
 };
 use strongroom_proto::catalog::{
-    ClassifyItemRequest, ExtendItemRequest, ReleaseQuarantineRequest, RestrictItemRequest, TriggerItemRequest,
-    UnrestrictItemRequest,
+    ClassifyItemRequest, CorrectItemRequest, ExtendItemRequest, ReleaseQuarantineRequest, RestrictItemRequest,
+    TriggerItemRequest, UnrestrictItemRequest,
 };
 use strongroom_proto::correction::{
     ApproveCorrectionRequest, ListCorrectionsRequest, Mark, Mistake, PlanOutagesRequest, ProposeCorrectionRequest,
@@ -72,6 +72,12 @@ fn of_items() -> Vec<Call> {
             item_id: NOTHING,
             class: "trade-secret".to_owned(),
             basis: why(),
+        }),
+        row("/strongroom.catalog.v1.CatalogService/CorrectItem", Act::ItemCorrect, |key| CorrectItemRequest {
+            idempotency_key: key,
+            item_id: NOTHING,
+            reason: why(),
+            ..Default::default()
         }),
         row("/strongroom.catalog.v1.CatalogService/ReleaseQuarantine", Act::QuarantineRelease, |key| {
             ReleaseQuarantineRequest { idempotency_key: key, item_id: NOTHING, reason: why() }

@@ -1,0 +1,116 @@
+//! Reads the facts of a file that is still in the browser, with the parsers of `ingest`.
+//!
+//! The script sends the blocks that it was asked for so far. The answer names more blocks, or the facts. The console keeps
+//! nothing in between, so each answer asks for as many blocks as it has: then all rounds cost twice the last one.
+
+use std::collections::BTreeMap;
+use std::io;
+
+use prost::Message as _;
+use strongroom_media::{Entry, Kind, Typed};
+use strongroom_proto::ingest::OriginalDescription;
+use strongroom_types::media_facts::Source;
+use strongroom_types::{MediaType, UnixMillis};
+
+use super::told;
+use crate::reply::{Answer, Stop};
+use crate::visit::Visit;
+
+/// The script has the same number.
+const BLOCK_BYTES: u64 = 256 << 10;
+/// What takes more stays unknown, such as the length of an MP3 above 32 MiB.
+const BLOCKS_MAX: usize = 128;
+
+pub(super) async fn read(v: &Visit) -> Answer {
+    let (size_bytes, path) = (v.parse::<u64>("size")?, v.text("path"));
+    let numbers: Result<Vec<u64>, _> = v.get("blocks").split_terminator('.').map(str::parse).collect();
+    let numbers = numbers.ok().filter(|numbers| numbers.len() <= BLOCKS_MAX).ok_or_else(|| not_ours(v))?;
+    let mut body = axum::body::to_bytes(v.body(), numbers.len() << 18).await.map_err(|_| not_ours(v))?;
+    let mut blocks = BTreeMap::new();
+    for number in numbers {
+        let bytes = size_bytes.saturating_sub(number.saturating_mul(BLOCK_BYTES)).min(BLOCK_BYTES);
+        let bytes = usize::try_from(bytes).ok().filter(|bytes| *bytes <= body.len()).ok_or_else(|| not_ours(v))?;
+        blocks.insert(number, body.split_to(bytes));
+    }
+
+    let mut lacking = None;
+    let content = strongroom_media::probe(size_bytes, &mut |mut offset, mut buffer| {
+        while !buffer.is_empty() {
+            let Some(block) = blocks.get(&(offset / BLOCK_BYTES)) else {
+                lacking = Some(offset / BLOCK_BYTES..(offset + buffer.len() as u64).div_ceil(BLOCK_BYTES));
+                return Err(io::ErrorKind::WouldBlock.into());
+            };
+            let count = io::Write::write(
+                &mut buffer,
+                &block[usize::try_from(offset % BLOCK_BYTES).map_err(io::Error::other)?..],
+            )?;
+            offset += count as u64;
+        }
+        Ok(())
+    });
+    if let Some(lacking) = lacking.filter(|_| blocks.len() < BLOCKS_MAX) {
+        let end = lacking.end.max(lacking.start + blocks.len() as u64).min(size_bytes.div_ceil(BLOCK_BYTES));
+        let more = (lacking.start..end).filter(|number| !blocks.contains_key(number)).take(BLOCKS_MAX - blocks.len());
+        return told(&[("more", &more.map(|number| format!("{number}.")).collect::<String>())]);
+    }
+
+    let entry = Entry { path: &path, size_bytes, modified: UnixMillis(v.parse("modified_ms")?), ..Entry::default() };
+    let read = strongroom_media::describe(&entry, &content, &Typed { start: v.optional("start")?, ..Typed::default() });
+    let findings = read.facts.findings.iter().map(|finding| v.value("finding", finding.name()));
+    let source = match read.facts.start_source {
+        Source::FileSystem => {
+            v.t("按文件的修改时间推算，请核对", "from the file's modification time: check it").to_owned()
+        }
+        source => v.value("start source", source.name()),
+    };
+    // A file that was chosen by itself is always taken.
+    let is_other = path.contains('/') && strongroom_media::kind(&path, size_bytes, &content) == Kind::Other;
+    let original = OriginalDescription {
+        recorded_start_unix_ms: read.start.0,
+        recorded_end_unix_ms: read.end.0,
+        media_type: read.media_type.map_or("", MediaType::name).to_owned(),
+        facts: Some((&read.facts).into()),
+        ..Default::default()
+    };
+    told(&[
+        ("start_ms", &read.start.0.to_string()),
+        ("length", &crate::time::recorded(v, read.start.0, read.end.0, &original.media_type)),
+        ("source", &[source].into_iter().chain(findings).collect::<Vec<_>>().join(" · ")),
+        (
+            "left_out",
+            if is_other {
+                v.t(
+                    "不是记录，不上传；需要的请单独选择",
+                    "no recording, so it is left out; choose it by itself to take it",
+                )
+            } else {
+                ""
+            },
+        ),
+        ("read", &hex::encode(original.encode_to_vec())),
+    ])
+}
+
+/// The times, the type and the facts that [`read`] has answered, or the start and the length that a program gives.
+pub(super) fn answered(v: &Visit) -> Result<OriginalDescription, Stop> {
+    if !v.has("read") {
+        let start = v.instant("start")?;
+        return Ok(OriginalDescription {
+            recorded_start_unix_ms: start,
+            recorded_end_unix_ms: start.saturating_add(v.parse::<u32>("length_ms")?.into()),
+            media_type: MediaType::of_name(v.get("name")).map_or("", MediaType::name).to_owned(),
+            ..Default::default()
+        });
+    }
+    let read = hex::decode(v.get("read")).ok().and_then(|bytes| OriginalDescription::decode(bytes.as_slice()).ok());
+    let OriginalDescription { recorded_start_unix_ms, recorded_end_unix_ms, media_type, facts, .. } =
+        read.ok_or_else(|| not_ours(v))?;
+    Ok(OriginalDescription { recorded_start_unix_ms, recorded_end_unix_ms, media_type, facts, ..Default::default() })
+}
+
+fn not_ours(v: &Visit) -> Stop {
+    v.mistake(v.t(
+        "文件信息不完整：请刷新页面，再拖一次",
+        "The file's facts are incomplete: load the page again and drop it once more",
+    ))
+}

@@ -1,0 +1,165 @@
+//! What the real binary states of a card's files, and of a month.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::{Value, json};
+use strongroom_testkit::{Cluster, Shape, bytes};
+use strongroom_types::UnixMillis;
+
+use crate::BINARY;
+
+const HOUR_MS: i64 = 3600 * 1000;
+
+fn say(cluster: &Cluster, line: &str) -> Value {
+    cluster.json(&line.split(' ').collect::<Vec<_>>())
+}
+
+fn text(value: &Value) -> &str {
+    value.as_str().expect("a text")
+}
+
+fn ffmpeg(line: &str, to: &Path) {
+    assert!(
+        Command::new("ffmpeg").args(["-v", "error"]).args(line.split(' ')).arg(to).status().expect("runs").success()
+    );
+}
+
+#[test]
+fn a_card_is_sealed_with_true_facts_and_forms_print_them() {
+    let cluster = Cluster::up(BINARY, Shape { nodes: 3, scheme: "1+2", ..Shape::default() });
+    let card = cluster.path("card");
+    fs::create_dir_all(card.join("$RECYCLE.BIN")).expect("a folder");
+    let ingest = format!("ingest {} --device D1 --unit U1", card.display());
+    assert!(cluster.refused(1, &ingest.split(' ').collect::<Vec<_>>()).contains("unplugged"));
+
+    let film = "-f lavfi -i testsrc=s=96x64:r=10 -pix_fmt yuv420p -g 20 -t";
+    let named = "DSJ20011203_000001_20260105083000";
+    ffmpeg(&format!("{film} 10 -movflags frag_keyframe+empty_moov"), &card.join(format!("{named}.mp4")));
+    ffmpeg("-f lavfi -i sine -t 20", &card.join("REC_20260105_090000.wav"));
+    ffmpeg(&format!("{film} 3"), &card.join("$RECYCLE.BIN/$R1.mp4"));
+    let whole = fs::read(card.join("$RECYCLE.BIN/$R1.mp4")).expect("reads");
+    fs::write(card.join("VID_20260105_100000.mp4"), &whole[..whole.len() / 2]).expect("writes");
+    for (name, content) in [(&*format!("{named}.gps"), "$GPRMC"), ("wifi.ini", "key=secret"), ("Player.exe", "MZ")] {
+        fs::write(card.join(name), content).expect("writes");
+    }
+    let place = "某某路口".repeat(100);
+    let sealed = say(&cluster, &format!("{ingest} --label place={place}"));
+    let show = |one: &Value| say(&cluster, &format!("item show {}", text(&one["item"])));
+    let shown: Vec<_> = sealed.as_array().expect("a list").iter().map(show).collect();
+    let facts = |item: &Value| {
+        json!([item["length_ms"], item["media"]["start_source"], item["media"]["companion"], item["findings"]])
+    };
+    assert_eq!(
+        shown.iter().map(facts).collect::<Vec<_>>(),
+        [
+            json!([3000, "file-system", false, ["FOUND_DELETED"]]),
+            json!([null, "name", true, []]),
+            json!([10_000, "name", false, []]),
+            json!([20_000, "name", false, []]),
+            json!([null, "name", false, ["UNFINISHED"]]),
+        ]
+    );
+    assert_eq!(shown[2]["recorded_start"], "2026-01-05T08:30:00.000+08:00");
+    assert_eq!(shown[1]["media"]["companion_of"], shown[2]["item"]);
+
+    let [sound, cut] = [3, 4].map(|index| text(&shown[index]["item"]));
+    let printed = |folder: &str| {
+        let (request, to) = (
+            say(&cluster, &format!("request submit --act copy --reason x --item {sound} --item {cut}")),
+            cluster.path(folder),
+        );
+        say(
+            &cluster,
+            &format!(
+                "--as archivist form fill disc-record {} --draft --no-pdf --to {}",
+                text(&request["request"]),
+                to.display()
+            ),
+        );
+        let mut files = fs::read_dir(to).expect("reads").map(|entry| entry.expect("reads").path());
+        let form =
+            fs::read(files.find(|file| file.extension().is_some_and(|ending| ending == "json")).expect("a form"));
+        serde_json::from_slice::<Value>(&form.expect("reads")).expect("JSON")["rows"].take()
+    };
+    let rows = printed("before");
+    assert_eq!(
+        [&rows[0]["duration"]["text"], &rows[1]["duration"]["text"], &rows[0]["place"]["text"]],
+        ["00:00:20", "不明", &place]
+    );
+
+    // The receipt stays true, and forms go by the correction and by an activity that came later.
+    say(&cluster, &format!("item correct {cut} --recorded-end 2026-01-05T10:00:01 --reason played"));
+    say(
+        &cluster,
+        "--as recorder activity open A-1 --unit U1 --kind x --officer 陈:1 --party 甲 --place 南门 --started 2026-01-05T08:00",
+    );
+    say(&cluster, &format!("--as recorder activity attach A-1 {cut}"));
+    let rows = printed("after");
+    assert_eq!([&rows[1]["duration"]["text"], &rows[1]["place"]["text"]], ["00:00:01", "南门"]);
+    assert_eq!(say(&cluster, "item list --activity A-1")[0]["item"], cut);
+    cluster.done(&["verify", &card.join("VID_20260105_100000.mp4").display().to_string()]);
+}
+
+#[test]
+fn a_month_counts_late_unlabelled_and_unassigned_footage_under_every_profile() {
+    // With its first kind of activity, and whether it sets a deadline for labels.
+    let profiles = [
+        ("xiamen-chengguan", "patrol_inspection", true),
+        ("qidong-chengguan", "complaint_or_order", false),
+        ("renfang", "x", false),
+        ("shier-shi-zhujian", "daily_inspection", false),
+        ("neiqiu-weijian", "site_inspection", false),
+    ];
+    let mut files = profiles
+        .iter()
+        .map(|(name, ..)| Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../profiles/{name}.toml")));
+    let shape =
+        Shape { nodes: 3, districts: 3, scheme: "1+2", profile: files.next(), further_profiles: files.collect() };
+    let cluster = Cluster::up(BINARY, shape);
+    let now: UnixMillis = text(&cluster.status()["wall"]).parse().expect("a time");
+    let old = now.plus_ms(-4 * 24 * HOUR_MS);
+    for (number, (name, kind, labels_are_due)) in (1..).zip(profiles) {
+        let mut seeds = 10 * number..;
+        let mut ingest = |ending: &str, start: UnixMillis, more: &str| {
+            let seed = seeds.next().expect("endless");
+            let file = cluster.path(&format!("{seed}.{ending}"));
+            fs::write(&file, bytes(500, seed)).expect("writes");
+            // What ends in half an hour is on time, also just before midnight.
+            let times = format!("--recorded-start {start} --recorded-end {}", start.plus_ms(HOUR_MS / 2));
+            say(&cluster, &format!("ingest {} --device D1 --unit U{number} {times}{more}", file.display()))[0]["item"]
+                .take()
+        };
+        let people = "--officer 陈:1 --officer 林:2 --party 甲 --place 南门";
+        say(
+            &cluster,
+            &format!("--as legal activity open A-{number} --unit U{number} --kind {kind} {people} --started {old}"),
+        );
+        let attached = ingest("mp4", old, "");
+        say(&cluster, &format!("--as legal activity attach A-{number} {}", text(&attached)));
+        ingest("mp4", old, "");
+        ingest("wav", old, " --activity never-opened");
+        ingest("mp4", now, "");
+        ingest("mp4", UnixMillis(0), "");
+        ingest("log", old, "");
+
+        let mut figures = BTreeMap::<String, u64>::new();
+        for month in BTreeSet::from([old, now, now.plus_ms(HOUR_MS)].map(|at| at.to_string()[..7].to_owned())) {
+            for row in say(&cluster, &format!("--as inspector report month {month} --unit U{number}"))
+                .as_array()
+                .expect("a list")
+            {
+                *figures.entry(text(&row["figure"]).to_owned()).or_default() += row["count"].as_u64().expect("a count");
+            }
+        }
+        figures.retain(|_, count| *count > 0);
+        let mut expected =
+            json!({ "activities": 1, "recorded": 1, "on-time": 1, "late": 3, "unassigned": 4, "undated": 1 });
+        if labels_are_due {
+            expected["unlabelled"] = 3.into();
+        }
+        assert_eq!(json!(figures), expected, "{name}");
+    }
+}
