@@ -2757,3 +2757,4 @@ derive-clip-differs = the clip would differ from the original in tracks, codecs 
 derive-tracks-left-out = tracks that are neither film nor sound are left out: { $count }
 ffmpeg-timed-out = { $program } was stopped after { $minutes } minutes
 ffmpeg-killed = { $program } was ended by signal { $signal }; it may use { $gib } GiB of memory
+ingest-companion-waits = it was not sent, because its recording is not stored yet

@@ -5,6 +5,8 @@
 ## Heads of tables, and names of facts. `head-volume--state` is for the table `volume` only.
 
 head-about = 涉及
+head-end = 止
+head-start = 起
 head-start__source = 开始时间来源
 head-length__source = 时长来源
 head-type__source = 类型来源

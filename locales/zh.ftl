@@ -2734,3 +2734,4 @@ derive-clip-differs = 剪辑的轨道、编码或画面形状与原件不符：�
 derive-tracks-left-out = 未包含画面和声音以外的轨道：{ $count } 条
 ffmpeg-timed-out = { $program } 运行 { $minutes } 分钟后被终止
 ffmpeg-killed = { $program } 被信号 { $signal } 终止；它至多可用 { $gib } GiB 内存
+ingest-companion-waits = 所附的记录尚未入库，因此未上传

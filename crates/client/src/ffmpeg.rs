@@ -176,8 +176,12 @@ impl<'a> Film<'a> {
     async fn still(&self, at: Offset) -> Result<Plan, Failure> {
         let wanted = self.timestamp(at) + HALF_A_MILLISECOND;
         let keys = self.streams.keys_up_to(wanted);
-        let until = wanted.max(keys.last().ok_or_else(|| Failure::failed(msg!("derive-no-picture")))?.shown)
-            + Micros(1_000_000);
+        let until = wanted.max(
+            keys.last()
+                .filter(|_| self.streams.has_pictures())
+                .ok_or_else(|| Failure::failed(msg!("derive-no-picture")))?
+                .shown,
+        ) + Micros(1_000_000);
         // From one key frame earlier, because a seek can land behind its target.
         let seek = keys
             .iter()
@@ -233,7 +237,7 @@ impl<'a> Film<'a> {
         Job { program: "ffmpeg", input, file: &self.path, output, to, length: self.streams.length }
     }
 
-    /// A strip below the picture, which hides nothing of it: the time by the device's clock, then the original and the place in it.
+    /// A strip below the picture, which hides nothing of it: the time and its source, then the original and the place in it.
     fn mark(&self, at: Offset) -> String {
         let time = at.after(UnixMillis(self.item.recorded_start_unix_ms)).to_string().replace('T', " ");
         let line = |text: String, y: &str| {
@@ -241,8 +245,16 @@ impl<'a> Film<'a> {
             let text = text.replace(':', "\\:").replace(' ', "\u{a0}");
             format!("drawtext=text='{text}':fontcolor=white:fontsize=w/36:x=w/80:y=h-w*{y}")
         };
+        let media = self.item.media.clone().unwrap_or_default();
+        let source = match media.start_source.as_str() {
+            "file-system" => " by file time",
+            "typed" => " as typed",
+            "correction" => " as corrected",
+            _ if media.findings.iter().any(|finding| finding.starts_with("TIME_")) => " time uncertain",
+            _ => " device clock",
+        };
         let place = format!("{} +{at}", hex::encode(&self.item.item_id));
-        format!("format=rgb24,pad=iw:ih+iw/12,{},{}", line(time + " device clock", "0.072"), line(place, "0.035"))
+        format!("format=rgb24,pad=iw:ih+iw/12,{},{}", line(time + source, "0.072"), line(place, "0.035"))
     }
 }
 

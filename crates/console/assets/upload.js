@@ -55,7 +55,7 @@ const add = async source => {
     }
     const file = source.isFile ? await new Promise((done, fail) => source.file(done, fail)) : source;
     const path = source.fullPath?.slice(1) || file.name, facts = await factsOf(file, path);
-    const entry = addRow(file.name, { file, path, read: facts.read });
+    const entry = addRow(file.name, { file, path, read: facts.read, isCompanion: !!facts.companion });
     entry.part("input").value = inBeijing(Number(facts.start_ms));
     entry.shown = entry.part("input").value;
     entry.part(".source").textContent = facts.source;
@@ -95,14 +95,23 @@ const put = (path, query, body, progress) => new Promise((done, fail) => {
   request.send(body);
 });
 
+// The recording that a companion is kept with: that of its name in its folder, or else the only one of its name.
+const recordingOf = companion => {
+  const stem = entry => entry.path.toLowerCase().replace(/\.[^./]*$/, ""), name = entry => stem(entry).split("/").pop();
+  const named = [...entries].filter(entry => companion.isCompanion && entry.file && !entry.isCompanion && name(entry) === name(companion));
+  return named.find(entry => named.length === 1 || stem(entry) === stem(companion));
+};
+
 // Answers what was sealed, or `anew` where this upload can never be.
 const attempt = async (entry, asked) => {
   const { file, path, round } = entry, start = entry.part("input").value;
+  const recording = recordingOf(entry);
+  if (recording && !recording.item) throw { text: words.failed };
   const tell = (text, bytes) => { say(entry, `${text} ${size(bytes)}`); entry.part("progress").value = bytes / (file.size || 1); };
   entry.sha256 ||= await sha256(file, bytes => tell(words.reads, bytes)).catch(() => { throw { text: words.unreadable }; });
   const facts = { ...asked, size: file.size, sha256: entry.sha256 };
   const { read } = start === entry.shown ? entry : await factsOf(file, path, start);
-  const opened = await put("open", { ...facts, name: file.name, read, round });
+  const opened = await put("open", { ...facts, name: file.name, read, round, recording: recording?.item ?? "" });
   if (opened.anew) return opened;
   if ("offset" in opened) {
     const offset = Number(opened.offset);
@@ -146,6 +155,7 @@ const lock = (entry, isLocked) => { entry.part("input").readOnly = entry.part("b
 form.onsubmit = async event => {
   event.preventDefault();
   const asked = Object.fromEntries(new FormData(form)), batch = unfinished().filter(entry => entry.file);
+  batch.sort((one, other) => one.isCompanion - other.isCompanion);
   const beating = setInterval(() => put("alive", {}).catch(() => {}), 5 * 60 * 1000);
   isBusy = true;
   for (const entry of batch) { lock(entry, true); say(entry, words.waits); }

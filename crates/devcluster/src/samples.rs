@@ -98,7 +98,9 @@ async fn activity(context: &Context, index: usize, now: UnixMillis, film: &Bytes
             media_type: "video".to_owned(),
             ..Default::default()
         };
-        let asked = IngestOriginalRequest { original: Some(original), data: film.clone(), ..Default::default() };
+        // The same bytes would be one item. Players pass over a box of the kind `free`.
+        let data = [&film[..], b"\0\0\0\x10free", &start.to_be_bytes()].concat().into();
+        let asked = IngestOriginalRequest { original: Some(original), data, ..Default::default() };
         items.push(station.ask(asked).await?.item_id);
     }
     let (moment, at_unix_ms) = ("activity_ended".to_owned(), second_ms + CLIP_MS);

@@ -19,8 +19,11 @@ struct Frame {
     samples_per_second: u64,
 }
 
+/// Reads the header of a frame.
+type FrameOf = fn(&[u8]) -> Option<Frame>;
+
 pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
-    let (container, mut at, frame_of): (_, u64, fn(&[u8]) -> Option<Frame>) = if head.starts_with(b"#!AMR\n") {
+    let (container, mut at, frame_of): (_, u64, FrameOf) = if head.starts_with(b"#!AMR\n") {
         ("amr", 6, |bytes| amr(bytes, "amr_nb", [12, 13, 15, 17, 19, 20, 26, 31, 5, 0]))
     } else if head.starts_with(b"#!AMR-WB\n") {
         ("amr", 9, |bytes| amr(bytes, "amr_wb", [17, 23, 32, 36, 40, 46, 50, 58, 60, 5]))

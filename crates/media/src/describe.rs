@@ -59,6 +59,8 @@ pub fn describe(entry: &Entry<'_>, content: &Content, typed: &Typed) -> Describe
     let (named, named_length) = of_name(file_name, &stamped, read_length.unwrap_or(0));
     let written = entry.created.filter(|_| entry.is_on_card).map(|created| entry.modified.since_ms(created));
     let guessed = [(named_length, Source::Name), (written, Source::FileSystem)];
+    // Name and card say how long the camera ran, and not how much of that the file holds.
+    let is_timed = is_timed && !content.is_unfinished && entry.size_bytes > 0;
     let [by_name, by_card] =
         guessed.map(|(ms, source)| (ms.filter(|ms| is_timed && (2001..=RECORDING_MS_MAX).contains(ms)), source));
     let (length, length_source) = first([(read_length, Source::Content), by_name, by_card]);
@@ -67,11 +69,14 @@ pub fn describe(entry: &Entry<'_>, content: &Content, typed: &Typed) -> Describe
     let of_file = entry.modified.plus_ms(-length);
     let by_end = typed.end.map(|end| end.plus_ms(-length));
     // Another source can tell in which zone the content's time is, and whether it is the start or the end.
-    let confirmed = [typed.start, named, by_end, Some(of_file)]
-        .into_iter()
-        .flatten()
-        .find_map(|other| near(&stamped, length, other));
-    let of_content = confirmed.or_else(|| stamped.first().copied());
+    let confirm = |other| near(&stamped, length, other);
+    let by_file = confirm(of_file).filter(|_| !entry.is_zone_assumed);
+    let confirmed = [typed.start, named, by_end].into_iter().flatten().find_map(confirm);
+    // A copy from a card that was read as UTC agrees with the content's time as UTC, and both are wrong.
+    let is_local = near(&stamped[..stamped.len().min(1)], length, of_file).is_some();
+    let is_zone_known =
+        stamped.len() < 2 || confirmed.is_some() || (by_file.is_some() && (entry.is_on_card || is_local));
+    let of_content = confirmed.or(by_file).or_else(|| stamped.first().copied());
     let (start, start_source) = first([
         (typed.start, Source::Typed),
         (by_end.filter(|_| length > 0), Source::Typed),
@@ -88,7 +93,7 @@ pub fn describe(entry: &Entry<'_>, content: &Content, typed: &Typed) -> Describe
     let times_disagree = others.into_iter().flatten().any(|other| is_far(other.0, start.0))
         || read_length.is_some_and(|length| is_far(length, end.since_ms(start)));
     let is_zone_assumed = match start_source {
-        Source::Content => confirmed.is_none() && stamped.len() > 1,
+        Source::Content => !is_zone_known,
         source => source == Source::FileSystem && entry.is_zone_assumed,
     };
     // One container holds film, or sound alone.
@@ -196,8 +201,14 @@ mod tests {
             (named, film(Some(Stamp::Certain(at("09:30")))), "17:00", "08:30 name 10 content TIME_SOURCES_DISAGREE"),
             (named, Content::default(), "17:00", "08:30 name 0 unknown"),
             ("20260105083000-20260105084500.dav", Content::default(), "17:00", "08:30 name 15 name"),
+            (
+                "20260105083000-20260105084500.mp4",
+                Content { is_unfinished: true, ..Content::default() },
+                "17:00",
+                "08:30 name 0 unknown UNFINISHED",
+            ),
             ("20260105083000_导出20260301090000.mp4", film(local), "17:00", "08:30 name 10 content"),
-            (plain, film(utc), "08:40", "08:30 content 10 content"),
+            (plain, film(utc), "08:40", "08:30 content 10 content TIME_ZONE_ASSUMED"),
             (plain, film(local), "08:40", "08:30 content 10 content"),
             (plain, film(local), "23:00", "08:30 content 10 content TIME_ZONE_ASSUMED"),
             (plain, film(None), "08:40", "08:30 file-system 10 content"),

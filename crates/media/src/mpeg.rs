@@ -26,7 +26,10 @@ struct Packet<'a> {
     /// The PID, or the stream id in a program stream.
     stream: u64,
     is_video: bool,
+    /// When it is shown.
     ticks: Option<u64>,
+    /// When it is decoded, if that is earlier.
+    decode_ticks: Option<u64>,
     payload: &'a [u8],
 }
 
@@ -69,17 +72,20 @@ struct Timeline {
     first: Option<u64>,
     /// Of each stream, counted from a little before the first timestamp.
     ticks: BTreeMap<(bool, u64), Vec<u64>>,
+    /// The last time of decoding in each stream.
+    decoded: BTreeMap<u64, u64>,
 }
 
 impl Timeline {
     /// None where the clock jumps back.
     fn add(&mut self, packet: &Packet<'_>) -> Option<()> {
         let Some(ticks) = packet.ticks else { return Some(()) };
-        let since = (ticks + WRAP + DISORDER_TICKS - *self.first.get_or_insert(ticks)) % WRAP;
-        let earlier = self.ticks.entry((packet.is_video, packet.stream)).or_default();
-        let is_in_order = since < WRAP / 2 && earlier.last().is_none_or(|last| since + DISORDER_TICKS >= *last);
-        earlier.push(since);
-        is_in_order.then_some(())
+        let decode_ticks = packet.decode_ticks.unwrap_or(ticks);
+        let first = *self.first.get_or_insert(decode_ticks);
+        let [shown, decoded] = [ticks, decode_ticks].map(|ticks| (ticks + WRAP + DISORDER_TICKS - first) % WRAP);
+        self.ticks.entry((packet.is_video, packet.stream)).or_default().push(shown);
+        let last = self.decoded.insert(packet.stream, decoded).unwrap_or(0);
+        (shown.max(decoded) < WRAP / 2 && decoded + DISORDER_TICKS >= last).then_some(())
     }
 
     fn length_ms(self) -> Option<u64> {
@@ -221,14 +227,18 @@ fn pes(bytes: &[u8], pid: Option<u64>) -> Option<Packet<'_>> {
             _ => (None, &rest[1..]),
         }
     };
-    let bits = stamp.and_then(|stamp| big(stamp, 0, 5));
-    let ticks = bits.map(|bits| (bits >> 3 & 0x1_c000_0000) | (bits >> 2 & 0x3fff_8000) | (bits >> 1 & 0x7fff));
+    let ticks_at = |at| {
+        let bits = big(stamp?, at, 5)?;
+        Some((bits >> 3 & 0x1_c000_0000) | (bits >> 2 & 0x3fff_8000) | (bits >> 1 & 0x7fff))
+    };
+    let (ticks, has_two) = (ticks_at(0), stamp.and_then(<[u8]>::first).is_some_and(|byte| byte >> 4 == 3));
     // Makers stamp their private data by clocks of their own.
     let is_timed = *id != 0xbd || payload.starts_with(b"\x0b\x77");
     Some(Packet {
         stream: pid.unwrap_or_else(|| (*id).into()),
         is_video: *id >= 0xe0,
         ticks: ticks.filter(|_| is_timed),
+        decode_ticks: ticks_at(5).filter(|_| has_two),
         payload,
     })
 }

@@ -23,7 +23,8 @@ pub(crate) struct Reader<'a, 'b> {
 
 impl<'a, 'b> Reader<'a, 'b> {
     pub(crate) fn new(size_bytes: u64, read_at: &'a mut ReadAt<'b>) -> Self {
-        Self { read_at, size_bytes, spent_bytes: 0, calls: 0, has_failed: false }
+        // Offsets that parsers add up stay far from overflow.
+        Self { read_at, size_bytes, spent_bytes: 0, calls: 0, has_failed: size_bytes > 1 << 60 }
     }
 
     /// Up to `count` bytes: fewer at the end of the file or above the limit of a part, and none behind the end.

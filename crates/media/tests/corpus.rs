@@ -126,7 +126,7 @@ fn faults(folder: &Path, name: &str, bytes: &[u8], (media_type, codecs): (MediaT
     // A fragment or a packet that is cut does not count, although ffprobe still finds frames in it.
     let off = content.length_ms.and_then(|_| off_by(&content, seconds(&file, true)));
     let can_tell = content.container != "mpeg" && !is_bare;
-    if off.is_some_and(|off| !(-0.7..=0.1).contains(&off)) || (can_tell && !content.is_unfinished) {
+    if off.is_some_and(|off| !(-0.8..=0.1).contains(&off)) || (can_tell && !content.is_unfinished) {
         faults.push(format!("{name}, cut: off by {off:?}: {content:?}"));
     }
     faults

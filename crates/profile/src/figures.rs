@@ -52,7 +52,7 @@ named! {
         21 NotMet = "not-met",
         /// 未归入执法活动的资料.
         22 Unassigned = "unassigned",
-        /// 录制时间不明: of those, the ones whose clock was so wrong that lateness is unknown.
+        /// 录制时间不明: of those, the ones whose times are too uncertain to tell lateness.
         23 Undated = "undated",
     }
 }

@@ -141,15 +141,19 @@ pub fn item(globals: &Globals, item: &Item) -> Result<(), Failure> {
     });
     let recovered =
         (item.recovered_record_seq > 0).then(|| msg!("item-was-recovered", record = item.recovered_record_seq));
-    let is_unknown = item.length_ms.is_none() && ["video", "audio"].contains(&item.media_type.as_str());
-    let length = item
-        .length_ms
+    let length_ms = Some(item.recorded_end_unix_ms.saturating_sub(item.recorded_start_unix_ms)).filter(|ms| *ms > 0);
+    let is_unknown = length_ms.is_none() && ["video", "audio"].contains(&item.media_type.as_str());
+    let length = length_ms
         .map(|ms| format!("{:02}:{:02}:{:02}.{:03}", ms / 3_600_000, ms / 60_000 % 60, ms / 1000 % 60, ms % 1000));
     let picture = item.media.as_ref().and_then(|media| Some(format!("{}x{}", media.width?, media.height?)));
     let json = json::of(item);
     let mut item = json.clone();
     (item["length"], item["picture"]) =
         (length.or_else(|| is_unknown.then(|| "unknown".to_owned())).into(), picture.into());
+    if item["media"].is_null() {
+        // The answer of an earlier release.
+        item["activities"] = item["activity"].clone();
+    }
     if is_unknown {
         item["recorded_end"].take();
     }

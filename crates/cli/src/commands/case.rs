@@ -1,5 +1,7 @@
 //! `strongroom case`: items as evidence of one matter, kept as long as its file.
 
+use std::collections::BTreeSet;
+
 use clap::{Subcommand, ValueEnum};
 use serde_json::json;
 use strongroom_client::{Client, Failure};
@@ -191,11 +193,14 @@ impl Case {
                 let mut items = if activity.is_some() { items.read_if_any()? } else { items.read()? };
                 if let Some(activity) = activity {
                     let request = ShowActivityRequest { activity_id: activity.to_string() };
-                    // This refuses a number that nobody has opened. Its report ends at 1,000 items, and the list does not.
-                    client.ask(request).await?;
+                    // The report ends at 1,000 items, and the list of an earlier release lacks those that were attached later.
+                    let reported = client.ask(request).await?.report.unwrap_or_default().items;
+                    let reported =
+                        reported.iter().filter(|item| item.detached_because.is_empty()).map(|item| &item.item_id);
                     let request = ListItemsRequest { activity_id: activity.to_string(), ..Default::default() };
                     let listed = client.list(request, usize::MAX).await?.rows;
-                    let of_it = listed.iter().rev().filter_map(|item| ItemId::try_from(&item.item_id[..]).ok());
+                    let of_it: BTreeSet<_> = reported.chain(listed.iter().map(|item| &item.item_id)).collect();
+                    let of_it = of_it.into_iter().filter_map(|item| ItemId::try_from(&item[..]).ok());
                     items.extend(of_it.filter(|item| !items.contains(item)).collect::<Vec<_>>());
                 }
                 return bind(globals, &client, &case, items).await;

@@ -172,11 +172,27 @@ impl Grant {
         } else {
             Source::Unknown
         };
+        let of_original =
+            original.media.clone().and_then(|media| MediaFacts::try_from(media).ok()).unwrap_or(MediaFacts::UNKNOWN);
+        let inherited = [Finding::TimesDisagree, Finding::ZoneAssumed]
+            .into_iter()
+            .filter(|finding| of_original.findings.contains(finding));
         let facts = MediaFacts {
-            start_source: Source::Original,
+            start_source: if of_original.start_source == Source::FileSystem {
+                Source::FileSystem
+            } else {
+                Source::Original
+            },
             length_source,
             // Its name and times are those of its making.
-            findings: read.facts.findings.iter().copied().filter(|finding| *finding == Finding::Unfinished).collect(),
+            findings: read
+                .facts
+                .findings
+                .iter()
+                .copied()
+                .filter(|finding| *finding == Finding::Unfinished)
+                .chain(inherited)
+                .collect(),
             is_companion: false,
             ..read.facts
         };

@@ -404,7 +404,8 @@ impl Device {
                     device_id: device.to_string(),
                     offset_ms: offset_ms.unwrap_or(0),
                     clock_unmeasured: offset_ms.is_none(),
-                    against,
+                    // An earlier release refuses this, and would otherwise record an offset of 0.
+                    against: if offset_ms.is_some() { against } else { String::new() },
                     battery_percent: battery,
                     free_bytes,
                     un_ingested,

@@ -142,9 +142,7 @@ impl Run<'_> {
         for files in [recordings, companions] {
             let items = &by_stem(outcomes.iter().map(|(_, outcome)| outcome));
             let mut ended = futures::stream::iter(files)
-                .map(|(position, file)| async move {
-                    (position, Box::pin(self.one(&file, recording_of(&file.path, items))).await, file.path)
-                })
+                .map(|(position, file)| async move { (position, Box::pin(self.one(&file, items)).await, file.path) })
                 .buffer_unordered(AT_ONCE);
             loop {
                 tokio::select! {
@@ -166,10 +164,11 @@ impl Run<'_> {
         outcomes.into_iter().map(|(_, outcome)| outcome).collect()
     }
 
-    async fn one(&self, found: &FoundFile, companion_of: Option<ItemId>) -> Result<IngestedItem, Failure> {
+    async fn one(&self, found: &FoundFile, earlier: &Stems) -> Result<IngestedItem, Failure> {
         if self.waited_in_vain.load(Ordering::Relaxed) {
             return Err(Failure::failed(msg!("ingest-skipped-after-timeout")));
         }
+        let companion_of = if found.is_companion { recording_of(&found.path, earlier)? } else { None };
         let (file, original) = (found.path.as_path(), self.asked.original(found, companion_of).await?);
         let total = std::fs::metadata(file).map_err(Failure::file("read", file))?.len();
         let mut seen = 0;
@@ -217,22 +216,25 @@ impl Run<'_> {
     }
 }
 
-/// The sealed files by their names without endings, each with its folder.
-type Stems = BTreeMap<OsString, Vec<(Option<PathBuf>, ItemId)>>;
+/// Files by their names without endings, each with its folder and, if it was sealed, its item.
+type Stems = BTreeMap<OsString, Vec<(Option<PathBuf>, Option<ItemId>)>>;
 
 fn by_stem<'a>(outcomes: impl Iterator<Item = &'a Outcome>) -> Stems {
     let mut stems = Stems::new();
     for Outcome { file, ended } in outcomes {
-        let sealed = ended.as_ref().ok().map(|item| (file.parent().map(Path::to_owned), item.item));
-        stems.entry(file.file_stem().unwrap_or_default().to_ascii_lowercase()).or_default().extend(sealed);
+        let outcome = (file.parent().map(Path::to_owned), ended.as_ref().ok().map(|item| item.item));
+        stems.entry(file.file_stem().unwrap_or_default().to_ascii_lowercase()).or_default().push(outcome);
     }
     stems
 }
 
-/// The recording of the same name in the same folder, or else the only one of that name.
-fn recording_of(companion: &Path, stems: &Stems) -> Option<ItemId> {
-    let named = stems.get(&companion.file_stem()?.to_ascii_lowercase())?;
-    named.iter().find(|(folder, _)| named.len() == 1 || folder.as_deref() == companion.parent()).map(|(_, item)| *item)
+/// The recording of the same name in the same folder, or else the only one of that name. If that has failed, the companion
+/// waits for the next run: once sealed, it cannot be tied.
+fn recording_of(companion: &Path, stems: &Stems) -> Result<Option<ItemId>, Failure> {
+    let named =
+        stems.get(&companion.file_stem().unwrap_or_default().to_ascii_lowercase()).map_or(&[][..], Vec::as_slice);
+    let found = named.iter().find(|(folder, _)| named.len() == 1 || folder.as_deref() == companion.parent());
+    found.map(|(_, item)| item.ok_or_else(|| Failure::failed(msg!("ingest-companion-waits")))).transpose()
 }
 
 /// What a device signed is sealed with its original or not at all: whoever brings it later must not take it for stored.

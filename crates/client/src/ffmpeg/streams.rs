@@ -22,7 +22,7 @@ pub(super) struct Streams {
     sound_codecs: Vec<String>,
     /// Tracks that are neither film nor sound.
     pub(super) others: usize,
-    /// Of the first video track, in order.
+    /// Of the first video track, or else of the first sound track, in order.
     keys: Vec<Key>,
     /// Whether it has timestamps, and they never jump back.
     pub(super) has_timeline: bool,
@@ -60,10 +60,7 @@ impl Streams {
             let (shown, stored) = (times.next().flatten(), times.next().flatten());
             let Some((shown, stored)) = shown.or(stored).zip(stored.or(shown)) else { return };
             streams.has_timeline &= last.replace(stored).is_none_or(|last| last - stored < STEP_BACK_MAX);
-            if track == "V:0"
-                && line.contains(",K")
-                && streams.keys.last().is_none_or(|key| shown - key.shown >= KEY_STEP_MIN)
-            {
+            if line.contains(",K") && streams.keys.last().is_none_or(|key| shown - key.shown >= KEY_STEP_MIN) {
                 streams.keys.push(Key { stored, shown });
             }
         };
@@ -112,6 +109,10 @@ impl Streams {
     /// The key frames that are shown by then, and the first in any case.
     pub(super) fn keys_up_to(&self, at: Micros) -> &[Key] {
         &self.keys[..self.keys.partition_point(|key| key.shown <= at).max(1).min(self.keys.len())]
+    }
+
+    pub(super) fn has_pictures(&self) -> bool {
+        !self.videos.is_empty()
     }
 
     pub(super) fn has_square_pixels(&self) -> bool {

@@ -49,7 +49,8 @@ fn film(file: &Path, pauses: bool, options: &str) {
 
 /// The time that each picture says, with the position at which a player shows it.
 async fn pictures(file: &Path) -> Vec<(u32, u32)> {
-    let (zero, name) = (Streams::of(file).await.expect("reads").zero, file.display());
+    // A still has no timeline.
+    let (zero, name) = (Streams::of(file).await.map(|streams| streams.zero).unwrap_or_default(), file.display());
     let each = format!("-copyts -i {name} -an -fps_mode passthrough -enc_time_base 1:1000000");
     let listed = String::from_utf8(ffmpeg(&format!("{each} -f framecrc -"))).expect("text");
     let positions = listed.lines().filter_map(|line| line.split(',').nth(2)?.trim().parse().ok());
@@ -119,6 +120,16 @@ async fn every_still_clip_and_playable_copy_shows_the_time_that_it_states() {
             );
         }
     }
+}
+
+#[tokio::test]
+async fn a_clip_of_sound_that_starts_in_a_pause_states_what_it_holds() {
+    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let path = folder.path().join("sound.ts");
+    film(&path, true, "-vn -c:a aac");
+    let film = Film::open(&path, &item).await.expect("opens");
+    let made = film.make(&Quiet, Work::Clip(Offset(11_000), Offset(22_000)), folder.path()).await.expect("is made");
+    assert_eq!(second_heard(&made.file, 20_500 - made.part.expect("a part").0.0).await, 20);
 }
 
 #[tokio::test]

@@ -205,7 +205,7 @@ async fn an_ingested_file_is_not_sent_again() {
     let client = running.client();
     let first = ingest(&client, &path, &options(&running)).await.expect("ingested");
     let again = ingest(&client, &path, &options(&running)).await.expect("known");
-    assert_eq!(again, IngestedItem { already_ingested: true, ..first.clone() });
+    assert_eq!(again, IngestedItem { already_ingested: true, is_read_whole: false, ..first.clone() });
     assert_eq!(running.fake.state().upload_starts.len(), 1);
 
     // The camera begins its numbers again: another recording under the old name. The old receipt stays.
@@ -327,7 +327,7 @@ async fn an_original_whose_folder_takes_no_receipt_is_ingested() {
         assert!(kept.starts_with(running.folder.path().join("station/receipts")), "{kept:?}");
         assert_eq!(fs::read(kept).expect("reads"), done.receipt);
         let again = ingest(&running.client(), path, &options(&running)).await.expect("known");
-        assert_eq!(again, IngestedItem { already_ingested: true, ..done });
+        assert_eq!(again, IngestedItem { already_ingested: true, is_read_whole: false, ..done });
     }
     assert_eq!(fs::read_dir(&folder).expect("lists").count(), 3, "nothing is written there");
 }
@@ -408,7 +408,7 @@ async fn what_was_disposed_of_or_removed_is_not_sent_again() {
     for (reason, is_gone) in [(Reason::Disposed, true), (Reason::Removed, true), (Reason::Restricted, false)] {
         running.fake.state().receipts_refused = Some(reason);
         let again = ingest(&client, &path, &options(&running)).await.expect("known");
-        assert_eq!(again, IngestedItem { already_ingested: true, is_gone, ..first.clone() });
+        assert_eq!(again, IngestedItem { already_ingested: true, is_read_whole: false, is_gone, ..first.clone() });
         let other = IngestOptions::new(Arc::new(Station::new(running.folder.path().join("other"))));
         ingest(&client, &path, &other).await.expect_err("another station is told why");
     }

@@ -110,7 +110,7 @@ pub fn of_item(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow, now: Uni
         device: Some(item.description.device.clone()),
         request: None,
     };
-    let marks = [Figure::Unassigned].into_iter().chain(alone.started.is_none().then_some(Figure::Undated));
+    let marks = [Figure::Unassigned].into_iter().chain(alone.is_undated.then_some(Figure::Undated));
     let marks = marks.map(|figure| (figure, alone.started.unwrap_or(item.sealed_at), item.seq));
     Ok(marks.chain(item_figures(item, &alone.times, alone.ingest, alone.label)).map(one).collect())
 }

@@ -492,9 +492,10 @@ pub(crate) fn facts(id: &ActivityId, unit: &UnitId) -> BTreeMap<Fact, Value> {
     BTreeMap::from([(Fact::Activity, id.as_str().into()), (Fact::Unit, unit.as_str().into())])
 }
 
-fn times_at_seal(rows: &(impl Rows + ?Sized), about: &Description) -> Result<ItemTimesRow, RowError> {
+/// The clock offset and the officer of a recording.
+pub(crate) fn times_at_seal(rows: &(impl Rows + ?Sized), about: &Description) -> Result<ItemTimesRow, RowError> {
     if Rules::read(rows)?.knows_media() {
-        let clock = device::history::clock_of(rows, &about.device, about.recorded_end.max(about.recorded_start))?;
+        let clock = device::history::clock_of(rows, &about.device, about.recorded_start)?;
         let times = ItemTimesRow { clock, ..ItemTimesRow::default() };
         let user = device::history::holder_at(rows, &about.device, times.corrected(about.recorded_start))?;
         return Ok(ItemTimesRow { user, ..times });

@@ -1,6 +1,6 @@
 //! Recordings that no activity accounts for. They have deadlines of their own, so that registering no visit hides nothing.
 
-use strongroom_types::{ItemId, UnixMillis, rows::Rows};
+use strongroom_types::{ItemId, UnixMillis, media_facts::Source, rows::Rows};
 
 use crate::{
     base::step::Stop,
@@ -15,6 +15,8 @@ use crate::{
 
 /// A recording that starts later than this after its seal has a wrong clock.
 const AHEAD_MS_MAX: i64 = 3600 * 1000;
+/// No battery lasts longer.
+const UNKNOWN_LENGTH_MS_MAX: i64 = 12 * 3600 * 1000;
 
 /// How a recording without an activity stands.
 #[derive(Clone, Debug)]
@@ -22,6 +24,8 @@ pub struct Unassigned {
     pub times: ItemTimesRow,
     /// In corrected time; none where the device's clock was too wrong to tell.
     pub started: Option<UnixMillis>,
+    /// Whether its times are too uncertain to say that it was late or on time.
+    pub is_undated: bool,
     pub ingest_due: Option<UnixMillis>,
     pub ingest: Standing,
     pub label: Standing,
@@ -61,10 +65,26 @@ pub fn of(
     let length_ms = about.length_ms().filter(|_| about.has_length()).unwrap_or(0);
     let (ingest_due, label_due) =
         started.map(|at| deadline::of_item(&rules, at.plus_ms(length_ms), item.seq)).unwrap_or_default();
+    // The time of a copy is never before the recording, and a recording of unknown length may have ended later.
+    let may_be_copy = about
+        .facts
+        .as_ref()
+        .is_some_and(|facts| facts.start_source == Source::FileSystem && facts.length_source != Source::FileSystem);
+    let may_be_longer = about.has_length() && length_ms == 0;
+    let is_late_anyhow = |at: UnixMillis| {
+        deadline::of_item(&rules, at.plus_ms(UNKNOWN_LENGTH_MS_MAX), item.seq)
+            .0
+            .is_some_and(|due| item.sealed_at > due.earliest)
+    };
+    let ingest = deadline::standing(ingest_due.as_ref(), Some(item.sealed_at), now);
+    let is_undated = started.is_none()
+        || (ingest == Standing::OnTime && may_be_copy)
+        || (ingest == Standing::Late && may_be_longer && !started.is_some_and(is_late_anyhow));
     Ok(Some(Unassigned {
-        ingest: deadline::standing(ingest_due.as_ref(), Some(item.sealed_at), now),
+        ingest: if is_undated { Standing::Open } else { ingest },
+        is_undated,
         label: deadline::standing(label_due.as_ref(), times.labelled_at, now),
-        ingest_due: ingest_due.map(|due| due.earliest),
+        ingest_due: ingest_due.map(|due| due.earliest).filter(|_| !is_undated),
         started,
         times,
     }))

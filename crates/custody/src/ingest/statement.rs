@@ -18,8 +18,7 @@ use crate::{
         step::Stop,
     },
     field::{
-        activity::{self, ITEM_TIMES},
-        device::history,
+        activity::{self, ITEM_TIMES, row::ItemTimesRow},
         naming,
     },
     item::{
@@ -73,9 +72,8 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &CorrectItem) -> Res
     ITEMS.write(decision.rows, &id, &item);
     index::add(decision.rows, id, &item);
     if item.description.recorded_start != before.recorded_start {
-        let mut times = activity::times(decision.rows, id)?;
-        times.user =
-            history::holder_at(decision.rows, &before.device, times.corrected(item.description.recorded_start))?;
+        let ItemTimesRow { clock, user, .. } = activity::times_at_seal(decision.rows, &item.description)?;
+        let times = ItemTimesRow { clock, user, ..activity::times(decision.rows, id)? };
         ITEM_TIMES.write(decision.rows, &id, &times);
         let (_, profile) = newest_profile(decision.rows, &item.retention.profile)?;
         naming::number(decision.rows, id, &item, &profile.profile)?;

@@ -54,8 +54,8 @@ pub struct Term([u8; 12]);
 #[derive(Debug)]
 pub struct Text(String);
 
-/// The items whose cards a command may change, each as it was before; none for one that it seals.
-pub(crate) type Touched = BTreeMap<ItemId, Option<ItemRow>>;
+/// The items whose cards a command may change, each as it was before and with its position then; none for one that it seals.
+pub(crate) type Touched = BTreeMap<ItemId, Option<(ItemRow, Position)>>;
 
 impl Term {
     pub(super) const QUARANTINED: Self = Self([0; 12]);
@@ -125,7 +125,16 @@ pub(crate) fn touched(
             }
         }
     }
-    ids.into_iter().map(ItemId::new).map(|id| Ok((id, ITEMS.read(before, &id)?))).collect()
+    ids.into_iter().map(ItemId::new).map(|id| placed(before, id, ITEMS.read(before, &id)?)).collect()
+}
+
+fn placed(
+    rows: &dyn Rows,
+    id: ItemId,
+    item: Option<ItemRow>,
+) -> Result<(ItemId, Option<(ItemRow, Position)>), RowError> {
+    let position = item.as_ref().map(|item| Position::of_card(rows, id, item)).transpose()?;
+    Ok((id, item.zip(position.map(|(position, _)| position))))
 }
 
 /// Done after the changes of a command are written.
@@ -133,17 +142,18 @@ pub(crate) fn refile(rows: &mut dyn Rows, touched: Touched) -> Result<(), RowErr
     let mut dropped = BTreeMap::new();
     let mut steps = Vec::new();
     for (id, before) in touched {
-        let after = ITEMS.read(rows, &id)?;
+        let ((before, position), after) = (before.unzip(), ITEMS.read(rows, &id)?);
         let start = |row: &Option<ItemRow>| row.as_ref().map(|row| row.description.recorded_start);
         if start(&before).zip(start(&after)).is_some_and(|(was, is)| was != is) {
             // The card leaves its position, and is filed at another.
-            steps.push((id, before.clone(), None));
+            steps.push((id, before.clone(), None, position));
         }
-        steps.push((id, before, after));
+        steps.push((id, before, after, None));
     }
-    for (id, before, after) in steps {
+    for (id, before, after, left) in steps {
         let Some(item) = after.as_ref().or(before.as_ref()) else { continue };
         let (position, times) = Position::of_card(rows, id, item)?;
+        let position = left.unwrap_or(position);
         let key = (item.description.unit.clone(), position);
         let (old, new) = match (&before, &after) {
             (None, _) => (None, Some(Card::at_seal(rows, id, item, &times)?)),
@@ -190,7 +200,8 @@ pub(crate) fn refile(rows: &mut dyn Rows, touched: Touched) -> Result<(), RowErr
 /// Files the next page of items that were sealed before these tables existed. Every tick does.
 pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
     let page = index::next_page(rows, &FILED)?;
-    refile(rows, page.into_iter().map(|(id, item)| (id, Some(item))).collect())
+    let touched = page.into_iter().map(|(id, item)| placed(rows, id, Some(item))).collect::<Result<_, _>>()?;
+    refile(rows, touched)
 }
 
 /// Each with its row of [`TEXTS`], where it has one.

@@ -5,7 +5,7 @@ use strongroom_custody::{
     audit::figures,
     field::{
         activity,
-        device::row::{AnswerOffer, DockDevice, Docking, OfferDevice, Way},
+        device::row::{AnswerOffer, AtStation, DockDevice, Docking, OfferDevice, Way},
         known,
         report::Preservation,
     },
@@ -137,6 +137,30 @@ fn officer_and_offset_are_those_of_the_recording_however_late_it_is_sealed() {
 }
 
 #[test]
+fn the_offset_goes_by_the_stations_time_and_is_unknown_where_two_dockings_fit() {
+    for (offsets_ms, expected) in [([1000, 2000], Some(1000)), ([0, -DAY], None)] {
+        let mut cluster = Cluster::new();
+        for (days_ago, offset_ms) in [(3, offsets_ms[0]), (2, offsets_ms[1]), (1, 9)] {
+            let at_station = Some(AtStation { at: Some(START.plus_ms(-days_ago * DAY)), ..AtStation::default() });
+            cluster.done(
+                "station",
+                Command::DockDevice(DockDevice {
+                    device: id("D1"),
+                    docking: Docking { at_station, ..docking(offset_ms, 0) },
+                }),
+            );
+        }
+        let offset_ms = |cluster: &Cluster| {
+            activity::times(&cluster.rows, item(1)).expect("reads").clock.map(|clock| clock.offset_ms)
+        };
+        seal(&mut cluster, 1, alone_at(START.plus_ms(-3 * DAY - HOUR)));
+        assert_eq!(offset_ms(&cluster), expected);
+        cluster.done("legal", correction(Some(START.plus_ms(-DAY - HOUR)), None, None));
+        assert_eq!((offset_ms(&cluster), CARDS.scan(&cluster.rows, &(), None, 9).expect("reads").len()), (Some(9), 1));
+    }
+}
+
+#[test]
 fn the_same_bytes_of_a_device_are_one_item_and_another_name_is_appended() {
     let mut cluster = Cluster::new();
     let first = seal(&mut cluster, 1, |_| {});
@@ -202,6 +226,10 @@ fn a_recording_is_in_the_figures_exactly_while_no_activity_has_it() {
     seal(&mut cluster, 2, alone_at(UnixMillis(0)));
     assert_eq!(counted(&cluster, 1), ["unassigned", "on-time"], "nobody has opened its activity");
     assert_eq!(counted(&cluster, 2), ["unassigned", "undated"]);
+    seal(&mut cluster, 3, |about| {
+        about.facts = Some(Box::new(MediaFacts { start_source: Source::FileSystem, ..MediaFacts::UNKNOWN }))
+    });
+    assert_eq!(counted(&cluster, 3), ["unassigned", "undated"], "it may be the time of a copy");
     cluster.done("recorder", crate::activities::open("A-7", "U1"));
     assert_eq!(counted(&cluster, 1), [""; 0]);
 }

@@ -500,6 +500,7 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
         (Command::CreateCluster(create), _) => {
             1 + create.profiles.len() + create.units.len() + create.devices.len() + create.principals.len()
         }
+        (Command::Seal(_) | Command::SealOriginal(_), _) if records.iter().any(|one| one.act == Act::ItemRepeat) => 1,
         // Said again, it is answered again and nothing is done.
         (Command::Seal(_) | Command::SealOriginal(_), Answer::Sealed(_, seq, _))
         | (Command::OpenPackage(_) | Command::RecordPackage(_) | Command::ReceivePackage(_), Answer::Recorded(seq))

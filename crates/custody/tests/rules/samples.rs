@@ -997,7 +997,7 @@ fn there_is_a_sample_of_every_command() {
             .chain(331..=332)
             .chain(340..=342)
             .chain(400..=404)
-            .chain([410, 411, 413, 415, 416, 417])
+            .chain([410, 411, 413, 415, 416, 417, 420])
             .collect::<Vec<_>>()
     );
 }

@@ -325,13 +325,21 @@ fn a_recording_that_comes_again_is_the_item_that_is_there() {
     cluster.pass(HOUR);
     assert_eq!(cluster.by_node(expire()), Ok(Answer::Expired(2)), "that of the small one, too");
 
-    // The same bytes, said to be another recording, are another item.
+    for (number, change) in (20..).zip([
+        (|said| said.file_name = "copy.mp4".to_owned()) as fn(&mut Description),
+        |said| said.recorded_start = START,
+        |said| said.recorded_end = START,
+    ]) {
+        let mut other = SealOriginal { open: open(number, "U1"), ..small_one.clone() };
+        change(&mut other.open.description);
+        assert_eq!(cluster.done("station", Command::SealOriginal(other)), short);
+    }
+    assert_eq!(cluster.item(2).statements.len(), 3);
+
+    // The same bytes, said to be of another device or matter, are another item.
     for (number, change) in (5..).zip([
         (|said| said.device = id("D2")) as fn(&mut Description),
         |said| said.unit = id("U4"),
-        |said| said.file_name = "copy.mp4".to_owned(),
-        |said| said.recorded_start = START,
-        |said| said.recorded_end = START,
         |said| drop(said.labels.insert("case".to_owned(), "K17".to_owned())),
         |said| said.activity = Some(id("A-9")),
     ]) {

@@ -195,7 +195,7 @@ async fn g1_lost_chunks_do_not_keep_others_from_being_repaired() {
     let cluster = cluster().await;
     let mut items = Vec::new();
     for number in 0..320 {
-        items.push(send(&cluster, number, &footage(20_000)).await.expect("ingests"));
+        items.push(send(&cluster, number, &footage(20_000 + number)).await.expect("ingests"));
     }
     // Scrub goes by id, so the repairable ones come last.
     items.sort();

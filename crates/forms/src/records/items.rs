@@ -129,7 +129,11 @@ async fn rows(reader: &Reader<'_>, mut hits: Vec<Hit>) -> Result<Vec<Values>, Fo
     let devices = reader.ask(ListDevicesRequest {}).await?.devices;
     let (mut rows, mut reports) = (Vec::new(), BTreeMap::new());
     for mut hit in hits {
-        let item = convert::required("item", hit.item.take())?;
+        let mut item = convert::required("item", hit.item.take())?;
+        // An earlier release names only the activity that an item was sent with.
+        if item.media.is_none() && !item.activity_id.is_empty() {
+            item.activity_ids.push(item.activity_id.clone());
+        }
         for activity_id in &item.activity_ids {
             if !reports.contains_key(activity_id) {
                 let shown = reader.ask_if_there(ShowActivityRequest { activity_id: activity_id.clone() }).await?;

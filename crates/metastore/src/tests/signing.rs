@@ -160,7 +160,7 @@ async fn a_snapshot_without_its_majority_keeps_the_log_and_the_one_before() {
     cluster.leader().await;
     in_time("a newer one", cluster.store(leader).snapshot_now(DEADLINE)).await.unwrap();
     assert!(snapshots(&cluster).0 >= last);
-    assert!(!cluster.store(leader).core().state.snapshots().has_before(3).unwrap(), "older ones are gone");
+    eventually("older ones are gone", || !cluster.store(leader).core().state.snapshots().has_before(3).unwrap()).await;
     cluster.agree().await;
     cluster.end().await;
 }

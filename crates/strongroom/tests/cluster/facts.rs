@@ -129,7 +129,10 @@ fn a_month_counts_late_unlabelled_and_unassigned_footage_under_every_profile() {
             fs::write(&file, bytes(500, seed)).expect("writes");
             // What ends in half an hour is on time, also just before midnight.
             let times = format!("--recorded-start {start} --recorded-end {}", start.plus_ms(HOUR_MS / 2));
-            say(&cluster, &format!("ingest {} --device D1 --unit U{number} {times}{more}", file.display()))[0]["item"]
+            say(
+                &cluster,
+                &format!("--as custodian ingest {} --device D1 --unit U{number} {times}{more}", file.display()),
+            )[0]["item"]
                 .take()
         };
         let people = "--officer 陈:1 --officer 林:2 --party 甲 --place 南门";

@@ -73,8 +73,8 @@ fn the_activity_is_recorded_with_a_gap(cluster: &Cluster) -> Vec<String> {
     cluster.done(&["activity", "end", "A-1", "--at", ENDED]);
 
     // By the device's clock, which is a minute and a half fast.
-    let first = ingest(cluster, "first", "2026-03-01T09:01:30", "2026-03-01T09:21:30");
-    let second = ingest(cluster, "second", "2026-03-01T09:41:30", "2026-03-01T10:01:30");
+    let first = ingest(cluster, "first.mp4", "2026-03-01T09:01:30", "2026-03-01T09:21:30");
+    let second = ingest(cluster, "second.mp4", "2026-03-01T09:41:30", "2026-03-01T10:01:30");
     cluster.done(&["device", "dock-check", "D1", "--offset-ms", "90000", "--un-ingested", "0"]);
     let shown = cluster.json(&["activity", "show", "A-1"]);
     assert_eq!(shown["preservation"], "gaps_open", "{shown:#}");

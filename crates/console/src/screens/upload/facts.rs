@@ -87,6 +87,7 @@ pub(super) async fn read(v: &Visit) -> Answer {
                 ""
             },
         ),
+        ("companion", if read.facts.is_companion { "yes" } else { "" }),
         ("read", &hex::encode(original.encode_to_vec())),
     ])
 }
@@ -103,8 +104,11 @@ pub(super) fn answered(v: &Visit) -> Result<OriginalDescription, Stop> {
         });
     }
     let read = hex::decode(v.get("read")).ok().and_then(|bytes| OriginalDescription::decode(bytes.as_slice()).ok());
-    let OriginalDescription { recorded_start_unix_ms, recorded_end_unix_ms, media_type, facts, .. } =
+    let OriginalDescription { recorded_start_unix_ms, recorded_end_unix_ms, media_type, mut facts, .. } =
         read.ok_or_else(|| not_ours(v))?;
+    if let Some(facts) = facts.as_mut().filter(|_| v.has("recording")) {
+        facts.companion_of_item_id = v.item_id("recording")?;
+    }
     Ok(OriginalDescription { recorded_start_unix_ms, recorded_end_unix_ms, media_type, facts, ..Default::default() })
 }
 

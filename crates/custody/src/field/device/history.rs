@@ -15,32 +15,46 @@ use crate::{
 
 /// Entries that are looked through. What lies further back is unknown.
 const ENTRIES_BACK_MAX: u64 = 1000;
-/// A camera may record until it is docked, and the docking is entered by another clock.
-const DOCKING_TOLERANCE_MS: i64 = 60_000;
+/// Dockings that are this much older than a recording are not looked at.
+const AHEAD_MS_MAX: i64 = 24 * 3600 * 1000;
+/// Offsets that differ by less give the same time.
+const AGREEMENT_MS: u64 = 60_000;
 
-/// The offset of the docking that brought a recording: the first after its end. None where that docking measured nothing,
-/// or there was none. Clocks are set at dockings, so the offset of another one says nothing.
+/// The offset of the docking that brought a recording: the first after its start, by that docking's own offset. None where
+/// that docking measured nothing, where there was none, or where two fit that disagree. Clocks are set at dockings, so the
+/// offset of another one says nothing.
 pub(crate) fn clock_of(
     rows: &(impl Rows + ?Sized),
     id: &DeviceId,
-    end: UnixMillis,
+    start: UnixMillis,
 ) -> Result<Option<ClockOffset>, RowError> {
     let count = device::custody(rows, id)?.entries;
-    // The oldest docking so far that the recording can precede, and when it ended by that docking's offset.
-    let mut found = None;
+    // The later docking, with when the recording started by its offset, and the dockings that fit.
+    let (mut later, mut fitting) = (None, Vec::new());
     for number in (count.saturating_sub(ENTRIES_BACK_MAX)..count).rev() {
-        let DeviceEntry { at, what: What::Docked(Docking { offset_ms, against, .. }), .. } = entry(rows, id, number)?
+        let DeviceEntry { at, what: What::Docked(Docking { offset_ms, against, at_station, .. }), .. } =
+            entry(rows, id, number)?
         else {
             continue;
         };
-        if let Some((clock, _)) = found.take_if(|(_, ended)| *ended > at.plus_ms(DOCKING_TOLERANCE_MS)) {
-            return Ok(clock);
+        // A station that was offline enters its dockings late.
+        let at = at_station.and_then(|said| said.at).map_or(at, |docked| docked.min(at));
+        fitting.extend(later.take().filter(|(_, started)| *started > at).map(|(clock, _)| clock));
+        let started = start.plus_ms(offset_ms.unwrap_or(0).saturating_neg());
+        if at.plus_ms(AHEAD_MS_MAX) < start.min(started) {
+            break;
         }
-        let ended = end.plus_ms(offset_ms.unwrap_or(0).saturating_neg());
         let clock = offset_ms.map(|offset_ms| ClockOffset { offset_ms, measured_at: at, against, entry: number });
-        found = (DEVICE_TIME_MIN..=at.plus_ms(DOCKING_TOLERANCE_MS)).contains(&ended).then_some((clock, ended));
+        later = (DEVICE_TIME_MIN..=at).contains(&started).then_some((clock, started));
     }
-    Ok(found.filter(|_| count <= ENTRIES_BACK_MAX).and_then(|(clock, _)| clock))
+    fitting.extend(later.filter(|_| count <= ENTRIES_BACK_MAX).map(|(clock, _)| clock));
+    let offset_ms = |clock: &Option<ClockOffset>| clock.as_ref().map(|clock| clock.offset_ms);
+    let oldest = fitting.pop().flatten();
+    let agrees = |other: &Option<ClockOffset>| {
+        offset_ms(other).zip(offset_ms(&oldest)).is_some_and(|(one, other)| one.abs_diff(other) <= AGREEMENT_MS)
+    };
+    let is_certain = fitting.iter().all(agrees);
+    Ok(oldest.filter(|_| is_certain))
 }
 
 /// The person who had the device at a time.

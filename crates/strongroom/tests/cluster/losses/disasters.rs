@@ -55,7 +55,8 @@ fn c4_a_restore_that_loses_a_hold_erases_nothing_until_both_offices_have_signed(
     for person in ["legal", "head"] {
         cluster.done(&["--as", person, "disposal", "approve", "DSP-1"]);
     }
-    // The metadata from before the restore has the same keys.
+    // Where a node had metadata left, the restore has set it aside, with the same keys.
+    fs::create_dir(cluster.file("nodes/n2/data/meta-before-restore")).expect("a folder");
     cluster.done(&EXECUTE);
     wait_for("the warning", || concerns(&cluster).contains("meta-before-"));
     assert_ne!(cluster.json(&["disposal", "show", "DSP-1"])["execution"]["replicas_pending"], 0);
