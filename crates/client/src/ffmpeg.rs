@@ -52,7 +52,7 @@ pub struct Film<'a> {
 struct Plan {
     method: Method,
     /// Of the file's name.
-    ending: String,
+    ending: &'static str,
     input: String,
     output: String,
     /// The original's timestamp of the first picture, or of the first sound where there is none.
@@ -87,10 +87,8 @@ impl<'a> Film<'a> {
         };
         let stem: String =
             self.path.file_stem().unwrap_or_default().to_string_lossy().chars().take(NAME_LETTERS_MAX).collect();
-        let name = format!("{stem}.{}", plan.ending.replace(':', ""));
-        let file = folder.join(&name);
-        let draft =
-            tempfile::Builder::new().suffix(&name).tempfile_in(folder).map_err(Failure::file("write", folder))?;
+        let draft = tempfile::Builder::new().suffix(&format!(".{}", plan.ending)).tempfile_in(folder);
+        let draft = draft.map_err(Failure::file("write", folder))?;
 
         let total = self.streams.length.map_or(0, |length| u64::from(Offset::of(length).0 / 1000));
         let bar = reporter.count("seconds", total);
@@ -107,6 +105,13 @@ impl<'a> Film<'a> {
         let had_errors = self.job(&input, &output, Some(draft.path())).run(follow).await?;
         drop(bar);
         let part = self.shown(work, &plan, draft.path()).await?;
+        let holds = match (work, part) {
+            (Work::Clip(..), Some((start, end))) => format!("{start}-{end}"),
+            (Work::Still(_), Some((at, _))) => at.to_string(),
+            (Work::Playable, _) => "h264".to_owned(),
+            (Work::Clip(..) | Work::Still(_), None) => "part".to_owned(),
+        };
+        let file = folder.join(format!("{stem}.{}.{}", holds.replace(':', ""), plan.ending));
 
         let notes = [
             had_errors.then(|| msg!("ffmpeg-reported-errors")),
@@ -143,12 +148,14 @@ impl<'a> Film<'a> {
         let container = self.streams.container_for_copy();
         // The original's timecode would be wrong for a part.
         let no_timecode = if container == "mkv" { "" } else { " -write_tmcd 0" };
+        let times = if self.streams.is_avi() { " -bsf:v setts=pts=DTS" } else { "" };
         // Without `make_zero`, the pictures from the key frame to the start would be in the file and hidden.
-        let output = format!("{skip}-to {to} -map 0:V? -map 0:a? -c copy -avoid_negative_ts make_zero{no_timecode}");
+        let output =
+            format!("{skip}-to {to} -map 0:V? -map 0:a? -c copy -avoid_negative_ts make_zero{no_timecode}{times}");
         Plan {
             method: Method::Clip,
-            ending: format!("{start}-{end}.{container}"),
-            input: "-fflags +genpts -copyts".to_owned(),
+            ending: container,
+            input: format!("{} -copyts", self.streams.input()),
             output,
             first,
         }
@@ -158,18 +165,24 @@ impl<'a> Film<'a> {
     fn playable(&self) -> Plan {
         let first = self.streams.zero;
         let (input, filters) = if self.streams.has_timeline {
+            // Of two pictures with one time, the second would be dropped.
+            let pictures = format!("settb=1/90000,setpts=max(PREV_OUTPTS+1\\,PTS-({first})/TB)");
             let sound = format!("asetpts=PTS-({first})/TB,aresample=async=1:min_hard_comp=0.03:first_pts=0");
             (
-                "-fflags +genpts -copyts",
-                format!(
-                    "-vf setpts=PTS-({first})/TB,{EVEN_SIDES} -af {sound} -fps_mode:v vfr -enc_time_base:v 1:90000"
-                ),
+                " -copyts",
+                format!("-vf {pictures},{EVEN_SIDES} -af {sound} -fps_mode:v passthrough -enc_time_base:v 1:90000"),
             )
         } else {
-            ("-fflags +genpts", format!("-vf {EVEN_SIDES}"))
+            ("", format!("-vf {EVEN_SIDES}"))
         };
         let output = format!("-map 0:V? -map 0:a? {filters} {PLAYABLE} -write_tmcd 0");
-        Plan { method: Method::Transcode, ending: "h264.mp4".to_owned(), input: input.to_owned(), output, first }
+        Plan {
+            method: Method::Transcode,
+            ending: "mp4",
+            input: format!("{}{input}", self.streams.input()),
+            output,
+            first,
+        }
     }
 
     /// Finds the picture that a player shows at a position: the last that begins by then, or else the first of all.
@@ -194,18 +207,19 @@ impl<'a> Film<'a> {
             until.0
         );
         for seek in seek.into_iter().chain([String::new()]) {
-            let (input, mut found) = (format!("-fflags +genpts -copyts{seek}"), None);
+            let (input, mut found) = (format!("{} -copyts{seek}", self.streams.input()), None);
             let note = |line: &str| {
                 let shown = line.split(',').nth(2).and_then(|pts| pts.trim().parse().ok()).map(Micros);
                 found = shown.filter(|shown| *shown <= wanted || (found.is_none() && seek.is_empty())).or(found);
             };
-            self.job(&input, &list, None).run(note).await?;
-            let Some(first) = found else { continue };
+            // A seek into the middle of a group of pictures causes errors that the file does not have.
+            let is_clean = !self.job(&input, &list, None).run(note).await? || seek.is_empty();
+            let Some(first) = found.filter(|_| is_clean) else { continue };
             let shown = Offset::of(first - self.streams.zero);
             let shape = if self.streams.has_square_pixels() { "" } else { "scale=iw*sar:ih,setsar=1," };
             let filters = format!("settb=AVTB,trim=start_pts={},{shape}{}", first.0, self.mark(shown));
             let output = format!("-map 0:V:0 -frames:v 1 -vf {filters} -fps_mode passthrough -c:v png -f image2pipe");
-            return Ok(Plan { method: Method::Still, ending: format!("{shown}.png"), input, output, first });
+            return Ok(Plan { method: Method::Still, ending: "png", input, output, first });
         }
         Err(Failure::failed(msg!("derive-no-picture")))
     }
@@ -218,6 +232,9 @@ impl<'a> Film<'a> {
         }
         let made = Streams::of(result).await?;
         if matches!(work, Work::Clip(..)) {
+            if self.streams.has_pictures() && !made.has_pictures() {
+                return Err(Failure::failed(msg!("derive-no-picture")));
+            }
             if !made.is_part_of(&self.streams) {
                 let message = msg!("derive-clip-differs", made = made.shape(), original = self.streams.shape());
                 return Err(Failure::failed(message).hint(msg!("hint-derive-playable-or-import")));

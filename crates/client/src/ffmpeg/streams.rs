@@ -45,16 +45,17 @@ pub(super) struct Key {
 
 impl Streams {
     pub(super) async fn of(file: &Path) -> Result<Self, Failure> {
-        let job = |output| Job { program: "ffprobe", input: "-fflags +genpts", file, output, to: None, length: None };
+        let job = |input, output| Job { program: "ffprobe", input, file, output, to: None, length: None };
         let entries = "-of json -show_entries format=format_name,start_time,duration:stream_side_data=rotation:\
             stream=codec_type,codec_name,width,height,sample_aspect_ratio:stream_disposition=attached_pic";
         let mut json = String::new();
-        job(entries).run(|line| json.push_str(line)).await?;
+        job("", entries).run(|line| json.push_str(line)).await?;
         let mut streams = Self::read(&serde_json::from_str(&json).unwrap_or_default());
 
         let track = if streams.videos.is_empty() { "a:0" } else { "V:0" };
         let (packets, mut last) =
             (format!("-select_streams {track} -of csv=p=0 -show_entries packet=pts_time,dts_time,flags"), None);
+        let input = streams.input();
         let note = |line: &str| {
             let mut times = line.split(',').map(Micros::parse);
             let (shown, stored) = (times.next().flatten(), times.next().flatten());
@@ -64,7 +65,7 @@ impl Streams {
                 streams.keys.push(Key { stored, shown });
             }
         };
-        job(&packets).run(note).await?;
+        job(input, &packets).run(note).await?;
         Ok(streams)
     }
 
@@ -109,6 +110,16 @@ impl Streams {
     /// The key frames that are shown by then, and the first in any case.
     pub(super) fn keys_up_to(&self, at: Micros) -> &[Key] {
         &self.keys[..self.keys.partition_point(|key| key.shown <= at).max(1).min(self.keys.len())]
+    }
+
+    /// AVI has no times for showing, and those that ffmpeg generates for it are a frame late.
+    pub(super) fn is_avi(&self) -> bool {
+        self.format == "avi"
+    }
+
+    /// The option that gives every packet a time.
+    pub(super) fn input(&self) -> &'static str {
+        if self.is_avi() { "-fflags -genpts" } else { "-fflags +genpts" }
     }
 
     pub(super) fn has_pictures(&self) -> bool {

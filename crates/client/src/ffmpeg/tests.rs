@@ -37,7 +37,7 @@ fn ffmpeg(line: &str) -> Vec<u8> {
 
 /// 30 seconds, without those from 5 to 17 if it pauses.
 fn film(file: &Path, pauses: bool, options: &str) {
-    let picture = "color=s=96x64:r=10,geq=lum='30+10*if(lt(X,48),floor(N/20),mod(N,20))':cb=128:cr=128";
+    let picture = "color=s=4x2:r=10,geq=lum='30+10*if(lt(X,2),floor(N/20),mod(N,20))':cb=128:cr=128,scale=96:64:flags=neighbor,setsar=1";
     let pause = if pauses {
         "-vf select='not(between(t,4.95,16.95))' -af aselect='not(between(t,5,17))' -fps_mode vfr"
     } else {
