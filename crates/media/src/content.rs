@@ -48,6 +48,8 @@ pub fn probe(size_bytes: u64, read_at: &mut ReadAt<'_>) -> Content {
         }
     }
     content.length_ms = content.length_ms.filter(|ms| (1..=LENGTH_MS_MAX).contains(ms) && !reader.has_failed);
+    // A camera reserves room before it writes.
+    content.is_unfinished |= head.len() as u64 == HEAD_BYTES && head.iter().all(|byte| *byte == 0);
     content.is_unfinished &= !reader.has_failed;
     content
 }

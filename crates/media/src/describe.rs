@@ -91,7 +91,9 @@ pub fn describe(entry: &Entry<'_>, content: &Content, typed: &Typed) -> Describe
         [named, of_content, Some(of_file).filter(|_| entry.is_on_card && !entry.is_zone_assumed && length > 0)];
     let is_far = |one: i64, other: i64| one.abs_diff(other) > TOLERANCE_MS;
     let times_disagree = others.into_iter().flatten().any(|other| is_far(other.0, start.0))
-        || read_length.is_some_and(|length| is_far(length, end.since_ms(start)));
+        || read_length.is_some_and(|length| {
+            named_length.into_iter().chain([end.since_ms(start)]).any(|other| is_far(length, other))
+        });
     let is_zone_assumed = match start_source {
         Source::Content => !is_zone_known,
         source => source == Source::FileSystem && entry.is_zone_assumed,
@@ -207,6 +209,7 @@ mod tests {
                 "17:00",
                 "08:30 name 0 unknown UNFINISHED",
             ),
+            ("20260105083000-20260105090000.mp4", film(None), "17:00", "08:30 name 10 content TIME_SOURCES_DISAGREE"),
             ("20260105083000_导出20260301090000.mp4", film(local), "17:00", "08:30 name 10 content"),
             (plain, film(utc), "08:40", "08:30 content 10 content TIME_ZONE_ASSUMED"),
             (plain, film(local), "08:40", "08:30 content 10 content"),

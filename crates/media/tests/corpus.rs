@@ -232,6 +232,7 @@ fn the_start_and_the_place_are_read_and_a_failing_card_makes_them_unknown() {
         read(&make(folder.path(), "turned.mp4", &format!("-i {} -c copy -metadata:s:v rotate=90", plain.display())));
     assert_eq!((turned.picture, turned.length_ms), (Some((96, 64)), Some(1000)));
 
+    assert!(read(&[0; 9000]).is_unfinished, "its room was reserved and never written");
     let bytes = fs::read(plain).expect("reads");
     let failing = probe(bytes.len() as u64, &mut |offset, buffer| {
         (offset == 0)

@@ -327,7 +327,7 @@ async fn an_original_whose_folder_takes_no_receipt_is_ingested() {
         assert!(kept.starts_with(running.folder.path().join("station/receipts")), "{kept:?}");
         assert_eq!(fs::read(kept).expect("reads"), done.receipt);
         let again = ingest(&running.client(), path, &options(&running)).await.expect("known");
-        assert_eq!(again, IngestedItem { already_ingested: true, is_read_whole: false, ..done });
+        assert_eq!(again, IngestedItem { already_ingested: true, is_read_whole: size < MIB, ..done });
     }
     assert_eq!(fs::read_dir(&folder).expect("lists").count(), 3, "nothing is written there");
 }

@@ -13,7 +13,7 @@ use strongroom_types::{
 
 use crate::{
     base::{
-        check::check_given,
+        check::{check_given, refuse_future},
         record::{Fact, Value},
         step::Stop,
     },
@@ -61,6 +61,7 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &CorrectItem) -> Res
     if item.statements.iter().filter(|statement| statement.is_replaced).count() >= STATEMENTS_MAX {
         return Err(Refusal::invalid(msg!("item-correction-limit", item = id, max = STATEMENTS_MAX)).into());
     }
+    command.start.map_or(Ok(()), |start| refuse_future(start, decision.wall))?;
     let about = corrected(&item.description, command)?;
 
     index::remove(decision.rows, id, &item);

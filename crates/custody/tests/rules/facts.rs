@@ -197,6 +197,7 @@ fn a_correction_moves_the_item_and_holds_cover_both_times() {
         correction(Some(wrong), None, None),
         correction(None, Some(wrong.plus_ms(-1)), None),
         correction(Some(UnixMillis(0)), None, None),
+        correction(Some(START.plus_ms(DAY)), None, None),
         correction(None, None, Some(MediaType::Document)),
     ] {
         cluster.refused("legal", refused, Reason::InvalidArgument);

@@ -523,6 +523,10 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
     } else {
         assert_eq!(first.refused, None);
     }
+    if let (Act::ItemRepeat, Answer::Sealed(item, seq, _)) = (first.act, answer) {
+        assert!(first.items == [*item] && *seq < next_seq, "the record and the answer are of the earlier item");
+        return;
+    }
     if !matches!(command, Command::Tick(_)) {
         assert_eq!(first.act, act_of(command));
     }

@@ -173,9 +173,22 @@ fn row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> 
             end.clone()
         }
     };
-    if item.media.as_ref().is_some_and(|media| media.start_source == "file-system") {
-        start.push_str("（据文件时间）");
-    }
+    let has = |finding: &str| item.findings.iter().any(|found| found == finding);
+    let media = item.media.clone().unwrap_or_default();
+    start.push_str(match media.start_source.as_str() {
+        "correction" => "（经更正）",
+        "file-system" => "（据文件时间）",
+        _ if has("TIME_ZONE_ASSUMED") => "（时区系推定）",
+        _ => "",
+    });
+    let duration = duration
+        + if media.length_source == "correction" {
+            "（经更正）"
+        } else if has("UNFINISHED") {
+            "（文件未写完）"
+        } else {
+            ""
+        };
     let (id, is_desk) = (hex::encode(&item.item_id), item.device_id == DeviceId::DESK);
     let nature = match hex::encode(&item.derived_from_item_id).as_str() {
         "" if is_desk => "扫描件".to_owned(),
@@ -186,7 +199,7 @@ fn row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> 
     values! {
         item: id,
         file_name: or(&item.file_name, &id),
-        format: or(&or(ending, item.media.as_ref().map_or("", |media| media.container.as_str())).to_uppercase(), "未注明"),
+        format: or(&or(ending, &media.container).to_uppercase(), "未注明"),
         media_type: item.media_type,
         nature: nature,
         size: item.size_bytes,

@@ -87,7 +87,7 @@ fn a_card_is_sealed_with_true_facts_and_forms_print_them() {
     let rows = printed("before");
     assert_eq!(
         [&rows[0]["duration"]["text"], &rows[1]["duration"]["text"], &rows[0]["place"]["text"]],
-        ["00:00:20", "不明", &place]
+        ["00:00:20", "不明（文件未写完）", &place]
     );
 
     // The receipt stays true, and forms go by the correction and by an activity that came later.
@@ -98,7 +98,7 @@ fn a_card_is_sealed_with_true_facts_and_forms_print_them() {
     );
     say(&cluster, &format!("--as recorder activity attach A-1 {cut}"));
     let rows = printed("after");
-    assert_eq!([&rows[1]["duration"]["text"], &rows[1]["place"]["text"]], ["00:00:01", "南门"]);
+    assert_eq!([&rows[1]["duration"]["text"], &rows[1]["place"]["text"]], ["00:00:01（经更正）", "南门"]);
     assert_eq!(say(&cluster, "item list --activity A-1")[0]["item"], cut);
     cluster.done(&["verify", &card.join("VID_20260105_100000.mp4").display().to_string()]);
 }
