@@ -124,7 +124,8 @@ async fn ingests(world: &World) -> Bytes {
     let path = format!("{INGEST}/OpenUpload");
     let opened: OpenUploadResponse =
         station.calls(&path, open("b.mp4"), open("c.mp4"), |answer: &OpenUploadResponse| answer.item_id.clone()).await;
-    let item = opened.item_id;
+    // The same bytes would be the item above.
+    let (item, content) = (opened.item_id, Bytes::from(bytes(10_000, 34)));
     let parts = vec![
         UploadRequest { part: Some(Part::Header(UploadHeader { item_id: item.clone() })) },
         UploadRequest { part: Some(Part::Data(UploadData { offset_bytes: 0, data: content.clone() })) },
