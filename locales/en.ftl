@@ -2758,3 +2758,4 @@ derive-tracks-left-out = tracks that are neither film nor sound are left out: { 
 ffmpeg-timed-out = { $program } was stopped after { $minutes } minutes
 ffmpeg-killed = { $program } was ended by signal { $signal }; it may use { $gib } GiB of memory
 ingest-companion-waits = it was not sent, because its recording is not stored yet
+media-pauses-invalid = a file has at most { $max } pauses, and each ends before the next begins; send them in order

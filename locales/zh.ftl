@@ -2735,3 +2735,4 @@ derive-tracks-left-out = 未包含画面和声音以外的轨道：{ $count } �
 ffmpeg-timed-out = { $program } 运行 { $minutes } 分钟后被终止
 ffmpeg-killed = { $program } 被信号 { $signal } 终止；它至多可用 { $gib } GiB 内存
 ingest-companion-waits = 所附的记录尚未入库，因此未上传
+media-pauses-invalid = 一个文件最多有 { $max } 处停顿，且互不重叠；请按先后顺序提交

@@ -15,7 +15,7 @@ use minicbor::bytes::ByteVec;
 use strongroom_types::{
     ActivityId, DeviceId, ItemDigest, ItemId, MediaType, PrincipalId, Reason, RecordSeq, Refusal, Sha256Digest, UnitId,
     UnixMillis,
-    media_facts::MediaFacts,
+    media_facts::{MediaFacts, Pause},
     msg,
     rows::{RowError, Rows, Table},
 };
@@ -89,6 +89,11 @@ impl Description {
     #[must_use]
     pub fn is_companion(&self) -> bool {
         self.facts.as_ref().is_some_and(|facts| facts.is_companion)
+    }
+
+    #[must_use]
+    pub fn pauses(&self) -> &[Pause] {
+        self.facts.as_ref().map_or(&[], |facts| &facts.pauses)
     }
 
     /// Whether it is film or sound, and so counts as recorded time. Senders need not give a type.

@@ -1,7 +1,7 @@
 //! What the content of a file says, and which parser reads it.
 
 use strongroom_types::MediaType;
-use strongroom_types::media_facts::{CODECS_MAX, Position};
+use strongroom_types::media_facts::{CODECS_MAX, Pause, Position};
 
 use crate::reader::{ReadAt, Reader};
 use crate::{Stamp, audio, matroska, mp4, mpeg, photo, riff};
@@ -29,6 +29,10 @@ pub struct Content {
     /// Of each track, in ffmpeg's names where we know them.
     pub codecs: Vec<String>,
     pub length_ms: Option<u64>,
+    /// They are part of the length.
+    pub pauses: Vec<Pause>,
+    /// Whether it may have more of them.
+    pub may_hide_pauses: bool,
     /// Width and height as stored, before any rotation.
     pub picture: Option<(u32, u32)>,
     pub start: Option<Stamp>,
@@ -39,7 +43,18 @@ pub struct Content {
 
 /// Reads what a file says of itself.
 pub fn probe(size_bytes: u64, read_at: &mut ReadAt<'_>) -> Content {
-    let (mut reader, mut content) = (Reader::new(size_bytes, read_at), Content::default());
+    read(Reader::new(size_bytes, read_at))
+}
+
+/// The same where each read is dear: pauses are looked for only in a file that has an index of its samples.
+pub fn probe_ends(size_bytes: u64, read_at: &mut ReadAt<'_>) -> Content {
+    let mut reader = Reader::new(size_bytes, read_at);
+    reader.skips_middle = true;
+    read(reader)
+}
+
+fn read(mut reader: Reader<'_, '_>) -> Content {
+    let mut content = Content::default();
     let head = reader.read(0, HEAD_BYTES).unwrap_or_default();
     // Each parser leaves a file alone that is not its own, and keeps what it has read when it comes to a fault.
     for parse in [photo::read, mp4::read, riff::read, matroska::read, mpeg::read, other, audio::read] {
@@ -48,6 +63,8 @@ pub fn probe(size_bytes: u64, read_at: &mut ReadAt<'_>) -> Content {
         }
     }
     content.length_ms = content.length_ms.filter(|ms| (1..=LENGTH_MS_MAX).contains(ms) && !reader.has_failed);
+    content.pauses.retain(|_| content.length_ms.is_some());
+    content.may_hide_pauses &= content.length_ms.is_some();
     // A camera reserves room before it writes.
     content.is_unfinished |= head.len() as u64 == HEAD_BYTES && head.iter().all(|byte| *byte == 0);
     content.is_unfinished &= !reader.has_failed;

@@ -104,6 +104,11 @@ pub fn describe(entry: &Entry<'_>, content: &Content, typed: &Typed) -> Describe
     };
     let types_disagree =
         typed.media_type.or(named_type).is_some_and(|said| said != MediaType::Document && differs(said));
+    // Of a file in no known format, a typed length is all that anybody can say.
+    let is_length_unread = read_length.is_none()
+        && end > start
+        && media_type.is_none_or(MediaType::has_length)
+        && (length > 0 || !content.container.is_empty());
     let findings: BTreeSet<_> = [
         (
             content.is_unfinished || (entry.size_bytes == 0 && media_type.is_some_and(MediaType::has_length)),
@@ -113,6 +118,7 @@ pub fn describe(entry: &Entry<'_>, content: &Content, typed: &Typed) -> Describe
         (types_disagree, Finding::TypesDisagree),
         (is_zone_assumed, Finding::ZoneAssumed),
         (kind::is_deleted(entry.path), Finding::FoundDeleted),
+        ((content.may_hide_pauses || is_length_unread) && !is_companion, Finding::PausesNotChecked),
     ]
     .into_iter()
     .filter_map(|(is_found, finding)| is_found.then_some(finding))
@@ -138,6 +144,7 @@ pub fn describe(entry: &Entry<'_>, content: &Content, typed: &Typed) -> Describe
         findings,
         is_companion,
         companion_of: None,
+        pauses: content.pauses.clone(),
     };
     Described { start, end, media_type, facts }
 }
@@ -202,7 +209,7 @@ mod tests {
             (named, film(Some(Stamp::NominalUtc(at("08:40")))), "17:00", "08:30 name 10 content"),
             (named, film(Some(Stamp::Certain(at("09:30")))), "17:00", "08:30 name 10 content TIME_SOURCES_DISAGREE"),
             (named, Content::default(), "17:00", "08:30 name 0 unknown"),
-            ("20260105083000-20260105084500.dav", Content::default(), "17:00", "08:30 name 15 name"),
+            ("20260105083000-20260105084500.dav", Content::default(), "17:00", "08:30 name 15 name PAUSES_NOT_CHECKED"),
             (
                 "20260105083000-20260105084500.mp4",
                 Content { is_unfinished: true, ..Content::default() },
@@ -233,7 +240,7 @@ mod tests {
         };
         assert_eq!(
             told(&card, &Content::default(), &Typed::default()),
-            "08:20 file-system 20 file-system TIME_ZONE_ASSUMED"
+            "08:20 file-system 20 file-system TIME_ZONE_ASSUMED PAUSES_NOT_CHECKED"
         );
         let log = Entry { path: "a.log", is_zone_assumed: false, ..card };
         assert_eq!(told(&log, &Content::default(), &Typed::default()), "08:40 file-system 0 unknown");

@@ -6,6 +6,7 @@
 
 mod audio;
 mod content;
+mod cover;
 mod describe;
 mod kind;
 mod matroska;
@@ -17,7 +18,7 @@ mod reader;
 mod riff;
 mod stamp;
 
-pub use content::{Content, probe};
+pub use content::{Content, probe, probe_ends};
 pub use describe::{Described, Entry, Typed, describe};
 pub use kind::{Kind, is_bin, kind};
 pub use reader::ReadAt;

@@ -1,9 +1,11 @@
 //! Matroska and WebM.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use strongroom_types::{MediaType, UnixMillis};
 
+use crate::cover::{Cover, PAUSE_MS_MIN};
 use crate::reader::{Reader, big};
 use crate::{Content, Stamp};
 
@@ -18,6 +20,11 @@ const CODEC_ID: u64 = 0x86;
 const VIDEO: u64 = 0xe0;
 const PIXEL_WIDTH: u64 = 0xb0;
 const PIXEL_HEIGHT: u64 = 0xba;
+const CLUSTER: u64 = 0x1f43_b675;
+const TIMESTAMP: u64 = 0xe7;
+const BLOCK_GROUP: u64 = 0xa0;
+const BLOCK: u64 = 0xa1;
+const SIMPLE_BLOCK: u64 = 0xa3;
 
 /// The start of 2001, where Matroska counts from.
 const EPOCH: UnixMillis = UnixMillis(978_307_200_000);
@@ -53,6 +60,43 @@ pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Conte
     let unit_ns = u32::try_from(number(info, TIMESTAMP_SCALE).unwrap_or(1_000_000)).ok()?;
     let length = Duration::try_from_secs_f64(units * f64::from(unit_ns) / 1e9).ok()?;
     content.length_ms = u64::try_from(length.as_millis()).ok().filter(|_| !content.is_unfinished);
+    if !content.is_unfinished {
+        let mut cover = Cover::default();
+        let is_all_read = add_clusters(reader, segment.start..segment.end, unit_ns, &mut cover).is_some();
+        let origin = cover.drop_lead(content);
+        cover.state(content, origin, is_all_read);
+    }
+    Some(())
+}
+
+/// Reads the blocks of a cluster only where the next one does not follow soon. None if it stops before the end.
+fn add_clusters(reader: &mut Reader<'_, '_>, segment: Range<u64>, unit_ns: u32, cover: &mut Cover) -> Option<()> {
+    let ms = |units: u64| units.saturating_mul(unit_ns.into()) / 1_000_000;
+    let time_of = |element: &Element<'_>| number(element.body, TIMESTAMP).filter(|_| element.id == CLUSTER);
+    let (mut at, mut cluster_time) = (segment.start, 0);
+    while at < segment.end {
+        let head = reader.read(at, 64)?;
+        let element = elements(&head).next()?;
+        let (inside, behind) = (at + element.start, at.saturating_add(element.end));
+        at = behind;
+        match element.id {
+            CLUSTER => {
+                cluster_time = time_of(&element)?;
+                cover.add(ms(cluster_time), ms(cluster_time)).filter(|()| !reader.skips_middle)?;
+                let next = reader.read(behind, 64).and_then(|head| time_of(&elements(&head).next()?));
+                if next.is_none_or(|next| ms(next.abs_diff(cluster_time)) > PAUSE_MS_MIN) {
+                    at = inside;
+                }
+            }
+            BLOCK_GROUP => at = inside,
+            BLOCK | SIMPLE_BLOCK => {
+                let time = element.body.get(element.body.first()?.leading_zeros() as usize + 1..)?.first_chunk()?;
+                let moment = ms(cluster_time.saturating_add_signed(i16::from_be_bytes(*time).into()));
+                cover.add(moment, moment)?;
+            }
+            _ => {}
+        }
+    }
     Some(())
 }
 
@@ -72,6 +116,8 @@ struct Element<'a> {
     id: u64,
     /// As much of it as was read.
     body: &'a [u8],
+    /// Of its body.
+    start: u64,
     /// As it claims. An element that is still being written claims the largest size.
     end: u64,
 }
@@ -88,7 +134,7 @@ fn elements(bytes: &[u8]) -> impl Iterator<Item = Element<'_>> {
         let body = at + id_width + size_width;
         let end = if size == all_ones { u64::MAX } else { body as u64 + size };
         at = usize::try_from(end).unwrap_or(usize::MAX).min(bytes.len());
-        Some(Element { id, body: bytes.get(body..at)?, end })
+        Some(Element { id, body: bytes.get(body..at)?, start: body as u64, end })
     })
 }
 

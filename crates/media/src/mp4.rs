@@ -4,12 +4,14 @@
 //! a whole file for one box that a camera wrote oddly.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use mp4_atom::{Atom, Mvhd, Tfdt, Tfhd, Trex, Trun, TrunSamples};
 use strongroom_types::media_facts::Position;
 use strongroom_types::{MediaType, UnixMillis};
 
 use crate::content::codec_of;
+use crate::cover::Cover;
 use crate::reader::{Reader, big, ms, places};
 use crate::{Content, Stamp};
 
@@ -17,8 +19,10 @@ use crate::{Content, Stamp};
 const EPOCH_SECONDS: i64 = 2_082_844_800;
 /// Most boxes inside another.
 const CHILDREN_MAX: usize = 1024;
-/// The last fragments are looked for in so much of the end of a file, before all are walked through.
+/// Where the middle is skipped, the last fragments are looked for in so much of the end of a file.
 const TAIL_BYTES: [u64; 2] = [1 << 20, 8 << 20];
+/// Most edits of a track that are followed.
+const EDITS_MAX: u64 = 16;
 
 /// A box. Its end is the one that it claims, and may lie behind that of the file.
 #[derive(Clone, Copy)]
@@ -66,9 +70,11 @@ pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Conte
     content.start = seconds.map(|seconds| Stamp::NominalUtc(UnixMillis((seconds - EPOCH_SECONDS) * 1000)));
     content.position = position(reader, &inside);
 
-    let mut tracks = BTreeMap::new();
+    let (mut tracks, mut cover) = (BTreeMap::new(), Cover::default());
     for trak in inside.iter().filter(|span| &span.kind == b"trak") {
-        tracks.extend(track(reader, *trak, content));
+        let Some((id, track)) = track(reader, *trak, content) else { continue };
+        add_samples(reader, *trak, [header.timescale.into(), track.units_per_second], &mut cover);
+        tracks.insert(id, track);
     }
     if let Some(first) = first_fragment {
         for span in inside_of(reader, &inside, &[b"mvex"]) {
@@ -78,9 +84,19 @@ pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Conte
                     .and_modify(|track| track.sample_units = defaults.default_sample_duration);
             }
         }
-        content.length_ms = fragments(reader, first, tracks, content);
+        let rest = skip_middle(reader, first, &mut tracks);
+        content.is_unfinished |= add_fragments(reader, rest.unwrap_or(first)..u64::MAX, &mut tracks, &mut cover);
+        let from = tracks.values().filter_map(|track| ms(track.from?, track.units_per_second)).min()?;
+        let to = tracks.values().filter_map(|track| ms(track.to, track.units_per_second)).max()?;
+        content.length_ms = to.checked_sub(from);
+        content.may_hide_pauses = rest.is_some();
+        if rest.is_none() {
+            cover.state(content, from, true);
+        }
     } else if !content.is_unfinished && header.duration != u64::from(u32::MAX) {
         content.length_ms = ms(header.duration, header.timescale.into());
+        let origin = cover.drop_lead(content);
+        cover.state(content, origin, true);
     }
     Some(())
 }
@@ -136,80 +152,112 @@ fn last_chunk(reader: &mut Reader<'_, '_>, tables: &[Span]) -> Option<u64> {
     big(&reader.read(span.body + 8 + last * width as u64, 8)?, 0, width)
 }
 
-/// The length up to the end of the last whole fragment.
-fn fragments(
+/// Adds the samples that a track has outside fragments, at the times where its edit list shows them.
+fn add_samples(
     reader: &mut Reader<'_, '_>,
-    first: u64,
-    mut tracks: BTreeMap<u32, Track>,
-    content: &mut Content,
-) -> Option<u64> {
-    let before = tracks.clone();
-    let has_times = walk(reader, first, 4, &mut tracks).has_times;
-    let tail = TAIL_BYTES.into_iter().filter(|_| has_times).find_map(|bytes| {
+    trak: Span,
+    [of_film, of_track]: [u64; 2],
+    cover: &mut Cover,
+) -> Option<()> {
+    let inside = children(reader, trak);
+    let tables = inside_of(reader, &inside, &[b"mdia", b"minf", b"stbl"]);
+    let (times, mut own, mut time) = (tables.iter().find(|span| &span.kind == b"stts")?, Cover::default(), 0);
+    let table_bytes = 8 * big(&reader.read(times.body, 8)?, 4, 4)?;
+    reader.entries(times.body + 8..times.end.min(times.body + 8 + table_bytes), 8, |entry| {
+        let [count, each] = [0, 4].map(|at| big(entry, at, 4).unwrap_or(0));
+        own.add_samples(&mut time, of_track, count, each);
+    })?;
+
+    let edits = inside_of(reader, &inside, &[b"edts"]);
+    let list = body(reader, &edits, b"elst", 8 + 20 * EDITS_MAX).unwrap_or_default();
+    if !(1..=EDITS_MAX).contains(&big(&list, 4, 4).unwrap_or(0)) {
+        return own.spans.iter().try_for_each(|(from, to)| cover.add(*from, *to));
+    }
+    let (width, mut shown_at) = (if list[0] == 1 { 8 } else { 4 }, 0_u64);
+    for edit in list[8..].chunks_exact(2 * width + 4) {
+        let lasts = ms(big(edit, 0, width)?, of_film)?;
+        // An edit that begins at -1 shows nothing, and one without a length shows all the rest.
+        if edit[width] < 0x80 {
+            let begins = ms(big(edit, width, width)?, of_track)?;
+            let ends = if lasts == 0 { u64::MAX } else { begins.saturating_add(lasts) };
+            let shown = |at: u64| shown_at.saturating_add(at.clamp(begins, ends) - begins);
+            let mut spans = own.spans.iter().filter(|(from, to)| *from < ends && *to >= begins);
+            spans.try_for_each(|(from, to)| cover.add(shown(*from), shown(*to)))?;
+        }
+        shown_at = shown_at.saturating_add(lasts);
+    }
+    Some(())
+}
+
+/// Adds the first fragment and answers where the last few begin, if the reader asks for that and they state their times.
+fn skip_middle(reader: &mut Reader<'_, '_>, first: u64, tracks: &mut BTreeMap<u32, Track>) -> Option<u64> {
+    let moof = span_at(reader, first).filter(|_| reader.skips_middle)?;
+    let inside = children(reader, moof);
+    let runs = inside_of(reader, &inside, &[b"traf"]);
+    leaf::<Tfdt>(reader, &runs)?;
+    let last = TAIL_BYTES.into_iter().find_map(|bytes| {
         let from = reader.size_bytes.checked_sub(bytes).filter(|from| *from > first)?;
         let tail = reader.read(from, bytes)?;
         let found: Vec<_> = places(&tail, b"moof\0\0\0\x10mfhd").collect();
         // The last may be cut, and film and sound may have fragments of their own.
         (from + *found.iter().rev().nth(2)? as u64).checked_sub(4)
-    });
-    let mut walked = tail.map(|from| walk(reader, from, usize::MAX, &mut tracks)).filter(|walked| walked.has_times);
-    if walked.is_none() {
-        tracks = before;
-        walked = Some(walk(reader, first, usize::MAX, &mut tracks));
-    }
-    content.is_unfinished |= walked?.is_cut;
-    let from = tracks.values().filter_map(|track| ms(track.from?, track.units_per_second)).min()?;
-    tracks.values().filter_map(|track| ms(track.to, track.units_per_second)).max()?.checked_sub(from)
+    })?;
+    add_fragments(reader, first..first + 1, tracks, &mut Cover::default());
+    Some(last)
 }
 
-struct Walked {
-    /// Whether every fragment says when it begins, so that earlier ones need not be read.
-    has_times: bool,
-    is_cut: bool,
-}
-
-/// Adds up to `count` fragments to their tracks, each once its data is there.
-fn walk(reader: &mut Reader<'_, '_>, mut at: u64, mut count: usize, tracks: &mut BTreeMap<u32, Track>) -> Walked {
-    let (mut walked, mut waiting) = (Walked { has_times: true, is_cut: false }, None);
-    while let Some(span) = span_at(reader, at).filter(|_| count > 0) {
+/// Adds each fragment to its tracks once its data is there. Answers whether the last one is cut or damaged.
+fn add_fragments(
+    reader: &mut Reader<'_, '_>,
+    within: Range<u64>,
+    tracks: &mut BTreeMap<u32, Track>,
+    cover: &mut Cover,
+) -> bool {
+    let (mut at, mut waiting) = (within.start, None);
+    while let Some(span) = span_at(reader, at).filter(|_| at < within.end || waiting.is_some()) {
+        if span.kind == [0; 4] {
+            return true;
+        }
         if span.end > reader.size_bytes {
-            walked.is_cut = matches!(&span.kind, b"moof" | b"mdat");
-            break;
+            return waiting.is_some() || matches!(&span.kind, b"moof" | b"mdat");
         }
         if &span.kind == b"moof" {
             waiting = Some(span);
         } else if let Some(moof) = waiting.take_if(|_| &span.kind == b"mdat") {
             for traf in children(reader, moof).into_iter().filter(|span| &span.kind == b"traf") {
-                walked.has_times &= add_run(reader, traf, tracks).unwrap_or(true);
+                add_runs(reader, traf, tracks, cover);
             }
-            count -= 1;
         }
         at = span.end;
     }
-    walked.is_cut |= waiting.is_some();
-    walked
+    waiting.is_some()
 }
 
-/// Answers whether the run says when it begins.
-fn add_run(reader: &mut Reader<'_, '_>, traf: Span, tracks: &mut BTreeMap<u32, Track>) -> Option<bool> {
+fn add_runs(
+    reader: &mut Reader<'_, '_>,
+    traf: Span,
+    tracks: &mut BTreeMap<u32, Track>,
+    cover: &mut Cover,
+) -> Option<()> {
     let inside = children(reader, traf);
     let header: Tfhd = leaf(reader, &inside)?;
     let track = tracks.get_mut(&header.track_id)?;
     let usual = header.default_sample_duration.unwrap_or(track.sample_units);
-    let stated = leaf::<Tfdt>(reader, &inside).map(|time| time.base_media_decode_time);
-    track.to = stated.unwrap_or(track.to);
+    track.to = leaf::<Tfdt>(reader, &inside).map_or(track.to, |time| time.base_media_decode_time);
     track.from.get_or_insert(track.to);
+    let mut add = |count: u32, each: u32| {
+        cover.add_samples(&mut track.to, track.units_per_second, count.into(), each.into());
+    };
     for span in inside {
-        let units = match leaf::<Trun>(reader, &[span]).map(|run| run.samples) {
-            Some(TrunSamples::Inherited { count, .. }) => u64::from(count) * u64::from(usual),
+        match leaf::<Trun>(reader, &[span]).map(|run| run.samples) {
+            Some(TrunSamples::Inherited { count, .. }) => add(count, usual),
             Some(TrunSamples::Explicit(samples)) => {
-                samples.iter().map(|one| u64::from(one.duration.unwrap_or(usual))).sum()
+                samples.iter().for_each(|one| add(1, one.duration.unwrap_or(usual)))
             }
-            None => 0,
-        };
-        track.to = track.to.saturating_add(units);
+            None => {}
+        }
     }
-    Some(stated.is_some())
+    Some(())
 }
 
 /// From `©xyz`, in ISO 6709 such as `+31.8081+121.6570/`, or from 3GPP's `loci`.

@@ -1,11 +1,14 @@
 //! Reads parts of a file within a budget, and numbers out of those parts.
 
 use std::io;
+use std::ops::Range;
 
 /// Bare sound has no index, so all its frames are counted: this is over four hours at 128 kbit/s.
 const BYTES_MAX: u64 = 256 << 20;
-/// A day of fragments of one second, at two calls each.
-const CALLS_MAX: u32 = 200_000;
+/// A day of fragments of one second, with room to spare.
+const CALLS_MAX: u32 = 4_000_000;
+/// Least that is read at once. The headers of a fragment mostly fit.
+const AHEAD_BYTES: u64 = 1024;
 /// Longest part that is in memory.
 const PART_BYTES_MAX: u64 = 8 << 20;
 
@@ -15,8 +18,12 @@ pub type ReadAt<'a> = dyn FnMut(u64, &mut [u8]) -> io::Result<()> + 'a;
 pub(crate) struct Reader<'a, 'b> {
     read_at: &'a mut ReadAt<'b>,
     pub(crate) size_bytes: u64,
+    /// Whether parsers are to leave out what only the search for pauses needs.
+    pub(crate) skips_middle: bool,
     spent_bytes: u64,
     calls: u32,
+    /// The last small part, and its offset.
+    ahead: (u64, Vec<u8>),
     /// Whether a read failed or passed the budget. All later ones fail too.
     pub(crate) has_failed: bool,
 }
@@ -24,14 +31,45 @@ pub(crate) struct Reader<'a, 'b> {
 impl<'a, 'b> Reader<'a, 'b> {
     pub(crate) fn new(size_bytes: u64, read_at: &'a mut ReadAt<'b>) -> Self {
         // Offsets that parsers add up stay far from overflow.
-        Self { read_at, size_bytes, spent_bytes: 0, calls: 0, has_failed: size_bytes > 1 << 60 }
+        Self {
+            read_at,
+            size_bytes,
+            skips_middle: false,
+            spent_bytes: 0,
+            calls: 0,
+            ahead: (0, Vec::new()),
+            has_failed: size_bytes > 1 << 60,
+        }
     }
 
     /// Up to `count` bytes: fewer at the end of the file or above the limit of a part, and none behind the end.
     pub(crate) fn read(&mut self, offset: u64, count: u64) -> Option<Vec<u8>> {
-        let count = count.min(self.size_bytes.checked_sub(offset)?).min(PART_BYTES_MAX);
-        (self.spent_bytes, self.calls) = (self.spent_bytes.saturating_add(count), self.calls.saturating_add(1));
-        self.has_failed |= self.spent_bytes > BYTES_MAX || self.calls > CALLS_MAX;
+        let rest = self.size_bytes.checked_sub(offset)?;
+        let count = count.min(rest).min(PART_BYTES_MAX);
+        self.calls = self.calls.saturating_add(1);
+        self.has_failed |= self.calls > CALLS_MAX;
+        if count > AHEAD_BYTES {
+            return self.fetch(offset, count);
+        }
+        if offset < self.ahead.0 || offset + count > self.ahead.0 + self.ahead.1.len() as u64 {
+            self.ahead = (offset, self.fetch(offset, AHEAD_BYTES.min(rest))?);
+        }
+        let bytes = &self.ahead.1[usize::try_from(offset - self.ahead.0).ok()?..][..usize::try_from(count).ok()?];
+        (!self.has_failed).then(|| bytes.to_vec())
+    }
+
+    /// Shows each entry of a table of any size.
+    pub(crate) fn entries(&mut self, table: Range<u64>, width: usize, mut show: impl FnMut(&[u8])) -> Option<()> {
+        let part_bytes = width << 16;
+        for at in table.clone().step_by(part_bytes) {
+            self.read(at, (table.end - at).min(part_bytes as u64))?.chunks_exact(width).for_each(&mut show);
+        }
+        Some(())
+    }
+
+    fn fetch(&mut self, offset: u64, count: u64) -> Option<Vec<u8>> {
+        self.spent_bytes = self.spent_bytes.saturating_add(count);
+        self.has_failed |= self.spent_bytes > BYTES_MAX;
         if self.has_failed {
             return None;
         }

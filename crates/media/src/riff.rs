@@ -4,6 +4,7 @@ use jiff::civil::DateTime;
 use strongroom_types::MediaType;
 
 use crate::content::codec_of;
+use crate::cover::Cover;
 use crate::reader::{Reader, little, ms};
 use crate::{Content, Stamp, stamp};
 
@@ -61,8 +62,9 @@ fn avi(reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
     let header = lists.iter().find(|chunk| &chunk.kind == b"hdrl")?;
     let inside = chunks(reader, header.body, header.end);
     content.start = body(reader, &inside, b"IDIT").and_then(|text| digitised(&text));
-    let mut length_ms = None;
-    for stream in inside.iter().filter(|chunk| &chunk.kind == b"strl") {
+    let (mut length_ms, mut cover) = (None, Cover::default());
+    let index = lists.iter().find(|chunk| &chunk.kind == b"idx1").map_or(0..0, |index| index.body..index.end);
+    for (number, stream) in inside.iter().filter(|chunk| &chunk.kind == b"strl").enumerate() {
         let inside = chunks(reader, stream.body, stream.end);
         let (header, format) = (body(reader, &inside, b"strh")?, body(reader, &inside, b"strf")?);
         match header.get(..4)? {
@@ -73,8 +75,23 @@ fn avi(reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
             b"auds" => content.add_track(MediaType::Audio, sound_codec(&format)?),
             _ => continue,
         }
-        let units = little(&header, 32, 4)? * little(&header, 20, 4)?;
-        length_ms = length_ms.max(ms(units, little(&header, 24, 4)?));
+        let (each, units_per_second) = (little(&header, 20, 4)?, little(&header, 24, 4)?);
+        let (lasts, mut time) = (ms(little(&header, 32, 4)? * each, units_per_second), 0);
+        length_ms = length_ms.max(lasts);
+        // Where each chunk is one frame, empty chunks are a pause. The index lists those of the first GiB.
+        if little(&header, 44, 4) == Some(0) {
+            let name = format!("{number:02}");
+            reader.entries(index.clone(), 16, |entry| {
+                if entry.starts_with(name.as_bytes()) && entry.ends_with(&[0; 4]) {
+                    time += each;
+                } else if entry.starts_with(name.as_bytes()) {
+                    cover.add_samples(&mut time, units_per_second, 1, each);
+                }
+            });
+        }
+        if let Some((from, to)) = ms(time, units_per_second).zip(lasts).filter(|(from, to)| from < to) {
+            cover.add(from, to);
+        }
     }
     // The header counts the frames of all lists, so a file that ends between two of them lacks some.
     let frames = |reader: &mut Reader<'_, '_>, chunks: &[Chunk], kind, at| little(&body(reader, chunks, kind)?, at, 4);
@@ -84,6 +101,7 @@ fn avi(reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
         content.is_unfinished |= is_continued && parts.iter().all(|part| &part.kind != b"AVIX");
     }
     content.length_ms = length_ms.filter(|_| !content.is_unfinished);
+    cover.state(content, 0, !index.is_empty() && parts.iter().all(|part| &part.kind != b"AVIX"));
     Some(())
 }
 

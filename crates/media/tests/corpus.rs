@@ -6,7 +6,8 @@ use std::process::Command;
 
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
-use strongroom_media::{Content, Entry, Stamp, Typed, describe, probe};
+use strongroom_media::{Content, Entry, Stamp, Typed, describe, probe, probe_ends};
+use strongroom_types::media_facts::Pause;
 use strongroom_types::{MediaType, UnixMillis};
 
 const H264: &str = "-c:v libx264 -preset ultrafast -pix_fmt yuv420p -g 10";
@@ -115,6 +116,8 @@ fn faults(folder: &Path, name: &str, bytes: &[u8], (media_type, codecs): (MediaT
         || named.join(" ") != codecs
         || content.picture != has_size.then_some((96, 64))
         || content.is_unfinished
+        || !content.pauses.is_empty()
+        || content.may_hide_pauses
         || off.is_none_or(|off| off.abs() > 0.1)
     {
         faults.push(format!("{name}: off by {off:?}: {content:?}"));
@@ -145,6 +148,7 @@ fn mutate(bytes: &[u8]) {
         }
         let described = describe(&Entry::default(), &read(&changed[..size]), &Typed::default());
         prop_assert!(described.start <= described.end);
+        prop_assert!(described.facts.pauses.iter().flat_map(|pause| [pause.from_ms, pause.to_ms]).is_sorted());
         Ok(())
     });
     outcome.expect("holds");
@@ -191,7 +195,53 @@ fn sound_agrees_with_ffprobe() {
 }
 
 #[test]
-fn of_a_large_film_only_the_ends_are_read() {
+fn a_pause_is_found_where_neither_picture_nor_sound_goes_on() {
+    let folder = tempfile::tempdir().expect("a folder");
+    // 20 MB in 40 s, so that the pauses lie between the samples of a stream.
+    let noise =
+        "-f lavfi -i color=s=160x120:r=25,noise=alls=99:allf=t -f lavfi -i sine -t 40 -preset ultrafast -qp 22 -g 25";
+    make(folder.path(), "whole.mkv", &format!("{noise} -c:a libmp3lame"));
+    let pausing =
+        |track| format!("-bsf:{track} setts=ts=TS+(600*gte(TS*TB\\,13)+12*gte(TS*TB\\,27)+8*gte(TS*TB\\,33))/TB");
+    let (picture, sound) = (pausing("v"), pausing("a"));
+    make(
+        folder.path(),
+        "both.mkv",
+        &format!("-i {} -c copy {picture} {sound}", folder.path().join("whole.mkv").display()),
+    );
+    make(folder.path(), "picture.mkv", &format!("-i {} -c copy {picture}", folder.path().join("whole.mkv").display()));
+    let fragments = "-movflags frag_keyframe+empty_moov";
+    for (ending, options) in
+        [("mp4", ""), ("mp4", fragments), ("mkv", ""), ("ts", ""), ("vob", ""), ("avi", "-an -bsf:v h264_mp4toannexb")]
+    {
+        for (source, first) in [("both", 13), ("picture", if ending == "avi" { 13 } else { 40 })] {
+            let line = format!("-y -i {}/{source}.mkv -c copy {options}", folder.path().display());
+            let bytes = make(folder.path(), &format!("a.{ending}"), &line);
+            let seconds = |pause: &Pause| [pause.from_ms, pause.to_ms].map(|ms| (ms + 500) / 1000);
+            let found: Vec<_> = read(&bytes).pauses.iter().map(seconds).collect();
+            assert_eq!(found, [[first, 613], [627, 639]], "{source} {ending} {options}");
+        }
+    }
+    for name in ["late.mp4", "late.mkv"] {
+        let late = format!("-i {} -c copy -output_ts_offset 30", folder.path().join("whole.mkv").display());
+        let content = read(&make(folder.path(), name, &late));
+        assert!(content.pauses.is_empty() && off_by(&content, 40.0).is_some_and(|off| off.abs() < 0.2), "{content:?}");
+    }
+    let whole = folder.path().join("whole.mkv");
+    let fragments = make(folder.path(), "damaged.mp4", &format!("-i {} -c copy {fragments}", whole.display()));
+    for (mut bytes, header) in [(fs::read(whole).expect("reads"), b"\x1f\x43\xb6\x75"), (fragments, b"moof")] {
+        let third = (0..bytes.len()).filter(|at| bytes[*at..].starts_with(header)).nth(2).expect("a third part");
+        bytes[third - 4..][..512].fill(0);
+        let content = read(&bytes);
+        assert!(content.pauses.is_empty() && (content.may_hide_pauses || content.is_unfinished), "{content:?}");
+    }
+    // Most samples of this stream lie inside one picture.
+    let large = "-f lavfi -i color=s=800x600:r=0.5,noise=alls=99:allf=t -t 100 -c:v libx264 -preset ultrafast -qp 25";
+    assert_eq!(read(&make(folder.path(), "large.ts", large)).pauses, []);
+}
+
+#[test]
+fn of_a_large_film_little_is_read() {
     let folder = tempfile::tempdir().expect("a folder");
     let noise =
         "-f lavfi -i color=s=320x240:r=25,noise=alls=99:allf=t -t 20 -c:v libx264 -preset ultrafast -qp 20 -g 3";
@@ -209,6 +259,16 @@ fn of_a_large_film_only_the_ends_are_read() {
         });
         assert!(off_by(&content, 20.0).is_some_and(|off| off.abs() < 0.1), "{name}: {content:?}");
         assert!(bytes.len() > 20 << 20 && read_bytes < 6 << 20, "{name}: {read_bytes} of {}", bytes.len());
+        let mut blocks = std::collections::BTreeSet::new();
+        let quick = probe_ends(bytes.len() as u64, &mut |offset, buffer| {
+            blocks.extend(offset >> 18..=(offset + buffer.len() as u64) >> 18);
+            buffer.copy_from_slice(&bytes[usize::try_from(offset).expect("small")..][..buffer.len()]);
+            Ok(())
+        });
+        // Fragments that do not state their times are all read.
+        let may_hide_pauses = !["a.mp4", "e.ismv"].contains(&name);
+        assert_eq!(quick, Content { may_hide_pauses, ..content.clone() }, "{name}");
+        assert!(blocks.len() < 40 || name == "e.ismv", "{name}: {blocks:?}");
         if content.container.starts_with("mpeg") {
             assert_eq!(read(&[&bytes[..], &bytes[..]].concat()).length_ms, None, "{name}: its clock starts again");
         }

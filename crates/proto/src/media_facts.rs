@@ -1,6 +1,6 @@
 //! Media facts to the wire and back.
 
-use strongroom_types::media_facts::{Finding, MediaFacts, Position, Source};
+use strongroom_types::media_facts::{Finding, MediaFacts, Pause, Position, Source};
 use strongroom_types::{Message, Refusal, msg};
 
 use crate::{convert, ingest};
@@ -20,6 +20,7 @@ impl From<&MediaFacts> for ingest::MediaFacts {
             findings: facts.findings.iter().map(|finding| finding.name().to_owned()).collect(),
             companion: facts.is_companion,
             companion_of_item_id: facts.companion_of.map(Into::into).unwrap_or_default(),
+            pauses: facts.pauses.iter().map(|&Pause { from_ms, to_ms }| ingest::Pause { from_ms, to_ms }).collect(),
         }
     }
 }
@@ -48,6 +49,7 @@ impl TryFrom<ingest::MediaFacts> for MediaFacts {
             findings: sent.findings.iter().map(finding).collect::<Result<_, _>>()?,
             is_companion: sent.companion,
             companion_of: convert::optional_fixed("facts.companion_of_item_id", &sent.companion_of_item_id)?,
+            pauses: sent.pauses.iter().map(|&ingest::Pause { from_ms, to_ms }| Pause { from_ms, to_ms }).collect(),
             container: sent.container,
             codecs: sent.codecs,
             path: sent.path,

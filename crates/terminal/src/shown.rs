@@ -108,6 +108,7 @@ pub fn item(globals: &Globals, item: &Item) -> Result<(), Failure> {
         "recorded end",
         "length",
         "length source=media.length_source",
+        "pauses",
         "container=media.container",
         "codecs=media.codecs",
         "picture",
@@ -143,13 +144,18 @@ pub fn item(globals: &Globals, item: &Item) -> Result<(), Failure> {
         (item.recovered_record_seq > 0).then(|| msg!("item-was-recovered", record = item.recovered_record_seq));
     let length_ms = Some(item.recorded_end_unix_ms.saturating_sub(item.recorded_start_unix_ms)).filter(|ms| *ms > 0);
     let is_unknown = length_ms.is_none() && ["video", "audio"].contains(&item.media_type.as_str());
-    let length = length_ms
-        .map(|ms| format!("{:02}:{:02}:{:02}.{:03}", ms / 3_600_000, ms / 60_000 % 60, ms / 1000 % 60, ms % 1000));
+    let clock =
+        |ms: i64| format!("{:02}:{:02}:{:02}.{:03}", ms / 3_600_000, ms / 60_000 % 60, ms / 1000 % 60, ms % 1000);
+    let pauses = item.media.iter().flat_map(|media| &media.pauses);
+    let pauses: Vec<_> =
+        pauses.map(|one| format!("{}–{}", clock(one.from_ms.into()), clock(one.to_ms.into()))).collect();
+    let length = length_ms.map(clock);
     let picture = item.media.as_ref().and_then(|media| Some(format!("{}x{}", media.width?, media.height?)));
     let json = json::of(item);
     let mut item = json.clone();
     (item["length"], item["picture"]) =
         (length.or_else(|| is_unknown.then(|| "unknown".to_owned())).into(), picture.into());
+    item["pauses"] = pauses.into();
     if item["media"].is_null() {
         // The answer of an earlier release.
         item["activities"] = item["activity"].clone();

@@ -11,6 +11,8 @@ pub const CODECS_MAX: usize = 16;
 pub const FORMAT_BYTES_MAX: usize = 32;
 /// Longest path on a card.
 pub const PATH_BYTES_MAX: usize = 4096;
+/// Most pauses of one file.
+pub const PAUSES_MAX: usize = 256;
 
 named! {
     /// Where a fact came from.
@@ -41,6 +43,8 @@ named! {
         3 ZoneAssumed = "TIME_ZONE_ASSUMED",
         /// It lay in a recycle bin, or among recovered files.
         4 FoundDeleted = "FOUND_DELETED",
+        /// Its length may hide pauses.
+        5 PausesNotChecked = "PAUSES_NOT_CHECKED",
     }
 }
 
@@ -74,6 +78,9 @@ pub struct MediaFacts {
     /// The recording of the same name, as long as which a companion is kept.
     #[n(10)]
     pub companion_of: Option<ItemId>,
+    /// In order. Where a file has too many, the last reaches to its end.
+    #[n(11)]
+    pub pauses: Vec<Pause>,
 }
 
 impl MediaFacts {
@@ -90,7 +97,17 @@ impl MediaFacts {
         findings: BTreeSet::new(),
         is_companion: false,
         companion_of: None,
+        pauses: Vec::new(),
     };
+}
+
+/// A time in which a file has neither picture nor sound, counted from its start.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct Pause {
+    #[n(0)]
+    pub from_ms: u32,
+    #[n(1)]
+    pub to_ms: u32,
 }
 
 /// Latitude and longitude in millionths of a degree, in whichever datum the device uses.

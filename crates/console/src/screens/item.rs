@@ -232,6 +232,9 @@ fn facts(v: &Visit, item: &Item) -> Facts {
             html! { (time::full(start)) br; small.dim { (v.t("设备时间", "by the device's clock")) " · " (source(&media.start_source)) } },
         )
         .fact(v.t("时长", "Length"), html! { (length) @if item.length_ms.is_some() { br; small.dim { (source(&media.length_source)) } } })
+        .fact(v.t("无声无画", "Pauses"), html! { @for pause in &media.pauses {
+            div { (time::length(pause.from_ms.into())) " – " (time::length(pause.to_ms.into())) }
+        } })
         .fact(v.t("曾有记载", "Also stated"), others)
         .fact(v.t("格式", "Format"), format.join(" ").trim())
         .fact(v.t("位置", "Position"), &media.position)

@@ -426,7 +426,7 @@ pub struct Attached {
     pub rows: Vec<(ItemId, AttachedRow)>,
     /// Those that count as recordings of the activity, photos included.
     pub recordings: Vec<Recording>,
-    /// Those of them that are film or sound: only they are recorded time.
+    /// Those of them that are film or sound, cut at their pauses: only they are recorded time.
     pub timed: Vec<Recording>,
     /// False if there are more items than were read.
     pub whole: bool,
@@ -439,9 +439,9 @@ pub fn recordings(rows: &(impl Rows + ?Sized), activity: &ActivityRow) -> Result
         let start = key.len().saturating_sub(16);
         let id = ItemId::try_from(&key[start..])
             .map_err(|error| RowError::Corrupt { table: ACTIVITY_ITEMS.name, detail: error.to_string() })?;
-        if let Some((recording, has_length)) = recorded(rows, activity, id)?.filter(|_| row.detached.is_none()) {
+        if let Some((recording, timed)) = recorded(rows, activity, id)?.filter(|_| row.detached.is_none()) {
             attached.recordings.push(recording);
-            attached.timed.extend(has_length.then_some(recording));
+            attached.timed.extend(timed);
         }
         attached.rows.push((id, row));
     }
@@ -460,12 +460,12 @@ pub fn recording_of(
     }
 }
 
-/// With whether it is film or sound. Items of another unit, items in quarantine, companions and papers from a desk do not count.
+/// With the times in which it has film or sound. Items of another unit, items in quarantine, companions and papers from a desk do not count.
 fn recorded(
     rows: &(impl Rows + ?Sized),
     activity: &ActivityRow,
     id: ItemId,
-) -> Result<Option<(Recording, bool)>, RowError> {
+) -> Result<Option<(Recording, Vec<Recording>)>, RowError> {
     let Some(item) = ITEMS.read(rows, &id)? else { return Ok(None) };
     if item.quarantined
         || item.description.device.is_desk()
@@ -478,7 +478,8 @@ fn recorded(
     let start = times.corrected(item.description.recorded_start);
     // The device's clock was set back while it recorded: the length is unknown, so only the start counts.
     let end = times.corrected(item.description.recorded_end).max(start);
-    Ok(Some((Recording { item: id, start, end }, item.description.has_length())))
+    let (whole, about) = (Recording { item: id, start, end }, &item.description);
+    Ok(Some((whole, if about.has_length() { whole.without(about.pauses()) } else { Vec::new() })))
 }
 
 /// A finding if the recording began after the activity's end 事后补录. The earliest end that was ever given counts.

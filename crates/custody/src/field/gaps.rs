@@ -1,7 +1,7 @@
 //! Gaps: times within an activity without a recording. They are not stored but computed from the items whenever they
 //! are shown, so they are never out of date. A gap is closed if one interruption record covers the whole of it.
 
-use strongroom_types::{ItemId, RecordSeq, UnixMillis};
+use strongroom_types::{ItemId, RecordSeq, UnixMillis, media_facts::Pause};
 
 /// A shorter pause is no gap: devices cut their recordings into files.
 pub const GAP_TOLERANCE_MS: i64 = 10_000;
@@ -12,6 +12,18 @@ pub struct Recording {
     pub item: ItemId,
     pub start: UnixMillis,
     pub end: UnixMillis,
+}
+
+impl Recording {
+    /// Its parts between these pauses.
+    #[must_use]
+    pub fn without(self, pauses: &[Pause]) -> Vec<Self> {
+        let at = |ms: u32| self.start.plus_ms(ms.into()).min(self.end);
+        let starts = [self.start].into_iter().chain(pauses.iter().map(|pause| at(pause.to_ms)));
+        let ends = pauses.iter().map(|pause| at(pause.from_ms)).chain([self.end]);
+        let parts = starts.zip(ends).filter(|(start, end)| pauses.is_empty() || start < end);
+        parts.map(|(start, end)| Self { start, end, ..self }).collect()
+    }
 }
 
 /// Time that an interruption record explains.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use strongroom_types::{
     ItemId, UnixMillis,
+    media_facts::Finding,
     rows::{RowError, Rows},
 };
 
@@ -114,7 +115,9 @@ pub fn of(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: UnixMillis) 
     let preservation = preservation(activity, &recordings, &gaps, &exemptions, attached.whole);
     let ingest = whole_standing(ingest_due.as_ref(), &items, explained(activity, &exemptions), now);
     let missing_angles = missing_angles(activity, &items);
-    let findings = findings(activity, &timed, &exemptions, &missing_angles, preservation);
+    let mut findings = findings(activity, &timed, &exemptions, &missing_angles, preservation);
+    let of_items = items.iter().filter(|item| item.counts).flat_map(|item| &item.findings);
+    findings.extend(of_items.filter(|finding| *finding == Finding::PausesNotChecked.name()).take(1).cloned());
     Ok(ActivityReport {
         items,
         gaps,

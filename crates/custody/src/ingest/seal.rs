@@ -200,6 +200,7 @@ fn tie_companion(rows: &mut dyn Rows, id: ItemId, description: &mut Description)
 
 /// The facts as lines of one text, which the verifiers of every release can decode. Position and path stay out.
 fn media_form(facts: &MediaFacts) -> Option<String> {
+    let pauses: Vec<_> = facts.pauses.iter().map(|pause| format!("{}-{}", pause.from_ms, pause.to_ms)).collect();
     let lines = [
         ("start_source", facts.start_source.name().to_owned()),
         ("length_source", facts.length_source.name().to_owned()),
@@ -207,6 +208,7 @@ fn media_form(facts: &MediaFacts) -> Option<String> {
         ("container", facts.container.clone()),
         ("codecs", facts.codecs.join(" ")),
         ("picture", facts.picture.map(|(width, height)| format!("{width}x{height}")).unwrap_or_default()),
+        ("pauses_ms", pauses.join(" ")),
         ("companion", if facts.is_companion { "yes" } else { "" }.to_owned()),
         ("companion_of", facts.companion_of.map(|film| film.to_string()).unwrap_or_default()),
     ];

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use strongroom_profile::act::Act;
 use strongroom_types::{
     ItemId, MediaType, PrincipalId, RecordSeq, Refusal, UnixMillis,
-    media_facts::{MediaFacts, Source},
+    media_facts::{Finding, MediaFacts, Source},
     msg,
     rows::{RowError, Rows},
 };
@@ -67,8 +67,11 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &CorrectItem) -> Res
     index::remove(decision.rows, id, &item);
     let before = std::mem::replace(&mut item.description, about);
     item.statements.push(Statement { is_replaced: true, ..statement(&before, &who.id, decision.next_seq()) });
-    if !item.findings.iter().any(|finding| finding == CORRECTED) {
-        item.findings.push(CORRECTED.to_owned());
+    let has_lost_pauses = before.pauses() != item.description.pauses();
+    for finding in [CORRECTED].into_iter().chain(has_lost_pauses.then_some(Finding::PausesNotChecked.name())) {
+        if !item.findings.iter().any(|known| known == finding) {
+            item.findings.push(finding.to_owned());
+        }
     }
     ITEMS.write(decision.rows, &id, &item);
     index::add(decision.rows, id, &item);
@@ -122,6 +125,8 @@ fn corrected(before: &Description, command: &CorrectItem) -> Result<Description,
         }
     }
     facts.is_companion &= !is_retyped;
+    // Pauses are part of the length that was wrong. The record of the seal keeps them.
+    facts.pauses.retain(|_| !is_resized);
     Ok(Description { recorded_start: start, recorded_end: end, media_type, facts: Some(facts), ..before.clone() })
 }
 

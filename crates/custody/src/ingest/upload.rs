@@ -10,7 +10,7 @@ use strongroom_profile::{act::Act, words::check_label_name};
 use strongroom_types::{
     ChunkIndex, EraseList, EraseTarget, ItemId, MediaType, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal,
     Role, UnixMillis, UploadEpoch, VolumeId, limits,
-    media_facts::{CODECS_MAX, FORMAT_BYTES_MAX, PATH_BYTES_MAX},
+    media_facts::{CODECS_MAX, FORMAT_BYTES_MAX, PATH_BYTES_MAX, PAUSES_MAX},
     msg,
     rows::{Key, RowError, Rows, Table},
 };
@@ -545,6 +545,10 @@ fn check_description(description: &Description) -> Result<(), Refusal> {
     {
         let message = msg!("media-facts-too-long", codecs = CODECS_MAX, name = FORMAT_BYTES_MAX, path = PATH_BYTES_MAX);
         return Err(Refusal::invalid(message));
+    }
+    let pauses = description.pauses();
+    if pauses.len() > PAUSES_MAX || !pauses.iter().flat_map(|pause| [pause.from_ms, pause.to_ms]).is_sorted() {
+        return Err(Refusal::invalid(msg!("media-pauses-invalid", max = PAUSES_MAX)));
     }
     if let Some(proof) = &description.device_proof {
         check_label_name(&proof.scheme)?;

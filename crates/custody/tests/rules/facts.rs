@@ -6,6 +6,7 @@ use strongroom_custody::{
     field::{
         activity,
         device::row::{AnswerOffer, AtStation, DockDevice, Docking, OfferDevice, Way},
+        gaps::Recording,
         known,
         report::Preservation,
     },
@@ -17,7 +18,7 @@ use strongroom_custody::{
 use strongroom_profile::act::Act;
 use strongroom_types::{
     MediaType, Reason, UnixMillis,
-    media_facts::{Finding, MediaFacts, Position, Source},
+    media_facts::{Finding, MediaFacts, Pause, Position, Source},
 };
 
 use crate::{
@@ -61,6 +62,39 @@ fn only_film_and_sound_close_a_gap() {
     assert_eq!(report(&cluster).preservation, Preservation::Gaps(1), "a preview");
     seal(&mut cluster, 5, |about| (about.file_name, about.media_type) = ("7".to_owned(), Some(MediaType::Audio)));
     assert_eq!(report(&cluster).preservation, Preservation::Complete);
+}
+
+#[test]
+fn a_pause_inside_a_film_is_a_gap_until_another_recording_covers_it() {
+    let mut cluster = opened();
+    let paused = |times: &[(u32, u32)]| {
+        let pauses = times.iter().map(|&(from_ms, to_ms)| Pause { from_ms, to_ms }).collect();
+        Some(Box::new(MediaFacts { pauses, ..MediaFacts::UNKNOWN }))
+    };
+    seal(&mut cluster, 1, |about| about.facts = paused(&[(5000, 25_000), (30_000, 35_000)]));
+    assert!(cluster.last_record().text(Fact::Form).expect("facts").contains("pauses_ms=5000-25000 30000-35000"));
+    let start = cluster.item(1).description.recorded_start;
+    let gaps: Vec<_> =
+        report(&cluster).gaps.iter().map(|gap| [gap.from, gap.to].map(|at| at.since_ms(start))).collect();
+    assert_eq!(gaps, [[5000, 25_000]]);
+    seal(&mut cluster, 2, |about| about.facts = paused(&[(26_000, 50_000)]));
+    assert_eq!(report(&cluster).preservation, Preservation::Complete);
+
+    // A corrected length takes the pauses along, and the activity says so.
+    assert!(!report(&cluster).findings.contains(&"PAUSES_NOT_CHECKED".to_owned()));
+    cluster.done("legal", correction(None, Some(start.plus_ms(20_000)), None));
+    assert_eq!(cluster.item(1).description.pauses(), []);
+    assert!(report(&cluster).findings.contains(&"PAUSES_NOT_CHECKED".to_owned()));
+
+    let whole = Recording { item: item(1), start, end: start.plus_ms(60_000) };
+    let parts = whole.without(&[Pause { from_ms: 20_000, to_ms: 70_000 }]);
+    assert_eq!(parts, [Recording { end: start.plus_ms(20_000), ..whole }], "nothing resumes at its end");
+
+    for wrong in [&[(9, 5)][..], &[(1, 5), (4, 9)], &[(1, 1); 257]] {
+        let mut sent = small(3, "U1");
+        sent.open.description.facts = paused(wrong);
+        cluster.refused("station", Command::SealOriginal(sent), Reason::InvalidArgument);
+    }
 }
 
 #[test]

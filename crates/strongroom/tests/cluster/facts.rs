@@ -101,6 +101,32 @@ fn a_card_is_sealed_with_true_facts_and_forms_print_them() {
     assert_eq!([&rows[1]["duration"]["text"], &rows[1]["place"]["text"]], ["00:00:01（经更正）", "南门"]);
     assert_eq!(say(&cluster, "item list --activity A-1")[0]["item"], cut);
     cluster.done(&["verify", &card.join("VID_20260105_100000.mp4").display().to_string()]);
+    a_pause_in_a_film_is_a_gap(&cluster);
+}
+
+fn a_pause_in_a_film_is_a_gap(cluster: &Cluster) {
+    let film = cluster.path("VID_20260106_080000.ts");
+    ffmpeg("-f lavfi -i testsrc=s=96x64:r=10:d=10 -vf setpts=PTS+1800*gte(T\\,5)/TB -fps_mode vfr", &film);
+    let about = "--unit U1 --kind x --officer 陈:1 --party 甲 --place 南门 --started 2026-01-06T08:00";
+    say(cluster, &format!("--as recorder activity open A-2 {about}"));
+    say(cluster, "--as recorder activity end A-2 --at 2026-01-06T08:30");
+    let sealed = say(cluster, &format!("ingest {} --device D1 --unit U1 --activity A-2", film.display()));
+    let shown = say(cluster, &format!("item show {}", text(&sealed[0]["item"])));
+    assert_eq!(shown["media"]["pauses"], json!([{ "from_ms": 4900, "to_ms": 1_805_000 }]));
+    let report = say(cluster, "activity show A-2");
+    assert_eq!(report["preservation"], "gaps_open", "{report}");
+}
+
+/// For a cluster that has 1,000 items of `A-1`, because so many take long to make.
+pub(crate) fn a_case_takes_every_item_of_an_activity_of_1001(cluster: &Cluster) {
+    let about = "--unit U1 --kind x --officer 陈:1 --party 甲 --place 南门 --started 2026-01-05T08:00";
+    say(cluster, &format!("--as recorder activity open A-1 {about}"));
+    let file = cluster.path("one-more.mp4");
+    fs::write(&file, "one more").expect("writes");
+    say(cluster, &format!("ingest {} --device D1 --unit U1 --activity A-1", file.display()));
+    say(cluster, "case open C-1 --unit U1 --title x");
+    assert_eq!(say(cluster, "case bind C-1 --activity A-1")["items"], 1001);
+    assert_eq!(say(cluster, "case show C-1")["items"], 1001);
 }
 
 #[test]

@@ -297,7 +297,8 @@ fn c3_the_disks_of_a_dead_voter_count_again_and_a_large_request_is_copied_out_af
     let card = cluster.path("card");
     fs::create_dir_all(&card).expect("a folder");
     (0..1000).for_each(|number| fs::write(card.join(format!("{number}.mp4")), format!("{number}")).expect("writes"));
-    let many = cluster.json(&["ingest", &text(&card), "--device", "D1", "--unit", "U1"]);
+    let many = cluster.json(&["ingest", &text(&card), "--device", "D1", "--unit", "U1", "--activity", "A-1"]);
+    crate::facts::a_case_takes_every_item_of_an_activity_of_1001(&cluster);
     cluster.wait_until_repaired();
 
     cluster.on("kill", &["n3"]);

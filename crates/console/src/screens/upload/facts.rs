@@ -34,7 +34,9 @@ pub(super) async fn read(v: &Visit) -> Answer {
     }
 
     let mut lacking = None;
-    let content = strongroom_media::probe(size_bytes, &mut |mut offset, mut buffer| {
+    let fits = size_bytes <= BLOCK_BYTES * BLOCKS_MAX as u64;
+    let probe = if fits { strongroom_media::probe } else { strongroom_media::probe_ends };
+    let content = probe(size_bytes, &mut |mut offset, mut buffer| {
         while !buffer.is_empty() {
             let Some(block) = blocks.get(&(offset / BLOCK_BYTES)) else {
                 lacking = Some(offset / BLOCK_BYTES..(offset + buffer.len() as u64).div_ceil(BLOCK_BYTES));
