@@ -5,7 +5,10 @@
 
 use std::fs;
 use std::path::Path;
+use std::sync::Mutex;
+use std::thread;
 
+use memchr::memmem;
 use strongroom_custody::ingest::upload::OpenUpload;
 use strongroom_testkit::{Cluster, Random, Shape, damage, wait_for};
 
@@ -14,14 +17,28 @@ use super::{EXECUTE, Film, add_node, approve_disposal, burn, concerns, declare_l
 use crate::BINARY;
 use crate::coming_back::Machines;
 
+/// A round mostly waits.
+const ROUNDS_AT_ONCE: usize = 5;
+
 #[test]
 fn g1_after_a_disaster_every_claim_is_true() {
     let seeds = std::env::var("DISASTERS").unwrap_or_else(|_| "7..8".to_owned());
     let (first, end) = seeds.split_once("..").expect("a range");
-    for seed in first.parse::<u64>().expect("a number")..end.parse().expect("a number") {
-        eprintln!("seed {seed}");
-        round(seed);
-    }
+    let seeds = Mutex::new(first.parse::<u64>().expect("a number")..end.parse().expect("a number"));
+    let (next, failed) = (|| seeds.lock().expect("no panic holds it").next(), Mutex::new(Vec::new()));
+    thread::scope(|scope| {
+        for _ in 0..ROUNDS_AT_ONCE {
+            scope.spawn(|| {
+                while let Some(seed) = next() {
+                    let named = thread::Builder::new().name(format!("seed {seed}"));
+                    let has_passed = named.spawn(move || round(seed)).expect("a thread").join().is_ok();
+                    eprintln!("seed {seed}: {}", if has_passed { "passed" } else { "FAILED" });
+                    failed.lock().expect("no panic holds it").extend((!has_passed).then_some(seed));
+                }
+            });
+        }
+    });
+    assert_eq!(failed.into_inner().expect("no panic holds it"), [0; 0], "these seeds failed");
 }
 
 fn round(seed: u64) {
@@ -101,7 +118,7 @@ fn wrapped_key(cluster: &Cluster, film: &Film) -> Vec<u8> {
     let id = hex::decode(&film.item).expect("an id");
     let key = find_in_metadata(cluster, &|bytes| {
         // The command is an array that begins with the id, and each has a header of one byte.
-        let mut places = (2..bytes.len()).filter(|at| bytes[*at..].starts_with(&id));
+        let mut places = memmem::find_iter(bytes, &id).filter(|at| *at >= 2);
         places
             .find_map(|at| minicbor::decode::<OpenUpload>(&bytes[at - 2..]).ok())
             .map(|open| open.wrapped_key.to_vec())
@@ -110,8 +127,7 @@ fn wrapped_key(cluster: &Cluster, film: &Film) -> Vec<u8> {
 }
 
 fn holds(cluster: &Cluster, key: &[u8]) -> bool {
-    find_in_metadata(cluster, &|bytes| bytes.windows(key.len()).find(|window| *window == key).map(<[u8]>::to_vec))
-        .is_some()
+    find_in_metadata(cluster, &|bytes| memmem::find(bytes, key).map(|_| key.to_vec())).is_some()
 }
 
 fn find_in_metadata(cluster: &Cluster, find: &dyn Fn(&[u8]) -> Option<Vec<u8>>) -> Option<Vec<u8>> {
