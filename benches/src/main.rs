@@ -72,7 +72,7 @@ enum Part {
     Catalogue,
     /// A package against a plain read, and its verification against hashing. Only where it is named.
     Package,
-    /// Reading the facts of a large film, against hashing it. It needs ffmpeg. Only where it is named.
+    /// Reading the facts of a large film, against its ingest. It needs ffmpeg. Only where it is named.
     Facts,
 }
 
@@ -127,7 +127,7 @@ fn measure(arguments: &Arguments) -> Result<()> {
         report::print_seals(&cluster::measure_seals(&binary, scale)?);
     }
     if arguments.only.contains(&Part::Facts) {
-        facts::measure()?;
+        facts::measure(&binary)?;
     }
     if arguments.only == [Part::Seals] || arguments.only == [Part::Facts] {
         return Ok(());
