@@ -17,8 +17,8 @@ use super::{EXECUTE, Film, add_node, approve_disposal, burn, concerns, declare_l
 use crate::BINARY;
 use crate::coming_back::Machines;
 
-/// A round mostly waits.
-const ROUNDS_AT_ONCE: usize = 5;
+/// One round keeps about one core busy.
+const ROUNDS_AT_ONCE: usize = 3;
 
 #[test]
 fn g1_after_a_disaster_every_claim_is_true() {
