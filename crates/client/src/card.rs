@@ -3,7 +3,7 @@
 //! Footage is taken as it comes, empty files too: that a recording was begun is worth knowing. What is left out is listed.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, File};
+use std::fs::{self, File, Metadata};
 use std::io::{self, Read as _};
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
@@ -11,8 +11,13 @@ use std::time::{Duration, SystemTime};
 
 use strongroom_media::{Content, Described, Entry, Kind, Typed};
 use strongroom_types::UnixMillis;
+use strongroom_types::msg;
 
 use crate::{Failure, file, file_name};
+
+/// Pieces of an original by which it is known again, and their bytes together. One that has no more is read whole.
+const SAMPLES: u64 = 16;
+pub(crate) const SAMPLED_BYTES: u64 = 1 << 20;
 
 /// Files to ingest, in order.
 #[derive(Debug, Default)]
@@ -48,6 +53,20 @@ pub enum Why {
     Other,
 }
 
+impl Why {
+    /// What such files are.
+    #[must_use]
+    pub fn told(self) -> strongroom_types::Message {
+        match self {
+            Self::Ours => msg!("label-skipped-own-receipts"),
+            Self::System => msg!("label-skipped-system-files"),
+            Self::Proof => msg!("label-skipped-signature-files"),
+            Self::Special => msg!("label-skipped-special-files"),
+            Self::Other => msg!("label-skipped-other-files"),
+        }
+    }
+}
+
 /// What operating systems leave on cards, in lower case.
 const SYSTEM: [&str; 8] = [
     ".ds_store",
@@ -62,6 +81,11 @@ const SYSTEM: [&str; 8] = [
 
 /// Looks at everything that was named. `proofs` is how the names of files end that a device signed.
 pub fn look(paths: &[PathBuf], proofs: Option<&str>) -> Found {
+    look_at(paths, proofs, &mut |_, _| true)
+}
+
+/// Like [`look`], but passes over each regular file that is not `wanted`, without opening it.
+pub fn look_at(paths: &[PathBuf], proofs: Option<&str>, wanted: &mut dyn FnMut(&Path, &Metadata) -> bool) -> Found {
     let (mut found, mut seen) = (Found::default(), BTreeSet::new());
     let named: BTreeSet<&PathBuf> = paths.iter().collect();
     // The last is looked at first.
@@ -99,7 +123,7 @@ pub fn look(paths: &[PathBuf], proofs: Option<&str>) -> Found {
             left.extend(inside.into_iter().map(|path| (path, Some(folder.clone()))));
         } else if !metadata.is_file() {
             found.skipped.entry(Why::Special).or_default().push(path);
-        } else {
+        } else if wanted(&path, &metadata) {
             let kind = kind(&path, &within, metadata.len());
             if kind == Kind::Other && !is_named {
                 found.skipped.entry(Why::Other).or_default().push(path);
@@ -167,22 +191,49 @@ fn is_receipt(path: &Path) -> bool {
 /// # Errors
 /// Where the file cannot be opened. One that fails later has unknown facts.
 pub fn describe(path: &Path, within: &str, typed: &Typed) -> Result<Described, Failure> {
-    let read = || -> io::Result<_> {
-        let file = File::open(path)?;
-        let metadata = file.metadata()?;
-        let zone = file::mount_of(&metadata).and_then(|(kind, options)| card_zone(&kind, &options));
-        let time = |time| unix_millis(time).plus_ms(zone.map_or(0, |(shift_minutes, _)| shift_minutes * 60_000));
-        let entry = Entry {
-            path: within,
-            size_bytes: metadata.len(),
-            modified: time(metadata.modified()?),
-            created: metadata.created().ok().map(time),
-            is_on_card: zone.is_some(),
-            is_zone_assumed: zone.is_some_and(|(_, is_stated)| !is_stated),
-        };
-        Ok(strongroom_media::describe(&entry, &probe(&file, metadata.len()).0, typed))
+    let read = |file: File| Ok(describe_copy(&file, &file.metadata()?, within, None, typed));
+    File::open(path).and_then(read).map_err(Failure::file("read", path))
+}
+
+/// The facts of a file by its own `metadata` and the content of its `copy`. `named` is as [`Entry`] has it. It blocks.
+#[must_use]
+pub fn describe_copy(
+    copy: &File,
+    metadata: &Metadata,
+    within: &str,
+    named: Option<(UnixMillis, Option<i64>)>,
+    typed: &Typed,
+) -> Described {
+    let zone = file::mount_of(metadata).and_then(|(kind, options)| card_zone(&kind, &options));
+    let time = |time| unix_millis(time).plus_ms(zone.map_or(0, |(shift_minutes, _)| shift_minutes * 60_000));
+    let entry = Entry {
+        path: within,
+        size_bytes: metadata.len(),
+        modified: metadata.modified().map(time).unwrap_or_default(),
+        created: metadata.created().ok().map(time),
+        is_on_card: zone.is_some(),
+        is_zone_assumed: zone.is_some_and(|(_, is_stated)| !is_stated),
+        named,
     };
-    read().map_err(Failure::file("read", path))
+    strongroom_media::describe(&entry, &probe(copy, metadata.len()).0, typed)
+}
+
+/// A digest of the length and of samples from the first byte to the last. It is quick on a card, and different footage
+/// differs in the samples. A change made by hand may not, so callers must compare the file's times as well. It blocks.
+///
+/// # Errors
+/// Where the file cannot be read to that length.
+pub fn sample(file: &File, size_bytes: u64) -> io::Result<[u8; 32]> {
+    let mut hash = blake3::Hasher::new();
+    hash.update(&size_bytes.to_le_bytes());
+    let (count, length) =
+        if size_bytes <= SAMPLED_BYTES { (1, size_bytes) } else { (SAMPLES, SAMPLED_BYTES / SAMPLES) };
+    let mut sample = vec![0; usize::try_from(length).expect("at most 1 MiB")];
+    for index in 0..count {
+        file.read_exact_at(&mut sample, (size_bytes - length) * index / (count - 1).max(1))?;
+        hash.update(&sample);
+    }
+    Ok(hash.finalize().into())
 }
 
 /// For a camera's file system: the minutes that turn its times into those of Beijing, and whether the mount states how it

@@ -113,7 +113,8 @@ impl ClientError {
     }
 
     /// Whether the cluster may still answer: no node could be reached, or it asks to try again.
-    pub(crate) fn is_outage(&self) -> bool {
+    #[must_use]
+    pub fn is_outage(&self) -> bool {
         let asks_again = |refusal: &Refusal| refusal.reason.kind() == ErrorKind::TryAgain;
         matches!(self, Self::Unreachable { .. }) || self.refusal().is_some_and(asks_again)
     }

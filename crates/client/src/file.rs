@@ -15,7 +15,7 @@ const DRAFT: &str = ".new";
 
 /// Writes a file beside its place, syncs it, and moves it there: after a crash the old one stands, or the new one. Where
 /// that fails, as on a full disk, nothing is left behind.
-pub(crate) fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
+pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let (draft, mut file) = draft_of(path)?;
     let written = file.write_all(bytes).and_then(|()| file.sync_all()).and_then(|()| fs::rename(&draft, path));
     if written.is_err() {
@@ -50,7 +50,7 @@ static LASTING: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
 
 /// Makes a folder, and those above it, and syncs them. Folders that are there already are synced too: the process that
 /// made them may have ended before its sync.
-pub(crate) fn create_folder(path: &Path) -> io::Result<()> {
+pub fn create_folder(path: &Path) -> io::Result<()> {
     let lasting = || LASTING.lock().unwrap_or_else(PoisonError::into_inner);
     if path.is_dir() && lasting().contains(path) {
         return Ok(());
@@ -74,7 +74,7 @@ pub(crate) fn create_folder(path: &Path) -> io::Result<()> {
 }
 
 /// Makes a rename or removal in the file's folder last.
-pub(crate) fn sync_folder(path: &Path) -> io::Result<()> {
+pub fn sync_folder(path: &Path) -> io::Result<()> {
     match path.parent() {
         Some(folder) if !folder.as_os_str().is_empty() => File::open(folder)?.sync_all(),
         Some(_) | None => File::open(".")?.sync_all(),
@@ -82,7 +82,7 @@ pub(crate) fn sync_folder(path: &Path) -> io::Result<()> {
 }
 
 /// Removes a file, if it is there.
-pub(crate) fn remove(path: &Path) -> io::Result<()> {
+pub fn remove(path: &Path) -> io::Result<()> {
     match fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         Ok(()) | Err(_) => Ok(()),
@@ -116,8 +116,8 @@ pub(crate) fn beside(path: &Path, suffix: &str) -> PathBuf {
 /// set back, unlike that of the last write; on a card the two are the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) struct FileState {
-    pub(crate) size_bytes: u64,
+pub struct FileState {
+    pub size_bytes: u64,
     modified_s: i64,
     modified_ns: i64,
     changed_s: i64,
@@ -125,7 +125,7 @@ pub(crate) struct FileState {
 }
 
 impl FileState {
-    pub(crate) fn of(metadata: &Metadata) -> Self {
+    pub fn of(metadata: &Metadata) -> Self {
         Self {
             size_bytes: metadata.len(),
             modified_s: metadata.mtime(),
@@ -136,7 +136,7 @@ impl FileState {
     }
 
     /// The time of the last writing, as bytes.
-    pub(crate) fn modified(&self) -> [u8; 16] {
+    pub fn modified(&self) -> [u8; 16] {
         ((i128::from(self.modified_s) << 64) | i128::from(self.modified_ns)).to_be_bytes()
     }
 }

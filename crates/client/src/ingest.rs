@@ -126,6 +126,8 @@ pub struct IngestOptions {
     pub patience: Duration,
     /// The lost item that the file is a copy of. Without it the station finds that out by itself.
     pub recovers: Option<ItemId>,
+    /// The BLAKE3 that an earlier reading gave. A file that has another now has changed, and is not sealed.
+    pub expected: Option<ItemDigest>,
 }
 
 impl IngestOptions {
@@ -139,6 +141,7 @@ impl IngestOptions {
             sha256: false,
             patience: Duration::from_secs(12 * 3600),
             recovers: None,
+            expected: None,
         }
     }
 }
@@ -368,7 +371,7 @@ impl Client {
         verify: &VerifyReceipt,
         mut progress: impl FnMut(IngestProgress) + Send,
     ) -> Result<IngestedItem, IngestError> {
-        let reader = Reader::open(path, options.sha256).map_err(IngestError::file("read", path))?;
+        let reader = Reader::open(path, options.sha256, options.expected).map_err(IngestError::file("read", path))?;
         let job = Ingest {
             client: self,
             path,

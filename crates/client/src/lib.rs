@@ -29,7 +29,7 @@ pub mod copy_out;
 pub mod delete;
 pub mod ingest;
 
-mod file;
+pub mod file;
 
 #[cfg(test)]
 mod testing;

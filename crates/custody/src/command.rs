@@ -25,6 +25,8 @@ use crate::{
         delay::{self, AnswerDelay},
         device::{
             self,
+            docking::{self, ClearDevice, FinishDocking},
+            numbers::{self, NumberDevice},
             row::{
                 AnswerOffer, ConfirmFault, CorrectEntry, DockDevice, OfferDevice, ReportFault, ReportLoss,
                 RestoreDevice, SealDevice, SendToRepair,
@@ -36,6 +38,7 @@ use crate::{
         long_term::{self, TriggerActivity},
         notice::{self, AcknowledgeNotice},
         statement::{self, FileStatement},
+        station::{self, ReportStation},
     },
     ingest::{
         label::{self, LabelActivity, LabelItem},
@@ -233,7 +236,7 @@ commands! {
     50 ConfirmFault(ConfirmFault) DeviceConfirmFault [Device device], device::confirm_fault => Recorded;
     51 SendToRepair(SendToRepair) DeviceRepair [Device device], device::repair => Recorded;
     52 RestoreDevice(RestoreDevice) DeviceRestore [Device device], device::restore => Recorded;
-    53 DockDevice(DockDevice) DeviceDock [Device device], device::dock => Recorded;
+    53 DockDevice(DockDevice) DeviceDock [Device device], docking::dock => Recorded;
     54 CorrectEntry(CorrectEntry) DeviceCorrect [Device device], device::correct => Recorded;
     55 ClearPerson(ClearPerson) DeviceClearance [Principal person], clearance::clear => Recorded;
     56 NameKeeper(NameKeeper) KeeperName [Unit unit, Principal principal], keeper::name => Recorded;
@@ -329,6 +332,10 @@ commands! {
     244 AdoptOrphans(Box<AdoptOrphans>) OrphanAdopt [], orphans::adopt => Recorded;
     245 DisposeOrphans(DisposeOrphans) OrphanDispose [items ..ERASE_TARGETS_MAX], orphans::dispose => Recorded;
     420 CorrectItem(CorrectItem) ItemCorrect [item], item_statement::correct => Recorded;
+    430 NumberDevice(NumberDevice) DeviceNumber [Device device], numbers::set => Recorded;
+    431 ClearDevice(ClearDevice) DeviceClear [items ..BATCH_ITEMS_MAX, Device device], docking::clear => Recorded;
+    432 FinishDocking(FinishDocking) DeviceFinishDocking [Device device], docking::finish => Recorded;
+    433 ReportStation(Box<ReportStation>) StationReport [Unit unit], station::report => Changed;
     410 NoteLoss(NoteLoss) ItemLose [], loss::note => Changed;
     411 RecoverChunks(RecoverChunks) ItemRecover [item], loss::recover => Changed;
     413 WriteOff(WriteOff) LossWriteOff [items ..PAGE_ROWS_MAX], loss::write_off => Recorded;

@@ -32,6 +32,7 @@ use crate::{
         record::{Fact, Value},
         step::{DisposalStepRow, Stop},
     },
+    field::mark,
     field::naming::NAME_NUMBERS,
     item::loss,
     item::{
@@ -268,6 +269,7 @@ pub enum ItemFate {
 /// [`Stop`] with the reason that keeps it: the rule, the record and the date.
 pub fn refuse_kept(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow, now: UnixMillis) -> Result<(), Stop> {
     refuse_quarantined(id, item)?;
+    mark::refuse_open(rows, id)?;
     retention::refuse_kept(rows, id, item, &retention::kept(rows, id, item)?, now)
 }
 

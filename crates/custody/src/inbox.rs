@@ -7,6 +7,7 @@
 //! Each list is looked through with a bounded amount of work. One that was too long is named, so that a short inbox never misleads.
 
 mod decisions;
+mod docking;
 mod work;
 
 use std::ops::Bound;
@@ -101,6 +102,9 @@ const LISTS: &[(&str, Act, List)] = &[
     ("notices", Act::NoticeAcknowledge, work::notices),
     ("activities", Act::ActivityInterruption, work::activities),
     ("labels", Act::ItemLabel, work::labels),
+    ("visits", Act::ActivityOpen, docking::visits),
+    ("stations", Act::StationList, docking::stations),
+    ("stations", Act::DeviceAccept, docking::cameras),
     ("due", Act::DisposalPropose, work::appraisal),
     ("inspections", Act::InspectionResult, work::inspections),
     ("rectifications", Act::InspectionRectify, work::rectifications),

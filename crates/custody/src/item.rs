@@ -15,7 +15,7 @@ use minicbor::bytes::ByteVec;
 use strongroom_types::{
     ActivityId, DeviceId, ItemDigest, ItemId, MediaType, PrincipalId, Reason, RecordSeq, Refusal, Sha256Digest, UnitId,
     UnixMillis,
-    media_facts::{MediaFacts, Pause},
+    media_facts::{Finding, MediaFacts, Pause},
     msg,
     rows::{RowError, Rows, Table},
 };
@@ -89,6 +89,11 @@ impl Description {
     #[must_use]
     pub fn is_companion(&self) -> bool {
         self.facts.as_ref().is_some_and(|facts| facts.is_companion)
+    }
+
+    /// What its sender found odd.
+    pub fn findings(&self) -> impl Iterator<Item = Finding> {
+        self.facts.iter().flat_map(|facts| facts.findings.iter().copied())
     }
 
     #[must_use]

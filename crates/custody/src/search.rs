@@ -7,6 +7,7 @@ pub mod card;
 pub mod due;
 pub mod filing;
 mod merge;
+pub mod visits;
 mod word;
 
 use std::ops::Bound;

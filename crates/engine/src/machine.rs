@@ -126,9 +126,20 @@ pub enum Command {
 impl Command {
     /// The first version of the rules that knows it. Before that, a replica may be unable to read it.
     #[must_use]
-    pub const fn rules_version(&self) -> u32 {
+    pub fn rules_version(&self) -> u32 {
         use strongroom_custody::Command as Of;
         match self {
+            Self::Custody(Of::NumberDevice(_) | Of::ClearDevice(_) | Of::FinishDocking(_) | Of::ReportStation(_)) => 4,
+            Self::Custody(Of::OpenUpload(open) | Of::SealOriginal(SealOriginal { open, .. }))
+                if open.description.findings().any(|finding| finding.is_of_station()) =>
+            {
+                4
+            }
+            Self::Custody(Of::DockDevice(dock))
+                if dock.docking.at_station.as_ref().is_some_and(|at| at.via_folder.is_some()) =>
+            {
+                4
+            }
             Self::Custody(
                 Of::NoteLoss(_)
                 | Of::RecoverChunks(_)

@@ -118,6 +118,7 @@ const NAMES: &[(&str, &str)] = &[
     ("search.v1.Hit.item", ""),
     ("secret.v1.ShowRemovalResponse.copies", "copy_list"),
     ("secret.v1.ShowRemovalResponse.removal", ""),
+    ("station.v1.Station.report", ""),
 ];
 
 /// What a column of a list, or a line of facts, shows of `thing`: its head, and the text under it. `placed at` shows the field

@@ -25,6 +25,8 @@ pub struct Entry<'a> {
     pub is_on_card: bool,
     /// Whether they were stored without a zone, and the mount does not say how it reads them.
     pub is_zone_assumed: bool,
+    /// The start that a camera model reads in the path, and the length if it gives an end. They stand for the name's.
+    pub named: Option<(UnixMillis, Option<i64>)>,
 }
 
 /// What the sender typed.
@@ -56,7 +58,10 @@ pub fn describe(entry: &Entry<'_>, content: &Content, typed: &Typed) -> Describe
 
     let stamped = content.start.map(Stamp::readings).unwrap_or_default();
     let read_length = content.length_ms.and_then(|ms| i64::try_from(ms).ok());
-    let (named, named_length) = of_name(file_name, &stamped, read_length.unwrap_or(0));
+    let (named, named_length) = match entry.named {
+        Some((start, length)) => (Some(start), length),
+        None => of_name(file_name, &stamped, read_length.unwrap_or(0)),
+    };
     let written = entry.created.filter(|_| entry.is_on_card).map(|created| entry.modified.since_ms(created));
     let guessed = [(named_length, Source::Name), (written, Source::FileSystem)];
     // Name and card say how long the camera ran, and not how much of that the file holds.
@@ -237,6 +242,7 @@ mod tests {
             created: Some(at("08:20")),
             is_on_card: true,
             is_zone_assumed: true,
+            named: None,
         };
         assert_eq!(
             told(&card, &Content::default(), &Typed::default()),

@@ -3,8 +3,6 @@
 //! Unknown keys are refused, units are in the values (`"250ms"`, `"200GiB"`), secrets are only ever paths, and relative
 //! paths are relative to the file. An error names the file, the key, and what would be right.
 
-mod quantity;
-
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::SocketAddr,
@@ -18,7 +16,7 @@ use strongroom_net::tuning::NetTuning;
 use strongroom_shardstore::DiskConfig;
 use strongroom_types::{DiskId, Message, NodeId, ToMessage, argument, msg};
 
-pub use quantity::{ByteSize, QuantityError, Span};
+pub use strongroom_types::quantity::{ByteSize, QuantityError, Span};
 
 /// `node.toml`, as it stands in the file.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

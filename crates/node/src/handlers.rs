@@ -32,6 +32,7 @@ mod samples;
 mod search;
 mod secret;
 mod service;
+mod station;
 mod wire;
 mod witnesses;
 
@@ -55,7 +56,7 @@ use strongroom_proto::{
 };
 use strongroom_proto::{
     inbox::inbox_service_server::InboxServiceServer, loss::loss_service_server::LossServiceServer,
-    search::search_service_server::SearchServiceServer,
+    search::search_service_server::SearchServiceServer, station::station_service_server::StationServiceServer,
 };
 use strongroom_topology::NodeState;
 use strongroom_types::limits;
@@ -91,6 +92,7 @@ pub(crate) fn routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::
         .add_service(AdminServiceServer::new(edge.clone()))
         .add_service(IdentityServiceServer::new(edge.clone()))
         .add_service(DeviceServiceServer::new(edge.clone()))
+        .add_service(StationServiceServer::new(edge.clone()))
         .add_service(ActivityServiceServer::new(edge.clone()))
         .add_service(ProfileServiceServer::new(edge.clone()))
         .add_service(OrganisationServiceServer::new(edge.clone()))

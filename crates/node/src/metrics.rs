@@ -10,6 +10,7 @@ use std::{
 use axum::{Router, routing};
 use metrics::{counter, gauge, histogram};
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
+use strongroom_custody::field::station::{Concern, StationRow};
 use strongroom_metastore::{MetastoreMetrics, RaftRole};
 use strongroom_shardstore::{DiskStat, DiskState};
 use strongroom_topology::{FaultKind, ScrubRow};
@@ -151,6 +152,25 @@ pub(crate) fn repair_queue(queued: u64) {
 pub(crate) fn losses(lost_items: usize, is_frozen: bool) {
     gauge!("strongroom_lost_items").set(lost_items as f64);
     gauge!("strongroom_disposal_frozen").set(f64::from(u8::from(is_frozen)));
+}
+
+/// A station as it reported last, and whether each concern holds.
+pub(crate) fn station(row: &StationRow, holds: impl Fn(Concern) -> bool) {
+    let station = row.station.to_string();
+    let set = |name: &'static str, value: f64| gauge!(name, "station" => station.clone()).set(value);
+    set("strongroom_station_heard_timestamp_seconds", row.heard_at.0 as f64 / 1000.0);
+    set("strongroom_station_backlog_files", row.report.backlog_files as f64);
+    set("strongroom_station_backlog_bytes", row.report.backlog_bytes as f64);
+    set("strongroom_station_backlog_age_seconds", row.report.backlog_age_ms as f64 / 1000.0);
+    set("strongroom_station_room_bytes", row.report.room_bytes as f64);
+    for concern in Concern::ALL {
+        gauge!("strongroom_station_concern", "station" => station.clone(), "concern" => concern.name())
+            .set(f64::from(u8::from(holds(concern))));
+    }
+}
+
+pub(crate) fn undocked_cameras(count: u32) {
+    gauge!("strongroom_undocked_cameras").set(count);
 }
 
 /// Counts a stream while it lasts.

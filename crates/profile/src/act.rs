@@ -454,6 +454,18 @@ acts! {
     420 ItemCorrect "item.correct" [Custodian Legal];
     /// A recording that is an item has come again under another name or time.
     421 ItemRepeat "item.repeat" [];
+    /// Says by which numbers stations know a device.
+    430 DeviceNumber "device.number" [Custodian];
+    /// Lets a station delete from a device the files of items that the cluster has.
+    431 DeviceClear "device.clear" [Station];
+    /// Records what became of the files of a docking.
+    432 DeviceFinishDocking "device.finish-docking" [Station];
+    /// Reads a unit's devices with their numbers and holders.
+    433 StationRoster "station.roster" [Station];
+    /// Says how a station is.
+    434 StationReport "station.report" [Station];
+    /// Lists stations, and cameras that were not docked.
+    435 StationList "station.list" [Custodian UnitHead Head Inspector Ops Auditor];
     /// An original got its SM3 digest.
     404 ItemSm3 "item.sm3" [];
     /// A node says what a disk holds that restored metadata does not know.

@@ -55,5 +55,8 @@ named! {
         40 CheckDisowned = "check-disowned",
         43 WriteOffLoss = "write-off-loss",
         44 ResumeDisposal = "resume-disposal",
+        45 TendStation = "tend-station",
+        46 DockCameras = "dock-cameras",
+        47 ConfirmVisits = "confirm-visits",
     }
 }

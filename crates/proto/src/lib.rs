@@ -62,6 +62,8 @@ pub use strongroom::request::v1 as request;
 pub use strongroom::search::v1 as search;
 /// What may be a state secret.
 pub use strongroom::secret::v1 as secret;
+/// Ingest stations.
+pub use strongroom::station::v1 as station;
 
 /// Header of every answer of a trial cluster. It tells clients that the cluster keeps no evidence.
 pub const TRIAL_HEADER: &str = "strongroom-trial";

@@ -19,6 +19,7 @@ pub mod media_type;
 pub mod message;
 mod named;
 mod orphan;
+pub mod quantity;
 pub mod reason;
 pub mod role;
 pub mod rows;
@@ -26,6 +27,7 @@ pub mod rule;
 pub mod scheme;
 pub mod signed_decision;
 pub mod spoken;
+pub mod station;
 pub mod time;
 mod timing;
 

@@ -45,6 +45,28 @@ named! {
         4 FoundDeleted = "FOUND_DELETED",
         /// Its length may hide pauses.
         5 PausesNotChecked = "PAUSES_NOT_CHECKED",
+        /// The officer marked it as important on the camera 重点文件.
+        6 Marked = "MARKED_IMPORTANT",
+        /// Its source was gone before a second reading.
+        7 ReadOnce = "READ_ONCE",
+        /// Its source gave other bytes at another reading, so it is one of several versions.
+        8 ReadsDiffer = "READS_DIFFER",
+        /// The camera and the file's name give different devices.
+        9 DeviceDisputed = "DEVICE_DISPUTED",
+        /// The camera's counter skips a number before it.
+        10 CounterGap = "COUNTER_GAP",
+        /// It came through a vendor's dock, which may have cleared the camera. Proof begins at that dock's folder.
+        11 ViaFolder = "VIA_FOLDER",
+        /// It ends after its camera was docked.
+        12 ClockFault = "CLOCK_FAULT",
+    }
+}
+
+impl Finding {
+    /// Whether only the service of a station finds it. Rules before version 4 know none of these.
+    #[must_use]
+    pub const fn is_of_station(self) -> bool {
+        self as u8 >= Self::Marked as u8
     }
 }
 

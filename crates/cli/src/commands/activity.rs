@@ -113,6 +113,8 @@ pub(crate) enum Activity {
     },
     /// Activities, newest first
     List(List),
+    /// Lists your recordings of the last week that have no activity, grouped into visits
+    Proposed,
     /// Open gaps, or all gaps of one activity
     Gaps {
         /// Only this activity, with its closed gaps too
@@ -315,6 +317,18 @@ impl Activity {
             Self::List(list) => {
                 let (request, limit) = list.request();
                 return strongroom_terminal::shown::list(globals, &client, request, limit, &shown::LIST).await;
+            }
+            Self::Proposed => {
+                let listed = client.ask(activity::ListVisitsRequest {}).await?;
+                let output = globals.output();
+                if listed.cut {
+                    output.talk(output.say(&msg!("visits-cut")));
+                }
+                let visits: Vec<_> = listed.visits.iter().map(strongroom_i18n::json::of).collect();
+                return output.things(
+                    &visits,
+                    &["recorded start=start", "recorded end=end", "devices", "important=marked", "activity", "items"],
+                );
             }
             Self::Gaps { activity: Some(activity), .. } => {
                 return shown::gaps(globals, &[report(&client, &activity).await?], true);

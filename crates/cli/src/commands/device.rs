@@ -173,6 +173,19 @@ pub(crate) enum Device {
         #[arg(long, value_name = "BOOL")]
         shows_time: Option<bool>,
     },
+    /// Replaces the numbers by which stations know a device
+    ///
+    /// Example: strongroom device numbers D1 A123456
+    Numbers {
+        /// The device
+        device: DeviceId,
+        /// The number in the names of its files, its serial number or its card's label
+        #[arg(value_name = "NUMBER", required_unless_present = "none")]
+        numbers: Vec<String>,
+        /// Remove all of its numbers
+        #[arg(long, conflicts_with = "numbers")]
+        none: bool,
+    },
     /// Appends a correction to a register entry; the entry itself is unchanged
     Correct {
         /// The device
@@ -242,6 +255,7 @@ impl Device {
             | Self::ReportFault { .. }
             | Self::Repair { .. }
             | Self::Restore { .. }
+            | Self::Numbers { .. }
             | Self::Correct { .. }
             | Self::Ledger { .. }
             | Self::NotCollected { .. }
@@ -414,6 +428,11 @@ impl Device {
                 };
                 (device, client.ask(request).await?.record_seq)
             }
+            Self::Numbers { device, numbers, .. } => {
+                let request =
+                    device::NumberDeviceRequest { device_id: device.to_string(), numbers, ..Default::default() };
+                (device, client.ask(request).await?.record_seq)
+            }
             Self::Correct { device, entry, field, value, reason } => {
                 let request = device::CorrectEntryRequest {
                     device_id: device.to_string(),
@@ -430,13 +449,14 @@ impl Device {
     }
 }
 
-const DEVICE: [&str; 17] = [
+const DEVICE: [&str; 18] = [
     "device",
     "unit",
     "device.kind=type",
     "brand and model=model",
     "asset number=asset",
     "accessories",
+    "numbers",
     "custodian",
     "device.place=place",
     "holder",

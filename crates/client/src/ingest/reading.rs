@@ -2,7 +2,6 @@
 
 use std::fs::{File, TryLockError};
 use std::io::{self, Read, Seek, SeekFrom};
-use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -19,10 +18,6 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use super::ReceiptFacts;
 use super::wire::Outgoing;
 use crate::file::{self, FileState};
-
-/// Pieces of an original by which it is known again, and the bytes of each. One that has no more is read whole.
-const SAMPLES: u64 = 16;
-const SAMPLE_BYTES: u64 = 64 << 10;
 
 /// The first piece of a stream.
 const PIECE_BYTES_MIN: u64 = 64 << 10;
@@ -93,6 +88,7 @@ pub(super) struct Reader {
 struct Core {
     file: File,
     look: FileState,
+    expected: Option<ItemDigest>,
     hashed_bytes: u64,
     blake3: blake3::Hasher,
     sha256: Option<Sha256>,
@@ -100,7 +96,7 @@ struct Core {
 
 impl Reader {
     /// Opens a file and keeps other ingesting processes off it.
-    pub(super) fn open(path: &Path, sha256: bool) -> io::Result<Self> {
+    pub(super) fn open(path: &Path, sha256: bool, expected: Option<ItemDigest>) -> io::Result<Self> {
         let file = File::open(path)?;
         match file.try_lock() {
             Err(TryLockError::WouldBlock) => {
@@ -114,8 +110,14 @@ impl Reader {
             return Err(io::Error::new(io::ErrorKind::InvalidInput, msg!("ingest-not-regular-file").into_error()));
         }
         let look = FileState::of(&metadata);
-        let core =
-            Core { file, look, hashed_bytes: 0, blake3: blake3::Hasher::new(), sha256: sha256.then(Sha256::new) };
+        let core = Core {
+            file,
+            look,
+            expected,
+            hashed_bytes: 0,
+            blake3: blake3::Hasher::new(),
+            sha256: sha256.then(Sha256::new),
+        };
         Ok(Self { look, is_on_card: file::is_on_card(&metadata), core: Arc::new(Mutex::new(core)) })
     }
 
@@ -129,7 +131,7 @@ impl Reader {
 
     /// Whether its samples are all of it.
     pub(super) const fn is_sampled_whole(&self) -> bool {
-        self.size_bytes() <= SAMPLES * SAMPLE_BYTES
+        self.size_bytes() <= crate::card::SAMPLED_BYTES
     }
 
     /// Whether it lies on a camera's card.
@@ -137,24 +139,9 @@ impl Reader {
         self.is_on_card
     }
 
-    /// A digest of the length and of samples from the first byte to the last. It is quick on a card, and different
-    /// footage differs in the samples. A change made by hand may not, so callers must compare the file's times as well.
-    /// Blocks.
+    /// Its [`sample`](crate::card::sample). Blocks.
     pub(super) fn sample(&self) -> io::Result<[u8; 32]> {
-        let (core, size_bytes) = (self.core(), self.look.size_bytes);
-        let mut hash = blake3::Hasher::new();
-        hash.update(&size_bytes.to_le_bytes());
-        let (count, length) = match size_bytes.checked_sub(SAMPLES * SAMPLE_BYTES) {
-            None | Some(0) => (1, size_bytes),
-            Some(_) => (SAMPLES, SAMPLE_BYTES),
-        };
-        let mut sample = vec![0; usize::try_from(length).expect("at most 1 MiB")];
-        for index in 0..count {
-            let offset = (size_bytes - length) * index / (count - 1).max(1);
-            core.file.read_exact_at(&mut sample, offset)?;
-            hash.update(&sample);
-        }
-        Ok(hash.finalize().into())
+        crate::card::sample(&self.core().file, self.look.size_bytes)
     }
 
     pub(super) fn hashed_bytes(&self) -> u64 {
@@ -228,12 +215,13 @@ impl Reader {
 impl Core {
     fn digests(&self, size_bytes: u64) -> io::Result<Digests> {
         self.check_unchanged()?;
-        if self.hashed_bytes != size_bytes {
+        let blake3 = ItemDigest::new(self.blake3.finalize().into());
+        if self.hashed_bytes != size_bytes || self.expected.is_some_and(|expected| expected != blake3) {
             return Err(changed());
         }
         Ok(Digests {
             size_bytes,
-            blake3: ItemDigest::new(self.blake3.finalize().into()),
+            blake3,
             sha256: self.sha256.as_ref().map(|hash| Sha256Digest::new(hash.clone().finalize().into())),
         })
     }

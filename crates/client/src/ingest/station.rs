@@ -28,6 +28,8 @@ use crate::file::{self, FileState};
 #[derive(Debug)]
 pub struct Station {
     folder: PathBuf,
+    /// What the caller remembers in place of the folder.
+    seed: Option<[u8; 32]>,
     in_hand: Mutex<HashMap<String, Arc<tokio::sync::Mutex<()>>>>,
 }
 
@@ -35,7 +37,13 @@ impl Station {
     /// The station that keeps its memory in `folder`, which is made when there is something to remember.
     #[must_use]
     pub fn new(folder: PathBuf) -> Self {
-        Self { folder, in_hand: Mutex::default() }
+        Self { folder, seed: None, in_hand: Mutex::default() }
+    }
+
+    /// For a caller with a journal of its own. It remembers nothing, and the same seed goes on with the same upload.
+    #[must_use]
+    pub fn with_seed(seed: [u8; 32]) -> Self {
+        Self { seed: Some(seed), ..Self::new(PathBuf::new()) }
     }
 
     /// Where the state of programs of this user belongs (XDG): `$XDG_STATE_HOME/strongroom`, or
@@ -65,6 +73,9 @@ impl Station {
 
     /// The stored entry of an original.
     pub(super) fn recall(&self, name: &EntryName) -> Result<Option<Entry>, IngestError> {
+        if self.seed.is_some() {
+            return Ok(None);
+        }
         let path = self.path_of(name);
         let there = file::read_durable(&path).map_err(IngestError::file("read", &path))?;
         // One that does not parse is of no use to anybody: what it knew costs sending again.
@@ -72,6 +83,9 @@ impl Station {
     }
 
     pub(super) fn remember(&self, name: &EntryName, entry: &Entry) -> Result<(), IngestError> {
+        if self.seed.is_some() {
+            return Ok(());
+        }
         let path = self.path_of(name);
         let bytes = serde_json::to_vec_pretty(entry).expect("strings and numbers have a JSON form");
         file::create_folder(&self.originals())
@@ -81,6 +95,11 @@ impl Station {
 
     /// The upload of this original under this description: as it was begun, or new and durable.
     pub(super) fn begin(&self, name: &EntryName, description: String) -> Result<UploadState, IngestError> {
+        if let Some(seed) = &self.seed {
+            let key =
+                blake3::keyed_hash(seed, description.as_bytes()).to_hex()[..32].parse().expect("digits are a name");
+            return Ok(UploadState { key, item: None, continued: true });
+        }
         if let Some(Entry::Begun { key, description: begun, item }) = self.recall(name)?
             && begun == description
             && let Ok(key) = key.parse()

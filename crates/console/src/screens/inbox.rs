@@ -150,7 +150,9 @@ fn title(v: &Visit, entry: &InboxEntry) -> String {
 /// Mostly it is what people wrote, which is not translated.
 fn text(v: &Visit, InboxEntry { kind, text, text_typed, .. }: &InboxEntry) -> String {
     match Kind::from_name(kind) {
-        Some(Kind::TendMachines | Kind::WriteOffLoss | Kind::ResumeDisposal) => v.tell(text, text_typed.as_ref()),
+        Some(Kind::TendMachines | Kind::TendStation | Kind::WriteOffLoss | Kind::ResumeDisposal) => {
+            v.tell(text, text_typed.as_ref())
+        }
         Some(Kind::ChangeDisk) => v.value("disk.reason", text),
         Some(Kind::CheckRefusals) => t!(v, "{text} 次", "{text} times"),
         _ => text.clone(),
@@ -211,6 +213,8 @@ fn address(entry: &InboxEntry) -> Option<String> {
         Kind::PrepareLeave | Kind::CheckCertificate => format!("/person/{id}"),
         Kind::RegisterPasskey | Kind::CheckPasskey => format!("/keys?person={id}"),
         Kind::CheckDisowned => "/signed".to_owned(),
+        Kind::TendStation | Kind::DockCameras => "/stations".to_owned(),
+        Kind::ConfirmVisits => "/activities/proposed".to_owned(),
     })
 }
 
@@ -266,6 +270,9 @@ const fn english(kind: Kind) -> &'static str {
         Kind::CheckCertificate => "Ask whether the new certificate is really that of",
         Kind::CheckPasskey => "There may be a copy of the passkey of",
         Kind::CheckDisowned => "A signature was disowned by",
+        Kind::TendStation => "See to station",
+        Kind::DockCameras => "Have the cameras docked",
+        Kind::ConfirmVisits => "Confirm and label your recordings",
     }
 }
 

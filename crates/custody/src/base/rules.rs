@@ -5,6 +5,7 @@
 //! | 1 | Records hold English sentences. |
 //! | 2 | Records hold message ids with arguments, so that wording is no part of the rules. |
 //! | 3 | Losses are marked, recovered or written off. A restore voids approvals and freezes disposal. Disks can change nodes. Items have media facts and corrections. |
+//! | 4 | Stations report, clear devices and bring important marks. Dockings count by their own time, also when entered late. |
 
 use strongroom_types::{
     Message, Refusal, msg,
@@ -22,7 +23,7 @@ pub struct Rules(pub u32);
 
 impl Rules {
     /// The newest version that this program knows.
-    pub const NEWEST: Self = Self(3);
+    pub const NEWEST: Self = Self(4);
 
     /// Whether these rules know losses, the freeze after a restore, and their commands.
     #[must_use]
@@ -34,6 +35,12 @@ impl Rules {
     #[must_use]
     pub const fn knows_media(self) -> bool {
         self.0 >= 3
+    }
+
+    /// Whether these rules know the service of stations, which enters dockings late after an outage.
+    #[must_use]
+    pub const fn knows_stations(self) -> bool {
+        self.0 >= 4
     }
 
     /// The version by which the cluster decides now.

@@ -17,7 +17,9 @@
 //! A device that may hold a state secret is not docked but sealed in an envelope, wherever it is. Only the secrecy
 //! office brings it back to the store (requirements B10).
 
+pub mod docking;
 pub mod history;
+pub mod numbers;
 pub mod row;
 
 use std::collections::BTreeMap;
@@ -38,9 +40,9 @@ use crate::{
     field::{
         activity,
         device::row::{
-            Accessory, AnswerOffer, ClockOffset, Collected, ConfirmFault, CorrectEntry, DeviceCustodyRow, DeviceEntry,
-            DockDevice, Interval, Offer, OfferDevice, OpenFault, Place, ReportFault, ReportLoss, RestoreDevice,
-            SealDevice, SendToRepair, Tie, Way, What,
+            Accessory, AnswerOffer, Collected, ConfirmFault, CorrectEntry, DeviceCustodyRow, DeviceEntry, Interval,
+            Offer, OfferDevice, OpenFault, Place, ReportFault, ReportLoss, RestoreDevice, SealDevice, SendToRepair,
+            Tie, Way, What,
         },
         keeper, notice,
     },
@@ -63,9 +65,6 @@ pub const DEVICE_INCIDENTS: Table<u64, RecordSeq> = Table::new(248, "device_inci
 
 /// Devices that a person holds, owes recordings on, or held when they were lost or sealed.
 pub const DEVICES_OF: Table<(PrincipalId, DeviceId), Tie> = Table::new(47, "devices_of");
-
-/// A larger clock offset is a finding. No profile sets this value yet.
-const CLOCK_OFFSET_MS_MAX: u64 = 60_000;
 
 /// The giver's step: issue, hand-over or return.
 pub(crate) fn offer(decision: &mut Decision<'_>, command: &OfferDevice) -> Result<RecordSeq, Stop> {
@@ -372,44 +371,6 @@ pub(crate) fn seal(decision: &mut Decision<'_>, command: &SealDevice) -> Result<
     move_to(decision, &command.device, &mut row, (Some(who.id), what), to, findings);
     write(decision.rows, &command.device, &row);
     Ok(decision.record(Act::SecretSealDevice, "B10", Vec::new(), facts))
-}
-
-/// Records the check at docking. Times that the device gave stay as they are; the offset only explains them.
-pub(crate) fn dock(decision: &mut Decision<'_>, command: &DockDevice) -> Result<RecordSeq, Stop> {
-    let who = decision.authorize(Act::DeviceDock)?;
-    let docking = &command.docking;
-    if docking.battery_percent.is_some_and(|percent| percent > 100) {
-        return Err(Refusal::invalid(msg!("device-battery-out-of-range")).into());
-    }
-    let (device, mut row) = own(decision, &who, &command.device)?;
-    let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceCheck)?;
-    if docking.offset_ms.is_some() {
-        required(msg!("the-device-clock-reference"), &docking.against, &rule)?;
-    }
-    for text in docking.at_station.iter().flat_map(|said| [&said.id, &said.bay, &docking.against]) {
-        check_text(Message::term("docking"), text)?;
-    }
-    looked(decision, &command.device, &mut row, (docking.un_ingested, None), &rule)?;
-    let mut findings = Vec::new();
-    if docking.offset_ms.is_some_and(|offset_ms| offset_ms.unsigned_abs() > CLOCK_OFFSET_MS_MAX) {
-        findings.push("CLOCK_OFFSET".to_owned());
-    }
-    if docking.shows_time == Some(false) {
-        findings.push("TIME_NOT_SHOWN".to_owned());
-    }
-    let mut facts = facts(&command.device, &device);
-    facts.extend(docking.offset_ms.map(|offset_ms| (Fact::ClockOffset, offset_ms.to_string().into())));
-    facts.insert(Fact::UnIngested, docking.un_ingested.into());
-    finding_fact(&mut facts, &findings);
-    row.clock = docking.offset_ms.map(|offset_ms| ClockOffset {
-        offset_ms,
-        measured_at: decision.wall,
-        against: docking.against.clone(),
-        entry: row.entries,
-    });
-    append(decision, &command.device, &mut row, (Some(who.id), What::Docked(docking.clone())), None, findings);
-    write(decision.rows, &command.device, &row);
-    Ok(decision.record(Act::DeviceDock, &rule, Vec::new(), facts))
 }
 
 /// Appends a correction to an entry; the entry itself stays (R-001-9).

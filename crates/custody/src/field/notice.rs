@@ -1,5 +1,5 @@
-//! Notices 待办提示: findings that a regulation wants the head of a unit to be told of. A notice blocks nothing. It stays
-//! on the list until the head confirms that they have seen it.
+//! Notices 待办提示: findings that a regulation wants the head of a unit to be told of. A notice stays on the list until the
+//! head confirms that they have seen it. Only that of an important mark blocks anything.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,8 @@ use crate::{
         record::Fact,
         step::Stop,
     },
-    field::{delay, long_term},
+    field::{delay, long_term, mark},
+    item::Description,
     registers::{
         access::{role_refused, within_unit},
         decision::Decision,
@@ -139,6 +140,18 @@ pub(crate) fn give_of_request(
     Ok(())
 }
 
+/// Adds a notice about an item. The record that is appended next is its cause.
+pub(crate) fn give_of_item(
+    decision: &mut Decision<'_>,
+    (item, about): (ItemId, &Description),
+    finding: &str,
+) -> Result<(), Stop> {
+    let (item, device) = (Some(item), Some(about.device.clone()));
+    let row = NoticeRow { item, device, ..about_nothing(decision, &about.unit, finding)? };
+    NOTICES.write(decision.rows, &(row.unit.clone(), newest_first(row.seq.0)), &row);
+    Ok(())
+}
+
 /// Asks the head of a unit. Returns by which unit and record the notice is known.
 pub(crate) fn ask(decision: &mut Decision<'_>, unit: &UnitId, question: Question) -> Result<(UnitId, RecordSeq), Stop> {
     let mut row = about_nothing(decision, unit, "LONG_TERM_TO_DECIDE")?;
@@ -162,7 +175,7 @@ pub fn waits(rows: &(impl Rows + ?Sized), notice: &NoticeRow) -> Result<bool, Ro
         return delay::waits(rows, notice);
     }
     let questions = notice.questions();
-    let mut answered = !questions.is_empty();
+    let mut answered = !questions.is_empty() && notice.finding != mark::FINDING;
     for question in &questions {
         answered &= long_term::unset(rows, question)?.is_empty();
     }
@@ -223,6 +236,7 @@ pub(crate) fn acknowledge(decision: &mut Decision<'_>, command: &AcknowledgeNoti
     let profile = in_force::profile_of(&*decision.rows, &command.unit)?;
     let rule = match (&row.request, &row.device) {
         (Some(_), _) => "C5".into(),
+        (None, Some(_)) if row.finding == mark::FINDING => "G7".into(),
         (None, Some(_)) => profile.rule_on(Topic::DeviceCustody),
         (None, None) if !row.triggers.is_empty() => {
             cited(profile.long_term.as_ref().map(|long_term| &long_term.source), "G7")
@@ -261,6 +275,9 @@ pub(crate) fn acknowledge(decision: &mut Decision<'_>, command: &AcknowledgeNoti
         (Fact::ReasonGiven, command.opinion.as_str().into()),
     ]);
     let seq = decision.record(Act::NoticeAcknowledge, rule, Vec::new(), facts);
+    if let Some(item) = row.item.filter(|_| row.finding == mark::FINDING) {
+        mark::OPEN_MARKS.remove(decision.rows, &item);
+    }
     row.seen = Some(Seen { by: head.id, at: decision.wall, opinion: command.opinion.clone(), seq });
     NOTICES.write(decision.rows, &(command.unit.clone(), newest_first(command.notice.0)), &row);
     Ok(seq)

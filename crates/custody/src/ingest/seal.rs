@@ -17,7 +17,7 @@ use crate::{
         record::{Fact, Value},
         step::Stop,
     },
-    field::{activity, long_term, naming},
+    field::{activity, long_term, mark, naming},
     ingest::{derivation, upload::count},
     item::{
         DEVICE_TIME_MIN, Description, ITEMS, ITEMS_BY_UNIT, ItemRow, LabelValue, UploadEnd, index,
@@ -50,10 +50,14 @@ pub(super) fn seal_item(
     let quarantined = device.is_none() && !description.device.is_desk();
     let mut findings = findings(&description, &clock, sealed_at, device.as_ref());
     findings.extend(activity::findings_at_seal(decision.rows, &description, &profile.profile, sealed_at)?);
-    findings
-        .extend(description.facts.iter().flat_map(|facts| &facts.findings).map(|finding| finding.name().to_owned()));
+    for found in description.findings().map(|finding| finding.name().to_owned()) {
+        if !findings.contains(&found) {
+            findings.push(found);
+        }
+    }
     tie_companion(decision.rows, item, &mut description)?;
-    let row = ItemRow {
+    let is_marked = mark::is_on(&description);
+    let mut row = ItemRow {
         statements: Vec::new(),
         labels: first_labels(&description, station, seq),
         findings,
@@ -65,6 +69,9 @@ pub(super) fn seal_item(
         seq,
         quarantined,
     };
+    if is_marked {
+        mark::set(decision, (item, &mut row))?;
+    }
     derivation::note_seal(decision.rows, station, item, &row)?;
     ITEMS.write(decision.rows, &item, &row);
     RECORDINGS.write(decision.rows, &recording(&row.description, &row.original), &item);

@@ -19,7 +19,7 @@ use crate::{
     },
     field::{
         activity::{self, ITEM_TIMES, row::ItemTimesRow},
-        naming,
+        mark, naming,
     },
     item::{
         DEVICE_TIME_MIN, Description, ITEMS, ItemRow, Statement, UploadEnd, index,
@@ -150,21 +150,27 @@ pub(super) fn same_recording(
     Ok((adds_nothing && (has_room || is_known(&item, said))).then_some(id))
 }
 
-/// Appends the name and the times under which an item's recording has come again, if they are new.
+/// Appends the name, the times and the mark under which an item's recording has come again, if they are new.
 pub(super) fn note_repeat(
     decision: &mut Decision<'_>,
     (id, mut item): (ItemId, ItemRow),
     said: &Description,
     by: &PrincipalId,
-) {
-    if is_known(&item, said) {
-        return;
+) -> Result<(), Stop> {
+    let (is_known, brings_mark) = (is_known(&item, said), mark::is_on(said) && !mark::is_set(&item));
+    if is_known && !brings_mark {
+        return Ok(());
     }
     let mut facts = facts(said);
     facts.insert(Fact::FileName, said.file_name.as_str().into());
+    if brings_mark {
+        mark::set(decision, (id, &mut item))?;
+        facts.insert(Fact::Finding, mark::FINDING.into());
+    }
     let seq = decision.record(Act::ItemRepeat, "C1", vec![id], facts);
-    item.statements.push(statement(said, by, seq));
+    item.statements.extend((!is_known).then(|| statement(said, by, seq)));
     ITEMS.write(decision.rows, &id, &item);
+    Ok(())
 }
 
 fn is_known(item: &ItemRow, said: &Description) -> bool {

@@ -293,7 +293,7 @@ fn repeated(
     let item = sealed(&*decision.rows, before)?;
     if row.repeats.is_none() {
         if decision.rules.knows_media() && row.recovers.is_none() {
-            statement::note_repeat(decision, (before, item.clone()), &row.description, &row.opened_by);
+            statement::note_repeat(decision, (before, item.clone()), &row.description, &row.opened_by)?;
         }
         if decision.rules.tracks_losses() && ITEM_KEYS.read(&*decision.rows, &upload)?.is_some() {
             COPIES.write(decision.rows, &before, &(before, upload));

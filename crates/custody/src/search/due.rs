@@ -10,6 +10,7 @@ use strongroom_types::{ItemId, UnitId, UnixMillis, rows::Rows};
 use crate::{
     base::{check::every, meter::Meter, step::Stop},
     disposal::DISPOSAL_BY_ITEM,
+    field::mark,
     item::{self, ItemRow},
     keeping::retention::{Keepers, Kept},
     registers::unit::UNITS,
@@ -66,7 +67,7 @@ pub fn list(
         }
         at = position.next();
         let (unit, id) = ITEMS_BY_AGE.decode(head.value)?;
-        if !units.contains(&unit) || DISPOSAL_BY_ITEM.read(rows, &id)?.is_some() {
+        if !units.contains(&unit) || DISPOSAL_BY_ITEM.read(rows, &id)?.is_some() || mark::open(rows, id)?.is_some() {
             continue;
         }
         let item = item::sealed(rows as &dyn Rows, id)?;

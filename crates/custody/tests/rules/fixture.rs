@@ -486,6 +486,8 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
         (Command::RecordDraw(_), Answer::Counting(_)) => 0,
         // Progress is recorded by the seal or the expiry, T in every leaf.
         (Command::CommitProgress(_), _) => 0,
+        // A report is no act, and comes every five minutes.
+        (Command::ReportStation(_), _) => 0,
         (Command::Tick(_), _) => records.len(),
         (Command::ExpireUploads(_), Answer::Expired(count)) => usize::try_from(*count).expect("few"),
         // Besides the disposal, one refusal of each item that dropped out.
@@ -658,6 +660,10 @@ fn act_of(command: &Command) -> Act {
         Command::SendToRepair(_) => Act::DeviceRepair,
         Command::RestoreDevice(_) => Act::DeviceRestore,
         Command::DockDevice(_) => Act::DeviceDock,
+        Command::NumberDevice(_) => Act::DeviceNumber,
+        Command::ClearDevice(_) => Act::DeviceClear,
+        Command::FinishDocking(_) => Act::DeviceFinishDocking,
+        Command::ReportStation(_) => Act::StationReport,
         Command::CorrectEntry(_) => Act::DeviceCorrect,
         Command::ClearPerson(_) => Act::DeviceClearance,
         Command::NameKeeper(_) => Act::KeeperName,
@@ -738,6 +744,7 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         Command::Seal(seal) => vec![seal.item],
         Command::SealOriginal(seal) => vec![seal.open.item],
         Command::LabelItem(label) => vec![label.item],
+        Command::ClearDevice(clear) => clear.items.iter().take(limits::BATCH_ITEMS_MAX).copied().collect(),
         Command::SubmitRequest(submit) => submit.items.iter().take(limits::REQUEST_ITEMS_MAX).copied().collect(),
         Command::BeginSession(begin) => match begin.under {
             Under::CopyOut(_) | Under::Removal(_) => Vec::new(),
@@ -821,6 +828,9 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         | Command::SendToRepair(_)
         | Command::RestoreDevice(_)
         | Command::DockDevice(_)
+        | Command::NumberDevice(_)
+        | Command::FinishDocking(_)
+        | Command::ReportStation(_)
         | Command::CorrectEntry(_)
         | Command::ClearPerson(_)
         | Command::NameKeeper(_)

@@ -36,6 +36,7 @@ mod roles;
 mod samples;
 mod searches;
 mod sessions;
+mod stations;
 mod uploads;
 
 mod approvals;

@@ -387,6 +387,10 @@ fn of_devices() -> Vec<Command> {
         }),
         Command::RestoreDevice(RestoreDevice { device: id(NO_DEVICE), note: "换了主板".to_owned() }),
         Command::DockDevice(DockDevice { device: id(NO_DEVICE), docking: docking(-1500, 3) }),
+        crate::stations::number(NO_DEVICE, &["A123456"]),
+        crate::stations::clear(NO_DEVICE, &[1]),
+        crate::stations::finish(NO_DEVICE, crate::fixture::START, 2),
+        crate::stations::report(|report| report.unit = id("U9")),
         Command::CorrectEntry(CorrectEntry {
             device: id(NO_DEVICE),
             entry: 1,
@@ -831,6 +835,10 @@ pub(crate) const fn number(command: &Command) -> u16 {
         Command::RestrictItem(_) => 23,
         Command::ClassifyItem(_) => 24,
         Command::CorrectItem(_) => 420,
+        Command::NumberDevice(_) => 430,
+        Command::ClearDevice(_) => 431,
+        Command::FinishDocking(_) => 432,
+        Command::ReportStation(_) => 433,
         Command::ReleaseQuarantine(_) => 25,
         Command::OpenCase(_) => 26,
         Command::BindCase(_) => 27,
@@ -998,6 +1006,7 @@ fn there_is_a_sample_of_every_command() {
             .chain(340..=342)
             .chain(400..=404)
             .chain([410, 411, 413, 415, 416, 417, 420])
+            .chain(430..=433)
             .collect::<Vec<_>>()
     );
 }

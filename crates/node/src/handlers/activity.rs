@@ -24,6 +24,7 @@ use strongroom_custody::{
     },
     ingest::upload,
     registers::access::within_unit,
+    search::visits,
 };
 use strongroom_profile::act::Act;
 use strongroom_proto::{
@@ -31,10 +32,10 @@ use strongroom_proto::{
         AcknowledgeNoticeRequest, ActivityReport as WireReport, AddPhaseRequest, AnswerDelayRequest, AttachItemRequest,
         CorrectActivityRequest, Document as WireDocument, FileStatementRequest, ListActivitiesRequest,
         ListActivitiesResponse, ListExemptionsRequest, ListExemptionsResponse, ListInterruptionsRequest,
-        ListInterruptionsResponse, ListLateRequest, ListLateResponse, ListNoticesRequest, ListNoticesResponse, Notice,
-        Officer as WireOfficer, OpenActivityRequest, RecordExemptionRequest, RecordInterruptionRequest,
-        SetMomentRequest, ShowActivityRequest, ShowActivityResponse, TriggerActivityRequest,
-        activity_service_server::ActivityService,
+        ListInterruptionsResponse, ListLateRequest, ListLateResponse, ListNoticesRequest, ListNoticesResponse,
+        ListVisitsRequest, ListVisitsResponse, Notice, Officer as WireOfficer, OpenActivityRequest, ProposedVisit,
+        RecordExemptionRequest, RecordInterruptionRequest, SetMomentRequest, ShowActivityRequest, ShowActivityResponse,
+        TriggerActivityRequest, activity_service_server::ActivityService,
     },
     convert,
 };
@@ -94,6 +95,7 @@ service! { ActivityService, caller, asked;
     };
     show_activity(ShowActivityRequest) => caller.look(Act::ActivityShow, activity_id(&asked.activity_id)?, show).await?;
     list_activities(ListActivitiesRequest) => caller.look(Act::ActivityShow, asked, list).await?;
+    list_visits(ListVisitsRequest) => caller.look(Act::ActivityShow, asked, proposed).await?;
     list_late(ListLateRequest) => caller.look(Act::ActivityShow, asked, late).await?;
     list_interruptions(ListInterruptionsRequest) => caller.look(Act::ActivityShow, asked, interruptions).await?;
     list_exemptions(ListExemptionsRequest) => caller.look(Act::ActivityShow, asked, exemptions).await?;
@@ -291,6 +293,21 @@ fn fits(asked: &ListActivitiesRequest, report: &ActivityReport) -> bool {
     let late = |item: &report::ItemReport| item.counts && item.label == Standing::Overdue;
     let overdue = report.ingest == Standing::Overdue || report.items.iter().any(late);
     (!asked.with_gaps || open) && (!asked.overdue || overdue)
+}
+
+fn proposed(look: &ReadContext<'_>, _: ListVisitsRequest) -> Result<ListVisitsResponse, Stop> {
+    let (mut found, cut) = visits::of(look.rows, &look.principal, look.now()?)?;
+    visits::match_activities(look.rows, &look.principal, &mut found)?;
+    let visits = found.into_iter().map(|visit| ProposedVisit {
+        unit_id: visit.unit.to_string(),
+        start_unix_ms: visit.start.0,
+        end_unix_ms: visit.end.0,
+        item_ids: visit.items.into_iter().map(Into::into).collect(),
+        device_ids: super::wire::texts(visit.devices),
+        marked: visit.is_marked,
+        activity_id: super::wire::text(visit.activity),
+    });
+    Ok(ListVisitsResponse { visits: visits.collect(), cut })
 }
 
 fn late(look: &ReadContext<'_>, asked: ListLateRequest) -> Result<ListLateResponse, Stop> {

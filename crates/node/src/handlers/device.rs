@@ -7,6 +7,7 @@ use strongroom_custody::{
         clearance::{self, CLEARANCES, ClearPerson},
         device::{
             self as register, DEVICE_ENTRIES,
+            numbers::{self, NumberDevice},
             row::{
                 self, AnswerOffer, AtStation, ConfirmFault, CorrectEntry, DeviceCustodyRow, DockDevice, Docking,
                 OfferDevice, Place, ReportFault, ReportLoss, RestoreDevice, SendToRepair, Way, What,
@@ -27,9 +28,9 @@ use strongroom_proto::{
         DockDeviceRequest, HandOverDeviceRequest, IssueDeviceRequest, KeeperTerm as WireTerm, ListDeviceStatesRequest,
         ListDeviceStatesResponse, ListEntriesRequest, ListEntriesResponse, ListKeepersRequest, ListKeepersResponse,
         ListProvisionsRequest, ListProvisionsResponse, ListTiesRequest, ListTiesResponse, ListUncollectedRequest,
-        ListUncollectedResponse, NameKeeperRequest, Provision as WireProvision, ReportFaultRequest, ReportLossRequest,
-        RestoreDeviceRequest, ReturnDeviceRequest, SendToRepairRequest, ShowDeviceRequest, ShowDeviceResponse,
-        Tie as WireTie, device_service_server::DeviceService,
+        ListUncollectedResponse, NameKeeperRequest, NumberDeviceRequest, Provision as WireProvision,
+        ReportFaultRequest, ReportLossRequest, RestoreDeviceRequest, ReturnDeviceRequest, SendToRepairRequest,
+        ShowDeviceRequest, ShowDeviceResponse, Tie as WireTie, device_service_server::DeviceService,
     },
 };
 use strongroom_types::{DeviceId, PrincipalId, Refusal, UnitId, UnixMillis, msg, rows::Key};
@@ -101,6 +102,7 @@ service! { DeviceService, caller, asked;
                 id: asked.docking_id,
                 bay: asked.bay,
                 at: convert::optional_instant("station_time_unix_ms", asked.station_time_unix_ms)?,
+                via_folder: asked.via_folder.then_some(true),
             })
             .filter(|said| *said != AtStation::default()),
             battery_percent: asked.battery_percent.map(percent).transpose()?,
@@ -108,6 +110,10 @@ service! { DeviceService, caller, asked;
             un_ingested: asked.un_ingested,
             shows_time: asked.shows_time,
         },
+    };
+    number_device(NumberDeviceRequest) records NumberDevice {
+        device: device_id(&asked.device_id)?,
+        numbers: asked.numbers.iter().map(|number| convert::parsed("numbers", number)).collect::<Result<_, _>>()?,
     };
     correct_entry(CorrectEntryRequest) records CorrectEntry {
         device: device_id(&asked.device_id)?,
@@ -155,7 +161,8 @@ fn own(look: &ReadContext<'_>, id: &DeviceId) -> Result<DeviceRow, Stop> {
 }
 
 fn show(look: &ReadContext<'_>, id: DeviceId) -> Result<ShowDeviceResponse, Stop> {
-    Ok(ShowDeviceResponse { device: Some(state(&own(look, &id)?, register::custody(look.rows, &id)?)) })
+    let state = state(&own(look, &id)?, register::custody(look.rows, &id)?);
+    Ok(ShowDeviceResponse { device: Some(DeviceState { numbers: texts(numbers::of(look.rows, &id)?), ..state }) })
 }
 
 fn entries(look: &ReadContext<'_>, asked: ListEntriesRequest) -> Result<ListEntriesResponse, Stop> {
@@ -274,6 +281,7 @@ pub(super) fn state(device: &DeviceRow, row: DeviceCustodyRow) -> DeviceState {
         clock_against: text(row.clock.map(|clock| clock.against)),
         un_ingested: row.un_ingested,
         entry_count: row.entries,
+        numbers: Vec::new(),
         owing: texts(&row.owing),
         collected_unix_ms: row.collected.as_ref().map(|collected| collected.at.0),
         collected_by: text(row.collected.as_ref().map(|collected| &collected.by)),
@@ -342,6 +350,11 @@ fn told(what: &What) -> (&'static str, Vec<(&'static str, String)>) {
                 ("reason", reason.clone()),
             ],
         ),
+        What::DockingFinished(docking, un_ingested, deleted) => (
+            "docking-finished",
+            vec![("docking", docking.clone()), ("un_ingested", un_ingested.to_string()), ("deleted", text(*deleted))],
+        ),
+        What::Numbered(numbers) => ("numbered", vec![("numbers", numbers.join(" / "))]),
         What::Keeper(principal) => ("custodian", vec![("custodian", principal.to_string())]),
         What::Sealed(envelope, found_by, reason) => (
             "sealed-secret",

@@ -3,6 +3,11 @@
 use std::{sync::Arc, time::Duration};
 
 use strongroom_custody::{
+    base::{check::every, clock, step::Stop},
+    field::station,
+    registers::equipment::DEVICES,
+};
+use strongroom_custody::{
     item::loss,
     registers::{backups, freeze},
 };
@@ -13,7 +18,7 @@ use crate::{metrics, node::Node};
 const INTERVAL: Duration = Duration::from_secs(2);
 
 pub(super) async fn run(node: Arc<Node>) {
-    loop {
+    for round in 0_u64.. {
         metrics::raft(node.id, &node.metastore.metrics());
         node.local.stat().iter().filter(|stat| !node.is_removed(stat.disk)).for_each(metrics::disk);
         node.room.free_bytes().into_iter().for_each(metrics::metadata_free);
@@ -26,6 +31,10 @@ pub(super) async fn run(node: Arc<Node>) {
         losses(&node);
         scrub_ages(&node);
         newest_backup(&node);
+        // Counting cameras reads the whole register of devices.
+        if let Err(error) = stations(&node).and_then(|()| if round % 30 == 0 { cameras(&node) } else { Ok(()) }) {
+            tracing::error!(?error, "rows could not be read");
+        }
         metrics::upkeep();
         tokio::time::sleep(INTERVAL).await;
     }
@@ -47,6 +56,31 @@ fn losses(node: &Node) {
         Ok((lost, freeze)) => metrics::losses(lost.len(), freeze.is_some()),
         Err(error) => tracing::error!(%error, "rows could not be read"),
     }
+}
+
+fn stations(node: &Node) -> Result<(), Stop> {
+    let view = node.metastore.view();
+    let rows = view.rows();
+    let (now, in_service) = (clock::read(&*rows)?.bounded_wall(node.system.clock.wall()), station::in_service(&*rows)?);
+    for row in every(&station::STATIONS, &*rows)? {
+        let concerns = if in_service.contains(&row) { row.concerns(now) } else { Vec::new() };
+        metrics::station(&row, |concern| concerns.iter().any(|(known, _)| *known == concern));
+    }
+    Ok(())
+}
+
+fn cameras(node: &Node) -> Result<(), Stop> {
+    let view = node.metastore.view();
+    let rows = view.rows();
+    let (now, mut count) = (clock::read(&*rows)?.bounded_wall(node.system.clock.wall()), 0);
+    let served = station::served(&*rows, &station::in_service(&*rows)?)?;
+    if !served.is_empty() {
+        for camera in every(&DEVICES, &*rows)?.iter().filter(|camera| served.contains(&camera.unit)) {
+            count += u32::from(station::undocked(&*rows, camera, now)?.is_some());
+        }
+    }
+    metrics::undocked_cameras(count);
+    Ok(())
 }
 
 fn newest_backup(node: &Node) {

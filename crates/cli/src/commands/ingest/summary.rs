@@ -32,13 +32,7 @@ pub(super) fn title(output: Output, files: &[FoundFile]) -> String {
 /// What is not ingested, and why.
 pub(super) fn skipped(output: Output, skipped: &BTreeMap<Why, Vec<PathBuf>>) {
     for (why, paths) in skipped {
-        let (what, names) = match why {
-            Why::Ours => (output.say(&msg!("label-skipped-own-receipts")), false),
-            Why::System => (output.say(&msg!("label-skipped-system-files")), true),
-            Why::Proof => (output.say(&msg!("label-skipped-signature-files")), false),
-            Why::Special => (output.say(&msg!("label-skipped-special-files")), true),
-            Why::Other => (output.say(&msg!("label-skipped-other-files")), true),
-        };
+        let (what, names) = (why.told(), !matches!(why, Why::Ours | Why::Proof));
         let names = if names { paths.iter().map(|path| file_name::shown(path)).collect() } else { Vec::new() };
         let names = if names.is_empty() { String::new() } else { output.lang.pair("", some(output, &names)) };
         let count = paths.len();

@@ -6,9 +6,10 @@ use strongroom_types::{
 };
 
 use crate::{
+    base::rules::Rules,
     field::device::{
         self, DEVICE_ENTRIES,
-        row::{ClockOffset, DeviceEntry, Docking, Place, What},
+        row::{ClockOffset, DeviceEntry, Docking, Place, Way, What},
     },
     item::DEVICE_TIME_MIN,
 };
@@ -29,16 +30,22 @@ pub(crate) fn clock_of(
     start: UnixMillis,
 ) -> Result<Option<ClockOffset>, RowError> {
     let count = device::custody(rows, id)?.entries;
+    let mut dockings = Vec::new();
+    for number in (count.saturating_sub(ENTRIES_BACK_MAX)..count).rev() {
+        let entry = entry(rows, id, number)?;
+        let (Some(at), What::Docked(docking)) = (entry.docked_at(), entry.what) else { continue };
+        let is_too_old = entry.at.plus_ms(AHEAD_MS_MAX) < start.plus_ms(-docking.offset_ms.unwrap_or(0).max(0));
+        dockings.push((at, number, docking));
+        if is_too_old {
+            break;
+        }
+    }
+    if Rules::read(rows)?.knows_stations() {
+        dockings.sort_by_key(|(at, ..)| std::cmp::Reverse(*at));
+    }
     // The later docking, with when the recording started by its offset, and the dockings that fit.
     let (mut later, mut fitting) = (None, Vec::new());
-    for number in (count.saturating_sub(ENTRIES_BACK_MAX)..count).rev() {
-        let DeviceEntry { at, what: What::Docked(Docking { offset_ms, against, at_station, .. }), .. } =
-            entry(rows, id, number)?
-        else {
-            continue;
-        };
-        // A station that was offline enters its dockings late.
-        let at = at_station.and_then(|said| said.at).map_or(at, |docked| docked.min(at));
+    for (at, number, Docking { offset_ms, against, .. }) in dockings {
         fitting.extend(later.take().filter(|(_, started)| *started > at).map(|(clock, _)| clock));
         let started = start.plus_ms(offset_ms.unwrap_or(0).saturating_neg());
         if at.plus_ms(AHEAD_MS_MAX) < start.min(started) {
@@ -55,6 +62,32 @@ pub(crate) fn clock_of(
     };
     let is_certain = fitting.iter().all(agrees);
     Ok(oldest.filter(|_| is_certain))
+}
+
+/// Whether the device has been docked again or has moved since a time.
+pub(crate) fn has_news_since(rows: &(impl Rows + ?Sized), id: &DeviceId, at: UnixMillis) -> Result<bool, RowError> {
+    let (count, first) = first_after(rows, id, at)?;
+    for number in first..count.min(first + ENTRIES_BACK_MAX) {
+        let entry = entry(rows, id, number)?;
+        let has_moved = entry.moved_to.is_some() && entry.what != What::Registered;
+        if has_moved || entry.docked_at().is_some_and(|docked| docked > at) {
+            return Ok(true);
+        }
+    }
+    Ok(count - first > ENTRIES_BACK_MAX)
+}
+
+/// When the device was docked last, or issued if that was later. None where the register does not tell.
+pub(crate) fn docked_or_issued(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<Option<UnixMillis>, RowError> {
+    let (count, mut newest) = (device::custody(rows, id)?.entries, None);
+    for number in (count.saturating_sub(ENTRIES_BACK_MAX)..count).rev() {
+        let entry = entry(rows, id, number)?;
+        if newest >= Some(entry.at) {
+            break;
+        }
+        newest = newest.max(entry.docked_at()).max((entry.what == What::Taken(Way::Issue)).then_some(entry.at));
+    }
+    Ok(newest)
 }
 
 /// The person who had the device at a time.

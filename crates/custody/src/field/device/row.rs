@@ -196,6 +196,14 @@ pub struct DeviceEntry {
     pub findings: Vec<String>,
 }
 
+impl DeviceEntry {
+    /// When the device was docked, if this is a docking. A station that was offline enters its dockings late.
+    pub(crate) fn docked_at(&self) -> Option<UnixMillis> {
+        let What::Docked(docking) = &self.what else { return None };
+        Some(docking.at_station.as_ref().and_then(|said| said.at).map_or(self.at, |docked| docked.min(self.at)))
+    }
+}
+
 /// Content of an entry.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub enum What {
@@ -239,6 +247,12 @@ pub enum What {
     /// Sealed as a possible state secret: number of the seal, who found it, and why, without content.
     #[n(13)]
     Sealed(#[n(0)] String, #[n(1)] PrincipalId, #[n(2)] String),
+    /// The station's name for a docking, the recordings that it could not take, and the files that it deleted, if known.
+    #[n(14)]
+    DockingFinished(#[n(0)] String, #[n(1)] u64, #[n(2)] Option<u64>),
+    /// The numbers by which stations know it from now on.
+    #[n(15)]
+    Numbered(#[n(0)] Vec<String>),
 }
 
 impl What {
@@ -281,6 +295,9 @@ pub struct AtStation {
     /// By its own clock.
     #[n(2)]
     pub at: Option<UnixMillis>,
+    /// Present where its files came through a watched folder. The station has then not seen the device.
+    #[n(3)]
+    pub via_folder: Option<bool>,
 }
 
 named! {

@@ -65,7 +65,7 @@ use strongroom_proto::request::{
     RejectRequestRequest, RevokeRequestRequest, ShowRequestRequest, SubmitRequestRequest, WithdrawRequestRequest,
 };
 use strongroom_proto::search::{CountItemsRequest, ListDueRequest, ListUploadsRequest, SearchItemsRequest};
-use strongroom_proto::{activity, device, mandate, secret};
+use strongroom_proto::{activity, device, mandate, secret, station};
 use tonic::Status;
 use tonic::transport::Channel;
 
@@ -613,6 +613,44 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
             against: "a test".to_owned(),
             ..Default::default()
         }),
+        row("/strongroom.device.v1.DeviceService/NumberDevice", Act::DeviceNumber, |key| device::NumberDeviceRequest {
+            idempotency_key: key,
+            device_id: NO_DEVICE.to_owned(),
+            ..Default::default()
+        }),
+        row("/strongroom.station.v1.StationService/ClearDevice", Act::DeviceClear, |key| station::ClearDeviceRequest {
+            idempotency_key: key,
+            device_id: NO_DEVICE.to_owned(),
+            ..Default::default()
+        }),
+        row("/strongroom.station.v1.StationService/FinishDocking", Act::DeviceFinishDocking, |key| {
+            station::FinishDockingRequest {
+                idempotency_key: key,
+                device_id: NO_DEVICE.to_owned(),
+                ..Default::default()
+            }
+        }),
+        row("/strongroom.station.v1.StationService/ListRoster", Act::StationRoster, |_| station::ListRosterRequest {
+            unit_id: "U1".to_owned(),
+            ..Default::default()
+        }),
+        row("/strongroom.station.v1.StationService/ReportStation", Act::StationReport, |key| {
+            station::ReportStationRequest {
+                idempotency_key: key,
+                report: Some(station::StationReport { unit_id: "U9".to_owned(), ..Default::default() }),
+            }
+        }),
+        row("/strongroom.station.v1.StationService/ListStations", Act::StationList, |_| {
+            station::ListStationsRequest::default()
+        }),
+        row("/strongroom.station.v1.StationService/ListUndocked", Act::StationList, |_| {
+            station::ListUndockedRequest::default()
+        }),
+        row(
+            "/strongroom.activity.v1.ActivityService/ListVisits",
+            Act::ActivityShow,
+            |_| activity::ListVisitsRequest {},
+        ),
         row("/strongroom.device.v1.DeviceService/CorrectEntry", Act::DeviceCorrect, |key| {
             device::CorrectEntryRequest {
                 idempotency_key: key,

@@ -12,7 +12,7 @@ use crate::authorisation::calls::{Call, described, table};
 use crate::authorisation::world::{Record, World};
 
 /// Calls of the client port times roles, written out so that a change of either is seen.
-const CELLS: usize = 239 * 14;
+const CELLS: usize = 247 * 14;
 
 #[expect(clippy::print_stdout, reason = "how much was tried is what a reader of the log asks first")]
 pub(crate) async fn every_role_may_what_the_table_says_and_nothing_else(world: &World) {
@@ -86,12 +86,18 @@ fn is_no_question_of_roles(answer: &Result<(), Status>) -> bool {
 
 /// What a station does besides: it looks at the devices that are docked to it.
 const DOCK: &str = "/strongroom.device.v1.DeviceService/DockDevice";
+/// It learns its unit's cameras and says what it did. It reads no item, and nothing of other stations.
+const OWN: [&str; 4] = ["ListRoster", "ClearDevice", "FinishDocking", "ReportStation"];
 /// A station says that a device was sealed instead of being docked.
 const SEAL_DEVICE: &str = "/strongroom.secret.v1.SecretService/SealDevice";
 
 fn stations_only_ingest(calls: &[Call]) {
     let may = calls.iter().filter(|call| call.act.roles().contains(&Role::Station)).map(|call| call.path);
-    let ingest = |path: &&str| path.starts_with("/strongroom.ingest.v1.") || [DOCK, SEAL_DEVICE].contains(path);
+    let is_own = |path: &str| {
+        path.strip_prefix("/strongroom.station.v1.StationService/").is_some_and(|call| OWN.contains(&call))
+    };
+    let ingest =
+        |path: &&str| path.starts_with("/strongroom.ingest.v1.") || [DOCK, SEAL_DEVICE].contains(path) || is_own(path);
     assert_eq!(may.collect::<Vec<_>>(), calls.iter().map(|call| call.path).filter(ingest).collect::<Vec<_>>());
 }
 

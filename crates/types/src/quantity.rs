@@ -2,7 +2,7 @@
 
 use std::{str::FromStr, time::Duration};
 
-use strongroom_types::{Message, ToMessage, msg};
+use crate::{Message, ToMessage, msg};
 
 /// A duration such as `250ms`, `2s`, `5m` or `1h`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,0 +1,159 @@
+//! Dockings 接入采集: the check of a device at a station, the permit to clear it, and what became of its files.
+//!
+//! A station that was offline enters all of this late. An entry then stands in the register, but does not replace what
+//! people or other stations have said of the device since.
+
+use strongroom_profile::{act::Act, topic::Topic};
+use strongroom_types::{DeviceId, ItemId, Message, Reason, RecordSeq, Refusal, UnixMillis, limits, msg};
+
+use crate::{
+    base::{
+        check::{self, check_text, required},
+        record::{Fact, Value},
+        step::Stop,
+    },
+    field::device::{
+        append, enter, facts, finding_fact, history, looked, own,
+        row::{ClockOffset, DockDevice, Place, What},
+        write, wrong_place,
+    },
+    item::{loss::LOSSES, refuse_quarantined, sealed},
+    registers::{access::within_unit, decision::Decision},
+    rulebook::in_force,
+};
+
+/// A larger clock offset is a finding. No profile sets this value yet.
+const CLOCK_OFFSET_MS_MAX: u64 = 60_000;
+
+/// Asks to delete from a device the files that these items were made of.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct ClearDevice {
+    #[n(0)]
+    pub device: DeviceId,
+    /// The station's name for the docking.
+    #[n(1)]
+    pub docking: String,
+    #[n(2)]
+    pub items: Vec<ItemId>,
+}
+
+/// Says what became of the files of a docking, once the station has sent all that it copied.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct FinishDocking {
+    #[n(0)]
+    pub device: DeviceId,
+    #[n(1)]
+    pub docking: String,
+    /// When the docking began, by the station's clock.
+    #[n(2)]
+    pub docked_at: UnixMillis,
+    /// Recordings that the station could not take.
+    #[n(3)]
+    pub un_ingested: u64,
+    /// Files that it deleted; none where a power cut took the count.
+    #[n(4)]
+    pub deleted: Option<u64>,
+}
+
+/// Records the check at docking. Times that the device gave stay as they are; the offset only explains them.
+pub(crate) fn dock(decision: &mut Decision<'_>, command: &DockDevice) -> Result<RecordSeq, Stop> {
+    let who = decision.authorize(Act::DeviceDock)?;
+    let docking = &command.docking;
+    if docking.battery_percent.is_some_and(|percent| percent > 100) {
+        return Err(Refusal::invalid(msg!("device-battery-out-of-range")).into());
+    }
+    let (device, mut row) = own(decision, &who, &command.device)?;
+    let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceCheck)?;
+    if docking.offset_ms.is_some() {
+        required(msg!("the-device-clock-reference"), &docking.against, &rule)?;
+    }
+    for text in docking.at_station.iter().flat_map(|said| [&said.id, &said.bay, &docking.against]) {
+        check_text(Message::term("docking"), text)?;
+    }
+    let docked_at = docking.at_station.as_ref().and_then(|said| said.at);
+    let was_seen = docking.at_station.as_ref().is_none_or(|said| said.via_folder.is_none());
+    let is_current = was_seen && is_current(decision, &command.device, docked_at)?;
+    if is_current {
+        looked(decision, &command.device, &mut row, (docking.un_ingested, None), &rule)?;
+    }
+    let mut findings = Vec::new();
+    if docking.offset_ms.is_some_and(|offset_ms| offset_ms.unsigned_abs() > CLOCK_OFFSET_MS_MAX) {
+        findings.push("CLOCK_OFFSET".to_owned());
+    }
+    if docking.shows_time == Some(false) {
+        findings.push("TIME_NOT_SHOWN".to_owned());
+    }
+    let mut facts = facts(&command.device, &device);
+    facts.extend(docking.offset_ms.map(|offset_ms| (Fact::ClockOffset, offset_ms.to_string().into())));
+    facts.insert(Fact::UnIngested, docking.un_ingested.into());
+    finding_fact(&mut facts, &findings);
+    if is_current {
+        row.clock = docking.offset_ms.map(|offset_ms| ClockOffset {
+            offset_ms,
+            measured_at: decision.wall,
+            against: docking.against.clone(),
+            entry: row.entries,
+        });
+    }
+    append(decision, &command.device, &mut row, (Some(who.id), What::Docked(docking.clone())), None, findings);
+    write(decision.rows, &command.device, &row);
+    Ok(decision.record(Act::DeviceDock, &rule, Vec::new(), facts))
+}
+
+/// The record comes before the deletion, so that no file goes without one. It stands in the history of each item.
+pub(crate) fn clear(decision: &mut Decision<'_>, command: &ClearDevice) -> Result<RecordSeq, Stop> {
+    let station = decision.authorize(Act::DeviceClear)?;
+    check_text(Message::term("docking"), &command.docking)?;
+    let (device, row) = own(decision, &station, &command.device)?;
+    let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceCheck)?;
+    if !(1..=limits::BATCH_ITEMS_MAX).contains(&command.items.len()) {
+        return Err(Refusal::invalid(msg!("clearing-item-count", max = limits::BATCH_ITEMS_MAX)).into());
+    }
+    if matches!(row.place, Place::Sealed(..)) {
+        return Err(wrong_place(&command.device, &row, msg!("clearing-device-sealed"), "B10").into());
+    }
+    for id in &command.items {
+        let item = sealed(&*decision.rows, *id)?;
+        within_unit(&station, &item.description.unit)?;
+        refuse_quarantined(*id, &item)?;
+        if LOSSES.read(&*decision.rows, id)?.is_some() {
+            let (message, remedy) = (msg!("item-bytes-lost", item = id), msg!("hint-recover-from-this-file"));
+            return Err(Refusal::new(Reason::WrongState, "G1", message, remedy).into());
+        }
+    }
+    let mut facts = facts(&command.device, &device);
+    facts.insert(Fact::Count, (command.items.len() as u64).into());
+    facts.extend(form(&command.docking, None));
+    Ok(decision.record(Act::DeviceClear, &rule, command.items.clone(), facts))
+}
+
+pub(crate) fn finish(decision: &mut Decision<'_>, command: &FinishDocking) -> Result<RecordSeq, Stop> {
+    let station = decision.authorize(Act::DeviceFinishDocking)?;
+    check_text(Message::term("docking"), &command.docking)?;
+    let (device, mut row) = own(decision, &station, &command.device)?;
+    let rule = in_force::rule_of(decision.rows, &device.unit, Topic::DeviceCheck)?;
+    if is_current(decision, &command.device, Some(command.docked_at))? {
+        looked(decision, &command.device, &mut row, (command.un_ingested, None), &rule)?;
+    }
+    let mut facts = facts(&command.device, &device);
+    facts.insert(Fact::UnIngested, command.un_ingested.into());
+    facts.extend(form(&command.docking, command.deleted));
+    let what = What::DockingFinished(command.docking.clone(), command.un_ingested, command.deleted);
+    enter(decision, &command.device, &mut row, Some(station.id), what);
+    write(decision.rows, &command.device, &row);
+    Ok(decision.record(Act::DeviceFinishDocking, &rule, Vec::new(), facts))
+}
+
+/// Whether a docking is the newest word on what the device holds.
+fn is_current(decision: &Decision<'_>, id: &DeviceId, docked_at: Option<UnixMillis>) -> Result<bool, Stop> {
+    match docked_at.filter(|_| decision.rules.knows_stations()) {
+        Some(at) => Ok(!history::has_news_since(&*decision.rows, id, at)?),
+        None => Ok(true),
+    }
+}
+
+fn form(docking: &str, deleted: Option<u64>) -> Option<(Fact, Value)> {
+    let lines = [("docking", Some(docking.to_owned())), ("deleted", deleted.map(|count| count.to_string()))];
+    let lines = lines.into_iter().filter_map(|(name, text)| Some((name.to_owned(), text?))).collect();
+    check::form(&lines).map(|form| (Fact::Form, form.into()))
+}

@@ -1,0 +1,54 @@
+//! Important marks 重点文件, which officers set on the camera. A mark is a finding, and asks the head of the unit whether
+//! the footage must be kept longer. It sets no retention, because the regulations name the reasons for that. But the item
+//! is not disposed of until the head has answered.
+
+use strongroom_types::{
+    ItemId, Reason, RecordSeq, Refusal,
+    media_facts::Finding,
+    msg,
+    rows::{RowError, Rows, Table},
+};
+
+use crate::{
+    base::step::Stop,
+    field::notice,
+    item::{Description, ItemRow},
+    registers::decision::Decision,
+};
+
+/// The notices of marks that wait for an answer.
+pub(super) const OPEN_MARKS: Table<ItemId, RecordSeq> = Table::new(132, "open_marks");
+/// The finding of such a notice.
+pub const FINDING: &str = Finding::Marked.name();
+
+/// Whether a sender brings a mark.
+pub(crate) fn is_on(said: &Description) -> bool {
+    said.findings().any(|finding| finding == Finding::Marked)
+}
+
+/// Whether a sender has brought a mark for this item before.
+pub(crate) fn is_set(item: &ItemRow) -> bool {
+    item.findings.iter().any(|finding| finding == FINDING)
+}
+
+/// Marks the item and asks the head. The record that is appended next is the cause.
+pub(crate) fn set(decision: &mut Decision<'_>, (id, item): (ItemId, &mut ItemRow)) -> Result<(), Stop> {
+    let seq = decision.next_seq();
+    if !is_set(item) {
+        item.findings.push(FINDING.to_owned());
+    }
+    OPEN_MARKS.write(decision.rows, &id, &seq);
+    notice::give_of_item(decision, (id, &item.description), FINDING)
+}
+
+/// The notice about the item's mark, while it waits for an answer.
+pub(crate) fn open(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<RecordSeq>, RowError> {
+    OPEN_MARKS.read(rows, &item)
+}
+
+/// Refuses to end an item whose mark waits for an answer.
+pub(crate) fn refuse_open(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<(), Stop> {
+    let Some(notice) = open(rows, item)? else { return Ok(()) };
+    let (message, remedy) = (msg!("mark-not-answered", item, notice), msg!("hint-answer-mark"));
+    Err(Refusal::new(Reason::RetentionActive, "G7", message, remedy).into())
+}

@@ -1,0 +1,152 @@
+//! Ingest stations: what is decided stands in `custody::field::station` and `custody::field::device::docking`.
+
+use strongroom_custody::{
+    base::{rules::Rules, step::Stop},
+    field::{
+        device::{
+            self,
+            docking::{ClearDevice, FinishDocking},
+            numbers,
+            row::Place,
+        },
+        station::{self, Concern, ReportStation, StationRow},
+    },
+    registers::{access::within_unit, equipment::DEVICES, unit},
+    search,
+};
+use strongroom_profile::{act::Act, equipment::DeviceType};
+use strongroom_proto::{
+    convert,
+    station::{
+        BayTrouble, ClearDeviceRequest, FinishDockingRequest, ListRosterRequest, ListRosterResponse,
+        ListStationsRequest, ListStationsResponse, ListUndockedRequest, ListUndockedResponse, ReportStationRequest,
+        RosterDevice, Station, StationReport, UndockedCamera, station_service_server::StationService,
+    },
+    typed,
+};
+use strongroom_types::{Refusal, UnitId};
+
+use super::{
+    page::Page,
+    service::service,
+    wire::{items, text, texts},
+};
+use crate::edge::ReadContext;
+
+service! { StationService, caller, asked;
+    list_roster(ListRosterRequest) => caller.look(Act::StationRoster, asked, roster).await?;
+    clear_device(ClearDeviceRequest) records ClearDevice {
+        device: convert::parsed("device_id", &asked.device_id)?,
+        docking: asked.docking_id,
+        items: items(&asked.item_ids)?,
+    };
+    finish_docking(FinishDockingRequest) records FinishDocking {
+        device: convert::parsed("device_id", &asked.device_id)?,
+        docking: asked.docking_id,
+        docked_at: convert::instant("station_time_unix_ms", asked.station_time_unix_ms)?,
+        un_ingested: asked.un_ingested,
+        deleted: asked.deleted,
+    };
+    report_station(ReportStationRequest) => {
+        caller.submit(Box::new(report(convert::required("report", asked.report)?)?)).await?;
+        Response {}
+    };
+    list_stations(ListStationsRequest) => caller.look(Act::StationList, asked, list).await?;
+    list_undocked(ListUndockedRequest) => caller.look(Act::StationList, asked, undocked).await?;
+}
+
+fn report(sent: StationReport) -> Result<ReportStation, Refusal> {
+    Ok(ReportStation {
+        unit: convert::parsed("report.unit_id", &sent.unit_id)?,
+        equipment: convert::optional_parsed("report.equipment", &sent.equipment)?,
+        version: sent.version,
+        clock_offset_ms: sent.clock_offset_ms,
+        room_bytes: sent.room_bytes,
+        room_hours: sent.room_hours,
+        backlog_files: sent.backlog_files,
+        backlog_bytes: sent.backlog_bytes,
+        backlog_age_ms: sent.backlog_age_ms,
+        troubles: sent.troubles.into_iter().map(|red| (red.bay, red.trouble)).collect(),
+    })
+}
+
+fn roster(look: &ReadContext<'_>, asked: ListRosterRequest) -> Result<ListRosterResponse, Stop> {
+    let unit: UnitId = convert::parsed("unit_id", &asked.unit_id)?;
+    within_unit(&look.principal, &unit)?;
+    // A station asks for this first. It keeps its footage until the cluster can take what it says of it.
+    strongroom_engine::rules::refuse_newer(Rules::read(look.rows)?.0, 4)?;
+    let unit = unit::current(look.rows, &unit)?.id;
+    let formers = unit::formers(look.rows, &unit)?;
+    let page = Page::of(asked.page_size, &asked.page_token);
+    let (devices, next_page_token) = page.fill(look.rows, &DEVICES, &(), |_, row| {
+        let (place, is_own) =
+            (device::custody(look.rows, &row.id)?.place, row.unit == unit || formers.contains(&row.unit));
+        // No station may take a suspected state secret, whichever unit it is of.
+        if !row.device_type.records() || !(is_own || matches!(place, Place::Sealed(..))) {
+            return Ok(None);
+        }
+        Ok(Some(RosterDevice {
+            device_id: row.id.to_string(),
+            numbers: texts(numbers::of(look.rows, &row.id)?),
+            holder: text(matches!(place, Place::Person(_)).then(|| place.holder())),
+            sealed: matches!(place, Place::Sealed(..)),
+        }))
+    })?;
+    Ok(ListRosterResponse { devices, next_page_token, now_unix_ms: look.node.system.clock.wall().0 })
+}
+
+fn list(look: &ReadContext<'_>, asked: ListStationsRequest) -> Result<ListStationsResponse, Stop> {
+    let (units, now) = (units(look, &asked.unit_id)?, look.now()?);
+    let mut rows = station::in_service(look.rows)?;
+    rows.retain(|row| units.contains(&row.report.unit));
+    let worst = |row: &StationRow| row.concerns(now).first().map(|(concern, _)| *concern);
+    rows.sort_by_cached_key(|row| (worst(row).is_none(), worst(row)));
+    Ok(ListStationsResponse { stations: rows.into_iter().map(|row| shown(look, row)).collect::<Result<_, _>>()? })
+}
+
+fn shown(look: &ReadContext<'_>, row: StationRow) -> Result<Station, Stop> {
+    let (kinds, concerns): (Vec<_>, Vec<_>) = row.concerns(look.now()?).into_iter().unzip();
+    let report = row.report;
+    let equipment = report.equipment.map(|id| DEVICES.read(look.rows, &id)).transpose()?.flatten();
+    let equipment = equipment.filter(|one| one.device_type == DeviceType::CollectionStation && one.unit == report.unit);
+    Ok(Station {
+        station: row.station.to_string(),
+        heard_unix_ms: row.heard_at.0,
+        concerns: typed::english(&concerns),
+        concerns_typed: typed::all(&concerns),
+        concern_kinds: texts(kinds.into_iter().map(Concern::name)),
+        report: Some(StationReport {
+            unit_id: report.unit.to_string(),
+            equipment: text(equipment.map(|one| one.id)),
+            version: report.version,
+            clock_offset_ms: report.clock_offset_ms,
+            room_bytes: report.room_bytes,
+            room_hours: report.room_hours,
+            backlog_files: report.backlog_files,
+            backlog_bytes: report.backlog_bytes,
+            backlog_age_ms: report.backlog_age_ms,
+            troubles: report.troubles.into_iter().map(|(bay, trouble)| BayTrouble { bay, trouble }).collect(),
+        }),
+    })
+}
+
+fn undocked(look: &ReadContext<'_>, asked: ListUndockedRequest) -> Result<ListUndockedResponse, Stop> {
+    let (mut units, now) = (units(look, &asked.unit_id)?, look.now()?);
+    let served = station::served(look.rows, &station::in_service(look.rows)?)?;
+    units.retain(|unit| served.contains(unit));
+    let page = Page::of(asked.page_size, &asked.page_token);
+    let (cameras, next_page_token) = page.fill(look.rows, &DEVICES, &(), |_, row| {
+        let found = units.contains(&row.unit).then(|| station::undocked(look.rows, &row, now)).transpose()?.flatten();
+        Ok(found.map(|(holder, since)| UndockedCamera {
+            device_id: row.id.to_string(),
+            unit_id: row.unit.to_string(),
+            holder: holder.to_string(),
+            since_unix_ms: since.0,
+        }))
+    })?;
+    Ok(ListUndockedResponse { cameras, next_page_token })
+}
+
+fn units(look: &ReadContext<'_>, unit_id: &str) -> Result<Vec<UnitId>, Stop> {
+    search::units(look.rows, &look.principal, convert::optional_parsed("unit_id", unit_id)?.as_ref())
+}
