@@ -18,7 +18,7 @@ const MENU: [&[(&[&str], &str, &str)]; 5] = [
         (&["/cases", "/case"], "案件", "Cases"),
         (&["/requests", "/copy", "/copying", "/lists"], "申请", "Requests"),
     ],
-    &[(&["/devices", "/device"], "设备", "Devices"), (&["/upload"], "上传", "Upload")],
+    &[(&["/devices", "/device", "/stations"], "设备", "Devices"), (&["/upload"], "上传", "Upload")],
     &[
         (&["/holds", "/hold"], "暂缓销毁", "Holds"),
         (&["/disposals", "/due", "/corrections", "/removals", "/quarantine", "/losses"], "保存与销毁", "Retention"),

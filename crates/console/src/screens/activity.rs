@@ -4,6 +4,7 @@ mod change;
 mod explain;
 mod label;
 mod notice;
+mod proposed;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,6 +26,8 @@ use crate::{pick, time, url};
 routes! {
     Page "/activities" [ActivityShow] list;
     Form "/activities/new" [ActivityOpen] change::open;
+    Page "/activities/proposed" [ActivityOpen] proposed::list;
+    Form "/activities/confirm" [ActivityOpen] proposed::confirm;
     Form "/activities/attach" [ActivityAttach] change::attach;
     Page "/activity/{id}" [ActivityShow] show;
     Form "/activity/{id}/moment" [ActivityMoment] change::moment;
@@ -42,8 +45,11 @@ routes! {
     Form "/notices/{number}" [NoticeAcknowledge] notice::acknowledge;
 }
 
-const TABS: &[(&str, &str, &str)] =
-    &[("/activities", "执法活动", "Activities"), ("/notices", "给负责人的提示", "Notices to heads")];
+const TABS: &[(&str, &str, &str)] = &[
+    ("/activities", "执法活动", "Activities"),
+    ("/activities/proposed", "待确认的录像", "Recordings to confirm"),
+    ("/notices", "给负责人的提示", "Notices to heads"),
+];
 
 async fn list(v: &Visit) -> Answer {
     let (with_gaps, overdue) = (v.get("only") == "gaps", v.get("only") == "overdue");

@@ -1,6 +1,7 @@
 //! 设备: who has what, what was not collected, and the register of each device.
 
 mod change;
+mod station;
 
 use maud::{Markup, html};
 use strongroom_profile::act::Act;
@@ -24,6 +25,7 @@ routes! {
     Page "/devices" [DeviceLedger] list;
     Page "/devices/out" [DeviceLedger] uncollected;
     Page "/devices/provision" [DeviceLedger] provision;
+    Page "/stations" [StationList] station::list;
     Form "/devices/new" [DeviceAdd] change::add;
     Page "/device/{id}" [DeviceLedger] show;
     Form "/device/{id}/issue" [DeviceIssue] change::issue;
@@ -38,6 +40,7 @@ routes! {
     Form "/device/{id}/seal" [SecretSealDevice] change::seal;
     Form "/device/{id}/restore" [DeviceRestore] change::restore;
     Form "/device/{id}/check" [DeviceDock] change::check;
+    Form "/device/{id}/numbers" [DeviceNumber] change::numbers;
     Form "/device/{id}/correct" [DeviceCorrect] change::correct;
 }
 
@@ -45,6 +48,7 @@ const TABS: &[(&str, &str, &str)] = &[
     ("/devices", "全部设备", "All devices"),
     ("/devices/out", "尚未收回", "Not collected"),
     ("/devices/provision", "配备情况", "Provision"),
+    ("/stations", "采集站", "Stations"),
 ];
 
 /// Entries of a register on one page.
@@ -120,6 +124,7 @@ async fn show(v: &Visit) -> Answer {
         .fact(v.t("品牌型号", "Model"), &one.brand_model)
         .fact(v.t("单位", "Unit"), v.unit(&one.unit_id))
         .fact(v.t("资产编号", "Asset number"), &one.asset_no)
+        .fact(v.t("机内编号", "Known to stations as"), v.join(one.numbers.clone()))
         .fact(v.t("配件", "Accessories"), &one.accessories)
         .fact(v.t("专管人", "Custodian"), &one.custodian)
         .fact(v.t("时钟偏差", "Clock is off by"), offset.unwrap_or_default())
@@ -135,6 +140,7 @@ async fn show(v: &Visit) -> Answer {
                 (parts::button(v, &url::address("/items", &[("device", &one.device_id)]), v.t("查看资料", "Its items")))
                 @if !["lost", "sealed"].contains(&one.place.as_str()) {
                     (button("check", "登记检查", "Record a check"))
+                            (button("numbers", "登记机内编号", "Enter its numbers"))
                     @if reports { (button("fault", "报告故障", "Report a fault")) (button("loss", "报告遗失", "Report it lost")) }
                     (button("seal", "涉密封存", "Seal as secret"))
                 }

@@ -10,16 +10,13 @@ use super::{back, form_about, read};
 use crate::form::{Choices, Field, Form};
 use crate::parts::matter::{self, address_of};
 use crate::parts::{self, Tone};
-use crate::reply::{Answer, Page};
+use crate::reply::{Answer, Page, Stop};
 use crate::visit::Visit;
 use crate::{pick, time};
 
 pub(super) async fn open(v: &Visit) -> Answer {
-    // Whoever opened one before need not type the number of their certificate again.
-    let request = ListActivitiesRequest { person: v.me.name.clone(), page_size: 1, ..Default::default() };
-    let last = v.ask(request).await?.reports.pop().and_then(|report| report.activity).unwrap_or_default();
-    let officers = last.officers.into_iter().filter(|officer| officer.name == v.me.name).collect();
-    let number = format!("{}-{}", time::written(v.now().0, "%Y%m%d-%H%M%S"), v.me.name);
+    let officers = last(v).await?.officers.into_iter().filter(|officer| officer.name == v.me.name).collect();
+    let number = number(v, v.now().0);
     Form::new(v.t("登记执法活动", "Open an activity"), "/activities")
         .field(pick::unit(v))
         .fields(fields(v, &Activity { officers, started_unix_ms: v.now().0, ..Default::default() }))
@@ -28,7 +25,23 @@ pub(super) async fn open(v: &Visit) -> Answer {
             "If its recordings were uploaded under a number, give that one.",
         )))
         .filled(v)?;
-    let activity = Activity {
+    v.ask(OpenActivityRequest { activity: Some(given(v)?), ..Default::default() }).await?;
+    v.done(&address_of("activity", &v.text("activity")))
+}
+
+/// The person's newest activity, so that they need not type the number of their certificate again.
+pub(super) async fn last(v: &Visit) -> Result<Activity, Stop> {
+    let request = ListActivitiesRequest { person: v.me.name.clone(), page_size: 1, ..Default::default() };
+    Ok(v.ask(request).await?.reports.pop().and_then(|report| report.activity).unwrap_or_default())
+}
+
+pub(super) fn number(v: &Visit, at_ms: i64) -> String {
+    format!("{}-{}", time::written(at_ms, "%Y%m%d-%H%M%S"), v.me.name)
+}
+
+/// The activity of a form that has its [`fields`], its number and its unit.
+pub(super) fn given(v: &Visit) -> Result<Activity, Stop> {
+    Ok(Activity {
         activity_id: v.text("activity"),
         unit_id: v.text("unit"),
         kind: v.text("kind"),
@@ -38,9 +51,7 @@ pub(super) async fn open(v: &Visit) -> Answer {
         matter: v.text("matter"),
         party: v.text("party"),
         ..Default::default()
-    };
-    v.ask(OpenActivityRequest { activity: Some(activity), ..Default::default() }).await?;
-    v.done(&address_of("activity", &v.text("activity")))
+    })
 }
 
 /// Corrects what differs from the form as it was shown, so that a colleague's newer correction stays.
@@ -90,7 +101,7 @@ pub(super) async fn correct(v: &Visit) -> Answer {
     v.done(&back(v))
 }
 
-fn fields(v: &Visit, one: &Activity) -> Vec<Field> {
+pub(super) fn fields(v: &Visit, one: &Activity) -> Vec<Field> {
     let (label, kinds) = (v.t("类型", "Kind"), v.words(Of::Activity));
     let is_listed = kinds.iter().any(|(code, _)| one.kind.is_empty() || *code == one.kind);
     let nobody = ["无特定相对人", "身份不明", "拒不提供"].map(|words| (words.to_owned(), String::new())).into();

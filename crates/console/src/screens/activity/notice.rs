@@ -50,6 +50,10 @@ fn answer(v: &Visit, one: &Notice) -> Markup {
             (parts::button(v, &url::address(&format!("{about}/keep"), &[("code", &prompt.trigger)]), v.t("长期保存", "Keep without end")))
             (parts::button(v, &seen, v.t("不适用", "Does not apply")))
         } }
+        @else if one.finding == "MARKED_IMPORTANT" { .buttons {
+            (parts::button(v, &format!("{about}/keep"), v.t("长期保存", "Keep without end")))
+            (parts::button(v, &seen, v.t("阅知", "Acknowledge")))
+        } }
         @else { (parts::button(v, &seen, v.t("阅知", "Acknowledge"))) }
     }
 }

@@ -5,8 +5,8 @@ use strongroom_profile::{act::Act, equipment::DeviceType};
 use strongroom_proto::admin::{AddDeviceRequest, Device};
 use strongroom_proto::device::{
     AnswerOfferRequest, ConfirmFaultRequest, CorrectEntryRequest, DockDeviceRequest, HandOverDeviceRequest,
-    IssueDeviceRequest, ReportFaultRequest, ReportLossRequest, RestoreDeviceRequest, ReturnDeviceRequest,
-    SendToRepairRequest,
+    IssueDeviceRequest, NumberDeviceRequest, ReportFaultRequest, ReportLossRequest, RestoreDeviceRequest,
+    ReturnDeviceRequest, SendToRepairRequest,
 };
 use strongroom_proto::secret::SealDeviceRequest;
 use strongroom_types::Role;
@@ -212,6 +212,20 @@ pub(super) async fn check(v: &Visit) -> Answer {
         ..Default::default()
     })
     .await?;
+    v.done(&back(v))
+}
+
+pub(super) async fn numbers(v: &Visit) -> Answer {
+    let field =
+        Field::area("numbers", v.t("机内编号", "Its numbers")).optional().preset(read(v).await?.numbers.join("\n"));
+    form(v, v.t("登记机内编号", "Enter its numbers"))
+        .field(field.hint(v.t(
+            "每行一个：文件名中的设备号、序列号或存储卡卷标。采集站凭这些编号认出设备；与设备编号相同的不必填写。",
+            "One a line: the number in its files' names, its serial number or its card's label. Stations know it by these, and by its register number.",
+        )))
+        .filled(v)?;
+    let numbers = v.get("numbers").lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect();
+    v.ask(NumberDeviceRequest { device_id: v.text("id"), numbers, ..Default::default() }).await?;
     v.done(&back(v))
 }
 

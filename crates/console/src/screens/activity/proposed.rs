@@ -1,0 +1,158 @@
+//! The next morning: an officer's recordings, grouped into visits. One form makes a visit an activity and labels its items.
+
+use std::collections::BTreeSet;
+
+use maud::{Markup, html};
+use strongroom_profile::words::Of;
+use strongroom_proto::activity::{
+    Activity, AttachItemRequest, ListVisitsRequest, Officer, OpenActivityRequest, ProposedVisit, SetMomentRequest,
+    ShowActivityRequest,
+};
+use strongroom_proto::catalog::{Item, LabelItemRequest};
+use strongroom_types::Reason;
+
+use super::change;
+use crate::form::{Field, Form};
+use crate::parts::matter::{self, address_of, named, table, two_lines};
+use crate::parts::{self, Tone, cells};
+use crate::reply::{Answer, Page, Stop};
+use crate::visit::Visit;
+use crate::words::t;
+use crate::{pick, time, url};
+
+const LIST: &str = "/activities/proposed";
+
+pub(super) async fn list(v: &Visit) -> Answer {
+    let listed = v.ask(ListVisitsRequest {}).await?;
+    let visits = table(v, "时间|时长|录像|同一时段的活动|", "When|Length|Recordings|Activity at that time|");
+    Page::new(v.t("待确认的录像", "Recordings to confirm")).show(html! {
+        (matter::tabs(v, super::TABS))
+        .box {
+            (visits.numbers(&[1]).rows(listed.visits.iter().map(|visit| row(v, visit))).show(v.t(
+                "没有待确认的录像。您近 7 天摄录、尚未归入执法活动的录像，会按时间分组列在这里。",
+                "Nothing to confirm. Your recordings of the last seven days that have no activity are listed here, grouped by time.",
+            )))
+        }
+        @if listed.cut { (parts::note(Tone::Plain, v.lang.say(&strongroom_types::msg!("visits-cut")))) }
+    })
+}
+
+fn row(v: &Visit, visit: &ProposedVisit) -> Vec<Markup> {
+    let (start, is_new) = (visit.start_unix_ms, visit.activity_id.is_empty());
+    let activity = if is_new { change::number(v, start) } else { visit.activity_id.clone() };
+    // A form holds whole seconds, and the activity has to cover its recordings.
+    let [started, ended] = [start, visit.end_unix_ms.saturating_add(999)].map(time::full);
+    let items: Vec<_> = visit.item_ids.iter().map(hex::encode).collect();
+    let mut query =
+        vec![("activity", &*activity), ("unit", &*visit.unit_id), ("started_at", &*started), ("ended_at", &*ended)];
+    query.extend(items.iter().map(|item| ("item", item.as_str())));
+    let count = html! {
+        (t!(v, "{} 段", "{}", items.len())) " "
+        @if visit.marked { (parts::tag(Tone::Amber, v.t("重点文件", "marked as important"))) }
+    };
+    let words =
+        if is_new { v.t("确认并标注", "Confirm and label") } else { v.t("归入并标注", "Attach and label") };
+    cells![
+        html! { (time::at(v, start)) " – " (time::written(visit.end_unix_ms, "%H:%M")) },
+        time::recorded(v, start, visit.end_unix_ms, ""),
+        two_lines(count, v.join(visit.device_ids.clone())),
+        named(v, "activity", &visit.activity_id),
+        parts::main_button(v, &url::address("/activities/confirm", &query), words),
+    ]
+}
+
+/// It makes several calls. Each is left out where it was made, so a form that broke off can be sent again.
+pub(super) async fn confirm(v: &Visit) -> Answer {
+    let title = v.t("确认并标注", "Confirm and label");
+    let (items, known) = (pick::items(v, title).await?, known(v).await?);
+    let form = Form::new(title, LIST).about(parts::items(v, &items));
+    let form = match &known {
+        Some(one) => form.about(html! { (v.t("归入：", "They go to: ")) (parts::link(v, &address_of("activity", &one.activity_id), &super::title(v, one))) }),
+        None => form.fields(change::fields(v, &like_the_last(v).await?)),
+    };
+    let needs_end = known.as_ref().is_none_or(|one| one.moments.iter().all(|moment| moment.name != "activity_ended"));
+    let missing: BTreeSet<_> = items.iter().flat_map(|item| &item.labels_missing).collect();
+    let asked = missing.into_iter().filter(|name| from_activity(name, &Activity::default()).is_none());
+    form.fields(needs_end.then(|| Field::time("ended_at", v.t("结束时间", "Ended at"))))
+        .fields(asked.map(|name| Field::text(&format!("label.{name}"), &v.word(Of::Label, name))))
+        .filled(v)?;
+
+    // Which calls are left differs from one sending to the next, so their keys do not go by their order.
+    let (base, activity_id) = (v.call_key(), v.text("activity"));
+    let key = |call: &str| format!("{base}-{call}");
+    let ended_ms = needs_end.then(|| v.instant("ended_at")).transpose()?;
+    let activity = match known {
+        Some(one) => one,
+        None => {
+            let activity = Some(change::given(v)?);
+            v.ask(OpenActivityRequest { idempotency_key: key("open"), activity }).await?;
+            change::given(v)?
+        }
+    };
+    if let Some(at_unix_ms) = ended_ms {
+        let (idempotency_key, moment) = (key("end"), "activity_ended".to_owned());
+        v.ask(SetMomentRequest {
+            idempotency_key,
+            activity_id: activity_id.clone(),
+            moment,
+            at_unix_ms,
+            ..Default::default()
+        })
+        .await?;
+    }
+    for (index, item) in items.iter().enumerate() {
+        label(v, item, &activity, &key(&index.to_string())).await?;
+        if !item.activity_ids.contains(&activity_id) {
+            let (idempotency_key, item_id) = (key(&index.to_string()), item.item_id.clone());
+            v.ask(AttachItemRequest {
+                idempotency_key,
+                activity_id: activity_id.clone(),
+                item_id,
+                ..Default::default()
+            })
+            .await?;
+        }
+    }
+    v.done(LIST)
+}
+
+async fn known(v: &Visit) -> Result<Option<Activity>, Stop> {
+    match v.ask(ShowActivityRequest { activity_id: v.text("activity") }).await {
+        Err(Stop::Failed(error)) if error.is(Reason::NotFound) => Ok(None),
+        shown => Ok(shown?.report.and_then(|report| report.activity)),
+    }
+}
+
+/// Officers mostly go out with the same colleague, for the same kind of work.
+async fn like_the_last(v: &Visit) -> Result<Activity, Stop> {
+    let Activity { kind, mut officers, .. } = change::last(v).await?;
+    if officers.is_empty() {
+        officers.push(Officer { name: v.me.name.clone(), certificate: String::new() });
+    }
+    officers.sort_by_key(|officer| officer.name != v.me.name);
+    Ok(Activity { kind, officers, ..Activity::default() })
+}
+
+/// Gives an item the labels that it lacks.
+async fn label(v: &Visit, item: &Item, activity: &Activity, key: &str) -> Result<(), Stop> {
+    for name in &item.labels_missing {
+        let value = match from_activity(name, activity) {
+            Some("") => v.word(Of::Activity, &activity.kind),
+            Some(value) => value.to_owned(),
+            None => v.text(&format!("label.{name}")),
+        };
+        let idempotency_key = crate::guard::digest([key, name]);
+        v.ask(LabelItemRequest { idempotency_key, item_id: item.item_id.clone(), name: name.clone(), value }).await?;
+    }
+    Ok(())
+}
+
+/// The labels that ask for what an activity says anyway. Where it names no matter, its kind stands in.
+fn from_activity<'a>(label: &str, activity: &'a Activity) -> Option<&'a str> {
+    match label {
+        "party" => Some(&activity.party),
+        "place" => Some(&activity.place),
+        "content" | "inspect_content" => Some(&activity.matter),
+        _ => None,
+    }
+}

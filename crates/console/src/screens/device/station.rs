@@ -1,0 +1,69 @@
+//! 采集站: how each station was when it last reported, and the cameras that stay away.
+
+use maud::{Markup, html};
+use strongroom_proto::station::{ListStationsRequest, ListUndockedRequest, Station};
+
+use crate::parts::matter::{self, named, table, two_lines};
+use crate::parts::{self, Tone, cells};
+use crate::reply::{Answer, Page};
+use crate::time;
+use crate::visit::Visit;
+use crate::words::t;
+
+pub(super) async fn list(v: &Visit) -> Answer {
+    let stations = v.ask(ListStationsRequest::default()).await?.stations;
+    let heads = table(v, "采集站|最近报告|待入库|暂存空间|情况", "Station|Last heard|Waiting|Room|To note");
+    let listed = heads.rows(stations.iter().map(|one| row(v, one))).show(v.t(
+        "还没有采集站报告过。采集站启动后会自动列在这里。",
+        "No station has reported. Each is listed here once it runs.",
+    ));
+    let undocked = if v.may_open("/devices") && !stations.is_empty() {
+        let (cameras, next) = v.page(ListUndockedRequest::default()).await?;
+        let rows = cameras.iter().map(|one| {
+            cells![
+                named(v, "device", &one.device_id),
+                v.unit(&one.unit_id),
+                parts::typed(&one.holder),
+                time::at(v, one.since_unix_ms)
+            ]
+        });
+        let cameras = table(v, "设备|单位|持有人|上次接入或发放", "Device|Unit|Holder|Last docked or issued")
+            .rows(rows)
+            .next(v, &next);
+        parts::section(
+            v.t("三天未接入的设备", "Cameras that were not docked for three days"),
+            cameras.show(v.t("没有。", "None.")),
+        )
+    } else {
+        html! {}
+    };
+    Page::new(v.t("采集站", "Stations")).show(html! { (matter::tabs(v, super::TABS)) .box { (listed) } (undocked) })
+}
+
+fn row(v: &Visit, one: &Station) -> Vec<Markup> {
+    let report = one.report.clone().unwrap_or_default();
+    let backlog = match report.backlog_files {
+        0 => html! { (v.t("无", "nothing")) },
+        files => two_lines(t!(v, "{} 个文件", "files: {}", parts::count(files)), parts::size(report.backlog_bytes)),
+    };
+    let days = report.room_hours.map(|hours| hours / 24).filter(|days| *days <= 365);
+    let concerns = html! {
+        @for (index, (kind, text)) in one.concern_kinds.iter().zip(&one.concerns).enumerate() {
+            div { (parts::tag(Tone::Amber, matter::said(v, "concern", kind))) (v.tell(text, one.concerns_typed.get(index))) }
+        }
+        @if one.concerns.is_empty() { (parts::tag(Tone::Green, v.t("未报告异常", "reports no trouble"))) }
+    };
+    cells![
+        two_lines(
+            parts::typed(&one.station),
+            html! { (v.unit(&report.unit_id)) " " (named(v, "device", &report.equipment)) }
+        ),
+        two_lines(time::at(v, one.heard_unix_ms), &report.version),
+        backlog,
+        two_lines(
+            parts::size(report.room_bytes),
+            days.map(|days| t!(v, "约 {days} 天", "about {days} days")).unwrap_or_default()
+        ),
+        concerns,
+    ]
+}
