@@ -15,6 +15,7 @@ mod peer;
 mod repair;
 mod report;
 mod stages;
+mod station;
 mod sums;
 mod sys;
 
@@ -74,6 +75,8 @@ enum Part {
     Package,
     /// Reading the facts of a large film, against its ingest. It needs ffmpeg. Only where it is named.
     Facts,
+    /// An ingest station against `ingest`, on a cluster of its own.
+    Station,
 }
 
 /// What this program does as a process of its own, so that a client's CPU time is apart from the bench's.
@@ -129,7 +132,10 @@ fn measure(arguments: &Arguments) -> Result<()> {
     if arguments.only.contains(&Part::Facts) {
         facts::measure(&binary)?;
     }
-    if arguments.only == [Part::Seals] || arguments.only == [Part::Facts] {
+    if is_asked(Part::Station) {
+        station::measure(&binary, scale)?;
+    }
+    if matches!(arguments.only[..], [Part::Seals | Part::Facts | Part::Station]) {
         return Ok(());
     }
     if is_asked(Part::Stages) || is_asked(Part::Repair) {

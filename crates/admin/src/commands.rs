@@ -10,6 +10,7 @@ mod identity;
 mod node;
 mod pki;
 mod recovery;
+mod station;
 mod witness;
 
 use clap::Subcommand;
@@ -32,6 +33,9 @@ pub enum Setup {
     /// The web console 证据库房, for people who do not use a terminal
     #[command(subcommand)]
     Console(console::Console),
+    /// The ingest station 采集工作站: takes footage from docked cameras and watched folders
+    #[command(subcommand)]
+    Station(station::Station),
     /// Keys and certificates
     #[command(subcommand)]
     Pki(pki::Pki),
@@ -51,6 +55,7 @@ impl Setup {
             Self::Dev(command) => on_one_thread(command.run(globals)),
             Self::Node(command) => command.run(globals),
             Self::Console(command) => on_threads(command.run(globals)),
+            Self::Station(command) => command.run(globals),
             Self::Pki(command) => command.run(globals),
             Self::Recovery(command) => command.run(globals),
             Self::Identity(command) => command.run(globals),

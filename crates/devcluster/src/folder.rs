@@ -4,6 +4,7 @@
 //!  D/dev.toml context.toml genesis.cbor policy.tlog-policy
 //!  D/pki/{client-ca,peer-ca}.{pem,key}      D/identities/NAME.{pem,key}      D/recovery-shares/share-N.txt
 //!  D/nodes/nN/{node.toml,tls/,keys/,data/,disk0/,node.log,pid}      D/consoles/NAME/{port,console.log,pid}
+//!  D/station/{station.toml,bays/,state/,station.log,pid}
 //! ```
 
 use std::path::{Path, PathBuf};

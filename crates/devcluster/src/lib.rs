@@ -13,6 +13,7 @@ pub mod ports;
 pub mod process;
 pub mod samples;
 pub mod start;
+pub mod station;
 pub mod tamper;
 
 mod sys;

@@ -20,7 +20,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const EXEC_TIMEOUT: Duration = Duration::from_secs(30);
 const PID_FILE: &str = "pid";
 
-/// A node or a console.
+/// A node, a console or a station.
 pub trait Process {
     fn name(&self) -> &str;
     /// Where it runs, and where its process id is kept.

@@ -1,5 +1,5 @@
 //! A made-up week of a squad, for visitors of a trial cluster with the built-in profile: activities with footage, two cases, a
-//! hold, and requests at each step. All of it goes through the calls that people use. No name in it is of a real person.
+//! hold, requests at each step, and a station with a camera and a stick in its bays. All of it goes through the calls that people use. No name in it is of a real person.
 
 use std::collections::BTreeMap;
 
@@ -9,6 +9,7 @@ use strongroom_client::{Client, Context, Failure};
 use strongroom_proto::activity::{Activity, Officer, OpenActivityRequest, SetMomentRequest};
 use strongroom_proto::admin::{AddDeviceRequest, Device};
 use strongroom_proto::case::{BindCaseRequest, OpenCaseRequest};
+use strongroom_proto::device::{AnswerOfferRequest, IssueDeviceRequest};
 use strongroom_proto::hold::{PlaceHoldRequest, Scope};
 use strongroom_proto::ingest::{IngestOriginalRequest, OriginalDescription};
 use strongroom_proto::request::{Act, SubmitRequestRequest};
@@ -17,6 +18,7 @@ use strongroom_types::{UnixMillis, msg, with_causes};
 use super::create::UNIT;
 use super::folder::DevFolder;
 use super::footage::{self, SMALL_SECONDS};
+use crate::station::{self, StationFolder};
 
 const HOUR_MS: i64 = 3_600_000;
 const CLIP_MS: i64 = 1000 * SMALL_SECONDS;
@@ -59,7 +61,20 @@ pub async fn add(cluster: &DevFolder) -> Result<(), Failure> {
     Client::connect(&context, Some("approver"))?.approve_request(approved).await?;
     request(&legal, Act::Copy, "行政复议答复，需提交现场勘验录像", &items[2]).await?;
     request(&Client::connect(&context, Some("inspector"))?, Act::View, "核查当事人对执法态度的投诉", &items[0]).await?;
-    Ok(())
+    dock(cluster, &context, &film).await
+}
+
+/// The recorder's camera, with a visit that waits to be confirmed, and somebody's own stick.
+async fn dock(cluster: &DevFolder, context: &Context, film: &Bytes) -> Result<(), Failure> {
+    let [device_id, to] = [OFFICERS[0].1, "recorder"].map(str::to_owned);
+    let issue = IssueDeviceRequest { device_id: device_id.clone(), to, ..Default::default() };
+    Client::connect(context, Some("custodian"))?.ask(issue).await?;
+    Client::connect(context, Some("recorder"))?.ask(AnswerOfferRequest { device_id, ..Default::default() }).await?;
+    // The film is the recorder's only if it begins after the hand-over, and its name has whole seconds.
+    let (start, station) = (clock::now()?.plus_ms(1000), StationFolder::of(cluster));
+    station.bring_up().await?;
+    station.dock(9, &[("家/DCIM/IMG_0001.mp4".to_owned(), film.to_vec())]).await?;
+    station.dock(8, &[(station::film_name(OFFICERS[0].1, start, 1, true), film.to_vec())]).await.map(drop)
 }
 
 /// One activity of the week with its two recordings. The last one still lacks a label, and has a gap.

@@ -7,6 +7,7 @@ pub mod clocks;
 pub mod cluster;
 pub mod crashes;
 pub mod damage;
+pub mod dock;
 pub mod healing;
 pub mod network;
 pub mod passkey;

@@ -35,11 +35,11 @@ const LAYERS: &[(&str, Layer)] = &[
     ("strongroom-metastore", Layer::At(6)),
     ("strongroom-client", Layer::At(6)),
     ("strongroom-forms", Layer::At(7)),
+    ("strongroom-station", Layer::At(7)),
     ("strongroom-verify", Layer::At(7)),
     ("strongroom-node", Layer::At(8)),
     ("strongroom-export", Layer::At(8)),
     ("strongroom-terminal", Layer::At(8)),
-    ("strongroom-station", Layer::At(9)),
     ("strongroom-console", Layer::At(9)),
     ("strongroom-bootstrap", Layer::At(9)),
     ("strongroom-cli", Layer::At(9)),
@@ -52,7 +52,8 @@ const LAYERS: &[(&str, Layer)] = &[
 ];
 
 /// Crates for the side of clients: they build without the rules and without a database.
-const CLIENT_SIDE: [&str; 7] = [
+const CLIENT_SIDE: [&str; 8] = [
+    "strongroom-station",
     "strongroom-i18n",
     "strongroom-client",
     "strongroom-forms",

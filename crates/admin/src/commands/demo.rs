@@ -7,17 +7,19 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, IsTerminal as _};
+use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
 use strongroom_bootstrap::clock;
-use strongroom_client::{Client, Context, CopiedOut, Failure, IngestOptions, IngestedItem, Original, Station, delete};
+use strongroom_client::ingest::receipt_in;
+use strongroom_client::{Client, Context, CopiedOut, Failure, ReceiptFacts, delete};
 use strongroom_devcluster::create::{self, Plan};
 use strongroom_devcluster::folder::DevFolder;
 use strongroom_devcluster::footage::{self, Recording};
 use strongroom_devcluster::process::{self, Signal};
+use strongroom_devcluster::station::{self, StationFolder};
 use strongroom_devcluster::{console, health, samples, start, tamper};
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_export::Package;
@@ -29,7 +31,7 @@ use strongroom_proto::request::{Act, SubmitRequestRequest};
 use strongroom_terminal::output::{Output, may_colour};
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::signals;
-use strongroom_types::{ErasureScheme, ItemId, MediaType, Message, Reason, RequestId, msg, with_causes};
+use strongroom_types::{ErasureScheme, ItemDigest, ItemId, Message, Reason, RequestId, msg, with_causes};
 use strongroom_verify::auditor::Auditor;
 use strongroom_verify::package::check_folder;
 use strongroom_verify::receipts;
@@ -102,10 +104,6 @@ impl Stage {
     fn cluster(&self) -> PathBuf {
         self.root.join("cluster")
     }
-
-    fn station(&self) -> Arc<Station> {
-        Arc::new(Station::new(self.root.join("station")))
-    }
 }
 
 impl Drop for Stage {
@@ -114,6 +112,7 @@ impl Drop for Stage {
             return;
         }
         if let Ok(cluster) = DevFolder::open(&self.cluster()) {
+            process::kill_now([StationFolder::of(&cluster)].into_iter());
             process::kill_now(console::all(&cluster));
             process::kill_now(cluster.nodes());
         }
@@ -132,7 +131,7 @@ struct Story<'a> {
     policy: String,
     step: u32,
     /// What was made and what became of it.
-    ingested: Vec<(Recording, IngestedItem)>,
+    ingested: Vec<(Recording, ReceiptFacts)>,
 }
 
 impl<'a> Story<'a> {
@@ -174,45 +173,45 @@ impl<'a> Story<'a> {
 
     async fn ingest_footage(&mut self) -> Result<(), Failure> {
         self.next(&msg!("demo-step-ingest"))?;
-        for number in 1..=RECORDINGS {
+        let station = StationFolder::of(&self.cluster);
+        station.bring_up().await?;
+        self.print(&format!("   {}\n", self.wall_screen()))?;
+        self.dock(1, 1..=RECORDINGS).await?;
+        self.say(&msg!("demo-receipts-verified"))
+    }
+
+    /// Docks a card with these recordings. Each is kept beside the stage with its receipt, to compare copies with.
+    async fn dock(&mut self, bay: u32, numbers: RangeInclusive<u32>) -> Result<(), Failure> {
+        let (station, mut recordings, mut files) = (StationFolder::of(&self.cluster), Vec::new(), Vec::new());
+        for number in numbers {
             let recording = footage::make(&self.stage.root.join("footage"), number, &clock::system()?)?;
             if number == 1 && !recording.is_video {
                 self.say(&msg!("demo-without-ffmpeg"))?;
             }
-            self.ingest(recording).await?;
+            files.push((station::film_name(create::DEVICE, recording.start, number, false), read(&recording.path)?));
+            recordings.push(recording);
         }
-        self.say(&msg!("demo-receipts-verified"))
+        let tile = station.dock(bay, &files).await?;
+        let told = msg!("demo-bay", bay, state = tile.words(), progress = tile.progress());
+        if let Some(trouble) = tile.troubles.first() {
+            return Err(Failure::failed(told).hint(Message::prose(format!("{}: {}", trouble.cause, trouble.detail))));
+        }
+        let verify = receipts::verifier(CustodyRecords, Some(self.policy.clone()));
+        for (recording, (name, bytes)) in recordings.into_iter().zip(files) {
+            let (folder, beside) = (station.receipts(), receipts::path_of(&recording.path));
+            let found = receipt_in(&folder, &ItemDigest::new(blake3::hash(&bytes).into()));
+            let copied = found.and_then(|receipt| fs::copy(receipt.ok_or(io::ErrorKind::NotFound)?, &beside));
+            copied.map_err(Failure::file("read", &folder))?;
+            let item = verify(&read(&beside)?).map_err(Failure::failed)?;
+            self.print(&format!("   {name}  {}  →  {}  #{}\n", short_size(item.size_bytes), item.item, item.record.0))?;
+            self.ingested.push((recording, item));
+        }
+        self.say(&told)
     }
 
-    async fn ingest(&mut self, recording: Recording) -> Result<(), Failure> {
-        let original = Original {
-            device: create::DEVICE.parse().expect("a name"),
-            unit: create::UNIT.parse().expect("a name"),
-            file_name: recording.path.file_name().unwrap_or_default().to_string_lossy().into_owned(),
-            file_name_bytes: None,
-            recorded_start: recording.start,
-            recorded_end: recording.end,
-            activity: None,
-            labels: BTreeMap::from([("place".to_owned(), "演示路口".to_owned())]),
-            media_type: Some(MediaType::Video),
-            device_proof: None,
-            derived: None,
-            facts: None,
-        };
-        let verify = receipts::verifier(CustodyRecords, Some(self.policy.clone()));
-        let item = self
-            .client("station")?
-            .ingest_file(&recording.path, &original, &IngestOptions::new(self.stage.station()), &verify, |_| {})
-            .await?;
-        self.print(&format!(
-            "   {}  {}  →  {}  #{}\n",
-            original.file_name,
-            short_size(item.size_bytes),
-            item.item,
-            item.record.0
-        ))?;
-        self.ingested.push((recording, item));
-        Ok(())
+    fn wall_screen(&self) -> String {
+        let wall = StationFolder::of(&self.cluster).wall().unwrap_or_default();
+        self.output.lang.pair(self.output.say(&msg!("label-wall-screen")), wall)
     }
 
     fn verify_offline(&mut self) -> Result<(), Failure> {
@@ -293,8 +292,7 @@ impl<'a> Story<'a> {
             process::end(node, Signal::Kill, KILL_TIMEOUT).await?;
         }
         self.print(&format!("   kill -9: {} ({LOST_DISTRICT})\n", names.join(" ")))?;
-        let recording = footage::make(&self.stage.root.join("footage"), RECORDINGS + 1, &clock::system()?)?;
-        self.ingest(recording).await?;
+        self.dock(2, RECORDINGS + 1..=RECORDINGS + 1).await?;
         for (index, folder) in [(0, "copy-old-item"), (self.ingested.len() - 1, "copy-new-item")] {
             let request = submit(&self.client("legal")?, self.ingested[index].1.item).await?;
             self.client("approver")?.approve_request(request).await?;
@@ -392,7 +390,8 @@ impl<'a> Story<'a> {
         console::bring_up(&self.cluster, &Passphrase::default().on_demand(self.output)).await?;
         let origin = console::origins(&self.cluster).into_iter().next().unwrap_or_default();
         self.print(&format!("   {origin}\n   {}\n", console::way_in(self.output.lang)))?;
-        self.say(&msg!("demo-console-people"))
+        self.say(&msg!("demo-console-people"))?;
+        self.print(&format!("   {}\n", self.wall_screen()))
     }
 
     fn end(&self, took: Duration) -> Result<(), Failure> {
@@ -444,7 +443,7 @@ impl<'a> Story<'a> {
         ))
     }
 
-    fn first(&self) -> (&Recording, &IngestedItem) {
+    fn first(&self) -> (&Recording, &ReceiptFacts) {
         let (recording, item) = self.ingested.first().expect("three recordings were ingested");
         (recording, item)
     }

@@ -12,6 +12,7 @@ use strongroom_devcluster::create::{self, Plan};
 use strongroom_devcluster::folder::{DevFolder, NodeFolder};
 use strongroom_devcluster::process::{self, Signal};
 use strongroom_devcluster::start::{UP_TIMEOUT, bring_up};
+use strongroom_devcluster::station::StationFolder;
 use strongroom_devcluster::{console, health, node, samples};
 use strongroom_profile::Profile;
 use strongroom_proto::cluster::ShowStatusResponse;
@@ -130,6 +131,10 @@ impl Dev {
                 if samples && Client::connect(&cluster.context()?, Some("ops"))?.show_status().await?.items == 0 {
                     Box::pin(samples::add(&cluster)).await?;
                 }
+                let station = StationFolder::of(&cluster);
+                if station.exists() {
+                    station.bring_up().await?;
+                }
                 if !no_console {
                     Box::pin(console::bring_up(&cluster, &Passphrase::default().on_demand(output))).await?;
                 }
@@ -219,7 +224,8 @@ async fn end(which: &Which, signal: Signal, patience: Duration, output: Output) 
 
 async fn down(dir: &Path, delete: bool, output: Output) -> Result<(), Failure> {
     let cluster = DevFolder::open(dir)?;
-    // A console keeps nothing.
+    // A console keeps nothing, and a station may be ended at any moment.
+    process::kill_now([StationFolder::of(&cluster)].into_iter());
     process::kill_now(console::all(&cluster));
     for node in cluster.nodes() {
         // One after the other would hold elections among those that are about to end.
@@ -253,6 +259,7 @@ fn show_places(cluster: &DevFolder, output: Output) -> Result<(), Failure> {
         "unit": create::UNIT,
         "device": create::DEVICE,
         "consoles": console::origins(cluster),
+        "wall": StationFolder::of(cluster).wall(),
         "nodes": cluster.nodes().map(|node| node_json(&node, None)).collect::<Vec<_>>(),
     });
     output.show(&json, |page| {
@@ -267,6 +274,9 @@ fn show_places(cluster: &DevFolder, output: Output) -> Result<(), Failure> {
         let rows: Vec<_> = cluster.nodes().map(|node| node_row(&node, None)).collect();
         page.table(NODE_HEADS, &rows);
         page.line("");
+        if let Some(wall) = StationFolder::of(cluster).wall() {
+            page.line(output.lang.pair(output.say(&msg!("label-wall-screen")), wall));
+        }
         if let Some(origin) = console::origins(cluster).first() {
             page.line(output.lang.pair(output.say(&msg!("label-web-console")), origin));
             page.line(console::way_in(output.lang));
@@ -283,6 +293,7 @@ async fn show_status(cluster: &DevFolder, output: Output) -> Result<(), Failure>
         "cluster": cluster.file.cluster,
         "context": cluster.context_file().display().to_string(),
         "consoles": console::origins(cluster),
+        "wall": StationFolder::of(cluster).wall(),
         "leader": status.as_ref().map(|status| status.leader.as_str()).filter(|leader| !leader.is_empty()),
         "nodes": cluster.nodes().map(|node| node_json(&node, status.as_ref())).collect::<Vec<_>>(),
     });

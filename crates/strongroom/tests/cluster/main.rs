@@ -40,6 +40,7 @@ mod regulations;
 mod releases;
 mod repairing;
 mod rotation;
+mod station;
 mod upgrades;
 mod versions;
 mod voters;

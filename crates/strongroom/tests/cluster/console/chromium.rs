@@ -197,7 +197,7 @@ impl Chromium {
     }
 
     /// Since it was asked last. The status of a refusal is none.
-    fn errors(&self) -> Vec<String> {
+    pub(crate) fn errors(&self) -> Vec<String> {
         let log = self.command("POST", "/se/log", &json!({ "type": "browser" }));
         let errors = log.as_array().expect("entries").iter().filter(|entry| entry["source"] != "network");
         errors.map(|entry| entry["message"].to_string()).collect()

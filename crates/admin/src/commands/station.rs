@@ -1,0 +1,152 @@
+//! `strongroom station`: the service of an ingest station, its setup, and how stations are.
+
+mod check;
+mod setup;
+
+use std::path::PathBuf;
+
+use clap::{Args, Subcommand};
+use serde_json::json;
+use strongroom_client::{Client, ClientSettings, Failure};
+use strongroom_engine::receipt::CustodyRecords;
+use strongroom_i18n::json;
+use strongroom_node::logging::{self, LogFormat};
+use strongroom_proto::station::{ListStationsRequest, ListUndockedRequest};
+use strongroom_station::board::Tile;
+use strongroom_station::config::{Config, USUAL_PATH};
+use strongroom_station::{Cluster, mounter, wall};
+use strongroom_terminal::output::Output;
+use strongroom_terminal::runtime::{on_one_thread, on_threads};
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_terminal::shown::{self, or_empty};
+use strongroom_terminal::{clock, signals};
+use strongroom_types::{Joint, UnitId, msg};
+use strongroom_verify::receipts;
+
+/// What can be done with stations.
+#[derive(Debug, Subcommand)]
+pub(crate) enum Station {
+    /// Writes a station's settings, or adds to them; learns each bay when you plug a camera into it
+    ///
+    /// Example: strongroom station setup --unit U1 --bays 25
+    Setup(setup::Setup),
+    /// Shows what would be taken from a card, as what and why; needs no cluster and changes nothing
+    ///
+    /// Example: strongroom station check /media/card
+    Check {
+        /// The folder where the card is mounted
+        card: PathBuf,
+        /// The station's settings, for its own camera models (default: those of this machine, if any)
+        #[arg(long, env = "STRONGROOM_STATION", value_name = "FILE")]
+        config: Option<PathBuf>,
+    },
+    /// Takes footage from bays and watched folders until stopped; needs an identity with the role `station`
+    Run(Settings),
+    /// Mounts the cards in the bays for the station until stopped; needs root
+    Mount(Settings),
+    /// Shows the bays of the station on this machine, as its wall screen does
+    Status(Settings),
+    /// Lists the cluster's stations, the worst first
+    List(Of),
+    /// Lists cameras that are issued and were not docked for three days
+    Undocked(Of),
+}
+
+/// Which station.
+#[derive(Debug, Args)]
+pub(crate) struct Settings {
+    /// The station's settings
+    #[arg(long, env = "STRONGROOM_STATION", default_value = USUAL_PATH, value_name = "FILE")]
+    config: PathBuf,
+}
+
+/// Which stations.
+#[derive(Debug, Args)]
+pub(crate) struct Of {
+    /// Only this unit (default: all units that you have access to)
+    #[arg(long)]
+    unit: Option<UnitId>,
+}
+
+impl Station {
+    pub(crate) fn run(self, globals: &Globals) -> Result<(), Failure> {
+        let output = globals.output();
+        match self {
+            Self::Setup(setup) => setup.run(output),
+            Self::Check { card, config } => check::run(&card, config, output),
+            Self::Run(at) => on_threads(serve(Config::load(&at.config)?, globals)),
+            Self::Mount(at) => {
+                logging::start(LogFormat::from_env());
+                match mounter::run(Config::load(&at.config)?, clock::now)? {}
+            }
+            Self::Status(at) => status(&Config::load(&at.config)?, output),
+            Self::List(of) => on_one_thread(list(of, globals)),
+            Self::Undocked(of) => on_one_thread(undocked(of, globals)),
+        }
+    }
+}
+
+async fn serve(config: Config, globals: &Globals) -> Result<(), Failure> {
+    logging::start(LogFormat::from_env());
+    let context = globals.context()?;
+    let policy = receipts::policy_of(&context)?;
+    let settings = ClientSettings { nodes: Some(std::sync::Arc::clone(&globals.nodes)), ..ClientSettings::default() };
+    let cluster = Cluster {
+        client: Client::connect_with(&context, globals.identity_in(&context, Usual::Station), settings)?,
+        has_policy: policy.is_some(),
+        verify: Box::new(receipts::verifier(CustodyRecords, policy)),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
+    };
+    tokio::select! {
+        ran = strongroom_station::run(config, cluster) => match ran? {},
+        () = signals::told_to_end() => {}
+    }
+    globals.remember_nodes();
+    // Threads may hang on a card, and the station is made to be ended at any moment.
+    std::process::exit(0)
+}
+
+fn status(config: &Config, output: Output) -> Result<(), Failure> {
+    let (lang, status) = (output.data_lang(), wall::status(config, output.data_lang())?);
+    output.show(&json!(status), |page| {
+        page.tell(Joint::Semicolon.of(wall::header(&status).map(|(words, _)| words)));
+        status.error.iter().for_each(|error| page.line(error));
+        page.line("");
+        let row = |tile: &Tile| {
+            let [officer, device] = [&tile.officer, &tile.device].map(|name| name.clone().unwrap_or_default());
+            vec![tile.bay.clone(), lang.say(&tile.words()), officer, device, lang.say(&tile.progress())]
+        };
+        page.table(
+            &["bay", "bay.state", "officer", "device", "progress"],
+            &status.bays.iter().map(row).collect::<Vec<_>>(),
+        );
+        for (bay, told) in status.bays.iter().flat_map(|tile| tile.troubles.iter().map(|told| (&tile.bay, told))) {
+            page.line("");
+            page.tell(msg!("station-bay-red", bay, cause = told.cause, remedy = told.remedy));
+            if !told.detail.is_empty() {
+                page.line(format!("  {}", told.detail));
+            }
+        }
+    })
+}
+
+async fn list(of: Of, globals: &Globals) -> Result<(), Failure> {
+    let stations =
+        globals.client(Usual::Custodian)?.ask(ListStationsRequest { unit_id: or_empty(of.unit) }).await?.stations;
+    let columns = [
+        "station",
+        "unit",
+        "last heard=heard",
+        "files waiting=backlog_files",
+        "size=backlog_bytes",
+        "spool room=room_bytes",
+        "concerns",
+    ];
+    globals.output().things(&stations.iter().map(json::of).collect::<Vec<_>>(), &columns)
+}
+
+async fn undocked(of: Of, globals: &Globals) -> Result<(), Failure> {
+    let (client, request) =
+        (globals.client(Usual::Custodian)?, ListUndockedRequest { unit_id: or_empty(of.unit), ..Default::default() });
+    shown::list(globals, &client, request, usize::MAX, &["device", "unit", "holder", "since"]).await
+}

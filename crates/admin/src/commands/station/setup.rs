@@ -1,0 +1,121 @@
+//! `station setup`: begins `station.toml` or adds to its end, so that what an operator wrote stays.
+
+use std::collections::BTreeSet;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+use std::{fs, io};
+
+use clap::Args;
+use serde_json::json;
+use strongroom_client::{Failure, file};
+use strongroom_station::config::Config;
+use strongroom_station::{usb, wall};
+use strongroom_terminal::output::Output;
+use strongroom_types::{UnitId, msg};
+
+use super::Settings;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
+const PLUG_TIMEOUT: Duration = Duration::from_secs(300);
+
+/// What to set up.
+#[derive(Debug, Args)]
+pub(crate) struct Setup {
+    #[command(flatten)]
+    at: Settings,
+    /// Unit that the station serves; needed the first time
+    #[arg(long)]
+    unit: Option<UnitId>,
+    /// Number of USB bays that the station has in all
+    #[arg(long, value_name = "COUNT", default_value_t = 0)]
+    bays: u8,
+    /// Folder to watch, which a vendor's dock fills (repeatable)
+    #[arg(long = "folder", value_name = "DIR")]
+    folders: Vec<PathBuf>,
+}
+
+impl Setup {
+    pub(super) fn run(self, output: Output) -> Result<(), Failure> {
+        let path = &self.at.config;
+        let mut text = match (fs::read_to_string(path), &self.unit) {
+            (Ok(text), _) => text,
+            (Err(error), _) if error.kind() != io::ErrorKind::NotFound => {
+                return Err(Failure::file("read", path)(error));
+            }
+            (Err(_), None) => return Err(Failure::usage(msg!("station-setup-needs-unit"))),
+            (Err(_), Some(unit)) => {
+                format!(
+                    "unit = {}\n# {}\nclear = []\n",
+                    quoted(unit.as_str()),
+                    output.say(&msg!("station-setup-clear-comment"))
+                )
+            }
+        };
+        let mut config = Config::parse(&text, path)?;
+        if self.unit.as_ref().is_some_and(|unit| *unit != *config.unit) {
+            return Err(Failure::usage(msg!("station-setup-other-unit", path = path.display(), unit = *config.unit)));
+        }
+        for folder in &self.folders {
+            let folder = fs::read_dir(folder)
+                .and_then(|_| std::path::absolute(folder))
+                .map_err(Failure::file("read", folder))?;
+            if config.folders.iter().all(|known| known.path != folder) {
+                let (name, folder) = (unused_name(&config, "folder-"), quoted(&folder.to_string_lossy()));
+                text += &format!("\n[[folder]]\nname = \"{name}\"\npath = {folder}\n");
+                config = Config::parse(&text, path)?;
+            }
+        }
+        save(path, &text)?;
+        // Each bay is saved at once, so that the same command goes on after a break.
+        while config.bays.len() < self.bays.into() {
+            let name = unused_name(&config, "");
+            text += &format!("\n[[bay]]\nname = \"{name}\"\nports = [{}]\n", quoted(&learn(&config, &name, output)?));
+            config = Config::parse(&text, path)?;
+            save(path, &text)?;
+        }
+        let names: Vec<_> = config.names().collect();
+        let json = json!({ "file": path.display().to_string(), "unit": config.unit.as_str(), "bays": names, "wall": format!("http://{}", wall::address(&config)) });
+        output.thing(&json, &["file", "unit", "bays", "wall screen=wall"])?;
+        let services = if config.bays.is_empty() { "strongroom-station" } else { "strongroom-bays strongroom-station" };
+        output.talk(output.say(&msg!("hint-start-station-services", services)));
+        Ok(())
+    }
+}
+
+/// The port at which a device appears next, unless it is that of another bay.
+fn learn(config: &Config, bay: &str, output: Output) -> Result<String, Failure> {
+    let ports = || usb::devices().into_iter().map(|device| (device.port, device.id)).collect::<BTreeSet<_>>();
+    let (mut before, began) = (ports(), Instant::now());
+    output.talk(output.say(&msg!("station-setup-plug", bay)));
+    while began.elapsed() < PLUG_TIMEOUT {
+        std::thread::sleep(POLL_INTERVAL);
+        let now = ports();
+        for (port, id) in now.difference(&before) {
+            let Some(known) = config.bays.iter().find(|known| known.ports.contains(port)) else {
+                output.talk(output.say(&msg!("station-setup-learned", bay, port, id)));
+                return Ok(port.clone());
+            };
+            output.talk(output.say(&msg!("station-setup-known-port", known = known.name, bay)));
+        }
+        before = now;
+    }
+    Err(Failure::failed(msg!("station-setup-nothing-plugged", bay)))
+}
+
+fn unused_name(config: &Config, prefix: &str) -> String {
+    let mut names = (1..=u16::MAX).map(|number| format!("{prefix}{number}"));
+    names.find(|name| config.names().all(|known| known != name)).expect("bays are limited")
+}
+
+fn quoted(text: &str) -> String {
+    toml::Value::from(text).to_string()
+}
+
+/// Root writes it and the service reads it. It holds no secret.
+fn save(path: &Path, text: &str) -> Result<(), Failure> {
+    let saved = path.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| file::replace(path, text.as_bytes()));
+    saved
+        .and_then(|()| fs::set_permissions(path, fs::Permissions::from_mode(0o644)))
+        .map_err(Failure::file("write", path))
+}

@@ -1,0 +1,82 @@
+//! Notices cards that come and go, and gives each a thread.
+
+use std::sync::Arc;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use strongroom_types::Message;
+use strongroom_types::station::Trouble;
+
+use crate::board::{Phase, Progress, Shared};
+use crate::card::{Card, Plug};
+use crate::docking::{Docking, Source};
+use crate::service::Service;
+use crate::{lock, plan, spawn};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// A docking waits no longer for a fresh roster.
+const ROSTER_TIMEOUT: Duration = Duration::from_secs(3);
+
+pub(crate) fn watch(service: &Arc<Service>) {
+    let service = Arc::clone(service);
+    spawn(move || {
+        let mut docked: Vec<Option<(Plug, Shared)>> = vec![None; service.config.bays.len()];
+        while !docked.is_empty() {
+            for (bay, docked) in service.config.bays.iter().zip(&mut docked) {
+                let entry = service.config.mounts.join(&bay.name);
+                let plug = Plug::at(&entry);
+                if plug.as_ref() == docked.as_ref().map(|(plug, _)| plug) {
+                    continue;
+                }
+                if let Some((_, progress)) = docked.take() {
+                    lock(&progress).left_at = Some(Instant::now());
+                }
+                if let Some(plug) = plug {
+                    let progress = Progress::new(Phase::Reading);
+                    service.board.show(&bay.name, vec![Arc::clone(&progress)]);
+                    *docked = Some((plug.clone(), Arc::clone(&progress)));
+                    let (service, bay) = (Arc::clone(&service), bay.name.clone());
+                    spawn(move || dock(&service, bay, Card::at(entry, plug), progress));
+                }
+            }
+            sleep(POLL_INTERVAL);
+        }
+    });
+}
+
+fn dock(service: &Arc<Service>, bay: String, card: Card, progress: Shared) {
+    tracing::info!(bay, "a card is docked");
+    let refuse = |trouble, detail| {
+        tracing::warn!(bay, ?trouble, "a card is refused");
+        let mut progress = lock(&progress);
+        progress.note(trouble, detail);
+        progress.enter(Phase::Waiting);
+    };
+    if let Some(error) = &card.note.error {
+        return refuse(Trouble::Unmountable, Message::prose(error));
+    }
+    refresh_roster(service);
+    let plan = plan::of_card(&card.root, &card.note.usb_ids, &service.config.models);
+    if plan.is_foreign {
+        return refuse(if card.is_present() { Trouble::Foreign } else { Trouble::Unplugged }, Message::none());
+    }
+    if let Some((_, why)) = plan.unread.first().filter(|_| card.is_present()) {
+        lock(&progress).note(Trouble::Unreadable, why.message().clone());
+    }
+    let clears = plan.model.is_some_and(|model| service.config.clear.contains(&model.name));
+    let files = plan.files.into_iter().map(|file| (file, None)).collect();
+    let mut docking = Docking::new(service, Source { bay, card: Some(card), clears }, files, progress);
+    docking.read();
+    while docking.is_present() && !docking.advance() {
+        sleep(POLL_INTERVAL);
+    }
+}
+
+/// The camera may have been registered, handed over or sealed a moment ago.
+pub(crate) fn refresh_roster(service: &Service) {
+    let contact = service.link.contact();
+    if contact.is_online || contact.asked_at.is_none() {
+        // Without an answer, the docking goes by the roster that there is.
+        let _ = service.runtime.block_on(async { tokio::time::timeout(ROSTER_TIMEOUT, service.link.refresh()).await });
+    }
+}

@@ -1,0 +1,281 @@
+//! How each bay is: what dockings say of their progress, and the status that the wall screen and `station status` show.
+
+use std::collections::{BTreeMap, HashMap};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use serde::{Deserialize, Serialize};
+use strongroom_i18n::Lang;
+use strongroom_types::station::{ROOM_HOURS_MIN, Trouble};
+use strongroom_types::{Joint, Message, msg};
+
+use crate::config::Config;
+use crate::journal::Id;
+use crate::link::Link;
+use crate::lock;
+use crate::roster::{Claims, Roster};
+use crate::spool::{Slot, Spool};
+
+/// Reading that has not moved for so long has stalled.
+const STALL: Duration = Duration::from_secs(60);
+/// A bay stays red so long after its camera has left, unless another one comes.
+const RED_AFTER_LEAVING: Duration = Duration::from_secs(24 * 3600);
+
+/// How a station is, in one language.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Status {
+    pub unit: String,
+    pub connected: bool,
+    /// Why it is not connected.
+    pub error: Option<String>,
+    pub backlog_files: u64,
+    pub backlog_bytes: u64,
+    pub room_bytes: u64,
+    /// None before the station has taken anything.
+    pub room_hours: Option<u64>,
+    pub room_is_short: bool,
+    pub bays: Vec<Tile>,
+}
+
+/// How a bay or a folder is.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Tile {
+    pub bay: String,
+    pub state: State,
+    pub docked: bool,
+    /// Whether pulling the camera now would leave something uncopied, or harm the card.
+    pub must_stay: bool,
+    pub officer: Option<String>,
+    pub device: Option<String>,
+    pub files: u64,
+    pub sealed: u64,
+    pub deleted: u64,
+    /// Of the reading while it lasts, then of the upload.
+    pub percent: u64,
+    pub minutes_left: Option<u64>,
+    pub troubles: Vec<Told>,
+}
+
+/// The colour of a tile.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum State {
+    #[default]
+    Idle,
+    /// It is copied, checked or cleared.
+    Reading,
+    /// It is copied, and not evidence yet.
+    Spooled,
+    Sealed,
+    Trouble,
+}
+
+/// Why a tile is red.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Told {
+    pub trouble: String,
+    pub cause: String,
+    pub remedy: String,
+    /// The first case of it. The wall screen leaves this out, because the name of a file can name a party.
+    pub detail: String,
+}
+
+/// What one docking, or the scan of a folder, says of itself.
+#[derive(Debug)]
+pub(crate) struct Progress {
+    /// Whether it is the scan of a folder.
+    is_scan: bool,
+    pub(crate) phase: Phase,
+    pub(crate) claims: Option<Claims>,
+    pub(crate) file_count: u64,
+    /// The files that were taken or known.
+    pub(crate) ids: Vec<Id>,
+    pub(crate) read_bytes: u64,
+    pub(crate) to_read_bytes: u64,
+    pub(crate) deleted: u64,
+    pub(crate) troubles: BTreeMap<Trouble, Message>,
+    pub(crate) moved_at: Instant,
+    pub(crate) left_at: Option<Instant>,
+    began_at: Instant,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Phase {
+    /// A folder is listed, which is not worth showing unless it hangs.
+    Scanning,
+    Reading,
+    /// For receipts, or for nothing any more.
+    Waiting,
+    Clearing,
+}
+
+pub(crate) type Shared = Arc<Mutex<Progress>>;
+
+/// The progress under each bay's or folder's name.
+#[derive(Default)]
+pub(crate) struct Board(Mutex<HashMap<String, Vec<Shared>>>);
+
+impl Progress {
+    pub(crate) fn new(phase: Phase) -> Shared {
+        let now = Instant::now();
+        Arc::new(Mutex::new(Self {
+            is_scan: phase == Phase::Scanning,
+            phase,
+            claims: None,
+            file_count: 0,
+            ids: Vec::new(),
+            read_bytes: 0,
+            to_read_bytes: 0,
+            deleted: 0,
+            troubles: BTreeMap::new(),
+            moved_at: now,
+            left_at: None,
+            began_at: now,
+        }))
+    }
+
+    pub(crate) fn enter(&mut self, phase: Phase) {
+        (self.phase, self.moved_at) = (phase, Instant::now());
+    }
+
+    pub(crate) fn note(&mut self, trouble: Trouble, detail: Message) {
+        self.troubles.entry(trouble).or_insert(detail);
+    }
+
+    fn minutes_left(&self) -> Option<u64> {
+        let left_bytes = u128::from(self.to_read_bytes.saturating_sub(self.read_bytes));
+        let left_ms = (left_bytes * self.began_at.elapsed().as_millis()).checked_div(self.read_bytes.into())?;
+        u64::try_from(left_ms.div_ceil(60_000)).ok().filter(|_| self.phase == Phase::Reading)
+    }
+}
+
+impl Board {
+    pub(crate) fn show(&self, bay: &str, progress: Vec<Shared>) {
+        lock(&self.0).insert(bay.to_owned(), progress);
+    }
+
+    /// A camera that is docked again takes back what it left at another bay.
+    pub(crate) fn forget(&self, claims: &Claims) {
+        let has_left = |progress: &Progress| progress.left_at.is_some() && progress.claims.as_ref() == Some(claims);
+        lock(&self.0).values_mut().for_each(|shown| shown.retain(|progress| !has_left(&lock(progress))));
+    }
+
+    pub(crate) fn status(&self, config: &Config, spool: &Spool, link: &Link, lang: Lang) -> Status {
+        let (contact, load, shown) = (link.contact(), spool.load(link.client().now()), lock(&self.0).clone());
+        let roster = contact.roster.unwrap_or_default();
+        let bays = spool.look(|slots| {
+            let mut troubles = HashMap::<&str, BTreeMap<Trouble, Message>>::new();
+            for (slot, (trouble, detail)) in slots.values().filter_map(|slot| Some((slot, slot.trouble.as_ref()?))) {
+                troubles.entry(&slot.entry.bay).or_default().entry(*trouble).or_insert_with(|| detail.clone());
+            }
+            if let (Some(first), Some(path)) = (config.names().next(), spool.damaged()) {
+                troubles.entry(first).or_default().insert(Trouble::SpoolFailed, Message::text(path.display()));
+            }
+            let tile = |bay: &str| {
+                let (shown, troubles) = (shown.get(bay).map_or(&[][..], Vec::as_slice), troubles.remove(bay));
+                Tile { bay: bay.to_owned(), ..tile(shown, troubles.unwrap_or_default(), slots, &roster, lang) }
+            };
+            config.names().map(tile).collect()
+        });
+        Status {
+            unit: config.unit.to_string(),
+            connected: contact.is_online,
+            error: Some(lang.say(&contact.why_not)).filter(|_| !contact.why_not.is_empty()),
+            backlog_files: load.backlog_files,
+            backlog_bytes: load.backlog_bytes,
+            room_bytes: load.room_bytes,
+            room_hours: load.room_hours,
+            room_is_short: load.room_hours.is_some_and(|hours| hours < ROOM_HOURS_MIN),
+            bays,
+        }
+    }
+}
+
+fn tile(
+    shown: &[Shared],
+    mut troubles: BTreeMap<Trouble, Message>,
+    slots: &HashMap<Id, Slot>,
+    roster: &Roster,
+    lang: Lang,
+) -> Tile {
+    let (mut tile, mut reading, mut size_bytes, mut unsent_bytes, mut is_spooled) =
+        (Tile::default(), None, 0, 0, false);
+    for progress in shown.iter().map(|progress| lock(progress)) {
+        let is_red = !progress.troubles.is_empty();
+        if progress.left_at.is_some_and(|at| !is_red || at.elapsed() > RED_AFTER_LEAVING) {
+            continue;
+        }
+        troubles.extend(progress.troubles.clone());
+        if let Some(camera) = progress.claims.as_ref().map(|claims| roster.camera(claims)) {
+            (tile.device, tile.officer) =
+                (Some(camera.device.to_string()), Some(camera.holder).filter(|name| !name.is_empty()));
+        }
+        let is_here = progress.left_at.is_none();
+        if is_here && matches!(progress.phase, Phase::Scanning | Phase::Reading) && progress.moved_at.elapsed() > STALL
+        {
+            troubles.insert(Trouble::Stalled, Message::none());
+        }
+        if is_here && matches!(progress.phase, Phase::Reading | Phase::Clearing) {
+            reading = Some((percent(progress.read_bytes, progress.to_read_bytes), progress.minutes_left()));
+        }
+        tile.docked |= is_here && !progress.is_scan;
+        (tile.files, tile.deleted) = (tile.files + progress.file_count, tile.deleted + progress.deleted);
+        for slot in progress.ids.iter().map(|id| slots.get(id)) {
+            size_bytes += slot.map_or(0, |slot| slot.entry.size_bytes);
+            match slot.filter(|slot| !slot.is_sealed()) {
+                Some(slot) => {
+                    unsent_bytes += slot.entry.size_bytes.saturating_sub(slot.sent_bytes);
+                    (is_spooled, tile.must_stay) = (true, tile.must_stay || slot.source.is_some());
+                }
+                None => tile.sealed += 1,
+            }
+        }
+    }
+    let state = match (troubles.is_empty(), reading, is_spooled, tile.docked) {
+        (false, ..) => State::Trouble,
+        (true, Some(_), ..) => State::Reading,
+        (true, None, true, _) => State::Spooled,
+        (true, None, false, true) => State::Sealed,
+        (true, None, false, false) => State::Idle,
+    };
+    let told = |(trouble, detail): (Trouble, Message)| {
+        let [cause, remedy] = trouble.told().map(|message| lang.say(&message));
+        Told { trouble: trouble.name().to_owned(), cause, remedy, detail: lang.say(&detail) }
+    };
+    let (percent, minutes_left) = reading.unwrap_or_else(|| (percent(size_bytes - unsent_bytes, size_bytes), None));
+    let (must_stay, troubles) = (tile.must_stay || reading.is_some(), troubles.into_iter().map(told).collect());
+    Tile { state, percent, minutes_left, must_stay, troubles, ..tile }
+}
+
+fn percent(done: u64, total: u64) -> u64 {
+    done.saturating_mul(100).checked_div(total).unwrap_or(100).min(100)
+}
+
+impl Tile {
+    /// The words of its colour.
+    #[must_use]
+    pub fn words(&self) -> Message {
+        match self.state {
+            State::Idle => msg!("wall-idle"),
+            State::Reading => msg!("wall-reading"),
+            State::Spooled => msg!("wall-spooled"),
+            State::Sealed if self.files == 0 => msg!("wall-nothing"),
+            State::Sealed => msg!("wall-sealed"),
+            State::Trouble => msg!("wall-trouble"),
+        }
+    }
+
+    /// How far it is, in words.
+    #[must_use]
+    pub fn progress(&self) -> Message {
+        let (sealed, files, deleted) = (self.sealed, self.files, self.deleted);
+        let parts = [
+            (files > 0).then(|| msg!("wall-count", sealed, files)),
+            self.minutes_left.map(|minutes| msg!("wall-minutes-left", minutes)),
+            (deleted > 0).then(|| msg!("wall-deleted", deleted)),
+            (deleted == 0 && files > 0 && self.state == State::Sealed).then(|| msg!("wall-not-cleared")),
+            (self.must_stay && self.state == State::Trouble).then(|| msg!("wall-must-stay")),
+        ];
+        Joint::Semicolon.of(parts.into_iter().flatten())
+    }
+}

@@ -1,0 +1,246 @@
+//! `station.toml`. Unknown keys are refused, and relative paths are relative to the file.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::Read as _;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::ops::Deref;
+use std::path::{Path, PathBuf};
+use std::str::FromStr;
+use std::time::Duration;
+
+use serde::{Deserialize, Deserializer, de};
+use strongroom_client::Failure;
+use strongroom_types::quantity::{ByteSize, Span};
+use strongroom_types::station::BAYS_MAX;
+use strongroom_types::{DeviceId, Joint, Message, UnitId, msg};
+
+use crate::model::{self, Model, Pattern};
+
+/// Where the package's services read it.
+pub const USUAL_PATH: &str = "/etc/strongroom/station.toml";
+const FILE_BYTES_MAX: u64 = 1 << 20;
+const NAME_BYTES_MAX: usize = 64;
+
+/// A station's settings.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "kebab-case", deny_unknown_fields)]
+pub struct Config {
+    pub unit: Parsed<UnitId>,
+    /// The station's entry in the register of devices.
+    pub equipment: Option<Parsed<DeviceId>>,
+    /// The folder of spool, journal and receipts.
+    #[serde(default = "usual_state")]
+    pub state: PathBuf,
+    /// The folder in which each docked card appears under its bay's name.
+    #[serde(default = "usual_mounts")]
+    pub mounts: PathBuf,
+    #[serde(default = "usual_wall")]
+    pub wall: SocketAddr,
+    /// Tiles in a row of the wall screen.
+    #[serde(default = "usual_columns")]
+    pub columns: u8,
+    pub spool_max: Option<Parsed<ByteSize>>,
+    /// How long a copy stays after it was taken, if it has a receipt and there is room.
+    #[serde(default = "seconds::<{ 7 * 24 * 3600 }>")]
+    pub keep: Parsed<Span>,
+    /// The models whose cameras are cleared.
+    #[serde(default)]
+    pub clear: Vec<String>,
+    #[serde(default, rename = "bay")]
+    pub bays: Vec<Bay>,
+    #[serde(default, rename = "folder")]
+    pub folders: Vec<Folder>,
+    /// The file's own, then the built-in ones.
+    #[serde(default, rename = "model")]
+    pub models: Vec<Model>,
+}
+
+/// A place where a camera is docked.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Bay {
+    pub name: String,
+    /// As [`crate::usb`] names them. One socket can be two ports, for USB 2 and USB 3.
+    #[serde(default)]
+    pub ports: Vec<String>,
+}
+
+/// A folder that a vendor's dock fills.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Folder {
+    pub name: String,
+    pub path: PathBuf,
+    /// A file in it that tells a lost share from an empty one.
+    pub marker: Option<PathBuf>,
+    /// The device of everything in it. Without one, the models read it from each path.
+    pub device: Option<Parsed<DeviceId>>,
+    /// Whether it is our own drop folder, from which files are deleted as from a camera.
+    #[serde(default)]
+    pub clear: bool,
+    #[serde(default = "seconds::<30>")]
+    pub scan: Parsed<Span>,
+    /// How long a file must stay unchanged.
+    #[serde(default = "seconds::<120>")]
+    pub settle: Parsed<Span>,
+    /// Paths that are not looked at.
+    #[serde(default)]
+    pub ignore: Vec<Parsed<Pattern>>,
+}
+
+/// A value that the file has as text.
+#[derive(Clone, Debug)]
+pub struct Parsed<T>(T);
+
+impl Config {
+    /// Reads and checks the file.
+    ///
+    /// # Errors
+    /// What is wrong with it.
+    pub fn load(path: &Path) -> Result<Self, Failure> {
+        let mut text = String::new();
+        let read = File::open(path).and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_string(&mut text));
+        read.map_err(|error| Failure::file("read", path)(error).hint(msg!("hint-run-station-setup")))?;
+        Self::parse(&text, path)
+    }
+
+    /// Checks the text of the file at `path`.
+    ///
+    /// # Errors
+    /// What is wrong with it.
+    pub fn parse(text: &str, path: &Path) -> Result<Self, Failure> {
+        let invalid = |detail: Message| Failure::usage(msg!("station-config-invalid", path = path.display(), detail));
+        if text.len() as u64 > FILE_BYTES_MAX {
+            return Err(invalid(msg!("station-config-too-long", max = FILE_BYTES_MAX)));
+        }
+        let mut config: Self = toml::from_str(text).map_err(|error| invalid(Message::prose(error)))?;
+        let mut built_in = model::built_in();
+        built_in.retain(|model| config.models.iter().all(|own| own.name != model.name));
+        config.models.append(&mut built_in);
+        let beside = path.parent().unwrap_or_else(|| Path::new(""));
+        let folders = config.folders.iter_mut().map(|folder| &mut folder.path);
+        for path in folders.chain([&mut config.state, &mut config.mounts]) {
+            *path = std::path::absolute(beside.join(&path)).map_err(Failure::file("open", path))?;
+        }
+        config.check().map_err(invalid)?;
+        Ok(config)
+    }
+
+    /// The names of the bays, then those of the folders.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.bays.iter().map(|bay| bay.name.as_str()).chain(self.folders.iter().map(|folder| folder.name.as_str()))
+    }
+
+    fn check(&self) -> Result<(), Message> {
+        let is_plain = |name: &str| {
+            (1..=NAME_BYTES_MAX).contains(&name.len())
+                && name.chars().all(|one| one.is_alphanumeric() || "-_".contains(one))
+        };
+        if let Some(name) = self.names().find(|name| !is_plain(name)) {
+            return Err(msg!("station-name-invalid", name = Message::quoted(name), max = NAME_BYTES_MAX));
+        }
+        let ports = self.bays.iter().flat_map(|bay| &bay.ports).map(String::as_str);
+        let models = self.models.iter().map(|model| model.name.as_str());
+        if let Some(name) = twice(self.names()).or_else(|| twice(ports)).or_else(|| twice(models.clone())) {
+            return Err(msg!("station-name-twice", name = Message::quoted(name)));
+        }
+        if self.names().count() > BAYS_MAX {
+            return Err(msg!("station-too-many-bays", max = BAYS_MAX));
+        }
+        if let Some(name) = self.clear.iter().find(|name| models.clone().all(|known| known != *name)) {
+            return Err(msg!("station-model-unknown", name = Message::quoted(name), models = Joint::Comma.of(models)));
+        }
+        if !self.wall.ip().is_loopback() {
+            return Err(msg!("station-wall-not-loopback"));
+        }
+        // The station would take its own spool for footage, or clear a folder under another one's rules.
+        let places: Vec<_> =
+            self.folders.iter().map(|folder| &folder.path).chain([&self.state, &self.mounts]).collect();
+        for (index, one) in places.iter().enumerate() {
+            if let Some(other) = places[..index].iter().find(|other| one.starts_with(other) || other.starts_with(one)) {
+                return Err(msg!("station-folders-overlap", one = one.display(), other = other.display()));
+            }
+        }
+        self.models.iter().try_for_each(Model::check)
+    }
+}
+
+fn twice<'a>(mut names: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+    let mut seen = BTreeSet::new();
+    names.find(|name| !seen.insert(*name))
+}
+
+impl<'de, T: FromStr<Err: std::fmt::Display>> Deserialize<'de> for Parsed<T> {
+    fn deserialize<D: Deserializer<'de>>(text: D) -> Result<Self, D::Error> {
+        String::deserialize(text)?.parse().map(Self).map_err(de::Error::custom)
+    }
+}
+
+impl<T> Deref for Parsed<T> {
+    type Target = T;
+
+    fn deref(&self) -> &T {
+        &self.0
+    }
+}
+
+impl Parsed<Span> {
+    pub(crate) const fn duration(&self) -> Duration {
+        self.0.0
+    }
+}
+
+impl Parsed<ByteSize> {
+    pub(crate) const fn bytes(&self) -> u64 {
+        self.0.0
+    }
+}
+
+const fn seconds<const COUNT: u64>() -> Parsed<Span> {
+    Parsed(Span(Duration::from_secs(COUNT)))
+}
+
+fn usual_state() -> PathBuf {
+    "/var/lib/strongroom-station/state".into()
+}
+
+fn usual_mounts() -> PathBuf {
+    "/run/strongroom-bays".into()
+}
+
+fn usual_wall() -> SocketAddr {
+    (Ipv4Addr::LOCALHOST, 8470).into()
+}
+
+const fn usual_columns() -> u8 {
+    5
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_mistake_in_the_settings_is_named() {
+        let parse =
+            |text: &str| Config::parse(&format!("\u{feff}unit = 'U1'\r\n{text}"), Path::new("/etc/station.toml"));
+        let config = parse("state = 'state'\nclear = ['dcim']\n[[bay]]\nname = '左-1'").expect("is in order");
+        assert_eq!((config.state.as_path(), config.models.len()), (Path::new("/etc/state"), 3));
+        for (text, expected) in [
+            ("clera = []", "clera"),
+            ("clear = ['dcmi']", "dcim, dcam, dav"),
+            ("wall = '0.0.0.0:80'", "loopback"),
+            ("keep = '7'", "duration"),
+            ("[[bay]]\nname = '../a'", "../a"),
+            ("[[bay]]\nname = 'a'\n[[folder]]\nname = 'a'\npath = '/srv'", "twice"),
+            ("[[folder]]\nname = 'a'\npath = '/var'", "overlap"),
+            ("[[model]]\nname = 'm'\npaths = ['(?<devise>.)']", "devise"),
+            ("[[model]]\nname = 'm'\npaths = ['(']", "group"),
+            ("[[model]]\nname = 'm'\npaths = ['a']\nusb-ids = ['12:34']", "12:34"),
+        ] {
+            let told = parse(text).expect_err(text).message().english();
+            assert!(told.contains(expected), "{told}");
+        }
+    }
+}

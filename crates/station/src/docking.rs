@@ -1,0 +1,379 @@
+//! The life of a docked card, or of one camera's new files in a watched folder. It blocks.
+//!
+//! ```text
+//!  identify ─► copy all ─► read all again ─► wait for receipts ─► cluster confirms ─► permit and record ─► delete
+//! ```
+//!
+//! It can end at any point. Finished copies are sent all the same, and the next docking goes on.
+
+mod take;
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::{Arc, MutexGuard};
+
+use strongroom_client::file::FileState;
+use strongroom_types::station::Trouble;
+use strongroom_types::{ItemDigest, ItemId, Message, UnixMillis, msg};
+
+use crate::board::{Phase, Progress, Shared};
+use crate::card::Card;
+use crate::clearing::{self, Conditions, Witnessed};
+use crate::journal::{self, DockingRow, Id};
+use crate::link::{Confirmed, Missed, logged};
+use crate::lock;
+use crate::plan::{self, Planned};
+use crate::roster::Claims;
+use crate::service::Service;
+
+/// A file is taken again so often in one docking, where the spool or the cluster has lost it.
+const RETAKES_MAX: u8 = 2;
+
+/// Where files come from.
+pub(crate) struct Source {
+    pub(crate) bay: String,
+    /// None for a watched folder.
+    pub(crate) card: Option<Card>,
+    /// Whether the operator has switched clearing on for it.
+    pub(crate) clears: bool,
+}
+
+pub(crate) struct Docking {
+    service: Arc<Service>,
+    source: Source,
+    pub(crate) progress: Shared,
+    /// When it began, and its name.
+    key: (UnixMillis, Id),
+    /// Whether that time was corrected by the cluster's.
+    knows_the_time: bool,
+    claims: Claims,
+    offset_ms: Option<i64>,
+    files: Vec<Taking>,
+    /// The files before this one need nothing more.
+    settled_count: usize,
+}
+
+/// A file, and how far it is.
+struct Taking {
+    planned: Planned,
+    claims: Claims,
+    /// What a watched folder had under this path before.
+    earlier: Option<ItemDigest>,
+    /// By what it is known again, and how it looked; none if it cannot be opened.
+    look: Option<(Id, FileState)>,
+    /// Its entry and digest; none until it is taken.
+    taken: Option<(Id, ItemDigest)>,
+    /// Whether it was read whole in this docking.
+    is_read: bool,
+    /// Whether its entry waits for the second reading.
+    is_held: bool,
+    /// Whether its receipt is older than this docking.
+    was_sealed: bool,
+    confirmed: Option<Confirmed>,
+    retakes: u8,
+}
+
+impl Docking {
+    pub(crate) fn new(
+        service: &Arc<Service>,
+        source: Source,
+        files: Vec<(Planned, Option<ItemDigest>)>,
+        progress: Shared,
+    ) -> Self {
+        let note = source.card.as_ref().map(|card| card.note.clone()).unwrap_or_default();
+        let roster = service.link.roster().unwrap_or_default();
+        let claims = |named| {
+            let said =
+                Claims { unlocked: note.unlocked.clone(), named, serials: note.serials.clone(), registered_as: None };
+            let camera = roster.camera(&said);
+            Claims {
+                registered_as: (camera.is_registered && !camera.is_disputed).then(|| camera.device.to_string()),
+                ..said
+            }
+        };
+        let own_offset_ms = service.link.contact().clock_offset_ms;
+        let taking = |(planned, earlier): (Planned, _)| Taking {
+            claims: claims(planned.number.clone()),
+            planned,
+            earlier,
+            look: None,
+            taken: None,
+            is_read: false,
+            is_held: false,
+            was_sealed: false,
+            confirmed: None,
+            retakes: 0,
+        };
+        let files: Vec<_> = files.into_iter().map(taking).collect();
+        Self {
+            claims: claims(plan::most_common(files.iter().filter_map(|file| file.claims.named.as_ref())).cloned()),
+            offset_ms: note.offset_ms.filter(|_| service.link.has_good_clock()),
+            key: (service.link.client().now().plus_ms(own_offset_ms.unwrap_or(0).saturating_neg()), journal::new_id()),
+            knows_the_time: own_offset_ms.is_some(),
+            service: Arc::clone(service),
+            source,
+            progress,
+            files,
+            settled_count: 0,
+        }
+    }
+
+    /// Copies and checks what is new. Afterwards the camera may leave.
+    pub(crate) fn read(&mut self) {
+        if self.claims != Claims::default() {
+            self.service.board.forget(&self.claims);
+            self.progress().claims = Some(self.claims.clone());
+        }
+        self.assess_camera();
+        if self.progress().troubles.contains_key(&Trouble::Secret) {
+            self.files.clear();
+            return self.progress().enter(Phase::Waiting);
+        }
+        let mut files = std::mem::take(&mut self.files);
+        files.iter_mut().for_each(|file| self.identify(file));
+        // A card that was pulled lists as empty, which must not become a docking without recordings.
+        if self.is_present() {
+            // A folder keeps its files for months, and shows them again after each start.
+            if self.source.card.is_some() || files.iter().any(|file| !file.was_sealed) {
+                self.record(&files);
+            }
+            self.take_all(&mut files);
+        }
+        self.files = files;
+        self.publish();
+        if !self.is_present() {
+            self.progress().note(Trouble::Unplugged, Message::none());
+        }
+        self.note_left();
+        self.progress().enter(Phase::Waiting);
+    }
+
+    /// Goes on as far as it can without waiting for uploads. Returns whether nothing is left to do.
+    pub(crate) fn advance(&mut self) -> bool {
+        let mut files = std::mem::take(&mut self.files);
+        let is_sealed = self.are_sealed(&files[self.settled_count..]);
+        while is_sealed
+            && self.settled_count < files.len()
+            && self.is_present()
+            && self.settle(&mut files[self.settled_count])
+        {
+            self.settled_count += 1;
+        }
+        self.files = files;
+        self.assess_camera();
+        let is_done = self.settled_count == self.files.len() && self.clear();
+        self.progress().enter(Phase::Waiting);
+        is_done
+    }
+
+    pub(crate) fn is_present(&self) -> bool {
+        self.source.card.as_ref().is_none_or(Card::is_present)
+    }
+
+    /// The files that it has taken, with their digests.
+    pub(crate) fn taken(&self) -> impl Iterator<Item = (&Path, ItemDigest)> {
+        self.files.iter().filter_map(|file| Some((file.planned.found.path.as_path(), file.taken.as_ref()?.1)))
+    }
+
+    fn record(&self, files: &[Taking]) {
+        let recordings = files.iter().filter(|file| !file.planned.found.is_companion);
+        let to_send = (recordings.filter(|file| !file.was_sealed).count() as u64).max(self.unlisted());
+        let card = self.source.card.as_ref();
+        let free =
+            card.filter(|card| card.note.volumes.len() == 1).and_then(|card| rustix::fs::statvfs(&card.root).ok());
+        let row = DockingRow {
+            id: self.key.1.clone(),
+            bay: self.source.bay.clone(),
+            claims: self.claims.clone(),
+            at: self.key.0,
+            offset_ms: self.offset_ms,
+            battery_percent: card.and_then(|card| card.note.battery_percent).filter(|percent| *percent <= 100),
+            free_bytes: free.map(|disk| disk.f_bavail.saturating_mul(disk.f_frsize)),
+            to_send,
+            left: to_send,
+            deleted: Some(0),
+            entered_as: None,
+            via_folder: card.is_none(),
+        };
+        if let Err(error) = self.service.link.open_docking(row) {
+            self.progress().note(Trouble::SpoolFailed, Message::prose(error));
+        }
+    }
+
+    /// The roster can change while a card waits, so this is judged again before it is cleared.
+    fn assess_camera(&self) {
+        let Some(roster) = self.service.link.roster() else { return };
+        let claims: BTreeSet<_> = self.files.iter().map(|file| &file.claims).chain([&self.claims]).collect();
+        let cameras: Vec<_> = claims.into_iter().map(|claims| roster.camera(claims)).collect();
+        let devices: BTreeSet<_> = cameras.iter().map(|camera| camera.device.as_str()).collect();
+        let has_files = !self.files.is_empty();
+        let mut progress = self.progress();
+        for (trouble, holds) in [
+            (Trouble::Unregistered, has_files && cameras.iter().any(|camera| !camera.is_registered)),
+            (Trouble::Disputed, devices.len() > 1 || cameras.iter().any(|camera| camera.is_disputed)),
+            (Trouble::Secret, cameras.iter().any(|camera| camera.is_secret)),
+        ] {
+            if holds {
+                progress.note(trouble, Message::text(devices.iter().copied().collect::<Vec<_>>().join(" ")));
+            } else if trouble != Trouble::Secret {
+                progress.troubles.remove(&trouble);
+            }
+        }
+    }
+
+    /// Whether none of these waits for its upload.
+    fn are_sealed(&self, files: &[Taking]) -> bool {
+        let mut ids = files.iter().rev().filter_map(|file| file.taken.as_ref()).map(|(id, _)| id);
+        self.service
+            .spool
+            .look(|slots| ids.all(|id| slots.get(id).is_none_or(|slot| slot.is_sealed() || slot.is_damaged())))
+    }
+
+    /// Has the cluster confirm a file, and takes it again if it has lost it. Returns whether the file needs nothing more.
+    fn settle(&self, file: &mut Taking) -> bool {
+        let Service { spool, link, runtime, .. } = &*self.service;
+        let Some((id, blake3)) = file.taken.clone() else { return true };
+        let Some(known) = spool.find(&id).filter(|known| known.blake3 == blake3) else {
+            return self.retake(file, None);
+        };
+        let Some(item) = known.item else { return false };
+        let reads_back = self.source.clears && self.progress().troubles.is_empty();
+        if !reads_back && !file.was_sealed {
+            return true;
+        }
+        if !link.is_online() {
+            return false;
+        }
+        if reads_back {
+            self.progress().enter(Phase::Clearing);
+        }
+        match runtime.block_on(link.confirm(item, reads_back)) {
+            Ok(Confirmed::Lost(recovers))
+                if file.retakes < RETAKES_MAX && spool.send_again(&id, recovers).unwrap_or(false) =>
+            {
+                file.retakes += 1;
+                return false;
+            }
+            Ok(Confirmed::Lost(recovers)) => return self.retake(file, recovers),
+            Ok(confirmed) => file.confirmed = reads_back.then_some(confirmed),
+            Err(Missed::Refused(why)) => self.progress().note(Trouble::Refused, why),
+            Err(Missed::Outage) => {
+                link.doubt();
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Returns whether it has given up.
+    fn retake(&self, file: &mut Taking, recovers: Option<ItemId>) -> bool {
+        let before = file.taken.take().map(|(id, _)| id);
+        self.progress().ids.retain(|id| Some(id) != before.as_ref());
+        (file.is_read, file.was_sealed, file.retakes) = (false, false, file.retakes + 1);
+        if file.retakes > RETAKES_MAX {
+            self.progress().note(Trouble::Refused, msg!("station-file-not-kept", path = file.planned.found.within));
+        } else {
+            self.progress().enter(Phase::Reading);
+            self.take_anew(file, recovers);
+        }
+        file.taken.is_none()
+    }
+
+    /// Clears the source, if it may. Returns false where it has to wait for the cluster.
+    fn clear(&self) -> bool {
+        let Service { link, runtime, .. } = &*self.service;
+        let has_policy = link.cluster.has_policy;
+        if self.source.clears && !has_policy && !self.files.is_empty() {
+            self.progress().note(Trouble::NotCleared, msg!("station-clears-without-policy"));
+        }
+        let conditions = Conditions {
+            is_switched_on: self.source.clears,
+            has_policy,
+            has_trouble: !self.progress().troubles.is_empty(),
+        };
+        let witnessed = self.files.iter().map(|file| Witnessed {
+            path: &file.planned.found.path,
+            state: file.look.as_ref().map(|(_, state)| *state),
+            read: file.taken.as_ref().map(|(_, blake3)| *blake3).filter(|_| file.is_read),
+            confirmed: file.confirmed.as_ref(),
+            is_clearable: file.planned.is_clearable,
+        });
+        let Some(clearing) = clearing::decide(conditions, witnessed).filter(|_| self.is_present()) else { return true };
+        if !link.is_online() {
+            return false;
+        }
+        self.progress().enter(Phase::Clearing);
+        let device = link.roster().unwrap_or_default().camera(&self.claims).device;
+        match runtime.block_on(link.permit(&self.key.1, &device, &clearing.items())) {
+            Ok(()) => {}
+            Err(Missed::Refused(why)) => {
+                self.progress().note(Trouble::NotCleared, why);
+                return true;
+            }
+            Err(Missed::Outage) => {
+                link.doubt();
+                return false;
+            }
+        }
+        let mut deleted = 0;
+        let mut delete = || clearing.carry_out(|| self.is_present(), &mut deleted);
+        let done = link.update_docking(&self.key, |row| row.deleted = None).and_then(|()| match &self.source.card {
+            Some(card) => card.while_writable(delete),
+            None => delete(),
+        });
+        tracing::info!(bay = self.source.bay, %device, deleted, error = done.as_ref().err().map(tracing::field::display), "cleared");
+        match done {
+            Ok(()) => {
+                logged(link.update_docking(&self.key, |row| row.deleted = Some(deleted)));
+                self.progress().deleted = deleted;
+            }
+            Err(error) => self.progress().note(Trouble::NotCleared, Message::prose(error)),
+        }
+        true
+    }
+
+    fn note_left(&self) {
+        let left = self.left();
+        logged(self.service.link.update_docking(&self.key, |row| row.left = left));
+    }
+
+    /// Recordings that are neither in the spool nor in the cluster.
+    fn left(&self) -> u64 {
+        let is_safe = |file: &Taking| {
+            file.was_sealed || file.taken.as_ref().is_some_and(|(id, _)| self.service.spool.is_safe(id))
+        };
+        let left = self.files.iter().filter(|file| !file.planned.found.is_companion && !is_safe(file));
+        (left.count() as u64).max(self.unlisted())
+    }
+
+    /// What could not be listed counts as one recording.
+    fn unlisted(&self) -> u64 {
+        self.progress().troubles.contains_key(&Trouble::Unreadable).into()
+    }
+
+    fn publish(&self) {
+        self.progress().ids = self.files.iter().filter_map(|file| Some(file.taken.as_ref()?.0.clone())).collect();
+    }
+
+    fn progress(&self) -> MutexGuard<'_, Progress> {
+        lock(&self.progress)
+    }
+}
+
+impl Drop for Docking {
+    fn drop(&mut self) {
+        let (spool, mut is_short) = (&self.service.spool, false);
+        for file in &mut self.files {
+            if let Some((id, _)) = file.taken.take_if(|(id, _)| !spool.is_safe(id)) {
+                spool.forget_source(&id);
+                is_short = true;
+            }
+        }
+        if is_short {
+            self.publish();
+            self.progress().note(Trouble::Unplugged, Message::none());
+        }
+        self.note_left();
+        self.service.link.close_docking(&self.key);
+    }
+}

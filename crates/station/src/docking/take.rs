@@ -1,0 +1,244 @@
+//! Takes the files of a docking into the spool. Each is read twice, because failing cards and cables return wrong bytes
+//! without an error. All are copied before any is checked, since a camera may leave early.
+
+use std::fs::{self, File};
+use std::io;
+use std::time::Instant;
+
+use strongroom_client::file::FileState;
+use strongroom_client::{Failure, file_name};
+use strongroom_types::media_facts::Finding;
+use strongroom_types::station::Trouble;
+use strongroom_types::{ItemDigest, ItemId, Message};
+
+use super::{Docking, Taking};
+use crate::journal::{Entry, Id, Known, Reads};
+use crate::link::logged;
+use crate::reading::{self, Fault};
+
+/// A recording may seem to end so long after its docking, as unmeasured clocks go.
+const CLOCK_TOLERANCE_MS: i64 = 2 * 60 * 1000;
+
+impl Docking {
+    /// Finds out whether a file is known. One that is, and will not be deleted, need not be read again.
+    pub(super) fn identify(&self, file: &mut Taking) {
+        file.look = self.or_note(file, reading::identify(&file.planned.found, &file.claims));
+        self.progress().moved_at = Instant::now();
+        let Some((id, known)) = file.look.as_ref().and_then(|(id, _)| Some((id, self.service.spool.find(id)?))) else {
+            return;
+        };
+        file.was_sealed = known.item.is_some();
+        if !self.source.clears && (known.reads == Reads::Twice || self.source.card.is_none()) {
+            file.taken = Some((id.clone(), known.blake3));
+        }
+    }
+
+    pub(super) fn take_all(&self, files: &mut [Taking]) {
+        let to_read = files.iter().filter(|file| file.taken.is_none());
+        let bytes = |file: &Taking| Some(file.look.as_ref()?.1.size_bytes * if file.was_sealed { 1 } else { 2 });
+        let mut progress = self.progress();
+        (progress.file_count, progress.to_read_bytes) = (files.len() as u64, to_read.filter_map(bytes).sum());
+        drop(progress);
+        for file in files.iter_mut() {
+            if file.taken.is_none() && self.is_present() {
+                self.take(file);
+            }
+            self.progress().ids.extend(file.taken.as_ref().map(|(id, _)| id.clone()));
+        }
+        files.iter_mut().filter(|file| file.is_held).for_each(|file| self.check(file));
+    }
+
+    /// Takes a file whatever is known of it.
+    pub(super) fn take_anew(&self, file: &mut Taking, recovers: Option<ItemId>) {
+        let wanted = file.look.as_ref().map(|(id, _)| id.as_str());
+        file.taken = self.copy(file, wanted, Reads::Once, recovers);
+        if file.taken.is_some() {
+            self.check(file);
+        }
+        self.progress().ids.extend(file.taken.as_ref().map(|(id, _)| id.clone()));
+    }
+
+    fn take(&self, file: &mut Taking) {
+        let Some((id, _)) = file.look.clone() else { return };
+        let Some(known) = self.service.spool.find(&id) else {
+            file.taken = self.copy(file, Some(&id), Reads::Once, None);
+            file.is_held = file.taken.is_some();
+            return;
+        };
+        let Some(blake3) = self.hash(file) else { return };
+        if blake3 == known.blake3 {
+            // The earlier docking was the first reading, and this is the second.
+            self.conclude(&id, if known.reads == Reads::Twice { None } else { Some(Reads::Twice) });
+            (file.taken, file.is_read) = (Some((id, blake3)), true);
+        } else if known.reads == Reads::Twice {
+            self.note_difference(file);
+            (file.taken, file.was_sealed) = (self.copy(file, None, Reads::Differ, None), false);
+            file.taken.iter().for_each(|(id, _)| self.conclude(id, None));
+        } else {
+            // What was taken before was never confirmed. It stays a version of its own.
+            self.conclude(&id, Some(Reads::Differ));
+            (file.taken, file.was_sealed) = (self.copy(file, None, Reads::Once, None), false);
+            file.is_held = file.taken.is_some();
+        }
+    }
+
+    /// The second reading. Where it differs, there is a third, and two that agree win. Otherwise both copies are sent.
+    fn check(&self, file: &mut Taking) {
+        file.is_held = false;
+        let Some((first_id, first)) = file.taken.clone() else { return };
+        let Some(second) = self.is_present().then(|| self.hash(file)).flatten() else {
+            return self.conclude(&first_id, None);
+        };
+        if second == first {
+            file.is_read = true;
+            return self.conclude(&first_id, Some(Reads::Twice));
+        }
+        self.note_difference(file);
+        let Some((third_id, third)) = self.copy(file, None, Reads::Differ, None) else {
+            return self.conclude(&first_id, Some(Reads::Differ));
+        };
+        if third == first {
+            logged(self.service.spool.discard(&third_id));
+            self.conclude(&first_id, Some(Reads::Twice));
+        } else if third == second {
+            self.conclude(&third_id, Some(Reads::Twice));
+            logged(self.service.spool.discard(&first_id));
+            file.taken = Some((third_id, third));
+        } else {
+            self.conclude(&first_id, Some(Reads::Differ));
+            self.conclude(&third_id, None);
+        }
+    }
+
+    /// Notes what the readings came to, and lets the entry be sent.
+    fn conclude(&self, id: &str, reads: Option<Reads>) {
+        if let Some(reads) = reads {
+            logged(self.service.spool.update(id, |entry| entry.known.reads = reads).map(drop));
+        }
+        self.service.spool.release(id);
+    }
+
+    fn hash(&self, file: &Taking) -> Option<ItemDigest> {
+        match self.read_into(file, None) {
+            Ok(blake3) => Some(blake3),
+            Err(Fault::Source(error) | Fault::Spool(error)) => self.or_note(file, Err(error)),
+        }
+    }
+
+    /// Copies a file, and holds its entry. Where the spool takes no copy, the file will be sent from where it is.
+    fn copy(
+        &self,
+        file: &Taking,
+        wanted: Option<&str>,
+        reads: Reads,
+        recovers: Option<ItemId>,
+    ) -> Option<(Id, ItemDigest)> {
+        let (spool, size_bytes) = (&self.service.spool, file.look.as_ref()?.1.size_bytes);
+        let store = |id: &Id, copy: Option<&File>| {
+            let known = Known { blake3: self.read_into(file, copy)?, reads, item: None };
+            let entry = Entry { recovers, ..self.entry(file, id, copy, known).map_err(Fault::Source)? };
+            spool.add(entry, copy.is_none().then(|| file.planned.found.path.clone())).map_err(Fault::Spool)?;
+            Ok((id.clone(), known.blake3))
+        };
+        let id = spool.begin(wanted);
+        let (trouble, why) = match spool
+            .create(&id, size_bytes)
+            .map_err(Fault::Spool)
+            .and_then(|copy| copy.map(|copy| store(&id, Some(&copy))).transpose())
+        {
+            Ok(Some(taken)) => return Some(taken),
+            Ok(None) => (Trouble::SpoolFull, Message::none()),
+            Err(Fault::Spool(error)) if error.kind() == io::ErrorKind::StorageFull => {
+                (Trouble::SpoolFull, Message::none())
+            }
+            Err(Fault::Spool(error)) => (Trouble::SpoolFailed, Message::prose(error)),
+            Err(Fault::Source(error)) => {
+                spool.abandon(&id);
+                return self.or_note(file, Err(error));
+            }
+        };
+        spool.abandon(&id);
+        self.progress().note(trouble, why);
+        let id = spool.begin(wanted);
+        store(&id, None).map_or_else(
+            |(Fault::Source(error) | Fault::Spool(error))| {
+                spool.abandon(&id);
+                self.or_note(file, Err(error))
+            },
+            Some,
+        )
+    }
+
+    fn read_into(&self, file: &Taking, copy: Option<&File>) -> Result<ItemDigest, Fault> {
+        let moved = |bytes| {
+            let mut progress = self.progress();
+            (progress.read_bytes, progress.moved_at) = (progress.read_bytes + bytes, Instant::now());
+        };
+        let size_bytes = file.look.as_ref().map_or(0, |(_, state)| state.size_bytes);
+        let blake3 = reading::read(&file.planned.found.path, size_bytes, copy, moved)?;
+        // Another card may have come under the same path, or a dock may be writing again.
+        if self.is_present() && !self.has_moved_on(file) {
+            Ok(blake3)
+        } else {
+            Err(Fault::Source(io::ErrorKind::NotFound.into()))
+        }
+    }
+
+    fn entry(&self, file: &Taking, id: &Id, copy: Option<&File>, known: Known) -> io::Result<Entry> {
+        let source = reading::open(&file.planned.found.path)?;
+        let metadata = source.metadata()?;
+        let mut read = file.planned.describe(copy.unwrap_or(&source), &metadata);
+        let ended = read.end.plus_ms(self.offset_ms.unwrap_or(0).saturating_neg());
+        read.facts.findings.extend(
+            (self.knows_the_time && ended.since_ms(self.key.0) > CLOCK_TOLERANCE_MS).then_some(Finding::ClockFault),
+        );
+        read.facts.findings.extend(self.source.card.is_none().then_some(Finding::ViaFolder));
+        let (file_name, file_name_bytes) = file_name::of(&file.planned.found.path);
+        let film = file.planned.film.as_ref().and_then(|film| reading::identify(film, &file.claims).ok());
+        Ok(Entry {
+            id: id.clone(),
+            bay: self.source.bay.clone(),
+            claims: file.claims.clone(),
+            file_name,
+            file_name_bytes: file_name_bytes.map(|bytes| bytes.to_vec().into()),
+            start: read.start,
+            end: read.end,
+            media_type: read.media_type,
+            facts: read.facts,
+            size_bytes: file.look.as_ref().map_or(0, |(_, state)| state.size_bytes),
+            known,
+            film: film.map(|(id, _)| id),
+            earlier: file.earlier.filter(|earlier| *earlier != known.blake3),
+            taken_at: self.service.link.client().now(),
+            seed: rand::random(),
+            recovers: None,
+        })
+    }
+
+    /// Whether the dock has changed or deleted a file of its folder meanwhile. That is no fault: the next scan sees it.
+    fn has_moved_on(&self, file: &Taking) -> bool {
+        self.source.card.is_none()
+            && match fs::symlink_metadata(&file.planned.found.path) {
+                Ok(now) => file.look.as_ref().is_some_and(|(_, state)| *state != FileState::of(&now)),
+                Err(error) => error.kind() == io::ErrorKind::NotFound,
+            }
+    }
+
+    fn or_note<T>(&self, file: &Taking, read: io::Result<T>) -> Option<T> {
+        let error = match read {
+            Ok(read) => return Some(read),
+            Err(error) => error,
+        };
+        if self.is_present() && !self.has_moved_on(file) {
+            tracing::warn!(bay = self.source.bay, %error, "a file cannot be read");
+            let why = Failure::file("read", file.planned.found.within.as_ref())(error);
+            self.progress().note(Trouble::Unreadable, why.message().clone());
+        }
+        None
+    }
+
+    fn note_difference(&self, file: &Taking) {
+        tracing::warn!(bay = self.source.bay, "two readings of a file differ");
+        self.progress().note(Trouble::ReadsDiffer, Message::text(&file.planned.found.within));
+    }
+}

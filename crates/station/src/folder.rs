@@ -1,0 +1,261 @@
+//! Watched folders, which a vendor's dock fills. A file is taken once it has stood still, together with those of its name.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use std::{fs, io};
+
+use strongroom_client::card;
+use strongroom_client::file::FileState;
+use strongroom_types::media_facts::Finding;
+use strongroom_types::station::Trouble;
+use strongroom_types::{ItemDigest, Message, msg};
+
+use crate::board::{Phase, Progress, Shared};
+use crate::config::Folder;
+use crate::docking::{Docking, Source};
+use crate::plan::{self, Planned};
+use crate::service::Service;
+use crate::{bay, lock, reading, spawn};
+
+/// Endings under which programs write a file before they rename it.
+const TEMPORARY: [&str; 6] = ["crdownload", "filepart", "part", "partial", "temp", "tmp"];
+/// A film without an index may still be written, so it must stand still so many times as long. What met trouble is tried
+/// again after the same time. With the usual settings that is an hour.
+const PATIENCE: u32 = 30;
+const SCAN_MIN: Duration = Duration::from_millis(100);
+const FILES_MAX: usize = 1_000_000;
+
+struct Watch<'a> {
+    service: &'a Arc<Service>,
+    folder: &'a Folder,
+    scan: Shared,
+    seen: HashMap<PathBuf, Seen>,
+    /// Each camera's new files, until they need nothing more.
+    dockings: Vec<(Docking, Vec<PathBuf>)>,
+    /// Those that are over and red, until they are tried again.
+    failed: Vec<(Instant, Shared)>,
+}
+
+struct Seen {
+    state: FileState,
+    since: Instant,
+    step: Step,
+    /// What was taken under this path last.
+    taken: Option<ItemDigest>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Step {
+    /// It is looked at when it has stood still for so many times `settle`.
+    Settling(u32),
+    /// It is taken, or is no footage.
+    Done,
+    Foreign,
+}
+
+pub(crate) fn watch(service: &Arc<Service>) {
+    for index in 0..service.config.folders.len() {
+        let service = Arc::clone(service);
+        spawn(move || {
+            let (folder, scan) = (&service.config.folders[index], Progress::new(Phase::Scanning));
+            let mut watch = Watch {
+                service: &service,
+                folder,
+                scan,
+                seen: HashMap::new(),
+                dockings: Vec::new(),
+                failed: Vec::new(),
+            };
+            loop {
+                watch.show(None);
+                watch.scan();
+                watch.advance();
+                watch.show(None);
+                std::thread::sleep(folder.scan.duration().max(SCAN_MIN));
+            }
+        });
+    }
+}
+
+impl Watch<'_> {
+    fn scan(&mut self) {
+        lock(&self.scan).enter(Phase::Scanning);
+        let mut troubles = BTreeMap::new();
+        let listed = self.list(&mut troubles);
+        // After the listing, because a share can go while it is listed.
+        let ready = match self.check_share() {
+            Ok(()) => self.note(listed),
+            Err(error) => {
+                troubles =
+                    [(Trouble::ShareLost, msg!("with-remark", subject = self.folder.path.display(), remark = error))]
+                        .into();
+                HashSet::new()
+            }
+        };
+        let cameras = self.plan(&ready);
+        let foreign = self.seen.iter().filter(|(_, seen)| seen.step == Step::Foreign).map(|(path, _)| path).min();
+        troubles.extend(foreign.map(|path| (Trouble::Foreign, Message::text(path.display()))));
+        let mut scan = lock(&self.scan);
+        scan.troubles = troubles;
+        scan.enter(Phase::Waiting);
+        drop(scan);
+        if !cameras.is_empty() {
+            bay::refresh_roster(self.service);
+        }
+        cameras.into_values().for_each(|files| self.take(files));
+    }
+
+    /// Every file with how it looks. None is opened.
+    fn list(&self, troubles: &mut BTreeMap<Trouble, Message>) -> HashMap<PathBuf, FileState> {
+        let mut listed = HashMap::new();
+        let found = card::look_at(std::slice::from_ref(&self.folder.path), None, &mut |path, metadata| {
+            lock(&self.scan).moved_at = Instant::now();
+            if listed.len() == FILES_MAX {
+                troubles.insert(Trouble::Unreadable, msg!("station-folder-too-large", max = FILES_MAX));
+            } else if !self.is_ignored(path) {
+                listed.insert(path.to_owned(), FileState::of(metadata));
+            }
+            false
+        });
+        let unread = found.unread.iter().find(|(path, _)| !self.is_ignored(path));
+        troubles.extend(unread.map(|(_, why)| (Trouble::Unreadable, why.message().clone())));
+        listed
+    }
+
+    fn is_ignored(&self, path: &Path) -> bool {
+        let within = path.strip_prefix(&self.folder.path).unwrap_or(path);
+        let is_temporary = |ending: &std::ffi::OsStr| TEMPORARY.iter().any(|known| ending.eq_ignore_ascii_case(known));
+        // rsync writes under a name that begins with a point.
+        path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."))
+            || path.extension().is_some_and(is_temporary)
+            || self.folder.marker.as_deref() == Some(within)
+            || self.folder.ignore.iter().any(|pattern| pattern.regex().is_match(&within.to_string_lossy()))
+    }
+
+    /// A share that is not mounted is an empty folder. Only our own drop folder is empty as a rule.
+    fn check_share(&self) -> io::Result<()> {
+        let is_empty = fs::read_dir(&self.folder.path)?.next().is_none();
+        match &self.folder.marker {
+            Some(marker) => self.folder.path.join(marker).metadata().map(drop),
+            None if is_empty && !self.folder.clear => Err(io::ErrorKind::NotFound.into()),
+            None => Ok(()),
+        }
+    }
+
+    /// Compares a listing with the one before. Returns the files of each name of which one is new and all stand still.
+    fn note(&mut self, listed: HashMap<PathBuf, FileState>) -> HashSet<PathBuf> {
+        self.seen.retain(|path, _| listed.contains_key(path));
+        for (path, state) in listed {
+            let fresh = |taken| Seen { state, since: Instant::now(), step: Step::Settling(1), taken };
+            let seen = self.seen.entry(path).or_insert_with(|| fresh(None));
+            if seen.state != state {
+                *seen = fresh(seen.taken);
+            }
+        }
+        let mut names = HashMap::<PathBuf, bool>::new();
+        for (path, seen) in &self.seen {
+            if let Step::Settling(times) = seen.step {
+                let stands_still = seen.since.elapsed() >= self.folder.settle.duration().saturating_mul(times);
+                *names.entry(path.with_extension("")).or_insert(true) &= stands_still;
+            }
+        }
+        names.retain(|_, is_ready| *is_ready);
+        self.seen
+            .keys()
+            .filter(|path| !names.is_empty() && names.contains_key(&path.with_extension("")))
+            .cloned()
+            .collect()
+    }
+
+    /// What to take of these files, by camera.
+    fn plan(&mut self, ready: &HashSet<PathBuf>) -> BTreeMap<Option<String>, Vec<Planned>> {
+        let mut cameras = BTreeMap::<_, Vec<_>>::new();
+        if ready.is_empty() {
+            return cameras;
+        }
+        let mut found =
+            card::look_at(std::slice::from_ref(&self.folder.path), None, &mut |path, _| ready.contains(path));
+        found.files.retain(|file| ready.contains(&file.path));
+        let mut waiting = HashSet::new();
+        for path in found.skipped.values().flatten() {
+            self.set(path, Step::Done);
+        }
+        for mut file in plan::of_files(found.files, &self.service.config.models) {
+            lock(&self.scan).moved_at = Instant::now();
+            let path = file.found.path.clone();
+            let Some(Step::Settling(times)) = self.seen.get(&path).map(|seen| seen.step) else { continue };
+            if let Some(device) = &self.folder.device {
+                (file.number, file.is_clearable) = (Some(device.to_string()), true);
+            }
+            if file.number.is_none() {
+                // A dock has logs of its own.
+                self.set(&path, if file.found.is_companion { Step::Done } else { Step::Foreign });
+            } else if times < PATIENCE && !file.found.is_companion && is_unfinished(&file) {
+                self.set(&path, Step::Settling(PATIENCE));
+                waiting.insert(path);
+            } else if file.film.as_ref().is_none_or(|film| !waiting.contains(&film.path)) {
+                self.set(&path, Step::Done);
+                cameras.entry(file.number.clone()).or_default().push(file);
+            }
+        }
+        cameras
+    }
+
+    fn take(&mut self, files: Vec<Planned>) {
+        let paths: Vec<_> = files.iter().map(|file| file.found.path.clone()).collect();
+        let earlier = |file: &Planned| self.seen.get(&file.found.path).and_then(|seen| seen.taken);
+        let files =
+            files.into_iter().map(|file| (earlier(&file), file)).map(|(earlier, file)| (file, earlier)).collect();
+        let source = Source { bay: self.folder.name.clone(), card: None, clears: self.folder.clear };
+        let mut docking = Docking::new(self.service, source, files, Progress::new(Phase::Reading));
+        self.show(Some(&docking.progress));
+        docking.read();
+        for (path, blake3) in docking.taken() {
+            self.seen.get_mut(path).into_iter().for_each(|seen| seen.taken = Some(blake3));
+        }
+        // The share may have gone while they were read. What met trouble waits for the end of its docking.
+        if lock(&docking.progress).troubles.is_empty() {
+            let taken: HashSet<_> = docking.taken().map(|(path, _)| path).collect();
+            paths
+                .iter()
+                .filter(|path| !taken.contains(path.as_path()))
+                .for_each(|path| self.set(path, Step::Settling(1)));
+        }
+        self.dockings.push((docking, paths));
+    }
+
+    /// Whatever a docking leaves undone is tried again later.
+    fn advance(&mut self) {
+        let retry = self.folder.settle.duration().saturating_mul(PATIENCE);
+        self.failed.retain(|(at, _)| at.elapsed() < retry);
+        for (docking, paths) in self.dockings.extract_if(.., |(docking, _)| docking.advance()) {
+            let progress = lock(&docking.progress);
+            let is_red = !progress.troubles.is_empty();
+            self.failed.extend(is_red.then(|| (Instant::now(), Arc::clone(&docking.progress))));
+            if is_red || (self.folder.clear && progress.deleted == 0) {
+                for path in &paths {
+                    if let Some(seen) = self.seen.get_mut(path).filter(|seen| seen.step == Step::Done) {
+                        (seen.step, seen.since) = (Step::Settling(PATIENCE), Instant::now());
+                    }
+                }
+            }
+        }
+    }
+
+    fn set(&mut self, path: &Path, step: Step) {
+        self.seen.get_mut(path).into_iter().for_each(|seen| seen.step = step);
+    }
+
+    fn show(&self, newest: Option<&Shared>) {
+        let failed = self.failed.iter().map(|(_, progress)| progress);
+        let shown = failed.chain(self.dockings.iter().map(|(docking, _)| &docking.progress)).chain(newest);
+        self.service.board.show(&self.folder.name, shown.chain([&self.scan]).cloned().collect());
+    }
+}
+
+fn is_unfinished(file: &Planned) -> bool {
+    let read = reading::open(&file.found.path).and_then(|source| Ok(file.describe(&source, &source.metadata()?)));
+    read.is_ok_and(|read| read.facts.findings.contains(&Finding::Unfinished))
+}

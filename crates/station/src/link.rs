@@ -1,0 +1,334 @@
+//! The station's calls besides uploads: the roster, dockings, the confirmation of items and the permit to clear.
+//!
+//! A docking is entered before any file that was taken after it is sent, because the seal reads the camera's clock from it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use strongroom_client::{Client, ClientError, Failure, ReceiptFacts, file};
+use strongroom_proto::device::DockDeviceRequest;
+use strongroom_proto::ingest::FetchReceiptRequest;
+use strongroom_proto::station::{ClearDeviceRequest, FinishDockingRequest, ListRosterRequest};
+use strongroom_types::station::CLOCK_OFFSET_MS_MAX;
+use strongroom_types::{DeviceId, ItemId, Message, Reason, UnitId, UnixMillis, limits, msg};
+use tokio::sync::Semaphore;
+use tokio::task::block_in_place;
+
+use crate::config::Config;
+use crate::journal::{self, DockingRow, Id};
+use crate::roster::{Registered, Roster};
+use crate::{Cluster, lock};
+
+/// An answer that took longer does not tell the cluster's time well enough.
+const ROUND_TRIP_MAX: Duration = Duration::from_secs(2);
+/// Items that the cluster reads back for this station at once.
+const READ_BACKS_MAX: usize = 4;
+
+pub(crate) struct Link {
+    pub(crate) cluster: Cluster,
+    unit: UnitId,
+    state: PathBuf,
+    contact: Mutex<Contact>,
+    /// By time. Each says whether its card is still being worked on.
+    dockings: Mutex<BTreeMap<(UnixMillis, Id), (DockingRow, bool)>>,
+    entering: tokio::sync::Mutex<()>,
+    read_backs: Semaphore,
+}
+
+/// How the last calls went.
+#[derive(Clone, Default)]
+pub(crate) struct Contact {
+    /// None until the cluster has told it once.
+    pub(crate) roster: Option<Arc<Roster>>,
+    /// The station's clock minus the cluster's, as measured since the start.
+    pub(crate) clock_offset_ms: Option<i64>,
+    pub(crate) is_online: bool,
+    /// How often it has come online.
+    pub(crate) return_count: u64,
+    /// Why it is not.
+    pub(crate) why_not: Message,
+    /// Whether the cluster is there and refuses. Each refusal is a record, so it is asked seldom.
+    pub(crate) is_refused: bool,
+    pub(crate) asked_at: Option<Instant>,
+}
+
+/// What the cluster says of an item that it gave a receipt for.
+#[derive(Debug)]
+pub(crate) enum Confirmed {
+    /// It has it, by this receipt, which was verified.
+    Stored(Box<ReceiptFacts>),
+    /// It cannot read the item that is named, or knows none.
+    Lost(Option<ItemId>),
+    /// It has disposed of it, or removed it.
+    Gone,
+}
+
+/// Why a call came to nothing.
+#[derive(Debug)]
+pub(crate) enum Missed {
+    /// It may work later.
+    Outage,
+    Refused(Message),
+}
+
+impl Link {
+    pub(crate) fn open(config: &Config, cluster: Cluster) -> io::Result<Self> {
+        let folder = config.state.join("dockings");
+        file::create_folder(&folder)?;
+        let mut dockings = BTreeMap::new();
+        for path in journal::list(&folder, "docking")? {
+            match journal::read::<DockingRow>(&path) {
+                Ok(row) => dockings.extend(row.map(|row| ((row.at, row.id.clone()), (row, false)))),
+                Err(error) => tracing::error!(%error, path = %path.display(), "a docking cannot be read"),
+            }
+        }
+        let roster = journal::read(&config.state.join("roster")).unwrap_or_default().map(Arc::new);
+        Ok(Self {
+            cluster,
+            unit: UnitId::clone(&config.unit),
+            state: config.state.clone(),
+            contact: Mutex::new(Contact { roster, ..Contact::default() }),
+            dockings: Mutex::new(dockings),
+            entering: tokio::sync::Mutex::default(),
+            read_backs: Semaphore::new(READ_BACKS_MAX),
+        })
+    }
+
+    pub(crate) const fn client(&self) -> &Client {
+        &self.cluster.client
+    }
+
+    pub(crate) fn contact(&self) -> Contact {
+        lock(&self.contact).clone()
+    }
+
+    pub(crate) fn is_online(&self) -> bool {
+        lock(&self.contact).is_online
+    }
+
+    pub(crate) fn roster(&self) -> Option<Arc<Roster>> {
+        lock(&self.contact).roster.clone()
+    }
+
+    /// Whether a camera's clock can be measured against the station's.
+    pub(crate) fn has_good_clock(&self) -> bool {
+        lock(&self.contact).clock_offset_ms.is_some_and(|ms| ms.unsigned_abs() <= CLOCK_OFFSET_MS_MAX)
+    }
+
+    /// Asks for the roster, and so finds out whether the cluster is there.
+    pub(crate) async fn refresh(&self) {
+        let fetched = self.fetch_roster().await;
+        let mut contact = lock(&self.contact);
+        if contact.is_online != fetched.is_ok() || contact.asked_at.is_none() {
+            tracing::info!(
+                online = fetched.is_ok(),
+                error = fetched.as_ref().err().map(tracing::field::display),
+                "contact with the cluster"
+            );
+        }
+        contact.return_count += u64::from(fetched.is_ok() && !contact.is_online);
+        (contact.is_online, contact.asked_at) = (fetched.is_ok(), Some(Instant::now()));
+        contact.is_refused = fetched.as_ref().is_err_and(|error| error.refusal().is_some() && !error.is_outage());
+        match fetched {
+            Ok((roster, clock_offset_ms)) => {
+                contact.clock_offset_ms = clock_offset_ms.or(contact.clock_offset_ms);
+                let (roster, before) = (Arc::new(roster), contact.roster.take());
+                (contact.roster, contact.why_not) = (Some(Arc::clone(&roster)), Message::none());
+                drop(contact);
+                if before.as_ref() != Some(&roster) {
+                    logged(block_in_place(|| journal::write(&self.state.join("roster"), &*roster)));
+                }
+            }
+            Err(error) => contact.why_not = Failure::from(error).message().clone(),
+        }
+    }
+
+    async fn fetch_roster(&self) -> Result<(Roster, Option<i64>), ClientError> {
+        let (mut roster, mut page_token) = (Roster::default(), Bytes::new());
+        loop {
+            let (unit_id, asked_at) = (self.unit.to_string(), Instant::now());
+            let page = self.client().ask(ListRosterRequest { unit_id, page_size: 1000, page_token }).await?;
+            let offset_ms = self.client().now().since_ms(UnixMillis(page.now_unix_ms));
+            for device in page.devices {
+                roster.numbers.extend(device.numbers.into_iter().map(|number| (number, device.device_id.clone())));
+                roster.devices.insert(device.device_id, Registered { holder: device.holder, is_sealed: device.sealed });
+            }
+            page_token = page.next_page_token;
+            if page_token.is_empty() {
+                return Ok((roster, Some(offset_ms).filter(|_| asked_at.elapsed() < ROUND_TRIP_MAX)));
+            }
+        }
+    }
+
+    /// Stores a new docking. It blocks.
+    pub(crate) fn open_docking(&self, row: DockingRow) -> io::Result<()> {
+        let written = journal::write(&self.path_of(&row.id), &row);
+        lock(&self.dockings).insert((row.at, row.id.clone()), (row, true));
+        written
+    }
+
+    /// Changes a docking durably. It blocks.
+    pub(crate) fn update_docking(
+        &self,
+        key: &(UnixMillis, Id),
+        change: impl FnOnce(&mut DockingRow),
+    ) -> io::Result<()> {
+        let mut dockings = lock(&self.dockings);
+        let Some((row, _)) = dockings.get_mut(key) else { return Ok(()) };
+        let before = row.clone();
+        change(row);
+        if *row == before { Ok(()) } else { journal::write(&self.path_of(&key.1), row) }
+    }
+
+    /// Nothing more is taken or deleted in this docking.
+    pub(crate) fn close_docking(&self, key: &(UnixMillis, Id)) {
+        lock(&self.dockings).get_mut(key).into_iter().for_each(|(_, is_open)| *is_open = false);
+    }
+
+    /// Enters the dockings that the cluster does not have yet, the oldest first. A camera that is not registered has no
+    /// register to enter them in.
+    pub(crate) async fn enter_dockings(&self) -> Result<(), Missed> {
+        let _entering = self.entering.lock().await;
+        let roster = self.roster().ok_or(Missed::Outage)?;
+        let new: Vec<_> = lock(&self.dockings)
+            .values()
+            .filter(|(row, _)| row.entered_as.is_none())
+            .map(|(row, _)| row.clone())
+            .collect();
+        for row in new {
+            let camera = roster.camera(&row.claims);
+            if !camera.is_registered {
+                continue;
+            }
+            let request = DockDeviceRequest {
+                idempotency_key: format!("{}-dock", row.id),
+                device_id: camera.device.to_string(),
+                offset_ms: row.offset_ms.unwrap_or(0),
+                against: "station".to_owned(),
+                clock_unmeasured: row.offset_ms.is_none(),
+                battery_percent: row.battery_percent.map(u32::from),
+                free_bytes: row.free_bytes,
+                un_ingested: row.to_send,
+                shows_time: None,
+                docking_id: row.id.clone(),
+                bay: row.bay,
+                station_time_unix_ms: Some(row.at.0),
+                via_folder: row.via_folder,
+            };
+            // Footage does not wait for a docking that is refused. The refusal is a record.
+            unless_outage(self.client().ask(request).await)?;
+            let key = (row.at, row.id);
+            logged(block_in_place(|| self.update_docking(&key, |row| row.entered_as = Some(camera.device))));
+        }
+        Ok(())
+    }
+
+    /// Tells the cluster of the dockings that are over, once it has all that was taken from their cameras.
+    pub(crate) async fn finish_dockings(
+        &self,
+        unsent: impl FnOnce(&Roster) -> BTreeSet<DeviceId>,
+    ) -> Result<(), Missed> {
+        let closed = || -> Vec<_> {
+            lock(&self.dockings).values().filter(|(_, is_open)| !is_open).map(|(row, _)| row.clone()).collect()
+        };
+        let (ids, roster) =
+            (closed().into_iter().map(|row| row.id).collect::<BTreeSet<_>>(), self.roster().ok_or(Missed::Outage)?);
+        self.enter_dockings().await?;
+        if ids.is_empty() {
+            return Ok(());
+        }
+        let unsent = unsent(&roster);
+        for row in closed()
+            .into_iter()
+            .filter(|row| ids.contains(&row.id) && !unsent.contains(&roster.camera(&row.claims).device))
+        {
+            if let Some(device) = row.entered_as.as_ref().filter(|_| !row.via_folder) {
+                let request = FinishDockingRequest {
+                    idempotency_key: format!("{}-finish", row.id),
+                    device_id: device.to_string(),
+                    docking_id: row.id.clone(),
+                    station_time_unix_ms: row.at.0,
+                    un_ingested: row.left,
+                    deleted: row.deleted,
+                };
+                unless_outage(self.client().ask(request).await)?;
+            }
+            logged(block_in_place(|| file::remove(&self.path_of(&row.id))));
+            lock(&self.dockings).remove(&(row.at, row.id));
+        }
+        Ok(())
+    }
+
+    /// Asks whether the cluster has an item. With `read_back` it reads and verifies every chunk first.
+    pub(crate) async fn confirm(&self, item: ItemId, read_back: bool) -> Result<Confirmed, Missed> {
+        let _turn = self.read_backs.acquire().await;
+        match self.client().ask(FetchReceiptRequest { item_id: item.into(), check_stored: read_back }).await {
+            Ok(answer) if answer.lost => Ok(Confirmed::Lost(Some(item))),
+            Ok(answer) => match (self.cluster.verify)(&answer.receipt).map_err(Missed::Refused)? {
+                facts if (facts.cluster, facts.item) == (self.client().cluster(), item) => {
+                    Ok(Confirmed::Stored(Box::new(facts)))
+                }
+                facts => {
+                    Err(Missed::Refused(msg!("receipt-for-other-item", item = facts.item, cluster = facts.cluster)))
+                }
+            },
+            Err(error) if error.is(Reason::NotFound) => Ok(Confirmed::Lost(None)),
+            Err(error) if error.is(Reason::ShardsMissing) && !read_back => Ok(Confirmed::Lost(Some(item))),
+            Err(error) if error.is(Reason::Disposed) || error.is(Reason::Removed) => Ok(Confirmed::Gone),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// Has the cluster check and record that the files of these items are about to be deleted. The key is new each time, so
+    /// that no earlier answer stands for the check.
+    pub(crate) async fn permit(&self, docking: &str, device: &DeviceId, items: &[ItemId]) -> Result<(), Missed> {
+        self.enter_dockings().await?;
+        for items in items.chunks(limits::BATCH_ITEMS_MAX) {
+            let (device_id, docking_id) = (device.to_string(), docking.to_owned());
+            let item_ids = items.iter().copied().map(Into::into).collect();
+            self.client().ask(ClearDeviceRequest { device_id, docking_id, item_ids, ..Default::default() }).await?;
+        }
+        Ok(())
+    }
+
+    /// Has the next look at the cluster come at once.
+    pub(crate) fn doubt(&self) {
+        lock(&self.contact).asked_at.take();
+    }
+
+    fn path_of(&self, docking: &str) -> PathBuf {
+        self.state.join(format!("dockings/{docking}.docking"))
+    }
+}
+
+impl From<ClientError> for Missed {
+    fn from(error: ClientError) -> Self {
+        // A certificate that is not good keeps every call from the cluster, as an outage does.
+        let is_revoked = error.is(Reason::PrincipalRevoked) || error.is(Reason::UnknownPrincipal);
+        if error.is_outage() || error.refusal().is_none() || is_revoked {
+            Self::Outage
+        } else {
+            Self::Refused(Failure::from(error).message().clone())
+        }
+    }
+}
+
+fn unless_outage<T>(answer: Result<T, ClientError>) -> Result<(), Missed> {
+    match answer.map_err(Missed::from) {
+        Err(Missed::Outage) => return Err(Missed::Outage),
+        Err(Missed::Refused(why)) => tracing::warn!(error = why.english(), "the cluster refused a docking"),
+        Ok(_) => {}
+    }
+    Ok(())
+}
+
+/// For a write of the journal whose loss only costs doing something again.
+pub(crate) fn logged(written: io::Result<()>) {
+    if let Err(error) = written {
+        tracing::error!(%error, "the journal could not be written");
+    }
+}

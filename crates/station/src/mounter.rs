@@ -1,0 +1,290 @@
+//! The one part that needs root: it mounts the cards at the configured ports, and nothing else, for the service.
+//!
+//! A card is mounted read-only, because a writable mount changes it. It reads no file and talks to no cluster.
+//! `crate::card` describes what the service sees.
+
+use std::convert::Infallible;
+use std::fs;
+use std::io::{self, BufRead as _, BufReader, Read as _, Seek as _, Write as _};
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, PermissionsExt as _, symlink};
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::{Arc, Mutex};
+use std::thread::sleep;
+use std::time::{Duration, Instant};
+
+use serde::Deserialize;
+use strongroom_client::{Failure, file};
+use strongroom_types::{UnixMillis, msg};
+
+use crate::card::{self, DONE, Note, SOCKET};
+use crate::config::{Bay, Config};
+use crate::usb::{self, Device, Place};
+use crate::{journal, lock, spawn};
+
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
+/// A camera may leave the bus for so many polls when it is unlocked, and come back as another device.
+const AWAY_POLLS_MAX: u32 = 4;
+/// A device that shows no disk for so long is told so.
+const DISK_TIMEOUT: Duration = Duration::from_secs(30);
+const PROGRAM_TIMEOUT: Duration = Duration::from_secs(60);
+const OUTPUT_BYTES_MAX: u64 = 64 << 10;
+/// In the folder of mounts: where the cards really are.
+const CARDS: &str = ".cards";
+
+/// What an unlock program prints.
+#[derive(Deserialize)]
+struct Unlocked {
+    serial: Option<String>,
+    /// The camera's time, read just before it is printed.
+    clock: Option<String>,
+    battery: Option<u8>,
+}
+
+struct Mounter {
+    config: Config,
+    now: fn() -> UnixMillis,
+    devices: Mutex<Vec<Device>>,
+    /// For each bay.
+    cards: Vec<Mutex<Option<Mounted>>>,
+}
+
+/// What the service is shown at a bay.
+struct Mounted {
+    root: PathBuf,
+    /// Each volume with its place and its file system.
+    volumes: Vec<(Place, PathBuf, &'static str)>,
+}
+
+/// Mounts and unmounts until the process is ended. The next one takes down what this one leaves.
+///
+/// # Errors
+/// Where it cannot start.
+pub fn run(config: Config, now: fn() -> UnixMillis) -> Result<Infallible, Failure> {
+    if !rustix::process::geteuid().is_root() {
+        return Err(Failure::usage(msg!("station-mount-needs-root")));
+    }
+    let socket = config.mounts.join(SOCKET);
+    if UnixStream::connect(&socket).is_ok() {
+        return Err(Failure::failed(msg!("station-runs-already", path = config.mounts.display())));
+    }
+    // Root follows the links in it.
+    if config.mounts.metadata().is_ok_and(|found| found.uid() != 0 || found.mode() & 0o022 != 0) {
+        return Err(Failure::usage(msg!("station-mounts-not-roots", path = config.mounts.display())));
+    }
+    let listener = prepare(&config).map_err(Failure::file("open", &config.mounts))?;
+    let cards = config.bays.iter().map(|_| Mutex::default()).collect();
+    let mounter = Arc::new(Mounter { config, now, devices: Mutex::default(), cards });
+    for index in 0..mounter.config.bays.len() {
+        let mounter = Arc::clone(&mounter);
+        spawn(move || mounter.tend(index));
+    }
+    let serving = Arc::clone(&mounter);
+    spawn(move || {
+        for stream in listener.incoming().flatten() {
+            let mounter = Arc::clone(&serving);
+            spawn(move || drop(mounter.lend(&stream)));
+        }
+    });
+    loop {
+        let devices = usb::devices();
+        *lock(&mounter.devices) = devices;
+        sleep(POLL_INTERVAL);
+    }
+}
+
+fn prepare(config: &Config) -> io::Result<UnixListener> {
+    let (cards, socket) = (config.mounts.join(CARDS), config.mounts.join(SOCKET));
+    fs::DirBuilder::new().recursive(true).mode(0o750).create(&cards)?;
+    config.bays.iter().try_for_each(|bay| file::remove(&config.mounts.join(&bay.name)))?;
+    fs::read_dir(&cards)?.flatten().for_each(|left| take_down(&left.path()));
+    file::remove(&socket)?;
+    let listener = UnixListener::bind(&socket)?;
+    fs::set_permissions(&socket, fs::Permissions::from_mode(0o660))?;
+    Ok(listener)
+}
+
+impl Mounter {
+    fn tend(&self, index: usize) {
+        let (bay, card) = (&self.config.bays[index], &self.cards[index]);
+        let (mut before, mut since, mut away_polls) = (None::<Device>, Instant::now(), 0_u32);
+        let mut unlocked = None::<(&str, Note)>;
+        loop {
+            sleep(POLL_INTERVAL);
+            let device = lock(&self.devices).iter().find(|device| bay.ports.contains(&device.port)).cloned();
+            let unlocks = |device: &Device| {
+                self.config.models.iter().find(|model| model.unlock.is_some() && model.has_usb_id(&device.id))
+            };
+            let model = device.as_ref().and_then(unlocks);
+            away_polls = if device.is_none() { away_polls.saturating_add(1) } else { 0 };
+            // What one camera has said must not count for the next.
+            unlocked.take_if(|(name, _)| {
+                away_polls > AWAY_POLLS_MAX || (device.is_some() && model.is_none_or(|model| model.name != *name))
+            });
+            if device != before {
+                if let Some(mounted) = lock(card).take() {
+                    tracing::info!(bay = bay.name, "a card has left");
+                    let _ = file::remove(&self.config.mounts.join(&bay.name));
+                    take_down(&mounted.root);
+                }
+                // Disks and partitions appear one by one, so it has to look the same twice.
+                (before, since) = (device, Instant::now());
+                continue;
+            }
+            let Some(device) = device.filter(|_| lock(card).is_none()) else { continue };
+            // It is asked also where it is a disk already, as after a restart: its answer may be all that tells who it is.
+            if let Some((model, program)) =
+                model.filter(|_| unlocked.is_none()).and_then(|model| Some((model, model.unlock.as_ref()?)))
+            {
+                let note = self
+                    .unlock(program, &device)
+                    .unwrap_or_else(|error| Note { error: Some(error.to_string()), ..Note::default() });
+                (unlocked, since) = (Some((model.name.as_str(), note)), Instant::now());
+            } else if !device.volumes.is_empty() || since.elapsed() > DISK_TIMEOUT {
+                let note = unlocked.take().map(|(_, note)| note).unwrap_or_default();
+                match self.show(bay, &device, note) {
+                    Ok(mounted) => *lock(card) = Some(mounted),
+                    Err(error) => tracing::error!(bay = bay.name, %error, "a card cannot be shown to the service"),
+                }
+            }
+        }
+    }
+
+    fn unlock(&self, program: &Path, device: &Device) -> io::Result<Note> {
+        let said: Unlocked = serde_json::from_str(&output_of(Command::new(program).arg(&device.place.path))?)?;
+        let clock = said.clock.map(|clock| clock.parse::<UnixMillis>()).transpose().map_err(io::Error::other)?;
+        Ok(Note {
+            usb_ids: vec![device.id.clone()],
+            unlocked: said.serial,
+            offset_ms: clock.map(|clock| clock.since_ms((self.now)())),
+            battery_percent: said.battery,
+            ..Note::default()
+        })
+    }
+
+    /// Mounts all volumes or none: a card that is shown in part would look as if nothing else were on it.
+    fn show(&self, bay: &Bay, device: &Device, mut note: Note) -> io::Result<Mounted> {
+        let root = self.config.mounts.join(CARDS).join(journal::new_id());
+        fs::create_dir(&root)?;
+        note.usb_ids.push(device.id.clone());
+        note.serials.extend(device.place.attribute("serial"));
+        // An extended partition holds only the table of others.
+        let places: Vec<_> =
+            device.volumes.iter().filter(|place| place.attribute("size").as_deref() != Some("2")).collect();
+        let mut volumes = Vec::new();
+        let mounted = places.iter().enumerate().try_for_each(|(index, place)| {
+            let at = if places.len() == 1 { root.clone() } else { root.join((index + 1).to_string()) };
+            fs::create_dir_all(&at)?;
+            let kind = mount(place, &at, "vfat", "ro")
+                .map(|()| "vfat")
+                .or_else(|_| mount(place, &at, "exfat", "ro").map(|()| "exfat"))?;
+            let label = output_of(Command::new("blkid").args(["-p", "-s", "LABEL", "-o", "value"]).arg(node_of(place)));
+            note.serials.extend(label.ok().map(|label| label.trim().to_owned()));
+            volumes.push(((*place).clone(), at, kind));
+            Ok::<_, io::Error>(())
+        });
+        note.serials.retain(|serial| !serial.is_empty());
+        note.error = match mounted {
+            Ok(()) if volumes.is_empty() => Some(note.error.unwrap_or_default()),
+            Ok(()) => note.error,
+            Err(error) => Some(error.to_string()),
+        };
+        note.volumes = volumes.iter().map(|(place, ..)| place.clone()).collect();
+        tracing::info!(
+            bay = bay.name,
+            usb_id = device.id,
+            volumes = volumes.len(),
+            error = note.error,
+            "a device has come"
+        );
+        let entry = self.config.mounts.join(&bay.name);
+        let shown =
+            file::replace(&card::note_of(&entry), &serde_json::to_vec(&note)?).and_then(|()| symlink(&root, &entry));
+        shown.inspect_err(|_| take_down(&root))?;
+        Ok(Mounted { root, volumes })
+    }
+
+    /// Makes the card that a connection names writable, until the service has no more to say or has ended.
+    fn lend(&self, mut stream: &UnixStream) -> io::Result<()> {
+        stream.set_read_timeout(Some(10 * PROGRAM_TIMEOUT))?;
+        let (mut lines, mut name) = (BufReader::new(stream.take(OUTPUT_BYTES_MAX)), String::new());
+        lines.read_line(&mut name)?;
+        let said =
+            |done: io::Result<()>| done.map_or_else(|error| error.to_string().replace('\n', " "), |()| DONE.to_owned());
+        let _ = writeln!(stream, "{}", said(self.mount_again(name.trim(), "rw")))
+            .and_then(|()| lines.read_line(&mut String::new()));
+        writeln!(stream, "{}", said(self.mount_again(name.trim(), "ro")))
+    }
+
+    /// Unmounting syncs the card and marks it clean. And unlike a remount, it reaches the service's own mount namespace.
+    fn mount_again(&self, name: &str, mode: &str) -> io::Result<()> {
+        for card in &self.cards {
+            let card = lock(card);
+            let Some(mounted) = card.as_ref().filter(|mounted| mounted.root.file_name().is_some_and(|own| own == name))
+            else {
+                continue;
+            };
+            let volumes = mounted.volumes.clone();
+            drop(card);
+            return volumes.iter().try_for_each(|(place, at, kind)| {
+                output_of(Command::new("umount").arg(at))?;
+                mount(place, at, kind, mode).inspect_err(|_| drop(mount(place, at, kind, "ro")))
+            });
+        }
+        Err(io::ErrorKind::NotFound.into())
+    }
+}
+
+/// Only the group of this process, which is the service's, may look at the card.
+fn mount(place: &Place, at: &Path, kind: &str, mode: &str) -> io::Result<()> {
+    if !place.is_there() {
+        return Err(io::ErrorKind::NotFound.into());
+    }
+    let group = rustix::process::getegid().as_raw();
+    let names = if kind == "vfat" { "utf8" } else { "iocharset=utf8" };
+    let options = format!("{mode},nosuid,nodev,noexec,noatime,gid={group},dmask=007,fmask=117,time_offset=480,{names}");
+    let only = if mode == "rw" { "-iw" } else { "-ir" };
+    output_of(Command::new("mount").args([only, "-t", kind, "-o", &options]).arg(node_of(place)).arg(at)).map(drop)
+}
+
+/// Unmounts a card and removes the empty folders that it was on. A folder that is not empty stays.
+fn take_down(root: &Path) {
+    let unmount = |at: &Path| output_of(Command::new("umount").arg("-l").arg(at)).is_ok();
+    if !unmount(root) {
+        for part in fs::read_dir(root).into_iter().flatten().flatten() {
+            unmount(&part.path());
+            let _ = fs::remove_dir(part.path());
+        }
+    }
+    let _ = fs::remove_dir(root);
+}
+
+fn node_of(place: &Place) -> PathBuf {
+    Path::new("/dev").join(place.path.file_name().unwrap_or_default())
+}
+
+/// Runs a program for a limited time, and returns what it printed.
+fn output_of(command: &mut Command) -> io::Result<String> {
+    let memory =
+        || Ok::<_, io::Error>(fs::File::from(rustix::fs::memfd_create("output", rustix::fs::MemfdFlags::CLOEXEC)?));
+    let (out, errors, began) = (memory()?, memory()?, Instant::now());
+    let mut child = command.stdin(Stdio::null()).stdout(out.try_clone()?).stderr(errors.try_clone()?).spawn()?;
+    let status = loop {
+        match child.try_wait()? {
+            Some(status) => break status,
+            None if began.elapsed() > PROGRAM_TIMEOUT => child.kill()?,
+            None => {}
+        }
+        sleep(Duration::from_millis(20));
+    };
+    let (mut file, mut bytes) = (if status.success() { out } else { errors }, Vec::new());
+    file.rewind()?;
+    file.take(OUTPUT_BYTES_MAX).read_to_end(&mut bytes)?;
+    let text = String::from_utf8_lossy(&bytes).into_owned();
+    if status.success() {
+        Ok(text)
+    } else {
+        Err(io::Error::other(format!("{}: {status}: {}", command.get_program().display(), text.trim())))
+    }
+}

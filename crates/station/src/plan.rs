@@ -1,0 +1,213 @@
+//! What would be taken from a card or a folder, and as what. It changes nothing and needs no cluster.
+
+use std::collections::{BTreeMap, HashMap};
+use std::ffi::OsString;
+use std::fs::{File, Metadata};
+use std::path::{Path, PathBuf};
+
+use strongroom_client::Failure;
+use strongroom_client::card::{self, FoundFile, Why};
+use strongroom_media::{Described, Typed};
+use strongroom_types::media_facts::Finding;
+
+use crate::model::{Model, Named};
+
+/// No card has more files. What has is no camera, or its directories are damaged.
+const FILES_MAX: usize = 200_000;
+
+/// A file to take.
+#[derive(Clone, Debug)]
+pub struct Planned {
+    pub found: FoundFile,
+    /// None where the path fits no model.
+    pub named: Option<Named>,
+    /// The device's number, by its own path or else by those around it.
+    pub number: Option<String>,
+    /// The recording that this companion has the name of.
+    pub film: Option<FoundFile>,
+    /// Whether the camera recorded it, so that clearing deletes it. Firmware and recycle bins stay.
+    pub is_clearable: bool,
+    pub findings: Vec<Finding>,
+}
+
+/// What a card holds.
+#[derive(Debug)]
+pub struct Plan<'a> {
+    /// None where it fits no model. Then nothing is taken.
+    pub model: Option<&'a Model>,
+    /// Marked recordings, the others from the oldest on, then the companions.
+    pub files: Vec<Planned>,
+    /// Whether it has recordings, and they are not a camera's.
+    pub is_foreign: bool,
+    pub skipped: BTreeMap<Why, Vec<PathBuf>>,
+    pub unread: Vec<(PathBuf, Failure)>,
+}
+
+/// A card is of the model that names most of its recordings, and more than half. So a private stick stays private even
+/// with a few copies from a camera on it. No camera records a PDF, so that is a manual, and is not taken.
+#[must_use]
+pub fn of_card<'a>(root: &Path, usb_ids: &[String], models: &'a [Model]) -> Plan<'a> {
+    let mut count = 0;
+    let mut found = card::look_at(&[root.to_owned()], None, &mut |_, _| {
+        count += 1;
+        count <= FILES_MAX
+    });
+    let is_manual =
+        |file: &mut FoundFile| file.path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("pdf"));
+    for manual in found.files.extract_if(.., is_manual) {
+        found.skipped.entry(Why::Other).or_default().push(manual.path);
+    }
+    let (binned, recordings): (Vec<_>, Vec<_>) =
+        found.files.iter().filter(|file| !file.is_companion).partition(|file| is_in_bin(file));
+    // Deleted files have often lost their names, so they count only where there is nothing else.
+    let recordings = if recordings.is_empty() { binned } else { recordings };
+    let fitting = |model: &Model| recordings.iter().filter(|file| model.read(&file.within).is_some()).count();
+    let admitted = models.iter().filter(|model| model.admits(usb_ids));
+    let best = admitted.rev().map(|model| (fitting(model), model)).max_by_key(|(count, _)| *count);
+    // A USB id that a model names tells a camera, however much else lies on its card.
+    let is_enough = |(fitting, model): &(usize, &Model)| {
+        fitting * 2 > recordings.len() || (*fitting > 0 && usb_ids.iter().any(|id| model.has_usb_id(id)))
+    };
+    let model = best.filter(|best| count <= FILES_MAX && is_enough(best)).map(|(_, model)| model);
+    let is_foreign = model.is_none() && !recordings.is_empty();
+    let mut files = model.map(|model| of_files(found.files, std::slice::from_ref(model))).unwrap_or_default();
+    let number = most_common(files.iter().filter_map(|file| file.number.as_ref())).cloned();
+    files.iter_mut().filter(|file| file.number.is_none()).for_each(|file| file.number.clone_from(&number));
+    if model.is_some_and(|model| model.counts) {
+        note_holes(&mut files);
+    }
+    Plan { model, files, is_foreign, skipped: found.skipped, unread: found.unread }
+}
+
+/// Reads each path by the first model that fits, ties companions to their recordings, and puts all in order.
+pub(crate) fn of_files(found: Vec<FoundFile>, models: &[Model]) -> Vec<Planned> {
+    let planned = |found: FoundFile| {
+        let named = models.iter().find_map(|model| model.read(&found.within));
+        let is_marked = named.as_ref().is_some_and(|named| named.is_marked) && !found.is_companion;
+        Planned {
+            number: named.as_ref().and_then(|named| named.device.clone()),
+            is_clearable: named.is_some() && !is_in_bin(&found),
+            findings: Vec::from_iter(is_marked.then_some(Finding::Marked)),
+            film: None,
+            named,
+            found,
+        }
+    };
+    let (mut companions, mut files): (Vec<_>, Vec<_>) =
+        found.into_iter().map(planned).partition(|file| file.found.is_companion);
+    files.sort_by_key(|file| (file.findings.is_empty(), file.named.as_ref().and_then(|named| named.time)));
+    let mut by_stem = HashMap::<OsString, Vec<&Planned>>::new();
+    files.iter().for_each(|file| by_stem.entry(stem(&file.found.path)).or_default().push(file));
+    for companion in &mut companions {
+        let films = by_stem.get(&stem(&companion.found.path)).map_or(&[][..], Vec::as_slice);
+        let is_beside =
+            |film: &&&Planned| films.len() == 1 || film.found.path.parent() == companion.found.path.parent();
+        if let Some(film) = films.iter().find(is_beside) {
+            (companion.film, companion.is_clearable) = (Some(film.found.clone()), film.is_clearable);
+            companion.number.clone_from(&film.number);
+        }
+    }
+    files.append(&mut companions);
+    files
+}
+
+impl Planned {
+    /// What it would be sealed as, by its own `metadata` and the content of its `copy`.
+    #[must_use]
+    pub fn describe(&self, copy: &File, metadata: &Metadata) -> Described {
+        let named = self.named.as_ref().and_then(|named| named.time);
+        let mut described = card::describe_copy(copy, metadata, &self.found.within, named, &Typed::default());
+        described.facts.findings.extend(&self.findings);
+        described
+    }
+}
+
+/// What occurs most often.
+pub(crate) fn most_common<T: Ord>(values: impl Iterator<Item = T>) -> Option<T> {
+    let mut counts = BTreeMap::<T, usize>::new();
+    values.for_each(|value| *counts.entry(value).or_default() += 1);
+    counts.into_iter().max_by_key(|(_, count)| *count).map(|(value, _)| value)
+}
+
+/// Something may have been deleted before the docking.
+fn note_holes(files: &mut [Planned]) {
+    let recordings = files.iter_mut().filter(|file| file.is_clearable && !file.found.is_companion);
+    let mut counted: Vec<_> = recordings.filter_map(|file| Some((file.named.as_ref()?.counter?, file))).collect();
+    counted.sort_by_key(|(counter, _)| *counter);
+    let mut before = None;
+    for (counter, file) in counted {
+        if before.replace(counter).is_some_and(|before| counter - before > 1) {
+            file.findings.push(Finding::CounterGap);
+        }
+    }
+}
+
+fn is_in_bin(file: &FoundFile) -> bool {
+    file.within.rsplit('/').skip(1).any(strongroom_media::is_bin)
+}
+
+fn stem(path: &Path) -> OsString {
+    path.file_stem().unwrap_or_default().to_ascii_lowercase()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+    use crate::model;
+
+    fn card(names: &[&str]) -> tempfile::TempDir {
+        let card = tempfile::tempdir().expect("a folder");
+        for name in names {
+            let path = card.path().join(name.replace('@', "A1_00000120260105"));
+            fs::create_dir_all(path.parent().expect("a folder"))
+                .and_then(|()| fs::write(path, [&b"#!AMR\n"[..], &[0x3c; 64]].concat()))
+                .expect("writes");
+        }
+        card
+    }
+
+    #[test]
+    fn marked_files_come_first_and_only_what_the_camera_recorded_is_cleared() {
+        let names = ["@090000_4_IMP.amr", "@080000_1.amr", "@083000_2.amr", "manual.pdf", "$RECYCLE.BIN/@070000_0.amr"];
+        let card = card(&names);
+        for log in ["A1_00000120260105080000_1.gps", "system.log"] {
+            fs::write(card.path().join(log), "text").expect("writes");
+        }
+        let mut models = model::built_in();
+        models[0].counts = true;
+        let told = |file: &Planned| {
+            let name = file.found.within.replace("A1_00000120260105", "@");
+            assert_eq!(file.number.as_deref(), Some("A1"));
+            format!("{name} {} {} {:?}", file.is_clearable, file.film.is_some(), file.findings)
+        };
+        assert_eq!(
+            of_card(card.path(), &[], &models).files.iter().map(told).collect::<Vec<_>>(),
+            [
+                "@090000_4_IMP.amr true false [Marked, CounterGap]",
+                "$RECYCLE.BIN/@070000_0.amr false false []",
+                "@080000_1.amr true false []",
+                "@083000_2.amr true false []",
+                "@080000_1.gps true true []",
+                "system.log false false []",
+            ]
+        );
+    }
+
+    #[test]
+    fn a_stick_with_a_copy_from_a_camera_is_foreign_and_an_empty_card_is_not() {
+        let models = model::built_in();
+        for (names, is_foreign, taken) in [
+            (&["@080000_1.amr", "家/a.jpg"][..], true, 0),
+            (&[], false, 0),
+            (&["manual.pdf"], false, 0),
+            (&["manual.pdf", "@080000_1.amr"], false, 1),
+            (&["$RECYCLE.BIN/@080000_1.amr"], false, 1),
+            (&["LOST.DIR/123"], true, 0),
+        ] {
+            let plan = of_card(card(names).path(), &[], &models);
+            assert_eq!((plan.is_foreign, plan.files.len()), (is_foreign, taken), "{names:?}");
+        }
+    }
+}

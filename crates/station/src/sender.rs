@@ -1,0 +1,186 @@
+//! Sends what the spool holds, and asks daily what has become of it.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use strongroom_client::{Failure, IngestError, IngestOptions, IngestProgress, Original, ReceiptPlace, Station};
+use strongroom_types::media_facts::Finding;
+use strongroom_types::station::Trouble;
+use strongroom_types::{ItemId, Message, UnitId};
+use tokio::task::{JoinSet, block_in_place};
+use tokio::time::sleep;
+
+use crate::journal::{Entry, Reads};
+use crate::link::{Confirmed, Missed, logged};
+use crate::reading;
+use crate::service::Service;
+
+/// Uploads at once, of all bays together.
+const AT_ONCE: usize = 8;
+const SOON: Duration = Duration::from_secs(1);
+/// An upload that stands still for so long gives way, and goes on later where it was.
+const PATIENCE: Duration = Duration::from_secs(30);
+/// Each refusal is a record, so what was refused is tried seldom.
+const AFTER_REFUSAL: Duration = Duration::from_secs(3600);
+const DAY: Duration = Duration::from_secs(24 * 3600);
+/// The label of a file that changed after it was taken: the BLAKE3 of what it was before.
+const EARLIER: &str = "此前版本";
+
+/// Why an entry is not sent now, and when it is tried again.
+type Later = (Duration, Option<(Trouble, Message)>);
+
+pub(crate) async fn send_all(service: Arc<Service>) {
+    let mut running = JoinSet::new();
+    loop {
+        while running.len() < AT_ONCE
+            && service.link.is_online()
+            && let Some((entry, source)) = service.spool.next()
+        {
+            let service = Arc::clone(&service);
+            running.spawn(async move {
+                match Box::pin(send(&service, &entry, source)).await {
+                    Ok(item) => logged(block_in_place(|| service.spool.note_sealed(&entry.id, item))),
+                    Err((wait, trouble)) => service.spool.defer(&entry.id, wait, trouble),
+                }
+            });
+        }
+        tokio::select! {
+            Some(_) = running.join_next() => {}
+            () = service.spool.bell.notified() => {}
+            () = sleep(SOON) => {}
+        }
+    }
+}
+
+async fn send(service: &Service, entry: &Entry, source: Option<PathBuf>) -> Result<ItemId, Later> {
+    let Service { link, spool, config, .. } = service;
+    let outage = || {
+        link.doubt();
+        (3 * SOON, None)
+    };
+    link.enter_dockings().await.map_err(|_| outage())?;
+    let original = original(service, entry)?;
+    let options = IngestOptions {
+        receipt: ReceiptPlace::In(config.state.join("receipts")),
+        patience: PATIENCE,
+        recovers: entry.recovers,
+        expected: Some(entry.known.blake3),
+        ..IngestOptions::new(Arc::new(Station::with_seed(entry.seed)))
+    };
+    let path = source.clone().unwrap_or_else(|| spool.copy_of(&entry.id));
+    let progress = |progress| match progress {
+        IngestProgress::Committed { done_bytes, .. } => spool.note_sent(&entry.id, done_bytes),
+        IngestProgress::Hashing { .. } | IngestProgress::Sealing | IngestProgress::Waiting { .. } => {}
+    };
+    let error = match link.client().ingest_file(&path, &original, &options, &*link.cluster.verify, progress).await {
+        Ok(sealed) => return Ok(sealed.item),
+        Err(error) => error,
+    };
+    tracing::warn!(bay = entry.bay, entry = entry.id, %error, "a file was not sent");
+    let (trouble, why) = match error {
+        IngestError::Client(error) => match Missed::from(error) {
+            Missed::Outage => return Err(outage()),
+            // Somebody else has recovered the item, or it was written off. The copy is then sent as any other.
+            Missed::Refused(_) if entry.recovers.is_some() => {
+                logged(block_in_place(|| spool.send_again(&entry.id, None)).map(drop));
+                return Err((SOON, None));
+            }
+            Missed::Refused(why) => (Trouble::Refused, why),
+        },
+        IngestError::Stalled { .. } => return Err(outage()),
+        // Its docking finds that out, and reads the card again.
+        IngestError::File { .. } | IngestError::FileChanged { .. } if source.is_some() => {
+            logged(block_in_place(|| spool.discard(&entry.id)));
+            return Err((SOON, None));
+        }
+        IngestError::FileChanged { .. } if block_in_place(|| take_as_it_is(service, entry)) => {
+            return Err((SOON, None));
+        }
+        IngestError::File { .. } | IngestError::FileChanged { .. } => {
+            (Trouble::SpoolFailed, Failure::from(error).message().clone())
+        }
+        IngestError::DigestMismatch { .. } | IngestError::ReceiptRejected { .. } => {
+            (Trouble::Refused, Failure::from(error).message().clone())
+        }
+    };
+    Err((AFTER_REFUSAL, Some((trouble, why))))
+}
+
+/// The spool's disk has changed a copy. It may be all that is left, so it is sent as one of several versions. The next
+/// docking finds that the card differs, and copies it again.
+fn take_as_it_is(service: &Service, entry: &Entry) -> bool {
+    let Ok(blake3) = reading::read(&service.spool.copy_of(&entry.id), entry.size_bytes, None, |_| {}) else {
+        return false;
+    };
+    tracing::error!(entry = entry.id, "a copy has changed in the spool");
+    let change =
+        |entry: &mut Entry| (entry.known.blake3, entry.known.reads, entry.recovers) = (blake3, Reads::Differ, None);
+    blake3 != entry.known.blake3 && service.spool.update(&entry.id, change).is_ok()
+}
+
+fn original(service: &Service, entry: &Entry) -> Result<Original, Later> {
+    let camera = service.link.roster().unwrap_or_default().camera(&entry.claims);
+    if camera.is_secret {
+        return Err((60 * SOON, Some((Trouble::Secret, Message::text(camera.device)))));
+    }
+    let mut facts = entry.facts.clone();
+    if let Some(film) = entry.film.as_ref().and_then(|film| block_in_place(|| service.spool.find(film))) {
+        // Once it is sealed, a companion cannot be tied to its recording.
+        facts.companion_of = Some(film.item.ok_or((SOON, None))?);
+    }
+    facts.findings.extend(camera.is_disputed.then_some(Finding::DeviceDisputed));
+    facts.findings.extend(match entry.known.reads {
+        Reads::Once => Some(Finding::ReadOnce),
+        Reads::Differ => Some(Finding::ReadsDiffer),
+        Reads::Twice => None,
+    });
+    Ok(Original {
+        device: camera.device,
+        unit: UnitId::clone(&service.config.unit),
+        file_name: entry.file_name.clone(),
+        file_name_bytes: entry.file_name_bytes.as_ref().map(|bytes| bytes.to_vec().into()),
+        recorded_start: entry.start,
+        recorded_end: entry.end,
+        activity: None,
+        labels: entry.earlier.iter().map(|digest| (EARLIER.to_owned(), digest.to_string())).collect::<BTreeMap<_, _>>(),
+        media_type: entry.media_type,
+        device_proof: None,
+        derived: None,
+        facts: Some(facts),
+    })
+}
+
+/// At the start, daily, and after each outage, which may have been a restore, asks about each copy that has a receipt. What the cluster has lost is sent again. What it
+/// has disposed of or removed is erased, and so is what it has and the station has kept long enough.
+pub(crate) async fn review_daily(service: Arc<Service>) {
+    let Service { link, spool, config, .. } = &*service;
+    loop {
+        let (began, return_count) = (tokio::time::Instant::now(), link.contact().return_count.max(1));
+        let sealed = |entry: &Entry| Some((entry.id.clone(), entry.known.item?, entry.taken_at));
+        for (id, item, taken_at) in
+            spool.look(|slots| slots.values().filter_map(|slot| sealed(&slot.entry)).collect::<Vec<_>>())
+        {
+            let confirmed = loop {
+                match if link.is_online() { link.confirm(item, false).await } else { Err(Missed::Outage) } {
+                    Err(Missed::Outage) => sleep(3 * SOON).await,
+                    answer => break answer,
+                }
+            };
+            let age = Duration::from_millis(link.client().now().since_ms(taken_at).max(0).unsigned_abs());
+            logged(block_in_place(|| match confirmed {
+                Ok(Confirmed::Lost(recovers)) => spool.send_again(&id, recovers).map(drop),
+                Ok(Confirmed::Stored(_)) if age < config.keep.duration() => Ok(()),
+                Ok(Confirmed::Stored(_) | Confirmed::Gone) => spool.retire(&id),
+                Err(missed) => {
+                    tracing::warn!(item_id = %item, ?missed, "the cluster did not confirm an item; its copy stays");
+                    Ok(())
+                }
+            }));
+        }
+        while began.elapsed() < DAY && link.contact().return_count <= return_count {
+            sleep(3 * SOON).await;
+        }
+    }
+}

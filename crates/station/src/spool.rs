@@ -1,0 +1,397 @@
+//! The copies on the station's disk, the room for them, and whose turn it is to be sent. All of it blocks.
+//!
+//! ```text
+//!  held ── checked, or its card has gone ──► waiting ◄──► sending ──► sealed ── old, gone, or room is short ──► known
+//! ```
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+use std::fs::File;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+use strongroom_client::file;
+use strongroom_types::station::Trouble;
+use strongroom_types::{ItemId, Message, UnixMillis};
+use tokio::sync::Notify;
+
+use crate::config::Config;
+use crate::journal::{self, Entry, Id, Known, Reads};
+use crate::lock;
+use crate::roster::Claims;
+
+/// This much of the disk stays free, for the journal and the receipts.
+const RESERVE_BYTES: u64 = 256 << 20;
+/// After a start, a copy that was read once waits so long: its card may still be docked.
+const SECOND_READING_WAIT: Duration = Duration::from_secs(30);
+const DAY_MS: u64 = 24 * 3600 * 1000;
+
+pub(crate) struct Spool {
+    state: PathBuf,
+    max_bytes: u64,
+    slots: Mutex<Slots>,
+    /// Whoever writes an entry holds the one that its id picks, so that no older version overtakes a newer one.
+    writing: [Mutex<()>; 64],
+    /// Rings when something may be sent.
+    pub(crate) bell: Notify,
+    /// An entry that could not be read at the start. It and its copy are left alone.
+    damaged: Option<PathBuf>,
+}
+
+#[derive(Default)]
+struct Slots {
+    by_id: HashMap<Id, Slot>,
+    /// For each bay, what waits. An id whose slot waits no more is passed over.
+    queues: BTreeMap<String, VecDeque<Id>>,
+    served_last: String,
+    deferred: BTreeSet<(Instant, Id)>,
+    /// Copies, whole or begun.
+    stored_bytes: u64,
+    /// Those that are begun, with their lengths.
+    begun: HashMap<Id, u64>,
+}
+
+pub(crate) struct Slot {
+    pub(crate) entry: Entry,
+    /// The file on its card, where there was no room for a copy.
+    pub(crate) source: Option<PathBuf>,
+    turn: Turn,
+    pub(crate) sent_bytes: u64,
+    /// Why it was not sent.
+    pub(crate) trouble: Option<(Trouble, Message)>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Turn {
+    Held,
+    Waiting,
+    Sending,
+}
+
+/// What waits for its receipt, and what more the spool can take.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Load {
+    pub(crate) backlog_files: u64,
+    pub(crate) backlog_bytes: u64,
+    pub(crate) backlog_age_ms: u64,
+    pub(crate) room_bytes: u64,
+    pub(crate) room_hours: Option<u64>,
+}
+
+impl Spool {
+    /// Takes up what an earlier process left. A copy without an entry was not finished, and its card still has it.
+    pub(crate) fn open(config: &Config) -> io::Result<Self> {
+        let mut spool = Self {
+            state: config.state.clone(),
+            max_bytes: config.spool_max.as_ref().map_or(u64::MAX, |size| size.bytes()),
+            slots: Mutex::default(),
+            writing: [const { Mutex::new(()) }; 64],
+            bell: Notify::new(),
+            damaged: None,
+        };
+        let folder = spool.state.join("spool");
+        file::create_folder(&folder)?;
+        file::create_folder(&spool.state.join("known"))?;
+        // The earlier process may have ended between a rename and its sync.
+        file::sync_folder(&folder.join("any"))?;
+        let unfinished = journal::list(&folder, "data")?
+            .into_iter()
+            .filter(|copy| matches!(copy.with_extension("entry").try_exists(), Ok(false)));
+        unfinished.chain(journal::list(&folder, "new")?).try_for_each(|path| file::remove(&path))?;
+        let mut entries: Vec<Entry> = Vec::new();
+        for path in journal::list(&folder, "entry")? {
+            match journal::read(&path) {
+                Ok(entry) => entries.extend(entry),
+                Err(error) => {
+                    tracing::error!(%error, path = %path.display(), "an entry of the spool cannot be read");
+                    spool.damaged = Some(path);
+                }
+            }
+        }
+        entries.sort_by_key(|entry| entry.taken_at);
+        for entry in entries {
+            let (id, Known { reads, item, .. }) = (entry.id.clone(), entry.known);
+            let has_copy = spool.copy_of(&id).try_exists()?;
+            lock(&spool.slots).insert(entry, None);
+            match (has_copy, item, reads) {
+                (false, ..) => spool.retire(&id)?,
+                (true, None, Reads::Once) => spool.defer(&id, SECOND_READING_WAIT, None),
+                (true, ..) => spool.release(&id),
+            }
+        }
+        Ok(spool)
+    }
+
+    pub(crate) fn copy_of(&self, id: &str) -> PathBuf {
+        self.state.join(format!("spool/{id}.data"))
+    }
+
+    /// What is remembered of a file. A copy that cannot be read counts as none, so that its card is copied again.
+    pub(crate) fn find(&self, id: &str) -> Option<Known> {
+        if let Some(slot) = lock(&self.slots).by_id.get(id) {
+            return Some(slot.entry.known).filter(|_| !slot.is_damaged());
+        }
+        journal::read(&self.known_of(id)).unwrap_or_default()
+    }
+
+    /// Claims an id for a new entry: the wanted one, or a random one if that is in use. Then [`Self::add`] or
+    /// [`Self::abandon`] must follow.
+    pub(crate) fn begin(&self, wanted: Option<&str>) -> Id {
+        let mut slots = lock(&self.slots);
+        let is_free =
+            |id: &&str| !slots.by_id.contains_key(*id) && !slots.begun.contains_key(*id) && !self.entry_of(id).exists();
+        let id = wanted.filter(is_free).map_or_else(journal::new_id, str::to_owned);
+        slots.begun.insert(id.clone(), 0);
+        id
+    }
+
+    /// The empty copy; none where there is no room, even without the copies that have receipts.
+    pub(crate) fn create(&self, id: &str, size_bytes: u64) -> io::Result<Option<File>> {
+        loop {
+            let free_bytes = self.free_bytes()?;
+            let mut slots = lock(&self.slots);
+            // The disk does not know yet of all that is begun.
+            let room_bytes = self.room_beside(&slots, free_bytes.saturating_sub(slots.begun.values().sum()));
+            if size_bytes <= room_bytes {
+                slots.stored_bytes += size_bytes;
+                slots.begun.insert(id.to_owned(), size_bytes);
+                drop(slots);
+                file::remove(&self.copy_of(id))?;
+                return File::options().read(true).write(true).create_new(true).open(self.copy_of(id)).map(Some);
+            }
+            let sealed = slots.by_id.values().map(|slot| &slot.entry).filter(|entry| entry.known.item.is_some());
+            if sealed.clone().map(|entry| entry.size_bytes).sum::<u64>() < size_bytes - room_bytes {
+                return Ok(None);
+            }
+            let Some(oldest) = sealed.min_by_key(|entry| entry.taken_at).map(|entry| entry.id.clone()) else {
+                return Ok(None);
+            };
+            drop(slots);
+            self.retire(&oldest)?;
+        }
+    }
+
+    /// Gives up a copy that was begun.
+    pub(crate) fn abandon(&self, id: &str) {
+        // What stays has no entry, and goes at the next start.
+        let _ = file::remove(&self.entry_of(id)).and_then(|()| file::remove(&self.copy_of(id)));
+        let mut slots = lock(&self.slots);
+        slots.stored_bytes -= slots.begun.remove(id).unwrap_or(0);
+    }
+
+    /// Holds an entry until it is released. One without a copy is in memory only, until it is sealed.
+    pub(crate) fn add(&self, entry: Entry, source: Option<PathBuf>) -> io::Result<()> {
+        if source.is_none() {
+            journal::write(&self.entry_of(&entry.id), &entry).inspect_err(|_| self.abandon(&entry.id))?;
+        }
+        let mut slots = lock(&self.slots);
+        slots.stored_bytes -= slots.begun.remove(&entry.id).unwrap_or(0);
+        slots.insert(entry, source);
+        Ok(())
+    }
+
+    /// Changes an entry, and returns whether there is one.
+    pub(crate) fn update(&self, id: &str, change: impl FnOnce(&mut Entry)) -> io::Result<bool> {
+        let _writing = lock(self.writer_of(id));
+        let mut slots = lock(&self.slots);
+        let Some(slot) = slots.by_id.get_mut(id) else { return Ok(false) };
+        change(&mut slot.entry);
+        let durable = slot.source.is_none().then(|| slot.entry.clone());
+        drop(slots);
+        durable.map_or(Ok(()), |entry| journal::write(&self.entry_of(id), &entry)).map(|()| true)
+    }
+
+    /// Lets an entry be sent, unless it is being sent or sealed.
+    pub(crate) fn release(&self, id: &str) {
+        lock(&self.slots).enqueue(id);
+        self.bell.notify_one();
+    }
+
+    /// Lets an entry be sent after a while.
+    pub(crate) fn defer(&self, id: &str, wait: Duration, trouble: Option<(Trouble, Message)>) {
+        let mut slots = lock(&self.slots);
+        if let Some(slot) = slots.by_id.get_mut(id) {
+            (slot.turn, slot.trouble) = (Turn::Held, trouble);
+            slots.deferred.insert((Instant::now() + wait, id.to_owned()));
+        }
+    }
+
+    /// The next entry to send, from the next bay that has one, and the source of one without a copy.
+    pub(crate) fn next(&self) -> Option<(Entry, Option<PathBuf>)> {
+        let slots = &mut *lock(&self.slots);
+        while slots.deferred.first().is_some_and(|(due, _)| *due <= Instant::now()) {
+            let (_, id) = slots.deferred.pop_first()?;
+            slots.enqueue(&id);
+        }
+        loop {
+            slots.queues.retain(|_, queue| !queue.is_empty());
+            let bay = slots
+                .queues
+                .keys()
+                .find(|bay| **bay > slots.served_last)
+                .or_else(|| slots.queues.keys().next())?
+                .clone();
+            let id = slots.queues.get_mut(&bay)?.pop_front()?;
+            if let Some(slot) = slots.by_id.get_mut(&id).filter(|slot| slot.turn == Turn::Waiting) {
+                (slot.turn, slots.served_last) = (Turn::Sending, bay);
+                return Some((slot.entry.clone(), slot.source.clone()));
+            }
+        }
+    }
+
+    pub(crate) fn note_sent(&self, id: &str, sent_bytes: u64) {
+        lock(&self.slots).by_id.get_mut(id).into_iter().for_each(|slot| slot.sent_bytes = sent_bytes);
+    }
+
+    /// Notes that the receipt of an entry was verified and stored.
+    pub(crate) fn note_sealed(&self, id: &str, item: ItemId) -> io::Result<()> {
+        let mut has_copy = true;
+        if let Some(slot) = lock(&self.slots).by_id.get_mut(id) {
+            (slot.entry.known.item, slot.turn, slot.trouble) = (Some(item), Turn::Held, None);
+            has_copy = slot.source.is_none();
+        }
+        // A damaged copy of the same file is of no use any more.
+        let damaged = self.look(|slots| {
+            let sealed = &slots.get(id)?.entry;
+            let is_same =
+                |slot: &&Slot| (slot.entry.known.blake3, &slot.entry.claims) == (sealed.known.blake3, &sealed.claims);
+            Some(slots.values().filter(|slot| slot.is_damaged()).find(is_same)?.entry.id.clone())
+        });
+        if has_copy { self.update(id, |_| {}).map(drop) } else { self.retire(id) }?;
+        damaged.map_or(Ok(()), |id| self.discard(&id))
+    }
+
+    /// Sends a copy again whose item the cluster has lost, or does not know. Returns whether there is a copy.
+    pub(crate) fn send_again(&self, id: &str, recovers: Option<ItemId>) -> io::Result<bool> {
+        let has_copy =
+            self.update(id, |entry| (entry.known.item, entry.recovers, entry.seed) = (None, recovers, rand::random()))?;
+        self.release(id);
+        Ok(has_copy)
+    }
+
+    /// Drops a copy that two other readings have shown to be wrong, a damaged one whose file has a receipt, or an entry whose
+    /// source has gone.
+    pub(crate) fn discard(&self, id: &str) -> io::Result<()> {
+        let _writing = lock(self.writer_of(id));
+        self.remove(id)
+    }
+
+    /// Whether a file has a receipt, or a copy that is not known to be damaged.
+    pub(crate) fn is_safe(&self, id: &str) -> bool {
+        let is_safe = |slot: &Slot| slot.is_sealed() || (slot.source.is_none() && !slot.is_damaged());
+        let held = lock(&self.slots).by_id.get(id).map(is_safe);
+        held.unwrap_or_else(|| self.find(id).is_some())
+    }
+
+    /// Forgets an entry that has neither copy nor receipt, because its card has gone.
+    pub(crate) fn forget_source(&self, id: &str) {
+        let mut slots = lock(&self.slots);
+        if slots.by_id.get(id).is_some_and(|slot| slot.source.is_some() && !slot.is_sealed()) {
+            slots.by_id.remove(id);
+        }
+    }
+
+    /// Drops the copy of a sealed file, and keeps what it was. A copy without a receipt stays.
+    pub(crate) fn retire(&self, id: &str) -> io::Result<()> {
+        let _writing = lock(self.writer_of(id));
+        let Some(known) = lock(&self.slots).by_id.get(id).map(|slot| slot.entry.known) else { return Ok(()) };
+        match known.item {
+            Some(_) => journal::write(&self.known_of(id), &known)?,
+            None if self.copy_of(id).try_exists()? => return Ok(()),
+            None => {}
+        }
+        self.remove(id)
+    }
+
+    /// Looks at all entries at once.
+    pub(crate) fn look<T>(&self, look: impl FnOnce(&HashMap<Id, Slot>) -> T) -> T {
+        look(&lock(&self.slots).by_id)
+    }
+
+    /// The cameras that have files without a receipt here.
+    pub(crate) fn unsent_claims(&self) -> BTreeSet<Claims> {
+        self.look(|slots| {
+            slots.values().filter(|slot| !slot.is_sealed()).map(|slot| slot.entry.claims.clone()).collect()
+        })
+    }
+
+    pub(crate) fn damaged(&self) -> Option<&Path> {
+        self.damaged.as_deref()
+    }
+
+    pub(crate) fn load(&self, now: UnixMillis) -> Load {
+        let (free_bytes, slots) = (self.free_bytes().unwrap_or(0), lock(&self.slots));
+        let mut load = Load { room_bytes: self.room_beside(&slots, free_bytes), ..Load::default() };
+        let (mut taken_bytes, mut span_ms) = (0, DAY_MS);
+        for slot in slots.by_id.values() {
+            let (size_bytes, age_ms) = (slot.entry.size_bytes, now.since_ms(slot.entry.taken_at).max(0).unsigned_abs());
+            (taken_bytes, span_ms) = (taken_bytes + size_bytes, span_ms.max(age_ms));
+            if slot.is_sealed() {
+                load.room_bytes += size_bytes;
+            } else {
+                load.backlog_files += 1;
+                load.backlog_bytes += size_bytes;
+                load.backlog_age_ms = load.backlog_age_ms.max(age_ms);
+            }
+        }
+        let hours = (u128::from(load.room_bytes) * u128::from(span_ms / 3_600_000)).checked_div(taken_bytes.into());
+        Load { room_hours: hours.map(|hours| u64::try_from(hours).unwrap_or(u64::MAX)), ..load }
+    }
+
+    /// The copy goes first: an entry without one is put right at the next start.
+    fn remove(&self, id: &str) -> io::Result<()> {
+        file::remove(&self.copy_of(id))?;
+        file::remove(&self.entry_of(id))?;
+        let mut slots = lock(&self.slots);
+        let freed = slots.by_id.remove(id).filter(|slot| slot.source.is_none()).map_or(0, |slot| slot.entry.size_bytes);
+        slots.stored_bytes -= freed;
+        Ok(())
+    }
+
+    fn room_beside(&self, slots: &Slots, free_bytes: u64) -> u64 {
+        free_bytes.min(self.max_bytes.saturating_sub(slots.stored_bytes))
+    }
+
+    fn free_bytes(&self) -> io::Result<u64> {
+        let disk = rustix::fs::statvfs(&self.state)?;
+        Ok(disk.f_bavail.saturating_mul(disk.f_frsize).saturating_sub(RESERVE_BYTES))
+    }
+
+    fn entry_of(&self, id: &str) -> PathBuf {
+        self.state.join(format!("spool/{id}.entry"))
+    }
+
+    fn known_of(&self, id: &str) -> PathBuf {
+        self.state.join(format!("known/{id}.known"))
+    }
+
+    fn writer_of(&self, id: &str) -> &Mutex<()> {
+        &self.writing[id.bytes().map(usize::from).sum::<usize>() % self.writing.len()]
+    }
+}
+
+impl Slots {
+    fn insert(&mut self, entry: Entry, source: Option<PathBuf>) {
+        self.stored_bytes += if source.is_none() { entry.size_bytes } else { 0 };
+        self.by_id.insert(entry.id.clone(), Slot { entry, source, turn: Turn::Held, sent_bytes: 0, trouble: None });
+    }
+
+    fn enqueue(&mut self, id: &str) {
+        if let Some(slot) = self.by_id.get_mut(id).filter(|slot| slot.turn == Turn::Held && !slot.is_sealed()) {
+            slot.turn = Turn::Waiting;
+            self.queues.entry(slot.entry.bay.clone()).or_default().push_back(id.to_owned());
+        }
+    }
+}
+
+impl Slot {
+    /// Whether its copy could not be read.
+    pub(crate) const fn is_damaged(&self) -> bool {
+        matches!(self.trouble, Some((Trouble::SpoolFailed, _)))
+    }
+
+    pub(crate) const fn is_sealed(&self) -> bool {
+        self.entry.known.item.is_some()
+    }
+}

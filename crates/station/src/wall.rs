@@ -1,0 +1,167 @@
+//! The wall screen: a page on loopback for a browser in kiosk mode. It changes nothing, plays nothing and names no file.
+
+use std::io::{self, Read as _, Write as _};
+use std::net::{SocketAddr, TcpStream};
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::extract::{Request, State as With};
+use axum::http::{Method, StatusCode, header};
+use axum::response::{IntoResponse as _, Response};
+use maud::{DOCTYPE, Markup, html};
+use strongroom_client::{Failure, file};
+use strongroom_i18n::Lang;
+use strongroom_i18n::units::short_size;
+use strongroom_types::{Message, msg};
+use tokio::net::TcpListener;
+
+use crate::board::{State, Status, Tile};
+use crate::config::Config;
+use crate::service::Service;
+
+/// In the state folder: where the page is served, for settings that leave the port open.
+const ADDRESS_FILE: &str = "wall";
+const TIMEOUT: Duration = Duration::from_secs(30);
+const STATUS_BYTES_MAX: u64 = 4 << 20;
+const POLICY: &str =
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; frame-ancestors 'none'";
+
+/// Where a station with these settings serves its page.
+#[must_use]
+pub fn address(config: &Config) -> SocketAddr {
+    let written = || std::fs::read_to_string(config.state.join(ADDRESS_FILE)).ok()?.parse().ok();
+    (config.wall.port() == 0).then(written).flatten().unwrap_or(config.wall)
+}
+
+/// Asks a station on this machine how it is. It blocks.
+///
+/// # Errors
+/// Where none answers.
+pub fn status(config: &Config, lang: Lang) -> Result<Status, Failure> {
+    let address = address(config);
+    let ask = || -> io::Result<Status> {
+        let (mut stream, mut answer) = (TcpStream::connect_timeout(&address, TIMEOUT)?, String::new());
+        stream.set_read_timeout(Some(TIMEOUT))?;
+        stream
+            .write_all(format!("GET {}/status HTTP/1.0\r\nHost: localhost\r\n\r\n", lang.pick("/en", "")).as_bytes())?;
+        stream.take(STATUS_BYTES_MAX).read_to_string(&mut answer)?;
+        Ok(serde_json::from_str(answer.split_once("\r\n\r\n").unwrap_or_default().1)?)
+    };
+    ask().map_err(|error| {
+        Failure::failed(msg!("station-not-answering", address, error)).hint(msg!("hint-start-station"))
+    })
+}
+
+pub(crate) async fn listen(config: &Config) -> Result<TcpListener, Failure> {
+    let failed = |error: io::Error| Failure::failed(msg!("address-listen-failed", address = config.wall, error));
+    let listener = TcpListener::bind(config.wall).await.map_err(failed)?;
+    let (address, path) = (listener.local_addr().map_err(failed)?, config.state.join(ADDRESS_FILE));
+    if config.wall.port() == 0 {
+        file::replace(&path, address.to_string().as_bytes()).map_err(Failure::file("write", &path))?;
+    }
+    tracing::info!(%address, "the station runs");
+    Ok(listener)
+}
+
+pub(crate) async fn serve(service: Arc<Service>, listener: TcpListener) -> Failure {
+    let address = service.config.wall;
+    let error = axum::serve(listener, Router::new().fallback(answer).with_state(service)).await.err();
+    Failure::failed(msg!(
+        "address-listen-failed",
+        address,
+        error = error.unwrap_or_else(|| io::ErrorKind::BrokenPipe.into())
+    ))
+}
+
+async fn answer(With(service): With<Arc<Service>>, request: Request) -> Response {
+    // A page from elsewhere could point its own name at this machine.
+    let host = request.headers().get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
+    let is_local =
+        host.split(':').next() == Some("localhost") || host.parse::<SocketAddr>().is_ok_and(|at| at.ip().is_loopback());
+    if !is_local || request.method() != Method::GET {
+        return StatusCode::FORBIDDEN.into_response();
+    }
+    let path = request.uri().path();
+    let (lang, path) = path.strip_prefix("/en").map_or((Lang::Zh, path), |rest| (Lang::En, rest));
+    let (kind, body) = match path {
+        "" | "/" => ("text/html; charset=utf-8", page(&service.status(lang), lang).into_string()),
+        "/status" => {
+            ("application/json", serde_json::to_string(&service.status(lang)).expect("texts and numbers are JSON"))
+        }
+        "/wall.js" => ("text/javascript", include_str!("../assets/wall.js").to_owned()),
+        "/wall.css" => {
+            let columns = service.config.columns.max(1);
+            ("text/css", format!(":root {{ --columns: {columns}; }}\n{}", include_str!("../assets/wall.css")))
+        }
+        _ => return StatusCode::NOT_FOUND.into_response(),
+    };
+    (
+        [(header::CONTENT_TYPE, kind), (header::CACHE_CONTROL, "no-store"), (header::CONTENT_SECURITY_POLICY, POLICY)],
+        body,
+    )
+        .into_response()
+}
+
+/// Connection, backlog and room, each with whether somebody should look.
+#[must_use]
+pub fn header(status: &Status) -> [(Message, bool); 3] {
+    let (count, size, room) = (status.backlog_files, short_size(status.backlog_bytes), short_size(status.room_bytes));
+    [
+        (if status.connected { msg!("wall-connected") } else { msg!("wall-offline") }, !status.connected),
+        (if count == 0 { msg!("wall-no-backlog") } else { msg!("wall-backlog", count, size) }, false),
+        (
+            match status.room_hours.map(|hours| hours / 24) {
+                Some(days @ ..=365) => msg!("wall-room-days", room, days),
+                Some(_) | None => msg!("wall-room", room),
+            },
+            status.room_is_short,
+        ),
+    ]
+}
+
+fn page(status: &Status, lang: Lang) -> Markup {
+    let title = lang.say(&msg!("wall-title", unit = status.unit));
+    html! {
+        (DOCTYPE)
+        html lang=(lang.pick("en", "zh-CN")) {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                title { (title) }
+                link rel="stylesheet" href="/wall.css";
+                script type="module" src="/wall.js" {}
+            }
+            body {
+                p #stale role="alert" { (lang.say(&msg!("wall-stale"))) }
+                main {
+                    header {
+                        h1 { (title) }
+                        @for (words, is_warning) in header(status) { span.warning[is_warning] { (lang.say(&words)) } }
+                    }
+                    ul { @for one in &status.bays { (tile(one, lang)) } }
+                }
+            }
+        }
+    }
+}
+
+fn tile(tile: &Tile, lang: Lang) -> Markup {
+    let (class, sign) = match tile.state {
+        State::Idle => ("idle", "○"),
+        State::Reading => ("reading", "↓"),
+        State::Spooled => ("spooled", "△"),
+        State::Sealed => ("sealed", "✓"),
+        State::Trouble => ("trouble", "！"),
+    };
+    let progress = lang.say(&tile.progress());
+    html! {
+        li class=(class) data-bay=(tile.bay) {
+            h2 { b { (tile.bay) } bdi { (tile.officer.as_deref().unwrap_or_default()) } small { (tile.device.as_deref().unwrap_or_default()) } }
+            p.state { span aria-hidden="true" { (sign) " " } (lang.say(&tile.words())) }
+            @if matches!(tile.state, State::Reading | State::Spooled) { progress max="100" value=(tile.percent) aria-label=(progress) {} }
+            @if !progress.is_empty() { p { (progress) } }
+            @for told in &tile.troubles { p.why { (told.cause) (lang.pick("; ", "。")) (told.remedy) } }
+        }
+    }
+}

@@ -1,0 +1,67 @@
+//! The power fails at a write or sync of a station, and what was not synced is gone.
+
+use strongroom_testkit::dock::{Dock, STATIONS, put, sound, sound_name, tile_of, told};
+use strongroom_testkit::shim::{Moment, Rule};
+use strongroom_testkit::{Loss, Random, Shim, wait_for};
+
+use super::{cluster, items_of, next_second, was_cleared};
+
+/// About every sixth point; `STATION_CUTS=all` cuts before and after each.
+#[test]
+fn a_power_cut_at_any_write_loses_nothing_doubles_nothing_and_deletes_nothing_early() {
+    let (cluster, is_thorough) = (cluster(), std::env::var("STATION_CUTS").is_ok_and(|cuts| cuts == "all"));
+    std::fs::create_dir(cluster.path(STATIONS)).expect("a folder");
+    let (shim, mut random) = (Shim::new(&cluster.path("shim"), &cluster.path(STATIONS)), Random::new(7));
+    let mut round = |round: u32, rule: Rule<'_>| {
+        let name = format!("s{round}");
+        let mut dock = Dock::new(&cluster, &name, 1, "");
+        // The card is under the shim too, so that its deletions are points.
+        let (card, film) = (dock.path("card"), sound_name("D1", next_second().plus_ms(-60_000), round));
+        let track = format!("$GPRMC,round {round}\n").into_bytes();
+        let files = [(card.join(&film), sound(2, round.into())), (card.join(&film).with_extension("gps"), track)];
+        files.iter().for_each(|(path, bytes)| put(path, bytes));
+        dock.plug(1, &card);
+        dock.environment = shim.environment(None);
+        shim.set_rules(&[rule]);
+        dock.start();
+        let is_over = |dock: &Dock<'_>| {
+            let tile = told(&tile_of(&dock.status(), "1"));
+            tile.starts_with("sealed") && files.iter().all(|(path, _)| !path.exists())
+        };
+        let is_finished =
+            |dock: &Dock<'_>| dock.path("state/dockings").read_dir().is_ok_and(|mut left| left.next().is_none());
+        wait_for("the cut, or the end", || dock.pid().is_none() || (is_over(&dock) && is_finished(&dock)));
+        dock.kill();
+        let points = shim.take_trace(&name).len();
+        shim.set_rules(&[]);
+        let gone: Vec<_> = files.iter().filter(|(path, _)| !path.exists()).collect();
+        shim.cut(&name, [Loss::All, Loss::Some, Loss::Torn][round as usize % 3], &mut random);
+        for (path, bytes) in gone {
+            let copy = cluster.path("again");
+            put(&copy, bytes);
+            let verified = cluster
+                .command(&["verify", "--receipts"])
+                .args([dock.path("state/receipts"), copy])
+                .output()
+                .expect("runs");
+            assert!(verified.status.success(), "{rule:?}: {} went without a durable receipt", path.display());
+            assert!(was_cleared(&cluster, &items_of(&cluster, bytes)[0]), "{rule:?}: it went without a record");
+        }
+        dock.start();
+        // A track whose recording has gone is nothing that the station would delete.
+        let is_taken = |dock: &Dock<'_>| {
+            let status = dock.status();
+            status["backlog_files"] == 0 && tile_of(&status, "1")["state"] == "sealed" && !files[0].0.exists()
+        };
+        wait_for(&format!("the clearing after {rule:?}"), || is_taken(&dock));
+        assert_eq!(files.each_ref().map(|(_, bytes)| items_of(&cluster, bytes).len()), [1, 1], "{rule:?}");
+        points
+    };
+    let points = u32::try_from(round(0, Rule::Trace)).expect("few");
+    assert!(points > 40, "{points}");
+    let all = (1..=points)
+        .flat_map(|number| [Moment::Before, Moment::After].map(|moment| Rule::Kill { number, moment, path: "/" }));
+    for (number, rule) in (1..).zip(all.step_by(if is_thorough { 1 } else { 11 })) {
+        round(number, rule);
+    }
+}

@@ -1,0 +1,52 @@
+//! Watched folders: a vendor's share that is only read, and a drop folder that is cleared.
+
+use std::fs;
+
+use strongroom_testkit::dock::{Dock, put, sound, sound_name};
+use strongroom_testkit::wait_for;
+
+use super::{cluster, items_of, next_second, rows, was_cleared};
+
+const FOLDERS: &str = "[[folder]]\nname = 'share'\npath = 'share'\nmarker = 'mounted'\nscan = '200ms'\nsettle = '1s'\n\
+                       [[folder]]\nname = 'drop'\npath = 'drop'\nclear = true\nscan = '200ms'\nsettle = '1s'";
+
+#[test]
+fn a_folder_gives_each_finished_file_once_and_a_lost_share_stops_no_other() {
+    let cluster = cluster();
+    let mut dock = Dock::new(&cluster, "s", 0, FOLDERS);
+    let (share, dropped) = (dock.path("share"), dock.path("drop"));
+    let name = |counter| sound_name("D1", next_second().plus_ms(-60_000), counter);
+    let is_sealed = |bytes: &[u8]| !items_of(&cluster, bytes).is_empty();
+    let [whole, paused, renamed, own, late] = [1, 2, 3, 4, 5].map(|seed| sound(4, seed));
+    let paths = [1, 2, 3].map(|counter| share.join(name(counter)));
+    put(&share.join("mounted"), b"");
+    put(&paths[0], &whole);
+    put(&paths[1], &paused[..9000]);
+    put(&paths[2].with_extension("WAV.filepart"), &renamed);
+    fs::create_dir(&dropped).expect("a folder");
+    dock.start();
+
+    wait_for("the finished file", || is_sealed(&whole));
+    put(&paths[1], &paused);
+    fs::rename(paths[2].with_extension("WAV.filepart"), &paths[2]).expect("renames");
+    wait_for("the others", || is_sealed(&paused) && is_sealed(&renamed));
+    assert!(items_of(&cluster, &whole)[0].to_string().contains("VIA_FOLDER"));
+
+    // A share that is not mounted is an empty folder.
+    fs::rename(&share, dock.path("away")).and_then(|()| fs::create_dir(&share)).expect("moves");
+    assert!(dock.wait("share", "share-lost 0/0 -0")["troubles"][0]["remedy"].to_string().contains("mount"));
+    let path = dropped.join(name(4));
+    put(&path, &own);
+    wait_for("the clearing of the drop folder", || !path.exists());
+    assert!(was_cleared(&cluster, &items_of(&cluster, &own)[0]));
+
+    dock.kill();
+    fs::rename(dock.path("away"), &share).expect("moves");
+    put(&share.join(name(5)), &late);
+    put(&dropped.join("家.wav"), &sound(1, 6));
+    dock.start();
+    wait_for("what came meanwhile", || is_sealed(&late));
+    dock.wait("drop", "foreign 0/0 -0");
+    assert_eq!(rows(&cluster, "item list").len(), 5);
+    assert!(paths.iter().all(|path| path.exists()) && dropped.join("家.wav").exists());
+}

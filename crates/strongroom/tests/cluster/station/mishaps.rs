@@ -1,0 +1,95 @@
+//! Two things go wrong at once.
+
+use std::fs;
+
+use strongroom_testkit::dock::{Dock, STATIONS, put, sound, sound_name};
+use strongroom_testkit::{Shim, wait_for};
+
+use super::day::while_it_copies;
+use super::{cluster, items_of, next_second, rows, say};
+
+fn name(counter: u32) -> String {
+    sound_name("D1", next_second().plus_ms(-600_000), counter)
+}
+
+#[test]
+fn an_outage_with_a_full_or_failing_spool_hides_no_recording() {
+    let cluster = cluster();
+    let mut dock = Dock::new(&cluster, "s", 2, "spool-max = '100KiB'");
+    let ([large, small], [large_card, small_card]) =
+        ([sound(30, 1), sound(1, 2)], ["a", "b"].map(|card| cluster.path(card)));
+    put(&large_card.join(name(1)), &large);
+    put(&small_card.join(name(2)), &small);
+    dock.start();
+    wait_for("the station", || dock.status()["connected"] == true);
+    cluster.on("stop", &["n1", "n2", "n3"]);
+    dock.plug(2, &small_card);
+    dock.wait(2, "spooled 0/1 -0");
+    dock.plug(1, &large_card);
+    wait_for("both files", || dock.status()["backlog_files"] == 2);
+    dock.kill();
+    dock.pull(1);
+    dock.pull(2);
+    for copy in fs::read_dir(dock.path("state/spool")).expect("a spool").flatten().map(|file| file.path()) {
+        if copy.extension().is_some_and(|ending| ending == "data") {
+            put(&copy, b"RIFF");
+        }
+    }
+    cluster.bring_up();
+    dock.start();
+    dock.wait(2, "spool-failed 0/0 -0");
+
+    // The card is read again, and the damaged copy goes. The large recording is still only on its card.
+    dock.plug(2, &small_card);
+    dock.wait(2, "sealed 1/1 -1");
+    assert_eq!((items_of(&cluster, &small).len(), rows(&cluster, "item list").len()), (1, 1));
+    let finished = || {
+        rows(&cluster, "device ledger D1")
+            .into_iter()
+            .filter(|entry| entry.to_string().contains("\"deleted\""))
+            .collect::<Vec<_>>()
+    };
+    wait_for("the ends of two dockings", || finished().len() >= 2);
+    assert!(finished().iter().any(|entry| entry["details"]["un_ingested"] == "1"), "{:#?}", finished());
+}
+
+#[test]
+fn a_share_that_goes_while_it_is_read_is_taken_when_it_returns() {
+    let cluster = cluster();
+    let mut dock = Dock::new(
+        &cluster,
+        "s",
+        0,
+        "[[folder]]\nname = 'f'\npath = 'share'\nmarker = 'mounted'\nscan = '200ms'\nsettle = '1s'",
+    );
+    let shim = Shim::new(&cluster.path("shim"), &cluster.path(STATIONS));
+    let (share, away) = (dock.path("share"), dock.path("away"));
+    put(&share.join("mounted"), b"");
+    dock.environment = shim.environment(None);
+    dock.start();
+    wait_for("the station", || dock.status()["connected"] == true);
+    let fill = || (1..=3).for_each(|counter| put(&share.join(name(counter)), &sound(1, counter.into())));
+    while_it_copies(&dock, &shim, fill, || fs::rename(&share, &away).expect("moves"));
+    wait_for("the loss", || dock.status()["bays"][0]["troubles"][0]["trouble"] == "share-lost");
+    fs::rename(&away, &share).expect("moves");
+    wait_for("all three", || rows(&cluster, "item list").len() == 3);
+    assert!(say(&cluster, "device show D1")["un_ingested"].is_null(), "nobody has seen the camera");
+}
+
+#[test]
+fn a_sealed_camera_of_another_unit_is_refused_and_an_unknown_one_is_not_cleared() {
+    let cluster = cluster();
+    say(&cluster, "unit add U2 --name 二中队 --profile dev");
+    say(&cluster, "device add D2 --unit U2 --type bwc");
+    say(&cluster, "--as custodian secret seal-device D2 --envelope M-1 --found-by custodian --reason 疑似涉密");
+    let mut dock = Dock::new(&cluster, "s", 2, "");
+    for (bay, device) in [(1, "D2"), (2, "D9")] {
+        put(&cluster.path(device).join(name(1).replace("D1", device)), &sound(1, bay.into()));
+        dock.plug(bay, &cluster.path(device));
+    }
+    dock.start();
+    dock.wait(1, "secret 0/0 -0");
+    dock.wait(2, "unregistered 1/1 -0");
+    let items = rows(&cluster, "item list");
+    assert_eq!((items.len(), &items[0]["device"], &items[0]["quarantined"]), (1, &"D9".into(), &true.into()));
+}
