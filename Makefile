@@ -15,7 +15,7 @@ RELEASE := $(CARGO_TARGET_DIR)/release
 NEXTEST := STRONGROOM_TRIAL_SPEED=3 cargo nextest run $(ALL)
 
 .DEFAULT_GOAL := help
-.PHONY: help demo dev check test soak only crate console lives flips faults crashes disasters upgrade build deb installed machines bench \
+.PHONY: help demo dev check test soak only crate console lives flips faults crashes disasters upgrade build deb installed machines station bench \
 	verify lint doc tidy fmt fix bootstrap
 
 help: ## this menu
@@ -44,8 +44,8 @@ test: ## lints and every test: what a change must pass
 soak: ## before a release, and after a change to the data path: release build, production timers, long seeds, cargo deny
 	@scripts/bootstrap.sh --soak
 	$(MAKE) --no-print-directory doc
-	$(SHIPPED) LIVES=0..1000 ASKING=0..1000 LOSSES=0..300 FLIPS=1000 MIGRATION_CUTS=100000 cargo nextest run $(ALL) --release --profile soak
-	$(MAKE) --no-print-directory faults crashes disasters upgrade
+	$(SHIPPED) LIVES=0..1000 ASKING=0..1000 LOSSES=0..300 FLIPS=1000 MIGRATION_CUTS=100000 STATION_CUTS=all cargo nextest run $(ALL) --release --profile soak
+	$(MAKE) --no-print-directory faults crashes disasters upgrade station
 	cargo deny check
 
 only: ## the tests that a nextest filter names: make only TESTS='test(voters::)'
@@ -95,6 +95,10 @@ installed: deb ## the package on a minimal Debian 12: demo, form, disc and clip 
 
 machines: deb ## the life of a cluster, from the package to a restore, on machines that are namespaces; as root
 	tests/machines/founding.sh "$(CARGO_TARGET_DIR)"/deb/*.deb
+
+station: deb ## an ingest station in QEMU, from the package to cleared FAT32 and exFAT cards at real USB ports; as root
+	@scripts/bootstrap.sh --soak
+	tests/machines/station.py "$(RELEASE)/strongroom" "$(CARGO_TARGET_DIR)"/deb/*.deb
 
 bench: build ## what the path costs, stage by stage and end to end: make bench ARGS=--quick
 	$(SHIPPED) cargo build $(ALL) --release --bin strongroom-benches

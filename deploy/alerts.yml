@@ -66,6 +66,21 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations: {summary: "there is no backup of the last day", what_to_do: "strongroom backup write DIR, and look why it does not run by itself"}
+      - alert: StrongroomStationSilent
+        expr: max by (station) (strongroom_station_concern{concern="silent"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "station {{ $labels.station }} has fallen silent", what_to_do: "check its power and its network; station list says how much it held"}
+      - alert: StrongroomStationBacklog
+        expr: max by (station) (strongroom_station_concern{concern="backlog"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "station {{ $labels.station }} has held footage for four hours without a receipt", what_to_do: "run strongroom station status there"}
+      - alert: StrongroomStationRoom
+        expr: max by (station) (strongroom_station_concern{concern="room"}) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "station {{ $labels.station }} has room for less than three days", what_to_do: "restore its connection, or enlarge its spool"}
       - alert: StrongroomPermitRefused
         expr: increase(strongroom_erase_permits_refused_total[1h]) > 0
         labels: {severity: critical}

@@ -69,7 +69,7 @@ Recommends: chrony | time-daemon, ffmpeg, fonts-noto-cjk, genisoimage
 Section: admin
 Priority: optional
 Description: keeps law-enforcement footage as evidence
- One program: a storage node, and the command line for everybody who works with it.
+ One program: a storage node, an ingest station, and the command line.
  It brings Typst, which prints forms as PDF in the font of fonts-noto-cjk.
  Clips and stills need ffmpeg, and images of discs genisoimage. A machine that
  is only a node needs none of these three packages.
@@ -79,7 +79,7 @@ cat > "$tree/DEBIAN/postinst" <<'POSTINST'
 #!/bin/sh
 set -e
 if [ "$1" = configure ]; then
-    for user in strongroom strongroom-console; do
+    for user in strongroom strongroom-console strongroom-station; do
         adduser --system --group --quiet --home "/var/lib/$user" --shell /usr/sbin/nologin "$user"
         chmod 700 "/var/lib/$user"
     done
@@ -91,13 +91,17 @@ cat > "$tree/DEBIAN/prerm" <<'PRERM'
 #!/bin/sh
 set -e
 # Keys and footage stay, whatever becomes of the package.
-if [ "$1" = remove ] && [ -d /run/systemd/system ]; then systemctl stop strongroom.service strongroom-console.service || true; fi
+if [ "$1" = remove ] && [ -d /run/systemd/system ]; then
+    systemctl stop strongroom.service strongroom-console.service strongroom-station.service strongroom-bays.service || true
+fi
 PRERM
 cat > "$tree/DEBIAN/postrm" <<'POSTRM'
 #!/bin/sh
 set -e
 if [ "$1" = purge ]; then
-    rm -f /etc/systemd/system/multi-user.target.wants/strongroom.service /etc/systemd/system/multi-user.target.wants/strongroom-console.service
+    for unit in strongroom strongroom-console strongroom-station strongroom-bays; do
+        rm -f "/etc/systemd/system/multi-user.target.wants/$unit.service"
+    done
 fi
 if [ -d /run/systemd/system ]; then systemctl daemon-reload; fi
 POSTRM

@@ -10,7 +10,7 @@
 #   scripts/bootstrap.sh --check   as --forms, and the linters, cargo-nextest and poppler, for lints and in-process tests
 #   scripts/bootstrap.sh --test    as --check, and what the tests of clusters run: Chromium, axe-core, ffmpeg, Go and more;
 #                                  tries to install libfaketime, for the test of clocks, which is skipped without it
-#   scripts/bootstrap.sh --soak    as --test, and cargo-deny and clang for the release build
+#   scripts/bootstrap.sh --soak    as --test, cargo-deny, clang for the release build, and QEMU for the station
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -120,6 +120,10 @@ if needs test; then
     if ! has go || [ ! -d /usr/share/gocode/src/golang.org/x/mod ]; then missing+=(golang-go golang-golang-x-mod-dev); fi
     if [ -z "$(fc-list :lang=zh-cn 2>/dev/null)" ]; then missing+=(fontconfig fonts-noto-cjk); fi
     if ! has ffmpeg; then missing+=(ffmpeg); fi
+fi
+if needs soak; then
+    if ! has qemu-system-x86_64; then missing+=(qemu-system-x86); fi
+    if [ ! -x /usr/sbin/debootstrap ]; then missing+=(debootstrap e2fsprogs); fi
 fi
 
 if [ "${#missing[@]}" -gt 0 ]; then require "${missing[@]}"; fi

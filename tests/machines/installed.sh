@@ -61,7 +61,8 @@ install_packages() {
 
 run_demo() {
     strongroom --lang en demo | tee demo.txt
-    grep 'BWC-0001.mp4 copied out, identical to the original' demo.txt
+    grep '_0001.MP4 copied out, identical to the original' demo.txt
+    if grep 'ffmpeg is not at hand' demo.txt; then return 1; fi
 }
 
 work() {
