@@ -2762,12 +2762,12 @@ media-pauses-invalid = a file has at most { $max } pauses, and each ends before 
 
 ## stations
 
-bay-foreign = the files fit no camera model, and were not taken
+bay-foreign = too few of the files fit a camera model, so they were not taken
 hint-bay-foreign = if they are a camera's, have the operator add its model; otherwise take them away
 bay-unmountable = the device shows no FAT or exFAT disk, or could not be unlocked
 hint-bay-unmountable = switch the camera to its disk mode and dock it again; never format the card
 bay-unregistered = the camera is not registered to this unit, so it is not cleared, and its footage may be in quarantine
-hint-bay-unregistered = have the custodian register the camera and its numbers, and check the quarantine
+hint-bay-unregistered = have the custodian register the camera and its numbers and release its items from quarantine, then dock it again
 bay-disputed = the camera and its files name different devices, so it is not cleared
 hint-bay-disputed = have the custodian check whether cards were swapped, and the numbers in the register
 bay-secret = the camera is sealed as a suspected state secret, so nothing of it is sent
@@ -2798,7 +2798,7 @@ hint-device-number-taken = a number that two devices share tells neither; give o
 mark-not-answered = item { $item } is marked as important, and notice { $notice } about it has no answer
 hint-answer-mark = the head of the unit keeps it longer if a reason applies, and acknowledges the notice
 station-report-too-long = a station reports at most { $troubles } troubles, and names of { $bytes } bytes
-station-bay-red = { $bay }: { $cause }; { $remedy }
+station-bay-red = bay { $bay }: { $cause }; { $remedy }
 station-silent = not heard since { $since }; check its power and its network
 station-backlog-old = { $count } files wait for their upload, the oldest since { $since }
 station-room-short = its spool has room for { $hours } hours without a connection
@@ -2841,9 +2841,9 @@ wall-backlog = { $count } files wait, { $size }
 wall-room = Room: { $room }
 wall-room-days = Room: { $room }, about { $days } days
 wall-stale = The station does not answer, and this page is old. Call the custodian.
-station-models-tried = the models are { $models }
-station-check-clears = Model { $model }: { $count } files are taken. Those marked clearable are deleted once all have receipts.
-station-check-keeps = Model { $model }: { $count } files are taken. Nothing is deleted, because `clear` in the settings does not name this model.
+station-models-tried = more than half must fit one of { $models }
+station-check-clears = Model { $model }; files to take: { $count }. Those marked clearable are deleted once all have receipts.
+station-check-keeps = Model { $model }; files to take: { $count }. Nothing is deleted, because `clear` in the settings does not name this model.
 station-check-empty = The card has no recordings, so nothing is taken.
 station-setup-needs-unit = the station has no settings yet; name its unit with `--unit`
 station-setup-other-unit = { $path } is for unit { $unit }; change it there, once the spool is empty
@@ -2858,3 +2858,8 @@ label-wall-screen = wall screen of the station
 dev-station-failed = the station has ended, or did not finish bay { $bay } in time
 demo-bay = bay { $bay }: { $state } ({ $progress })
 station-mounts-not-roots = { $path } must belong to root, and nobody else may write there
+station-folder-foreign = files whose paths name no camera: { $count }, such as { $path }; add a model, or set the folder's `device` or `ignore`
+station-skipped-other = a setting, program, PDF or small unknown file
+station-zone-invalid = model { $model } has `utc-offset-minutes = { $minutes }`, which is no time zone; Beijing is 480
+device-number-mistyped = the number { $number } has a comma or wide characters; type each number by itself, in half-width characters
+wall-watching = Watching, nothing new

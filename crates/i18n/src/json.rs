@@ -43,6 +43,7 @@ const NAMES: &[(&str, &str)] = &[
     ("case.v1.Transfer.from_unit_id", "from"),
     ("case.v1.Transfer.to_unit_id", "to"),
     ("case.v1.TransferStep.item_count", "items"),
+    ("catalog.v1.Item.activity_ids", "activities"),
     ("catalog.v1.Item.derivation_method", "method"),
     ("catalog.v1.Item.derivation_tool", "tool"),
     ("catalog.v1.Item.derived_from_item_id", "derived_from"),

@@ -522,7 +522,18 @@ mod tests {
             Act::ALL.iter().filter(|act| act.roles().contains(&Role::Station)).map(|act| act.name()).collect();
         assert_eq!(
             may,
-            ["upload.open", "upload.resume", "item.seal", "receipt.fetch", "device.dock", "secret.seal-device"]
+            [
+                "upload.open",
+                "upload.resume",
+                "item.seal",
+                "receipt.fetch",
+                "device.dock",
+                "device.clear",
+                "device.finish-docking",
+                "station.roster",
+                "station.report",
+                "secret.seal-device"
+            ]
         );
     }
 

@@ -65,7 +65,12 @@ fn dock(service: &Arc<Service>, bay: String, card: Card, progress: Shared) {
     }
     let clears = plan.model.is_some_and(|model| service.config.clear.contains(&model.name));
     let files = plan.files.into_iter().map(|file| (file, None)).collect();
-    let mut docking = Docking::new(service, Source { bay, card: Some(card), clears }, files, progress);
+    let mut docking = Docking::new(
+        service,
+        Source { bay, card: Some(card), clears, device: None, clears_at: Instant::now() },
+        files,
+        progress,
+    );
     docking.read();
     while docking.is_present() && !docking.advance() {
         sleep(POLL_INTERVAL);
@@ -77,6 +82,12 @@ pub(crate) fn refresh_roster(service: &Service) {
     let contact = service.link.contact();
     if contact.is_online || contact.asked_at.is_none() {
         // Without an answer, the docking goes by the roster that there is.
-        let _ = service.runtime.block_on(async { tokio::time::timeout(ROSTER_TIMEOUT, service.link.refresh()).await });
+        if service
+            .runtime
+            .block_on(async { tokio::time::timeout(ROSTER_TIMEOUT, service.link.refresh()).await })
+            .is_err()
+        {
+            service.link.doubt();
+        }
     }
 }

@@ -43,6 +43,7 @@ pub struct Tile {
     pub bay: String,
     pub state: State,
     pub docked: bool,
+    pub is_folder: bool,
     /// Whether pulling the camera now would leave something uncopied, or harm the card.
     pub must_stay: bool,
     pub officer: Option<String>,
@@ -173,7 +174,11 @@ impl Board {
             }
             let tile = |bay: &str| {
                 let (shown, troubles) = (shown.get(bay).map_or(&[][..], Vec::as_slice), troubles.remove(bay));
-                Tile { bay: bay.to_owned(), ..tile(shown, troubles.unwrap_or_default(), slots, &roster, lang) }
+                Tile {
+                    bay: bay.to_owned(),
+                    is_folder: config.folders.iter().any(|folder| folder.name == bay),
+                    ..tile(shown, troubles.unwrap_or_default(), slots, &roster, lang)
+                }
             };
             config.names().map(tile).collect()
         });
@@ -256,6 +261,7 @@ impl Tile {
     #[must_use]
     pub fn words(&self) -> Message {
         match self.state {
+            State::Idle if self.is_folder => msg!("wall-watching"),
             State::Idle => msg!("wall-idle"),
             State::Reading => msg!("wall-reading"),
             State::Spooled => msg!("wall-spooled"),

@@ -114,7 +114,7 @@ impl Config {
         if text.len() as u64 > FILE_BYTES_MAX {
             return Err(invalid(msg!("station-config-too-long", max = FILE_BYTES_MAX)));
         }
-        let mut config: Self = toml::from_str(text).map_err(|error| invalid(Message::prose(error)))?;
+        let mut config: Self = toml::from_str(text).map_err(|error| invalid(Message::text(error)))?;
         let mut built_in = model::built_in();
         built_in.retain(|model| config.models.iter().all(|own| own.name != model.name));
         config.models.append(&mut built_in);
@@ -232,6 +232,7 @@ mod tests {
             ("clear = ['dcmi']", "dcim, dcam, dav"),
             ("wall = '0.0.0.0:80'", "loopback"),
             ("keep = '7'", "duration"),
+            ("[[model]]\nname = 'm'\npaths = ['a']\nutc-offset-minutes = 8", "480"),
             ("[[bay]]\nname = '../a'", "../a"),
             ("[[bay]]\nname = 'a'\n[[folder]]\nname = 'a'\npath = '/srv'", "twice"),
             ("[[folder]]\nname = 'a'\npath = '/var'", "overlap"),

@@ -11,6 +11,7 @@ mod take;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::{Arc, MutexGuard};
+use std::time::Instant;
 
 use strongroom_client::file::FileState;
 use strongroom_types::station::Trouble;
@@ -36,6 +37,10 @@ pub(crate) struct Source {
     pub(crate) card: Option<Card>,
     /// Whether the operator has switched clearing on for it.
     pub(crate) clears: bool,
+    /// The device that a watched folder is set to.
+    pub(crate) device: Option<String>,
+    /// Nothing is deleted before this: the writer of a folder may only have paused.
+    pub(crate) clears_at: Instant,
 }
 
 pub(crate) struct Docking {
@@ -83,8 +88,12 @@ impl Docking {
         let note = source.card.as_ref().map(|card| card.note.clone()).unwrap_or_default();
         let roster = service.link.roster().unwrap_or_default();
         let claims = |named| {
-            let said =
-                Claims { unlocked: note.unlocked.clone(), named, serials: note.serials.clone(), registered_as: None };
+            let said = Claims {
+                unlocked: note.unlocked.clone().or_else(|| source.device.clone()),
+                named,
+                serials: note.serials.clone(),
+                registered_as: None,
+            };
             let camera = roster.camera(&said);
             Claims {
                 registered_as: (camera.is_registered && !camera.is_disputed).then(|| camera.device.to_string()),
@@ -150,6 +159,9 @@ impl Docking {
 
     /// Goes on as far as it can without waiting for uploads. Returns whether nothing is left to do.
     pub(crate) fn advance(&mut self) -> bool {
+        if self.source.clears && Instant::now() < self.source.clears_at {
+            return false;
+        }
         let mut files = std::mem::take(&mut self.files);
         let is_sealed = self.are_sealed(&files[self.settled_count..]);
         while is_sealed

@@ -21,10 +21,11 @@ use crate::{bay, lock, reading, spawn};
 
 /// Endings under which programs write a file before they rename it.
 const TEMPORARY: [&str; 6] = ["crdownload", "filepart", "part", "partial", "temp", "tmp"];
-/// A film without an index may still be written, so it must stand still so many times as long. What met trouble is tried
-/// again after the same time. With the usual settings that is an hour.
+/// A writer may only have paused. So a file stands still so many times as long before it is deleted, and a film without an
+/// index before it is taken. What met trouble is tried again after the same time. With the usual settings that is an hour.
 const PATIENCE: u32 = 30;
 const SCAN_MIN: Duration = Duration::from_millis(100);
+const SETTLE_MAX: Duration = Duration::from_secs(24 * 3600);
 const FILES_MAX: usize = 1_000_000;
 
 struct Watch<'a> {
@@ -95,8 +96,10 @@ impl Watch<'_> {
             }
         };
         let cameras = self.plan(&ready);
-        let foreign = self.seen.iter().filter(|(_, seen)| seen.step == Step::Foreign).map(|(path, _)| path).min();
-        troubles.extend(foreign.map(|path| (Trouble::Foreign, Message::text(path.display()))));
+        let foreign = self.seen.iter().filter(|(_, seen)| seen.step == Step::Foreign).map(|(path, _)| path);
+        let (count, first) = (foreign.clone().count(), foreign.min());
+        troubles
+            .extend(first.map(|path| (Trouble::Foreign, msg!("station-folder-foreign", count, path = path.display()))));
         let mut scan = lock(&self.scan);
         scan.troubles = troubles;
         scan.enter(Phase::Waiting);
@@ -138,7 +141,10 @@ impl Watch<'_> {
     fn check_share(&self) -> io::Result<()> {
         let is_empty = fs::read_dir(&self.folder.path)?.next().is_none();
         match &self.folder.marker {
-            Some(marker) => self.folder.path.join(marker).metadata().map(drop),
+            Some(marker) => {
+                let found = self.folder.path.join(marker).metadata();
+                found.map(drop).map_err(|error| io::Error::other(format!("{}: {error}", marker.display())))
+            }
             None if is_empty && !self.folder.clear => Err(io::ErrorKind::NotFound.into()),
             None => Ok(()),
         }
@@ -178,6 +184,7 @@ impl Watch<'_> {
         let mut found =
             card::look_at(std::slice::from_ref(&self.folder.path), None, &mut |path, _| ready.contains(path));
         found.files.retain(|file| ready.contains(&file.path));
+        plan::take_named(&mut found, &self.folder.path, &self.service.config.models);
         let mut waiting = HashSet::new();
         for path in found.skipped.values().flatten() {
             self.set(path, Step::Done);
@@ -186,10 +193,8 @@ impl Watch<'_> {
             lock(&self.scan).moved_at = Instant::now();
             let path = file.found.path.clone();
             let Some(Step::Settling(times)) = self.seen.get(&path).map(|seen| seen.step) else { continue };
-            if let Some(device) = &self.folder.device {
-                (file.number, file.is_clearable) = (Some(device.to_string()), true);
-            }
-            if file.number.is_none() {
+            file.is_clearable |= self.folder.device.is_some();
+            if file.number.is_none() && self.folder.device.is_none() {
                 // A dock has logs of its own.
                 self.set(&path, if file.found.is_companion { Step::Done } else { Step::Foreign });
             } else if times < PATIENCE && !file.found.is_companion && is_unfinished(&file) {
@@ -208,7 +213,13 @@ impl Watch<'_> {
         let earlier = |file: &Planned| self.seen.get(&file.found.path).and_then(|seen| seen.taken);
         let files =
             files.into_iter().map(|file| (earlier(&file), file)).map(|(earlier, file)| (file, earlier)).collect();
-        let source = Source { bay: self.folder.name.clone(), card: None, clears: self.folder.clear };
+        let source = Source {
+            bay: self.folder.name.clone(),
+            card: None,
+            clears: self.folder.clear,
+            device: self.folder.device.as_ref().map(|device| device.to_string()),
+            clears_at: Instant::now() + self.folder.settle.duration().min(SETTLE_MAX) * PATIENCE,
+        };
         let mut docking = Docking::new(self.service, source, files, Progress::new(Phase::Reading));
         self.show(Some(&docking.progress));
         docking.read();

@@ -87,6 +87,9 @@ impl Model {
         if let Some(group) = groups.find(|group| !GROUPS.contains(group)) {
             return Err(msg!("station-group-unknown", model = self.name, group, groups = Joint::Comma.of(GROUPS)));
         }
+        if self.utc_offset_minutes % 15 != 0 || self.utc_offset_minutes.unsigned_abs() > 14 * 60 {
+            return Err(msg!("station-zone-invalid", model = self.name, minutes = self.utc_offset_minutes));
+        }
         let is_id =
             |id: &&String| id.len() == 9 && id.split(':').all(|half| hex::decode(half).is_ok_and(|it| it.len() == 2));
         match self.usb_ids.iter().find(|id| !is_id(id)) {

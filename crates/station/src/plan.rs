@@ -1,12 +1,12 @@
 //! What would be taken from a card or a folder, and as what. It changes nothing and needs no cluster.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ffi::OsString;
 use std::fs::{File, Metadata};
 use std::path::{Path, PathBuf};
 
 use strongroom_client::Failure;
-use strongroom_client::card::{self, FoundFile, Why};
+use strongroom_client::card::{self, Found, FoundFile, Why};
 use strongroom_media::{Described, Typed};
 use strongroom_types::media_facts::Finding;
 
@@ -52,6 +52,7 @@ pub fn of_card<'a>(root: &Path, usb_ids: &[String], models: &'a [Model]) -> Plan
         count += 1;
         count <= FILES_MAX
     });
+    take_named(&mut found, root, models);
     let is_manual =
         |file: &mut FoundFile| file.path.extension().is_some_and(|ending| ending.eq_ignore_ascii_case("pdf"));
     for manual in found.files.extract_if(.., is_manual) {
@@ -72,11 +73,28 @@ pub fn of_card<'a>(root: &Path, usb_ids: &[String], models: &'a [Model]) -> Plan
     let is_foreign = model.is_none() && !recordings.is_empty();
     let mut files = model.map(|model| of_files(found.files, std::slice::from_ref(model))).unwrap_or_default();
     let number = most_common(files.iter().filter_map(|file| file.number.as_ref())).cloned();
+    if files.iter().any(|file| file.number.is_some() && file.number != number) {
+        for file in &mut files {
+            file.findings.push(Finding::DeviceDisputed);
+            file.is_clearable = false;
+        }
+    }
     files.iter_mut().filter(|file| file.number.is_none()).for_each(|file| file.number.clone_from(&number));
     if model.is_some_and(|model| model.counts) {
         note_holes(&mut files);
     }
     Plan { model, files, is_foreign, skipped: found.skipped, unread: found.unread }
+}
+
+/// What a model names is the camera's, however small and of whatever kind. Beside a recording of its name it is a companion.
+pub(crate) fn take_named(found: &mut Found, root: &Path, models: &[Model]) {
+    let Some(others) = found.skipped.get_mut(&Why::Other) else { return };
+    let within = |path: &Path| path.strip_prefix(root).unwrap_or(path).to_string_lossy().into_owned();
+    let recordings: HashSet<_> =
+        found.files.iter().filter(|file| !file.is_companion).map(|file| stem(&file.path)).collect();
+    for path in others.extract_if(.., |path| models.iter().any(|model| model.read(&within(path)).is_some())) {
+        found.files.push(FoundFile { within: within(&path), is_companion: recordings.contains(&stem(&path)), path });
+    }
 }
 
 /// Reads each path by the first model that fits, ties companions to their recordings, and puts all in order.
@@ -105,6 +123,7 @@ pub(crate) fn of_files(found: Vec<FoundFile>, models: &[Model]) -> Vec<Planned> 
         if let Some(film) = films.iter().find(is_beside) {
             (companion.film, companion.is_clearable) = (Some(film.found.clone()), film.is_clearable);
             companion.number.clone_from(&film.number);
+            companion.named = companion.named.take().or_else(|| film.named.clone());
         }
     }
     files.append(&mut companions);
@@ -209,5 +228,16 @@ mod tests {
             let plan = of_card(card(names).path(), &[], &models);
             assert_eq!((plan.is_foreign, plan.files.len()), (is_foreign, taken), "{names:?}");
         }
+    }
+
+    #[test]
+    fn a_small_file_that_the_model_names_is_taken_and_files_of_two_cameras_are_disputed() {
+        let (card, models) = (card(&["@080000_1.amr", "B2_00000120260105090000_1.amr"]), model::built_in());
+        fs::write(card.path().join("A1_00000120260105100000_2.DAT"), [0, 1]).expect("writes");
+        let files = of_card(card.path(), &[], &models).files;
+        assert_eq!(
+            files.iter().filter(|file| file.findings == [Finding::DeviceDisputed] && !file.is_clearable).count(),
+            3
+        );
     }
 }

@@ -8,7 +8,7 @@ use strongroom_types::DeviceId;
 /// camera may have been registered during an outage.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, minicbor::Encode, minicbor::Decode)]
 pub(crate) struct Claims {
-    /// By the vendor's unlock program.
+    /// By the vendor's unlock program, or by the settings of a watched folder.
     #[n(0)]
     pub(crate) unlocked: Option<String>,
     /// By the file's path.
@@ -58,8 +58,8 @@ impl Roster {
     /// never as a device's name: cheap devices share serial numbers, and anybody can type a label.
     pub(crate) fn camera(&self, claims: &Claims) -> Camera {
         let said = claims.unlocked.iter().chain(&claims.named);
-        let by_name = said.clone().map(|number| self.numbers.get(number).unwrap_or(number));
-        let by_serial = claims.serials.iter().filter_map(|serial| self.numbers.get(serial));
+        let by_name = said.clone().map(|number| self.device_of(number).unwrap_or(number));
+        let by_serial = claims.serials.iter().filter_map(|serial| self.device_of(serial));
         let known: Vec<_> = claims
             .registered_as
             .iter()
@@ -68,7 +68,7 @@ impl Roster {
             .filter_map(|id| self.devices.get_key_value(id))
             .collect();
         // Files of an unknown camera in a known one: the card was swapped. Zeros are what a factory leaves.
-        let is_unknown = |number: &String| !self.numbers.contains_key(number) && !self.devices.contains_key(number);
+        let is_unknown = |number: &String| self.device_of(number).is_none() && !self.devices.contains_key(number);
         let has_other_files =
             claims.named.as_ref().is_some_and(|number| is_unknown(number) && number.contains(|digit| digit != '0'));
         let serials = claims.serials.iter().map(|serial| format!("usb-{serial}"));
@@ -82,6 +82,10 @@ impl Roster {
                 || (has_other_files && !known.is_empty()),
             is_secret: known.iter().any(|(_, row)| row.is_sealed),
         }
+    }
+
+    fn device_of(&self, number: &str) -> Option<&String> {
+        self.numbers.get(&number.to_ascii_uppercase())
     }
 }
 
@@ -99,7 +103,7 @@ mod tests {
         };
         for (named, serial, expected) in [
             ("D1", "cheap", "D1 true false false"),
-            ("A1", "", "D1 true false false"),
+            ("a1", "", "D1 true false false"),
             ("0000000", "S2", "D2 true false true"),
             ("A1", "S2", "D1 true true true"),
             ("A9", "S2", "D2 true true true"),

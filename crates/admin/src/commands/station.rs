@@ -4,6 +4,7 @@ mod check;
 mod setup;
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use serde_json::json;
@@ -23,6 +24,9 @@ use strongroom_terminal::{clock, signals};
 use strongroom_types::{Joint, UnitId, msg};
 use strongroom_verify::receipts;
 
+/// The station tries again by itself, and its wall screen should soon say that the cluster is away.
+const PATIENCE: Duration = Duration::from_secs(5);
+
 /// What can be done with stations.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Station {
@@ -35,6 +39,7 @@ pub(crate) enum Station {
     /// Example: strongroom station check /media/card
     Check {
         /// The folder where the card is mounted
+        #[arg(value_name = "DIR")]
         card: PathBuf,
         /// The station's settings, for its own camera models (default: those of this machine, if any)
         #[arg(long, env = "STRONGROOM_STATION", value_name = "FILE")]
@@ -90,7 +95,11 @@ async fn serve(config: Config, globals: &Globals) -> Result<(), Failure> {
     logging::start(LogFormat::from_env());
     let context = globals.context()?;
     let policy = receipts::policy_of(&context)?;
-    let settings = ClientSettings { nodes: Some(std::sync::Arc::clone(&globals.nodes)), ..ClientSettings::default() };
+    let settings = ClientSettings {
+        patience: PATIENCE,
+        nodes: Some(std::sync::Arc::clone(&globals.nodes)),
+        ..ClientSettings::default()
+    };
     let cluster = Cluster {
         client: Client::connect_with(&context, globals.identity_in(&context, Usual::Station), settings)?,
         has_policy: policy.is_some(),

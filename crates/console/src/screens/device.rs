@@ -124,7 +124,7 @@ async fn show(v: &Visit) -> Answer {
         .fact(v.t("品牌型号", "Model"), &one.brand_model)
         .fact(v.t("单位", "Unit"), v.unit(&one.unit_id))
         .fact(v.t("资产编号", "Asset number"), &one.asset_no)
-        .fact(v.t("机内编号", "Known to stations as"), v.join(one.numbers.clone()))
+        .fact(v.t("识别号", "Known to stations as"), v.join(one.numbers.clone()))
         .fact(v.t("配件", "Accessories"), &one.accessories)
         .fact(v.t("专管人", "Custodian"), &one.custodian)
         .fact(v.t("时钟偏差", "Clock is off by"), offset.unwrap_or_default())
@@ -140,7 +140,7 @@ async fn show(v: &Visit) -> Answer {
                 (parts::button(v, &url::address("/items", &[("device", &one.device_id)]), v.t("查看资料", "Its items")))
                 @if !["lost", "sealed"].contains(&one.place.as_str()) {
                     (button("check", "登记检查", "Record a check"))
-                            (button("numbers", "登记机内编号", "Enter its numbers"))
+                            (button("numbers", "登记识别号", "Enter its numbers"))
                     @if reports { (button("fault", "报告故障", "Report a fault")) (button("loss", "报告遗失", "Report it lost")) }
                     (button("seal", "涉密封存", "Seal as secret"))
                 }

@@ -160,12 +160,16 @@ impl StationRow {
             Concern::Room => {
                 report.room_hours.filter(|hours| *hours < ROOM_HOURS_MIN).map(|hours| msg!("station-room-short", hours))
             }
-            Concern::RedBays => (!report.troubles.is_empty()).then(|| Joint::Line.of(report.troubles.iter().map(red))),
+            Concern::RedBays => None,
             Concern::Clock => report
                 .clock_offset_ms
                 .filter(|ms| ms.unsigned_abs() > CLOCK_OFFSET_MS_MAX)
                 .map(|ms| msg!("station-clock-off", seconds = ms / 1000)),
         };
-        Concern::ALL.into_iter().filter_map(|concern| Some((concern, told(concern)?))).collect()
+        let others = Concern::ALL.into_iter().filter_map(|concern| Some((concern, told(concern)?)));
+        let mut concerns: Vec<_> =
+            others.chain(report.troubles.iter().map(|bay| (Concern::RedBays, red(bay)))).collect();
+        concerns.sort_by_key(|(concern, _)| *concern);
+        concerns
     }
 }

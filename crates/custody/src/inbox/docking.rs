@@ -18,7 +18,7 @@ pub(super) fn stations(desk: &mut Desk<'_>) -> Result<(), Stop> {
     for row in station::in_service(desk.rows)? {
         let concerns = row.concerns(desk.now);
         if !concerns.is_empty() && desk.who.covers(&row.report.unit) && desk.goes_on() {
-            let concern = Joint::Line.of(concerns.into_iter().map(|(_, told)| told));
+            let concern = Joint::Semicolon.of(concerns.into_iter().map(|(_, told)| told));
             let entry = Entry { concern, since: Some(row.heard_at), ..Entry::new(Kind::TendStation, &row.station) };
             desk.add(Entry { unit: Some(row.report.unit), ..entry }, Act::StationList);
         }

@@ -85,10 +85,13 @@ fn a_number_is_that_of_one_device() {
     add.device = id("D2");
     cluster.done("custodian", Command::AddDevice(add));
     cluster.done("custodian", number("D1", &["A1", "S1"]));
-    for taken in ["A1", "D1"] {
+    for taken in ["A1", "a1", "D1"] {
         cluster.refused("custodian", number("D2", &["B2", taken]), Reason::AlreadyExists);
     }
     cluster.refused("custodian", number("D1", &["1", "2", "3", "4", "5", "6", "7", "8", "9"]), Reason::InvalidArgument);
+    for typo in ["Ａ１", "A1,A2"] {
+        cluster.refused("custodian", number("D1", &[typo]), Reason::InvalidArgument);
+    }
     cluster.refused("custodian-u2", number("D1", &[]), Reason::OutsideUnit);
     cluster.done("custodian", number("D1", &["S1"]));
     cluster.done("custodian", number("D2", &["A1"]));
@@ -200,12 +203,15 @@ fn an_important_mark_keeps_an_item_until_the_head_answers_also_when_it_comes_lat
         assert_eq!((notices.len(), told(&cluster, Kind::ReadNotice).contains("unit-head")), (1, true));
         let notice = notices[0].1.seq;
         cluster.pass_months(40);
-        assert!(cluster.refusal_to_dispose(1).expect("it is kept").message.english().contains("marked as important"));
+        let may_go = |cluster: &Cluster| {
+            strongroom_custody::disposal::refuse_kept(&cluster.rows, item(1), &cluster.item(1), cluster.wall).is_ok()
+        };
+        assert!(cluster.refusal_to_dispose(1).is_none() && !may_go(&cluster), "only the mark keeps it");
         cluster.done(
             "unit-head",
             Command::AcknowledgeNotice(AcknowledgeNotice { unit: id("U1"), notice, opinion: "误按".to_owned() }),
         );
-        assert!(cluster.refusal_to_dispose(1).is_none());
+        assert!(may_go(&cluster));
     }
 }
 

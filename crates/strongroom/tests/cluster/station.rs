@@ -72,7 +72,7 @@ fn check_and_setup_need_no_cluster_and_change_no_card() {
         ("station check card", 0, "Nothing is deleted"),
         ("station check card --output json", 0, "2026-01-05T08:30:03"),
         ("station check card --lang zh", 0, "wifi.ini"),
-        ("station check stick", 1, "fit no camera model"),
+        ("station check stick", 1, "fit a camera model"),
         ("station check absent", 1, "absent"),
     ] {
         let (found, said) = run(words);

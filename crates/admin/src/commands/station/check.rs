@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
 use strongroom_client::Failure;
+use strongroom_client::card::Why;
 use strongroom_station::config::{Config, USUAL_PATH};
 use strongroom_station::model;
 use strongroom_station::plan::{self, Planned};
@@ -52,7 +53,7 @@ pub(super) fn run(card: &Path, config: Option<PathBuf>, output: Output) -> Resul
         "model": model,
         "clears": model.is_some_and(|model| clear.contains(model)),
         "files": files,
-        "skipped": skipped.map(|(why, file)| json!({ "file": file, "why": lang.say(&why.told()) })).collect::<Vec<_>>(),
+        "skipped": skipped.map(|(why, file)| json!({ "file": file, "why": lang.say(&if *why == Why::Other { msg!("station-skipped-other") } else { why.told() }) })).collect::<Vec<_>>(),
         "unread": unread.iter().map(|why| lang.say(why.message())).collect::<Vec<_>>(),
     });
     output.show(&json, |page| {

@@ -217,8 +217,8 @@ pub(super) async fn check(v: &Visit) -> Answer {
 
 pub(super) async fn numbers(v: &Visit) -> Answer {
     let field =
-        Field::area("numbers", v.t("机内编号", "Its numbers")).optional().preset(read(v).await?.numbers.join("\n"));
-    form(v, v.t("登记机内编号", "Enter its numbers"))
+        Field::area("numbers", v.t("识别号", "Its numbers")).optional().preset(read(v).await?.numbers.join("\n"));
+    form(v, v.t("登记识别号", "Enter its numbers"))
         .field(field.hint(v.t(
             "每行一个：文件名中的设备号、序列号或存储卡卷标。采集站凭这些编号认出设备；与设备编号相同的不必填写。",
             "One a line: the number in its files' names, its serial number or its card's label. Stations know it by these, and by its register number.",

@@ -54,14 +54,14 @@ fn row(v: &Visit, one: &Station) -> Vec<Markup> {
         @if one.concerns.is_empty() { (parts::tag(Tone::Green, v.t("未报告异常", "reports no trouble"))) }
     };
     cells![
-        two_lines(
+        html! { .nowrap { (two_lines(
             parts::typed(&one.station),
             html! { (v.unit(&report.unit_id)) " " (named(v, "device", &report.equipment)) }
-        ),
+        )) } },
         two_lines(time::at(v, one.heard_unix_ms), &report.version),
         backlog,
         two_lines(
-            parts::size(report.room_bytes),
+            html! { span.nowrap { (parts::size(report.room_bytes)) } },
             days.map(|days| t!(v, "约 {days} 天", "about {days} days")).unwrap_or_default()
         ),
         concerns,

@@ -47,7 +47,8 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &NumberDevice) -> Result
     for number in of(&*decision.rows, id)? {
         DEVICE_BY_NUMBER.remove(decision.rows, &number);
     }
-    for number in &command.numbers {
+    let numbers = command.numbers.iter().map(normal).collect::<Result<Vec<_>, _>>()?;
+    for number in &numbers {
         let named = DEVICES.read(&*decision.rows, number)?.map(|other| other.id);
         if let Some(other) = DEVICE_BY_NUMBER.read(&*decision.rows, number)?.or(named).filter(|other| other != id) {
             let message = msg!("device-number-taken", number, device = other);
@@ -55,12 +56,19 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &NumberDevice) -> Result
         }
         DEVICE_BY_NUMBER.write(decision.rows, number, id);
     }
-    NUMBERS_OF_DEVICE.write(decision.rows, id, &command.numbers);
-    let numbers: Vec<_> = command.numbers.iter().map(DeviceId::to_string).collect();
+    NUMBERS_OF_DEVICE.write(decision.rows, id, &numbers);
+    let numbers: Vec<_> = numbers.iter().map(DeviceId::to_string).collect();
     let mut facts = facts(id, &device);
     // No name holds a slash.
     facts.insert(Fact::FieldValue, numbers.join(" / ").into());
     enter(decision, id, &mut row, Some(custodian.id), What::Numbered(numbers));
     write(decision.rows, id, &row);
     Ok(decision.record(Act::DeviceNumber, &rule, Vec::new(), facts))
+}
+
+/// FAT keeps no case, so numbers are in capitals. No camera writes wide characters, and a comma means that two were meant.
+fn normal(number: &DeviceId) -> Result<DeviceId, Refusal> {
+    let is_typo = |letter| matches!(letter, ',' | '、' | '\u{ff01}'..='\u{ff5e}');
+    let capitals = number.as_str().to_ascii_uppercase().parse().ok().filter(|_| !number.as_str().contains(is_typo));
+    capitals.ok_or_else(|| Refusal::invalid(msg!("device-number-mistyped", number)))
 }

@@ -173,6 +173,7 @@ fn every_recording_of_a_bad_day_is_sealed_once_under_its_officer_and_time() {
     (22..=25).for_each(|camera| west.plug(camera - 20, &script.card(camera)));
     (13..=18).for_each(|bay| drop(east.wait(bay, "spooled 0/2 -0")));
     (2..=5).for_each(|bay| drop(west.wait(bay, "spooled 0/2 -0")));
+    wait_for("the word of the outage", || east.status()["connected"] == false);
     let seen = [
         (1, "trouble", "拔出"),
         (3, "sealed", "王磊"),

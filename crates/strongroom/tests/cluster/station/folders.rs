@@ -1,6 +1,7 @@
 //! Watched folders: a vendor's share that is only read, and a drop folder that is cleared.
 
 use std::fs;
+use std::io::Write as _;
 
 use strongroom_testkit::dock::{Dock, put, sound, sound_name};
 use strongroom_testkit::wait_for;
@@ -36,9 +37,18 @@ fn a_folder_gives_each_finished_file_once_and_a_lost_share_stops_no_other() {
     fs::rename(&share, dock.path("away")).and_then(|()| fs::create_dir(&share)).expect("moves");
     assert!(dock.wait("share", "share-lost 0/0 -0")["troubles"][0]["remedy"].to_string().contains("mount"));
     let path = dropped.join(name(4));
+    let slow = dropped.join(name(6)).with_extension("JPG");
     put(&path, &own);
-    wait_for("the clearing of the drop folder", || !path.exists());
-    assert!(was_cleared(&cluster, &items_of(&cluster, &own)[0]));
+    put(&slow, b"\xff\xd8\xff\xe0 its writer pauses");
+    let mut writer = fs::File::options().append(true).open(&slow).expect("opens");
+    wait_for("the first part", || is_sealed(b"\xff\xd8\xff\xe0 its writer pauses"));
+    std::thread::sleep(std::time::Duration::from_secs(2));
+    writer.write_all(b" and goes on").expect("writes");
+    wait_for("the clearing of the drop folder", || !path.exists() && !slow.exists());
+    assert!(
+        was_cleared(&cluster, &items_of(&cluster, &own)[0])
+            && is_sealed(b"\xff\xd8\xff\xe0 its writer pauses and goes on")
+    );
 
     dock.kill();
     fs::rename(dock.path("away"), &share).expect("moves");
@@ -47,6 +57,6 @@ fn a_folder_gives_each_finished_file_once_and_a_lost_share_stops_no_other() {
     dock.start();
     wait_for("what came meanwhile", || is_sealed(&late));
     dock.wait("drop", "foreign 0/0 -0");
-    assert_eq!(rows(&cluster, "item list").len(), 5);
+    assert_eq!(rows(&cluster, "item list").len(), 7);
     assert!(paths.iter().all(|path| path.exists()) && dropped.join("家.wav").exists());
 }

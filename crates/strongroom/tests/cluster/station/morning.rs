@@ -28,13 +28,8 @@ fn an_officer_confirms_and_labels_a_visit_in_three_clicks_and_the_head_hears_of_
         shown["labels"]["content"] == "复查" && shown["labels_missing"].as_array().is_none_or(Vec::is_empty),
         "{shown:#}"
     );
-    let activity = say(
-        &world.cluster,
-        &format!(
-            "activity show {}",
-            shown["activities"][0].as_str().or_else(|| shown["activity"].as_str()).expect("an activity")
-        ),
-    );
+    let activity =
+        say(&world.cluster, &format!("activity show {}", shown["activities"][0].as_str().expect("an activity")));
     assert!(activity["party"] == "鑫禾餐饮店" && activity["gaps"].as_array().is_none_or(Vec::is_empty), "{activity:#}");
 
     chromium.take_over(&world.visitor("unit-head"));
