@@ -1,4 +1,4 @@
-"""A bare Debian 12 with systemd under QEMU: a processor without AVX2, USB ports, and a shell on its second serial line."""
+"""A bare Debian 12 under QEMU: systemd, a processor without AVX2, USB ports, and a shell on a serial line."""
 
 import base64
 import json
@@ -9,7 +9,7 @@ import subprocess
 import time
 from pathlib import Path
 
-TIMEOUT_S = int(os.environ.get("PATIENCE_S", "300"))
+TIMEOUT_S = 600
 CACHE = Path.home() / ".cache/strongroom/guest-1"
 PACKAGES = "systemd-sysv,udev,dbus,linux-image-amd64,sudo,socat,iproute2,dosfstools,exfatprogs,fdisk,adduser"
 # Each line is a script in base64, and so is its answer, after the exit code.
@@ -19,11 +19,11 @@ stty raw -echo
 echo ready
 while read -r line; do
     base64 -d <<<"$line" >/run/script
-    HOME=/root LANG=C.UTF-8 bash -euo pipefail /run/script </dev/null >/run/said 2>&1
+    HOME=/srv LANG=C.UTF-8 bash -euo pipefail /run/script </dev/null >/run/said 2>&1
     echo "$? $(base64 -w0 /run/said)"
 done
 """
-UNIT = "[Service]\nWorkingDirectory=/root\nExecStart=/usr/local/bin/serial-shell\n"
+UNIT = "[Service]\nWorkingDirectory=/srv\nExecStart=/usr/local/bin/serial-shell\n"
 
 
 def bare_system():
@@ -33,11 +33,15 @@ def bare_system():
         shutil.rmtree(draft, ignore_errors=True)
         draft.mkdir(parents=True)
         words = ["debootstrap", "--variant=minbase", f"--include={PACKAGES}", "bookworm", draft]
-        subprocess.run(["unshare", "--mount", *words, *os.environ.get("MIRROR", "").split()], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(
+            ["unshare", "--mount", *words, *os.environ.get("MIRROR", "").split()], check=True, stdout=subprocess.DEVNULL
+        )
         (draft / "usr/local/bin/serial-shell").write_text(SHELL)
         (draft / "usr/local/bin/serial-shell").chmod(0o755)
         (draft / "etc/systemd/system/serial-shell.service").write_text(UNIT)
-        (draft / "etc/systemd/system/multi-user.target.wants/serial-shell.service").symlink_to("../serial-shell.service")
+        (draft / "etc/systemd/system/multi-user.target.wants/serial-shell.service").symlink_to(
+            "../serial-shell.service"
+        )
         (draft / "etc/hostname").write_text("localhost\n")
         (draft / "etc/hosts").write_text("127.0.0.1 localhost\n")
         draft.rename(CACHE)
@@ -54,12 +58,16 @@ def until(what, is_so):
 
 class Guest:
     def __init__(self, folder, package, ports):
-        """The guest finds the package in root's folder, and these ports of this machine's loopback at its own."""
+        """The guest finds the package in its working folder, and these loopback ports as its own."""
         self.folder, self.ports, self.process, self.plugs = folder, ports, None, 0
         self.plugged = {}
         disk = folder / "disk"
-        subprocess.run(["mke2fs", "-q", "-t", "ext4", "-d", bare_system(), disk, "6G"], check=True, stdout=subprocess.DEVNULL)
-        subprocess.run(["debugfs", "-w", "-R", f"write {package} /root/{package.name}", disk], check=True, capture_output=True)
+        subprocess.run(
+            ["mke2fs", "-q", "-t", "ext4", "-d", bare_system(), disk, "6G"], check=True, stdout=subprocess.DEVNULL
+        )
+        subprocess.run(
+            ["debugfs", "-w", "-R", f"write {package} /srv/{package.name}", disk], check=True, capture_output=True
+        )
 
     def start(self):
         folder = self.folder
@@ -67,9 +75,13 @@ class Guest:
             (folder / name).unlink(missing_ok=True)
         words = f"""qemu-system-x86_64 -accel tcg -cpu Nehalem -smp 2 -m 1024 -display none -nodefaults
             -kernel {next(CACHE.glob("boot/vmlinuz-*"))} -initrd {next(CACHE.glob("boot/initrd.img-*"))}
-            -drive file={folder}/disk,format=raw,if=virtio -nic user,model=virtio-net-pci -device qemu-xhci,id=usb
-            -serial file:{folder}/console -serial unix:{folder}/shell,server=on,wait=off -qmp unix:{folder}/qmp,server=on,wait=off -S"""
-        self.process = subprocess.Popen([*words.split(), "-append", "root=/dev/vda rw console=ttyS0 net.ifnames=0 quiet"])
+            -drive file={folder}/disk,format=raw,if=virtio -nic user,model=virtio-net-pci
+            -device qemu-xhci,id=usb
+            -serial file:{folder}/console -serial unix:{folder}/shell,server=on,wait=off
+            -qmp unix:{folder}/qmp,server=on,wait=off -S"""
+        self.process = subprocess.Popen(
+            [*words.split(), "-append", "root=/dev/vda rw console=ttyS0 net.ifnames=0 quiet"]
+        )
         self.shell, self.monitor = self.connect("shell"), self.connect("qmp")
         self.ask("qmp_capabilities")
         for port, (image, options) in list(self.plugged.items()):

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""An operator follows docs/operate/station.md on a bare machine, and FAT32 and exFAT cards are plugged and pulled at its ports.
+"""An operator follows docs/operate/station.md on a bare machine. FAT32 and exFAT cards are plugged and pulled there.
 
     sudo tests/machines/station.py BINARY PACKAGE.deb
 
@@ -12,6 +12,7 @@ import json
 import os
 import re
 import shlex
+import struct
 import subprocess
 import sys
 import tempfile
@@ -24,7 +25,11 @@ GUIDE = Path(__file__).resolve().parents[2] / "docs/operate/station.md"
 STEPS = dict(re.findall(r"^\*\*(\d+)\..*?```sh\n(.*?)```", GUIDE.read_text(), re.MULTILINE | re.DOTALL))
 # Cards are made and looked at in a port that is no bay.
 WORKSHOP = 4
-MOUNT = """for _ in $(seq 100); do disk=$(lsblk -dpnro NAME,TRAN,SIZE | awk '$2 == "usb" && $3 != "0B" { print $1 }'); [ -z "$disk" ] || break; sleep 0.3; done
+FIND_DISK = """for _ in $(seq 100); do
+    disk=$(lsblk -dpnro NAME,TRAN,SIZE | awk '$2 == "usb" && $3 != "0B" { print $1 }')
+    [ -z "$disk" ] || break
+    sleep 0.3
+done
 udevadm settle
 """
 UNLOCK = r"""cat >/usr/local/bin/unlock <<'END'
@@ -51,7 +56,8 @@ def say(text):
 
 def at_terminal(script):
     """The same, with somebody who says yes to its questions."""
-    return f"printf 'y\\ny\\n' | script -qec {shlex.quote('set -e; ' + script)} /dev/null"
+    answers = "while sleep 2; do echo y; done 2>/dev/null"
+    return f"timeout 120 script -qec {shlex.quote('set -e; ' + script)} /dev/null < <({answers})"
 
 
 class Play:
@@ -59,8 +65,18 @@ class Play:
         self.folder, self.binary, self.guest, self.recordings, self.cards = folder, binary, None, [], 0
 
     def outside(self, script):
-        settings = {"STRONGROOM_CONTEXT": f"{self.folder}/cluster/context.toml", "PATH": f"{self.binary.parent}:{os.environ['PATH']}"}
-        done = subprocess.run(["bash", "-ec", script], cwd=self.folder, env=os.environ | settings, capture_output=True, text=True, check=False)
+        settings = {
+            "STRONGROOM_CONTEXT": f"{self.folder}/cluster/context.toml",
+            "PATH": f"{self.binary.parent}:{os.environ['PATH']}",
+        }
+        done = subprocess.run(
+            ["bash", "-ec", script],
+            cwd=self.folder,
+            env=os.environ | settings,
+            capture_output=True,
+            text=True,
+            check=False,
+        )
         assert done.returncode == 0, f"{script}: {done.stdout}{done.stderr}"
         return done.stdout
 
@@ -82,12 +98,16 @@ class Play:
         image = self.folder / f"card-{self.cards}"
         with image.open("wb") as file:
             file.truncate((128 + self.cards) << 20)
-        script = MOUNT + ("echo ,,c | sfdisk -q $disk; udevadm settle; disk=${disk}1; mkfs.vfat -F 32 $disk" if kind == "vfat" else f"mkfs.{kind} $disk")
-        script = f"{{ {script}; }} >/dev/null 2>&1\nmount $disk /mnt; mkdir /mnt/DCIM; echo password=1 >/mnt/wifi.ini\n"
+        make = f"mkfs.{kind} $disk"
+        if kind == "vfat":
+            make = "echo ,,c | sfdisk -q $disk; udevadm settle; disk=${disk}1; mkfs.vfat -F 32 $disk"
+        script = f"{FIND_DISK}{{ {make}; }} >/dev/null 2>&1\n"
+        script += "mount $disk /mnt; mkdir /mnt/DCIM; echo password=1 >/mnt/wifi.ini\n"
         for counter, size in enumerate(size << 20 for size in mebibytes):
-            header = b"RIFF%bWAVEfmt \x10\0\0\0\1\0\2\0\x80\xbb\0\0\0\xee\2\0\4\0\x10\0data%b" % ((size + 36).to_bytes(4, "little"), size.to_bytes(4, "little"))
+            fields = (b"RIFF", size + 36, b"WAVEfmt ", 16, 1, 2, 48000, 192000, 4, 16, b"data", size)
+            header = base64.b64encode(struct.pack("<4sI8sIHHIIHH4sI", *fields)).decode()
             name = f"/mnt/{named}20260105{self.cards:02}0{counter}00_{counter}.WAV"
-            script += f"{{ echo {base64.b64encode(header).decode()} | base64 -d; head -c {size} /dev/urandom; }} | tee {name} | sha256sum\n"
+            script += f"{{ echo {header} | base64 -d; head -c {size} /dev/urandom; }} | tee {name} | sha256sum\n"
         self.guest.plug(WORKSHOP, image)
         digests = re.findall(r"[0-9a-f]{64}", self.guest.run(script + "umount /mnt"))
         self.guest.pull(WORKSHOP)
@@ -99,7 +119,8 @@ class Play:
         """The files of a card whose file system is clean."""
         self.guest.plug(WORKSHOP, image)
         part = "${disk}1" if kind == "vfat" else "$disk"
-        said = self.guest.run(f"{MOUNT}fsck.{kind} -n {part} >/run/fsck || {{ cat /run/fsck; false; }}; mount -r {part} /mnt; find /mnt -type f; umount /mnt")
+        self.guest.run(f"{FIND_DISK}fsck.{kind} -n {part}; mount -r {part} /mnt")
+        said = self.guest.run("find /mnt -type f; umount /mnt")
         self.guest.pull(WORKSHOP)
         return sorted(Path(line).name for line in said.split())
 
@@ -201,7 +222,7 @@ def main():
             play.play(package)
         except AssertionError:
             if play.guest:
-                print(play.guest.run("strongroom station status || true; cat /run/setup || true; journalctl -n 25 -u 'strongroom*'"))
+                print(play.guest.run("strongroom station status || true; journalctl -n 25 -u 'strongroom*'"))
             raise
         finally:
             if play.guest:
