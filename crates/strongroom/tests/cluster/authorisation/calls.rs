@@ -637,7 +637,11 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         row("/strongroom.station.v1.StationService/ReportStation", Act::StationReport, |key| {
             station::ReportStationRequest {
                 idempotency_key: key,
-                report: Some(station::StationReport { unit_id: "U9".to_owned(), ..Default::default() }),
+                report: Some(station::StationReport {
+                    unit_id: "U1".to_owned(),
+                    version: "9".repeat(9999),
+                    ..Default::default()
+                }),
             }
         }),
         row("/strongroom.station.v1.StationService/ListStations", Act::StationList, |_| {
