@@ -3,7 +3,7 @@
 
 use std::fs::{self, File};
 use std::io;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use strongroom_client::file::FileState;
 use strongroom_client::{Failure, file_name};
@@ -16,6 +16,8 @@ use crate::journal::{Entry, Id, Known, Reads};
 use crate::link::logged;
 use crate::reading::{self, Fault};
 
+/// Reads of a pulled card fail a moment before its disk is gone, and the card is not to blame for that.
+const UNPLUG_DELAY: Duration = Duration::from_secs(2);
 /// A recording may seem to end so long after its docking, as unmeasured clocks go.
 const CLOCK_TOLERANCE_MS: i64 = 2 * 60 * 1000;
 
@@ -229,6 +231,9 @@ impl Docking {
             Ok(read) => return Some(read),
             Err(error) => error,
         };
+        if self.source.card.is_some() && self.is_present() && self.unlisted() == 0 {
+            std::thread::sleep(UNPLUG_DELAY);
+        }
         if self.is_present() && !self.has_moved_on(file) {
             tracing::warn!(bay = self.source.bay, %error, "a file cannot be read");
             let why = Failure::file("read", file.planned.found.within.as_ref())(error);
