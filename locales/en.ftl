@@ -24,7 +24,7 @@ role-name-unknown = { $text } is not a role; roles are { $roles }
 row-store-unavailable = could not reach the row store: { $error }
 table-row-corrupt = row of table { $table } is corrupt: { $detail }
 erasure-scheme-invalid = a scheme is DATA+PARITY from 1+1 to { $data_max }+{ $parity_max }, such as 4+2
-time-format-invalid = { $text } is not a time: write 2026-03-01T09:30:00+08:00, or 2026-03-01T09:30:00 for Beijing time
+time-format-invalid = { $text } is not a time: write 2026-03-01 09:30 for Beijing time, or 2026-03-01T09:30:00+08:00
 timing-setting-out-of-range = { $setting } takes a whole number from 1 to { $max }
 
 ## profile
@@ -964,7 +964,7 @@ time-stamp-not-due = no time-stamp is due
 unit-ended = unit { $unit } ended at { $time } (record { $record })
 hint-name-successor-unit = its powers went to { $successors }: name that unit
 the-named-witness = such witness
-witness-address-invalid = the address must have the form `http://HOST:PORT/PATH`; the answers are signed and need no TLS
+witness-address-invalid = the address must have the form `http://HOST:PORT/PATH`, or `https://…` from rules version 4 on. It stands in a record, so a password belongs in the file that STRONGROOM_NETRC names
 
 ## custody::request
 
@@ -1637,7 +1637,7 @@ tls-file-replace-failed = could not replace { $path }
 tls-key-signing-failed = could not sign with the key in { $path }: { $detail }
 tls-authority-certificate-unusable = could not use the authority's certificate: { $detail }
 tls-setup-failed = could not set up TLS: { $detail }
-http-url-invalid = { $url } is no address of the form `http://HOST:PORT/PATH`
+http-url-invalid = { $url } is no address of the form `http://HOST:PORT/PATH` or `https://…`
 http-no-response = no answer came from { $url }: { $reason }
 
 ## metastore
@@ -2304,7 +2304,6 @@ label-profile-left-open = left open, so nothing is guessed:
 profile-topic-not-mentioned = the file does not mention it
 label-quotation-not-found = not in the text
 label-stricter-reading = (the text is silent: the stricter reading)
-regulation-file-invalid = { $path } is not plain text of at most { $max_mib } MiB
 hint-save-regulation-as-text = save the regulation as a .txt file
 regulation-quotations-missing = the text lacks { $count } of { $total } quotations
 hint-compare-quotations = compare them with the text letter by letter, punctuation included
@@ -2863,3 +2862,29 @@ station-skipped-other = a setting, program, PDF or small unknown file
 station-zone-invalid = model { $model } has `utc-offset-minutes = { $minutes }`, which is no time zone; Beijing is 480
 device-number-mistyped = the number { $number } has a comma or wide characters; type each number by itself, in half-width characters
 wall-watching = Watching, nothing new
+
+## what people type and save
+
+time-impossible = { $text } is on no calendar or clock: check month, day, hour and minute
+time-approximate = { $text } is approximate: give the exact time that is to count
+time-is-period = { $text } is a period: give its start or its end alone
+time-ambiguous = { $text } can mean two times: write the hour from 0 to 24, under the day on which it falls
+time-weekday-mismatch = the date and the weekday of { $text } disagree: check both
+file-not-text = it is not plain text in UTF-8, UTF-16 or GBK; check that it is the right file, or save it as .txt
+file-too-large-for-kind = it is larger than { $max }, which no file of this kind is; check that it is the right file
+hint-name-registered-as = { $given } is registered as { $name }: write it so
+name-taken-as-registered = { $given } is registered as { $name }, which is used
+name-looks-like-another = { $given } is another spelling of { $name }, which exists already
+hint-use-registered-name = use { $name }, or choose a name that differs in more than brackets, spaces, width or case
+name-has-invisible-character = { $name } holds the invisible character { $code }
+hint-type-name-by-hand = type the name instead of pasting it
+search-word-only-punctuation = { $word } has no letter, digit or character to search for
+hint-merge-look-alikes = each stays valid. To merge cases, bind the items to one with `strongroom case bind` and close the other
+look-alikes-incomplete = this list is not complete: names are still being compared, or there are more than 1,000 groups
+hold-matches-nothing = warning: no stored item matches this hold. It covers only what matches later; check names, labels and times
+command-partly-done = the first { $done } of { $total } are done and stay so, the others are not: { $error }
+http-password-refused = { $url } wants a password, or another one: put `machine HOST login NAME password SECRET` into the file that STRONGROOM_NETRC names
+http-redirect-refused = { $url } redirects too often, or from https to http
+timestamp-key-unsupported = the time-stamp is not checked: its kind of key or signature is unsupported (such as SM2, brainpool or a short RSA key); check it with `openssl ts -verify`
+timestamp-chain-unsupported = the time-stamp's certificates use an unsupported signature (such as SHA-1) or extension; give the signer's own certificate as the authority
+timestamps-unchecked = time-stamps of an unsupported kind, which were not checked: { $count }; check them with `openssl ts -verify`

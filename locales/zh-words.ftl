@@ -4,6 +4,7 @@
 
 ## Heads of tables, and names of facts. `head-volume--state` is for the table `volume` only.
 
+head-spellings = 各种写法
 head-about = 涉及
 head-end = 止
 head-start = 起

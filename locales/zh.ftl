@@ -44,7 +44,7 @@ role-name-unknown = 没有角色“{ $text }”；可选：{ $roles }
 row-store-unavailable = 无法读取元数据：{ $error }
 table-row-corrupt = 数据表 { $table } 的一行已损坏：{ $detail }
 erasure-scheme-invalid = 编码写作“数据+校验”，从 1+1 到 { $data_max }+{ $parity_max }，如 4+2
-time-format-invalid = “{ $text }”不是时间：请写 2026-03-01T09:30:00（北京时间）或 2026-03-01T09:30:00+08:00
+time-format-invalid = 无法识别时间“{ $text }”：请写 2026-03-01 09:30 或 2026年3月1日9时30分（北京时间）
 timing-setting-out-of-range = { $setting } 须为 1 至 { $max } 的整数
 
 ## profile
@@ -951,7 +951,7 @@ time-stamp-not-due = 目前无需加盖时间戳
 unit-ended = 单位 { $unit } 已于{ $time }终止（存证条目 { $record }）
 hint-name-successor-unit = 其职权由 { $successors } 承继，请写明该单位
 the-named-witness = 该见证方
-witness-address-invalid = 地址须为 `http://HOST:PORT/PATH` 形式；应答带有签名，无需 TLS
+witness-address-invalid = 地址须为 `http://HOST:PORT/PATH` 形式，规则版本 4 起也可为 `https://…`。地址将记入存证日志，口令请写入 STRONGROOM_NETRC 指定的文件
 
 ## custody::request
 
@@ -1617,7 +1617,7 @@ tls-file-replace-failed = 无法替换 { $path }
 tls-key-signing-failed = 无法使用 { $path } 中的密钥签名：{ $detail }
 tls-authority-certificate-unusable = 无法使用颁发机构的证书：{ $detail }
 tls-setup-failed = 无法建立 TLS：{ $detail }
-http-url-invalid = { $url } 不是 `http://HOST:PORT/PATH` 形式的地址
+http-url-invalid = { $url } 不是 `http://HOST:PORT/PATH` 或 `https://…` 形式的地址
 http-no-response = { $url } 没有应答：{ $reason }
 
 ## metastore
@@ -2281,7 +2281,6 @@ label-profile-left-open = 未规定，不作推定：
 profile-topic-not-mentioned = 文件未提及
 label-quotation-not-found = 原文中没有
 label-stricter-reading = （原文未写，从严解释）
-regulation-file-invalid = { $path } 不是纯文本，或超过 { $max_mib } MiB
 hint-save-regulation-as-text = 请将管理制度另存为 .txt 文件
 regulation-quotations-missing = 原文中缺少 { $count } 条引文（共 { $total } 条）
 hint-compare-quotations = 请与原文逐字核对，包括标点
@@ -2840,3 +2839,29 @@ station-skipped-other = 设置、程序、PDF 或不明的小文件
 station-zone-invalid = 机型 { $model } 的 `utc-offset-minutes = { $minutes }` 不是时区；北京时间为 480
 device-number-mistyped = 识别号 { $number } 含有逗号或全角字符；请用半角字符逐个填写
 wall-watching = 监视中，没有新文件
+
+## what people type and save
+
+time-impossible = 不存在“{ $text }”这个时间：请核对月、日、时、分
+time-approximate = “{ $text }”是约数：请写明作为依据的确切时间
+time-is-period = “{ $text }”是一个时段：请只写开始或结束时间
+time-ambiguous = “{ $text }”有两种理解：请用 0 至 24 时写明，日期以实际所在日为准
+time-weekday-mismatch = “{ $text }”的日期与星期不符：请核对
+file-not-text = 该文件不是 UTF-8、UTF-16 或 GBK 编码的纯文本；请核对是否选错文件，或另存为 .txt
+file-too-large-for-kind = 该文件超过 { $max }，此类文件不会这么大；请核对是否选错文件
+hint-name-registered-as = “{ $given }”登记的写法为 { $name }：请照此填写
+name-taken-as-registered = “{ $given }”登记的写法为 { $name }，按此办理
+name-looks-like-another = “{ $given }”与已有的“{ $name }”只是写法不同
+hint-use-registered-name = 请使用 { $name }；如确非同一对象，名称不能只在括号、空格、全半角或大小写上不同
+name-has-invisible-character = “{ $name }”中夹有不可见字符 { $code }
+hint-type-name-by-hand = 请直接输入，不要粘贴
+search-word-only-punctuation = “{ $word }”中没有可检索的文字或数字
+hint-merge-look-alikes = 各写法均仍然有效。如需合并案件，请用 `strongroom case bind` 将资料关联到其中一案，再将另一案结案
+look-alikes-incomplete = 本清单不完整：名称仍在比对中，或已超过 1000 组
+hold-matches-nothing = 注意：现有资料均不在该暂缓销毁的范围内，仅此后符合条件的资料受其保护；请核对名称、标注和时间
+command-partly-done = 共 { $total } 项，前 { $done } 项已办妥并继续有效，其余未办：{ $error }
+http-password-refused = { $url } 要求口令或口令有误：请在 STRONGROOM_NETRC 指定的文件中写入 `machine 主机 login 账号 password 口令`
+http-redirect-refused = { $url } 重定向次数过多，或从 https 转向了 http
+timestamp-key-unsupported = 未能核验该时间戳：不支持其密钥或签名类型（如 SM2、brainpool、较短的 RSA 密钥）；请用 `openssl ts -verify` 核验
+timestamp-chain-unsupported = 时间戳的证书链使用了不支持的签名（如 SHA-1）或扩展；请改以签发者本身的证书作为时间戳机构证书
+timestamps-unchecked = 另有 { $count } 个时间戳的类型不受支持，未予核验；请用 `openssl ts -verify` 核验

@@ -84,7 +84,7 @@ pub(crate) fn span(v: &Visit, ms: i64) -> String {
 impl Visit {
     /// The midnight at which a day ends.
     pub(crate) fn day_end(&self, name: &str) -> Result<i64, Stop> {
-        Ok(self.instant(name)? + DAY_MS)
+        Ok(self.time(name)?.end().0)
     }
 }
 

@@ -133,7 +133,7 @@ fn short_times(text: &str) -> String {
     let short = |piece: &str| {
         let (before, instant) =
             piece.split_at_checked(piece.len().checked_sub("2026-12-15T09:05:00.000+08:00".len())?)?;
-        Some(format!("{before}{}", time::full(instant.parse::<UnixMillis>().ok()?.0)))
+        Some(format!("{before}{}", time::full(UnixMillis::from_rfc_3339(instant)?.0)))
     };
     text.split_inclusive("+08:00").map(|piece| short(piece).unwrap_or_else(|| piece.to_owned())).collect()
 }

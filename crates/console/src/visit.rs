@@ -19,6 +19,7 @@ use strongroom_proto::identity::{ListPeopleRequest, Person};
 use strongroom_proto::inbox::ListInboxRequest;
 use strongroom_proto::rpc::{Call, Paged};
 use strongroom_types::{ItemId, Message, Refusal, UnixMillis};
+use strongroom_types::{ToMessage as _, TypedTime, time::TimeError};
 
 use crate::console::Console;
 use crate::reply::{Answer, Page, Reply, Stop};
@@ -120,7 +121,20 @@ impl Visit {
 
     /// A time, or the beginning of a day.
     pub(crate) fn instant(&self, name: &str) -> Result<i64, Stop> {
-        Ok(self.parse::<UnixMillis>(name)?.0)
+        match self.time(name)? {
+            TypedTime::Month(_) => Err(self.unreadable(name)),
+            TypedTime::Day(at) | TypedTime::Instant(at) => Ok(at.0),
+        }
+    }
+
+    /// A time, a day or a month, as it was typed.
+    pub(crate) fn time(&self, name: &str) -> Result<TypedTime, Stop> {
+        let refused = |error: TimeError| Refusal::invalid(error.to_message()).into();
+        if self.has(name) {
+            TypedTime::parse(self.get(name), Some(self.now())).map_err(refused)
+        } else {
+            Err(self.unreadable(name))
+        }
     }
 
     /// An item's id as calls take it.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use strongroom_client::Failure;
 use strongroom_i18n::units::length;
-use strongroom_types::{Message, ToMessage, UnixMillis, message::MessageError, msg};
+use strongroom_types::{Message, ToMessage, TypedTime, UnixMillis, message::MessageError, msg};
 
 /// Fields of a form, each given once.
 pub fn once(fields: impl IntoIterator<Item = (String, String)>) -> Result<BTreeMap<String, String>, Failure> {
@@ -28,25 +28,31 @@ pub fn pair(text: &str) -> Result<(String, String), MessageError> {
 
 /// An instant that has its time of day: a day alone would silently be its midnight.
 pub fn moment(text: &str) -> Result<UnixMillis, MessageError> {
-    if !text.contains(':') {
-        return Err(msg!("time-of-day-missing", text = Message::quoted(text)).into_error());
+    match typed(text)? {
+        TypedTime::Instant(at) => Ok(at),
+        TypedTime::Day(_) | TypedTime::Month(_) => {
+            Err(msg!("time-of-day-missing", text = Message::quoted(text)).into_error())
+        }
     }
-    text.parse::<UnixMillis>().map_err(|error| error.to_message().into_error())
 }
 
-/// The end of a time: a day without a time of day is in it, to its last moment.
+/// The end of a period: a day or a month is in it, to its last moment.
 pub fn end(text: &str) -> Result<UnixMillis, MessageError> {
-    let end = text.parse::<UnixMillis>().map_err(|error| error.to_message().into_error())?;
-    let has_time = text.trim().contains([':', 'T', ' ']);
-    Ok(if has_time { end } else { end.plus_ms(24 * 3_600_000) })
+    typed(text).map(TypedTime::end)
 }
 
 /// A month such as `2026-12`: its first instant in Beijing, and the first one of the next.
 pub fn month(text: &str) -> Result<(UnixMillis, UnixMillis), MessageError> {
-    let told = || msg!("month-argument-invalid", text = Message::quoted(text)).into_error();
-    let is_month = text.len() == 7 && text.as_bytes()[4] == b'-';
-    let from: UnixMillis = format!("{text}-01").parse().ok().filter(|_| is_month).ok_or_else(told)?;
-    Ok((from, from.plus_months_rounded_up(1)))
+    match typed(text) {
+        Ok(month @ TypedTime::Month(from)) => Ok((from, month.end())),
+        Ok(TypedTime::Day(_) | TypedTime::Instant(_)) | Err(_) => {
+            Err(msg!("month-argument-invalid", text = Message::quoted(text)).into_error())
+        }
+    }
+}
+
+fn typed(text: &str) -> Result<TypedTime, MessageError> {
+    TypedTime::parse(text, Some(crate::clock::now())).map_err(|error| error.to_message().into_error())
 }
 
 /// How long something is waited for: a length of time that is not negative.
@@ -104,7 +110,7 @@ mod tests {
     fn a_moment_has_a_time_of_day() {
         assert_eq!(moment("2026/11/1 9:00"), moment("2026-11-01T01:00:00Z"));
         assert!(moment("2026-11-01 09:00").is_ok());
-        for bad in ["2026-11-01", "2026/11/01", "09:00", "2026-13-01 09:00", "", "yesterday at 9:00"] {
+        for bad in ["2026-11-01", "2026/11/01", "2026年11月1日", "2026-13-01 09:00", "", "yesterday at 9:00"] {
             assert!(moment(bad).is_err(), "{bad:?} was taken");
         }
     }
@@ -117,6 +123,7 @@ mod tests {
         for exact in ["2030-12-31T00:00:00", "2030-12-31 09:30", "2030-12-31T00:00:00+08:00"] {
             assert_eq!(end(exact), Ok(at(exact)));
         }
+        assert_eq!(end("2030年12月31日下午6时"), Ok(at("2030-12-31T18:00:00")));
         assert!(end("31.12.").is_err());
     }
 
@@ -125,7 +132,7 @@ mod tests {
         let at = |text: &str| text.parse::<UnixMillis>().expect("a time");
         assert_eq!(month("2026-12"), Ok((at("2026-12-01T00:00:00"), at("2027-01-01T00:00:00"))));
         assert_eq!(month("2024-02"), Ok((at("2024-02-01T00:00:00"), at("2024-03-01T00:00:00"))));
-        for bad in ["2026", "2026-13", "2026-1", "2026-12-01", "december", "", "二〇二六"] {
+        for bad in ["2026", "2026-13", "2026-12-01", "december", "", "二〇二六"] {
             assert!(month(bad).is_err(), "{bad:?} was taken");
         }
     }

@@ -28,6 +28,7 @@ pub mod scheme;
 pub mod signed_decision;
 pub mod spoken;
 pub mod station;
+pub mod text;
 pub mod time;
 mod timing;
 
@@ -52,7 +53,7 @@ pub use role::Role;
 pub use scheme::ErasureScheme;
 pub use signed_decision::{DecisionText, MandateTerms, MistakeTerms, RestoreTerms};
 pub use strongroom_derive::ToMessage;
-pub use time::{CHINA, UnixMillis};
+pub use time::{CHINA, TypedTime, UnixMillis};
 pub use timing::Timing;
 
 /// Whether a value is the one that stands where nothing was said. A stored field that came later is left out then, so that what

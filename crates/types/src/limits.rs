@@ -110,6 +110,10 @@ pub const SCRUB_PASS_MS: i64 = 20 * 24 * 3600 * 1000;
 pub const SCRUB_REST_MS_MAX: i64 = 7 * 24 * 3600 * 1000;
 /// User bytes after which a volume is closed.
 pub const VOLUME_BYTES_MAX: u64 = 256 << 30;
+/// A file that people hand to a command, such as a receipt, a policy, a key or a profile.
+pub const TEXT_FILE_BYTES_MAX: usize = 8 << 20;
+/// A certificate, a proof or a list of items: these grow with their items.
+pub const LIST_FILE_BYTES_MAX: usize = 64 << 20;
 /// Chunks of one upload that a gateway holds at once.
 pub const UPLOAD_CHUNKS_IN_FLIGHT: usize = 4;
 /// Chunks that one gateway holds at once for all uploads and reads.

@@ -1,9 +1,13 @@
 //! Instants and the one calendar: Asia/Shanghai as a fixed +08:00, never the machine's time-zone files.
 
+mod typed;
+
 use std::{fmt, str::FromStr};
 
-use crate::{Message, ToMessage};
+use crate::{Message, ToMessage, msg};
 use jiff::{Span, Timestamp, civil, tz};
+use typed::Flaw;
+pub use typed::TypedTime;
 
 /// Beijing time, without daylight saving: China has had one offset since 1991.
 pub const CHINA: tz::Offset = tz::offset(8);
@@ -13,11 +17,34 @@ pub const CHINA: tz::Offset = tz::offset(8);
 pub struct UnixMillis(pub i64);
 
 /// Text that is not an instant.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, ToMessage)]
-#[message("time-format-invalid", text = Message::quoted(_0))]
-pub struct TimeError(String);
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{}", self.to_message().english())]
+pub struct TimeError {
+    text: String,
+    flaw: Flaw,
+}
+
+impl ToMessage for TimeError {
+    fn to_message(&self) -> Message {
+        let text = Message::quoted(&self.text);
+        match self.flaw {
+            Flaw::Unknown => msg!("time-format-invalid", text),
+            Flaw::Impossible => msg!("time-impossible", text),
+            Flaw::Approximate => msg!("time-approximate", text),
+            Flaw::Range => msg!("time-is-period", text),
+            Flaw::Ambiguous => msg!("time-ambiguous", text),
+            Flaw::OtherWeekday => msg!("time-weekday-mismatch", text),
+        }
+    }
+}
 
 impl UnixMillis {
+    /// Reads an instant as programs write it, with its offset. What people type goes through [`TypedTime`].
+    #[must_use]
+    pub fn from_rfc_3339(text: &str) -> Option<Self> {
+        Some(Self(text.parse::<Timestamp>().ok()?.as_millisecond()))
+    }
+
     /// This instant, later by `ms` (saturating).
     #[must_use]
     pub const fn plus_ms(self, ms: i64) -> Self {
@@ -72,22 +99,11 @@ impl FromStr for UnixMillis {
     type Err = TimeError;
 
     fn from_str(text: &str) -> Result<Self, TimeError> {
-        if let Ok(instant) = text.parse::<Timestamp>() {
-            return Ok(Self(instant.as_millisecond()));
+        match TypedTime::parse(text, None)? {
+            TypedTime::Day(at) | TypedTime::Instant(at) => Ok(at),
+            TypedTime::Month(_) => Err(TimeError { text: text.to_owned(), flaw: Flaw::Unknown }),
         }
-        let local = text.parse::<civil::DateTime>().or_else(|_| spelled_out(text).parse());
-        local.ok().and_then(Self::from_china).ok_or_else(|| TimeError(text.to_owned()))
     }
-}
-
-/// What people and spreadsheets write as `2026/11/1 9:00`, in the form of the standard: 2026-11-01T09:00.
-fn spelled_out(text: &str) -> String {
-    let two_digits = |part: &str| if part.len() == 1 { format!("0{part}") } else { part.to_owned() };
-    let text = text.trim();
-    let (date, time) = text.split_once(['T', ' ']).unwrap_or((text, "00:00"));
-    let date: Vec<_> = date.split(['-', '/', '.']).map(two_digits).collect();
-    let time: Vec<_> = time.trim().split(':').map(two_digits).collect();
-    format!("{}T{}", date.join("-"), time.join(":"))
 }
 
 impl<C> minicbor::Encode<C> for UnixMillis {
