@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use strongroom_client::Failure;
 use strongroom_client::file_name::check_name;
+use strongroom_i18n::text_file;
 use strongroom_net::pki::{self, Authority, AuthorityKind, PrivateKeyPem};
 use strongroom_types::msg;
 use zeroize::Zeroizing;
@@ -19,7 +20,7 @@ pub fn load_authority(
 ) -> Result<Authority, Failure> {
     let read = |extension: &str| {
         let path = folder.join(format!("{}.{extension}", file_stem(kind)));
-        std::fs::read_to_string(&path).map_err(Failure::file("read", &path))
+        text_file::read(&path).map_err(Failure::file("read", &path))
     };
     let (certificate, key) = (read("pem")?, Zeroizing::new(read("key")?));
     if !PrivateKeyPem::is_locked(&key) {

@@ -19,6 +19,7 @@ use sha2::{Digest, Sha256};
 use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_engine::{Genesis, NodeRequest, System};
+use strongroom_i18n::text_file;
 use strongroom_ledger::CosignerKey;
 use strongroom_net::pki::{self, OwnKey};
 use strongroom_net::sealed::ReceiverKey;
@@ -316,7 +317,7 @@ impl Home {
         let paths = config.keys.voter.ok_or_else(|| {
             Failure::failed(msg!("node-lacks-voter-keys", node = config.node)).hint(msg!("hint-run-on-voter"))
         })?;
-        let read = |path: &PathBuf| fs::read_to_string(path).map_err(Failure::file("read", path));
+        let read = |path: &PathBuf| text_file::read(path).map_err(Failure::file("read", path));
         Ok(VoterKeys {
             key_encryption_key: *read_seed(&paths.kek)?,
             log_seed: *read_seed(&paths.log)?,
@@ -401,7 +402,7 @@ impl Home {
     fn own_key(&self, name: &str) -> Result<Vec<u8>, Failure> {
         let path = self.0.join("tls").join(format!("{name}.key"));
         if path.exists() {
-            let pem = Zeroizing::new(fs::read_to_string(&path).map_err(Failure::file("read", &path))?);
+            let pem = Zeroizing::new(text_file::read(&path).map_err(Failure::file("read", &path))?);
             return Ok(OwnKey::load(&pem)?.public());
         }
         let key = OwnKey::create()?;
@@ -430,7 +431,7 @@ impl Home {
                 .map_err(|error| Failure::caused_by(msg!("node-key-generation-failed"), with_causes!(error)))?;
             write_over(&path, key.to_text().as_bytes())?;
         }
-        let text = Zeroizing::new(fs::read_to_string(&path).map_err(Failure::file("read", &path))?);
+        let text = Zeroizing::new(text_file::read(&path).map_err(Failure::file("read", &path))?);
         ReceiverKey::from_text(&text)
             .ok_or_else(|| Failure::failed(msg!("admission-key-invalid", path = path.display())))
     }
@@ -506,7 +507,7 @@ pub fn write_over(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
 
 /// Reads a secret of 32 bytes.
 pub fn read_seed(path: &Path) -> Result<Zeroizing<[u8; 32]>, Failure> {
-    let text = Zeroizing::new(fs::read_to_string(path).map_err(Failure::file("read", path))?);
+    let text = Zeroizing::new(text_file::read(path).map_err(Failure::file("read", path))?);
     let mut seed = Zeroizing::new([0; 32]);
     hex::decode_to_slice(text.trim(), &mut *seed)
         .map_err(|_| Failure::failed(msg!("key-file-not-hex", path = path.display())))?;

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use sha2::{Digest, Sha256};
 use strongroom_client::Failure;
+use strongroom_i18n::text_file;
 use strongroom_net::pki;
 use strongroom_types::{Message, msg};
 
@@ -86,7 +87,7 @@ impl Letter {
 
     /// Whether a file is one of this kind.
     pub fn is_in(self, path: &Path) -> bool {
-        std::fs::read_to_string(path).is_ok_and(|text| text.lines().any(|line| line.trim() == self.mark()))
+        text_file::read(path).is_ok_and(|text| text.lines().any(|line| line.trim() == self.mark()))
     }
 
     /// Writes one, with lines for people above it.
@@ -105,7 +106,7 @@ impl Letter {
 
     /// Reads one of this kind.
     pub fn read(self, path: &Path) -> Result<Vec<u8>, Failure> {
-        let text = std::fs::read_to_string(path).map_err(|error| {
+        let text = text_file::read(path).map_err(|error| {
             let is_denied = error.kind() == std::io::ErrorKind::PermissionDenied;
             let failure = Failure::file("read", path)(error);
             if is_denied { failure.hint(msg!("hint-copy-into-node-folder")) } else { failure }

@@ -6,6 +6,7 @@ use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_codec::{recovery, shares};
 use strongroom_i18n::Lang;
+use strongroom_i18n::text_file;
 use strongroom_types::{argument, msg, with_causes};
 use zeroize::Zeroizing;
 
@@ -31,7 +32,7 @@ pub fn share_page(lang: Lang, index: u8, text: &str) -> String {
 /// The key that these pages give.
 pub fn key_of(files: &[PathBuf]) -> Result<KeyEncryptionKey, Failure> {
     let read = |path: &PathBuf| {
-        let page = Zeroizing::new(std::fs::read_to_string(path).map_err(Failure::file("read", path))?);
+        let page = Zeroizing::new(text_file::read(path).map_err(Failure::file("read", path))?);
         recovery::read_page(&page).map_err(|error| {
             Failure::caused_by(msg!("file-unusable", path = path.display()), with_causes!(error))
                 .hint(msg!("hint-compare-share-group"))

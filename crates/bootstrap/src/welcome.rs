@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use strongroom_client::{Context, ContextFile, Failure, IdentityFiles};
 use strongroom_engine::Genesis;
 use strongroom_engine::genesis::Trusted;
+use strongroom_i18n::text_file;
 use strongroom_ledger::Policy;
 use strongroom_net::pki::{self, OwnKey};
 use strongroom_types::rows::encode;
@@ -64,7 +65,7 @@ pub struct Cluster {
 impl Cluster {
     /// Where the nodes are as a context has it, and what the cluster began with.
     pub fn of(context: &Context, genesis: &Genesis, peer_ca: &str) -> Result<Self, Failure> {
-        let read = |path: &Path| std::fs::read_to_string(path).map_err(Failure::file("read", path));
+        let read = |path: &Path| text_file::read(path).map_err(Failure::file("read", path));
         Ok(Self {
             cluster: context.cluster,
             endpoints: context.endpoints.clone(),
@@ -128,7 +129,7 @@ pub fn begin(folder: &Path, name: &str) -> Result<Drawn, Failure> {
     make_folder(&identities)?;
     let path = identities.join(format!("{name}.key"));
     let key = if path.exists() {
-        OwnKey::load(&Zeroizing::new(std::fs::read_to_string(&path).map_err(Failure::file("read", &path))?))?
+        OwnKey::load(&Zeroizing::new(text_file::read(&path).map_err(Failure::file("read", &path))?))?
     } else {
         let key = OwnKey::create()?;
         pki::write_private(&path, &key.private_pem())?;
@@ -178,7 +179,7 @@ impl Welcome {
         for entry in std::fs::read_dir(identities).into_iter().flatten().flatten() {
             let path = entry.path();
             if path.extension().is_some_and(|end| end == "key") {
-                let pem = Zeroizing::new(std::fs::read_to_string(&path).map_err(Failure::file("read", &path))?);
+                let pem = Zeroizing::new(text_file::read(&path).map_err(Failure::file("read", &path))?);
                 if OwnKey::load(&pem).is_ok_and(|key| key.public() == wanted) {
                     return Ok(path);
                 }

@@ -40,6 +40,8 @@ pub struct ClientSettings {
     pub met_trial: Arc<AtomicBool>,
     /// Set where a call was made that changes something.
     pub changed: Arc<AtomicBool>,
+    /// Set where a call that changes something has succeeded.
+    pub has_succeeded: Arc<AtomicBool>,
     /// Where nodes are noted that the cluster names; they are asked, too, once the others do not answer. Without it, the context's nodes are
     /// the only ones.
     pub nodes: Option<Arc<Mutex<MetNodes>>>,
@@ -68,6 +70,7 @@ impl Default for ClientSettings {
             time: TlsTime::system(),
             met_trial: Arc::default(),
             changed: Arc::default(),
+            has_succeeded: Arc::default(),
             nodes: None,
             confirm: None,
         }
@@ -259,10 +262,7 @@ impl Client {
     /// # Errors
     /// [`ClientError`].
     pub async fn ask<Q: Call>(&self, mut request: Q) -> Result<Q::Answer, ClientError> {
-        if give_key(&mut request).is_some() {
-            self.inner.settings.changed.store(true, Ordering::Relaxed);
-        }
-        self.call(request, None).await
+        if give_key(&mut request).is_some() { self.change(request, None).await } else { self.call(request, None).await }
     }
 
     /// Like [`ask`](Self::ask), for a request that the person who decides must sign.
@@ -281,8 +281,14 @@ impl Client {
     pub async fn agree<Q: Call>(&self, assent: &DecisionText, mut request: Q) -> Result<Q::Answer, ClientError> {
         let key = give_key(&mut request).expect("what is decided changes something");
         let signature = self.sign(assent, &convert::parsed("idempotency_key", key).map_err(ClientError::Refused)?)?;
+        self.change(request, Some(signature)).await
+    }
+
+    async fn change<Q: Call>(&self, request: Q, signature: Option<Signature>) -> Result<Q::Answer, ClientError> {
         self.inner.settings.changed.store(true, Ordering::Relaxed);
-        self.call(request, Some(signature)).await
+        self.call(request, signature)
+            .await
+            .inspect(|_| self.inner.settings.has_succeeded.store(true, Ordering::Relaxed))
     }
 
     /// The first `limit` rows of a list, page after page.

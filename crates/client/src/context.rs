@@ -8,6 +8,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use strongroom_i18n::text_file;
 use strongroom_types::{ClusterId, Message, ToMessage, argument, limits, msg};
 
 /// Why a context cannot be used.
@@ -133,8 +134,7 @@ impl Context {
     /// # Errors
     /// [`ContextError`] where it cannot be read or makes no sense.
     pub fn load(path: &Path) -> Result<Self, ContextError> {
-        let text =
-            std::fs::read_to_string(path).map_err(|source| ContextError::Read { path: path.to_owned(), source })?;
+        let text = text_file::read(path).map_err(|source| ContextError::Read { path: path.to_owned(), source })?;
         let mut context = Self::parse(&text, path)?;
         let beside = path.parent().unwrap_or_else(|| Path::new("")).join(IDENTITIES);
         for certificate in std::fs::read_dir(beside).into_iter().flatten().flatten().map(|entry| entry.path()) {
@@ -171,8 +171,7 @@ impl Context {
     /// # Errors
     /// [`ContextError`] where it cannot be read or written.
     pub fn add_endpoints(path: &Path, answered: Option<&str>, named: &[String]) -> Result<(), ContextError> {
-        let text =
-            std::fs::read_to_string(path).map_err(|source| ContextError::Read { path: path.to_owned(), source })?;
+        let text = text_file::read(path).map_err(|source| ContextError::Read { path: path.to_owned(), source })?;
         let mut file: ContextFile = toml::from_str(&text)
             .map_err(|error| ContextError::Malformed { path: path.to_owned(), detail: argument!(error) })?;
         let endpoints = joined(&file.endpoints, answered, named);

@@ -92,6 +92,23 @@ impl Failure {
         self
     }
 
+    /// The failure of a command that had done `done` of its `total` parts.
+    #[must_use]
+    pub fn after(mut self, done: usize, total: usize) -> Self {
+        if done > 0 {
+            self.message = msg!("command-partly-done", done, total, error = self.message);
+        }
+        self
+    }
+
+    /// A name that the cluster does not have, and the spelling in which it has it.
+    pub fn registered_spelling(&self) -> Option<(&str, &str)> {
+        match (self.hint.id()?, self.hint.parts().as_slice()) {
+            ("hint-name-registered-as", [_, Message::Quoted(given), Message::Text(name)]) => Some((given, name)),
+            _ => None,
+        }
+    }
+
     /// The same, with the first line of its message, at most `most` findings below it, and the count of the rest.
     #[must_use]
     pub fn shortened(mut self, most: usize) -> Self {
@@ -156,7 +173,7 @@ impl Failure {
         if !self.hint.is_empty() {
             let _ = writeln!(text, "{}{colon}{}", lang.say(&msg!("label-failure-hint")), lang.say(&self.hint));
         }
-        text
+        strongroom_i18n::visible(&text)
     }
 
     /// What the reason means, then its name and the rule. In English the name says what it means.

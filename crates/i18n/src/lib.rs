@@ -4,10 +4,12 @@
 
 pub mod agency;
 pub mod chinese;
+pub mod csv;
 pub mod json;
 pub mod offices;
 pub mod signing;
 pub mod table;
+pub mod text_file;
 pub mod units;
 pub mod version_1;
 pub mod words;
@@ -16,6 +18,7 @@ use std::ffi::OsString;
 use std::fmt::Display;
 
 use strongroom_types::Message;
+use strongroom_types::text;
 
 use words::WORDS;
 
@@ -113,9 +116,24 @@ impl Lang {
 
 /// Whether a character is not seen itself, and can hide text or turn it round.
 pub fn is_unseen(letter: char) -> bool {
-    let is_mark = matches!(
-        letter,
-        '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}'
-    );
+    let is_mark = text::is_invisible(letter) && !text::is_shaping(letter);
     is_mark || (letter.is_control() && !letter.is_ascii_whitespace())
+}
+
+/// A text for a terminal. What could steer the terminal, hide text or turn it round is written out, as `\u{1b}`. Lines stay.
+pub fn visible(text: &str) -> String {
+    let mut shown = String::with_capacity(text.len());
+    for letter in text.chars() {
+        if is_unseen(letter) || matches!(letter, '\r' | '\u{c}') {
+            shown.extend(letter.escape_default());
+        } else {
+            shown.push(letter);
+        }
+    }
+    shown
+}
+
+/// The same on one line, so that no part of it can pass for a line of ours.
+pub fn visible_line(text: &str) -> String {
+    visible(text).replace('\n', "\\n").replace('\t', " ")
 }

@@ -3,7 +3,7 @@
 use serde_json::Value;
 use strongroom_types::{Message, UnixMillis, msg};
 
-use crate::{Lang, json};
+use crate::{Lang, json, visible, visible_line};
 
 /// Text for people, in the making.
 pub struct Page {
@@ -26,7 +26,7 @@ impl Page {
 
     /// A line.
     pub fn line(&mut self, line: impl AsRef<str>) {
-        self.text.push_str(line.as_ref());
+        self.text.push_str(&visible(line.as_ref()));
         self.text.push('\n');
     }
 
@@ -60,6 +60,8 @@ impl Page {
             .collect();
         let width = shown.iter().map(|(name, _)| columns(name)).max().unwrap_or(0);
         for (name, value) in shown {
+            // A further line of a value must not look like another fact.
+            let value = value.replace('\n', &format!("\n{}", " ".repeat(width + 2)));
             self.line(format!("{name}{} {value}", " ".repeat(width - columns(name) + 1)));
         }
     }
@@ -70,7 +72,9 @@ impl Page {
             self.line(self.lang.say(&msg!("label-table-empty")));
             return;
         }
-        let said = |row: &Vec<String>| heads.iter().zip(row).map(|(head, cell)| self.lang.value(head, cell)).collect();
+        let said = |row: &Vec<String>| {
+            heads.iter().zip(row).map(|(head, cell)| visible_line(&self.lang.value(head, cell))).collect()
+        };
         let rows: Vec<Vec<String>> = rows.iter().map(said).collect();
         let heads: Vec<String> = heads.iter().map(|head| self.lang.word(head).to_owned()).collect();
         // A column in which no row has anything has no place, and no width.
@@ -120,27 +124,13 @@ pub fn columns(text: &str) -> usize {
 /// A list as CSV under these heads: UTF-8 with a byte-order mark.
 pub fn csv(lang: Lang, heads: &[&'static str], rows: &[Vec<String>]) -> String {
     // What people read, but that a spreadsheet takes every time for one.
-    let cell =
-        |head: &str, cell: &str| lang.value(if cell.parse::<UnixMillis>().is_ok() { "when" } else { head }, cell);
+    let cell = |head: &str, cell: &str| {
+        lang.value(if UnixMillis::from_rfc_3339(cell).is_some() { "when" } else { head }, cell)
+    };
     let said = |row: &Vec<String>| heads.iter().zip(row).map(|(head, text)| cell(head, text)).collect();
     let rows: Vec<Vec<String>> = rows.iter().map(said).collect();
     let heads = heads.iter().map(|head| lang.word(head).to_owned()).collect();
-    let lines = std::iter::once(&heads).chain(&rows).map(|row| csv_line(row));
-    BYTE_ORDER_MARK.to_owned() + &lines.collect::<String>()
-}
-
-/// By this a spreadsheet knows UTF-8.
-const BYTE_ORDER_MARK: &str = "\u{feff}";
-
-/// A line of CSV (RFC 4180). A cell that a spreadsheet would calculate is marked as text. People typed it, and it must
-/// not run on the machine of a person who opens the list.
-fn csv_line(row: &[String]) -> String {
-    let cell = |cell: &String| {
-        let calculated = cell.starts_with(['=', '+', '-', '@', '\t', '\r']) && cell.parse::<f64>().is_err();
-        let text = if calculated { format!("'{cell}") } else { cell.clone() };
-        if text.contains(['"', ',', '\n', '\r']) { format!("\"{}\"", text.replace('"', "\"\"")) } else { text }
-    };
-    row.iter().map(cell).collect::<Vec<_>>().join(",") + "\r\n"
+    crate::csv::write([heads].into_iter().chain(rows))
 }
 
 #[cfg(test)]
@@ -188,10 +178,15 @@ mod tests {
     }
 
     #[test]
-    fn a_line_of_csv_is_quoted_and_never_calculated() {
-        let row = |cells: &[&str]| csv_line(&cells.iter().map(|cell| (*cell).to_owned()).collect::<Vec<_>>());
-        assert_eq!(row(&["a", "", "b c"]), "a,,b c\r\n");
-        assert_eq!(row(&["a,b", "say \"x\"", "two\nlines"]), "\"a,b\",\"say \"\"x\"\"\",\"two\nlines\"\r\n");
-        assert_eq!(row(&["=1+1", "@x", "-cmd", "-1500", "+3.5"]), "'=1+1,'@x,'-cmd,-1500,+3.5\r\n");
+    fn what_people_typed_neither_steers_the_terminal_nor_passes_for_another_line() {
+        let typed = "a\u{1b}[2K\r\u{9b}\u{202e}\nstate  approved".to_owned();
+        let mut shown = page(Lang::En);
+        shown.facts(&[("title", typed.clone())]);
+        shown.table(&["title"], &[vec![typed]]);
+        let escaped = r"a\u{1b}[2K\r\u{9b}\u{202e}";
+        assert_eq!(
+            shown.text,
+            format!("title  {escaped}\n       state  approved\ntitle\n{escaped}\\nstate  approved\n")
+        );
     }
 }

@@ -1,8 +1,6 @@
 //! `station.toml`. Unknown keys are refused, and relative paths are relative to the file.
 
 use std::collections::BTreeSet;
-use std::fs::File;
-use std::io::Read as _;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
@@ -11,6 +9,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Deserializer, de};
 use strongroom_client::Failure;
+use strongroom_i18n::text_file;
 use strongroom_types::quantity::{ByteSize, Span};
 use strongroom_types::station::BAYS_MAX;
 use strongroom_types::{DeviceId, Joint, Message, UnitId, msg};
@@ -99,9 +98,8 @@ impl Config {
     /// # Errors
     /// What is wrong with it.
     pub fn load(path: &Path) -> Result<Self, Failure> {
-        let mut text = String::new();
-        let read = File::open(path).and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_string(&mut text));
-        read.map_err(|error| Failure::file("read", path)(error).hint(msg!("hint-run-station-setup")))?;
+        let text = text_file::read(path)
+            .map_err(|error| Failure::file("read", path)(error).hint(msg!("hint-run-station-setup")))?;
         Self::parse(&text, path)
     }
 

@@ -7,8 +7,8 @@ use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use serde_json::Value;
 use strongroom_client::Failure;
 use strongroom_client::report::{Progress, Reporter};
-use strongroom_i18n::Lang;
 use strongroom_i18n::table::{self, Page};
+use strongroom_i18n::{Lang, is_unseen, visible, visible_line};
 use strongroom_types::{Message, msg};
 
 /// The form of data on stdout.
@@ -41,9 +41,7 @@ impl Output {
     /// Prints `json`, or what `text` makes, whichever was asked for.
     pub fn show(self, json: &Value, text: impl FnOnce(&mut Page)) -> Result<(), Failure> {
         match self.format {
-            Format::Json => {
-                self.print(&(serde_json::to_string_pretty(json).expect("a JSON value has a text form") + "\n"))
-            }
+            Format::Json => self.print(&json_text(json)),
             Format::Text => self.print(&Page::render(self.lang, text)),
             Format::Csv => Err(Failure::usage(msg!("output-not-list")).hint(msg!("hint-output-text-or-json"))),
         }
@@ -81,7 +79,7 @@ impl Output {
 
     /// Writes a message to stderr. If stderr is closed, that is not a failure.
     pub fn talk(self, text: impl AsRef<str>) {
-        let _ = writeln!(io::stderr().lock(), "{}", text.as_ref());
+        let _ = writeln!(io::stderr().lock(), "{}", visible(text.as_ref()));
     }
 
     /// Writes facts and tables that are talk to stderr: what is about to be done, and not what was asked for.
@@ -100,7 +98,7 @@ impl Output {
         let style = ProgressStyle::with_template("{msg} {bar:24} {bytes}/{total_bytes} {bytes_per_sec} {eta}")
             .unwrap_or_else(|_| ProgressStyle::default_bar());
         bar.set_style(style);
-        bar.set_message(name.to_owned());
+        bar.set_message(visible_line(name));
         bar
     }
 
@@ -129,6 +127,19 @@ impl Reporter for Output {
     fn count(&self, name: &'static str, total: u64) -> Progress {
         progress(self.counter(name, total))
     }
+}
+
+/// JSON escapes only the first 32 control characters by itself.
+fn json_text(json: &Value) -> String {
+    let mut text = String::new();
+    for letter in serde_json::to_string_pretty(json).expect("a JSON value has a text form").chars() {
+        if is_unseen(letter) {
+            text.extend(letter.encode_utf16(&mut [0; 2]).iter().map(|unit| format!("\\u{unit:04x}")));
+        } else {
+            text.push(letter);
+        }
+    }
+    text + "\n"
 }
 
 /// A bar clears itself when it is dropped.

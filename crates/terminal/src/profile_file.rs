@@ -3,12 +3,13 @@
 use std::path::Path;
 
 use strongroom_client::Failure;
+use strongroom_i18n::text_file;
 use strongroom_profile::{Profile, reader};
 use strongroom_types::{Joint, Message, msg};
 
 /// The file and what it says. Every mistake is told as `file:line:column`, where editors jump to.
 pub fn checked(file: &Path) -> Result<(String, Profile), Failure> {
-    let text = std::fs::read_to_string(file).map_err(Failure::file("read", file))?;
+    let text = text_file::read(file).map_err(Failure::file("read", file))?;
     match Profile::from_toml(&text) {
         Ok(profile) => Ok((text, profile)),
         Err(mistakes) => {

@@ -47,6 +47,9 @@ pub struct Globals {
     /// Set where something was changed.
     #[arg(skip)]
     pub changed: Arc<AtomicBool>,
+    /// Set where a change has succeeded.
+    #[arg(skip)]
+    pub has_succeeded: Arc<AtomicBool>,
     /// Who acted, where nobody was named.
     #[arg(skip)]
     pub acted: Arc<OnceLock<String>>,
@@ -195,7 +198,14 @@ impl Globals {
         // Whoever names a context may mean one node by it. A station goes on with any.
         let goes_on = self.has_own_context || usual == Usual::Station;
         let nodes = goes_on.then(|| Arc::clone(&self.nodes));
-        let settings = ClientSettings { met_trial, changed, confirm, nodes, ..settings };
+        let settings = ClientSettings {
+            has_succeeded: Arc::clone(&self.has_succeeded),
+            met_trial,
+            changed,
+            confirm,
+            nodes,
+            ..settings
+        };
         let client = Client::connect_with(&context, identity, settings)?;
         let output = self.output();
         let (end, now) = (client.certificate().facts().not_after, crate::clock::now());
@@ -214,7 +224,7 @@ impl Globals {
         let (output, yes) = (self.output(), self.yes);
         Arc::new(move |text| {
             output.talk(output.say(&msg!("sign-heading")));
-            let tell = |line: &str| output.talk(format!("  {line}"));
+            let tell = |line: &str| output.talk(format!("  {}", strongroom_i18n::visible_line(line)));
             // Programs, and people who ask for it, get the exact text that is signed.
             match output.format {
                 Format::Text => {
@@ -336,6 +346,7 @@ mod tests {
             lang: None,
             yes: false,
             met_trial: Arc::default(),
+            has_succeeded: Arc::default(),
             changed: Arc::default(),
             acted: Arc::default(),
             nodes: Arc::default(),

@@ -119,17 +119,9 @@ impl Sheet {
         }
     }
 
-    /// Without the mark at its beginning, Excel takes it for GBK.
     fn csv(&self) -> String {
-        let cell = |text: String| {
-            let is_formula = text.trim_start().starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
-            format!("\"{}{}\"", if is_formula { "'" } else { "" }, text.replace('"', "\"\""))
-        };
-        let rows =
-            [self.heads.clone()].into_iter().chain(self.rows.iter().map(|row| row.iter().map(Cell::text).collect()));
-        rows.fold("\u{feff}".to_owned(), |csv, row| {
-            csv + &row.into_iter().map(cell).collect::<Vec<_>>().join(",") + "\r\n"
-        })
+        let rows = self.rows.iter().map(|row| row.iter().map(Cell::text).collect());
+        strongroom_i18n::csv::write([self.heads.clone()].into_iter().chain(rows))
     }
 
     fn xlsx(&self) -> Result<Vec<u8>, XlsxError> {
