@@ -5,6 +5,7 @@ pub mod clock;
 pub mod cluster;
 pub mod context;
 pub(crate) mod meter;
+pub mod names;
 pub mod record;
 pub mod rules;
 pub mod step;

@@ -24,11 +24,12 @@ use self::{
     word::Word,
 };
 use crate::{
-    base::{check::every, clock, meter::Meter, step::Stop},
+    base::{check::every, clock, meter::Meter, names, step::Stop},
     item::{ITEMS, index::Period},
     keeping::{self, case, correction, transfer::reaches_item},
     registers::{
         access::{PrincipalRow, within_unit},
+        equipment::DEVICES,
         unit::{self, UNITS},
     },
 };
@@ -110,6 +111,9 @@ impl Page {
 /// # Errors
 /// [`Stop`] with `OUTSIDE_UNIT`, `NOT_FOUND` of a unit, or `INVALID_ARGUMENT` for too many words.
 pub fn find(rows: &dyn Rows, who: &PrincipalRow, query: &Query, page: Page) -> Result<Found, Stop> {
+    let device = query.device.as_ref().map(|device| names::registered(rows, &DEVICES, device)).transpose()?;
+    let case = query.case.as_ref().map(|id| names::registered(rows, &case::CASES, id)).transpose()?;
+    let query = &Query { device, case, ..query.clone() };
     let search = Search { who, query, units: units(rows, who, query.unit.as_ref())?, words: wanted(query)? };
     let mut at = query.period.to.map_or(page.from, |to| page.from.max(Position::first_of(to.plus_ms(-1))));
     let mut lists = search.lists(rows, at, page)?;
@@ -388,6 +392,7 @@ fn wanted(query: &Query) -> Result<Vec<Wanted>, Refusal> {
     ];
     let (mut words, max) = (Vec::new(), limits::SEARCH_WORDS_MAX);
     for (text, fields) in typed {
+        let text = text.replace(strongroom_types::text::is_invisible, "");
         for typed in text.split(|c: char| c.is_whitespace() || matches!(c, '，' | '、')).filter(|word| !word.is_empty())
         {
             if words.len() == max {

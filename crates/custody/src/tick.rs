@@ -10,14 +10,16 @@ use crate::{
     base::{
         check::check_given,
         clock::{self, Reading},
+        names::{self, Register},
         record::{Fact, Value},
         step::Stop,
     },
+    field::activity::ACTIVITIES,
     inspection::{self, draw},
     item::index,
-    keeping::outage,
+    keeping::{case::CASES, hold::HOLDS, outage},
     organisation::{lapsed, leave, proposal, unit_change},
-    registers::decision::Decision,
+    registers::{access::PRINCIPALS, decision::Decision, equipment::DEVICES, unit::UNITS},
     request,
     search::filing,
 };
@@ -64,6 +66,17 @@ pub(crate) fn tick(decision: &mut Decision<'_>, command: &Tick) -> Result<UnixMi
     inspection::come_due(decision)?;
     index::catch_up(decision.rows)?;
     filing::catch_up(decision.rows)?;
+    for register in Register::ALL.into_iter().filter(|_| decision.rules.folds_names()) {
+        let table = match register {
+            Register::Case => CASES.id,
+            Register::Device => DEVICES.id,
+            Register::Unit => UNITS.id,
+            Register::Principal => PRINCIPALS.id,
+            Register::Activity => ACTIVITIES.id,
+            Register::Hold => HOLDS.id,
+        };
+        names::catch_up(decision.rows, register, table)?;
+    }
     Ok(clock::read(decision.rows)?.t)
 }
 

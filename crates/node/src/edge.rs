@@ -6,6 +6,7 @@ use std::{net::IpAddr, sync::Arc};
 use futures::future::BoxFuture;
 use prost::Message as _;
 use sha2::{Digest, Sha256};
+use strongroom_custody::base::names;
 use strongroom_custody::{
     self as custody, Actor,
     base::{
@@ -117,7 +118,10 @@ impl Edge {
     ) -> Result<Response<T>, Status> {
         let (mut caller, mut asked) = self.called(request).await?;
         caller.idempotency = idempotency_of(&mut asked).map_err(|refusal| status_of(&refusal))?;
-        handler(caller, asked).await.map(Response::new).map_err(refused)
+        handler(caller, asked).await.map(Response::new).map_err(|stop| match self.catalog().read_here() {
+            Ok(rows) => status_of(&names::with_spelling(&*rows, refusal_of(stop))),
+            Err(_) => refused(stop),
+        })
     }
 
     /// The caller and the message of a request.

@@ -6,10 +6,12 @@ use strongroom_proto::hold::{
     Hold, HoldState, ListHoldsRequest, PlaceHoldRequest, PreviewHoldRequest, Query, ReleaseHoldRequest, Scope,
     ShowHoldRequest,
 };
+use strongroom_types::msg;
 use strongroom_types::{Role, limits};
 
 use crate::form::{Field, Form};
 use crate::handler::routes;
+use crate::parts::Tone;
 use crate::parts::matter::{self, Steps, address_of, named, table, taken, two_lines};
 use crate::parts::{self, Facts, cells};
 use crate::reply::{Answer, Page, Stop};
@@ -142,7 +144,16 @@ async fn place(v: &Visit) -> Answer {
             "提交后立即生效；解除须法制部门和局主要负责人共同签署。",
             "It is in force at once. Only legal and the head together release it.",
         );
-        return matter::preview(v, title, "/holds", html! { (facts) p { (follows) } });
+        return matter::preview(
+            v,
+            title,
+            "/holds",
+            html! {
+                (facts)
+                @if counts.matched == 0 && !counts.at_least { (parts::note(Tone::Amber, v.say(&msg!("hold-matches-nothing")))) }
+                p { (follows) }
+            },
+        );
     }
     let (hold_id, authority, document, reason) =
         (v.text("hold"), v.text("authority"), v.text("document"), v.text("reason"));

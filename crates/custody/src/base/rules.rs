@@ -5,7 +5,7 @@
 //! | 1 | Records hold English sentences. |
 //! | 2 | Records hold message ids with arguments, so that wording is no part of the rules. |
 //! | 3 | Losses are marked, recovered or written off. A restore voids approvals and freezes disposal. Disks can change nodes. Items have media facts and corrections. |
-//! | 4 | Stations report, clear devices and bring important marks. Dockings count by their own time, also when entered late. |
+//! | 4 | Stations report, clear devices and bring important marks. Dockings count by their own time, also when entered late. Names and labels that look alike are the same. More forms of passkey signatures, time-stamps and addresses count. |
 
 use strongroom_types::{
     Message, Refusal, msg,
@@ -40,6 +40,18 @@ impl Rules {
     /// Whether these rules know the service of stations, which enters dockings late after an outage.
     #[must_use]
     pub const fn knows_stations(self) -> bool {
+        self.0 >= 4
+    }
+
+    /// Whether these rules compare names and labels by their normal form, and refuse a hold on an unknown unit or device.
+    #[must_use]
+    pub const fn folds_names(self) -> bool {
+        self.0 >= 4
+    }
+
+    /// Whether these rules take https addresses, and passkey signatures and time-stamps in every form that their standards allow.
+    #[must_use]
+    pub const fn takes_standard_forms(self) -> bool {
         self.0 >= 4
     }
 

@@ -15,6 +15,7 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
+use crate::base::names;
 use crate::{
     base::rules::Rules,
     base::{
@@ -85,6 +86,7 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenActivity) -> Resul
         )
         .into());
     }
+    names::claim(decision.rows, decision.rules, &command.activity)?;
     let seq = decision.next_seq();
     let row = ActivityRow {
         id: command.activity.clone(),

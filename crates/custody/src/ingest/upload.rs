@@ -15,6 +15,7 @@ use strongroom_types::{
     rows::{Key, RowError, Rows, Table},
 };
 
+use crate::{base::names, field::activity::ACTIVITIES, registers::equipment::DEVICES};
 use crate::{
     base::{
         check::check_text,
@@ -185,6 +186,7 @@ pub struct ExpireUploads {
 /// Opens an upload for a station's unit. Its epoch 0 belongs to the first stream at the node that took the call.
 pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenUpload) -> Result<ItemId, Stop> {
     let station = decision.authorize(Act::UploadOpen)?;
+    let command = &as_registered(decision.rows, command)?;
     check_open(decision, &station, command)?;
     let now = clock::read(decision.rows)?.t;
     let row = UploadRow {
@@ -312,6 +314,7 @@ pub(crate) fn seal_original(
     command: &SealOriginal,
 ) -> Result<(ItemId, RecordSeq, UnixMillis), Stop> {
     let station = decision.authorize(Act::ItemSeal)?;
+    let command = &SealOriginal { open: as_registered(decision.rows, &command.open)?, ..command.clone() };
     let item = command.open.item;
     check_open(decision, &station, &command.open)?;
     if command.end.size_bytes > limits::SMALL_ORIGINAL_BYTES_MAX as u64
@@ -457,6 +460,16 @@ pub fn check_owner(
 ) -> Result<UploadRow, Stop> {
     let row = read_upload(rows, item)?;
     if row.epoch == epoch && row.gateway == gateway { Ok(row) } else { Err(superseded(item).into()) }
+}
+
+/// A camera whose number was pasted with a byte order mark is still the registered camera.
+fn as_registered(rows: &dyn Rows, command: &OpenUpload) -> Result<OpenUpload, Stop> {
+    let mut command = command.clone();
+    let about = &mut command.description;
+    about.device = names::registered(rows, &DEVICES, &about.device)?;
+    about.unit = names::registered(rows, &UNITS, &about.unit)?;
+    about.activity = about.activity.as_ref().map(|id| names::registered(rows, &ACTIVITIES, id)).transpose()?;
+    Ok(command)
 }
 
 fn check_open(decision: &Decision<'_>, station: &PrincipalRow, command: &OpenUpload) -> Result<(), Stop> {

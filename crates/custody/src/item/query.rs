@@ -6,6 +6,7 @@ use strongroom_profile::words::{self, check_label_name};
 use strongroom_types::{
     ActivityId, DeviceId, Message, Reason, Refusal, UnitId, UnixMillis, limits, msg,
     rows::{RowError, Rows},
+    text,
 };
 
 use crate::{
@@ -13,6 +14,11 @@ use crate::{
     item::{ItemRow, LabelValue},
     registers::access::{PrincipalRow, within_unit},
     rulebook::in_force::newest_profile,
+};
+use crate::{
+    base::{names, rules::Rules},
+    item::index,
+    registers::{equipment::DEVICES, unit},
 };
 
 /// What a hold by query covers: items that meet every condition it names.
@@ -44,10 +50,11 @@ impl HoldQuery {
     /// # Errors
     /// [`RowError`] where a row cannot be read.
     pub fn covers(&self, rows: &(impl Rows + ?Sized), item: &ItemRow) -> Result<bool, RowError> {
-        self.covers_within(rows, item, item.description.activity.as_slice())
+        self.matches(rows, item, item.description.activity.iter(), str::eq)
     }
 
-    /// Whether it covers an item of these activities. Where clocks disagree about when it was recorded, it does.
+    /// Whether it covers an item of these activities. Where clocks disagree about when it was recorded, or a name or a label
+    /// is spelled in another way, it does.
     ///
     /// # Errors
     /// [`RowError`] where a row cannot be read.
@@ -55,7 +62,18 @@ impl HoldQuery {
         &self,
         rows: &(impl Rows + ?Sized),
         item: &ItemRow,
-        activities: impl IntoIterator<Item = &'a ActivityId>,
+        activities: impl IntoIterator<Item = &'a ActivityId> + Copy,
+    ) -> Result<bool, RowError> {
+        let by = |same: Same| self.matches(rows, item, activities.into_iter(), same);
+        Ok(by(text::look_alike)? && (by(str::eq)? || Rules::read(rows)?.folds_names()))
+    }
+
+    fn matches<'a>(
+        &self,
+        rows: &(impl Rows + ?Sized),
+        item: &ItemRow,
+        mut activities: impl Iterator<Item = &'a ActivityId>,
+        same: Same,
     ) -> Result<bool, RowError> {
         let about = &item.description;
         let others = item.statements.iter().flat_map(|statement| [statement.start, statement.end]);
@@ -63,15 +81,18 @@ impl HoldQuery {
         let (earliest, latest) =
             times.fold((item.sealed_at, item.sealed_at), |(min, max), at| (min.min(at), max.max(at)));
         let covers = self.unit.as_ref().is_none_or(|unit| about.unit == *unit)
-            && self.device.as_ref().is_none_or(|device| about.device == *device)
-            && self.activity.as_ref().is_none_or(|wanted| activities.into_iter().any(|activity| activity == wanted))
+            && self.device.as_ref().is_none_or(|device| same(about.device.as_str(), device.as_str()))
+            && self
+                .activity
+                .as_ref()
+                .is_none_or(|wanted| activities.any(|activity| same(activity.as_str(), wanted.as_str())))
             && self.from.is_none_or(|from| latest >= from)
             && self.to.is_none_or(|to| earliest < to);
         if !covers {
             return Ok(false);
         }
         for (name, text) in &self.labels {
-            if !is_labelled(rows, item, name, text)? {
+            if !is_labelled(rows, item, (name, text), same)? {
                 return Ok(false);
             }
         }
@@ -83,11 +104,19 @@ impl HoldQuery {
     }
 }
 
+/// How two texts are compared.
+type Same = fn(&str, &str) -> bool;
+
 /// Whether an item was ever labelled so, under this name or another that its agency has for the same.
-fn is_labelled(rows: &(impl Rows + ?Sized), item: &ItemRow, name: &str, text: &str) -> Result<bool, RowError> {
-    let said = |(_, values): &(&String, &Vec<LabelValue>)| values.iter().any(|value| value.value == text);
+fn is_labelled(
+    rows: &(impl Rows + ?Sized),
+    item: &ItemRow,
+    (name, text): (&str, &str),
+    same: Same,
+) -> Result<bool, RowError> {
+    let said = |(_, values): &(&String, &Vec<LabelValue>)| values.iter().any(|value| same(&value.value, text));
     let under: Vec<_> = item.labels.iter().filter(said).map(|(name, _)| name.as_str()).collect();
-    if under.is_empty() || under.contains(&name) {
+    if under.is_empty() || under.iter().any(|own| same(own, name)) {
         return Ok(!under.is_empty());
     }
     let words = match newest_profile(rows, &item.retention.profile) {
@@ -123,6 +152,24 @@ pub(crate) fn check_query(by: &PrincipalRow, query: &HoldQuery) -> Result<(), Re
             msg!("hint-limit-query-to-unit", unit = own),
         )),
     }
+}
+
+/// Refuses a unit or a device that neither the register nor any footage knows: a hold on it would keep nothing.
+///
+/// # Errors
+/// [`Stop`] with `NOT_FOUND`.
+pub fn check_names(rows: &dyn Rows, query: &HoldQuery) -> Result<(), Stop> {
+    if let Some(unit) = &query.unit {
+        unit::known(rows, unit)?;
+    }
+    if let Some(device) = query.device.as_ref().filter(|device| !device.is_desk())
+        && DEVICES.read(rows, &names::registered(rows, &DEVICES, device)?)?.is_none()
+        && index::is_whole(rows)?
+        && index::ITEMS_BY_DEVICE.scan(rows, device, None, 1)?.is_empty()
+    {
+        return Err(Refusal::not_found(msg!("the-device", device)).into());
+    }
+    Ok(())
 }
 
 /// A query in one line, as records and people see it.

@@ -19,6 +19,7 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
+use crate::base::names;
 use crate::{
     base::{
         check::check_given,
@@ -406,6 +407,7 @@ pub(crate) fn open(decision: &mut Decision<'_>, command: &OpenCase) -> Result<Re
         )
         .into());
     }
+    names::claim(decision.rows, decision.rules, &command.case)?;
     let seq = decision.next_seq();
     let row = CaseRow {
         id: command.case.clone(),

@@ -15,6 +15,7 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
+use crate::base::names;
 use crate::{
     base::{
         check::{check_given, check_text},
@@ -23,7 +24,7 @@ use crate::{
     },
     item::{
         ItemRow,
-        query::{HoldQuery, check_query, told},
+        query::{HoldQuery, check_names, check_query, told},
         sealed,
     },
     keeping::{case, shared, transfer::within_item},
@@ -266,7 +267,10 @@ pub(crate) fn place(decision: &mut Decision<'_>, command: &PlaceHold) -> Result<
     let seq = decision.next_seq();
     let mut row = match HOLDS.read(decision.rows, &command.hold)? {
         Some(row) => widened(&by, command, row)?,
-        None => standing(command, &by.id, by.unit.clone(), decision),
+        None => {
+            names::claim(decision.rows, decision.rules, &command.hold)?;
+            standing(command, &by.id, by.unit.clone(), decision)
+        }
     };
     let activities = activities_of(&*decision.rows, &command.scope)?;
     cover(decision, &mut row, &command.scope, &activities)?;
@@ -513,6 +517,9 @@ fn check_scope(decision: &Decision<'_>, by: &PrincipalRow, scope: &HoldScope) ->
     }
     for query in &scope.queries {
         check_query(by, query)?;
+        if decision.rules.folds_names() {
+            check_names(&*decision.rows, query)?;
+        }
     }
     Ok(())
 }

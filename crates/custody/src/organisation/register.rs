@@ -7,6 +7,7 @@ use strongroom_types::{
     DeviceId, ItemId, KeyHash, Message, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Role, UnitId, msg,
 };
 
+use crate::base::names;
 use crate::{
     base::{
         check::{check_text, field_missing},
@@ -133,6 +134,7 @@ pub(crate) fn write_principal(decision: &mut Decision<'_>, command: &RegisterPri
     if let Some(unit) = &command.unit {
         unit::live(decision.rows, unit)?;
     }
+    names::claim(decision.rows, decision.rules, &command.principal)?;
     refuse_known_key(decision, &command.key)?;
     let row = PrincipalRow {
         id: command.principal.clone(),
@@ -242,6 +244,7 @@ pub(crate) fn write_unit(decision: &mut Decision<'_>, command: &AddUnit) -> Resu
     if UNITS.read(decision.rows, &command.unit)?.is_some() {
         return Err(exists(msg!("the-unit", unit = command.unit)).into());
     }
+    names::claim(decision.rows, decision.rules, &command.unit)?;
     let row = UnitRow {
         id: command.unit.clone(),
         full_name: command.full_name.clone(),
@@ -283,6 +286,7 @@ pub(crate) fn write_device(
     if DEVICES.read(decision.rows, &command.device)?.is_some() {
         return Err(exists(msg!("the-device", device = command.device)).into());
     }
+    names::claim(decision.rows, decision.rules, &command.device)?;
     let row = DeviceRow {
         id: command.device.clone(),
         unit: command.unit.clone(),

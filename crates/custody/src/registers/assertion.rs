@@ -1,9 +1,9 @@
-//! Checks what a passkey signed, by the *limited verification algorithm* of WebAuthn (level 3, 5.8.1.2). It reads no
-//! rows and parses neither JSON nor CBOR, so every replica and every auditor comes to the same result.
+//! Checks what a passkey signed (WebAuthn level 3, 7.2). It reads no rows, so every replica and every auditor comes to the same
+//! result.
 //!
 //! ```text
 //! authenticator data   SHA-256(RP ID): 32 │ flags: 1 │ counter: 4 │ extensions, which are ignored
-//! client data          {"type":"webauthn.get","challenge":"…","origin":"…","crossOrigin":false   then } or ,
+//! client data          {"type":"webauthn.get","challenge":"…","origin":"…"} in any order, not from a frame
 //! signed               authenticator data ‖ SHA-256(client data)
 //! ```
 
@@ -11,7 +11,7 @@ use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
 use strongroom_types::{Reason, Refusal, msg};
 
 use crate::{
-    base::{check::sha256, context::Signature},
+    base::{check::sha256, context::Signature, rules::Rules},
     registers::signature,
 };
 
@@ -48,13 +48,14 @@ impl Verified<'_> {
 ///
 /// # Errors
 /// `PASSKEY_REFUSED`, with the check that failed.
-pub fn verify<'a>(rp_id: &str, signature: &'a Signature) -> Result<Verified<'a>, Refusal> {
+pub fn verify<'a>(rules: Rules, rp_id: &str, signature: &'a Signature) -> Result<Verified<'a>, Refusal> {
     let asserted = signature.passkey.as_deref().ok_or_else(unreadable)?;
     let (authenticator, client) = (asserted.authenticator.as_slice(), asserted.client.as_slice());
     if authenticator.len().max(client.len()) > PART_BYTES_MAX {
         return Err(unreadable());
     }
-    let (challenge, origin) = read_client(client).ok_or_else(unreadable)?;
+    let read = read_client(client).or_else(|| parse_client(client).filter(|_| rules.takes_standard_forms()));
+    let (challenge, origin) = read.ok_or_else(unreadable)?;
     let counter = read_authenticator(rp_id, authenticator)?;
     if !signature::is_asserted(&[authenticator, &sha256(client)].concat(), signature) {
         let message = msg!("passkey-signature-invalid");
@@ -63,7 +64,24 @@ pub fn verify<'a>(rp_id: &str, signature: &'a Signature) -> Result<Verified<'a>,
     Ok(Verified { origin, challenge, counter })
 }
 
-/// Challenge and origin. Browsers may add fields after the fixed beginning.
+/// Challenge and origin of any JSON. Firefox 128 leaves `crossOrigin` out. A field that stands twice is refused.
+fn parse_client(client: &[u8]) -> Option<(&str, &str)> {
+    #[derive(serde::Deserialize)]
+    #[serde(rename_all = "camelCase")]
+    struct ClientData<'a> {
+        r#type: &'a str,
+        challenge: &'a str,
+        origin: &'a str,
+        #[serde(default)]
+        cross_origin: bool,
+        top_origin: Option<&'a str>,
+    }
+    let data: ClientData<'_> = serde_json::from_slice(client).ok().filter(|_| client.starts_with(b"{"))?;
+    let is_ours = data.r#type == "webauthn.get" && !data.cross_origin && data.top_origin.is_none();
+    is_ours.then_some((data.challenge, data.origin))
+}
+
+/// The same by the limited verification algorithm (5.8.1.2), which is all that rules before version 4 take.
 fn read_client(client: &[u8]) -> Option<(&str, &str)> {
     let rest = str::from_utf8(client).ok()?.strip_prefix("{\"type\":\"webauthn.get\",\"challenge\":\"")?;
     let (challenge, rest) = rest.split_once('"')?;

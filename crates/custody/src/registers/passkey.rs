@@ -8,6 +8,7 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
+use crate::base::rules::Rules;
 use crate::{
     base::{check::sha256, cluster::CLUSTER, context::Signed, step::Stop},
     registers::{
@@ -115,7 +116,7 @@ pub fn check(rows: &dyn Rows, caller: &KeyHash, assent: &DecisionText, signed: &
         owner(rows, &key)?.filter(|owner| assent.act() == Act::LoginOpen.name() || *owner == by.id)
     };
     let person = person.ok_or_else(unknown)?;
-    let verified = assertion::verify(&console::in_force(rows)?.rp_id, &signed.signature)?;
+    let verified = assertion::verify(Rules::read(rows)?, &console::in_force(rows)?.rp_id, &signed.signature)?;
     let principal = match LOGINS.read(rows, caller)? {
         Some(login) => login.console.principal,
         None if by.is_person() => return Err(signature::missing(assent).into()),

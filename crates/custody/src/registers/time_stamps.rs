@@ -113,7 +113,7 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetTimeAuthority) -> Re
     if url.is_empty() {
         AUTHORITY.remove(decision.rows, &());
     } else {
-        check_url(&url)?;
+        check_url(decision.rules, &url)?;
         if certificate.len() > CERTIFICATE_BYTES_MAX || certificate.contains("PRIVATE KEY") {
             return Err(Refusal::invalid(msg!("time-stamp-certificate-invalid")).into());
         }

@@ -11,6 +11,7 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
+use crate::base::rules::Rules;
 use crate::{
     base::{
         check::{check_given, sha256},
@@ -113,7 +114,7 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetWitness) -> Result<R
     ]);
     // The row of a witness that is removed stays until the next policy is in force.
     if !command.url.is_empty() {
-        check_url(&command.url)?;
+        check_url(decision.rules, &command.url)?;
         let mut witnesses = all(&*decision.rows)?;
         let new = WitnessRow { url: String::new(), standing: Standing::New, seen: 0, seq: decision.next_seq() };
         let row = witnesses.remove(&command.key).filter(|_| command.policy.is_none()).unwrap_or(new);
@@ -142,8 +143,9 @@ pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteWitness) -> Result
 }
 
 /// Refuses an address that nodes cannot ask, or one with a password: it stands in a record.
-pub(crate) fn check_url(url: &str) -> Result<(), Refusal> {
-    let rest = url.strip_prefix("http://").unwrap_or_default();
+pub(crate) fn check_url(rules: Rules, url: &str) -> Result<(), Refusal> {
+    let secure = url.strip_prefix("https://").filter(|_| rules.takes_standard_forms());
+    let rest = url.strip_prefix("http://").or(secure).unwrap_or_default();
     let is_plain = rest.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'@');
     if is_plain && (1..=limits::NAME_BYTES_MAX).contains(&rest.len()) {
         return Ok(());

@@ -6,7 +6,7 @@
 use std::cell::Cell;
 
 use pinyin::ToPinyinMulti;
-use strongroom_types::{Refusal, msg};
+use strongroom_types::{Message, Refusal, msg, text};
 
 /// Bit `n` says that the first `n` letters of a word are matched.
 type Matched = u128;
@@ -17,6 +17,9 @@ const REMEMBERED: usize = 0xa000;
 /// A word that is looked for.
 #[derive(Clone, Debug)]
 pub(super) struct Word {
+    /// As stored keys have it.
+    whole: String,
+    /// Without what people do not see or type.
     letters: Vec<char>,
     may_be_pinyin: bool,
     /// For each character that was met, what it matches of the word's beginning, and bit 0. A reading has at most six letters.
@@ -25,20 +28,25 @@ pub(super) struct Word {
 
 impl Word {
     pub(super) fn new(typed: &str) -> Result<Self, Refusal> {
-        let letters: Vec<_> = typed.chars().map(plain).collect();
+        // `.mp4` is in `a.mp4`, whose dot does not count.
+        let letters: Vec<_> = significant(typed.trim_start_matches(['.', '-'])).map(|(_, letter)| letter).collect();
+        if letters.is_empty() {
+            return Err(Refusal::invalid(msg!("search-word-only-punctuation", word = Message::quoted(typed))));
+        }
         if letters.len() > LETTERS_MAX {
             return Err(Refusal::invalid(msg!("search-word-too-long", max = LETTERS_MAX)));
         }
         let beginnings = vec![Cell::new(0); REMEMBERED];
-        Ok(Self { may_be_pinyin: letters.iter().any(char::is_ascii_lowercase), letters, beginnings })
+        let whole = typed.chars().map(plain).collect();
+        Ok(Self { whole, may_be_pinyin: letters.iter().any(char::is_ascii_lowercase), letters, beginnings })
     }
 
     pub(super) fn text(&self) -> String {
-        self.letters.iter().collect()
+        self.whole.clone()
     }
 
     pub(super) fn is_all_of(&self, text: &str) -> bool {
-        text.chars().map(plain).eq(self.letters.iter().copied())
+        text.chars().map(plain).eq(self.whole.chars())
     }
 
     pub(super) fn is_in(&self, text: &str) -> bool {
@@ -53,15 +61,11 @@ impl Word {
 
     fn end_in(&self, text: &str) -> Option<usize> {
         let mut matched = 0;
-        for (at, character) in text.char_indices() {
-            // People write 江北路88号 and 江北路 88 号.
-            if character == ' ' {
-                continue;
-            }
-            let going_on = if matched == 0 { 0 } else { self.step(matched, plain(character)) };
+        for (end, character) in significant(text) {
+            let going_on = if matched == 0 { 0 } else { self.step(matched, character) };
             matched = going_on | self.beginning(character);
             if matched >> self.letters.len() != 0 {
-                return Some(at + character.len_utf8());
+                return Some(end);
             }
         }
         None
@@ -73,7 +77,7 @@ impl Word {
         if let Some(bits @ 1..) = known.map(Cell::get) {
             return Matched::from(bits & !1);
         }
-        let matched = self.step(1, plain(character));
+        let matched = self.step(1, character);
         if let (Some(known), Ok(bits)) = (known, u8::try_from(matched)) {
             known.set(bits | 1);
         }
@@ -94,6 +98,18 @@ impl Word {
         }
         after
     }
+}
+
+/// The characters that count, in their normal form, each with where it ends. People write 江北路88号 and 江北路 88 号, `xian` and
+/// `xi'an`, 苏F00001, 苏F·00001 and 苏F-00001.
+fn significant(typed: &str) -> impl Iterator<Item = (usize, char)> {
+    let mut follows_letter = false;
+    typed.char_indices().filter_map(move |(at, written)| {
+        let letter = plain(text::fold(written)?);
+        let is_separator = letter == '\'' || (follows_letter && matches!(letter, '-' | '.'));
+        follows_letter = letter.is_ascii_lowercase();
+        (!is_separator).then_some((at + written.len_utf8(), letter))
+    })
 }
 
 /// How many letters at the beginning of `typed` can stand for a reading: its first letter, `zh` `ch` `sh`, or all of it.

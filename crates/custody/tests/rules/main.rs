@@ -60,6 +60,7 @@ mod visits;
 
 mod admissions;
 mod machines;
+mod names;
 mod orphans;
 mod scrubs;
 mod voters;

@@ -308,3 +308,21 @@ fn the_rows_of_a_filed_item_keep_their_bytes() {
         filed(&cluster).iter().map(|(table, key, value)| (format!("{} {}", table.0, hex(key)), hex(value))).collect(),
     );
 }
+
+#[test]
+fn what_people_do_not_see_or_type_hides_no_item() {
+    for (labelled, searched) in [
+        ("苏F·00001", "苏F00001"),
+        ("苏F-00001", "苏f.00001"),
+        ("浙A00002", "浙A·00002"),
+        ("某某古丽•某某提", "某某古丽·某某提"),
+        ("赵\u{3000}某\u{a0}某", "\u{feff}赵某某"),
+        ("\u{2f45}某", "方某"),
+        ("西安路", "xi'an"),
+        ("clip.mp4", ".mp4"),
+    ] {
+        let mut cluster = street();
+        seal(&mut cluster, 9, "U1", &[("party", labelled)]);
+        assert_eq!(found(&cluster, "legal", &words(searched)), [9], "{searched}");
+    }
+}

@@ -55,7 +55,10 @@ service! { HoldService, caller, asked;
 
 async fn preview(caller: Caller, asked: PreviewHoldRequest) -> Result<PreviewHoldResponse, Stop> {
     let scope = scope(asked.scope)?;
-    let who = caller.look(Act::HoldPlace, (), |look, ()| Ok(look.principal.clone())).await?;
+    let known = |look: &ReadContext<'_>, queries: &[HoldQuery]| {
+        queries.iter().try_for_each(|query| item::query::check_names(look.rows, query)).map(|()| look.principal.clone())
+    };
+    let who = caller.look(Act::HoldPlace, scope.queries.as_slice(), known).await?;
     let counts = counted(caller.rows().await?, scope, Some(who)).await?;
     Ok(PreviewHoldResponse { counts: Some(counts) })
 }

@@ -3,12 +3,13 @@
 use bytes::Bytes;
 use prost::Message;
 use strongroom_custody::{
-    base::{clock, step::Stop},
+    base::{clock, names, step::Stop},
     disposal,
     field::naming::Names,
     ingest::upload::UPLOADS,
     item::{self, index::Period},
     keeping::retention::{self, Keepers},
+    registers::access,
     search::{
         self, Page, Query,
         card::{Field, Position},
@@ -20,8 +21,8 @@ use strongroom_proto::{
     convert,
     search::{
         CountItemsRequest, CountItemsResponse, DayCount, DueItem, Hit, ListDueRequest, ListDueResponse,
-        ListUploadsRequest, ListUploadsResponse, SearchItemsRequest, SearchItemsResponse, UnfinishedUpload,
-        search_service_server::SearchService,
+        ListLookAlikesRequest, ListLookAlikesResponse, ListUploadsRequest, ListUploadsResponse, LookAlikes,
+        SearchItemsRequest, SearchItemsResponse, UnfinishedUpload, search_service_server::SearchService,
     },
 };
 use strongroom_types::{Refusal, Role, UnitId, limits, msg, rows::Key};
@@ -41,6 +42,7 @@ service! { SearchService, caller, asked;
     count_items(CountItemsRequest) => caller.look(Act::ItemList, asked, count).await?;
     list_due(ListDueRequest) => caller.look(Act::ItemList, asked, at_their_end).await?;
     list_uploads(ListUploadsRequest) => caller.look(Act::ItemList, asked, unfinished).await?;
+    list_look_alikes(ListLookAlikesRequest) => caller.look(Act::CaseList, asked, look_alikes).await?;
 }
 
 fn find(look: &ReadContext<'_>, asked: SearchItemsRequest) -> Result<SearchItemsResponse, Stop> {
@@ -107,6 +109,13 @@ fn count(look: &ReadContext<'_>, asked: CountItemsRequest) -> Result<CountItemsR
     Ok(CountItemsResponse {
         days: days.into_iter().map(|(day, items)| DayCount { day_unix_ms: day.0, items }).collect(),
     })
+}
+
+fn look_alikes(look: &ReadContext<'_>, _: ListLookAlikesRequest) -> Result<ListLookAlikesResponse, Stop> {
+    access::whole_agency(&look.principal)?;
+    let (groups, complete) = names::look_alikes(look.rows, limits::PAGE_ROWS_MAX)?;
+    let groups = groups.into_iter().map(|(register, names)| LookAlikes { kind: register.name().to_owned(), names });
+    Ok(ListLookAlikesResponse { groups: groups.collect(), complete })
 }
 
 fn unfinished(look: &ReadContext<'_>, asked: ListUploadsRequest) -> Result<ListUploadsResponse, Stop> {

@@ -183,7 +183,7 @@ fn a_power_cut_leaves_no_hole_in_the_index_whatever_pages_got_to_the_disk() {
     let indexed = left.segments().expect("reads")[&1].indexed_to / 4096;
     assert!(indexed > 4000, "what was flushed is there");
     let missing: Vec<_> = (0..indexed).filter(|n| left.location(&address(1, *n)).expect("reads").is_none()).collect();
-    assert_eq!(missing, [], "of {indexed} that nobody will look for again");
+    assert_eq!(missing, [0_u64; 0], "of {indexed} that nobody will look for again");
 }
 
 #[tokio::test]

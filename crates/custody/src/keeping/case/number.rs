@@ -10,6 +10,7 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
+use crate::base::names;
 use crate::{
     base::{check::check_given, record::Fact, step::Stop},
     keeping::{
@@ -75,6 +76,8 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &RenumberCase) -> Re
         let remedy = msg!("hint-rebind-to-correct-case", right_case = right, wrong_case = wrong);
         return Err(Refusal::new(Reason::AlreadyExists, "G6", msg!("case-already-exists", case = right), remedy).into());
     }
+    names::release(decision.rows, decision.rules, wrong)?;
+    names::claim(decision.rows, decision.rules, right)?;
     let bindings = bindings(decision.rows, &row)?;
     refuse_named(decision.rows, &row, &bindings)?;
     for (item, binding) in &bindings {
