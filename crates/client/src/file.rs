@@ -26,6 +26,20 @@ pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     sync_folder(path)
 }
 
+/// Syncs a draft and gives it its name, unless a file has that name.
+pub fn put_new(draft: tempfile::NamedTempFile, path: &Path) -> io::Result<()> {
+    draft.as_file().sync_all()?;
+    match draft.persist_noclobber(path) {
+        Ok(_) => {}
+        // exFAT under FUSE has neither links nor a rename that refuses to replace.
+        Err(failed) if path.symlink_metadata().is_err_and(|error| error.kind() == io::ErrorKind::NotFound) => {
+            failed.file.persist(path)?;
+        }
+        Err(_) => return Err(io::Error::from_raw_os_error(rustix::io::Errno::EXIST.raw_os_error())),
+    }
+    sync_folder(path)
+}
+
 /// The draft of a file, empty. Two who write the same file take turns; one that a dead process left is used again.
 fn draft_of(path: &Path) -> io::Result<(PathBuf, File)> {
     let draft = beside(path, DRAFT);
@@ -97,8 +111,9 @@ pub(crate) fn read_durable(path: &Path) -> io::Result<Option<Vec<u8>>> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(error),
     };
+    // A longer one is none of ours, and its beginning shows that.
     let mut bytes = Vec::new();
-    file.read_to_end(&mut bytes)?;
+    (&mut file).take(strongroom_types::limits::TEXT_FILE_BYTES_MAX as u64).read_to_end(&mut bytes)?;
     file.sync_all()?;
     sync_folder(path)?;
     Ok(Some(bytes))

@@ -1,6 +1,6 @@
 //! Reads custody's records for the verifier of packages.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_custody::{Fact, Record, Value};
 use strongroom_package::FactsError;
@@ -16,8 +16,8 @@ impl BagRecords for CustodyRecords {
         record.as_ref().and_then(bag_facts).ok_or_else(|| missing("a package"))
     }
 
-    fn says(&self, item: ItemId, record: &[u8]) -> Option<BTreeMap<String, String>> {
-        done(record).ok().filter(|record| record.items.contains(&item)).as_ref().map(says)
+    fn says(&self, record: &[u8]) -> Option<(BTreeSet<ItemId>, BTreeMap<String, String>)> {
+        done(record).ok().map(|record| (record.items.iter().copied().collect(), says(&record)))
     }
 }
 

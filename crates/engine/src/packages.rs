@@ -71,11 +71,17 @@ pub fn proof(rows: &dyn Rows, seq: RecordSeq) -> Result<BagProof, Refusal> {
     Ok(BagProof { evidence: receipt::evidence(rows, seq, size, &note)?, voter_changes: policies::chain(rows, size)? })
 }
 
-/// Receipt and history of an item, as of the first assembly of the request's package.
+/// Receipt and history of an item, as of the first assembly of the request's package. The `known` records are only pointed to.
 ///
 /// # Errors
 /// As [`checkpoint`]; `NOT_FOUND` if the package was not opened.
-pub fn item_proofs(rows: &dyn Rows, request: RequestId, item: ItemId, from: RecordSeq) -> Result<ItemProofs, Refusal> {
+pub fn item_proofs(
+    rows: &dyn Rows,
+    request: RequestId,
+    item: ItemId,
+    from: RecordSeq,
+    known: &[u64],
+) -> Result<ItemProofs, Refusal> {
     let opened = package::plan(rows, request).map_err(refusal_of)?.seq;
     let checkpoint = checkpoint(rows, opened)?;
     let sealed = strongroom_custody::item::sealed(rows, item).map_err(refusal_of)?.seq;
@@ -83,7 +89,7 @@ pub fn item_proofs(rows: &dyn Rows, request: RequestId, item: ItemId, from: Reco
     let keys = RECORDS_BY_ITEM.scan(rows, &item, after.as_deref(), HISTORY_PAGE + 1).map_err(|error| broken(&error))?;
     let all = keys.iter().filter_map(|(key, ())| Some(RecordSeq(u64::from_be_bytes(*key.last_chunk()?))));
     let mut seqs = all.filter(|seq| *seq <= opened);
-    let page = seqs.by_ref().take(HISTORY_PAGE).map(|seq| history_record(rows, request, seq, checkpoint.size));
+    let page = seqs.by_ref().take(HISTORY_PAGE).map(|seq| history_record(rows, request, seq, checkpoint.size, known));
     let history = History { format: History::FORMAT.to_owned(), item, records: page.collect::<Result<_, _>>()? };
     Ok(ItemProofs {
         receipt: receipt::under(rows, sealed, &checkpoint)?,
@@ -106,10 +112,19 @@ pub(crate) fn keep(rows: &mut dyn Rows, seq: RecordSeq) -> Result<Outcome, RowEr
     Ok(Outcome::Done(Answer::Checkpoint(best.size)))
 }
 
-fn history_record(rows: &dyn Rows, request: RequestId, seq: RecordSeq, size: u64) -> Result<HistoryRecord, Refusal> {
+fn history_record(
+    rows: &dyn Rows,
+    request: RequestId,
+    seq: RecordSeq,
+    size: u64,
+    known: &[u64],
+) -> Result<HistoryRecord, Refusal> {
     let leaf = tree::leaf(rows, seq).map_err(|error| broken(&error))?;
     let leaf = leaf.ok_or_else(|| Refusal::not_found(msg!("the-ledger-leaf", record = seq)))?;
     let masked = HistoryRecord::masked(&leaf, &tree::inclusion_proof(rows, seq, size).map_err(|error| broken(&error))?);
+    if known.contains(&seq.0) {
+        return Ok(masked.as_shared());
+    }
     let Some(stored) = tree::record(rows, seq).map_err(|error| broken(&error))? else { return Ok(masked) };
     let record = Record::from_bytes(&stored.record).map_err(|error| broken(&error))?;
     if !package::is_shown(&record, request) {

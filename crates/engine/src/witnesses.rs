@@ -5,6 +5,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use sha2::{Digest, Sha256};
+use strongroom_custody::base::rules::Rules;
 use strongroom_custody::{
     Actor, Command,
     base::step::Stop,
@@ -150,8 +151,9 @@ pub fn verified_stamp(rows: &dyn Rows, told: &StampCheckpoint) -> Result<StampCh
         .map_err(|error| Refusal::invalid(msg!("time-stamp-checkpoint-invalid", error)))?
         .head();
     let digest = Sha256Digest::new(Sha256::digest(told.checkpoint.as_slice()).into());
-    let stamp = stamp::verify(&told.reply, &digest, None, Some(&authority))
-        .map_err(|error| Refusal::invalid(argument!(error)))?;
+    let verify = if Rules::read(rows)?.takes_standard_forms() { stamp::verify } else { stamp::verify_narrowly };
+    let stamp =
+        verify(&told.reply, &digest, None, Some(&authority)).map_err(|error| Refusal::invalid(argument!(error)))?;
     match tree::root(rows, head.size) {
         Err(tree::TreeError::Rows(error)) => Err(error.into()),
         Ok(root) if root == head.root && stamp.is_trusted => {

@@ -1,20 +1,20 @@
 //! Writes one bag (`docs/formats.md`). An item is hashed once, as it arrives; nothing large is held in memory.
 
-use std::collections::BTreeMap;
-use std::fs;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use sha2::{Digest, Sha256};
 use strongroom_client::copy_out::outgoing::Outgoing;
 use strongroom_client::report::Reporter;
 use strongroom_client::{Client, Failure};
+use strongroom_i18n::text_file;
 use strongroom_ledger::Policy;
 use strongroom_package::bag::{self, BagProof, Contents, ContentsItem, History};
 use strongroom_package::check::{self, BagRecords, Folder, Given};
 use strongroom_package::{FileDigests, Receipt, page, stamp, verify_receipt};
 use strongroom_proto::access::GrantedItem;
 use strongroom_proto::package::{FetchItemProofsRequest, OpenPackageResponse, RecordPackageRequest};
-use strongroom_types::{CHINA, RequestId, SessionId, Sha256Digest, UnixMillis, msg, with_causes};
+use strongroom_types::{CHINA, RequestId, SessionId, Sha256Digest, UnixMillis, limits, msg, with_causes};
 
 use crate::carrier;
 use crate::part::{Made, Part};
@@ -38,8 +38,9 @@ pub(crate) struct Assembly<'a, R> {
 impl<R: BagRecords> Assembly<'_, R> {
     pub(crate) async fn write(&self, part: &Part, folder: PathBuf) -> Result<Made, Failure> {
         let mut files = Files { folder, listed: BTreeMap::new() };
+        let mut shared = BTreeSet::new();
         for item in &part.items {
-            self.write_proofs(&mut files, item).await?;
+            self.write_proofs(&mut files, item, &mut shared).await?;
         }
         let forms = async {
             match &self.plan.papers {
@@ -71,10 +72,20 @@ impl<R: BagRecords> Assembly<'_, R> {
         jiff::Timestamp::from_millisecond(self.opened.made_at_unix_ms).unwrap_or_default()
     }
 
-    async fn write_proofs(&self, files: &mut Files, item: &ContentsItem) -> Result<(), Failure> {
+    /// `shared` are the records that have a file of their own in this bag.
+    async fn write_proofs(
+        &self,
+        files: &mut Files,
+        item: &ContentsItem,
+        shared: &mut BTreeSet<u64>,
+    ) -> Result<(), Failure> {
         let mut history = History { format: History::FORMAT.to_owned(), item: item.item, records: Vec::new() };
-        let mut asked =
-            FetchItemProofsRequest { session_id: self.session.into(), item_id: item.item.into(), from_record_seq: 0 };
+        let mut asked = FetchItemProofsRequest {
+            session_id: self.session.into(),
+            item_id: item.item.into(),
+            from_record_seq: 0,
+            known_record_seqs: shared.iter().rev().take(limits::PAGE_ROWS_MAX).copied().collect(),
+        };
         let mut history_bytes = 0;
         let bytes = loop {
             let page = self.client.ask(asked.clone()).await?;
@@ -94,6 +105,12 @@ impl<R: BagRecords> Assembly<'_, R> {
             || receipt.seal().policy.to_string() != self.opened.policy
         {
             return Err(Failure::failed(msg!("node-proof-invalid")));
+        }
+        for record in history.records.iter_mut().filter(|record| record.is_large()) {
+            if shared.insert(record.seq) {
+                files.put(&bag::shared_path(record.seq), &bag::json(record))?;
+            }
+            *record = record.clone().as_shared();
         }
         files.put(&bag::receipt_path(item.item), &bytes)?;
         files.put(&bag::tlog_proof_path(item.item), receipt.seal().proof.to_string().as_bytes())?;
@@ -214,7 +231,7 @@ impl Files {
     fn refuse_others(&self, digest: &Sha256Digest) -> Result<(), Failure> {
         let stamps_it = |reply: Vec<u8>| stamp::verify(&reply, digest, None, None).is_ok();
         let comes_later = |path: &str| match path.starts_with(check::STAMPS) {
-            true => fs::read(self.folder.join(path)).is_ok_and(stamps_it),
+            true => text_file::read_bytes(self.folder.join(path)).is_ok_and(stamps_it),
             false => [bag::PROOF, bag::TLOG_PROOF].iter().any(|own| path.starts_with(own)),
         };
         match carrier::files(&self.folder)?.keys().find(|path| !self.listed.contains_key(*path) && !comes_later(path)) {

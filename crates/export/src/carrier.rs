@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, BufWriter, Read, Write};
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -12,7 +13,7 @@ use strongroom_client::report::{Progress, Reporter};
 use strongroom_i18n::units::short_size;
 use strongroom_types::{CHINA, Message, msg};
 use zip::write::SimpleFileOptions;
-use zip::{CompressionMethod, ZipWriter};
+use zip::{CompressionMethod, ZipArchive, ZipWriter};
 
 const IMAGER: &str = "genisoimage";
 const PIECE_BYTES: usize = 1 << 20;
@@ -49,7 +50,8 @@ impl Archive {
         let bar = reporter.bytes(&name_of(&path), entries.iter().map(|entry| entry.size_bytes).sum());
         write_whole(&path, &|to| {
             let written = match self {
-                Self::Zip | Self::ZipGbk => zip(to, &entries, made_at, &bar),
+                Self::Zip => zip(to, &entries, made_at, &bar),
+                Self::ZipGbk => zip(to, &entries, made_at, &bar).and_then(|()| unmark_utf_8(to)),
                 Self::Tar => tar(to, &entries, made_at, &bar),
             };
             written.map_err(Failure::file("write", &path))
@@ -60,13 +62,19 @@ impl Archive {
 
 /// A name in the code page of Chinese Windows.
 pub(crate) fn gbk(name: &str) -> Result<Vec<u8>, Failure> {
-    match encoding_rs::GBK.encode(name) {
-        (bytes, _, false) => Ok(bytes.into_owned()),
-        (_, _, true) => {
-            Err(Failure::usage(msg!("file-name-not-gbk", name = Message::quoted(name)))
-                .hint(msg!("hint-use-zip-archive")))
+    // GB 18030 has put characters where the code page has none.
+    let is_in_code_page = |letter: char| match *encoding_rs::GBK.encode(letter.encode_utf8(&mut [0; 4])).0 {
+        [_] => letter.is_ascii(),
+        [0xa6, 0xd9..=0xdf | 0xec | 0xed | 0xf3] | [0xa8, 0xbc | 0xbf] | [0xa9, 0x89..=0x95] | [0xfe, 0x50..=0xff] => {
+            false
         }
+        [_, _] => !matches!(letter, '\u{e000}'..='\u{f8ff}'),
+        _ => false,
+    };
+    if name.chars().all(is_in_code_page) {
+        return Ok(encoding_rs::GBK.encode(name).0.into_owned());
     }
+    Err(Failure::usage(msg!("file-name-not-gbk", name = Message::quoted(name))).hint(msg!("hint-use-zip-archive")))
 }
 
 /// Whether images can be made here.
@@ -150,7 +158,8 @@ type Sink = BufWriter<File>;
 
 fn write_whole(path: &Path, write: &dyn Fn(&mut Sink) -> Result<(), Failure>) -> Result<(), Failure> {
     let draft = path.with_file_name(name_of(path) + ".part");
-    let mut to = BufWriter::with_capacity(PIECE_BYTES, File::create(&draft).map_err(Failure::file("create", &draft))?);
+    let file = File::options().read(true).write(true).create(true).truncate(true).open(&draft);
+    let mut to = BufWriter::with_capacity(PIECE_BYTES, file.map_err(Failure::file("create", &draft))?);
     write(&mut to)?;
     to.flush()
         .and_then(|()| to.get_ref().sync_all())
@@ -178,6 +187,22 @@ fn zip(to: &mut Sink, entries: &[Entry], made_at: Timestamp, bar: &Progress) -> 
         io::copy(&mut read(entry, bar)?, &mut zip)?;
     }
     zip.finish()?;
+    Ok(())
+}
+
+/// The zip crate marks every name that is valid UTF-8 as such, and the GBK of 谢某 is.
+fn unmark_utf_8(to: &mut Sink) -> io::Result<()> {
+    const UTF_8: u8 = 0x08;
+    to.flush()?;
+    let (file, mut flags) = (to.get_ref(), [0]);
+    let mut zip = ZipArchive::new(file)?;
+    for index in 0..zip.len() {
+        let entry = zip.by_index_raw(index)?;
+        for at in [entry.header_start() + 7, entry.central_header_start() + 9] {
+            file.read_exact_at(&mut flags, at)?;
+            file.write_all_at(&[flags[0] & !UTF_8], at)?;
+        }
+    }
     Ok(())
 }
 

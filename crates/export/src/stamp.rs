@@ -6,6 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
 use strongroom_client::Failure;
+use strongroom_i18n::text_file;
 use strongroom_net::web;
 use strongroom_package::stamp::{self, Authority, Stamp};
 use strongroom_package::{FileDigests, bag, check};
@@ -20,8 +21,8 @@ pub async fn stamp(top: &Path, url: &str, certificate_pem: &[u8]) -> Result<Stam
     let digests = File::open(&manifest).and_then(|mut file| FileDigests::of(&mut file));
     let digest = digests.map_err(Failure::file("read", &manifest))?.sha256;
     let mut kept = fs::read_dir(top.join(check::STAMPS)).into_iter().flatten().flatten();
-    if let Some(stamp) =
-        kept.find_map(|file| stamp::verify(&fs::read(file.path()).ok()?, &digest, None, Some(&authority)).ok())
+    if let Some(stamp) = kept
+        .find_map(|file| stamp::verify(&text_file::read_bytes(file.path()).ok()?, &digest, None, Some(&authority)).ok())
     {
         return Ok(stamp);
     }
@@ -43,7 +44,6 @@ fn put(top: &Path, reply: &[u8]) -> io::Result<()> {
     let mut draft =
         tempfile::Builder::new().permissions(fs::Permissions::from_mode(0o644)).tempfile_in(top.join(".."))?;
     draft.write_all(reply)?;
-    draft.as_file().sync_all()?;
-    draft.persist_noclobber(top.join(check::stamp_path(reply)))?;
+    strongroom_client::file::put_new(draft, &top.join(check::stamp_path(reply)))?;
     folder.ancestors().take(2).try_for_each(|folder| File::open(folder)?.sync_all())
 }

@@ -18,6 +18,7 @@ use rustls::sign::CertifiedKey;
 use rustls::time_provider::{DefaultTimeProvider, TimeProvider};
 use rustls::version::TLS13;
 use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, RootCertStore, ServerConfig, SignatureScheme};
+use strongroom_i18n::text_file;
 use strongroom_types::{Clock, KeyHash, ToMessage, UnixMillis, cpu};
 
 use crate::pki::{
@@ -488,5 +489,5 @@ fn load_pair(certificate: &Path, key: &Path) -> Result<Current, TlsError> {
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, TlsError> {
-    std::fs::read(path).map_err(|source| TlsError::Read { path: path.to_owned(), source })
+    text_file::read_pem(path).map_err(|source| TlsError::Read { path: path.to_owned(), source })
 }

@@ -1,20 +1,23 @@
-//! Plain HTTP, for what is public and signed: checkpoints, tiles, cosignatures and time-stamps. Nobody is authenticated here, so
+//! HTTP, for what is public and signed: checkpoints, tiles, cosignatures and time-stamps. The server authenticates nobody, so
 //! nothing secret may go this way. Sizes, times and the number of connections are bounded.
+
+mod client;
 
 use std::{collections::BTreeMap, error::Error, net::IpAddr, sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use http::{Method, Request, Response, Uri, header};
+use http::{Method, Request, Response, header};
 use http_body_util::{BodyExt, Full, Limited};
-use hyper::{body::Incoming, client, server, service::service_fn};
+use hyper::{body::Incoming, server, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use strongroom_types::ToMessage;
 use tokio::{
     net::{TcpListener, TcpStream},
     sync::Semaphore,
     task::JoinSet,
     time::timeout,
 };
+
+pub use client::{WebError, post};
 
 /// The content type of text.
 pub const TEXT: &str = "text/plain; charset=utf-8";
@@ -56,29 +59,7 @@ pub enum Asked<'a> {
 /// Answers requests. It may block.
 pub type Answerer = Arc<dyn Fn(Asked<'_>) -> Reply + Send + Sync>;
 
-/// Why there is no answer.
-#[derive(Debug, thiserror::Error, ToMessage)]
-pub enum WebError {
-    #[message("http-url-invalid", url = _0)]
-    Address(String),
-    #[message("http-no-response", url, reason = why)]
-    NoAnswer { url: String, why: String },
-}
-
 type AnyError = Box<dyn Error + Send + Sync>;
-
-/// Posts `body`, and reads the answer. Follows no redirection.
-///
-/// # Errors
-/// [`WebError`] where no whole answer of at most 64 KiB comes within ten seconds.
-pub async fn post(url: &str, content_type: &str, body: Vec<u8>) -> Result<Reply, WebError> {
-    let uri = url.parse::<Uri>().ok().filter(|uri| uri.scheme_str() == Some("http"));
-    let uri = uri.ok_or_else(|| WebError::Address(url.to_owned()))?;
-    let answered = timeout(TIMEOUT, Box::pin(exchange(&uri, content_type, body))).await;
-    answered
-        .unwrap_or_else(|late| Err(late.into()))
-        .map_err(|why| WebError::NoAnswer { url: url.to_owned(), why: why.to_string() })
-}
 
 /// Serves for ever. The connections end when this is dropped.
 pub async fn serve(listener: TcpListener, answerer: Answerer) {
@@ -99,23 +80,6 @@ pub async fn serve(listener: TcpListener, answerer: Answerer) {
             },
         }
     }
-}
-
-async fn exchange(uri: &Uri, content_type: &str, body: Vec<u8>) -> Result<Reply, AnyError> {
-    let address = format!("{}:{}", uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(80));
-    let query = uri.query().map(|query| format!("?{query}")).unwrap_or_default();
-    let request = Request::post(format!("{}{query}", uri.path()))
-        .header(header::HOST, address.trim_end_matches(":80"))
-        .header(header::CONTENT_TYPE, content_type)
-        .body(Full::new(Bytes::from(body)))?;
-    let stream = TokioIo::new(TcpStream::connect(address).await?);
-    let (mut sender, connection) = client::conn::http1::handshake(stream).await?;
-    let mut running = JoinSet::new();
-    running.spawn(connection);
-    let (head, body) = sender.send_request(request).await?.into_parts();
-    let content_type = head.headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
-    let content_type = content_type.unwrap_or_default().to_owned();
-    Ok(Reply { status: head.status.as_u16(), content_type, body: whole(body).await? })
 }
 
 async fn converse(stream: TcpStream, answerer: Answerer, turns: Arc<Semaphore>, _share: Arc<()>) {
@@ -152,7 +116,7 @@ async fn respond(
         .body(Full::new(reply.body))
 }
 
-async fn whole(body: Incoming) -> Result<Bytes, AnyError> {
+async fn whole(body: impl hyper::body::Body<Error: Into<AnyError>>) -> Result<Bytes, AnyError> {
     Ok(Limited::new(body, BODY_BYTES_MAX).collect().await?.to_bytes())
 }
 

@@ -50,6 +50,12 @@ pub fn history_path(item: ItemId) -> String {
     format!("data/audit/{item}.json")
 }
 
+/// Where a record is that several histories share.
+#[must_use]
+pub fn shared_path(seq: u64) -> String {
+    format!("data/audit/record-{seq}.json")
+}
+
 /// Indented JSON with a newline at the end, as every JSON file of a package is written.
 #[must_use]
 pub fn json(form: &impl Serialize) -> Vec<u8> {
@@ -130,6 +136,9 @@ pub struct HistoryRecord {
     pub leaf: String,
     /// The hashes from the leaf up to [`CHECKPOINT`].
     pub path: Vec<String>,
+    /// Whether the record stands in [`shared_path`] instead. One that names a thousand items would else stand a thousand times.
+    #[serde(default, skip_serializing_if = "strongroom_types::is_default")]
+    pub shared: bool,
 }
 
 impl HistoryRecord {
@@ -141,9 +150,22 @@ impl HistoryRecord {
             says: BTreeMap::new(),
             record: None,
             salt: None,
+            shared: false,
             leaf: BASE64_STANDARD.encode(leaf.to_bytes()),
             path: proof.hashes.iter().map(|hash| BASE64_STANDARD.encode(hash.as_bytes())).collect(),
         }
+    }
+
+    /// Whether it is worth a file of its own.
+    #[must_use]
+    pub fn is_large(&self) -> bool {
+        self.record.as_ref().is_some_and(|record| record.len() > 2048)
+    }
+
+    /// What stands in a history for a shared record.
+    #[must_use]
+    pub fn as_shared(self) -> Self {
+        Self { says: BTreeMap::new(), record: None, salt: None, shared: true, ..self }
     }
 
     /// The same with the record.

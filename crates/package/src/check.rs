@@ -43,8 +43,8 @@ pub trait BagRecords: RecordFacts {
     /// [`FactsError`] if it is another record.
     fn bag(&self, record: &[u8]) -> Result<BagFacts, FactsError>;
 
-    /// The words for a record in the history of `item`; none if it is no record of that item.
-    fn says(&self, item: ItemId, record: &[u8]) -> Option<BTreeMap<String, String>>;
+    /// The items of a record, and the words for it in their histories.
+    fn says(&self, record: &[u8]) -> Option<(BTreeSet<ItemId>, BTreeMap<String, String>)>;
 }
 
 /// What the record of a package says.
@@ -91,6 +91,8 @@ pub struct Report {
     /// Each item's path, and what its seal says.
     pub items: Vec<(String, SealFacts)>,
     pub stamps: Vec<Stamp>,
+    /// Time-stamps of a kind that this program cannot check.
+    pub unchecked_stamp_count: usize,
     pub trust: Trust,
 }
 
@@ -136,7 +138,13 @@ pub fn package(
     reader: &impl BagRecords,
     advance: &dyn Fn(u64),
 ) -> Result<Report, Faults> {
-    let mut check = Check { folder, listed: BTreeMap::new(), found: BTreeMap::new(), faults: Faults::new() };
+    let mut check = Check {
+        folder,
+        listed: BTreeMap::new(),
+        found: BTreeMap::new(),
+        shared: BTreeMap::new(),
+        faults: Faults::new(),
+    };
     let report = check.all(given, reader, advance);
     report.filter(|_| check.faults.is_empty()).ok_or(check.faults)
 }
@@ -154,6 +162,8 @@ struct Check<'a> {
     listed: BTreeMap<String, Sha256Digest>,
     /// The files that are as listed.
     found: BTreeMap<String, FileDigests>,
+    /// The items of each shared record that was proved.
+    shared: BTreeMap<u64, Option<BTreeSet<ItemId>>>,
     faults: Faults,
 }
 
@@ -165,7 +175,7 @@ impl Check<'_> {
         self.manifest(bag::MANIFEST)?;
         self.compare(bag::TLOG_PROOF, &proof.evidence.proof.to_string());
         self.files(advance);
-        let stamps = self.stamps(&facts.digest, given.authority);
+        let (stamps, unchecked_stamp_count) = self.stamps(&facts.digest, given.authority);
 
         let (policy, trust) = self.read(bag::POLICY, |bytes| {
             // A policy vouches only for those after it: anybody can put one of their own before a chain.
@@ -181,8 +191,9 @@ impl Check<'_> {
         let items_checkpoint = self.read(bag::CHECKPOINT, |note| policy.verify(note).map_err(|_| Fault::Disagrees))?;
         let contents = self.read(bag::CONTENTS, |bytes| contents(bytes, &facts))?;
         let items = contents.iter().filter_map(|item| self.item(item, &items_checkpoint, reader)).collect();
+        let sealed: BTreeSet<_> = contents.iter().map(|item| &item.path).collect();
         for path in self.listed.keys().filter(|path| !is_paper(path)) {
-            if contents.iter().all(|item| item.path != *path) {
+            if !sealed.contains(path) {
                 self.faults.insert(path.clone(), Fault::NotSealed);
             }
         }
@@ -195,7 +206,7 @@ impl Check<'_> {
             policy.outside().iter().find(|key| *key.name() == by.name).map(|key| (by.clone(), key.to_string()))
         };
         let witnesses = checkpoint.cosigned_by().iter().filter(saw_both).filter_map(with_key).collect();
-        Some(Report { facts, checkpoint, items_checkpoint, witnesses, items, stamps, trust })
+        Some(Report { facts, checkpoint, items_checkpoint, witnesses, items, stamps, unchecked_stamp_count, trust })
     }
 
     fn manifest(&mut self, name: &str) -> Option<()> {
@@ -219,19 +230,28 @@ impl Check<'_> {
         self.faults.extend(unlisted.map(|path| (path.to_owned(), Fault::Unlisted)));
     }
 
-    fn stamps(&mut self, digest: &Sha256Digest, authority: Option<&Authority>) -> Vec<Stamp> {
-        let (folder, mut stamps) = (self.folder, Vec::new());
+    /// The stamps that hold, and how many are unsupported.
+    fn stamps(&mut self, digest: &Sha256Digest, authority: Option<&Authority>) -> (Vec<Stamp>, usize) {
+        let (folder, mut stamps, mut unsupported) = (self.folder, Vec::new(), None);
         for path in folder.paths().filter(|path| path.starts_with(STAMPS)) {
             stamps.extend(self.read(path, |reply| {
                 require(path == stamp_path(reply), Fault::Changed)?;
                 // A further stamp from another authority does no harm.
                 let verify = |authority| stamp::verify(reply, digest, None, authority);
-                Ok(verify(authority).or_else(|_| verify(None))?)
+                let verified = verify(authority).or_else(|error| {
+                    unsupported = unsupported.take().or_else(|| Some(error).filter(StampError::is_unsupported));
+                    verify(None)
+                });
+                match verified {
+                    Err(error) if error.is_unsupported() => Ok(None),
+                    verified => Ok(Some(verified?)),
+                }
             }));
         }
-        let is_stamped = authority.is_none() || stamps.iter().any(|stamp| stamp.is_trusted);
-        self.note(STAMPS, require(is_stamped, Fault::NotStamped));
-        stamps
+        let is_stamped = authority.is_none() || stamps.iter().flatten().any(|stamp| stamp.is_trusted);
+        self.note(STAMPS, require(is_stamped, unsupported.map_or(Fault::NotStamped, Fault::Stamp)));
+        let unchecked_count = stamps.iter().filter(|stamp| stamp.is_none()).count();
+        (stamps.into_iter().flatten().collect(), unchecked_count)
     }
 
     fn item(
@@ -247,16 +267,15 @@ impl Check<'_> {
             require(under == *checkpoint && receipt.facts().item == item, Fault::Disagrees).map(|()| receipt)
         })?;
         self.compare(&bag::tlog_proof_path(item), &receipt.seal().proof.to_string());
-        self.read(&bag::history_path(item), |bytes| {
-            let history: History = serde_json::from_slice(bytes).map_err(|_| Fault::Malformed)?;
-            let holds = |record| is_proved(item, record, checkpoint.head(), reader) == Some(true);
+        let path = bag::history_path(item);
+        if let Some(history) =
+            self.read(&path, |bytes| serde_json::from_slice::<History>(bytes).map_err(|_| Fault::Malformed))
+        {
             let is_in_order = history.records.is_sorted_by(|one, next| one.seq < next.seq);
             let has_seal = history.records.iter().any(|record| record.seq == receipt.seal().leaf.seq.0);
-            require(
-                history.item == item && is_in_order && has_seal && history.records.iter().all(holds),
-                Fault::Disagrees,
-            )
-        });
+            let holds = history.records.iter().all(|record| self.is_of(item, record, checkpoint.head(), reader));
+            self.note(&path, require(history.item == item && is_in_order && has_seal && holds, Fault::Disagrees));
+        }
 
         let seal = receipt.facts();
         let sealed = FileDigests { size_bytes: seal.size_bytes, blake3: seal.blake3, sha256: seal.sha256 };
@@ -266,6 +285,21 @@ impl Check<'_> {
         let is_sealed = is_in_place && self.found.get(&entry.path) == Some(&sealed);
         self.note(&entry.path, require(is_sealed, Fault::NotSealed))?;
         Some((entry.path.clone(), seal.clone()))
+    }
+
+    /// Whether a record of a history is proved, and names the item if it is shown.
+    fn is_of(&mut self, item: ItemId, entry: &HistoryRecord, head: TreeHead, reader: &impl BagRecords) -> bool {
+        if entry.shared && !self.shared.contains_key(&entry.seq) {
+            let items = self.read(&bag::shared_path(entry.seq), |bytes| {
+                let whole: HistoryRecord = serde_json::from_slice(bytes).map_err(|_| Fault::Malformed)?;
+                proved(&whole, head, reader).flatten().filter(|_| whole.seq == entry.seq).ok_or(Fault::Disagrees)
+            });
+            self.shared.insert(entry.seq, items);
+        }
+        // A shared record that fails is named by itself, and not by each history.
+        let names_it = |items: &Option<BTreeSet<_>>| items.as_ref().is_none_or(|items| items.contains(&item));
+        proved(entry, head, reader).as_ref().is_some_and(names_it)
+            && (!entry.shared || names_it(&self.shared[&entry.seq]))
     }
 
     fn compare(&mut self, path: &str, text: &str) {
@@ -316,20 +350,17 @@ fn contents(bytes: &[u8], facts: &BagFacts) -> Result<Vec<ContentsItem>, Fault> 
     require(agrees, Fault::Disagrees).map(|()| told.items)
 }
 
-/// Whether a record of a history is in the tree, and says what stands beside it. None if it does not decode.
-fn is_proved(item: ItemId, entry: &HistoryRecord, head: TreeHead, reader: &impl BagRecords) -> Option<bool> {
+/// None unless a record of a history is in the tree, and says what stands beside it. Then its items, unless it is masked.
+fn proved(entry: &HistoryRecord, head: TreeHead, reader: &impl BagRecords) -> Option<Option<BTreeSet<ItemId>>> {
     let bytes = |text: &str| BASE64_STANDARD.decode(text).ok();
     let leaf = Leaf::parse_canonical(&bytes(&entry.leaf)?).ok()?;
     let hashes = entry.path.iter().map(|hash| TreeHash::try_from(bytes(hash)?.as_slice()).ok());
     let proof = InclusionProof { seq: RecordSeq(entry.seq), hashes: hashes.collect::<Option<_>>()? };
-    let is_told_rightly = match &entry.record {
-        None => entry.says.is_empty(),
-        Some(record) => {
-            let (record, salt) = (bytes(record)?, Salt::new(bytes(entry.salt.as_ref()?)?.try_into().ok()?));
-            commitment::commit(&salt, &record) == leaf.commitment && reader.says(item, &record)? == entry.says
-        }
-    };
-    Some(is_told_rightly && proof.verify(&leaf, head).is_ok())
+    proof.verify(&leaf, head).ok()?;
+    let Some(record) = &entry.record else { return entry.says.is_empty().then_some(None) };
+    let (record, salt) = (bytes(record)?, Salt::new(bytes(entry.salt.as_ref()?)?.try_into().ok()?));
+    let (items, says) = reader.says(&record)?;
+    (commitment::commit(&salt, &record) == leaf.commitment && says == entry.says).then_some(Some(items))
 }
 
 /// Whether a file has the place and the ending of a form, a history or a proof. A reader would take any other for an item.

@@ -2,9 +2,11 @@
 //!
 //! This writes the request and verifies the reply; the caller carries them. Certificates are judged at the time of the
 //! stamp, so a stamp outlives them. Whether one was revoked cannot be known offline and is not asked. Signatures are
-//! RSA, ECDSA or Ed25519; SM2 is not known.
+//! RSA, ECDSA or Ed25519. Others, such as SM2, are called unsupported and never invalid.
 
 mod algorithms;
+mod ber;
+mod chain;
 
 use std::time::Duration;
 
@@ -57,6 +59,18 @@ pub enum StampError {
     Certificate,
     #[message("timestamp-authority-mismatch")]
     OtherAuthority,
+    #[message("timestamp-key-unsupported")]
+    UnsupportedKey,
+    #[message("timestamp-chain-unsupported")]
+    UnsupportedChain,
+}
+
+impl StampError {
+    /// Whether the time-stamp may be good, and this program cannot tell.
+    #[must_use]
+    pub const fn is_unsupported(&self) -> bool {
+        matches!(self, Self::Algorithm | Self::UnsupportedKey | Self::UnsupportedChain)
+    }
 }
 
 impl Authority {
@@ -71,13 +85,21 @@ impl Authority {
         Ok(Self(all))
     }
 
-    fn vouches_for(&self, signer: &CertificateDer<'_>, others: &[CertificateDer<'_>], time: UnixTime) -> bool {
+    fn vouches_for(
+        &self,
+        signer: &CertificateDer<'_>,
+        others: &[CertificateDer<'_>],
+        time: UnixMillis,
+    ) -> Result<bool, StampError> {
+        let time = UnixTime::since_unix_epoch(Duration::from_millis(
+            u64::try_from(time.0).map_err(|_| StampError::Malformed)?,
+        ));
         let roots: Vec<_> = self.0.iter().filter_map(|root| webpki::anchor_from_trusted_cert(root).ok()).collect();
         let usage = KeyUsage::required_if_present(TIME_STAMPING);
-        self.0.iter().any(|own| own[..] == signer[..])
+        Ok(self.0.iter().any(|own| own[..] == signer[..])
             || EndEntityCert::try_from(signer).is_ok_and(|signer| {
                 signer.verify_for_usage(ALGORITHMS, &roots, others, time, usage, None, None).is_ok()
-            })
+            }))
     }
 }
 
@@ -103,22 +125,57 @@ pub fn verify(
     nonce: Option<u64>,
     authority: Option<&Authority>,
 ) -> Result<Stamp, StampError> {
+    require(reply.len() <= REPLY_BYTES_MAX, StampError::Malformed)?;
+    let reply = ber::to_der(reply)?;
+    let token = Token::read(&reply)?;
+    let signer = token.verified_signer(chain::check_signature)?;
+    let stamp = stamp_of(signer, stamped_time(&ber::to_der(token.info)?, digest, nonce)?, authority)?;
+    if let Some(authority) = authority
+        && !authority.vouches_for(signer, &token.certificates, stamp.time)?
+    {
+        chain::check(signer, &token.certificates, &authority.0, stamp.time)?;
+    }
+    Ok(stamp)
+}
+
+/// Like [`verify`], as rules before version 4 decide: DER only, and only certificates that webpki takes.
+///
+/// # Errors
+/// [`StampError`] naming the first thing that is wrong.
+pub fn verify_narrowly(
+    reply: &[u8],
+    digest: &Sha256Digest,
+    nonce: Option<u64>,
+    authority: Option<&Authority>,
+) -> Result<Stamp, StampError> {
     let token = Token::read(reply)?;
-    let signer = token.verified_signer()?;
-    let time = stamped_time(token.info, digest, nonce)?;
+    let signer = token.verified_signer(|signer, _, message, signature| {
+        let key = EndEntityCert::try_from(signer).map_err(|_| StampError::Certificate)?;
+        require(
+            ALGORITHMS.iter().any(|by| key.verify_signature(*by, message, signature).is_ok()),
+            StampError::Signature,
+        )
+    })?;
+    let stamp = stamp_of(signer, stamped_time(token.info, digest, nonce)?, authority)?;
+    if let Some(authority) = authority {
+        require(authority.vouches_for(signer, &token.certificates, stamp.time)?, StampError::OtherAuthority)?;
+    }
+    Ok(stamp)
+}
+
+/// The stamp, if its signer might stamp at that time. The caller asks the authority.
+fn stamp_of(signer: &[u8], time: UnixMillis, authority: Option<&Authority>) -> Result<Stamp, StampError> {
     let (_, certificate) = x509_parser::parse_x509_certificate(signer).map_err(|_| StampError::Malformed)?;
     let validity = certificate.validity();
     let was_valid = (validity.not_before.timestamp()..=validity.not_after.timestamp()).contains(&(time.0 / 1000));
     let may_stamp = certificate.extended_key_usage().ok().flatten().is_some_and(|usage| usage.value.time_stamping);
     require(was_valid && may_stamp, StampError::Certificate)?;
-    if let Some(authority) = authority {
-        let at = Duration::from_millis(u64::try_from(time.0).map_err(|_| StampError::Malformed)?);
-        let vouches = authority.vouches_for(signer, &token.certificates, UnixTime::since_unix_epoch(at));
-        require(vouches, StampError::OtherAuthority)?;
-    }
     let signer = certificate.subject().to_string().replace(char::is_control, " ");
     Ok(Stamp { time, signer, is_trusted: authority.is_some() })
 }
+
+/// Whether a certificate's key made a signature. It gets the certificate, the name of the algorithm, the message and the signature.
+type CheckSignature = fn(&CertificateDer<'_>, &[u8], &[u8], &[u8]) -> Result<(), StampError>;
 
 /// The `SignedData` of a reply (RFC 5652).
 struct Token<'a> {
@@ -150,13 +207,13 @@ impl<'a> Token<'a> {
     }
 
     /// The certificate that the signed attributes name, if it signed them and they are about `info`.
-    fn verified_signer(&self) -> Result<&CertificateDer<'a>, StampError> {
+    fn verified_signer(&self, check: CheckSignature) -> Result<&CertificateDer<'a>, StampError> {
         let mut fields = self.signer;
         let (_version, _unsigned_name) = (fields.open(INTEGER)?, fields.whole()?);
         let digest = digest::digest(algorithm(fields.open(SEQUENCE)?)?, self.info);
         let signed = fields.whole()?;
         let attributes = Der(signed).open(FIELD_0)?;
-        let (_algorithm, signature) = (fields.open(SEQUENCE)?, fields.open(OCTETS)?.0);
+        let (algorithm_name, signature) = (fields.open(SEQUENCE)?.open(OID).map(|name| name.0), fields.open(OCTETS)?.0);
         require(attributes.attribute(CONTENT_TYPE)?.open(OID)?.0 == TST_INFO, StampError::Malformed)?;
         require(attributes.attribute(MESSAGE_DIGEST)?.open(OCTETS)?.0 == digest.as_ref(), StampError::Signature)?;
 
@@ -171,9 +228,7 @@ impl<'a> Token<'a> {
 
         // The attributes are signed as a SET. The name of the algorithm is not signed, so every sound one is tried.
         let message = [&[SET], &signed[1..]].concat();
-        let key = EndEntityCert::try_from(signer).map_err(|_| StampError::Certificate)?;
-        let holds = ALGORITHMS.iter().any(|by| key.verify_signature(*by, &message, signature).is_ok());
-        require(holds, StampError::Signature)?;
+        check(signer, algorithm_name.unwrap_or_default(), &message, signature)?;
         Ok(signer)
     }
 }
@@ -188,7 +243,7 @@ fn stamped_time(info: &[u8], digest: &Sha256Digest, nonce: Option<u64>) -> Resul
     let (_accuracy, _ordering, echoed) = (info.open(SEQUENCE), info.open(BOOLEAN), info.open(INTEGER));
     require(nonce.is_none_or(|nonce| echoed.is_ok_and(|echoed| echoed.0 == integer(nonce))), StampError::OtherNonce)?;
     let time = str::from_utf8(time).ok().filter(|time| time.ends_with('Z')).and_then(|time| time.split_at_checked(8));
-    time.and_then(|(date, clock)| format!("{date}T{clock}").parse().ok()).ok_or(StampError::Malformed)
+    time.and_then(|(date, clock)| UnixMillis::from_rfc_3339(&format!("{date}T{clock}"))).ok_or(StampError::Malformed)
 }
 
 fn algorithm(mut identifier: Der<'_>) -> Result<&'static digest::Algorithm, StampError> {

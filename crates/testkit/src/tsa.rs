@@ -46,9 +46,15 @@ impl Tsa {
     /// With keys as `openssl req -newkey` names them, and more lines for the configuration of `openssl ts`.
     #[must_use]
     pub fn start_with(key: &str, settings: &str) -> Self {
+        Self::start_issued(key, settings, "")
+    }
+
+    /// The same, with more options of `openssl req` for the signer's certificate.
+    #[must_use]
+    pub fn start_issued(key: &str, settings: &str, options: &str) -> Self {
         let folder = Arc::new(tempfile::tempdir().expect("a folder"));
         fs::write(folder.path().join("tsa.cnf"), [CONFIGURATION, settings].concat()).expect("writes");
-        for (name, issuer) in [("root", ""), ("signer", "-CA root.pem -CAkey root.key")] {
+        for (name, issuer) in [("root", ""), ("signer", &format!("-CA root.pem -CAkey root.key {options}"))] {
             let own = format!("-subj /CN=tsa-{name} -extensions {name} -keyout {name}.key -out {name}.pem");
             openssl(folder.path(), &format!("req -config tsa.cnf -x509 -noenc -newkey {key} {own} {issuer}"));
         }

@@ -43,9 +43,12 @@ impl PrivateKeyPem {
         let wrong = |error: pkcs8::Error| PkiError::NotAKey(Message::prose(error));
         let (_, locked) = SecretDocument::from_pem(pem).map_err(|error| wrong(error.into()))?;
         let locked = EncryptedPrivateKeyInfo::try_from(locked.as_bytes()).map_err(wrong)?;
-        let plain = locked.decrypt(passphrase).map_err(|_| PkiError::WrongPassphrase)?;
-        // One wrong passphrase in 256 passes for a right one so far.
-        PrivateKeyInfo::try_from(plain.as_bytes()).map_err(|_| PkiError::WrongPassphrase)?;
+        // One wrong passphrase in 256 passes the decryption.
+        let open =
+            |with: &str| locked.decrypt(with).ok().filter(|plain| PrivateKeyInfo::try_from(plain.as_bytes()).is_ok());
+        // Earlier releases took the byte order mark of a passphrase file for a part of the passphrase.
+        let plain = open(passphrase).or_else(|| open(&zeroize::Zeroizing::new(["\u{feff}", passphrase].concat())));
+        let plain = plain.ok_or(PkiError::WrongPassphrase)?;
         let pem = plain.to_pem(PrivateKeyInfo::PEM_LABEL, LineEnding::LF);
         Ok(Self(pem.map_err(|error| wrong(error.into()))?))
     }

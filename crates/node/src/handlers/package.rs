@@ -28,6 +28,7 @@ use strongroom_proto::{
         ReceivePackageRequest, ReceiverReceipt, RecordPackageRequest, package_service_server::PackageService,
     },
 };
+use strongroom_types::limits;
 use strongroom_types::{CaseId, ItemId, RecordSeq, Refusal, RequestId, SessionId, Sha256Digest, msg, rows::Rows};
 
 use super::{
@@ -163,7 +164,8 @@ fn item_proofs(look: &ReadContext<'_>, asked: FetchItemProofsRequest) -> Result<
     if !request.items.contains(&item) {
         return Err(session::outside(item, msg!("the-current-session")).into());
     }
-    let proofs = packages::item_proofs(look.rows, request.id, item, RecordSeq(asked.from_record_seq))?;
+    let known = &asked.known_record_seqs[..asked.known_record_seqs.len().min(limits::PAGE_ROWS_MAX)];
+    let proofs = packages::item_proofs(look.rows, request.id, item, RecordSeq(asked.from_record_seq), known)?;
     Ok(FetchItemProofsResponse {
         receipt: proofs.receipt.into(),
         history: proofs.history.into(),

@@ -22,8 +22,8 @@ impl BagRecords for Reader {
         Ok(BagFacts { cluster, trial, request, receiver, digest, bag: 1, bags: 1, items: [item].into(), at })
     }
 
-    fn says(&self, _: ItemId, record: &[u8]) -> Option<BTreeMap<String, String>> {
-        Some([("device".to_owned(), self.seal(record).ok()?.device.to_string())].into())
+    fn says(&self, record: &[u8]) -> Option<(BTreeSet<ItemId>, BTreeMap<String, String>)> {
+        Some(([ITEM].into(), [("device".to_owned(), self.seal(record).ok()?.device.to_string())].into()))
     }
 }
 
@@ -35,7 +35,7 @@ fn files(seal: &Evidence) -> Files {
         "format": Contents::FORMAT, "cluster": cluster.to_string(), "request": "REQ-1", "receiver": "court",
         "cases": [], "made_at": "", "bag": 1, "bags": 1, "items": [entry],
     });
-    let says = Reader.says(ITEM, &seal.record).unwrap();
+    let (_, says) = Reader.says(&seal.record).unwrap();
     let record = HistoryRecord::masked(&seal.leaf, &seal.proof.inclusion).showing(&seal.record, &seal.salt, says);
     let history = History { format: History::FORMAT.to_owned(), item: ITEM, records: vec![record] };
     Files::from([
