@@ -104,6 +104,7 @@ if needs check; then
     if ! has npm; then missing+=(npm); fi
     if ! python3 -c 'import ensurepip, venv' 2>/dev/null; then missing+=(python3-venv); fi
     if ! has pdftotext; then missing+=(poppler-utils); fi
+    if [ -z "$(find /usr/share/fonts -name NotoSerifTibetan-Regular.ttf 2>/dev/null)" ]; then missing+=(fonts-noto-core); fi
 fi
 
 # The checker of accessibility; crates/strongroom/tests/cluster/console/chromium.rs names the same file.
@@ -120,6 +121,8 @@ if needs test; then
     if ! has go || [ ! -d /usr/share/gocode/src/golang.org/x/mod ]; then missing+=(golang-go golang-golang-x-mod-dev); fi
     if [ -z "$(fc-list :lang=zh-cn 2>/dev/null)" ]; then missing+=(fontconfig fonts-noto-cjk); fi
     if ! has ffmpeg; then missing+=(ffmpeg); fi
+    if ! has firefox-esr && ! has firefox; then missing+=(firefox-esr); fi
+    if ! has promtool; then missing+=(prometheus); fi
 fi
 if needs soak; then
     if ! has qemu-system-x86_64; then missing+=(qemu-system-x86); fi

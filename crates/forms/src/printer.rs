@@ -28,8 +28,23 @@ const INSTALLED: &str = ".cache/strongroom/typst-0.15.1/bin/typst";
 /// Where the Debian package has it.
 const PACKAGED: &str = "/usr/lib/strongroom/typst";
 const FONTS: [&str; 2] = ["NotoSerifCJK-Regular.ttc", "NotoSerifCJK-Bold.ttc"];
+/// For names in Uyghur, Kazakh, Tibetan, Mongolian and Yi. Without them, such letters print as their numbers.
+const OTHER_FONTS: [&str; 4] = [
+    "NotoNaskhArabic-Regular.ttf",
+    "NotoSerifTibetan-Regular.ttf",
+    "NotoSansMongolian-Regular.ttf",
+    "NotoSansYi-Regular.ttf",
+];
 /// Where distributions put them, under `/usr/share/fonts`.
-const FONT_FOLDERS: [&str; 4] = ["opentype/noto", "google-noto-cjk", "google-noto-serif-cjk-fonts", "noto-cjk"];
+const FONT_FOLDERS: [&str; 7] = [
+    "opentype/noto",
+    "truetype/noto",
+    "google-noto",
+    "noto",
+    "google-noto-cjk",
+    "google-noto-serif-cjk-fonts",
+    "noto-cjk",
+];
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// So much of the typesetter's complaint is told.
 const COMPLAINT_CHARS_MAX: usize = 2000;
@@ -67,10 +82,13 @@ impl Printer {
             Some(folder) => files_in(&folder).map_err(failed(&folder))?,
             None => Vec::new(),
         };
-        for font in FONTS {
-            let mut places = FONT_FOLDERS.iter().map(|folder| Path::new("/usr/share/fonts").join(folder).join(font));
-            files.extend(places.find(|path| path.is_file()));
-        }
+        let installed = |font| {
+            FONT_FOLDERS
+                .iter()
+                .map(|folder| Path::new("/usr/share/fonts").join(folder).join(font))
+                .find(|path| path.is_file())
+        };
+        files.extend(FONTS.into_iter().filter_map(installed));
         let is_font = |path: &PathBuf| {
             path.extension()
                 .is_some_and(|ending| ["ttc", "ttf", "otf"].iter().any(|font| ending.eq_ignore_ascii_case(font)))
@@ -78,6 +96,7 @@ impl Printer {
         if !files.iter().any(is_font) {
             return Err(FormError::NoFont);
         }
+        files.extend(OTHER_FONTS.into_iter().filter_map(installed));
         Ok(Self { typst, files, patience: TIMEOUT })
     }
 

@@ -115,6 +115,15 @@ async fn data_is_printed_as_text_and_gives_the_same_bytes_again() {
 }
 
 #[tokio::test]
+async fn names_in_other_scripts_are_printed_in_their_letters() {
+    let form = full(Kind::HoldOrder, "ئابدۇللا ئەلى བཀྲ་ཤིས་ ᠪᠠᠲᠤ ꆈꌠ", 1).form(Kind::HoldOrder, &Values::new());
+    let pdf = Printer::find(None).unwrap().pdf(&form).await.unwrap();
+    let (fonts, text) = (poppler("pdffonts", &pdf, &[]), poppler("pdftotext", &pdf, &["-raw", "-"]));
+    assert!(["Arabic", "Tibetan", "Mongolian", "Yi"].iter().all(|script| fonts.contains(script)), "{fonts}");
+    assert!(!text.contains("U+"), "{text}");
+}
+
+#[tokio::test]
 async fn a_long_form_loses_no_text_and_heads_each_page() {
     let mut facts = full(Kind::MattersList, "甲", 100);
     facts.rows[50].insert("place".to_owned(), "长".repeat(1300));
