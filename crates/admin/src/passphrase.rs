@@ -7,6 +7,7 @@ use std::sync::OnceLock;
 use clap::Args;
 use rustix::termios::{LocalModes, OptionalActions, tcgetattr, tcsetattr};
 use strongroom_client::Failure;
+use strongroom_i18n::text_file;
 use strongroom_terminal::output::Output;
 use strongroom_types::{msg, with_causes};
 use zeroize::Zeroizing;
@@ -70,7 +71,7 @@ impl Passphrase {
 
     fn given(&self, output: Output, question: &str) -> Result<Zeroizing<String>, Failure> {
         let Some(path) = &self.passphrase_file else { return ask(output, question) };
-        let text = Zeroizing::new(std::fs::read_to_string(path).map_err(Failure::file("read", path))?);
+        let text = Zeroizing::new(text_file::read(path).map_err(Failure::file("read", path))?);
         Ok(Zeroizing::new(text.lines().next().unwrap_or_default().to_owned()))
     }
 }

@@ -8,7 +8,6 @@
 //! It takes no two people: a certificate alone opens nothing, and every node keeps the key that it is registered with
 //! (`docs/dev/design/identity.md`).
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
@@ -18,6 +17,7 @@ use strongroom_bootstrap::clock::{self, now};
 use strongroom_bootstrap::home::{HOME, Home, make_folder};
 use strongroom_bootstrap::letter::Letter;
 use strongroom_client::Failure;
+use strongroom_i18n::text_file;
 use strongroom_net::pki::{self, Authority, AuthorityKind, IssuedBy};
 use strongroom_terminal::session::Globals;
 use strongroom_types::rows::encode;
@@ -166,7 +166,7 @@ impl Present {
 }
 
 fn read(path: &Path) -> Result<String, Failure> {
-    fs::read_to_string(path).map_err(Failure::file("read", path))
+    text_file::read(path).map_err(Failure::file("read", path))
 }
 
 fn of_no_node(path: &Path) -> Failure {

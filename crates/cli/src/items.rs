@@ -1,11 +1,12 @@
 //! Items as many commands take them: one by one, or from a file with one id a line.
 
-use std::io::{self, BufRead as _, BufReader};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use strongroom_client::Failure;
-use strongroom_types::{ItemId, msg};
+use strongroom_i18n::text_file;
+use strongroom_types::{ItemId, limits, msg};
 
 /// Items of a command line.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
@@ -52,13 +53,13 @@ impl Items {
 
 /// The lines of a file that say something, with their numbers; `-` is standard input.
 pub(crate) fn lines(path: &Path) -> Result<Vec<(usize, String)>, Failure> {
-    let reader: Box<dyn io::Read> = if path.as_os_str() == "-" {
-        Box::new(io::stdin())
-    } else {
-        Box::new(std::fs::File::open(path).map_err(Failure::file("read", path))?)
-    };
-    let lines = BufReader::new(reader).lines().collect::<Result<Vec<_>, _>>().map_err(Failure::file("read", path))?;
-    let lines = lines.into_iter().map(|line| line.trim().to_owned()).zip(1..);
+    let max = limits::LIST_FILE_BYTES_MAX;
+    let text = if path == "-" { text_file::read_from(io::stdin(), max) } else { text_file::read_up_to(path, max) };
+    let text = text.map_err(Failure::file("read", path))?;
+    // A spreadsheet saves one column with quotes, or with the empty cells beside it.
+    let lines =
+        text.lines().map(|line| line.trim_matches(|letter: char| letter.is_whitespace() || "\",".contains(letter)));
+    let lines = lines.map(str::to_owned).zip(1..);
     Ok(lines.filter(|(line, _)| !line.is_empty()).map(|(line, number)| (number, line)).collect())
 }
 

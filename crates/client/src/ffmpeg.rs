@@ -127,8 +127,7 @@ impl<'a> Film<'a> {
 
         // One that is there may be of a run whose upload broke off.
         if !file.exists() || digest_of(reporter, &file)? != digest_of(reporter, draft.path())? {
-            let kept = draft.as_file().sync_all().and_then(|()| Ok(draft.persist_noclobber(&file)?));
-            kept.map_err(Failure::file("write", &file))?;
+            crate::file::put_new(draft, &file).map_err(Failure::file("write", &file))?;
         }
         let (original, remark) = (hex::encode(&self.item.item_id), if had_errors { " (with errors)" } else { "" });
         let tool = format!("ffmpeg {} {} -i {original} {output}{remark}", self.version, plan.input);

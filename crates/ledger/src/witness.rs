@@ -56,8 +56,8 @@ impl Objection {
             Self::Malformed => 400,
             Self::NotSigned => 403,
             Self::OtherLog => 404,
-            Self::OtherOldSize | Self::Shorter { .. } | Self::OtherRoot => 409,
-            Self::NotContinued { .. } => 422,
+            Self::OtherOldSize | Self::Shorter { .. } => 409,
+            Self::NotContinued { .. } | Self::OtherRoot => 422,
         }
     }
 }
@@ -87,11 +87,11 @@ pub fn decide(policy: &Policy, last: TreeHead, request: &[u8]) -> Result<SignedC
     if head.size < last.size {
         return Err(Objection::Shorter { size: head.size });
     }
-    if head.size == last.size && head != last {
-        return Err(Objection::OtherRoot);
-    }
     if proof.old_size != last.size {
         return Err(Objection::OtherOldSize);
+    }
+    if head.size == last.size && head != last {
+        return Err(Objection::OtherRoot);
     }
     proof.verify(last, head).map_err(|_| Objection::NotContinued { size: head.size })?;
     Ok(signed)

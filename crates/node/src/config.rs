@@ -11,6 +11,7 @@ use std::{
 };
 
 use serde::{Deserialize, Serialize};
+use strongroom_i18n::text_file;
 use strongroom_metastore::RaftTiming;
 use strongroom_net::tuning::NetTuning;
 use strongroom_shardstore::DiskConfig;
@@ -250,8 +251,7 @@ impl RawConfig {
     /// # Errors
     /// [`ConfigError`] where it cannot be read, or is not of this form.
     pub fn read(file: &Path) -> Result<Self, ConfigError> {
-        let text =
-            std::fs::read_to_string(file).map_err(|source| ConfigError::Read { file: file.to_owned(), source })?;
+        let text = text_file::read(file).map_err(|source| ConfigError::Read { file: file.to_owned(), source })?;
         toml::from_str(&text).map_err(|error| ConfigError::Syntax {
             file: file.to_owned(),
             detail: Message::prose(error.to_string().trim()),

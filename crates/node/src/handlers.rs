@@ -69,8 +69,10 @@ use crate::{edge::Edge, node::Node, unknown};
 
 /// Everything that the client port answers.
 pub(crate) fn routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::Result<Routes> {
-    let reflection =
-        tonic_reflection::server::Builder::configure().register_encoded_file_descriptor_set(DESCRIPTORS).build_v1()?;
+    let reflection = tonic_reflection::server::Builder::configure()
+        .register_encoded_file_descriptor_set(DESCRIPTORS)
+        .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
+        .build_v1()?;
     let router: Router = Routes::new(health)
         .add_service(reflection)
         .add_service(IngestServiceServer::new(edge.clone()))

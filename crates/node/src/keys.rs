@@ -8,6 +8,7 @@ use std::{
 use aws_lc_rs::signature::{Ed25519KeyPair, KeyPair};
 use strongroom_custody::base::clock::Reading;
 use strongroom_engine::{System, readings};
+use strongroom_i18n::text_file;
 use strongroom_ledger::VerifierKey;
 use strongroom_types::{NodeId, ToMessage};
 use zeroize::Zeroizing;
@@ -28,7 +29,7 @@ pub(crate) enum KeyFileError {
 /// Reads a file of 64 hexadecimal digits.
 pub(crate) fn read_secret(path: &Path) -> Result<Zeroizing<[u8; 32]>, KeyFileError> {
     let failed = |source| KeyFileError::Read { path: path.to_owned(), source };
-    let text = Zeroizing::new(std::fs::read_to_string(path).map_err(failed)?);
+    let text = Zeroizing::new(text_file::read(path).map_err(failed)?);
     let mode = std::fs::metadata(path).map_err(failed)?.permissions().mode();
     if mode & 0o077 != 0 {
         tracing::warn!(path = %path.display(), "others than its owner may read this secret: chmod 600");

@@ -19,6 +19,9 @@ use tokio::{net::TcpListener, sync::watch};
 
 use crate::ready::Ready;
 
+/// Each line has a name without its prefix, and what the metric means.
+const HELP: &str = include_str!("metrics.txt");
+
 /// Seconds, for durations of shard operations.
 const SECONDS: [f64; 10] = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1.0, 3.0, 10.0, 30.0];
 
@@ -30,9 +33,20 @@ pub(crate) fn install() -> Option<PrometheusHandle> {
             let builder = PrometheusBuilder::new()
                 .set_buckets_for_metric(Matcher::Suffix("_seconds".to_owned()), &SECONDS)
                 .ok()?;
-            builder.install_recorder().ok().inspect(|_| start_counters())
+            builder.install_recorder().ok().inspect(|_| {
+                describe();
+                start_counters();
+            })
         })
         .clone()
+}
+
+/// Gives each metric its HELP line.
+fn describe() {
+    for (name, help) in HELP.lines().filter_map(|line| line.split_once(' ')) {
+        // The exporter keeps descriptions by name alone, whatever the type.
+        metrics::describe_gauge!(format!("strongroom_{name}"), help);
+    }
 }
 
 /// Counters that alerts watch begin at 0: Prometheus sees no increase in one that first appears with its first event.
@@ -218,4 +232,16 @@ pub(crate) fn disk_removed(disk: strongroom_types::DiskId) {
     set("strongroom_disk_shards", 0.0);
     set("strongroom_scrub_age_seconds", 0.0);
     set("strongroom_disk_in_service", f64::NAN);
+}
+
+#[cfg(test)]
+mod tests {
+
+    #[test]
+    fn every_metric_has_its_help_and_no_other_has() {
+        let code = include_str!("metrics.rs").split("#[cfg(test)]").next().unwrap();
+        let named = code.split("\"strongroom_").skip(1).map(|rest| rest.split('"').next().unwrap());
+        let named: std::collections::BTreeSet<_> = named.filter(|name| *name != "{name}").collect();
+        assert_eq!(named, super::HELP.lines().map(|line| line.split(' ').next().unwrap()).collect());
+    }
 }

@@ -6,6 +6,7 @@ use std::path::Path;
 use anyhow::Context;
 use strongroom_custody::{self as custody, Actor, base::clock, organisation::certificates::NoteCertificate};
 use strongroom_engine::{Catalog, catalog::broken};
+use strongroom_i18n::text_file;
 use strongroom_net::pki::{self, Renewal};
 use strongroom_types::{
     NodeId, Reason, Refusal, UnixMillis, argument, msg,
@@ -25,7 +26,7 @@ pub(crate) struct Renewing {
 impl Renewing {
     pub(crate) fn open(clients: &Path, voter: Option<&Path>) -> anyhow::Result<Self> {
         let read = |path: &Path| {
-            std::fs::read(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())
+            text_file::read_pem(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())
         };
         let load = |path: &Path| {
             let pem = zeroize::Zeroizing::new(read(path)?);

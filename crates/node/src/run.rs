@@ -13,6 +13,7 @@ use futures::{
 };
 use strongroom_custody::organisation::restore::RestoreOrder;
 use strongroom_engine::{Catalog, Engine, Genesis, Shards, policies, rules};
+use strongroom_i18n::text_file;
 use strongroom_ledger::{CosignerKey, KeyName, LogKey, Policy, VerifierKey};
 use strongroom_metastore::{
     FormatError, Metastore, MetastoreConfig,
@@ -280,7 +281,7 @@ async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
     );
     let client_ca = TrustedAuthority::from_file(&config.tls.client_ca)?;
     let renewing = open_renewing(config)?;
-    let peers_pem = std::fs::read(&config.tls.peer_ca).context("could not read the authority of nodes")?;
+    let peers_pem = text_file::read_pem(&config.tls.peer_ca).context("could not read the authority of nodes")?;
     let keys = pki::keys_of_authorities;
     let fingerprint = genesis.trusted(keys(&renewing.clients_pem)?, keys(&peers_pem)?).fingerprint();
     let peer_ca = TrustedAuthority::from_file(&config.tls.peer_ca)?;
@@ -353,14 +354,16 @@ async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
 
 /// Reads a genesis file.
 pub(crate) fn read_genesis(path: &Path) -> anyhow::Result<Genesis> {
-    let bytes = std::fs::read(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())?;
+    let bytes =
+        text_file::read_bytes(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())?;
     Genesis::from_bytes(&bytes)
         .map_err(|error| anyhow::anyhow!(msg!("file-unusable-with-error", path = path.display(), error).into_error()))
 }
 
 /// Reads a node's registration.
 pub(crate) fn read_registration(path: &Path) -> anyhow::Result<Registration> {
-    let bytes = std::fs::read(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())?;
+    let bytes =
+        text_file::read_bytes(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())?;
     minicbor::decode(&bytes)
         .map_err(|error| anyhow::anyhow!("could not use {}: it is no registration: {error}", path.display()))
 }
@@ -469,7 +472,8 @@ pub(crate) fn read_restore_order(config: &Config) -> anyhow::Result<Option<Resto
     if !path.exists() {
         return Ok(None);
     }
-    let bytes = std::fs::read(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())?;
+    let bytes =
+        text_file::read_bytes(path).with_context(|| msg!("path-unreadable", path = path.display()).into_error())?;
     let order = minicbor::decode(&bytes);
     order
         .map(Some)

@@ -2,6 +2,7 @@
 
 use std::ffi::OsString;
 use std::io::Write as _;
+use std::sync::atomic::Ordering;
 
 use clap::error::ErrorKind;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
@@ -10,6 +11,7 @@ use strongroom_i18n::Lang;
 use strongroom_node::version;
 use strongroom_terminal::lookup;
 use strongroom_terminal::session::Globals;
+use strongroom_types::{Message, msg};
 
 use crate::{lang, pages};
 
@@ -48,8 +50,7 @@ impl Command {
 }
 
 /// The parsed arguments. A usage error ends the process here with exit code 2, help and version with 0.
-pub(crate) fn parse() -> Arguments {
-    let mut words: Vec<_> = std::env::args_os().collect();
+pub(crate) fn parse(mut words: Vec<OsString>) -> Arguments {
     let lang = Lang::of_words(&words, |name| std::env::var(name).ok());
     let parse = |words: &[OsString]| match lang {
         Lang::En => Arguments::try_parse_from(words),
@@ -78,8 +79,29 @@ pub(crate) fn parse() -> Arguments {
         error.exit();
     }
     // If stderr is closed, the message is lost.
-    let _ = std::io::stderr().lock().write_all(lang::usage_told(&error).as_bytes());
+    let _ = std::io::stderr().lock().write_all(strongroom_i18n::visible(&lang::usage_told(&error)).as_bytes());
     std::process::exit(error.exit_code())
+}
+
+/// The command line with the registered spelling of the name that it failed for. None where running it again could repeat a
+/// change or miss its standard input, or where the name stands twice and may be something else too.
+pub(crate) fn respelled(words: &[OsString], globals: &Globals, failure: &Failure) -> Option<Vec<OsString>> {
+    let (given, name) = failure.registered_spelling()?;
+    fn split(word: &str) -> (&str, &str) {
+        word.split_at(word.find('=').filter(|_| word.starts_with("--")).map_or(0, |at| at + 1))
+    }
+    let values: Vec<_> = words.iter().map(|word| split(word.to_str().unwrap_or_default())).collect();
+    let reads_a_stream = |value: &str| value == "-" || value.starts_with("/dev/");
+    let mut places = values.iter().enumerate().filter(|(_, (_, value))| *value == given);
+    let (at, (option, _)) = places.next().filter(|_| places.next().is_none())?;
+    if globals.has_succeeded.load(Ordering::Relaxed) || values.iter().any(|(_, value)| reads_a_stream(value)) {
+        return None;
+    }
+    let mut words = words.to_vec();
+    words[at] = format!("{option}{name}").into();
+    let output = globals.output();
+    output.talk(output.say(&msg!("name-taken-as-registered", given = Message::quoted(given), name)));
+    Some(words)
 }
 
 const HELP_UNASKED: ErrorKind = ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand;

@@ -21,9 +21,16 @@ fn main() -> ExitCode {
     forbid_core_dumps();
     abort_on_panic();
     strongroom_node::version::set_commit(env!("STRONGROOM_COMMIT"));
-    let Arguments { globals, command } = arguments::parse();
-    let globals = globals.or_own_context();
-    let done = command.run(&globals);
+    let mut words: Vec<_> = std::env::args_os().collect();
+    let (globals, done) = loop {
+        let Arguments { globals, command } = arguments::parse(words.clone());
+        let globals = globals.or_own_context();
+        let done = command.run(&globals);
+        match done.as_ref().err().and_then(|failure| arguments::respelled(&words, &globals, failure)) {
+            Some(again) => words = again,
+            None => break (globals, done),
+        }
+    };
     globals.tell_who_acted();
     globals.tell_of_trial();
     globals.remember_nodes();

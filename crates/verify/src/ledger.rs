@@ -1,9 +1,9 @@
 //! What `verify` checks of the ledger itself: a lone `.tlog-proof`, and that there is only one ledger.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use strongroom_client::Failure;
+use strongroom_i18n::text_file;
 use strongroom_ledger::{ConsistencyProof, Policy, TlogProof, VerifiedCheckpoint};
 use strongroom_package::fork::{self, ForkError};
 use strongroom_types::{RecordSeq, msg, with_causes};
@@ -66,7 +66,7 @@ pub(crate) fn needed(policy: Option<&str>) -> Result<Vec<Policy>, Failure> {
 }
 
 fn text(path: &Path) -> Result<String, Failure> {
-    fs::read_to_string(path).map_err(Failure::file("read", path))
+    text_file::read(path).map_err(Failure::file("read", path))
 }
 
 fn unproved(path: &Path, error: &dyn std::error::Error) -> Failure {

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use strongroom_client::Failure;
 use strongroom_client::report::Reporter;
+use strongroom_i18n::visible_line;
 use strongroom_package::check::{self, BagRecords, Fault, Faults, Folder, Given, Report};
 use strongroom_package::{FileDigests, bag};
 use strongroom_types::{Joint, Message, Sha256Digest, msg, with_causes};
@@ -45,8 +46,8 @@ pub(crate) fn check(
     );
 
     let failure = Failure::failed(Joint::Line.of(lines).map(&|part| match part {
-        Message::Text(text) | Message::Term(text) => Message::text(plain(&text)),
-        Message::Prose(text) => Message::prose(plain(&text)),
+        Message::Text(text) | Message::Term(text) => Message::text(visible_line(&text)),
+        Message::Prose(text) => Message::prose(visible_line(&text)),
         other => other,
     }));
     let advice = if own.zip(given.policy).is_some_and(|(own, policy)| own.to_string() == policy.to_string()) {
@@ -75,9 +76,4 @@ fn is_orphan(path: &str, fault: &Fault) -> bool {
     let is_needed =
         [bag::POLICY, bag::CHECKPOINT, bag::CONTENTS].contains(&path) || original_of(Path::new(path)).is_some();
     matches!(fault, Fault::Unlisted) && !is_needed
-}
-
-/// A stranger's text must not steer the terminal or turn the direction of writing.
-pub fn plain(text: &str) -> String {
-    text.replace(|c: char| c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}'), "\u{fffd}")
 }

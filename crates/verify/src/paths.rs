@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 use strongroom_client::report::Reporter;
 use strongroom_client::{Failure, ingest};
+use strongroom_i18n::text_file;
+use strongroom_i18n::visible_line;
 use strongroom_ledger::{PolicyFingerprint, VerifiedCheckpoint};
 use strongroom_package::certificate::Disposal;
 use strongroom_package::check::{BagRecords, Folder, Given, Report};
@@ -171,7 +173,7 @@ fn digits(typed: &str) -> String {
 }
 
 fn no_package(path: &Path) -> Failure {
-    Failure::failed(msg!("folder-not-package", path = package::plain(&path.display().to_string())))
+    Failure::failed(msg!("folder-not-package", path = visible_line(&path.display().to_string())))
 }
 
 fn is_archive(path: &Path) -> bool {
@@ -185,7 +187,7 @@ fn has_receipt(path: &Path, kept: Option<&Path>) -> Result<bool, Failure> {
 }
 
 fn read_authority(path: &Path) -> Result<Authority, Failure> {
-    let pem = fs::read(path).map_err(Failure::file("read", path))?;
+    let pem = text_file::read_pem(path).map_err(Failure::file("read", path))?;
     Authority::from_pem(&pem).map_err(|error| Failure::caused_by(path.to_message(), with_causes!(error)))
 }
 
@@ -267,7 +269,9 @@ fn kept_receipt(original: &Path, kept: &Path) -> Result<Option<PathBuf>, Failure
 }
 
 fn check_certificate(records: &impl Reader, path: &Path, policy: Option<&str>) -> Result<Found, Failure> {
-    let bytes = fs::read(path).map_err(Failure::file("read", path))?;
+    let bytes = text_file::read_up_to(path, strongroom_types::limits::LIST_FILE_BYTES_MAX)
+        .map(String::into_bytes)
+        .map_err(Failure::file("read", path))?;
     let name = path.display().to_string();
     let is_removal = serde_json::from_slice::<Value>(&bytes).is_ok_and(|form| form["format"] == Removal::FORMAT);
     if is_removal {
@@ -331,7 +335,7 @@ enum Digest {
 /// Lines as `sha256sum` and `b3sum` write them: digest, two spaces, name. Anybody can write a list, so it may only name files whose
 /// receipts were looked at.
 fn check_sums(list: &Path, with_receipts: &BTreeSet<PathBuf>, digest: Digest) -> Result<Found, Failure> {
-    let text = fs::read_to_string(list).map_err(Failure::file("read", list))?;
+    let text = text_file::read(list).map_err(Failure::file("read", list))?;
     let mut count = 0;
     for line in text.lines() {
         let (listed, name) = line.split_once("  ").ok_or_else(|| {
@@ -339,7 +343,7 @@ fn check_sums(list: &Path, with_receipts: &BTreeSet<PathBuf>, digest: Digest) ->
         })?;
         let path = list.parent().unwrap_or(list).join(name);
         if !with_receipts.contains(&path) || !path.is_file() {
-            let path = package::plain(&path.display().to_string());
+            let path = visible_line(&path.display().to_string());
             return Err(Failure::failed(msg!("listed-file-receipt-missing", path, list = list.display()))
                 .hint(msg!("hint-request-complete-package")));
         }

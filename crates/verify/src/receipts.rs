@@ -1,11 +1,12 @@
 //! Receipts, verified offline: by the ingest that got one, by `verify`, and by the demo.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use strongroom_client::{Context, Failure, ReceiptFacts, SealedAs};
 use strongroom_i18n::Lang;
+use strongroom_i18n::text_file;
 use strongroom_package::{Proof, ProofError, Provable, ReceiptVerdict, RecordFacts, Records, Trust, verify_receipt};
 use strongroom_types::{Message, msg, with_causes};
 
@@ -18,7 +19,7 @@ pub fn path_of(file: &Path) -> PathBuf {
 
 /// The text of a policy file.
 pub fn read_policy(path: &Path) -> Result<String, Failure> {
-    fs::read_to_string(path).map_err(Failure::file("read the policy", path))
+    text_file::read(path).map_err(Failure::file("read the policy", path))
 }
 
 /// The policy that the context names, if it names one.
@@ -63,7 +64,7 @@ pub fn verify_files(
     original: Option<&Path>,
     policy: Option<&str>,
 ) -> Result<ReceiptVerdict, Failure> {
-    let bytes = fs::read(receipt).map_err(Failure::file("read", receipt))?;
+    let bytes = text_file::read(receipt).map(String::into_bytes).map_err(Failure::file("read", receipt))?;
     let mut file = original.map(|path| File::open(path).map_err(Failure::file("read", path))).transpose()?;
     let file = file.as_mut().map(|file| -> &mut dyn Read { file });
     let shown = original.unwrap_or(receipt).display();

@@ -14,8 +14,10 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use sha2::{Digest as _, Sha256};
 use strongroom_client::Failure;
 use strongroom_client::report::Reporter;
+use strongroom_i18n::text_file;
 use strongroom_ledger::witness::{self, Objection, SIZE_TYPE};
 use strongroom_ledger::{CosignerKey, KeyName, Policy, SignedCheckpoint, TreeHead, VerifierKey};
 use strongroom_net::pki;
@@ -134,10 +136,8 @@ impl Folder {
             let mut folder = folder.lock().unwrap_or_else(PoisonError::into_inner);
             let answered = match asked {
                 Asked::Post("/add-checkpoint", request) => folder.add_checkpoint(&*reporter, request, clock.wall()),
-                Asked::Get("/checkpoint") => {
-                    folder.last().map(|last| Reply::text(if last.at.is_some() { 200 } else { 404 }, last.note))
-                }
-                Asked::Get(_) | Asked::Post(..) => Ok(Reply::text(404, "")),
+                Asked::Get(path) => folder.checkpoint_at(path),
+                Asked::Post(..) => Ok(Reply::text(404, "")),
             };
             answered.unwrap_or_else(|failure| {
                 reporter.note(&failure.told(reporter.lang()));
@@ -145,6 +145,14 @@ impl Folder {
             })
         };
         web::serve(listener, Arc::new(answer)).await;
+    }
+
+    /// The last checkpoint. Monitors ask for it under the SHA-256 of the log's origin.
+    fn checkpoint_at(&self, path: &str) -> Result<Reply, Failure> {
+        let origin = hex::encode(Sha256::digest(self.policy()?.origin().as_str()));
+        let last = self.last()?;
+        let is_there = last.at.is_some() && (path == "/checkpoint" || path == format!("/{origin}/checkpoint"));
+        Ok(if is_there { Reply::text(200, last.note) } else { Reply::text(404, "") })
     }
 
     /// Answers `add-checkpoint`. The files are read each time, so that memory never differs from them after a write has failed.
@@ -180,7 +188,7 @@ impl Folder {
 }
 
 pub fn read_policy(file: &Path) -> Result<Policy, Failure> {
-    let text = fs::read_to_string(file).map_err(Failure::file("read", file))?;
+    let text = text_file::read(file).map_err(Failure::file("read", file))?;
     Policy::parse_canonical(&text)
         .map_err(|error| Failure::caused_by(msg!("path-unreadable", path = file.display()), with_causes!(error)))
 }

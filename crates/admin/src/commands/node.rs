@@ -18,6 +18,7 @@ use strongroom_client::Failure;
 use strongroom_custody::organisation::restore::{RestoreOrder, RestorePlan};
 use strongroom_engine::Genesis;
 use strongroom_engine::restore::log_seed;
+use strongroom_i18n::text_file;
 use strongroom_net::pki;
 use strongroom_node::Config;
 use strongroom_node::check::Checked;
@@ -405,7 +406,7 @@ fn release_disks(config: &Config, plan: &RestorePlan, standing: Standing, set_as
 
 fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Result<(), Failure> {
     let config = home.load()?;
-    let genesis = std::fs::read(&config.genesis).map_err(Failure::file("read", &config.genesis))?;
+    let genesis = text_file::read_bytes(&config.genesis).map_err(Failure::file("read", &config.genesis))?;
     let genesis = Genesis::from_bytes(&genesis).map_err(Failure::failed)?;
     let file = RestoreFile::read(path)?;
     let (plan, node) = (&file.order.plan, config.node);

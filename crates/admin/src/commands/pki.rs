@@ -12,6 +12,7 @@ use strongroom_bootstrap::welcome::{self, Welcome};
 use strongroom_client::Failure;
 use strongroom_client::file_name::check_name;
 use strongroom_engine::Genesis;
+use strongroom_i18n::text_file;
 use strongroom_net::pki::{
     self, Authority, AuthorityKind, CertificateFacts, CertificateUse, Issued, IssuedBy, Renewal, SERVER_DAYS, Validity,
 };
@@ -212,7 +213,7 @@ impl Pki {
                 output.thing(&json, &["address", "file"])
             }
             Self::Inspect { file } => {
-                let bytes = std::fs::read(&file).map_err(Failure::file("read", &file))?;
+                let bytes = text_file::read_pem(&file).map_err(Failure::file("read", &file))?;
                 show(globals, &file, &pki::inspect(&bytes)?)
             }
             Self::Sign { request, authorities, to, life, compared, passphrase } => {
@@ -258,7 +259,7 @@ struct Asked {
 }
 
 fn asked(globals: &Globals, request: &Path, compared: &Compared) -> Result<Asked, Failure> {
-    let pem = std::fs::read(request).map_err(Failure::file("read", request))?;
+    let pem = text_file::read_pem(request).map_err(Failure::file("read", request))?;
     let asked = pki::asked(&pem)?;
     let stem = || request.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     let name = asked.name.unwrap_or_else(stem);
@@ -278,10 +279,10 @@ fn welcome(globals: &Globals, authorities: &Path, to: &Path, name: &str, certifi
         output.talk(output.say(&msg!("welcome-needs-bootstrap-context")));
         return Ok(());
     }
-    let genesis = std::fs::read(&path).map_err(Failure::file("read", &path))?;
+    let genesis = text_file::read_bytes(&path).map_err(Failure::file("read", &path))?;
     let genesis = Genesis::from_bytes(&genesis).map_err(Failure::failed)?;
     let peers = authorities.join(format!("{}.pem", file_stem(AuthorityKind::Peer)));
-    let peers = std::fs::read_to_string(&peers).map_err(Failure::file("read", &peers))?;
+    let peers = text_file::read(&peers).map_err(Failure::file("read", &peers))?;
     let place = welcome::Cluster::of(&globals.context()?, &genesis, &peers)?;
     output.talk(output.lang.pair(output.lang.word("cluster fingerprint"), place.fingerprint()?));
     let welcome = Welcome { name: name.to_owned(), certificate: certificate.to_owned(), place };
@@ -294,7 +295,7 @@ fn renew(
     life: Life,
     authority: impl FnOnce(AuthorityKind) -> Result<Authority, Failure>,
 ) -> Result<(), Failure> {
-    let pem = std::fs::read_to_string(file).map_err(Failure::file("read", file))?;
+    let pem = text_file::read(file).map_err(Failure::file("read", file))?;
     let facts = pki::inspect(pem.as_bytes())?;
     let kind = match facts.issuer {
         IssuedBy::Authority { kind, .. } => kind,

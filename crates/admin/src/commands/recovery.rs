@@ -9,6 +9,7 @@ use strongroom_bootstrap::shares::key_of;
 use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_engine::Genesis;
+use strongroom_i18n::text_file;
 use strongroom_terminal::session::Globals;
 use strongroom_types::msg;
 use zeroize::Zeroizing;
@@ -87,7 +88,7 @@ impl Recovery {
 
 /// Refuses the key of another cluster.
 fn belongs(key: &KeyEncryptionKey, path: &Path) -> Result<(), Failure> {
-    let genesis = std::fs::read(path).map_err(Failure::file("read", path))?;
+    let genesis = text_file::read_bytes(path).map_err(Failure::file("read", path))?;
     let genesis = Genesis::from_bytes(&genesis).map_err(Failure::failed)?;
     let expected = genesis.kek().ok_or_else(|| Failure::failed(msg!("genesis-names-no-key", path = path.display())))?;
     if key.id() == expected {
@@ -102,7 +103,7 @@ fn write(key: &KeyEncryptionKey, to: &Path) -> Result<(), Failure> {
     let mut draft = tempfile::NamedTempFile::new_in(folder).map_err(Failure::file("write", to))?;
     let mut text = Zeroizing::new(hex::encode(key.expose()));
     text.push('\n');
-    draft.write_all(text.as_bytes()).and_then(|()| draft.as_file().sync_all()).map_err(Failure::file("write", to))?;
-    let written = draft.persist_noclobber(to).map_err(|error| Failure::file("write", to)(error.error));
-    written.map(|_| ()).map_err(|failure| failure.hint(msg!("hint-name-another-key-file")))
+    draft.write_all(text.as_bytes()).map_err(Failure::file("write", to))?;
+    let written = strongroom_client::file::put_new(draft, to).map_err(Failure::file("write", to));
+    written.map_err(|failure| failure.hint(msg!("hint-name-another-key-file")))
 }

@@ -303,7 +303,8 @@ async fn bind(globals: &Globals, client: &Client, case: &CaseId, items: Vec<Item
     let mut records = Vec::new();
     for part in items.chunks(limits::BATCH_ITEMS_MAX) {
         let request = BindCaseRequest { case_id: case.to_string(), item_ids: ids(part), ..Default::default() };
-        records.push(client.ask(request).await?.record_seq);
+        let partly = |error| Failure::from(error).after(records.len() * limits::BATCH_ITEMS_MAX, items.len());
+        records.push(client.ask(request).await.map_err(partly)?.record_seq);
         bar.inc(part.len() as u64);
     }
     bar.finish_and_clear();

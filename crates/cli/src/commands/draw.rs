@@ -1,6 +1,5 @@
 //! `strongroom draw`: samples for spot checks, which nobody can steer and anybody can draw again.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
@@ -11,6 +10,7 @@ use strongroom_client::{Client, Failure};
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_i18n::json;
 use strongroom_i18n::table::Page;
+use strongroom_i18n::text_file;
 use strongroom_package::{DrawVerdict, Trust};
 use strongroom_proto::inspection::{
     DrawQuery, FetchDrawProofRequest, ListDrawsRequest, PreviewDrawRequest, RecordDrawRequest, ShowDrawRequest,
@@ -206,9 +206,13 @@ async fn verify(globals: &Globals, what: Verified, policy: Option<&Path>) -> Res
     };
     let (name, bytes) = match what {
         Verified::Draw(draw) => (draw.to_string(), fetch_proof(&globals.client(Usual::Inspector)?, draw).await?),
-        Verified::File(path) => {
-            (path.display().to_string(), fs::read(&path).map_err(Failure::file("read", &path))?.into())
-        }
+        Verified::File(path) => (
+            path.display().to_string(),
+            text_file::read_up_to(&path, strongroom_types::limits::LIST_FILE_BYTES_MAX)
+                .map(String::into_bytes)
+                .map_err(Failure::file("read", &path))?
+                .into(),
+        ),
     };
     let (verdict, trust) =
         receipts::verify_proof::<strongroom_package::draw::Draw>(&CustodyRecords, &name, &bytes, policy.as_deref())?;

@@ -175,8 +175,7 @@ fn write(output: Output, folder: &Path, files: &[(String, Vec<u8>)]) -> Result<(
     for (path, bytes) in files.iter().filter(|(path, _)| !path.exists()) {
         let written = tempfile::NamedTempFile::new_in(folder).and_then(|mut file| {
             file.write_all(bytes)?;
-            file.as_file().sync_all()?;
-            Ok(file.persist_noclobber(path)?)
+            strongroom_client::file::put_new(file, path)
         });
         written.map_err(Failure::file("write", path))?;
     }

@@ -165,7 +165,8 @@ impl Place {
         let scopes = self.covers.scopes()?;
         let bar = globals.output().counter("hold", scopes.len() as u64);
         let (mut placed, mut counts) = (None, Counts::default());
-        for scope in scopes {
+        let total = scopes.iter().map(|scope| scope.item_ids.len()).sum();
+        for (index, scope) in scopes.into_iter().enumerate() {
             let request = PlaceHoldRequest {
                 hold_id: self.hold.to_string(),
                 authority: self.authority.clone(),
@@ -174,12 +175,14 @@ impl Place {
                 scope: Some(scope),
                 ..Default::default()
             };
-            let answer = client.ask(request).await?;
+            let partly = |error| Failure::from(error).after(index * limits::BATCH_ITEMS_MAX, total);
+            let answer = client.ask(request).await.map_err(partly)?;
             add(&mut counts, &answer.counts.unwrap_or_default());
             placed = answer.hold;
             bar.inc(1);
         }
         bar.finish_and_clear();
+        warn_if_empty(globals, &counts);
         let (mut hold, counts) = (json::of(&placed.unwrap_or_default()), json::of(&counts));
         hold["counts"] = counts.clone();
         globals.output().show(&hold, |page| {
@@ -189,12 +192,19 @@ impl Place {
     }
 }
 
+fn warn_if_empty(globals: &Globals, counts: &Counts) {
+    if counts.matched == 0 && !counts.at_least {
+        globals.output().talk(globals.output().say(&msg!("hold-matches-nothing")));
+    }
+}
+
 async fn preview(globals: &Globals, client: &Client, covers: Covers) -> Result<(), Failure> {
     let mut counts = Counts::default();
     for scope in covers.scopes()? {
         let answer = client.ask(PreviewHoldRequest { scope: Some(scope) }).await?;
         add(&mut counts, &answer.counts.unwrap_or_default());
     }
+    warn_if_empty(globals, &counts);
     globals.output().thing(&json::of(&counts), &COUNTS)
 }
 

@@ -20,6 +20,7 @@ use strongroom_client::{
     file_name,
 };
 use strongroom_engine::receipt::CustodyRecords;
+use strongroom_i18n::text_file;
 use strongroom_i18n::units::short_size;
 use strongroom_media::{Described, Typed};
 use strongroom_terminal::output::Output;
@@ -115,7 +116,7 @@ impl Ingest {
         let mut beside = file.as_os_str().to_owned();
         beside.push(ending);
         let beside = PathBuf::from(beside);
-        let value = std::fs::read(&beside).map_err(Failure::file("read", &beside))?;
+        let value = text_file::read_bytes(&beside).map_err(Failure::file("read", &beside))?;
         Ok(Some((scheme.clone(), value.into())))
     }
 }

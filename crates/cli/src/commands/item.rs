@@ -312,19 +312,24 @@ async fn label(
     if labels.is_empty() || items.len() + activity.iter().len() != 1 {
         return Err(Failure::usage(msg!("label-needs-target-and-value")).hint(msg!("hint-item-label-syntax")));
     }
-    let mut done = Vec::new();
+    let (mut done, total) = (Vec::new(), labels.len());
     for (name, value) in labels {
+        let partly = |error| Failure::from(error).after(done.len(), total);
         let mut json = json!({ "label": name, "value": value });
         let record = match (items.first(), &activity) {
             (Some(item), _) => {
                 json["item"] = item.to_string().into();
                 let request = LabelItemRequest { item_id: (*item).into(), name, value, ..Default::default() };
-                client.ask(request).await?.record_seq
+                client.ask(request).await.map_err(partly)?.record_seq
             }
             (None, activity) => {
                 let activity_id = or_empty(activity.as_ref());
                 json["activity"] = activity_id.as_str().into();
-                client.ask(LabelActivityRequest { activity_id, name, value, ..Default::default() }).await?.record_seq
+                client
+                    .ask(LabelActivityRequest { activity_id, name, value, ..Default::default() })
+                    .await
+                    .map_err(partly)?
+                    .record_seq
             }
         };
         json["record"] = record.into();

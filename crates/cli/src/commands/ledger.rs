@@ -10,6 +10,7 @@ use clap::Subcommand;
 use serde_json::json;
 use strongroom_client::Failure;
 use strongroom_i18n::json;
+use strongroom_i18n::text_file;
 use strongroom_ledger::SignedCheckpoint;
 use strongroom_proto::ledger::{FetchPolicyRequest, LedgerRecord, ListRecordsRequest, ProveConsistencyRequest};
 use strongroom_terminal::session::{Globals, Usual};
@@ -115,7 +116,7 @@ async fn checkpoint(
     let head = verified.head();
     let mut since_size = None;
     if let Some(path) = since {
-        let older = std::fs::read(path).map_err(Failure::file("read", path))?;
+        let older = text_file::read(path).map(String::into_bytes).map_err(Failure::file("read", path))?;
         let older = SignedCheckpoint::parse_canonical(&older)
             .map_err(|error| Failure::caused_by(msg!("path-unreadable", path = path.display()), with_causes!(error)))?;
         // Former voters or keys may have signed it. If the ledger begins with it, today's signatures vouch for it too.

@@ -143,11 +143,14 @@ async fn write_off(
         globals.output().talk(globals.output().say(&msg!("write-off-covers-held", count = held)));
     }
     let (second, first): (Vec<_>, Vec<_>) = losses.iter().partition(|loss| !loss.signatures.is_empty());
-    let mut records = Vec::new();
+    let (mut records, mut done) = (Vec::new(), 0);
     for batch in [&second, &first].into_iter().flat_map(|losses| losses.chunks(limits::PAGE_ROWS_MAX)) {
         let item_ids = batch.iter().map(|loss| loss.item_id.clone()).collect();
         let request = WriteOffLossesRequest { item_ids, reason: reason.to_owned(), ..Default::default() };
-        records.push(client.decide(request).await?.record_seq);
+        records.push(
+            client.decide(request).await.map_err(|error| Failure::from(error).after(done, losses.len()))?.record_seq,
+        );
+        done += batch.len();
     }
     let json = json!({ "items": items, "written_off": second.len(), "waiting": first.len(), "records": records });
     globals.output().show(&json, |page| {

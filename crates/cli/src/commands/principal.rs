@@ -6,6 +6,7 @@ use bytes::Bytes;
 use clap::Subcommand;
 use strongroom_client::{Client, Context, Failure, IdentityFiles};
 use strongroom_i18n::json;
+use strongroom_i18n::text_file;
 use strongroom_proto::admin::{
     ListPrincipalsRequest, RegisterPrincipalRequest, RevokePrincipalRequest, RotatePrincipalRequest,
 };
@@ -233,5 +234,5 @@ fn can_act_here(globals: &Globals, person: &PrincipalId, certificate: &Path) -> 
 }
 
 fn read_certificate(path: &Path) -> Result<Bytes, Failure> {
-    std::fs::read(path).map(Bytes::from).map_err(Failure::file("read the certificate", path))
+    text_file::read_pem(path).map(Bytes::from).map_err(Failure::file("read the certificate", path))
 }

@@ -10,9 +10,10 @@ use strongroom_proto::activity::{
     AcknowledgeNoticeRequest, Interruption, ListExemptionsRequest, ListInterruptionsRequest, ListNoticesRequest, Notice,
 };
 use strongroom_proto::catalog::Prompt;
+use strongroom_proto::search::ListLookAlikesRequest;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, or_empty};
-use strongroom_types::UnitId;
+use strongroom_types::{UnitId, msg};
 
 /// Registers.
 #[derive(Debug, Subcommand)]
@@ -33,6 +34,8 @@ pub(crate) enum Register {
         #[arg(long)]
         all: bool,
     },
+    /// Lists registered names that look the same, such as two spellings of one case number
+    LookAlikes,
     /// Acknowledges a notice, as the unit's head
     Acknowledge {
         /// Unit of the notice
@@ -58,13 +61,15 @@ pub(crate) struct List {
 
 impl Register {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        if let Self::Uses(uses) = self {
-            return uses.run(globals).await;
+        match self {
+            Self::Uses(uses) => return uses.run(globals).await,
+            Self::LookAlikes => return look_alikes(globals).await,
+            Self::Interruptions(_) | Self::Exemptions(_) | Self::Notices { .. } | Self::Acknowledge { .. } => {}
         }
         let client = globals.client(Usual::UnitHead)?;
         let cause = globals.output().lang.pick("cause", "cause=cause_zh");
         match self {
-            Self::Uses(_) => unreachable!("they were listed above"),
+            Self::Uses(_) | Self::LookAlikes => unreachable!("they were listed above"),
             Self::Interruptions(List { unit, limit }) => {
                 let request = ListInterruptionsRequest { unit_id: or_empty(unit), ..Default::default() };
                 let columns = [
@@ -143,4 +148,16 @@ fn told(notice: &Notice) -> Value {
     told["circumstances"] = each(|prompt| &prompt.words).into();
     told["rules"] = each(|prompt| &prompt.rule).into();
     told
+}
+
+async fn look_alikes(globals: &Globals) -> Result<(), Failure> {
+    let (listed, output) = (globals.client(Usual::Legal)?.ask(ListLookAlikesRequest {}).await?, globals.output());
+    output.things(&listed.groups.iter().map(json::of).collect::<Vec<_>>(), &["register=kind", "spellings=names"])?;
+    if !listed.groups.is_empty() {
+        output.talk(output.say(&msg!("hint-merge-look-alikes")));
+    }
+    if !listed.complete {
+        output.talk(output.say(&msg!("look-alikes-incomplete")));
+    }
+    Ok(())
 }

@@ -11,6 +11,7 @@ use strongroom_client::{Client, CopyOutProgress, Failure};
 use strongroom_custody::disposal::removal::statement::{Statement, is_signed};
 use strongroom_i18n::json;
 use strongroom_i18n::table::Page;
+use strongroom_i18n::text_file;
 use strongroom_net::pki::{self, StatementKey};
 use strongroom_package::FileDigests;
 use strongroom_proto::secret::{
@@ -257,7 +258,7 @@ impl Secret {
             }
             Self::HandOver { removal, to } => return hand_over(globals, &client, removal, &to).await,
             Self::FileSignature { removal, signature } => {
-                let signature = fs::read(&signature).map_err(Failure::file("read", &signature))?.into();
+                let signature = text_file::read_bytes(&signature).map_err(Failure::file("read", &signature))?.into();
                 let removal_id = removal.to_string();
                 client.ask(FileSignatureRequest { removal_id, signature, ..Default::default() }).await?.removal
             }
@@ -341,7 +342,7 @@ impl SealDevice {
 impl Propose {
     async fn run(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
         let output = globals.output();
-        let pem = fs::read(&self.receiver_key).map_err(Failure::file("read", &self.receiver_key))?;
+        let pem = text_file::read_pem(&self.receiver_key).map_err(Failure::file("read", &self.receiver_key))?;
         let receiver_key = Bytes::copy_from_slice(&pki::statement_key_of(&pem)?);
         let item_ids = ids(&self.items);
         if self.dry_run {
@@ -400,7 +401,7 @@ fn draw_key(globals: &Globals, name: &str, to: &Path) -> Result<(), Failure> {
 fn sign(globals: &Globals, carrier: &Path, key: &Path, to: &Path) -> Result<(), Failure> {
     let output = globals.output();
     let path = statement_in(carrier)?;
-    let text = fs::read(&path).map_err(Failure::file("read", &path))?;
+    let text = text_file::read(&path).map(String::into_bytes).map_err(Failure::file("read", &path))?;
     let statement = Statement::parse_canonical(&text)
         .map_err(|error| Failure::caused_by(msg!("path-unreadable", path = path.display()), with_causes!(error)))?;
     let mut files = Vec::new();
@@ -424,7 +425,7 @@ fn sign(globals: &Globals, carrier: &Path, key: &Path, to: &Path) -> Result<(), 
         };
         found.push((one, path));
     }
-    let pem = fs::read_to_string(key).map_err(Failure::file("read", key))?;
+    let pem = text_file::read(key).map_err(Failure::file("read", key))?;
     let key = StatementKey::load(&pem)?;
     let signature = key.sign(&text)?;
     if !is_signed(&key.public()?, &text, &signature) {

@@ -1,10 +1,10 @@
 //! `strongroom stamp`: an authority signs when a package existed. It is sent the package's digest and nothing else.
 
-use std::fs;
 use std::path::PathBuf;
 
 use clap::Args;
 use strongroom_client::Failure;
+use strongroom_i18n::text_file;
 use strongroom_terminal::session::Globals;
 use strongroom_types::msg;
 
@@ -26,7 +26,8 @@ pub(crate) struct StampPackage {
 
 impl StampPackage {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let pem = fs::read(&self.authority_certificate).map_err(Failure::file("read", &self.authority_certificate))?;
+        let pem = text_file::read_pem(&self.authority_certificate)
+            .map_err(Failure::file("read", &self.authority_certificate))?;
         let stamp = strongroom_export::stamp(&self.package, &self.authority, &pem).await?;
         globals.output().show(&stamp_json(&stamp), |page| {
             page.tell(msg!("timestamp-issued-by", time = stamp.time, signer = stamp.signer))

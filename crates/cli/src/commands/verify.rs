@@ -12,11 +12,11 @@ use strongroom_client::Failure;
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_i18n::table::Page;
 use strongroom_i18n::units::size;
+use strongroom_i18n::visible_line;
 use strongroom_package::{CertificateVerdict, ReceiptVerdict, RemovalVerdict, Trust};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::Globals;
 use strongroom_types::{ItemDigest, ItemId, Joint, Message, PrincipalId, RecordSeq, Sha256Digest, UnixMillis, msg};
-use strongroom_verify::package::plain;
 use strongroom_verify::paths::{Certified, Checked, Found, Verification};
 use strongroom_verify::receipts;
 
@@ -119,7 +119,7 @@ impl Verify {
 }
 
 fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
-    let (path, lang) = (plain(&checked.path.display().to_string()), output.lang);
+    let (path, lang) = (visible_line(&checked.path.display().to_string()), output.lang);
     match &checked.outcome {
         Ok(Found::Receipt(verdict)) if !whole => {
             let trust = match verdict.trust {

@@ -15,6 +15,8 @@ use strongroom_types::CHINA;
 
 /// Longest name in characters.
 const NAME_CHARS_MAX: usize = 60;
+/// genisoimage tells names apart by their first 103 bytes.
+const DISC_NAME_BYTES: usize = 100;
 const DEVICE_CHARS_MAX: usize = 20;
 /// A dot and up to eight letters or digits count as an extension.
 const EXTENSION_CHARS_MAX: usize = 9;
@@ -35,10 +37,18 @@ pub fn plan(items: &[GrantedItem]) -> Vec<String> {
 }
 
 /// The names of [`plan`] as a package has them. BagIt and `sha256sum` read `%` differently, so `~` stands for it; and
-/// accents are composed, so that a manifest fits on every file system.
+/// accents are composed, so that a manifest fits on every file system. A number comes before a name that a disc could not
+/// tell from an earlier one.
 #[must_use]
 pub fn plan_for_package(items: &[GrantedItem]) -> Vec<String> {
-    plan(items).iter().map(|name| ComposingNormalizer::new_nfc().normalize(name.trim_end()).replace('%', "~")).collect()
+    let mut beginnings = HashSet::new();
+    let apart = |name: &String| {
+        let name = ComposingNormalizer::new_nfc().normalize(name.trim_end()).replace('%', "~");
+        let mut numbered = [name.clone()].into_iter().chain((2..).map(|number| format!("({number}){name}")));
+        let beginning = |name: &str| name.bytes().take(DISC_NAME_BYTES).collect::<Vec<_>>().to_ascii_lowercase();
+        numbered.find(|name| beginnings.insert(beginning(name))).expect("there are more numbers than names")
+    };
+    plan(items).iter().map(apart).collect()
 }
 
 /// What a name takes up, with the files beside it.

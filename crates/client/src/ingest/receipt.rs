@@ -6,6 +6,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use strongroom_i18n::text_file;
 use strongroom_types::{ItemDigest, ItemId};
 
 use super::station::Station;
@@ -65,7 +66,11 @@ impl Places {
     pub(super) fn find_beside(&self) -> Option<(PathBuf, Vec<u8>)> {
         let path = file::beside(&self.original, ENDING);
         // If it cannot be read, it is no receipt: it may be a folder of that name, or the name may be too long.
-        let there = if self.on_card { fs::read(&path).ok() } else { file::read_durable(&path).unwrap_or_default() };
+        let there = if self.on_card {
+            text_file::read_bytes(&path).ok()
+        } else {
+            file::read_durable(&path).unwrap_or_default()
+        };
         there.map(|receipt| (path, receipt))
     }
 

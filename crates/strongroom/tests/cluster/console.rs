@@ -7,6 +7,7 @@ pub(crate) mod visitor;
 pub(crate) mod world;
 
 mod finding;
+mod firefox;
 mod footage;
 mod frame;
 mod identity;

@@ -22,6 +22,7 @@ mod faults;
 mod founding;
 mod growing;
 mod guide;
+mod input;
 mod interface;
 mod keys;
 mod language;

@@ -13,6 +13,7 @@ use strongroom_client::{Client, Failure};
 use strongroom_engine::node_request::Hosts;
 use strongroom_engine::{Genesis, NodeRequest};
 use strongroom_i18n::json;
+use strongroom_i18n::text_file;
 use strongroom_net::pki::AuthorityKind;
 use strongroom_proto::cluster::{ListAdmissionsRequest, ProposeNodeRequest, WithdrawNodeRequest};
 use strongroom_terminal::session::Globals;
@@ -108,7 +109,7 @@ impl Admission {
         let output = globals.output();
         let asked = read_request(&request)?;
         let path = from.join("genesis.cbor");
-        let genesis = std::fs::read(&path).map_err(Failure::file("read", &path))?;
+        let genesis = text_file::read_bytes(&path).map_err(Failure::file("read", &path))?;
         let genesis = Genesis::from_bytes(&genesis).map_err(Failure::failed)?;
         // The same disks are the same machine, with new keys.
         if genesis.nodes.iter().any(|first| first.id == node && first.disks != asked.disks) {

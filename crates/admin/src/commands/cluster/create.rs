@@ -17,6 +17,7 @@ use strongroom_client::Failure;
 use strongroom_custody::organisation::register::RegisterPrincipal;
 use strongroom_custody::registers::signature;
 use strongroom_engine::{NodeRequest, System};
+use strongroom_i18n::text_file;
 use strongroom_net::pki::{self, Authority, CertificateUse};
 use strongroom_profile::Profile;
 use strongroom_terminal::output::Output;
@@ -179,7 +180,7 @@ impl Person {
 
 /// Somebody's request; one without a name is called after its file.
 fn read_person(file: &Path, role: Role) -> Result<Person, Failure> {
-    let pem = std::fs::read(file).map_err(Failure::file("read", file))?;
+    let pem = text_file::read_pem(file).map_err(Failure::file("read", file))?;
     let asked = pki::asked(&pem).map_err(|error| {
         Failure::caused_by(msg!("file-unusable", path = file.display()), with_causes!(error))
             .hint(msg!("hint-each-creates-own-identity"))

@@ -7,6 +7,7 @@ use clap::Subcommand;
 use serde_json::json;
 use strongroom_client::Failure;
 use strongroom_i18n::json;
+use strongroom_i18n::text_file;
 use strongroom_proto::ledger::{
     ListTimeStampsRequest, ListWitnessesRequest, SetTimeAuthorityRequest, SetWitnessRequest,
 };
@@ -108,7 +109,7 @@ impl TimeAuthority {
             Self::Show { limit, to } => return show_stamps(globals, limit, to.as_deref()).await,
             Self::Remove { reason } => SetTimeAuthorityRequest { reason, ..Default::default() },
             Self::Set { address, certificate, reason } => {
-                let certificate = fs::read_to_string(&certificate).map_err(Failure::file("read", &certificate))?;
+                let certificate = text_file::read(&certificate).map_err(Failure::file("read", &certificate))?;
                 SetTimeAuthorityRequest { address, certificate, reason, ..Default::default() }
             }
         };

@@ -7,6 +7,7 @@ use clap::Args;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use strongroom_client::{Client, Failure};
+use strongroom_i18n::text_file;
 use strongroom_node::config::ByteSize;
 use strongroom_proto::cluster::{
     ApplyPlanRequest, NodeStatus, PlanMachineRequest, PlannedChange, PlannedClass, PlannedNodes,
@@ -108,7 +109,7 @@ impl Plan {
 
 /// Carries out a plan.
 pub(crate) async fn apply(globals: &Globals, client: &Client, file: &Path, reason: String) -> Result<(), Failure> {
-    let text = fs::read_to_string(file).map_err(Failure::file("read", file))?;
+    let text = text_file::read(file).map_err(Failure::file("read", file))?;
     let plan: PlanFile = toml::from_str(&text)
         .map_err(|error| Failure::failed(msg!("plan-file-invalid", path = file.display(), error)))?;
     if plan.cluster != client.cluster().to_string() {

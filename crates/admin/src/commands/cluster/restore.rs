@@ -13,6 +13,7 @@ use strongroom_client::Failure;
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::base::context::Signature;
 use strongroom_i18n::signing;
+use strongroom_i18n::text_file;
 use strongroom_net::pki::OwnKey;
 use strongroom_net::sealed::{self, ReceiverKey};
 use strongroom_net::tls::CertificateFiles;
@@ -81,7 +82,11 @@ impl Plan {
     fn run(self, globals: &Globals) -> Result<(), Failure> {
         let home = Home::at(&self.home);
         let config = home.load()?;
-        let read = |path: &PathBuf| std::fs::read(path).map_err(Failure::file("read", path));
+        let read = |path: &PathBuf| {
+            text_file::read_up_to(path, strongroom_types::limits::LIST_FILE_BYTES_MAX)
+                .map(String::into_bytes)
+                .map_err(Failure::file("read", path))
+        };
         let named = |path: &PathBuf| Ok((path.display().to_string(), read(path)?));
         let key = hex::encode(clock::system()?.draw::<16>());
         let receiver = home.receiver_key()?;
@@ -170,7 +175,7 @@ fn sign(globals: &Globals, path: &Path) -> Result<(), Failure> {
         output.talk(output.lang.say(&sentence));
     }
     globals.agree(&output.say(&msg!("confirm-restore-decision")))?;
-    let pem = Zeroizing::new(std::fs::read_to_string(&identity.key).map_err(Failure::file("read", &identity.key))?);
+    let pem = Zeroizing::new(text_file::read(&identity.key).map_err(Failure::file("read", &identity.key))?);
     let files = CertificateFiles::open(&identity.certificate, &identity.key)
         .map_err(|error| Failure::caused_by(msg!("restore-signer-certificate-unusable"), with_causes!(error)))?;
     let value = files

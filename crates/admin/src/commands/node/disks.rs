@@ -10,6 +10,7 @@ use serde_json::json;
 use strongroom_bootstrap::clock;
 use strongroom_client::Failure;
 use strongroom_engine::Genesis;
+use strongroom_i18n::text_file;
 use strongroom_node::config::RawDisk;
 use strongroom_node::{Config, RawConfig};
 use strongroom_shardstore::ExpectedMarker;
@@ -26,7 +27,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) fn add(globals: &Globals, folder: &Path, file: &Path, from: Option<NodeId>) -> Result<(), Failure> {
     let (mut raw, config) = load(file)?;
-    let genesis = fs::read(&config.genesis).map_err(Failure::file("read", &config.genesis))?;
+    let genesis = text_file::read_bytes(&config.genesis).map_err(Failure::file("read", &config.genesis))?;
     let genesis = Genesis::from_bytes(&genesis)
         .map_err(|error| Failure::failed(msg!("file-unusable-with-error", path = config.genesis.display(), error)))?;
     let cluster = &genesis.create.cluster;
@@ -172,7 +173,7 @@ fn without_disk(text: &str, index: usize) -> String {
 /// Makes the file say `wanted`, whole or not at all, with its owner and mode. It keeps its comments where `edit` comes to the same.
 fn rewrite(file: &Path, wanted: &RawConfig, edit: impl FnOnce(&str) -> String) -> io::Result<()> {
     let file = file.canonicalize()?;
-    let (edited, before) = (edit(&fs::read_to_string(&file)?), fs::metadata(&file)?);
+    let (edited, before) = (edit(&text_file::read(&file)?), fs::metadata(&file)?);
     let is_right = toml::from_str::<RawConfig>(&edited).is_ok_and(|found| found == *wanted);
     let folder = file.parent().unwrap_or_else(|| Path::new("/"));
     let mut draft = tempfile::NamedTempFile::new_in(folder)?;

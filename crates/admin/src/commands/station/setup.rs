@@ -9,6 +9,7 @@ use std::{fs, io};
 use clap::Args;
 use serde_json::json;
 use strongroom_client::{Failure, file};
+use strongroom_i18n::text_file;
 use strongroom_station::config::Config;
 use strongroom_station::{usb, wall};
 use strongroom_terminal::output::Output;
@@ -38,7 +39,7 @@ pub(crate) struct Setup {
 impl Setup {
     pub(super) fn run(self, output: Output) -> Result<(), Failure> {
         let path = &self.at.config;
-        let mut text = match (fs::read_to_string(path), &self.unit) {
+        let mut text = match (text_file::read(path), &self.unit) {
             (Ok(text), _) => text,
             (Err(error), _) if error.kind() != io::ErrorKind::NotFound => {
                 return Err(Failure::file("read", path)(error));

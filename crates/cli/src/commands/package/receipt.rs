@@ -1,6 +1,5 @@
 //! The receiver's receipt 签收回执: signed in the receiving office, filed in the agency.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
@@ -12,6 +11,7 @@ use strongroom_client::copy_out::outgoing::Outgoing;
 use strongroom_client::{Client, Failure};
 use strongroom_custody::request::package::statement;
 use strongroom_engine::receipt::CustodyRecords;
+use strongroom_i18n::text_file;
 use strongroom_net::pki::{self, StatementKey};
 use strongroom_package::bag;
 use strongroom_proto::convert;
@@ -72,9 +72,12 @@ impl Sign {
         if self.to.exists() {
             return Err(Failure::usage(msg!("path-already-exists", path = self.to.display())));
         }
-        let key = StatementKey::load(&fs::read_to_string(&self.key).map_err(Failure::file("read", &self.key))?)?;
+        let key = StatementKey::load(&text_file::read(&self.key).map_err(Failure::file("read", &self.key))?)?;
         check_folder(&globals.output(), &CustodyRecords, &self.package)?;
-        let digest = Sha256Digest::new(Sha256::digest(read(&self.package.join(bag::TAG_MANIFEST))?).into());
+        let manifest = self.package.join(bag::TAG_MANIFEST);
+        let digest = Sha256Digest::new(
+            Sha256::digest(text_file::read_bytes(&manifest).map_err(Failure::file("read", &manifest))?).into(),
+        );
         let signature = hex::encode(key.sign(statement(&digest, &self.signer).as_bytes())?);
         Outgoing::put(&self.to, &bag::json(&Received { digest: digest.to_string(), signer: self.signer, signature }))?;
         let json = json!({ "digest": digest.to_string(), "file": self.to.display().to_string() });
@@ -103,11 +106,15 @@ impl Receive {
 
     fn signed_by(&self, key: &Path) -> Result<ReceivePackageRequest, Failure> {
         let unreadable = || Failure::usage(msg!("package-signature-file-invalid", path = self.file.display()));
-        let received: Received = serde_json::from_slice(&read(&self.file)?).map_err(|_| unreadable())?;
+        let received: Received =
+            serde_json::from_str(&text_file::read(&self.file).map_err(Failure::file("read", &self.file))?)
+                .map_err(|_| unreadable())?;
         Ok(ReceivePackageRequest {
             digest: hex::decode(received.digest).map_err(|_| unreadable())?.into(),
             signer: received.signer,
-            receiver_key: Bytes::copy_from_slice(&pki::statement_key_of(&read(key)?)?),
+            receiver_key: Bytes::copy_from_slice(&pki::statement_key_of(
+                &text_file::read_pem(key).map_err(Failure::file("read", key))?,
+            )?),
             signature: hex::decode(received.signature).map_err(|_| unreadable())?.into(),
             ..Default::default()
         })
@@ -120,8 +127,4 @@ impl Receive {
         let unit = scans::unit_of(client, convert::parsed("request_id", &package.request_id)?).await?;
         scans::paper(globals, client, self.state.station()?, &self.file, unit, [].into()).await
     }
-}
-
-fn read(path: &Path) -> Result<Vec<u8>, Failure> {
-    fs::read(path).map_err(Failure::file("read", path))
 }

@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 use strongroom_i18n::table::Page;
+use strongroom_i18n::visible_line;
 use strongroom_package::check::Report;
 use strongroom_terminal::output::Output;
 use strongroom_types::msg;
-use strongroom_verify::package::plain;
 use strongroom_verify::receipts;
 
 use crate::proofs::{cosigned_json, stamp_json};
@@ -13,7 +13,7 @@ use crate::proofs::{cosigned_json, stamp_json};
 pub(super) fn show(page: &mut Page, output: Output, report: &Report) {
     let facts = &report.facts;
     for (path, seal) in &report.items {
-        let (path, time) = (plain(path), output.lang.value("sealed at", &seal.sealed_at.to_string()));
+        let (path, time) = (visible_line(path), output.lang.value("sealed at", &seal.sealed_at.to_string()));
         let sealed = match seal.derived {
             Some(_) => msg!("verify-derived-item-sealed", path, time),
             None => msg!("verify-original-sealed", path, time),
@@ -22,13 +22,13 @@ pub(super) fn show(page: &mut Page, output: Output, report: &Report) {
         // The maker chose the path, with the device and the time in it. These are the seal's.
         let start = output.lang.value("sealed at", &seal.recorded_start.to_string());
         let as_sealed = msg!("verify-item-as-sealed", name = seal.file_name, device = seal.device, start);
-        page.line(plain(&format!("    {}", output.say(&as_sealed))));
+        page.line(visible_line(&format!("    {}", output.say(&as_sealed))));
     }
     let voters = report.checkpoint.cosigned_by().iter().filter(|by| by.is_voter);
     let voters: Vec<_> = voters.filter_map(|by| by.name.as_str().rsplit('/').next()).collect();
     page.facts(&[
         ("request", facts.request.to_string()),
-        ("receiver", plain(&facts.receiver)),
+        ("receiver", visible_line(&facts.receiver)),
         ("digest", facts.digest.to_string()),
         ("when", facts.at.to_string()),
         ("checkpoint", report.checkpoint.head().size.to_string()),
@@ -47,8 +47,11 @@ pub(super) fn show(page: &mut Page, output: Output, report: &Report) {
         let label = output.say(&msg!("hint-confirm-witness-key"));
         page.line(format!("  {label} {key}"));
     }
+    if report.unchecked_stamp_count > 0 {
+        page.tell(msg!("timestamps-unchecked", count = report.unchecked_stamp_count));
+    }
     for stamp in &report.stamps {
-        page.tell(msg!("timestamp-issued-by", time = stamp.time, signer = plain(&stamp.signer)));
+        page.tell(msg!("timestamp-issued-by", time = stamp.time, signer = visible_line(&stamp.signer)));
         if !stamp.is_trusted {
             page.tell(msg!("timestamp-signer-unverified"));
         }
@@ -87,6 +90,7 @@ pub(super) fn json(path: &str, report: &Report) -> Value {
         "witnesses": report.witnesses.iter().map(|(by, _)| by.name.as_str()).collect::<Value>(),
         "witness_keys": report.witnesses.iter().map(|(_, key)| key.as_str()).collect::<Value>(),
         "items": items.collect::<Value>(),
+        "stamps_unchecked": report.unchecked_stamp_count,
         "stamps": report.stamps.iter().map(stamp_json).collect::<Value>(),
     })
 }

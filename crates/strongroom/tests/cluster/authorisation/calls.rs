@@ -64,7 +64,9 @@ use strongroom_proto::request::{
     EnterOralApprovalRequest, FilePaperRequest, GiveViewListRequest, ListRequestsRequest, ListViewListsRequest,
     RejectRequestRequest, RevokeRequestRequest, ShowRequestRequest, SubmitRequestRequest, WithdrawRequestRequest,
 };
-use strongroom_proto::search::{CountItemsRequest, ListDueRequest, ListUploadsRequest, SearchItemsRequest};
+use strongroom_proto::search::{
+    CountItemsRequest, ListDueRequest, ListLookAlikesRequest, ListUploadsRequest, SearchItemsRequest,
+};
 use strongroom_proto::{activity, device, mandate, secret, station};
 use tonic::Status;
 use tonic::transport::Channel;
@@ -180,6 +182,7 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         row("/strongroom.search.v1.SearchService/CountItems", Act::ItemList, |_| CountItemsRequest::default()),
         row("/strongroom.search.v1.SearchService/ListDue", Act::ItemList, |_| ListDueRequest::default()),
         row("/strongroom.search.v1.SearchService/ListUploads", Act::ItemList, |_| ListUploadsRequest::default()),
+        row("/strongroom.search.v1.SearchService/ListLookAlikes", Act::CaseList, |_| ListLookAlikesRequest {}),
         row("/strongroom.inbox.v1.InboxService/ListInbox", Act::InboxList, |_| ListInboxRequest {}),
         row("/strongroom.inbox.v1.InboxService/AskHelp", Act::HelpAsk, |key| AskHelpRequest {
             idempotency_key: key,
@@ -485,7 +488,7 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         row("/strongroom.package.v1.PackageService/FetchItemProofs", Act::PackageOpen, |_| FetchItemProofsRequest {
             session_id: NOTHING,
             item_id: NOTHING,
-            from_record_seq: 0,
+            ..Default::default()
         }),
         row("/strongroom.package.v1.PackageService/RecordPackage", Act::PackageRecord, |key| RecordPackageRequest {
             idempotency_key: key,

@@ -16,8 +16,8 @@ use crate::console::chromium::{Chromium, language};
 use crate::console::visitor::Visitor;
 use crate::console::world::World;
 
-const GO: &str = "main form[method=post] button.go";
-const SIGN: &str = "form[data-sign] button";
+pub(super) const GO: &str = "main form[method=post] button.go";
+pub(super) const SIGN: &str = "form[data-sign] button";
 const CLIP: &str = "20260301-093000.mp4";
 const PAUSE: Duration = Duration::from_secs(120);
 

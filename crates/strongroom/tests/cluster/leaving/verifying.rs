@@ -1,14 +1,17 @@
 //! Real packages under `strongroom verify` and the procedure by hand: whole, damaged, hostile and stamped.
 
 use std::fs;
+use std::io::{BufRead as _, BufReader};
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::process::Stdio;
 
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use strongroom_package::check::Folder;
 use strongroom_package::stamp::{self, Authority, StampError};
+use strongroom_package::{FileDigests, check};
 use strongroom_testkit::{Random, tsa::Tsa};
 use strongroom_types::Sha256Digest;
 
@@ -155,6 +158,78 @@ fn a_package_is_stamped_once_by_a_real_authority() {
     says(1, verify(&bag).arg("--authority-certificate").arg(other.root()), "no time-stamp from the given authority");
     let theirs = r#"openssl ts -verify -data tagmanifest-sha256.txt -in proofs/stamps/*.tsr -CAfile "$0""#;
     says(0, Command::new("sh").args(["-c", theirs]).arg(ours.root()).current_dir(&bag), "Verification: OK");
+}
+
+#[test]
+fn a_valid_time_stamp_is_accepted_or_called_unsupported_and_never_invalid() {
+    const P256: &str = "ec -pkeyopt ec_paramgen_curve:P-256";
+    let authority = |pem: PathBuf| Authority::from_pem(&fs::read(pem).expect("reads")).expect("certificates");
+    let (digest, stranger) = (Sha256Digest::new([7; 32]), authority(Tsa::start().root()));
+    for (key, options, expected) in [
+        (P256, "-addext certificatePolicies=critical,1.2.3.4", Ok(())),
+        ("rsa:2048", "-addext certificatePolicies=critical,1.2.3.4", Ok(())),
+        (P256, "-addext 1.2.3.5=critical,ASN1:NULL", Err(StampError::UnsupportedChain)),
+        ("rsa:2048", "-sha1", Err(StampError::UnsupportedChain)),
+        ("rsa:1024", "", Err(StampError::UnsupportedKey)),
+        ("ec -pkeyopt ec_paramgen_curve:brainpoolP256r1", "", Err(StampError::UnsupportedKey)),
+    ] {
+        let tsa = Tsa::start_issued(key, "signer_digest = sha256\n", options);
+        let reply = tsa.reply(&stamp::request(&digest, 1));
+        let under =
+            |reply: &[u8], authority: &Authority| stamp::verify(reply, &digest, None, Some(authority)).map(drop);
+        assert_eq!(under(&reply, &authority(tsa.root())), expected, "{key} {options}");
+        if expected != Err(StampError::UnsupportedKey) {
+            let signer = authority(tsa.root().with_file_name("signer.pem"));
+            assert_eq!(under(&reply, &stranger), Err(StampError::OtherAuthority), "its root has the same name");
+            // The outermost length is left open, or padded.
+            for ber in [[&[0x30, 0x80], &reply[4..], &[0, 0]].concat(), [&[0x30, 0x84, 0, 0], &reply[2..]].concat()] {
+                assert_eq!(under(&ber, &signer), Ok(()), "{key} {options}");
+            }
+        }
+    }
+}
+
+#[test]
+fn an_unsupported_time_stamp_fails_no_package_and_counts_for_nothing() {
+    let ((_around, bag), tsa) = (copy(fixture::qidong()), Tsa::start_with("rsa:1024", "signer_digest = sha256\n"));
+    let digest =
+        FileDigests::of(&mut fs::File::open(bag.join("tagmanifest-sha256.txt")).expect("opens")).expect("reads");
+    let reply = tsa.reply(&stamp::request(&digest.sha256, 1));
+    fs::create_dir_all(bag.join(check::STAMPS)).expect("a folder");
+    fs::write(bag.join(check::stamp_path(&reply)), reply).expect("writes");
+    says(0, &mut verify(&bag), "which were not checked: 1");
+    says(1, verify(&bag).arg("--authority-certificate").arg(tsa.root()), "unsupported");
+}
+
+#[test]
+fn an_authority_is_reached_through_a_proxy_a_redirect_and_https_with_a_password() {
+    let ((around, bag), tsa) = (copy(fixture::qidong()), Tsa::start());
+    let mut gateway = Command::new("python3");
+    gateway
+        .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/peers/gateway.py"))
+        .arg(tsa.url())
+        .current_dir(&around);
+    let mut gateway = gateway.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().expect("python3");
+    let proxy =
+        BufReader::new(gateway.stdout.take().expect("piped")).lines().next().expect("a line").expect("its address");
+    fs::write(around.path().join("netrc"), "\u{feff}machine tsa.invalid\r\nlogin city\r\npassword secret")
+        .expect("writes");
+    let stamping = |variables: &[(&str, &str)]| {
+        let mut command = Command::new(crate::BINARY);
+        command.env_clear().envs([("http_proxy", &proxy), ("https_proxy", &proxy)]).envs(variables.iter().copied());
+        command
+            .arg("stamp")
+            .arg(&bag)
+            .args(["--authority", "http://tsa.invalid/old", "--authority-certificate"])
+            .arg(tsa.root());
+        command.current_dir(&around);
+        command
+    };
+    says(1, &mut stamping(&[]), "UnknownIssuer");
+    says(1, &mut stamping(&[("SSL_CERT_FILE", "root.pem")]), "wants a password");
+    ends(0, &mut stamping(&[("SSL_CERT_FILE", "root.pem"), ("STRONGROOM_NETRC", "netrc")]));
+    says(0, verify(&bag).arg("--authority-certificate").arg(tsa.root()), "by CN=tsa-signer");
+    gateway.wait().expect("it ends with its input");
 }
 
 #[test]
