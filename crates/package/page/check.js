@@ -59,6 +59,7 @@ async function check(files, advance) {
   if (!items) return report;
   // A witness counts only if it saw the receipts' checkpoint too: that could be of a fork.
   report.witnesses = record.checkpoint.cosigners.filter((by) => !by.isVoter && checkpoint.cosigners.some(({ key }) => key === by.key));
+  const shared = new Map();
   for (const { item, path } of items) {
     const seal = await read(`proofs/${item}.receipt`, (text) => sealOf(JSON.parse(text), item, checkpoint));
     if (!seal) continue;
@@ -71,6 +72,13 @@ async function check(files, advance) {
       const { records } = JSON.parse(text), seqs = records.map(({ seq }) => seq);
       need(seqs.includes(seal.seq) && seqs.slice(1).every((seq, before) => seqs[before] < seq), WRONG.disagrees);
       for (const entry of records) need(await included(entry, entry.path, checkpoint) === entry.seq, WRONG.unproved);
+      for (const { seq } of records.filter((entry) => entry.shared)) shared.set(`data/audit/record-${seq}.json`, seq);
+    });
+  }
+  for (const [path, seq] of shared) {
+    await read(path, async (text) => {
+      const whole = JSON.parse(text);
+      need(whole.record && await included(whole, whole.path, checkpoint) === seq, WRONG.unproved);
     });
   }
   const sealed = new Set(items.map(({ path }) => path));

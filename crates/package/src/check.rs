@@ -192,7 +192,11 @@ impl Check<'_> {
         let contents = self.read(bag::CONTENTS, |bytes| contents(bytes, &facts))?;
         let items = contents.iter().filter_map(|item| self.item(item, &items_checkpoint, reader)).collect();
         let sealed: BTreeSet<_> = contents.iter().map(|item| &item.path).collect();
-        for path in self.listed.keys().filter(|path| !is_paper(path)) {
+        // A record that no history shares was proved by nothing. Where a history has failed, that is the fault.
+        let shared: BTreeSet<_> = self.shared.keys().map(|seq| bag::shared_path(*seq)).collect();
+        let is_whole = self.faults.is_empty();
+        let is_stray = |path: &String| is_whole && path.starts_with("data/audit/record-") && !shared.contains(path);
+        for path in self.listed.keys().filter(|path| !is_paper(path) || is_stray(path)) {
             if !sealed.contains(path) {
                 self.faults.insert(path.clone(), Fault::NotSealed);
             }

@@ -107,7 +107,7 @@ mod tests {
         let all: String = ('\0'..=char::MAX).collect();
         let once = folded(&all);
         assert!(folded(&once) == once);
-        assert_eq!(hex::encode(&Sha256::digest(once)[..8]), "FOLDSUM", "names are filed by it");
+        assert_eq!(hex::encode(&Sha256::digest(once)[..8]), "4a74b0a8f3bc810e", "names are filed by it");
     }
 
     #[test]

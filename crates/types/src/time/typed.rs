@@ -92,8 +92,9 @@ impl Cursor<'_> {
             return midnight(date).map(TypedTime::Day);
         }
         let is_iso = self.take(&["T"]).is_some();
+        let is_in_figures = self.0.is_ascii();
         let (clock_ms, has_seconds) = self.clock(is_iso)?;
-        let zone_ms = self.zone(is_iso || has_seconds)?;
+        let zone_ms = self.zone(is_iso || has_seconds && is_in_figures)?;
         if !self.0.trim().is_empty() {
             return Err(Flaw::Unknown);
         }
@@ -128,9 +129,10 @@ impl Cursor<'_> {
         };
         self.attempt(in_figures).or_else(|| {
             let year = self.attempt(|rest| rest.year().filter(|_| rest.take(&["年"]).is_some()));
-            let year = year.or_else(|| Some(today?.year().into()))?;
+            let (is_implied, year) = (year.is_none(), year.or_else(|| Some(today?.year().into()))?);
             let (month, _, day, _) = (self.number()?, self.take(&["月"])?, self.number()?, self.take(&["日", "号"])?);
-            Some(date_of(year, month, day))
+            // In January, 12月31日 is hardly the one to come.
+            (!is_implied || month - i64::from(today?.month()) <= 6).then(|| date_of(year, month, day))
         })
     }
 
@@ -230,7 +232,8 @@ impl Cursor<'_> {
             return Ok(BEIJING_MS);
         };
         let read = self.attempt(Self::with_colons).or_else(|| self.attempt(Self::without_colons));
-        let read = read.or_else(|| Some((self.digits(1..=1)?, 0, None)));
+        // In a roster, `01:30+1` is on the next day.
+        let read = read.or_else(|| Some((self.digits(1..=1).filter(|_| is_universal)?, 0, None)));
         let zone_ms = match (sign, read) {
             ("+", Some((hours @ ..=14, minutes @ (0 | 30 | 45), None))) => hours * HOUR_MS + minutes * 60_000,
             ("+", _) => return Err(Flaw::Unknown),
@@ -360,13 +363,13 @@ mod tests {
             (Flaw::Approximate, "2026年1月5日8时30分许|1月5日8点左右"),
             (
                 Flaw::Range,
-                "2026-01-05 08:30-09:00|2026-01-05 08:30:00-09:00:00|1月5日8时至9时|2026-01-05 8:30～9:00|8点-9点",
+                "2026-01-05 08:30-09:00|2026-01-05 08:30:00-09:00:00|1月5日8时至9时|2026-01-05 8:30～9:00|8点-9点|下午2时30分15秒-03",
             ),
             (Flaw::Ambiguous, "2026/1/5 上午12:30|1月5日晚上12点|1月5日夜里1点|1月5日上午15时"),
             (Flaw::OtherWeekday, "2026年1月5日 星期二"),
             (
                 Flaw::Unknown,
-                "|yesterday|26-01-05|1/5/2026|2026-01/05|2026-01-05 8|2026-01-05 8.30|8点5|2026年1月5日下午|46027.35|\
+                "|yesterday|01:30+1|12月31日 23:00|26-01-05|1/5/2026|2026-01/05|2026-01-05 8|2026-01-05 8.30|8点5|2026年1月5日下午|46027.35|\
                  2026-01-05 08:30 CST|2026-01-05T08:30[Asia/Tokyo]|2026年1月5日8时30分x|2026-01-05 下午2:30 PM|星期二",
             ),
         ] {
