@@ -228,7 +228,10 @@ fn check(
     if metadata.is_dir() {
         return check_folder(records, path, policy, all);
     }
-    if path.extension().is_some_and(|extension| extension == CERTIFICATE) {
+    // `--to` gives our files any name. One that has a receipt of its own is an original.
+    let is = |format: &str| !receipts::path_of(path).exists() && names_format(path, format);
+    if path.extension().is_some_and(|extension| extension == CERTIFICATE) || is(Disposal::FORMAT) || is(Removal::FORMAT)
+    {
         all.push(Checked { path: path.to_owned(), outcome: check_certificate(records, path, policy) });
         return Ok(());
     }
@@ -239,6 +242,7 @@ fn check(
     }
     let (receipt, original) = match original_of(path) {
         Some(original) => (path.to_owned(), Some(original).filter(|original| original.exists())),
+        None if is(strongroom_package::receipt::FORMAT) => (path.to_owned(), None),
         None => (receipts::path_of(path), Some(path.to_owned())),
     };
     let verify = |receipt: &Path| {
@@ -259,6 +263,14 @@ fn check(
     let outcome = elsewhere.map_or(beside, |receipt| verify(&receipt));
     all.push(Checked { path: original.unwrap_or(receipt), outcome });
     Ok(())
+}
+
+/// Whether a file begins as JSON of this format does.
+fn names_format(path: &Path, format: &str) -> bool {
+    let mut head = Vec::new();
+    let read =
+        File::open(path).and_then(|file| std::io::Read::read_to_end(&mut std::io::Read::take(file, 128), &mut head));
+    read.is_ok() && String::from_utf8_lossy(&head).contains(&format!("\"{format}\""))
 }
 
 /// The receipt of a file in a folder of receipts, by the file's digest.
