@@ -145,11 +145,14 @@ shows state approved
 refused recorder ROLE_NOT_ALLOWED C5 copy-out "$request" --to "$folder/by-oneself"
 entry=(--field extracted_by='热某')
 hand_out custodian "$request" copy "$folder/first.mp4"
-run legal request submit --act transfer --item "$first" --reason '作为证据移送' --field recipient_kind=police \
+run unit-head request submit --act transfer --item "$first" --reason '作为证据移送' --field recipient_kind=police \
     --field letter_no='公函5号' --field agent_id='警号12'
 request=$(value request)
+shows state pending
+run legal request approve "$request"
+run approver request approve "$request"
 hand_out custodian "$request" transfer "$folder/first.mp4"
-step "what is used as evidence takes no approval and has its production note, for one's own dossier and for the police (R-002-15, R-002-18 第十五、十八条)"
+step "evidence has its production note; one's own dossier needs no approval, and a transfer needs both (R-002-15, R-002-17, R-002-18 第十五、十七、十八条)"
 
 # 第十四条
 not_disposable RETENTION_ACTIVE R-002-14 "$work_record"

@@ -330,12 +330,10 @@ fn r_002_16_and_17_take_the_legal_office_and_the_leader_both() {
         assert_eq!(rule.registered, ["viewer", "reason", "viewed_at"]);
         assert!(!rule.approvers.satisfied_by(&[Role::Legal]) && !rule.approvers.satisfied_by(&[Role::Approver]));
     }
-    for (rule, by) in [
-        (rule(&profile, RequestAct::Copy, Some("evidence")), "R-002-15"),
-        (rule(&profile, RequestAct::Transfer, None), "R-002-18"),
-    ] {
-        assert!(rule.approvers.satisfied_by(&[]) && rule.source.rule == by, "除作为证据使用外: {rule:?}");
-    }
+    let evidence = rule(&profile, RequestAct::Copy, Some("evidence"));
+    assert!(evidence.approvers.satisfied_by(&[]) && evidence.source.rule == "R-002-15", "作为证据使用: {evidence:?}");
+    let transfer = rule(&profile, RequestAct::Transfer, None);
+    assert_eq!((&transfer.approvers, transfer.source.rule.as_str()), (&both, "R-002-17"), "涉法涉诉");
     open(&profile, RequestAct::Provide, None, "R-002-18");
     assert!(profile.standing_views.is_empty() && profile.open["standing-view"].rule == "R-002-16");
 }
