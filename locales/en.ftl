@@ -2888,3 +2888,14 @@ http-redirect-refused = { $url } redirects too often, or from https to http
 timestamp-key-unsupported = the time-stamp is not checked: its kind of key or signature is unsupported (such as SM2, brainpool or a short RSA key); check it with `openssl ts -verify`
 timestamp-chain-unsupported = the time-stamp's certificates use an unsupported signature (such as SHA-1) or extension; give the signer's own certificate as the authority
 timestamps-unchecked = time-stamps of an unsupported kind, which were not checked: { $count }; check them with `openssl ts -verify`
+
+## from the recording to the court
+
+duty-view-forbidden = profile { $profile } allows no view for { $duty }
+duty-view-classified = an item that is classed as confidential is viewed only under an approved request
+case-has-no-items = case { $case } has no items to ask for
+poppler-failed = could not show this PDF: { $error }
+hint-install-poppler = the console's machine needs poppler-utils, and the file must not be damaged or locked
+console-busy-converting = the console converts too many recordings at once; try again in a moment
+viewing-format-unknown = the file is damaged, or holds nothing that can be shown here
+viewing-timed-out = the file could not be read within { $duration }

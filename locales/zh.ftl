@@ -2865,3 +2865,14 @@ http-redirect-refused = { $url } 重定向次数过多，或从 https 转向了 
 timestamp-key-unsupported = 未能核验该时间戳：不支持其密钥或签名类型（如 SM2、brainpool、较短的 RSA 密钥）；请用 `openssl ts -verify` 核验
 timestamp-chain-unsupported = 时间戳的证书链使用了不支持的签名（如 SHA-1）或扩展；请改以签发者本身的证书作为时间戳机构证书
 timestamps-unchecked = 另有 { $count } 个时间戳的类型不受支持，未予核验；请用 `openssl ts -verify` 核验
+
+## from the recording to the court
+
+duty-view-forbidden = 管理制度 { $profile } 不允许因{ $duty }而查阅
+duty-view-classified = 已定密级的资料须经批准方可查阅
+case-has-no-items = 案件 { $case } 没有可申请的资料
+poppler-failed = 无法显示该 PDF：{ $error }
+hint-install-poppler = 控制台所在机器须安装 poppler-utils，且文件不能已损坏或加密
+console-busy-converting = 控制台正在转换的资料过多，请稍后再试
+viewing-format-unknown = 文件已损坏，或其中没有可在此显示的内容
+viewing-timed-out = 未能在 { $duration }内读取该文件

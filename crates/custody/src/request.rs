@@ -12,6 +12,7 @@
 //! Every arrow is a record. A request that was ended stays so: the requester submits another.
 
 pub mod approval;
+mod duty;
 pub mod mandate;
 pub mod package;
 pub mod people;

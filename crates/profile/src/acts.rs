@@ -141,6 +141,27 @@ named! {
     }
 }
 
+named! {
+    /// A task for which people may view what it is about, unless the profile forbids that.
+    pub enum Duty {
+        /// One's own recording or upload, while it lacks a label.
+        0 Labelling = "labelling",
+        /// What a request asks for, while it waits for this person's approval.
+        1 Approving = "approving",
+        /// The scan of a signed paper, while it waits to be attested.
+        2 Attesting = "attesting",
+    }
+}
+
+/// Duties for which nobody views without a request.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct DutyViews {
+    #[n(0)]
+    pub forbidden: Vec<Duty>,
+    #[n(1)]
+    pub source: Source,
+}
+
 /// Why there is no rule for an act.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum NoRule {

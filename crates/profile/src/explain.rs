@@ -2,6 +2,7 @@
 
 use strongroom_types::ToMessage;
 
+use crate::acts::Duty;
 use crate::{
     Floor, Profile, Source,
     acts::{ActRule, Over, RequestAct},
@@ -220,6 +221,21 @@ fn act_line(page: &mut Page, p: &Profile, act: RequestAct, rule: &ActRule) {
 }
 
 fn use_lines(page: &mut Page, p: &Profile) {
+    if let Some(views) = &p.duty_views {
+        for duty in &views.forbidden {
+            let zh = match duty {
+                Duty::Labelling => "标注",
+                Duty::Approving => "审批",
+                Duty::Attesting => "证明签字件",
+            };
+            page.line(
+                "duty-views",
+                format!("不得因{zh}而查阅"),
+                format!("nobody may view for {}", duty.name()),
+                &views.source,
+            );
+        }
+    }
     for view in &p.standing_views {
         let names: Vec<_> = view.roles.iter().map(|role| role.name()).collect();
         let over = match view.over {

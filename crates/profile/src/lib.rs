@@ -119,6 +119,9 @@ pub struct Profile {
     /// Where it asks for an SM3 digest of each item.
     #[n(40)]
     pub sm3: Option<Source>,
+    /// Duties for which it allows no view.
+    #[n(41)]
+    pub duty_views: Option<acts::DutyViews>,
 }
 
 /// Where a rule comes from.
@@ -170,6 +173,14 @@ impl Profile {
     /// [`Mistakes`]: every one that was found, each with its line and what would be right.
     pub fn from_toml(text: &str) -> Result<Self, Mistakes> {
         read::profile(Diagnostics::new(text))
+    }
+
+    /// Reads a profile as rules before version 4 do, which know no `[duty-views]`.
+    ///
+    /// # Errors
+    /// As [`Self::from_toml`].
+    pub fn from_toml_of_rules_3(text: &str) -> Result<Self, Mistakes> {
+        read::profile(Diagnostics::of_rules_3(text))
     }
 
     /// Reads the text of a profile that a cluster holds. Keys that only earlier releases knew are passed over.

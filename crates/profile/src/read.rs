@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use strongroom_types::{Joint, Message, ProfileName, Role, argument, limits, msg};
 use toml::{Spanned, de::DeTable};
 
+use crate::acts::{Duty, DutyViews};
 use crate::{
     Floor, Profile, Source, TEXT_BYTES_MAX,
     act::Act,
@@ -86,6 +87,7 @@ fn whole(book: &Diagnostics<'_>, table: &Spanned<DeTable<'_>>) -> Profile {
         forms,
         accountability: stated(&root, "accountability", &mut open, accountability),
         sm3: stated(&root, "sm3", &mut open, Section::source),
+        duty_views: root.later_section("duty-views").map(|section| duty_views(&section)),
         open,
     };
     if !root.has("floor") {
@@ -428,6 +430,12 @@ fn known_form(section: &Section<'_>, key: &'static str, name: &str, forms: &BTre
     let known = if known.is_empty() { msg!("none-present") } else { Message::text(known.join(", ")) };
     section.wrong(key, msg!("profile-form-undefined", form = name, forms = known));
     false
+}
+
+fn duty_views(section: &Section<'_>) -> DutyViews {
+    let read = DutyViews { forbidden: section.some_of("forbidden", &Duty::ALL, Duty::name), source: section.source() };
+    section.done();
+    read
 }
 
 fn standing_views(root: &Section<'_>, open: &mut Open) -> Vec<StandingView> {

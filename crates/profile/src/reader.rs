@@ -63,12 +63,17 @@ pub(crate) struct Diagnostics<'a> {
     pub(super) text: &'a str,
     /// Whether the keys in [`GONE`] are no mistakes.
     is_stored: bool,
+    is_of_rules_3: bool,
     mistakes: RefCell<Vec<(usize, ParseError)>>,
 }
 
 impl<'a> Diagnostics<'a> {
     pub(super) const fn new(text: &'a str) -> Self {
-        Self { text, is_stored: false, mistakes: RefCell::new(Vec::new()) }
+        Self { text, is_stored: false, is_of_rules_3: false, mistakes: RefCell::new(Vec::new()) }
+    }
+
+    pub(super) fn of_rules_3(text: &'a str) -> Self {
+        Self { is_of_rules_3: true, ..Self::new(text) }
     }
 
     pub(super) fn of_stored(text: &'a str) -> Self {
@@ -524,6 +529,11 @@ impl<'a> Section<'a> {
         for (name, _) in self.table.iter().filter(|(name, _)| !names.contains(&name.get_ref().as_ref())) {
             self.book.note(&name.span(), &self.place_of(name.get_ref()), what.clone());
         }
+    }
+
+    /// A section that rules version 4 has brought.
+    pub(super) fn later_section(&self, key: &'static str) -> Option<Section<'a>> {
+        if self.book.is_of_rules_3 { None } else { self.section(key) }
     }
 
     /// Notes a mistake for every key that the reader never asked for.

@@ -5,7 +5,7 @@
 //! | 1 | Records hold English sentences. |
 //! | 2 | Records hold message ids with arguments, so that wording is no part of the rules. |
 //! | 3 | Losses are marked, recovered or written off. A restore voids approvals and freezes disposal. Disks can change nodes. Items have media facts and corrections. |
-//! | 4 | Stations report, clear devices and bring important marks. Dockings count by their own time, also when entered late. Names and labels that look alike are the same. More forms of passkey signatures, time-stamps and addresses count. |
+//! | 4 | Stations report, clear devices and bring important marks. Dockings count by their own time, also when entered late. Names and labels that look alike are the same. More forms of passkey signatures, time-stamps and addresses count. People may view what they must label, approve or attest. |
 
 use strongroom_types::{
     Message, Refusal, msg,
@@ -52,6 +52,12 @@ impl Rules {
     /// Whether these rules take https addresses, and passkey signatures and time-stamps in every form that their standards allow.
     #[must_use]
     pub const fn takes_standard_forms(self) -> bool {
+        self.0 >= 4
+    }
+
+    /// Whether people may view what they must label, approve or attest.
+    #[must_use]
+    pub const fn knows_duty_views(self) -> bool {
         self.0 >= 4
     }
 

@@ -114,7 +114,8 @@ pub struct ProposalApproval {
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeProfile) -> Result<RecordSeq, Stop> {
     let security = decision.authorize(Act::ProfilePropose)?;
     whole_agency(&security)?;
-    let profile = Profile::from_toml(&command.toml).map_err(|mistakes| Refusal::invalid(mistakes.to_message()))?;
+    let read = if decision.rules.knows_duty_views() { Profile::from_toml } else { Profile::from_toml_of_rules_3 };
+    let profile = read(&command.toml).map_err(|mistakes| Refusal::invalid(mistakes.to_message()))?;
     if let Some(waiting) = PROPOSALS.read(decision.rows, &profile.name)? {
         return Err(Refusal::new(
             Reason::WrongState,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use strongroom_profile::{
     Profile,
     act::Act,
-    acts::{ActRule, Over, RequestAct, StandingView},
+    acts::{ActRule, Duty, Over, RequestAct, StandingView},
 };
 use strongroom_types::{
     Cite, ItemId, Joint, KeyHash, Message, PrincipalId, Reason, RecordSeq, Refusal, RemovalId, RequestId, SessionId,
@@ -33,7 +33,7 @@ use crate::{
     request::{
         self, RequestRow, RequestState,
         approval::{self, ApprovalRow},
-        different_person,
+        different_person, duty,
         register::{self, Entered},
         uses, viewlist,
     },
@@ -63,7 +63,7 @@ pub enum Under {
     /// A grant to hand out: copy, transfer, provide or publish.
     #[n(0)]
     CopyOut(#[n(0)] RequestId),
-    /// A grant to view one of its items.
+    /// A grant to view one of its items; or, while the request waits, the duty to approve it or to attest its paper.
     #[n(1)]
     View(#[n(0)] RequestId, #[n(1)] ItemId),
     /// A standing view of one item, with the reason given.
@@ -144,7 +144,10 @@ pub(crate) fn begin(decision: &mut Decision<'_>, command: &BeginSession) -> Resu
     }
     match &command.under {
         Under::CopyOut(id) => begin_granted(decision, command, &reader, *id, None),
-        Under::View(id, item) => begin_granted(decision, command, &reader, *id, Some(*item)),
+        Under::View(id, item) => match duty::at_request(decision, &reader, *id, *item)? {
+            Some(duty) => begin_for_duty(decision, command.session, &reader, (*item, duty), &id.to_string()),
+            None => begin_granted(decision, command, &reader, *id, Some(*item)),
+        },
         Under::StandingView(item, reason) => begin_standing(decision, command.session, &reader, *item, reason),
         Under::Removal(id) => begin_removal(decision, command.session, &reader, *id),
     }
@@ -295,7 +298,14 @@ fn begin_standing(
     refuse_quarantined(item, &sealed)?;
     keeping::refuse_restricted(decision.rows, item)?;
     let (_, profile) = newest_profile(decision.rows, &sealed.retention.profile)?;
-    let (standing, tie) = standing_view(decision.rows, &profile.profile, reader, item, &sealed, decision.wall)?;
+    let (standing, tie) = match standing_view(decision.rows, &profile.profile, reader, item, &sealed, decision.wall) {
+        Err(Stop::Refused(_))
+            if reason.len() <= limits::TEXT_BYTES_MAX && duty::must_label(decision, reader, item, &sealed)? =>
+        {
+            return begin_for_duty(decision, id, reader, (item, Duty::Labelling), reason);
+        }
+        found => found?,
+    };
     if reason.trim().is_empty() || reason.len() > limits::TEXT_BYTES_MAX {
         return Err(Refusal::new(
             Reason::FieldMissing,
@@ -308,6 +318,27 @@ fn begin_standing(
     let facts = BTreeMap::from([(Fact::ReasonGiven, reason.into()), (Fact::Basis, tie.into())]);
     let session = without_request(decision, reader, vec![item], None);
     Ok((id, write(decision, id, &session, Act::ViewBegin, &standing.source.rule, facts)))
+}
+
+/// The reason of a view for a request is its number.
+fn begin_for_duty(
+    decision: &mut Decision<'_>,
+    id: SessionId,
+    reader: &PrincipalRow,
+    (item, duty): (ItemId, Duty),
+    reason: &str,
+) -> Result<(SessionId, RecordSeq), Stop> {
+    let sealed = sealed(decision.rows, item)?;
+    within_item(decision.rows, reader, item, &sealed)?;
+    refuse_quarantined(item, &sealed)?;
+    keeping::refuse_restricted(decision.rows, item)?;
+    duty::refuse_forbidden(decision, item, &sealed, duty)?;
+    let facts = BTreeMap::from([(Fact::ReasonGiven, reason.into()), (Fact::Basis, duty.name().into())]);
+    let session = SessionRow {
+        ends_at: decision.wall.plus_ms(duty::VIEW_MS),
+        ..without_request(decision, reader, vec![item], None)
+    };
+    Ok((id, write(decision, id, &session, Act::ViewBegin, "C5", facts)))
 }
 
 /// Hands the originals of an approved removal over, by its executor alone. No grant is spent: until the receiver has

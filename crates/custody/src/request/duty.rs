@@ -1,0 +1,95 @@
+//! Nobody labels, approves or attests blind: such a duty lets its holder view what it is about, unless the profile forbids that.
+//!
+//! The view is a record like any other. It spends no use of a grant, and ends after two hours.
+
+use strongroom_profile::act::Act;
+use strongroom_profile::acts::Duty;
+use strongroom_types::{ItemId, Message, Reason, Refusal, RequestId, msg};
+
+use crate::{
+    base::step::Stop,
+    field::{activity, deadline, known},
+    item::{ItemRow, sealed},
+    keeping::{self, Class},
+    registers::{access::PrincipalRow, decision::Decision},
+    request::{self, Standing},
+    rulebook::in_force::newest_profile,
+};
+
+/// How long such a view lasts.
+pub(super) const VIEW_MS: i64 = 2 * 3600 * 1000;
+
+/// Whether the reader recorded or uploaded this item, and it lacks a label that the profile asks for.
+pub(super) fn must_label(
+    decision: &Decision<'_>,
+    reader: &PrincipalRow,
+    id: ItemId,
+    item: &ItemRow,
+) -> Result<bool, Stop> {
+    let rows = &*decision.rows;
+    if !decision.rules.knows_duty_views() || item.description.is_paper() || item.description.derived.is_some() {
+        return Ok(false);
+    }
+    let (times, (_, profile)) = (activity::times(rows, id)?, newest_profile(rows, &item.retention.profile)?);
+    let is_own = item.sent_by == reader.id
+        || times.user.as_ref() == Some(&reader.id)
+        || activity::own_of(rows, &reader.id, id, item)?.is_some();
+    Ok(is_own
+        && times.labelled_at.is_none()
+        && !known::untyped(rows, &deadline::of_profile(&profile.profile), id, item)?.missing.is_empty())
+}
+
+/// The duty that the reader has at a request that waits, and that is about this item.
+pub(super) fn at_request(
+    decision: &Decision<'_>,
+    reader: &PrincipalRow,
+    id: RequestId,
+    item: ItemId,
+) -> Result<Option<Duty>, Stop> {
+    if !decision.rules.knows_duty_views() {
+        return Ok(None);
+    }
+    let row = request::read(&*decision.rows, id)?;
+    let rule = request::rule_of_row(&*decision.rows, &row)?;
+    if request::standing(&row, &rule, decision.wall) != Standing::Pending {
+        return Ok(None);
+    }
+    let may = |act: Act| reader.roles.iter().any(|role| act.roles().contains(role));
+    let is_free = passes(request::check_deciding(decision, reader, &row))?;
+    let attests = row
+        .paper
+        .as_ref()
+        .is_some_and(|paper| paper.form == item && ![&paper.filed_by, &paper.approver].contains(&&reader.id));
+    // Any item can be filed as the form, and filing must open no footage.
+    let is_paper = || sealed(&*decision.rows, item).map(|form| form.description.is_paper());
+    Ok(if is_free && attests && may(Act::PaperAttest) && is_paper()? {
+        Some(Duty::Attesting)
+    } else {
+        let approves = is_free && row.items.contains(&item) && may(Act::RequestApprove);
+        (approves && passes(request::office(decision, reader, &row, &rule))?).then_some(Duty::Approving)
+    })
+}
+
+/// Refuses an item that has a class, or whose profile allows no view for this duty.
+pub(super) fn refuse_forbidden(decision: &Decision<'_>, id: ItemId, item: &ItemRow, duty: Duty) -> Result<(), Stop> {
+    if keeping::in_effect(&*decision.rows, id)?.class.is_some_and(|set| set.class != Class::Open) {
+        let (message, remedy) = (msg!("duty-view-classified"), msg!("hint-submit-view-request"));
+        return Err(Refusal::new(Reason::ApprovalMissing, "C5", message, remedy).into());
+    }
+    let (_, row) = newest_profile(&*decision.rows, &item.retention.profile)?;
+    match row.profile.duty_views.filter(|views| views.forbidden.contains(&duty)) {
+        None => Ok(()),
+        Some(views) => {
+            let message = msg!("duty-view-forbidden", profile = row.profile.name, duty = Message::term(duty.name()));
+            Err(Refusal::new(Reason::ApprovalMissing, &views.source, message, msg!("hint-submit-view-request")).into())
+        }
+    }
+}
+
+fn passes<T>(checked: Result<T, Stop>) -> Result<bool, Stop> {
+    match checked {
+        Ok(_) => Ok(true),
+        Err(Stop::Refused(_)) => Ok(false),
+        Err(error @ Stop::Rows(_)) => Err(error),
+    }
+}
