@@ -6,6 +6,7 @@
 
 mod run;
 mod streams;
+pub mod viewing;
 
 use std::fs::File;
 use std::path::{Path, PathBuf};

@@ -14,6 +14,7 @@ pub mod report;
 
 mod broken;
 mod call;
+mod case;
 mod decision;
 mod login;
 

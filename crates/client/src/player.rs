@@ -6,8 +6,11 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use axum::body::Body;
-use axum::extract::State;
+use axum::extract::{Request, State};
 use axum::http::{HeaderMap, HeaderValue, Method, Response, StatusCode, header};
+use axum::middleware::Next;
+use axum::response::IntoResponse as _;
+use base64::{Engine as _, engine::general_purpose::STANDARD};
 use bytes::Bytes;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use strongroom_proto::access::GrantedItem;
@@ -41,6 +44,26 @@ impl Server {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.map_err(bound)?;
         let address = format!("http://{}{path}", listener.local_addr().map_err(bound)?);
         Ok(Self { address, listener, app })
+    }
+
+    /// Makes it answer only as a proxy with a password, and returns the value of `http_proxy` for that. Other users of this
+    /// machine can read a program's arguments, and not its environment.
+    pub(crate) fn lock(&mut self) -> String {
+        let secret = hex::encode(rand::random::<[u8; 16]>());
+        let wanted = blake3::hash(format!("Basic {}", STANDARD.encode(format!("p:{secret}"))).as_bytes());
+        let check = move |request: Request, next: Next| async move {
+            if request
+                .headers()
+                .get(header::PROXY_AUTHORIZATION)
+                .is_some_and(|given| blake3::hash(given.as_bytes()) == wanted)
+            {
+                return next.run(request).await;
+            }
+            (StatusCode::PROXY_AUTHENTICATION_REQUIRED, [(header::PROXY_AUTHENTICATE, "Basic realm=\"view\"")])
+                .into_response()
+        };
+        self.app = std::mem::take(&mut self.app).layer(axum::middleware::from_fn(check));
+        self.address.rsplit_once('/').unwrap_or_default().0.replacen("//", &format!("//p:{secret}@"), 1)
     }
 
     /// The URL to open in a player.

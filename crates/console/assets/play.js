@@ -1,15 +1,19 @@
 // The player: its own buttons, the clock in the watermark, and signs of life for as long as the page is open.
 
+import { Film } from "./film.js";
+
 const byId = id => document.getElementById(id);
 const { address, key, now, at, beatMs } = byId("viewing").dataset;
-const footage = byId("footage"), player = byId("player");
+const footage = byId("footage"), second = byId("second"), player = byId("player");
 const IDLE_MS = 30 * 60 * 1000, FRAME_S = 1 / 25;
 // The cluster's time in Beijing, whatever this PC's clock says.
 const ahead = Number(now) + 8 * 3600 * 1000 - Date.now();
 let used = Date.now();
 
-const tell = query =>
-  fetch(`${address}/alive${query}`, { method: "PUT", headers: { "x-form-key": key }, keepalive: true }).catch(() => null);
+const tell = (query, view = address) => {
+  if (second && view === address) tell(query, second.dataset.address);
+  return fetch(`${view}/alive${query}`, { method: "PUT", headers: { "x-form-key": key }, keepalive: true }).catch(() => null);
+};
 const end = () => {
   clearInterval(beating);
   player?.remove();
@@ -30,44 +34,48 @@ setInterval(() => {
   for (const clock of document.querySelectorAll(".watermark .now")) clock.textContent = time;
 }, 500);
 
+// A browser reports a first answer that failed as a format that it does not know.
+const fail = () => setTimeout(() => {
+  const hasFailed = performance.getEntriesByName(footage.src).some(entry => entry.responseStatus >= 400);
+  byId(hasFailed || footage.error?.code === MediaError.MEDIA_ERR_NETWORK ? "broken" : "undecodable").hidden = false;
+}, 200);
+
+if (footage instanceof HTMLImageElement) {
+  footage.onerror = fail;
+  footage.src = footage.dataset.source;
+}
 if (footage) {
-  // A browser reports a first answer that failed as a format that it does not know.
-  footage.onerror = () => setTimeout(() => {
-    const hasFailed = performance.getEntriesByName(footage.src).some(entry => entry.responseStatus >= 400);
-    byId(hasFailed || footage.error?.code === MediaError.MEDIA_ERR_NETWORK ? "broken" : "undecodable").hidden = false;
-  }, 200);
-  footage.src = `${address}/footage`;
   player.oncontextmenu = event => event.preventDefault();
   byId("full").onclick = () => document.fullscreenElement ? document.exitFullscreen() : player.requestFullscreen();
 }
 
 if (footage instanceof HTMLVideoElement) {
-  const play = byId("play"), seek = byId("seek"), mark = byId("mark");
+  const play = byId("play"), seek = byId("seek"), mark = byId("mark"), film = new Film(footage, Number(at) || 0, fail);
+  if (second) {
+    const other = new Film(second, 0, () => { byId("broken").hidden = false; });
+    second.muted = true;
+    setInterval(() => other.follow(film, Number(second.dataset.laterMs) / 1000), 250);
+  }
   const length = seconds => new Date((isFinite(seconds) ? seconds : 0) * 1000).toISOString().slice(11, 19).replace(/^00:/, "");
   const toggle = () => footage.paused ? footage.play().catch(() => {}) : footage.pause();
-  const skip = seconds => { footage.currentTime += seconds; };
+  const skip = seconds => film.seek(film.time + seconds);
   const show = () => {
     used = Date.now();
     play.textContent = footage.paused ? play.dataset.play : play.dataset.pause;
-    seek.max = footage.duration;
-    seek.value = footage.currentTime;
-    seek.ariaValueText = byId("position").textContent = `${length(footage.currentTime)} / ${length(footage.duration)}`;
-    byId("broken").querySelector("a").search = `at=${Math.floor(footage.currentTime)}`;
+    seek.max = film.length || 0;
+    seek.value = film.time;
+    seek.ariaValueText = byId("position").textContent = `${length(film.time)} / ${length(film.length)}`;
+    byId("broken").querySelector("a").search = `at=${Math.floor(film.time)}`;
   };
   footage.ontimeupdate = footage.onplay = footage.onpause = footage.ondurationchange = show;
-  footage.onloadedmetadata = () => {
-    footage.currentTime = Number(at) || 0;
-    // A browser without H.265 plays the sound alone, and reports no error.
-    byId("undecodable").hidden = footage.videoWidth > 0 || !footage.dataset.type.startsWith("video");
-  };
   play.onclick = player.querySelector(".picture").onclick = toggle;
-  seek.oninput = () => { footage.currentTime = seek.value; };
+  seek.oninput = () => film.seek(Number(seek.value));
   byId("speed").onchange = event => { footage.playbackRate = event.target.value; };
   byId("volume").oninput = event => { footage.volume = event.target.value; };
   for (const button of document.querySelectorAll("[data-skip]")) button.onclick = () => skip(Number(button.dataset.skip));
-  for (const button of document.querySelectorAll("[data-seek]")) button.onclick = () => { footage.currentTime = button.dataset.seek; };
+  for (const button of document.querySelectorAll("[data-seek]")) button.onclick = () => film.seek(Number(button.dataset.seek));
   mark?.addEventListener("focusin", () => footage.pause());
-  mark?.addEventListener("submit", () => { mark.elements.at.value = Math.floor(footage.currentTime); });
+  for (const form of [mark, byId("labels")]) form?.addEventListener("submit", () => { form.elements.at.value = Math.floor(film.time); });
 
   const frame = count => { footage.pause(); skip(count * FRAME_S); };
   const keys = {

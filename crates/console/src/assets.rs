@@ -24,6 +24,8 @@ assets! {
     "health.js"
     "media.css"
     "play.js"
+    "film.js"
+    "progress.js"
     "sha256.js"
     "upload.js"
 }

@@ -21,6 +21,7 @@ pub(crate) struct Console {
     pub(crate) trial_clients: BTreeMap<String, Client>,
     pub(crate) sessions: Sessions,
     pub(crate) viewings: Viewings,
+    pub(crate) workshop: crate::workshop::Workshop,
     pub(crate) timing: strongroom_types::Timing,
     /// Checks receipts before people get them.
     pub(crate) verify_receipt: Arc<VerifyReceipt>,

@@ -1,6 +1,6 @@
 //! The web console 证据库房: pages made on the server, for people who never type a command.
 //!
-//! It is a client like any other. It stores nothing, and whatever it does for a person is a gRPC call that the cluster judges
+//! It is a client like any other. It stores only packages that wait for their download, and whatever it does for a person is a gRPC call that the cluster judges
 //! as that person's (`docs/dev/design/applications.md`). A request goes this way:
 //!
 //! ```text
@@ -25,6 +25,8 @@ mod assets;
 mod session;
 
 mod viewings;
+
+mod workshop;
 
 mod console;
 
@@ -69,6 +71,7 @@ use strongroom_types::{Refusal, Timing};
 use tokio::net::TcpListener;
 
 use crate::console::Console;
+pub use crate::workshop::MakePackage;
 
 /// How long a call is tried: longer than an election, and shorter than people wait for a page.
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -87,6 +90,9 @@ pub struct Settings {
     pub trial_identities: bool,
     /// Checks receipts before people get them.
     pub verify_receipt: Arc<VerifyReceipt>,
+    /// Where packages are assembled. It holds footage in the clear, for three days at most.
+    pub packages: std::path::PathBuf,
+    pub make_package: Arc<MakePackage>,
 }
 
 /// Why a console does not start.
@@ -144,6 +150,7 @@ fn run_boxed(
             () = server::serve(&console, listener, tls) => {}
             () = console.sessions.close_silent(&console.client) => {}
             () = console.viewings.watch() => {}
+            () = console.workshop.watch() => {}
             _ = futures::future::join_all(watches) => {}
             () = stop => {}
         }
@@ -172,6 +179,7 @@ fn console_of(settings: &Settings, context: &Context) -> Result<Console, Console
         trial_clients,
         sessions: session::Sessions::default(),
         viewings: viewings::Viewings::default(),
+        workshop: workshop::Workshop::new(settings.packages.clone(), Arc::clone(&settings.make_package)),
         verify_receipt: Arc::clone(&settings.verify_receipt),
     })
 }

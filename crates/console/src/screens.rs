@@ -3,6 +3,7 @@
 mod copy;
 mod forms;
 mod health;
+mod package;
 mod player;
 mod upload;
 
@@ -61,6 +62,7 @@ const ALL: &[&[Handler]] = &[
     request::ROUTES,
     view_list::ROUTES,
     copy::ROUTES,
+    package::ROUTES,
     forms::ROUTES,
     health::ROUTES,
     player::ROUTES,

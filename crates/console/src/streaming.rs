@@ -8,7 +8,6 @@ use futures::{StreamExt as _, stream};
 use http::{StatusCode, header};
 use sha2::{Digest as _, Sha256};
 use strongroom_client::ClientError;
-use strongroom_proto::access::GrantedItem;
 use strongroom_proto::convert;
 use strongroom_types::{SessionId, msg};
 
@@ -78,20 +77,17 @@ pub(crate) fn asked_range(v: &Visit, size_bytes: u64) -> Result<Range<u64>, Stop
 }
 
 /// Makes `reply` say which bytes of the original it has. Who asked for a range gets 206: Chromium takes 200 for "cannot seek".
-pub(crate) fn ranged(v: &Visit, mut reply: Reply, granted: &GrantedItem, range: &Range<u64>) -> Reply {
+pub(crate) fn ranged(v: &Visit, mut reply: Reply, (size_bytes, version): (u64, &str), range: &Range<u64>) -> Reply {
     if let Reply::Raw(response) = &mut reply {
         let mut headers = vec![
             (header::ACCEPT_RANGES, "bytes".to_owned()),
             (header::CONTENT_LENGTH, (range.end - range.start).to_string()),
             // Without it a browser begins a broken download again.
-            (header::ETAG, format!("\"{}\"", hex::encode(&granted.sha256))),
+            (header::ETAG, format!("\"{version}\"")),
         ];
         if !v.header("range").is_empty() {
             *response.status_mut() = StatusCode::PARTIAL_CONTENT;
-            headers.push((
-                header::CONTENT_RANGE,
-                format!("bytes {}-{}/{}", range.start, range.end - 1, granted.size_bytes),
-            ));
+            headers.push((header::CONTENT_RANGE, format!("bytes {}-{}/{}", range.start, range.end - 1, size_bytes)));
         }
         for (name, value) in headers {
             response.headers_mut().insert(name, value.parse().expect("digits and letters are a header's value"));

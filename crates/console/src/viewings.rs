@@ -35,6 +35,15 @@ pub(crate) struct Viewing {
     pub(crate) items: Vec<GrantedItem>,
     /// Indexes of the items whose last byte was sent.
     pub(crate) sent: Mutex<BTreeSet<usize>>,
+    /// How a view's item is shown, once that is known.
+    pub(crate) shown: tokio::sync::OnceCell<Shown>,
+}
+
+/// What a viewed item is, by its content.
+pub(crate) enum Shown {
+    Media(strongroom_client::ffmpeg::viewing::Probed),
+    /// A PDF with so many pages.
+    Pages(u32),
 }
 
 /// The session of a view is never good for a download.

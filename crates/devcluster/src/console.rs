@@ -153,7 +153,11 @@ impl Process for ConsoleFolder {
         let (origin, Self { name, port, .. }) = (self.origin(), self);
         let words =
             format!("console run --as {name} --origin {origin} --listen 127.0.0.1:{port} --trial-identities --context");
-        words.split(' ').map(OsString::from).chain([self.context.clone().into()]).collect()
+        words
+            .split(' ')
+            .map(OsString::from)
+            .chain([self.context.clone().into(), "--packages".into(), self.path.join("packages").into()])
+            .collect()
     }
 }
 

@@ -99,6 +99,27 @@ impl Dossier {
         Ok(refuse_empty(&self.kinds.iter().map(|kind| begun.form(*kind, said)).collect::<Vec<_>>())?)
     }
 
+    /// Name and words of what people must type for its forms, beside what the register asks for; then of what the letter can take.
+    pub fn to_type(&self) -> [Vec<(String, String)>; 2] {
+        let mut begun = self.clone();
+        let later = OF_SESSION.into_iter().chain(MAKERS).chain(OF_PACKAGE).chain(["approvers", "receiving_org"]);
+        for name in later.chain(
+            self.to_register
+                .iter()
+                .map(String::as_str)
+                .filter(|name| !["applicant", "applicant_unit", "slip_no"].contains(name)),
+        ) {
+            begun.facts.values.insert(name.to_owned(), "?".to_owned());
+        }
+        name_receivers(&mut begun.facts.values);
+        let mut seen = std::collections::BTreeSet::new();
+        [&self.kinds[..], &[Kind::TransferLetter]].map(|kinds| {
+            let forms: Vec<_> = kinds.iter().map(|kind| begun.form(*kind, &Values::new())).collect();
+            let open = forms.iter().flat_map(Form::to_type).map(|(name, words)| (name.to_owned(), words.to_owned()));
+            open.filter(|(name, _)| seen.insert(name.clone())).collect()
+        })
+    }
+
     /// The part of `said` that goes into the register when the session begins.
     pub fn registered(&self, said: &Values) -> Values {
         let entry = |(name, text): (&String, &String)| {

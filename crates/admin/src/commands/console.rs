@@ -1,4 +1,4 @@
-//! `strongroom console`: serves the web console. It keeps nothing on disk, so any machine that reaches the nodes can run one.
+//! `strongroom console`: serves the web console. It keeps only packages that wait for their download, so any machine that reaches the nodes can run one.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -15,6 +15,7 @@ use strongroom_terminal::signals;
 use strongroom_types::{msg, with_causes};
 use strongroom_verify::receipts;
 use tokio::net::TcpListener;
+use tokio::runtime::Handle;
 
 /// What can be done with a console.
 #[derive(Debug, Subcommand)]
@@ -39,22 +40,36 @@ pub(crate) enum Console {
         /// Let anybody on this machine act as any identity in the context, without a passkey; trial clusters only
         #[arg(long)]
         trial_identities: bool,
+        /// Folder in which packages are assembled and wait for their download (default: `packages` in the cache folder)
+        #[arg(long, value_name = "DIR")]
+        packages: Option<PathBuf>,
     },
 }
 
 impl Console {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let Self::Run { origin, listen, certificate, key, trial_identities } = self;
+        let Self::Run { origin, listen, certificate, key, trial_identities, packages } = self;
         logging::start(LogFormat::from_env());
         let context = globals.context()?;
         let tls = certificate.zip(key).map(|(certificate, key)| CertificateFiles::open(&certificate, &key));
         let usual = context.identity_names().find(|name| *name == "console").map(str::to_owned);
+        let policy = receipts::policy_of(&context)?;
         let settings = Settings {
             origin,
             tls: tls.transpose().map_err(ClientError::from)?,
             identity: globals.identity.clone().or(usual),
             trial_identities,
-            verify_receipt: Arc::new(receipts::verifier(CustodyRecords, receipts::policy_of(&context)?)),
+            verify_receipt: Arc::new(receipts::verifier(CustodyRecords, policy.clone())),
+            packages: packages.unwrap_or_else(|| cache_folder().join("packages")),
+            make_package: Arc::new(move |package, client, reporter, said| {
+                Handle::current().block_on(Box::pin(package.make(
+                    client,
+                    reporter,
+                    &CustodyRecords,
+                    policy.as_deref(),
+                    said,
+                )))
+            }),
         };
         let listener = TcpListener::bind(listen).await;
         let listener =
@@ -72,4 +87,13 @@ impl Console {
             ConsoleError::Tls(error) => Failure::caused_by(msg!("start-failed"), with_causes!(error)),
         })
     }
+}
+
+/// What systemd gives the service, or else the user's.
+fn cache_folder() -> PathBuf {
+    let named = |name| std::env::var_os(name).filter(|path| !path.is_empty()).map(PathBuf::from);
+    let users = || {
+        named("XDG_CACHE_HOME").unwrap_or_else(|| named("HOME").unwrap_or_default().join(".cache")).join("strongroom")
+    };
+    named("CACHE_DIRECTORY").unwrap_or_else(users)
 }

@@ -7,6 +7,7 @@ use clap::Subcommand;
 use clap::builder::PossibleValuesParser;
 use strongroom_client::Failure;
 use strongroom_custody::request::Standing;
+use strongroom_i18n::json;
 use strongroom_proto::request::{
     AttestPaperRequest, ConfirmOralApprovalRequest, EnterOralApprovalRequest, FilePaperRequest, ListRequestsRequest,
     RejectRequestRequest, RevokeRequestRequest, ShowRequestRequest, SubmitRequestRequest, WithdrawRequestRequest,
@@ -14,6 +15,7 @@ use strongroom_proto::request::{
 use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, ids};
+use strongroom_types::{CaseId, limits};
 use strongroom_types::{ItemId, PrincipalId, RequestId, UnitId, UnixMillis, msg};
 
 use crate::act::Act;
@@ -29,8 +31,11 @@ pub(crate) enum Request {
         #[arg(long, value_enum)]
         act: Act,
         /// Item (repeatable)
-        #[arg(long = "item", required = true, value_name = "ITEM")]
+        #[arg(long = "item", required_unless_present = "case", value_name = "ITEM")]
         items: Vec<ItemId>,
+        /// Every item of this case; more than 1,000 become several requests
+        #[arg(long, conflicts_with = "items")]
+        case: Option<CaseId>,
         /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: Option<String>,
@@ -163,7 +168,21 @@ impl Request {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let client = globals.client(Usual::Legal)?;
         let request = match self {
-            Self::Submit { act, items, reason, fields } => {
+            Self::Submit { act, case: Some(case), reason, fields, .. } => {
+                let (items, fields, mut all) =
+                    (client.evidence_of(case.as_str()).await?, form(reason, fields)?, Vec::new());
+                for (index, part) in items.chunks(limits::REQUEST_ITEMS_MAX).enumerate() {
+                    let (act, item_ids, fields) = (act.wire().into(), part.to_vec(), fields.clone());
+                    let submitted =
+                        client.ask(SubmitRequestRequest { act, item_ids, fields, ..Default::default() }).await;
+                    let partly = |error| Failure::from(error).after(index * limits::REQUEST_ITEMS_MAX, items.len());
+                    all.extend(submitted.map_err(partly)?.request.as_ref().map(json::of));
+                }
+                return globals
+                    .output()
+                    .things(&all, &["request", "act", "state", "items=items.count", "waits for=missing"]);
+            }
+            Self::Submit { act, items, reason, fields, case: None } => {
                 let (act, item_ids, fields) = (act.wire().into(), ids(&items), form(reason, fields)?);
                 client.ask(SubmitRequestRequest { act, item_ids, fields, ..Default::default() }).await?.request
             }

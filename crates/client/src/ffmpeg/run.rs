@@ -15,8 +15,7 @@ use tokio::process::Command;
 use crate::Failure;
 
 /// Formats of recorders alone: a playlist that is named like a film would read other files, or the network.
-const INPUT: &str = "-v error -protocol_whitelist file -format_whitelist \
-    mov,avi,matroska,mpegts,mpeg,asf,flv,dhav,h264,hevc,wav,mp3,aac,amr,ogg,flac";
+pub(super) const FORMATS: &str = "mov,avi,matroska,mpegts,mpeg,asf,flv,dhav,h264,hevc,wav,mp3,aac,amr,ogg,flac";
 const MEMORY_GIB_MAX: u64 = 4;
 /// A run may take this long, a second more for each MB of the file, and 20 times the film's length, up to a day.
 const TIMEOUT_MIN: Duration = Duration::from_secs(600);
@@ -42,17 +41,17 @@ impl Job<'_> {
     /// Gives each line of its output to `each`, and answers whether it reported errors that it survived.
     pub(super) async fn run(&self, mut each: impl FnMut(&str)) -> Result<bool, Failure> {
         let (program, mut command) = (self.program, Command::new(self.program));
-        command.args(INPUT.split_whitespace()).args(self.input.split_terminator(' ')).arg("-i").arg(self.file);
+        command
+            .args(["-v", "error", "-protocol_whitelist", "file", "-format_whitelist", FORMATS])
+            .args(self.input.split_terminator(' '))
+            .arg("-i")
+            .arg(self.file);
         command
             .args(self.output.split(' '))
             .args(self.to.map(|to| std::path::absolute(to).unwrap_or_else(|_| to.to_owned())));
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
         let mut child = command.spawn().map_err(not_run)?;
-        if let Some(pid) = child.id().and_then(|pid| Pid::from_raw(pid.cast_signed())) {
-            let bytes = Some(MEMORY_GIB_MAX << 30);
-            // This fails only where the limit is lower already, or the program has ended.
-            let _ = prlimit(Some(pid), Resource::Data, Rlimit { current: bytes, maximum: bytes });
-        }
+        limit_memory(&child);
         let (stdout, mut stderr) = child.stdout.take().zip(child.stderr.take()).expect("they are piped");
         let follow = async {
             let mut lines = BufReader::new(stdout).split(b'\n');
@@ -87,12 +86,20 @@ impl Job<'_> {
     }
 }
 
+pub(super) fn limit_memory(child: &tokio::process::Child) {
+    if let Some(pid) = child.id().and_then(|pid| Pid::from_raw(pid.cast_signed())) {
+        let bytes = Some(MEMORY_GIB_MAX << 30);
+        // This fails only where the limit is lower already, or the program has ended.
+        let _ = prlimit(Some(pid), Resource::Data, Rlimit { current: bytes, maximum: bytes });
+    }
+}
+
 pub(super) async fn version() -> Result<String, Failure> {
     let ran = Command::new("ffmpeg").arg("-version").output().await.map_err(not_run)?;
     Ok(String::from_utf8_lossy(&ran.stdout).split(' ').nth(2).unwrap_or_default().to_owned())
 }
 
-fn not_run(error: std::io::Error) -> Failure {
+pub(super) fn not_run(error: std::io::Error) -> Failure {
     Failure::caused_by(msg!("ffmpeg-launch-failed"), with_causes!(error)).hint(msg!("hint-install-ffmpeg"))
 }
 

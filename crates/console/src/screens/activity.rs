@@ -111,6 +111,7 @@ async fn show(v: &Visit) -> Answer {
     Page::new(title(v, &one))
         .crumb("/activities", v.t("执法活动", "Activities"))
         .beside(matter::state(v, "preserved", &report.preservation))
+        .action(super::forms::button(v, "activities", &one.activity_id))
         .action(parts::button(v, &with_activity("/activities/attach"), v.t("归入资料", "Attach items")))
         .action(html! { @if !items.is_empty() { (button("label", "统一标注", "Label all")) } (parts::print_button(v)) })
         .show(html! {

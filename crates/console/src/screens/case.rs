@@ -107,6 +107,7 @@ async fn show(v: &Visit) -> Answer {
     let with_case = |path: &str| url::address(path, &[("case", &case.case_id)]);
     let is_open = case.state() == CaseState::Open;
     let actions = html! {
+        @if !bindings.is_empty() { (parts::button(v, &url::address("/requests/new", &[("whole", &case.case_id)]), v.t("申请调取全案", "Ask for the whole case"))) }
         (parts::button(v, &with_case("/cases/bind"), v.t("关联资料", "Bind items")))
         @if is_open { (parts::main_button(v, &to("close"), v.t("结案", "Close"))) }
         @if case.state() == CaseState::Closed && case.outcome() != Outcome::Mistaken { (parts::sign_button(v, &to("archive"), v.t("案卷归档", "Archive"))) }

@@ -72,6 +72,7 @@ async fn begin(v: &Visit) -> Answer {
         record_seq: begun.record_seq,
         items: begun.items,
         sent: Default::default(),
+        shown: Default::default(),
     };
     v.console.viewings.add(copy, LASTS);
     Ok(Reply::redirect(&format!("/copying/{session}")))
@@ -135,7 +136,12 @@ async fn original(v: &Visit) -> Answer {
     let (index, name) = file(v, &copy)?;
     let range = streaming::asked_range(v, copy.items[index].size_bytes)?;
     let body = streaming::read(v, copy.clone(), index, range.clone()).await?;
-    Ok(streaming::ranged(v, Reply::download(&name, BYTES, body), &copy.items[index], &range))
+    Ok(streaming::ranged(
+        v,
+        Reply::download(&name, BYTES, body),
+        (copy.items[index].size_bytes, &hex::encode(&copy.items[index].sha256)),
+        &range,
+    ))
 }
 
 async fn receipt(v: &Visit) -> Answer {

@@ -133,6 +133,7 @@ async fn show(v: &Visit) -> Answer {
         .crumb("/devices", v.t("设备", "Devices"))
         .beside(html! { (place(v, &one)) " " (marks(v, &one)) })
         .action(next_step(v, &one))
+        .action(super::forms::button(v, "devices", &one.device_id))
         .action(parts::print_button(v))
         .show(html! { .split {
             (parts::section(v.t("设备台账", "Register"), register))

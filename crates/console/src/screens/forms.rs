@@ -1,10 +1,11 @@
-//! 文书: the forms of a request, a case or a disposal, as PDF.
+//! 文书: the forms of a matter, as PDF.
 
 use maud::{Markup, html};
 use strongroom_forms::{About, FormError, Kind, Printer, Source, Values};
+use strongroom_types::TypedTime;
 use tokio::sync::Semaphore;
 
-use crate::form::{Field, Form};
+use crate::form::{self, Field, Form};
 use crate::handler::routes;
 use crate::parts::{self, Table, cells};
 use crate::reply::{Answer, Page, Reply, Stop};
@@ -20,7 +21,7 @@ routes! {
 /// Each print is a process. Further ones wait.
 static PRINTS: Semaphore = Semaphore::const_new(2);
 
-/// Leads from a page under `/requests`, `/cases` or `/disposals` to its forms.
+/// Leads from the page `/{of}/{about}` to its forms.
 pub(super) fn button(v: &Visit, of: &str, about: &str) -> Markup {
     parts::button(v, &address("/forms", &[("of", of), ("about", about)]), v.t("文书", "Forms"))
 }
@@ -31,28 +32,54 @@ async fn list(v: &Visit) -> Answer {
         "requests" => &[Source::Request, Source::Case],
         "cases" => &[Source::Case],
         "disposals" => &[Source::Disposal],
-        _ => {
-            return Err(v.mistake(
-                v.t("请从申请、案件或销毁批次的页面进入。", "Come here from a request, a case or a disposal."),
-            ));
-        }
+        "units" => &[Source::Unit],
+        "devices" => &[Source::Device],
+        "activities" => &[Source::Activity],
+        "inspections" => &[Source::Inspection],
+        "holds" => &[Source::Hold],
+        _ => return Err(v.mistake(v.t("请从有关事项的页面进入。", "Come here from the page of the matter."))),
     };
+    let mut narrowed = vec![Field::hidden("of", of), Field::hidden("about", about)];
+    let mut unit = String::new();
+    match of {
+        "units" | "devices" => narrowed.push(Field::text("month", v.t("月份，如 2026-12", "Month, such as 2026-12"))),
+        "holds" => {
+            unit = [v.text("unit"), v.me.unit.clone()]
+                .into_iter()
+                .chain(v.units().into_iter().map(|(id, _)| id))
+                .find(|id| !id.is_empty())
+                .unwrap_or_default();
+            narrowed.push(Field::choice("unit", v.t("出具单位", "Issued by"), v.units()).preset(&unit));
+        }
+        _ => {}
+    }
     // These name the digest of a package, and are written with it.
     let kinds = Kind::ALL.iter().filter(|kind| ![Kind::TransferLetter, Kind::DiscLabel].contains(kind));
     let rows = kinds.filter(|kind| sources.contains(&kind.source())).map(|kind| {
-        let to = address("/forms/fill", &[("kind", kind.name()), ("of", of), ("about", about)]);
-        cells![parts::link(v, &to, kind.title()), kind.name()]
+        let to = address(
+            "/forms/fill",
+            &[("kind", kind.name()), ("of", of), ("about", about), ("month", v.get("month")), ("unit", &unit)],
+        );
+        cells![parts::link(v, &to, kind.title())]
     });
-    let table = Table::new(&[v.t("文书", "Form"), v.t("代码", "Name")]).rows(rows);
+    let table = Table::new(&[v.t("文书", "Form")]).rows(rows);
     let page = Page::new(t!(v, "{about} 的文书", "Forms of {about}")).crumb(format!("/{of}/{}", segment(about)), about);
-    page.show(html! { .box { (table.show("")) } })
+    page.show(html! { @if narrowed.len() > 2 { (form::filters(v, narrowed)) } .box { (table.show("")) } })
 }
 
 async fn fill(v: &Visit) -> Answer {
     let stop = |error: FormError| -> Stop {
-        if let FormError::Client(error) = error { error.into() } else { v.mistake(error.to_string()) }
+        if let FormError::Client(error) = error { error.into() } else { v.failed(&error.into()) }
     };
-    let (kind, about) = (v.parse::<Kind>("kind")?, About { subject: v.text("about"), ..About::default() });
+    let period = match v.has("month").then(|| v.time("month")).transpose()? {
+        Some(month @ TypedTime::Month(from)) => Some((from, month.end())),
+        Some(TypedTime::Day(_) | TypedTime::Instant(_)) => {
+            return Err(v.mistake(v.t("请填写月份，如 2026-12", "Give a month, such as 2026-12")));
+        }
+        None => None,
+    };
+    let (kind, unit) = (v.parse::<Kind>("kind")?, v.has("unit").then(|| v.text("unit")));
+    let about = About { subject: v.text("about"), period, unit };
     let facts = strongroom_forms::read(&v.client, kind, &about).await.map_err(stop)?;
     let blank = facts.form(kind, &Values::new());
     let (open, input) = (blank.to_type(), |name: &str| format!("field-{name}"));

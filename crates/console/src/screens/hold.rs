@@ -81,6 +81,7 @@ async fn show(v: &Visit) -> Answer {
     );
     Page::new(&hold.hold_id)
         .crumb("/holds", v.t("暂缓销毁", "Holds"))
+        .action(super::forms::button(v, "holds", &hold.hold_id))
         .beside(matter::state(v, "state", hold.state().as_str_name()))
         .action(html! { @if hold.state() != HoldState::Released {
             @if is_my_turn { (parts::sign_button(v, &format!("{}/release", back(v)), v.t("同意解除", "Release"))) }

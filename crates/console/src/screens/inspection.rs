@@ -85,7 +85,8 @@ fn list(v: &Visit, table: Markup) -> Answer {
 
 async fn show(v: &Visit) -> Answer {
     let mut page = Page::new(t!(v, "抽查记录 {}", "Inspection {}", v.get("id")))
-        .crumb("/inspections", v.t("抽查与整改", "Inspections"));
+        .crumb("/inspections", v.t("抽查与整改", "Inspections"))
+        .action(super::forms::button(v, "inspections", v.get("id")));
     let mut facts = Facts::new();
     let draw_id = inspection(v).draw_id;
     if !draw_id.is_empty() {

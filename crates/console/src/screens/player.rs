@@ -3,19 +3,21 @@
 //! The watermark, and that the address of the footage opens in no tab, only deter. Whoever films the screen or reads the
 //! browser's traffic has a copy, and the ledger has who looked.
 
+mod desk;
+mod media;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::body::Body;
-use http::{StatusCode, header};
+use http::StatusCode;
 use maud::{Markup, html};
-use strongroom_client::media;
 use strongroom_profile::act::Act;
 use strongroom_proto::access::{BeginViewRequest, EndSessionRequest};
 use strongroom_proto::catalog::{LabelItemRequest, ShowItemRequest};
 use strongroom_proto::convert;
 use strongroom_proto::request::{self, ListRequestsRequest, Request, RequestState};
-use strongroom_types::limits;
+use strongroom_types::SessionId;
 
 use super::copy;
 use crate::form::{Field, Form};
@@ -23,14 +25,17 @@ use crate::handler::routes;
 use crate::parts::{self, Facts, Tone, item_address};
 use crate::reply::{Answer, Page, Reply, Stop};
 use crate::url::segment;
-use crate::viewings::{Purpose, Viewing};
+use crate::viewings::{Purpose, Shown, Viewing};
 use crate::visit::Visit;
 use crate::{guard, streaming, time};
 
 routes! {
     Form "/view/{item}" [ViewBegin] begin;
     Page "/viewing/{session}" [SessionRead] player;
-    Page "/viewing/{session}/footage" [SessionRead] footage;
+    Page "/viewing/{session}/footage" [SessionRead] media::original;
+    Page "/viewing/{session}/converted" [SessionRead] media::converted;
+    Page "/viewing/{session}/picture" [SessionRead] media::picture;
+    Post "/viewing/{session}/label" [ItemLabel] desk::label;
     Put "/viewing/{session}/alive" [SessionRead] alive;
     Post "/viewing/{session}/mark" [ItemLabel] mark;
     Post "/viewing/{session}/end" [SessionEnd] end;
@@ -54,7 +59,12 @@ async fn begin(v: &Visit) -> Answer {
     } else {
         granted(v, &item_id).await?
     };
-    let is_strange = !item.file_name.is_empty() && Element::of(&item.file_name).is_none();
+    // Whoever must decide on a request fills in no register: nothing is handed out yet.
+    let fields = match (v.has("request"), request.state()) {
+        (false, _) => vec![Field::reason(v)],
+        (true, RequestState::Pending) => Vec::new(),
+        (true, _) => copy::register(v, &request),
+    };
     if item.loss.as_ref().is_some_and(|loss| loss.lost_bytes == loss.size_bytes) {
         return Err(v.mistake(
             v.t("此资料已灭失，恢复后方可查阅。", "This item is lost, and cannot be viewed until it is recovered."),
@@ -65,9 +75,8 @@ async fn begin(v: &Visit) -> Answer {
 .about(granted)
         .about(html! {
             (v.t("本次查阅先记入存证日志，画面上显示您的姓名。", "This view is recorded first, and your name stands over the picture."))
-            @if is_strange { (cannot_show(v)) }
         })
-        .fields(if v.has("request") { copy::register(v, &request) } else { vec![Field::reason(v)] })
+        .fields(fields)
         .button(v.t("开始查阅", "Begin viewing"))
         .filled(v)?;
     v.if_refused(&format!("/requests/new?act=view&item={}", hex::encode(&item_id)), v.t("申请查阅", "Ask to view it"));
@@ -89,9 +98,13 @@ async fn begin(v: &Visit) -> Answer {
         record_seq: begun.record_seq,
         items: vec![convert::required("item", begun.item)?],
         sent: Default::default(),
+        shown: Default::default(),
     };
     v.console.viewings.add(viewing, v.console.timing.of(SILENCE_MAX));
-    Ok(Reply::redirect(&format!("/viewing/{session}")))
+    Ok(Reply::redirect(&match v.optional::<SessionId>("beside")? {
+        Some(first) => format!("/viewing/{first}?with={session}"),
+        None => format!("/viewing/{session}"),
+    }))
 }
 
 /// Whoever has asked to view this item already is led to that request, and not told to ask again.
@@ -115,9 +128,12 @@ async fn player(v: &Visit) -> Answer {
     v.console.viewings.keep_for(viewing.session, v.console.timing.of(SILENCE_MAX));
     let (granted, here) = (&viewing.items[0], format!("/viewing/{}", viewing.session));
     let item = v.ask(ShowItemRequest { item_id: granted.item_id.clone() }).await?.item.unwrap_or_default();
-    let element = Element::of(&granted.file_name);
+    let shown = media::shown(v, &viewing).await;
+    let is_film = matches!(&shown, Ok(Shown::Media(probed)) if !probed.is_still);
+    let visit = if is_film { desk::Visited::of(v, &viewing, &item).await } else { desk::Visited::default() };
+    let second = visit.second(v, &viewing).await;
     let basis = match viewing.request.as_str() {
-        "" => html! { (v.t("常设查阅", "A standing view")) },
+        "" => html! { (v.t("无须申请的查阅", "A view without a request")) },
         request => parts::link(v, &format!("/requests/{}", segment(request)), request),
     };
     let facts =
@@ -131,12 +147,17 @@ async fn player(v: &Visit) -> Answer {
             data-beat-ms=(v.console.timing.of(HEARTBEAT).as_millis()) {
             .stack {
                 noscript { (parts::note(Tone::Amber, v.t("播放需要启用 JavaScript。", "The player needs JavaScript."))) }
-                #undecodable role="alert" hidden[element.is_some()] { (cannot_show(v)) }
+                #undecodable role="alert" hidden[shown.is_ok()] { (parts::note(Tone::Amber, html! {
+                    (v.t("无法显示这件资料。", "This item cannot be shown. "))
+                    @if let Err(failure) = &shown { (failure.told(v.lang)) " " }
+                    (parts::link(v, "/check", v.t("检查本机", "Check this PC")))
+                })) }
                 #broken role="alert" hidden { (parts::note(Tone::Amber, html! {
                     (v.t("播放中断：查阅已结束，或集群没有应答。", "It stopped: the view has ended, or the cluster does not answer. "))
                     a href=(here) { (v.t("再试一次", "Try again")) }
                 })) }
-                @if let Some(element) = element { (screen(v, &viewing, element)) }
+                @if let Ok(shown) = &shown { (screen(v, &viewing, shown, second)) (desk::strip(v, &here, shown)) }
+                (visit.timeline(v, &viewing))
             }
             .stack {
                 (parts::section(v.t("本次查阅", "This view"), html! {
@@ -147,28 +168,30 @@ async fn player(v: &Visit) -> Answer {
                     )) }
                     (parts::post_button(v, &format!("{here}/end"), v.t("结束查阅", "End viewing")))
                 }))
-                @if element == Some(Element::Video) { (marks(v, &here, &item.labels)) }
+                (desk::labels(v, &here, &item))
+                @if is_film { (marks(v, &here, &item.labels)) }
             }
         }
     })
 }
 
 /// Picture, watermark and buttons in one box, which goes to the full screen as a whole.
-fn screen(v: &Visit, viewing: &Viewing, element: Element) -> Markup {
+fn screen(v: &Visit, viewing: &Viewing, shown: &Shown, second: Option<Markup>) -> Markup {
+    let is_film = matches!(shown, Shown::Media(probed) if !probed.is_still);
+    let is_converted = !matches!(shown, Shown::Media(probed) if probed.playable_as.is_some());
     let office = v.join(v.me.roles.iter().map(|role| v.role(role.name())));
     html! {
         #player {
-            .picture {
-                @match element {
-                    Element::Video => { video #footage data-type=(media::content_type(&viewing.items[0].file_name)) playsinline disablepictureinpicture disableremoteplayback {} }
-                    Element::Image => { img #footage alt=(v.t("正在查阅的照片", "The photo that is viewed")); }
-                }
+            .picture.two[second.is_some()] {
+                (media::element(v, viewing, shown, "footage", 0))
+                @if let Some(second) = second { (second) }
+                span #converted hidden[!is_converted] { (v.t("已转换，仅供查阅；原件未改动", "Converted for this view; the original is unchanged")) }
                 .watermark aria-hidden="true" { @for _ in 0..5 {
                     span { (v.me.name) " " (office) " " span.now { (time::full(v.now().0)) } " #" (viewing.record_seq) }
                 } }
             }
             .controls {
-                @if element == Element::Video {
+                @if is_film {
                     button #play type="button" data-play=(v.t("播放", "Play")) data-pause=(v.t("暂停", "Pause")) { (v.t("播放", "Play")) }
                     button type="button" data-skip="-10" { (v.t("−10 秒", "−10 s")) }
                     button type="button" data-skip="10" { (v.t("+10 秒", "+10 s")) }
@@ -182,7 +205,7 @@ fn screen(v: &Visit, viewing: &Viewing, element: Element) -> Markup {
                 button #full type="button" { (v.t("全屏", "Full screen")) }
             }
         }
-        @if element == Element::Video {
+        @if is_film {
             p.small.dim { (v.t("空格：播放或暂停　← →：10 秒　, .：一帧　M：添加时点", "Space: play or pause · ← →: 10 s · , .: a frame · M: add a mark")) }
         }
     }
@@ -210,23 +233,6 @@ fn marks(v: &Visit, here: &str, labels: &BTreeMap<String, String>) -> Markup {
     )
 }
 
-/// One range, to the end of its chunk at most: no stream stays open while a player is paused, and every range is checked anew.
-async fn footage(v: &Visit) -> Answer {
-    let viewing = streaming::viewing(v, Purpose::View)?;
-    let granted = &viewing.items[0];
-    let mut range = streaming::asked_range(v, granted.size_bytes)?;
-    match (Element::of(&granted.file_name), v.header("sec-fetch-dest")) {
-        (Some(Element::Video), "video") if !v.header("range").is_empty() => {
-            range.end = range.end.min((range.start + 1).next_multiple_of(limits::CHUNK_BYTES as u64));
-        }
-        (Some(Element::Image), "image") => {}
-        _ => return Ok(Reply::raw(StatusCode::FORBIDDEN, &[], Body::empty())),
-    }
-    let body = streaming::read(v, viewing.clone(), 0, range.clone()).await?;
-    let reply = Reply::raw(StatusCode::OK, &[(header::CONTENT_TYPE, media::content_type(&granted.file_name))], body);
-    Ok(streaming::ranged(v, reply, granted, &range))
-}
-
 async fn alive(v: &Visit) -> Answer {
     let viewing = streaming::viewing(v, Purpose::View)?;
     v.console
@@ -248,38 +254,10 @@ async fn end(v: &Visit) -> Answer {
     let viewing = streaming::viewing(v, Purpose::View)?;
     v.ask(EndSessionRequest { session_id: viewing.session.into(), complete: true, ..Default::default() }).await?;
     v.console.viewings.forget(viewing.session);
-    v.done(&item_address(&viewing.items[0].item_id))
-}
-
-/// What shows an original. Sound is played by a video element, too.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Element {
-    Video,
-    Image,
-}
-
-impl Element {
-    fn of(file_name: &str) -> Option<Self> {
-        match media::content_type(file_name).split_once('/')? {
-            ("video", "x-msvideo" | "mp2t") => None,
-            ("video" | "audio", _) => Some(Self::Video),
-            ("image", _) => Some(Self::Image),
-            _ => None,
-        }
-    }
-}
-
-fn cannot_show(v: &Visit) -> Markup {
-    parts::note(
-        Tone::Amber,
-        html! {
-            (v.t(
-                "本机浏览器不能显示这种格式（如 H.265、AVI、AMR、PDF）。原件不作转换：请在装有播放器的电脑上用 strongroom view 查阅。",
-                "This browser cannot show this format (such as H.265, AVI, AMR or PDF). Originals are never converted: use strongroom view on a PC with a player. ",
-            ))
-            (parts::link(v, "/check", v.t("检查本机", "Check this PC")))
-        },
-    )
+    v.done(&match viewing.request.as_str() {
+        "" => item_address(&viewing.items[0].item_id),
+        request => format!("/requests/{}", segment(request)),
+    })
 }
 
 fn seconds_of(label: &str) -> Option<u32> {

@@ -9,6 +9,7 @@ use strongroom_profile::{
     fields::{PURPOSE, RECIPIENT_KIND},
     words::Of,
 };
+use strongroom_proto::catalog::Item;
 use strongroom_proto::convert::required;
 use strongroom_proto::identity::Person;
 use strongroom_proto::request::{Act, Approval, ListRequestsRequest, Request, RequestState, ShowRequestRequest};
@@ -115,7 +116,8 @@ async fn show(v: &Visit) -> Answer {
         .rows(request.steps.iter().rev().map(|step| {
             cells![time::at(v, step.at_unix_ms), step.by, v.value("act", &step.act), parts::record(v, step.record_seq)]
         }));
-    let is_shown = request.act() == Act::View && request.state() == RequestState::Approved;
+    let is_shown = request.act() == Act::View && request.state() == RequestState::Approved || awaits(v, &request);
+    let handed_out = super::package::handed_out(v, &request).await?;
     Page::new(format!("{} {}", request.request_id, title(v, &request)))
         .crumb("/requests", v.t("申请", "Requests"))
         .beside(state(v, &request))
@@ -132,11 +134,9 @@ async fn show(v: &Visit) -> Answer {
                     section.box {
                         h2 { (v.t("申请的资料", "The items")) " " small { (v.t("批准只及于这些资料，增减须另行申请", "An approval covers these and no others")) } }
                         (parts::items(v, &items))
-                        @if is_shown { .buttons { @for item in &items {
-                            @let address = format!("/view/{}?request={}", hex::encode(&item.item_id), segment(&request.request_id));
-                            (parts::main_button(v, &address, &t!(v, "查阅 {}", "View {}", parts::item_name(item))))
-                        } } }
+                        @if is_shown { (view_buttons(v, &request, &items)) }
                     }
+                    (handed_out)
                     (parts::section(v.t("经过", "History"), steps.show("")))
                 }
                 .stack {
@@ -219,12 +219,9 @@ fn actions(v: &Visit, request: &Request, rule: Option<&ActRule>) -> Markup {
     let has_approved = request.approvals.iter().any(|approval| approval.approver == v.me.name);
     let is_free = !has_part(request, &v.me.name);
     let is_named = |roles: Vec<Role>| roles.iter().any(|role| v.me.roles.contains(role));
-    let roles_of_missing = missing(request).iter().flat_map(roles_of).collect();
-    // An approver may hold a mandate for another office.
-    let decides = is_named(roles_of_missing) || v.me.roles.contains(&Role::Approver);
     html! {
         @if is_pending {
-            @if is_free && decides {
+            @if awaits(v, request) {
                 (parts::sign_button(v, &to("approve"), v.t("批准", "Approve")))
                 (parts::button(v, &to("reject"), v.t("驳回", "Reject")))
             }
@@ -237,12 +234,28 @@ fn actions(v: &Visit, request: &Request, rule: Option<&ActRule>) -> Markup {
             (parts::sign_button(v, &to("confirm"), v.t("确认口头批准", "Confirm the oral approval")))
         }
         @if is_granted && request.act() != Act::View && is_free && is_named(executor_roles(request)) {
-            (parts::main_button(v, &format!("/copy/{}", segment(&request.request_id)), v.t("提供副本", "Hand out the copy")))
+            (super::package::button(v, request, request.state() == RequestState::Approved))
+            (parts::button(v, &format!("/copy/{}", segment(&request.request_id)), v.t("只下载原件", "Only the originals")))
         }
         @if (has_approved && (is_pending || is_granted)) || (is_granted && v.me.roles.contains(&Role::Legal)) {
             (parts::button(v, &to("revoke"), v.t("撤销批准", "Revoke")))
         }
     }
+}
+
+/// Whether the request seems to wait for this person's approval. An approver may hold a mandate for another office.
+fn awaits(v: &Visit, request: &Request) -> bool {
+    let mut roles = missing(request).iter().flat_map(roles_of).chain([Role::Approver]).collect::<Vec<_>>().into_iter();
+    request.state() == RequestState::Pending
+        && !has_part(request, &v.me.name)
+        && roles.any(|role| v.me.roles.contains(&role))
+}
+
+fn view_buttons(v: &Visit, request: &Request, items: &[Item]) -> Markup {
+    html! { .buttons { @for item in items {
+        @let address = format!("/view/{}?request={}", hex::encode(&item.item_id), segment(&request.request_id));
+        (parts::button(v, &address, &t!(v, "查阅 {}", "View {}", parts::item_name(item))))
+    } } }
 }
 
 /// What the requester filled in.

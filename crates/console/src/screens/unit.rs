@@ -94,6 +94,7 @@ async fn show(v: &Visit) -> Answer {
     Page::new(&one.full_name)
         .crumb("/units", v.t("单位", "Units"))
         .beside(ended(v, &one))
+        .action(super::forms::button(v, "units", &one.unit_id))
         .action(parts::button(v, &url::address("/people", &[("unit", &one.unit_id)]), v.t("人员", "Its people")))
         .action(html! { @if is_mine && one.ended_unix_ms.is_none() {
             (button("keeper", "指定设备管理员", "Name a custodian")) (button("rename", "更名", "Rename")) (button("end", "合并或撤销", "Merge or abolish"))

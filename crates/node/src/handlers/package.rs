@@ -201,6 +201,7 @@ fn list(look: &ReadContext<'_>, asked: ListPackagesRequest) -> Result<ListPackag
         page.looked_at(row.bag.items.len());
         let fits = item.is_none_or(|item| row.bag.items.contains(&item))
             && digest.is_none_or(|digest| row.bag.digest == digest)
+            && (asked.request_id.is_empty() || row.request.to_string() == asked.request_id)
             && row.receiver.contains(&asked.receiver)
             && (!asked.unsigned || row.receipts.is_empty())
             && is_of_case(&row.bag.items)?

@@ -12,5 +12,6 @@ mod footage;
 mod frame;
 mod identity;
 mod office;
+mod playing;
 mod screens;
 mod stories;

@@ -240,7 +240,7 @@ fn packages_grow_with_their_items_and_carry_any_name() {
 fn prometheus_finds_no_fault_in_the_metrics() {
     let cluster = Cluster::up(BINARY, Shape::default());
     let (_, item) = cluster.ingest_bytes("a.mp4", &bytes(99, 1));
-    cluster.copy_out(item["item"].as_str().expect("an id"), "copy");
+    assert!(cluster.copy_out(item["item"].as_str().expect("an id"), "copy").is_file());
     let status = cluster.json(&["dev", "status", "--dir", &cluster.dir()]);
     let page = crate::console::visitor::Visitor::new(
         &format!("http://{}", status["nodes"][0]["metrics"].as_str().expect("an address")),

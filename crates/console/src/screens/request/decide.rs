@@ -38,6 +38,7 @@ pub(super) async fn approve(v: &Visit) -> Answer {
         );
     Signing::new(t!(v, "批准{}？", "Approve: {}?", title(v, &request).to_lowercase()), &back)
         .about(about)
+        .about(html! { @if request.item_ids.len() <= 8 { (super::view_buttons(v, &request, &v.items(&request.item_ids).await)) } })
         .otherwise(parts::button(v, &format!("{back}/reject"), v.t("驳回", "Reject")))
         .decide(v, ApproveRequestRequest { request_id: v.text("request"), ..Default::default() })
         .await?;
@@ -93,7 +94,9 @@ pub(super) async fn attest(v: &Visit) -> Answer {
     let request = entry(v).await?;
     let back = address_of(&request);
     let Some(paper) = &request.paper else { return Ok(Reply::redirect(&back)) };
-    let scan = parts::link(v, &parts::item_address(&paper.form_item_id), v.t("扫描件", "The scan"));
+    let view =
+        format!("/view/{}?request={}", hex::encode(&paper.form_item_id), crate::url::segment(&request.request_id));
+    let scan = parts::link(v, &view, v.t("打开扫描件", "Open the scan"));
     let facts =
         super::form(v, &request).fact(v.t("签字人", "Signed by"), &paper.approver).fact(v.t("签字件", "Paper"), scan);
     let attest =

@@ -1,5 +1,7 @@
 //! A new request: people choose what for, and the form then asks what the agency's rules ask for that.
 
+use std::collections::BTreeMap;
+
 use maud::{Markup, html};
 use strongroom_profile::{
     Profile,
@@ -11,7 +13,7 @@ use strongroom_profile::{
 use strongroom_proto::catalog::Item;
 use strongroom_proto::convert::required;
 use strongroom_proto::request::SubmitRequestRequest;
-use strongroom_types::{Joint, Role};
+use strongroom_types::{Joint, Role, limits};
 
 use super::{ACTS, address_of};
 use crate::form::{Field, Form};
@@ -22,9 +24,10 @@ use crate::words::{self, t};
 use crate::{pick, url};
 
 pub(super) async fn ask(v: &Visit) -> Answer {
-    let item_ids = v.item_ids()?;
+    let item_ids = if v.has("whole") { v.client.evidence_of(v.get("whole")).await? } else { v.item_ids()? };
     let page = Page::new(v.t("申请调取使用", "Ask for footage")).crumb("/requests", v.t("申请", "Requests"));
-    let items = pick::items(v, &page.title).await?;
+    let items = if v.has("whole") { v.items(&item_ids).await } else { pick::items(v, &page.title).await? };
+    let count = item_ids.len().div_ceil(limits::REQUEST_ITEMS_MAX);
     let profile = v.profile_of(&items).await?;
     let chosen = ACTS.into_iter().find(|(_, act)| act.name() == v.get("act"));
     let ruled = chosen.and_then(|(wire, act)| Some((wire, act, profile.rule(act, Some(v.get(PURPOSE))).ok()?)));
@@ -58,13 +61,23 @@ pub(super) async fn ask(v: &Visit) -> Answer {
         .about(parts::items(v, &items))
         .about(parts::law(v, &rule.source.rule, &rule.source.article))
         .about(follows)
+        .about(html! { @if count > 1 { (parts::note(parts::Tone::Blue, t!(v, "每份申请最多 1000 件资料，将提交 {count} 份申请，须分别批准。", "A request takes 1,000 items, so {count} are submitted, and each is approved."))) } })
         .fields(fields)
         .button(v.t("提交申请", "Submit the request"))
         .filled(v)?;
     let given = names.into_iter().chain([PURPOSE]).filter(|name| v.has(name));
-    let fields = given.map(|name| (name.to_owned(), v.text(name))).collect();
-    let submitted = v.ask(SubmitRequestRequest { act: wire.into(), item_ids, fields, ..Default::default() }).await?;
-    v.done(&address_of(&required("request", submitted.request)?))
+    let (fields, mut next) =
+        (given.map(|name| (name.to_owned(), v.text(name))).collect::<BTreeMap<_, _>>(), String::new());
+    for part in item_ids.chunks(limits::REQUEST_ITEMS_MAX) {
+        let asked = SubmitRequestRequest {
+            act: wire.into(),
+            item_ids: part.to_vec(),
+            fields: fields.clone(),
+            ..Default::default()
+        };
+        next = address_of(&required("request", v.ask(asked).await?.request)?);
+    }
+    v.done(if count > 1 { "/requests?which=mine" } else { &next })
 }
 
 /// Every use that the rules know. What the reader may not ask for stands there too, with who may.
@@ -126,8 +139,11 @@ fn field(v: &Visit, rule: &ActRule, name: &str) -> Field {
 
 fn address(v: &Visit, act: &str, purpose: &str) -> String {
     let items = v.all("item");
-    let query: Vec<_> =
-        items.iter().map(|id| ("item", id.as_str())).chain([("act", act), (PURPOSE, purpose)]).collect();
+    let query: Vec<_> = items
+        .iter()
+        .map(|id| ("item", id.as_str()))
+        .chain([("whole", v.get("whole")), ("act", act), (PURPOSE, purpose)])
+        .collect();
     url::address("/requests/new", &query)
 }
 

@@ -240,6 +240,8 @@ fn other_machines_are_served_by_tls_only(world: &World) {
         identity: Some("console".to_owned()),
         trial_identities: false,
         verify_receipt: Arc::new(|_| Err(Message::text("none is fetched"))),
+        packages: world.cluster.path("packages"),
+        make_package: Arc::new(|_, _, _, _| Err(strongroom_client::Failure::failed(Message::text("none is made")))),
     };
     let context = || Context::load(&world.cluster.file("context.toml")).expect("a context");
     let listen = || block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).expect("a port");

@@ -1,0 +1,251 @@
+//! 证据包: whoever hands out makes the court's package, downloads it with its letter, and files the signed receipt.
+
+use std::io::SeekFrom;
+use std::path::PathBuf;
+
+use axum::body::Body;
+use http::{StatusCode, header};
+use maud::{Markup, html};
+use strongroom_client::Failure;
+use strongroom_export::{Archive, Package, disc_bytes};
+use strongroom_forms::{Dossier, Values};
+use strongroom_profile::act::Act;
+use strongroom_proto::package::{self, ListPackagesRequest, PreviewPackageRequest, ReceivePackageRequest};
+use strongroom_proto::request::{Request, RequestState};
+use strongroom_types::{Refusal, Sha256Digest, msg};
+use tokio::io::{AsyncReadExt as _, AsyncSeekExt as _};
+use tokio_util::io::ReaderStream;
+
+use super::copy;
+use crate::form::{Field, Form};
+use crate::handler::routes;
+use crate::parts::{self, Table, Tone, cells};
+use crate::reply::{Answer, Page, Reply, Stop};
+use crate::url::{address, segment};
+use crate::visit::Visit;
+use crate::words::t;
+use crate::workshop::Stage;
+use crate::{pick, streaming, time};
+
+routes! {
+    Form "/package/{request}" [PackageOpen] begin;
+    Page "/package/{request}/files" [PackageOpen] files;
+    Page "/package/{request}/progress" [PackageOpen] progress;
+    Page "/package/{request}/download" [PackageOpen] download;
+    Post "/package/{request}/erase" [PackageOpen] erase;
+    Form "/package/{request}/receipt" [PackageReceive] receipt;
+}
+
+const PIECE_BYTES: usize = 256 << 10;
+
+async fn begin(v: &Visit) -> Answer {
+    let (request, folder) = (copy::request(v).await?, folder(v)?);
+    let (id, stage) = (&request.request_id, v.console.workshop.stage(&folder));
+    if matches!(stage, Stage::Running | Stage::Ready(_)) {
+        return Ok(Reply::redirect(&here(v, "files")));
+    }
+    let dossier =
+        Box::pin(Dossier::of_request(&v.client, v.parse("request")?)).await.map_err(|error| v.failed(&error.into()))?;
+    let [needed, of_letter] = dossier.to_type();
+    let field = |(name, words): &(String, String)| {
+        (!request.to_register.contains(name)).then(|| Field::text(&format!("field.{name}"), words))
+    };
+    let carriers = [
+        ("zip", v.t("压缩包（zip）", "Archive (zip)")),
+        ("zip-gbk", v.t("压缩包（供旧版 Windows 使用）", "Archive (for old Chinese Windows)")),
+        ("dvd", v.t("光盘镜像（DVD，4.7 GB）", "Disc images (DVD, 4.7 GB)")),
+        ("dvd-dl", v.t("光盘镜像（双层 DVD，8.5 GB）", "Disc images (dual-layer DVD, 8.5 GB)")),
+        ("bd", v.t("光盘镜像（蓝光，25 GB）", "Disc images (Blu-ray, 25 GB)")),
+    ];
+    let carriers = carriers.map(|(code, words)| (code.to_owned(), words.to_owned())).into();
+    Form::new(t!(v, "制作证据包 {id}", "Make the package of {id}"), back(v))
+        .about(parts::items(v, &v.items(&request.item_ids).await))
+        .about(v.t(
+            "包内有原件、文书、校验清单和核验页面，另附移交函。先记入存证日志，再提供文件；中断后可以继续，不重复计次。",
+            "It holds the originals, the forms, the sums and the page that verifies it; the letter comes beside it. It is recorded first. If it breaks off, it goes on without a second use.",
+        ))
+        .field(Field::choice("carrier", v.t("载体", "Carrier"), carriers).preset("zip"))
+        .fields(copy::register(v, &request))
+        .fields(needed.iter().filter_map(field))
+        .fields(of_letter.iter().filter_map(field).map(|field| field.optional().hint(v.t("不填则移交函印为草稿。", "Without it the letter prints as a draft."))))
+        .button(if matches!(stage, Stage::BrokenOff) { v.t("继续制作", "Go on") } else { v.t("登记并制作", "Record it and make it") })
+        .filled(v)?;
+    let names = request.to_register.iter().chain(needed.iter().chain(&of_letter).map(|(name, _)| name));
+    let said: Values = names
+        .map(|name| (name.clone(), v.text(&format!("field.{name}"))))
+        .filter(|(_, text)| !text.is_empty())
+        .collect();
+    if matches!(stage, Stage::NotBegun) {
+        dossier.check(&said).map_err(|error| v.failed(&error.into()))?;
+    }
+    let (disc, archives) = match v.get("carrier") {
+        "zip" => (None, vec![Archive::Zip]),
+        "zip-gbk" => (None, vec![Archive::ZipGbk]),
+        disc => (Some(disc_bytes(disc).map_err(|error| Refusal::invalid(error.0))?), Vec::new()),
+    };
+    let package = Package { disc, archives, no_forms: false, ..Package::plain(v.parse("request")?, folder.clone()) };
+    let started = v.console.workshop.start(package, v.client.clone(), v.lang, said);
+    started.map_err(|error| v.failed(&Failure::file("create", &folder)(error)))?;
+    Ok(Reply::redirect(&here(v, "files")))
+}
+
+async fn files(v: &Visit) -> Answer {
+    let (request, folder) = (copy::request(v).await?, folder(v)?);
+    let (id, stage, told) = (&request.request_id, v.console.workshop.stage(&folder), v.console.workshop.told(&folder));
+    let row = |(name, size_bytes): &(String, u64)| {
+        let button =
+            html! { a.btn.go href=(address(&here(v, "download"), &[("name", name)])) { (v.t("下载", "Download")) } };
+        cells![parts::typed(name), parts::size(*size_bytes), button]
+    };
+    let handed_out = handed_out(v, &request).await?;
+    Page::new(t!(v, "证据包 {id}", "Package of {id}")).crumb(back(v), id).asset("progress.js").show(html! {
+        @for note in &told.notes { (parts::note(Tone::Blue, note)) }
+        @match &stage {
+            Stage::Running => .box {
+                p { (v.t("正在制作。可以离开本页，稍后从申请页回来。", "It is being made. You can leave, and come back from the request's page.")) }
+                p #step { (told.step) }
+                progress #progress data-address=(here(v, "progress")) aria-label=(v.t("进度", "Progress")) {}
+                noscript { a.btn href=(v.here()) { (v.t("刷新", "Refresh")) } }
+            },
+            Stage::NotBegun | Stage::BrokenOff => .box {
+                @if let Some(failure) = &told.failure { (parts::note(Tone::Amber, failure.told(v.lang))) }
+                p { (v.t("本控制台没有制作完成的证据包。", "This console has no finished package.")) }
+                (parts::main_button(v, &format!("/package/{}", segment(id)), v.t("制作或继续制作", "Make it, or go on")))
+            },
+            Stage::Ready(files) => (parts::section(v.t("下载", "Download"), html! {
+                (Table::new(&[v.t("文件", "File"), v.t("大小", "Size"), ""]).numbers(&[1, 2]).rows(files.iter().map(row)).show(""))
+                p.small.dim { (v.t(
+                    "中断的下载可以继续。移交函请打印盖章；接收方打开包内的 核验.html 即可核验。文件在控制台保留三天。",
+                    "A download that breaks off can go on. Print and stamp the letter; the receiver opens 核验.html in the package. The console keeps these files for three days.",
+                )) }
+                (parts::post_button(v, &here(v, "erase"), v.t("已全部下载，从控制台删除", "All arrived: delete them from the console")))
+            })),
+        }
+        (handed_out)
+    })
+}
+
+/// The step and how far it is; nothing once the page has something else to show.
+async fn progress(v: &Visit) -> Answer {
+    let told = v.console.workshop.told(&folder(v)?);
+    let json =
+        told.is_running.then(|| serde_json::json!({ "step": told.step, "done": told.done, "total": told.total }));
+    Ok(Reply::raw(
+        StatusCode::OK,
+        &[(header::CONTENT_TYPE, "application/json")],
+        json.unwrap_or_default().to_string().into(),
+    ))
+}
+
+async fn download(v: &Visit) -> Answer {
+    // The cluster is asked each time, so that no file leaves after a logout, a revocation or the disposal of an item.
+    let (request, folder) = (copy::request(v).await?, folder(v)?);
+    if request.state() == RequestState::Revoked {
+        v.console.workshop.forget(&folder);
+    }
+    v.ask(PreviewPackageRequest { request_id: request.request_id }).await?;
+    let files = if let Stage::Ready(files) = v.console.workshop.stage(&folder) { files } else { Vec::new() };
+    let found = files.into_iter().find(|(name, _)| name == v.get("name"));
+    let (name, size_bytes) = found.ok_or_else(|| Refusal::not_found(msg!("the-package", package = v.get("name"))))?;
+    let (range, path) = (streaming::asked_range(v, size_bytes)?, folder.join(&name));
+    let open = async {
+        let mut file = tokio::fs::File::open(&path).await?;
+        file.seek(SeekFrom::Start(range.start)).await?;
+        Ok((format!("{:?}", file.metadata().await?.modified()?), file.take(range.end - range.start)))
+    };
+    let (written_at, file) = open.await.map_err(|error| v.failed(&Failure::file("read", &path)(error)))?;
+    let reply = Reply::download(
+        &name,
+        "application/octet-stream",
+        Body::from_stream(ReaderStream::with_capacity(file, PIECE_BYTES)),
+    );
+    Ok(streaming::ranged(v, reply, (size_bytes, &crate::guard::digest([written_at.as_str()])), &range))
+}
+
+async fn erase(v: &Visit) -> Answer {
+    let folder = folder(v)?;
+    if matches!(v.console.workshop.stage(&folder), Stage::Ready(_)) {
+        v.console.workshop.forget(&folder);
+    }
+    v.done(&back(v))
+}
+
+async fn receipt(v: &Visit) -> Answer {
+    let packages = packages(v, &copy::request(v).await?).await?;
+    let named =
+        |one: &package::Package| (hex::encode(&one.digest), format!("{}/{} · {}", one.bag, one.bags, one.receiver));
+    Form::new(v.t("登记签收", "File the receiver's receipt"), back(v))
+        .about(html! {
+            (v.t("先上传接收方签字的回执，再在这里选择。", "Upload the scan that the receiver signed, and then choose it here. "))
+            (parts::button(v, "/upload", v.t("上传", "Upload")))
+        })
+        .field(Field::choice("digest", v.t("证据包", "Package"), packages.iter().map(named).collect()))
+        .field(Field::text("signer", v.t("签收人", "Signed by")))
+        .field(Field::choice("scan", v.t("回执扫描件", "The scan"), pick::papers(v, "").await?))
+        .filled(v)?;
+    let (digest, scan_item_id) = (v.parse::<Sha256Digest>("digest")?.into(), v.item_id("scan")?);
+    v.ask(ReceivePackageRequest { digest, signer: v.text("signer"), scan_item_id, ..Default::default() }).await?;
+    v.done(&back(v))
+}
+
+/// The button on a request's page: to its files, where this person has some here.
+pub(super) fn button(v: &Visit, request: &Request, may_begin: bool) -> Markup {
+    let stage =
+        request.request_id.parse().map(|id| v.console.workshop.stage(&v.console.workshop.folder(&v.me.name, id)));
+    let begin = format!("/package/{}", segment(&request.request_id));
+    match stage {
+        Ok(Stage::NotBegun) | Err(_) => {
+            html! { @if may_begin { (parts::main_button(v, &begin, v.t("制作证据包", "Make the package"))) } }
+        }
+        Ok(Stage::Running | Stage::BrokenOff | Stage::Ready(_)) => {
+            parts::main_button(v, &format!("{begin}/files"), v.t("证据包", "The package"))
+        }
+    }
+}
+
+/// The packages of a request, and who has signed for them.
+pub(super) async fn handed_out(v: &Visit, request: &Request) -> Result<Markup, Stop> {
+    let packages = packages(v, request).await?;
+    let row = |one: &package::Package| {
+        let signed = html! {
+            @for receipt in &one.receipts { div { (parts::typed(&receipt.signer)) " " (time::at(v, receipt.filed_at_unix_ms)) } }
+            @if one.receipts.is_empty() { (parts::tag(Tone::Amber, v.t("尚未签收", "not signed for"))) }
+        };
+        cells![
+            format!("{}/{}", one.bag, one.bags),
+            one.receiver,
+            time::at(v, one.made_at_unix_ms),
+            signed,
+            parts::record(v, one.record_seq)
+        ]
+    };
+    let table = parts::matter::table(v, "序号|接收单位|制作时间|签收|存证", "Part|Receiver|Made|Signed for|Record")
+        .rows(packages.iter().map(row));
+    let receipt = format!("/package/{}/receipt", segment(&request.request_id));
+    Ok(html! { @if !packages.is_empty() {
+        (parts::section(v.t("证据包", "Packages"), html! { (table.show("")) .buttons { (parts::button(v, &receipt, v.t("登记签收", "File the receipt"))) } }))
+    } })
+}
+
+async fn packages(v: &Visit, request: &Request) -> Result<Vec<package::Package>, Stop> {
+    if request.uses == 0 || !v.may(Act::PackageList) {
+        return Ok(Vec::new());
+    }
+    let asked = ListPackagesRequest { request_id: request.request_id.clone(), ..Default::default() };
+    let mut packages = Box::pin(v.client.list(asked, strongroom_types::limits::PAGE_ROWS_MAX)).await?.rows;
+    // A node of an earlier release lists all.
+    packages.retain(|one| one.request_id == request.request_id);
+    Ok(packages)
+}
+
+fn folder(v: &Visit) -> Result<PathBuf, Stop> {
+    Ok(v.console.workshop.folder(&v.me.name, v.parse("request")?))
+}
+
+fn here(v: &Visit, page: &str) -> String {
+    format!("/package/{}/{page}", segment(v.get("request")))
+}
+
+fn back(v: &Visit) -> String {
+    format!("/requests/{}", segment(v.get("request")))
+}

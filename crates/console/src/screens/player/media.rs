@@ -1,0 +1,127 @@
+//! The bytes behind the player: the original where every browser shows it, and else a conversion that lasts as long as it is watched.
+
+use axum::body::Body;
+use futures::StreamExt as _;
+use http::{StatusCode, header};
+use maud::{Markup, html};
+use strongroom_client::ffmpeg::viewing::{Probed, Source};
+use strongroom_client::{Failure, media};
+use strongroom_proto::convert;
+use strongroom_types::{limits, msg};
+use tokio::sync::Semaphore;
+
+use crate::reply::{Answer, Reply, Stop};
+use crate::streaming;
+use crate::viewings::{Purpose, Shown, Viewing};
+use crate::visit::Visit;
+
+/// Each is a process for as long as its page is open.
+static FILMS: Semaphore = Semaphore::const_new(16);
+/// Each is a process for a moment. Further ones wait.
+static PICTURES: Semaphore = Semaphore::const_new(2);
+const PICTURE_WIDTH: u32 = 2560;
+const THUMBNAIL_WIDTH: u32 = 192;
+
+/// What the item is. Without ffprobe, or where that does not know it, its name says what a browser may try.
+pub(super) async fn shown<'a>(v: &Visit, viewing: &'a Viewing) -> Result<&'a Shown, Failure> {
+    let granted = &viewing.items[0];
+    let find_out = async || {
+        let item = convert::fixed("item_id", &granted.item_id)?;
+        let beginning = v.client.read(viewing.session, item, 0..granted.size_bytes.min(5)).next().await?;
+        if beginning.is_some_and(|bytes| bytes.starts_with(b"%PDF-")) {
+            return Ok(Shown::Pages(source(v, viewing).page_count().await?));
+        }
+        let named = media::content_type(&granted.file_name);
+        let (is_still, has_picture) = (named.starts_with("image/"), false);
+        source(v, viewing).probe().await.map(Shown::Media).or_else(|failure| match named {
+            "application/octet-stream" | "video/x-msvideo" | "video/mp2t" => Err(failure),
+            _ => Ok(Shown::Media(Probed { playable_as: Some(named), is_still, has_picture, length_s: None })),
+        })
+    };
+    viewing.shown.get_or_try_init(|| Box::pin(find_out())).await
+}
+
+/// The video or image element. `play.js` gives it its address. A second camera began `later_ms` after the first.
+pub(super) fn element(v: &Visit, viewing: &Viewing, shown: &Shown, id: &str, later_ms: i64) -> Markup {
+    let here = format!("/viewing/{}", viewing.session);
+    let alt = v.t("正在查阅的图像", "The picture that is viewed");
+    html! { @match shown {
+        Shown::Pages(_) => { img id=(id) .page alt=(alt) data-source={ (here) "/picture?page=" (v.parse::<u32>("page").unwrap_or(1)) }; },
+        Shown::Media(Probed { is_still: true, playable_as, .. }) => {
+            img id=(id) alt=(alt) data-source={ (here) (if playable_as.is_some() { "/footage" } else { "/picture" }) };
+        },
+        Shown::Media(probed) => {
+            video id=(id) data-address=(here) data-converted[probed.playable_as.is_none()] data-picture[probed.has_picture]
+                data-length=[probed.length_s] data-later-ms=(later_ms) playsinline disablepictureinpicture disableremoteplayback {}
+        },
+    } }
+}
+
+/// One range, to the end of its chunk at most: no stream stays open while a player is paused, and every range is checked anew.
+pub(super) async fn original(v: &Visit) -> Answer {
+    let viewing = streaming::viewing(v, Purpose::View)?;
+    let granted = &viewing.items[0];
+    let mut range = streaming::asked_range(v, granted.size_bytes)?;
+    let Shown::Media(Probed { playable_as: Some(content_type), is_still, .. }) =
+        shown(v, &viewing).await.map_err(|failure| v.failed(&failure))?
+    else {
+        return Err(forbidden());
+    };
+    match (is_still, v.header("sec-fetch-dest")) {
+        (false, "video") if !v.header("range").is_empty() => {
+            range.end = range.end.min((range.start + 1).next_multiple_of(limits::CHUNK_BYTES as u64));
+        }
+        (true, "image") => {}
+        _ => return Err(forbidden()),
+    }
+    let body = streaming::read(v, viewing.clone(), 0, range.clone()).await?;
+    let reply = Reply::raw(StatusCode::OK, &[(header::CONTENT_TYPE, content_type)], body);
+    Ok(streaming::ranged(v, reply, (granted.size_bytes, &hex::encode(&granted.sha256)), &range))
+}
+
+/// The film from `at` on. It has no ranges: the player seeks by asking again.
+pub(super) async fn converted(v: &Visit) -> Answer {
+    let viewing = streaming::viewing(v, Purpose::View)?;
+    if v.header("sec-fetch-dest") != "video" || !["", "bytes=0-"].contains(&v.header("range")) {
+        return Err(forbidden());
+    }
+    let turn = FILMS.try_acquire().map_err(|_| v.failed(&Failure::failed(msg!("console-busy-converting"))))?;
+    let film = source(v, &viewing).film(position(v)?).await.map_err(|failure| v.failed(&failure))?;
+    // ffmpeg may have read the whole item by the time the view ends.
+    let (console, session) = (v.console.clone(), viewing.session);
+    let film = film.take_while(move |_| {
+        let _turn = &turn;
+        std::future::ready(console.viewings.of(&viewing.person).iter().any(|one| one.session == session))
+    });
+    Ok(Reply::raw(StatusCode::OK, &[(header::CONTENT_TYPE, "video/mp4")], Body::from_stream(film)))
+}
+
+/// A page of a PDF, a photo that browsers do not show, or with `at` a thumbnail.
+pub(super) async fn picture(v: &Visit) -> Answer {
+    let viewing = streaming::viewing(v, Purpose::View)?;
+    if v.header("sec-fetch-dest") != "image" {
+        return Err(forbidden());
+    }
+    let (source, _turn) = (source(v, &viewing), PICTURES.acquire().await);
+    let made = match v.optional("page")? {
+        Some(number) => source.page(number).await,
+        None => source.picture(position(v)?, if v.has("at") { THUMBNAIL_WIDTH } else { PICTURE_WIDTH }).await,
+    };
+    Ok(Reply::raw(
+        StatusCode::OK,
+        &[(header::CONTENT_TYPE, "image/jpeg")],
+        made.map_err(|failure| v.failed(&failure))?.into(),
+    ))
+}
+
+fn position(v: &Visit) -> Result<f64, Stop> {
+    Ok(v.optional::<f64>("at")?.filter(|at| (0.0..1e7).contains(at)).unwrap_or(0.0))
+}
+
+fn source<'a>(v: &'a Visit, viewing: &'a Viewing) -> Source<'a> {
+    Source { client: &v.client, session: viewing.session, granted: &viewing.items[0] }
+}
+
+fn forbidden() -> Stop {
+    Stop::Shown(Reply::raw(StatusCode::FORBIDDEN, &[], Body::empty()))
+}

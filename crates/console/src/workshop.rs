@@ -1,0 +1,172 @@
+//! Packages that are assembled for download, each in a folder of one person and one request.
+//!
+//! The folder says where a package stands, so a console that starts again goes on with it and spends no second use. It is
+//! deleted when its person says so, or three days after it last changed.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io;
+use std::os::unix::fs::DirBuilderExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use strongroom_client::copy_out::outgoing::Outgoing;
+use strongroom_client::report::{Progress, Reporter};
+use strongroom_client::{Client, Failure};
+use strongroom_export::{Made, Package};
+use strongroom_forms::Values;
+use strongroom_i18n::Lang;
+use strongroom_types::RequestId;
+
+use crate::guard;
+
+const KEPT: Duration = Duration::from_secs(3 * 24 * 3600);
+const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
+const PREFIX: &str = "package-";
+
+/// Makes a package with these typed fields. It blocks. The caller of the console brings it, since it needs the reader of records.
+pub type MakePackage = dyn Fn(&Package, &Client, &dyn Reporter, Values) -> Result<Vec<Made>, Failure> + Send + Sync;
+
+pub(crate) struct Workshop {
+    top: PathBuf,
+    make: Arc<MakePackage>,
+    jobs: Mutex<BTreeMap<PathBuf, Job>>,
+}
+
+/// What one run has told.
+#[derive(Clone, Default)]
+pub(crate) struct Told {
+    pub(crate) step: String,
+    pub(crate) done: u64,
+    pub(crate) total: u64,
+    pub(crate) notes: Vec<String>,
+    pub(crate) is_running: bool,
+    pub(crate) failure: Option<Failure>,
+}
+
+#[derive(Clone)]
+struct Job {
+    lang: Lang,
+    told: Arc<Mutex<Told>>,
+}
+
+/// Where a package stands.
+pub(crate) enum Stage {
+    NotBegun,
+    Running,
+    /// Its use is spent, and it can go on.
+    BrokenOff,
+    /// The names and sizes of its archives, images and letters.
+    Ready(Vec<(String, u64)>),
+}
+
+impl Workshop {
+    pub(crate) fn new(top: PathBuf, make: Arc<MakePackage>) -> Self {
+        Self { top, make, jobs: Mutex::default() }
+    }
+
+    pub(crate) fn folder(&self, person: &str, request: RequestId) -> PathBuf {
+        self.top.join(format!("{PREFIX}{}", &guard::digest([person, &request.to_string()])[..32]))
+    }
+
+    pub(crate) fn told(&self, folder: &Path) -> Told {
+        lock(&self.jobs).get(folder).map(|job| lock(&job.told).clone()).unwrap_or_default()
+    }
+
+    pub(crate) fn stage(&self, folder: &Path) -> Stage {
+        if self.told(folder).is_running {
+            return Stage::Running;
+        }
+        let file = |entry: fs::DirEntry| {
+            Some((entry.file_name().into_string().ok()?, entry.metadata().ok().filter(fs::Metadata::is_file)?.len()))
+        };
+        let mut files: Vec<_> = fs::read_dir(folder).into_iter().flatten().flatten().filter_map(file).collect();
+        files.retain(|(name, _)| [".zip", ".iso", ".pdf"].iter().any(|ending| name.ends_with(ending)));
+        files.sort();
+        match (Outgoing::is_under_way(folder), files.is_empty()) {
+            (true, _) => Stage::BrokenOff,
+            (false, true) => Stage::NotBegun,
+            (false, false) => Stage::Ready(files),
+        }
+    }
+
+    /// Begins or goes on in the background, unless it runs already.
+    pub(crate) fn start(&self, package: Package, client: Client, lang: Lang, said: Values) -> io::Result<()> {
+        fs::DirBuilder::new().recursive(true).mode(0o700).create(&package.to)?;
+        let mut jobs = lock(&self.jobs);
+        if jobs.get(&package.to).is_some_and(|job| lock(&job.told).is_running) {
+            return Ok(());
+        }
+        let (job, make) = (
+            Job { lang, told: Arc::new(Mutex::new(Told { is_running: true, ..Told::default() })) },
+            Arc::clone(&self.make),
+        );
+        jobs.insert(package.to.clone(), job.clone());
+        // Not a blocking task of the runtime: a console that stops would wait for it.
+        let runtime = tokio::runtime::Handle::current();
+        std::thread::spawn(move || {
+            let _runtime = runtime.enter();
+            let made = make(&package, &client, &job, said);
+            // The archive or the image has all that the bag has.
+            made.iter().flatten().for_each(|bag| erase(&bag.folder));
+            let mut told = lock(&job.told);
+            (told.is_running, told.failure) = (false, made.err());
+        });
+        Ok(())
+    }
+
+    /// Deletes a package, unless it is being made.
+    pub(crate) fn forget(&self, folder: &Path) {
+        if !self.told(folder).is_running {
+            lock(&self.jobs).remove(folder);
+            erase(folder);
+        }
+    }
+
+    /// Deletes what nobody has fetched. It never returns.
+    pub(crate) async fn watch(&self) {
+        loop {
+            for entry in fs::read_dir(&self.top).into_iter().flatten().flatten() {
+                let age = entry.metadata().and_then(|found| found.modified()).ok().and_then(|at| at.elapsed().ok());
+                if entry.file_name().to_string_lossy().starts_with(PREFIX) && age > Some(KEPT) {
+                    self.forget(&entry.path());
+                }
+            }
+            tokio::time::sleep(SWEEP_INTERVAL).await;
+        }
+    }
+}
+
+impl Reporter for Job {
+    fn lang(&self) -> Lang {
+        self.lang
+    }
+
+    fn note(&self, text: &str) {
+        lock(&self.told).notes.push(text.to_owned());
+    }
+
+    fn bytes(&self, name: &str, total: u64) -> Progress {
+        let (shared, mut told) = (Arc::clone(&self.told), lock(&self.told));
+        (told.step, told.done, told.total) = (name.to_owned(), 0, total);
+        Progress::new(move |done| lock(&shared).done = done)
+    }
+
+    fn count(&self, name: &'static str, total: u64) -> Progress {
+        self.bytes(self.lang.word(name), total)
+    }
+}
+
+fn erase(folder: &Path) {
+    match fs::remove_dir_all(folder) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => {
+            tracing::error!(%error, "a package stays on the console's disk")
+        }
+        Ok(()) | Err(_) => {}
+    }
+}
+
+fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
+}
