@@ -84,7 +84,7 @@ fn is_understood(certificate: &X509Certificate<'_>) -> bool {
     })
 }
 
-/// None where no algorithm is for this key, and of this identifier if one is given.
+/// None where no algorithm is for this key, and of this identifier if one is given. A key of another family has not signed.
 fn is_signed_by(
     holder: &X509Certificate<'_>,
     algorithm: Option<&[u8]>,
@@ -93,6 +93,10 @@ fn is_signed_by(
 ) -> Option<bool> {
     let key = holder.public_key();
     let kind = Der(key.raw).open(SEQUENCE).ok()?.open(SEQUENCE).ok()?.0;
+    let is_rsa = |identifier: &[u8]| identifier.get(2..10) == Some(&RSA_PSS[..8]);
+    if algorithm.is_some_and(|named| is_rsa(named) != is_rsa(kind)) {
+        return Some(false);
+    }
     let is_short = matches!(key.parsed(), Ok(PublicKey::RSA(rsa)) if rsa.key_size() < RSA_BITS_MIN);
     let fits = |by: &&&dyn SignatureVerificationAlgorithm| {
         !is_short && *by.public_key_alg_id() == *kind && algorithm.is_none_or(|named| *by.signature_alg_id() == *named)
