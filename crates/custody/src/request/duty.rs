@@ -1,10 +1,10 @@
 //! Nobody labels, approves or attests blind: such a duty lets its holder view what it is about, unless the profile forbids that.
 //!
-//! The view is a record like any other. It spends no use of a grant, and ends after two hours.
+//! The view is a record like any other. It spends no use of a grant, and ends after two hours, or with the request's wait.
 
 use strongroom_profile::act::Act;
 use strongroom_profile::acts::Duty;
-use strongroom_types::{ItemId, Message, Reason, Refusal, RequestId, msg};
+use strongroom_types::{ItemId, Message, Reason, Refusal, RequestId, UnixMillis, msg, rows::Rows};
 
 use crate::{
     base::step::Stop,
@@ -68,6 +68,12 @@ pub(super) fn at_request(
         let approves = is_free && row.items.contains(&item) && may(Act::RequestApprove);
         (approves && passes(request::office(decision, reader, &row, &rule))?).then_some(Duty::Approving)
     })
+}
+
+/// Whether the request is still to be decided.
+pub(super) fn waits(rows: &(impl Rows + ?Sized), id: RequestId, now: UnixMillis) -> Result<bool, Stop> {
+    let row = request::read(rows, id)?;
+    Ok(request::standing(&row, &request::rule_of_row(rows, &row)?, now) == Standing::Pending)
 }
 
 /// Refuses an item that has a class, or whose profile allows no view for this duty.

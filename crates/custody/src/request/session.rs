@@ -116,6 +116,9 @@ pub struct SessionRow {
     /// What the cluster entered there; none where the act has no register.
     #[n(8)]
     pub entered: Option<Entered>,
+    /// The request that the reader is to decide on. The view ends when that waits no longer.
+    #[n(9)]
+    pub deciding: Option<RequestId>,
 }
 
 /// The act that a beginning is recorded as.
@@ -145,7 +148,7 @@ pub(crate) fn begin(decision: &mut Decision<'_>, command: &BeginSession) -> Resu
     match &command.under {
         Under::CopyOut(id) => begin_granted(decision, command, &reader, *id, None),
         Under::View(id, item) => match duty::at_request(decision, &reader, *id, *item)? {
-            Some(duty) => begin_for_duty(decision, command.session, &reader, (*item, duty), &id.to_string()),
+            Some(duty) => begin_for_duty(decision, command.session, &reader, (*item, duty, Some(*id)), &id.to_string()),
             None => begin_granted(decision, command, &reader, *id, Some(*item)),
         },
         Under::StandingView(item, reason) => begin_standing(decision, command.session, &reader, *item, reason),
@@ -269,6 +272,7 @@ fn begin_granted(
     }
     let session = SessionRow {
         entered: register::enter_session(&*decision.rows, &row, &rule, &items)?,
+        deciding: None,
         items,
         principal: reader.id.clone(),
         request: Some(request),
@@ -302,7 +306,7 @@ fn begin_standing(
         Err(Stop::Refused(_))
             if reason.len() <= limits::TEXT_BYTES_MAX && duty::must_label(decision, reader, item, &sealed)? =>
         {
-            return begin_for_duty(decision, id, reader, (item, Duty::Labelling), reason);
+            return begin_for_duty(decision, id, reader, (item, Duty::Labelling, None), reason);
         }
         found => found?,
     };
@@ -325,7 +329,7 @@ fn begin_for_duty(
     decision: &mut Decision<'_>,
     id: SessionId,
     reader: &PrincipalRow,
-    (item, duty): (ItemId, Duty),
+    (item, duty, deciding): (ItemId, Duty, Option<RequestId>),
     reason: &str,
 ) -> Result<(SessionId, RecordSeq), Stop> {
     let sealed = sealed(decision.rows, item)?;
@@ -336,6 +340,7 @@ fn begin_for_duty(
     let facts = BTreeMap::from([(Fact::ReasonGiven, reason.into()), (Fact::Basis, duty.name().into())]);
     let session = SessionRow {
         ends_at: decision.wall.plus_ms(duty::VIEW_MS),
+        deciding,
         ..without_request(decision, reader, vec![item], None)
     };
     Ok((id, write(decision, id, &session, Act::ViewBegin, "C5", facts)))
@@ -443,6 +448,7 @@ fn without_request(
         removal,
         registered: BTreeMap::new(),
         entered: None,
+        deciding: None,
     }
 }
 
@@ -549,7 +555,11 @@ pub(super) fn refuse_foreign(row: &SessionRow, id: SessionId, reader: &Principal
 
 pub(super) fn check_running(rows: &(impl Rows + ?Sized), id: SessionId, row: &SessionRow) -> Result<(), Stop> {
     let now = clock::read(rows)?.now();
-    if row.ended.is_some() || clock::is_over(row.ends_at, SESSION_MS, now) || freeze::is_before_restore(rows, row.seq)?
+    let is_decided = row.deciding.map(|request| duty::waits(rows, request, now)).transpose()? == Some(false);
+    if row.ended.is_some()
+        || is_decided
+        || clock::is_over(row.ends_at, SESSION_MS, now)
+        || freeze::is_before_restore(rows, row.seq)?
     {
         let message = msg!("session-ended", session = id);
         return Err(Refusal::new(Reason::GrantEnded, "C5", message, msg!("hint-begin-another-session")).into());

@@ -88,8 +88,8 @@ struct Mandate {
 struct Model {
     requests: BTreeMap<u64, Request>,
     mandates: BTreeMap<u64, Mandate>,
-    /// Who reads under which request, until when.
-    sessions: BTreeMap<u8, (Who, u64, UnixMillis)>,
+    /// Who reads under which request, until when, and whether in order to decide.
+    sessions: BTreeMap<u8, (Who, u64, UnixMillis, bool)>,
 }
 
 impl Request {
@@ -150,8 +150,9 @@ impl Model {
     }
 
     fn may_read(&self, who: Who, number: u8, now: UnixMillis) -> bool {
-        let Some((reader, request, until)) = self.sessions.get(&number) else { return false };
-        *reader == who && now < *until && self.requests[request].stands != Stands::Over
+        let Some((reader, request, until, decides)) = self.sessions.get(&number) else { return false };
+        let request = &self.requests[request];
+        *reader == who && now < *until && if *decides { request.waits(now) } else { request.stands != Stands::Over }
     }
 
     /// Only the head lends, only security appoints; to somebody in charge who is not head already.
@@ -261,6 +262,7 @@ fn play(model: &mut Model, cluster: &mut Cluster, dice: &mut Dice) -> (&'static 
         }
         8 | 9 => {
             let allowed = model.may_begin(who, &model.requests[&number], now);
+            let decides = model.office(who, &model.requests[&number], now).is_some();
             let next = u8::try_from(model.sessions.len() + 1).expect("few sessions");
             let under = Under::View(request, item(1));
             let done = cluster
@@ -277,9 +279,11 @@ fn play(model: &mut Model, cluster: &mut Cluster, dice: &mut Dice) -> (&'static 
                 let row = model.requests.get_mut(&number).expect("there");
                 row.uses += 1;
                 let until = row.granted_until(now).expect("granted").min(now.plus_ms(DAY));
-                model.sessions.insert(next, (who, number, until));
+                model.sessions.insert(next, (who, number, until, false));
+            } else if decides {
+                model.sessions.insert(next, (who, number, now.plus_ms(2 * HOUR), true));
             }
-            ("begin", allowed, done)
+            ("begin", allowed || decides, done)
         }
         10 => {
             let Some(number) = dice.key(&model.sessions) else { return ("read", false, false) };

@@ -60,8 +60,12 @@ pub(crate) async fn nobody_begins_without_approval(world: &World, originals: &Or
         let what = format!("{role} under a request that nobody approved");
         let copied = refused(&what, copy_out(world, &channel, &copy).await);
         assert_eq!(copied, expected(strongroom_profile::act::Act::CopyOutBegin), "{what}");
-        let viewed = refused(&what, view(world, &channel, &view_request, &originals.item).await);
-        assert_eq!(viewed, expected(strongroom_profile::act::Act::ViewBegin), "{what}");
+        let viewed = view(world, &channel, &view_request, &originals.item).await;
+        if [Role::Approver, Role::Head].contains(&role) {
+            originals.arrive(&channel, &viewed.expect("whoever must approve may view")).await;
+        } else {
+            assert_eq!(refused(&what, viewed), expected(strongroom_profile::act::Act::ViewBegin), "{what}");
+        }
 
         match view(world, &channel, "", &originals.item).await {
             Ok(session) => {
