@@ -42,6 +42,7 @@ impl Items {
                 let item = line.parse();
                 items.push(item.map_err(|error| {
                     Failure::usage(msg!("item-list-line-invalid", path = path.display(), line = number, error))
+                        .hint(msg!("hint-item-list-ids-only"))
                 })?);
             }
         }

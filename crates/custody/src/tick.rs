@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
+use strongroom_types::rows::{RowError, Rows};
 use strongroom_types::{Reason, RecordSeq, Refusal, UnixMillis, limits, msg};
 
 use crate::{
@@ -12,6 +13,7 @@ use crate::{
         clock::{self, Reading},
         names::{self, Register},
         record::{Fact, Value},
+        rules::Rules,
         step::Stop,
     },
     field::activity::ACTIVITIES,
@@ -66,7 +68,20 @@ pub(crate) fn tick(decision: &mut Decision<'_>, command: &Tick) -> Result<UnixMi
     inspection::come_due(decision)?;
     index::catch_up(decision.rows)?;
     filing::catch_up(decision.rows)?;
-    for register in Register::ALL.into_iter().filter(|_| decision.rules.folds_names()) {
+    file_names(decision.rows)?;
+    Ok(clock::read(decision.rows)?.t)
+}
+
+/// Files the next page of each register's older names. The entry that raises the rules does so too, so that a small cluster is
+/// never without them.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn file_names(rows: &mut dyn Rows) -> Result<(), RowError> {
+    if !Rules::read(rows)?.folds_names() {
+        return Ok(());
+    }
+    for register in Register::ALL {
         let table = match register {
             Register::Case => CASES.id,
             Register::Device => DEVICES.id,
@@ -75,9 +90,9 @@ pub(crate) fn tick(decision: &mut Decision<'_>, command: &Tick) -> Result<UnixMi
             Register::Activity => ACTIVITIES.id,
             Register::Hold => HOLDS.id,
         };
-        names::catch_up(decision.rows, register, table)?;
+        names::catch_up(rows, register, table)?;
     }
-    Ok(clock::read(decision.rows)?.t)
+    Ok(())
 }
 
 /// Lets time pass. Only a cluster that is a trial from its genesis on takes this: everything it ever proves says so.

@@ -46,11 +46,13 @@
   // A character that no font has is printed as its number, and not as an empty box.
   // Letters that join or stack are set as whole words, since one by one they lose their shapes.
   let joined = "\u{600}-\u{6ff}\u{750}-\u{77f}\u{f00}-\u{fff}\u{1800}-\u{18af}\u{200c}\u{200d}\u{fb50}-\u{fdff}\u{fe70}-\u{fefc}"
-  show regex("[" + joined + "]+|[^\\s -~\u{3000}-\u{303f}\u{4e00}-\u{9fa5}\u{ff01}-\u{ff5e}\u{10fffd}]"): word => context {
+  show regex("[" + joined + "]+( +[" + joined + "]+)*|[^\\s -~\u{200e}\u{3000}-\u{303f}\u{4e00}-\u{9fa5}\u{ff01}-\u{ff5e}\u{10fffd}]"): word => context {
     let size(body) = measure(text(top-edge: "bounds", bottom-edge: "bounds", body))
     let letters = word.text.codepoints()
     let number(letter) = "〔U+" + upper(str(letter.to-unicode(), base: 16)) + "〕"
     if size(word) == size("\u{10fffd}" * letters.len()) { letters.map(number).join() } else { word }
+    // Without the left-to-right mark, a number after an Uyghur name is printed before it.
+    if word.text.match(regex("\\p{Arabic}")) != none { "\u{200e}" }
   }
   set page(
     paper: "a4",

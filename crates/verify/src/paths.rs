@@ -282,7 +282,7 @@ fn kept_receipt(original: &Path, kept: &Path) -> Result<Option<PathBuf>, Failure
 
 fn check_certificate(records: &impl Reader, path: &Path, policy: Option<&str>) -> Result<Found, Failure> {
     let bytes = text_file::read_up_to(path, strongroom_types::limits::LIST_FILE_BYTES_MAX)
-        .map(String::into_bytes)
+        .map(|text| receipts::trimmed(&text).into_bytes())
         .map_err(Failure::file("read", path))?;
     let name = path.display().to_string();
     let is_removal = serde_json::from_slice::<Value>(&bytes).is_ok_and(|form| form["format"] == Removal::FORMAT);

@@ -19,7 +19,12 @@ pub fn path_of(file: &Path) -> PathBuf {
 
 /// The text of a policy file.
 pub fn read_policy(path: &Path) -> Result<String, Failure> {
-    text_file::read(path).map_err(Failure::file("read the policy", path))
+    text_file::read(path).map(|text| trimmed(&text)).map_err(Failure::file("read the policy", path))
+}
+
+/// Without the spaces that mail adds at the ends of lines. No policy or proof has any.
+pub(crate) fn trimmed(text: &str) -> String {
+    text.trim_end().lines().flat_map(|line| [line.trim_end(), "\n"]).collect()
 }
 
 /// The policy that the context names, if it names one.
@@ -64,7 +69,8 @@ pub fn verify_files(
     original: Option<&Path>,
     policy: Option<&str>,
 ) -> Result<ReceiptVerdict, Failure> {
-    let bytes = text_file::read(receipt).map(String::into_bytes).map_err(Failure::file("read", receipt))?;
+    let bytes =
+        text_file::read(receipt).map(|text| trimmed(&text).into_bytes()).map_err(Failure::file("read", receipt))?;
     let mut file = original.map(|path| File::open(path).map_err(Failure::file("read", path))).transpose()?;
     let file = file.as_mut().map(|file| -> &mut dyn Read { file });
     let shown = original.unwrap_or(receipt).display();

@@ -9,7 +9,7 @@ use strongroom_custody::{
     disposal::removal,
     item::{self, ITEMS, ITEMS_BY_UNIT, ItemRow, query::HoldQuery},
     keeping::{
-        case::CASE_ITEMS,
+        case::{self, CASE_ITEMS},
         hold::{self, HOLDS, HoldRow, HoldScope, HoldState, PlaceHold, ReleaseHold},
         retention::Keepers,
         shared::{self, ACTIVITY_ITEMS},
@@ -55,10 +55,15 @@ service! { HoldService, caller, asked;
 
 async fn preview(caller: Caller, asked: PreviewHoldRequest) -> Result<PreviewHoldResponse, Stop> {
     let scope = scope(asked.scope)?;
-    let known = |look: &ReadContext<'_>, queries: &[HoldQuery]| {
-        queries.iter().try_for_each(|query| item::query::check_names(look.rows, query)).map(|()| look.principal.clone())
+    let known = |look: &ReadContext<'_>, scope: &HoldScope| {
+        scope.cases.iter().try_for_each(|id| case::read(look.rows, id).map(drop))?;
+        scope
+            .queries
+            .iter()
+            .try_for_each(|query| item::query::check_names(look.rows, query))
+            .map(|()| look.principal.clone())
     };
-    let who = caller.look(Act::HoldPlace, scope.queries.as_slice(), known).await?;
+    let who = caller.look(Act::HoldPlace, &scope, known).await?;
     let counts = counted(caller.rows().await?, scope, Some(who)).await?;
     Ok(PreviewHoldResponse { counts: Some(counts) })
 }

@@ -82,6 +82,7 @@ impl Cursor<'_> {
         if let Some((year, month)) = month.month().filter(|_| month.0.is_empty()) {
             return midnight(date_of(year, month, 1)?).map(TypedTime::Month);
         }
+        let is_in_figures = self.0.is_ascii() && !self.0.contains('/');
         let said = self.attempt(|rest| rest.date(today)).transpose()?;
         let date = said.or(today).ok_or(Flaw::Unknown)?;
         self.take(&[","]);
@@ -92,9 +93,12 @@ impl Cursor<'_> {
             return midnight(date).map(TypedTime::Day);
         }
         let is_iso = self.take(&["T"]).is_some();
-        let is_in_figures = self.0.is_ascii();
         let (clock_ms, has_seconds) = self.clock(is_iso)?;
         let zone_ms = self.zone(is_iso || has_seconds && is_in_figures)?;
+        if !is_iso && -zone_ms > clock_ms {
+            // `08:30:00-09:00` may end half an hour later.
+            return Err(Flaw::Range);
+        }
         if !self.0.trim().is_empty() {
             return Err(Flaw::Unknown);
         }
@@ -363,7 +367,8 @@ mod tests {
             (Flaw::Approximate, "2026年1月5日8时30分许|1月5日8点左右"),
             (
                 Flaw::Range,
-                "2026-01-05 08:30-09:00|2026-01-05 08:30:00-09:00:00|1月5日8时至9时|2026-01-05 8:30～9:00|8点-9点|下午2时30分15秒-03",
+                "2026-01-05 08:30-09:00|2026-01-05 08:30:00-09:00:00|1月5日8时至9时|2026-01-05 8:30～9:00|8点-9点|下午2时30分15秒-03|\
+                 2026-01-05 08:30:00-09:00|2026年1月5日 22:30:00-06:00",
             ),
             (Flaw::Ambiguous, "2026/1/5 上午12:30|1月5日晚上12点|1月5日夜里1点|1月5日上午15时"),
             (Flaw::OtherWeekday, "2026年1月5日 星期二"),
