@@ -2899,3 +2899,7 @@ hint-install-poppler = the console's machine needs poppler-utils, and the file m
 console-busy-converting = the console converts too many recordings at once; try again in a moment
 viewing-format-unknown = the file is damaged, or holds nothing that can be shown here
 viewing-timed-out = the file could not be read within { $duration }
+hint-item-list-ids-only = write one whole item id in each line, without a heading
+mask-size = a mask needs a box or a muted stretch, and takes at most { $max } key frames and stretches
+hint-box-syntax = a box needs two or more key frames in order, in percent of the picture: 0:01@10,10,20,30 0:05@40,10,20,30
+hint-stretch-syntax = write a start and a later end, such as 0:02-0:04

@@ -2876,3 +2876,7 @@ hint-install-poppler = 控制台所在机器须安装 poppler-utils，且文件�
 console-busy-converting = 控制台正在转换的资料过多，请稍后再试
 viewing-format-unknown = 文件已损坏，或其中没有可在此显示的内容
 viewing-timed-out = 未能在 { $duration }内读取该文件
+hint-item-list-ids-only = 每行只写一个完整的资料编号，不要表头
+mask-size = 遮挡处理至少要有一个遮挡框或消音时段，关键帧和时段合计不超过 { $max } 个
+hint-box-syntax = 遮挡框须有两个以上按先后排列的关键帧，以画面的百分比表示：0:01@10,10,20,30 0:05@40,10,20,30
+hint-stretch-syntax = 请写明开始位置和其后的结束位置，如 0:02-0:04

@@ -1,9 +1,11 @@
-//! Makes clips, stills and playable copies with ffmpeg. The same work gives the same bytes again, and no file is written
+//! Makes clips, stills, and playable and masked copies with ffmpeg. The same work gives the same bytes again, and no file is written
 //! over another.
 //!
 //! Positions are those that a player shows: from the file's first timestamp, pauses included. What a result shows is
 //! measured, and that is stated in place of what was asked for.
 
+mod derived;
+mod mask;
 mod run;
 mod streams;
 pub mod viewing;
@@ -19,6 +21,7 @@ use strongroom_types::{UnixMillis, msg};
 
 use crate::Failure;
 use crate::report::Reporter;
+pub use mask::{Mask, MovingBox, Stretch};
 use run::{Job, Micros};
 use streams::Streams;
 
@@ -34,8 +37,9 @@ const HALF_A_MILLISECOND: Micros = Micros(500);
 pub struct Offset(u32);
 
 #[derive(Clone, Copy, Debug)]
-pub enum Work {
+pub enum Work<'a> {
     Clip(Offset, Offset),
+    Masked(&'a Mask),
     Playable,
     Still(Offset),
 }
@@ -67,8 +71,13 @@ impl<'a> Film<'a> {
     }
 
     /// Refuses a position that is ambiguous or after the end: ffmpeg would give other pictures than the item is said to show.
-    pub fn check(&self, work: Work) -> Result<(), Failure> {
-        let (Work::Clip(_, last) | Work::Still(last)) = work else { return Ok(()) };
+    pub fn check(&self, work: Work<'_>) -> Result<(), Failure> {
+        let last = match work {
+            Work::Clip(start, end) if end <= start => return Err(Failure::usage(msg!("clip-end-not-after-start"))),
+            Work::Clip(_, last) | Work::Still(last) => last,
+            Work::Masked(mask) => mask.last_start(self.streams.has_pictures())?,
+            Work::Playable => return Ok(()),
+        };
         if !self.streams.has_timeline {
             return Err(Failure::failed(msg!("derive-timeline-unknown")).hint(msg!("hint-derive-playable-or-import")));
         }
@@ -80,9 +89,10 @@ impl<'a> Film<'a> {
         }
     }
 
-    pub async fn make(&self, reporter: &dyn Reporter, work: Work, folder: &Path) -> Result<Made, Failure> {
+    pub async fn make(&self, reporter: &dyn Reporter, work: Work<'_>, folder: &Path) -> Result<Made, Failure> {
         let plan = match work {
             Work::Clip(start, end) => self.clip(start, end),
+            Work::Masked(mask) => self.masked(mask),
             Work::Playable => self.playable(),
             Work::Still(at) => self.still(at).await?,
         };
@@ -109,6 +119,7 @@ impl<'a> Film<'a> {
         let holds = match (work, part) {
             (Work::Clip(..), Some((start, end))) => format!("{start}-{end}"),
             (Work::Still(_), Some((at, _))) => at.to_string(),
+            (Work::Masked(mask), _) => format!("masked-{}", &blake3::hash(mask.to_string().as_bytes()).to_hex()[..8]),
             (Work::Playable, _) => "h264".to_owned(),
             (Work::Clip(..) | Work::Still(_), None) => "part".to_owned(),
         };
@@ -131,6 +142,8 @@ impl<'a> Film<'a> {
             crate::file::put_new(draft, &file).map_err(Failure::file("write", &file))?;
         }
         let (original, remark) = (hex::encode(&self.item.item_id), if had_errors { " (with errors)" } else { "" });
+        // A mask's filters are longer than a record may be.
+        let output = if let Work::Masked(mask) = work { mask.summary() } else { output };
         let tool = format!("ffmpeg {} {} -i {original} {output}{remark}", self.version, plan.input);
         Ok(Made { file, method: plan.method.name().to_owned(), tool, part })
     }
@@ -165,13 +178,7 @@ impl<'a> Film<'a> {
     fn playable(&self) -> Plan {
         let first = self.streams.zero;
         let (input, filters) = if self.streams.has_timeline {
-            // Of two pictures with one time, the second would be dropped.
-            let pictures = format!("settb=1/90000,setpts=max(PREV_OUTPTS+1\\,PTS-({first})/TB)");
-            let sound = format!("asetpts=PTS-({first})/TB,aresample=async=1:min_hard_comp=0.03:first_pts=0");
-            (
-                " -copyts",
-                format!("-vf {pictures},{EVEN_SIDES} -af {sound} -fps_mode:v passthrough -enc_time_base:v 1:90000"),
-            )
+            (" -copyts", self.timed_filters("", ""))
         } else {
             ("", format!("-vf {EVEN_SIDES}"))
         };
@@ -183,6 +190,22 @@ impl<'a> Film<'a> {
             output,
             first,
         }
+    }
+
+    /// The first film and the first sound track, encoded anew from what is left, with no other data of the original.
+    fn masked(&self, mask: &Mask) -> Plan {
+        let filters = self.timed_filters(&mask.picture_filters(), &mask.sound_filters());
+        let only = "-map 0:V:0? -map 0:a:0? -map_metadata -1 -map_chapters -1";
+        Plan { method: Method::Masked, output: format!("{only} {filters} {PLAYABLE} -write_tmcd 0"), ..self.playable() }
+    }
+
+    /// Further filters, each after a comma, see the positions that a player shows.
+    fn timed_filters(&self, of_pictures: &str, of_sound: &str) -> String {
+        let first = self.streams.zero;
+        // Of two pictures with one time, the second would be dropped.
+        let pictures = format!("settb=1/90000,setpts=max(PREV_OUTPTS+1\\,PTS-({first})/TB){of_pictures}");
+        let sound = format!("asetpts=PTS-({first})/TB,aresample=async=1:min_hard_comp=0.03:first_pts=0{of_sound}");
+        format!("-vf {pictures},{EVEN_SIDES} -af {sound} -fps_mode:v passthrough -enc_time_base:v 1:90000")
     }
 
     /// Finds the picture that a player shows at a position: the last that begins by then, or else the first of all.
@@ -225,7 +248,7 @@ impl<'a> Film<'a> {
     }
 
     /// The part of the original that a result shows. A clip of another shape is refused.
-    async fn shown(&self, work: Work, plan: &Plan, result: &Path) -> Result<Option<(Offset, Offset)>, Failure> {
+    async fn shown(&self, work: Work<'_>, plan: &Plan, result: &Path) -> Result<Option<(Offset, Offset)>, Failure> {
         let mut start = plan.first - self.streams.zero;
         if matches!(work, Work::Still(_)) {
             return Ok(Some((Offset::of(start), Offset::of(start))));

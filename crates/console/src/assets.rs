@@ -25,6 +25,7 @@ assets! {
     "media.css"
     "play.js"
     "film.js"
+    "editor.js"
     "progress.js"
     "sha256.js"
     "upload.js"

@@ -7,6 +7,7 @@ mod package;
 mod player;
 mod upload;
 
+mod editor;
 mod item;
 mod request;
 mod view_list;
@@ -66,6 +67,7 @@ const ALL: &[&[Handler]] = &[
     forms::ROUTES,
     health::ROUTES,
     player::ROUTES,
+    editor::ROUTES,
     upload::ROUTES,
     activity::ROUTES,
     case::ROUTES,

@@ -70,6 +70,13 @@ impl Workshop {
         self.top.join(format!("{PREFIX}{}", &guard::digest([person, &request.to_string()])[..32]))
     }
 
+    /// A folder for one piece of work. What a crash leaves is swept like a package.
+    pub(crate) fn scratch(&self) -> Result<tempfile::TempDir, Failure> {
+        let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(&self.top);
+        made.and_then(|()| tempfile::TempDir::with_prefix_in(PREFIX, &self.top))
+            .map_err(Failure::file("create", &self.top))
+    }
+
     pub(crate) fn told(&self, folder: &Path) -> Told {
         lock(&self.jobs).get(folder).map(|job| lock(&job.told).clone()).unwrap_or_default()
     }

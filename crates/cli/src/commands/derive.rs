@@ -3,7 +3,7 @@
 //! It reads no footage from the cluster. It works on a file that was copied out under an approved request, so a second clip, or a
 //! second try, spends no use of the grant.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -11,20 +11,16 @@ use std::sync::Arc;
 use bytes::Bytes;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use strongroom_client::ffmpeg::{Film, Made, Offset, Work, digest_of};
-use strongroom_client::{Client, ClientError, Failure, IngestOptions, IngestProgress, Original, card, file_name};
+use strongroom_client::ffmpeg::{Film, Made, Mask, MovingBox, Offset, Stretch, Work, digest_of};
+use strongroom_client::{Client, Failure, IngestOptions, IngestProgress};
 use strongroom_engine::receipt::CustodyRecords;
-use strongroom_media::Typed;
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
-use strongroom_proto::convert;
-use strongroom_proto::ingest::Derivation;
 use strongroom_proto::request::ShowRequestRequest;
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::signals;
-use strongroom_types::media_facts::{Finding, MediaFacts, Source};
-use strongroom_types::{DeviceId, ItemId, Reason, RequestId, UnixMillis, msg};
+use strongroom_types::{ItemId, Reason, RequestId, msg};
 use strongroom_verify::receipts;
 
 use crate::station::StationFolder;
@@ -47,6 +43,19 @@ pub(crate) enum Derive {
     },
     /// Transcodes footage, such as H.265 or AVI, to a copy that browsers can play (H.264)
     Playable(CopiedOut),
+    /// Makes a copy with black boxes and muted sound, and with nothing else of the original
+    ///
+    /// Example: strongroom derive masked out/MOV0001.MP4 --request REQ-1 --box "0:01@10,10,20,30 0:05@40,10,20,30" --mute 0:02-0:04 --to made
+    Masked {
+        #[command(flatten)]
+        source: CopiedOut,
+        /// Key frames of a box, each POSITION@LEFT,TOP,WIDTH,HEIGHT in percent of the picture (repeatable)
+        #[arg(long = "box", value_name = "TEXT", required_unless_present = "muted")]
+        boxes: Vec<MovingBox>,
+        /// Stretch to mute, such as 0:02-0:04 (repeatable)
+        #[arg(long = "mute", value_name = "TEXT")]
+        muted: Vec<Stretch>,
+    },
     /// Extracts still images, each captioned with its time and its original
     Stills {
         #[command(flatten)]
@@ -98,11 +107,16 @@ pub(crate) struct Grant {
 impl Derive {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let client = globals.client(Usual::Archivist)?;
+        let mask;
         let (source, works) = match self {
             Self::Clip { start, end, .. } if end <= start => {
                 return Err(Failure::usage(msg!("clip-end-not-after-start")));
             }
             Self::Clip { source, start, end } => (source, vec![Work::Clip(start, end)]),
+            Self::Masked { source, boxes, muted } => {
+                mask = Mask { boxes, muted };
+                (source, vec![Work::Masked(&mask)])
+            }
             Self::Playable(source) => (source, vec![Work::Playable]),
             Self::Stills { source, at } => (source, BTreeSet::from_iter(at).into_iter().map(Work::Still).collect()),
             Self::Import { file, from, method, tool, grant } => {
@@ -158,63 +172,10 @@ impl Grant {
         original: &Item,
         made: Made,
     ) -> Result<Value, Failure> {
-        let Made { file, method, tool, part } = made;
-        let (start, end) = (UnixMillis(original.recorded_start_unix_ms), UnixMillis(original.recorded_end_unix_ms));
-        let (recorded_start, recorded_end) =
-            part.map_or((start, end), |(from, to)| (from.after(start), to.after(start)));
+        let (about, Made { file, method, part, .. }) = (made.about(original, self.request)?, made);
         let mut json = json!({ "file": file.display().to_string(), "derived_from": hex::encode(&original.item_id), "method": method });
         (json["start"], json["end"]) =
             (part.map(|(from, _)| from.to_string()).into(), part.map(|(_, to)| to.to_string()).into());
-        let (file_name, file_name_bytes) = file_name::of(&file);
-        let read = card::describe(&file, &file_name, &Typed::default())?;
-        let length_source = if recorded_end > recorded_start {
-            if part.is_some() { Source::Content } else { Source::Original }
-        } else {
-            Source::Unknown
-        };
-        let of_original =
-            original.media.clone().and_then(|media| MediaFacts::try_from(media).ok()).unwrap_or(MediaFacts::UNKNOWN);
-        let inherited = [Finding::TimesDisagree, Finding::ZoneAssumed]
-            .into_iter()
-            .filter(|finding| of_original.findings.contains(finding));
-        let facts = MediaFacts {
-            start_source: if of_original.start_source == Source::FileSystem {
-                Source::FileSystem
-            } else {
-                Source::Original
-            },
-            length_source,
-            // Its name and times are those of its making.
-            findings: read
-                .facts
-                .findings
-                .iter()
-                .copied()
-                .filter(|finding| *finding == Finding::Unfinished)
-                .chain(inherited)
-                .collect(),
-            is_companion: false,
-            ..read.facts
-        };
-        let about = Original {
-            device: DeviceId::DESK.parse().expect("it is a name"),
-            unit: convert::parsed("unit_id", &original.unit_id).map_err(ClientError::from)?,
-            file_name,
-            file_name_bytes,
-            recorded_start,
-            recorded_end,
-            activity: None,
-            labels: BTreeMap::new(),
-            media_type: read.media_type,
-            facts: Some(facts),
-            device_proof: None,
-            derived: Some(Derivation {
-                from_item_id: original.item_id.clone(),
-                method,
-                tool,
-                request_id: self.request.to_string(),
-            }),
-        };
         let verify = receipts::verifier(CustodyRecords, receipts::policy_of(&globals.context()?)?);
         // Somebody sits in front of it, unlike a station.
         let patience = std::time::Duration::from_secs(120);

@@ -169,3 +169,51 @@ async fn shape_and_tracks_stay_and_what_cannot_be_done_is_refused_with_its_cause
         assert!(why.contains(cause), "{why}");
     }
 }
+
+/// Two films differ only inside a moving box and a stretch of sound. Their masked copies are the same, bit for bit.
+#[tokio::test]
+async fn no_masked_pixel_no_muted_sample_and_no_other_track_survives() {
+    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let boxes = vec!["1@10,20,25,50 3@60,40,25,50".parse().expect("a box")];
+    let mask = Mask { boxes, muted: vec!["1.5-2.5".parse().expect("a stretch")] };
+    let (words, mut copies) = (folder.path().join("words.srt"), Vec::new());
+    std::fs::write(&words, "1\n00:00:01,000 --> 00:00:02,000\nSECRET\n").expect("writes");
+    for secret in [40, 220] {
+        let inside = "between(T,1,3)*between(X/W,.1+(T-1)/4,.35+(T-1)/4)*between(Y/H,.2+(T-1)/10,.7+(T-1)/10)";
+        let plane = format!("'if({inside},{secret},128)'");
+        let picture = format!("color=s=161x91:r=10,scale=161:91,format=yuv444p,geq={plane}:{plane}:{plane}");
+        let sound = format!("aevalsrc='sin(2*PI*t*if(between(t,1.5,2.5),{secret}0,300))/2':s=8000");
+        let own = folder.path().join(secret.to_string());
+        std::fs::create_dir(&own).expect("a folder");
+        let path = own.join("film.mkv");
+        ffmpeg(&format!(
+            "-f lavfi -i {picture} -f lavfi -i {sound} -i {} -map 0 -map 1 -map 1 -map 2 -t 5 -c:v ffv1 -c:a pcm_s16le \
+             -metadata title=SECRET -metadata:s:v handler_name=SECRET {}",
+            words.display(),
+            path.display()
+        ));
+        let film = Film::open(&path, &item).await.expect("opens");
+        film.check(Work::Masked(&mask)).expect("it fits");
+        assert!(film.check(Work::Masked(&Mask::default())).is_err());
+        copies.push(film.make(&Quiet, Work::Masked(&mask), &own).await.expect("a copy").file);
+    }
+    let [one, other] = [0, 1].map(|index| std::fs::read(&copies[index]).expect("reads"));
+    assert!(one == other && !one.windows(6).any(|bytes| bytes == b"SECRET"));
+
+    // The rest is still there.
+    let name = copies[0].display();
+    let greys = ffmpeg(&format!("-i {name} -an -fps_mode passthrough -vf scale=20:10,format=gray -f rawvideo -"));
+    let is_black = |frame: usize, x: usize| greys[frame * 200 + 5 * 20 + x] < 40;
+    assert_eq!(greys.len(), 50 * 200);
+    assert_eq!(
+        [0, 10, 30, 40].map(|frame| [is_black(frame, 4), is_black(frame, 14)]).concat(),
+        [false, false, true, false, false, true, false, false]
+    );
+    let sound = ffmpeg(&format!("-i {name} -vn -f s8 -"));
+    let is_silent = |range: std::ops::Range<usize>| sound[range].iter().all(|sample| *sample == 0);
+    assert!(is_silent(12_000..20_000) && !is_silent(4000..5000) && !is_silent(28_000..29_000));
+    for text in ["1@1,1,1,1", "2@1,1,1,1 1@1,1,1,1", "1@1,1,0,1 2@1,1,1,1", "1@NaN,1,1,1 2@1,1,1,1", "1@1,1,1 2@1,1,1"]
+    {
+        assert!(text.parse::<MovingBox>().is_err(), "{text}");
+    }
+}

@@ -196,7 +196,7 @@ async fn output(mut running: Running) -> Result<Vec<u8>, Failure> {
 }
 
 /// Nobody watches a terminal here.
-struct Log;
+pub(super) struct Log;
 
 impl Reporter for Log {
     fn lang(&self) -> Lang {
@@ -204,7 +204,7 @@ impl Reporter for Log {
     }
 
     fn note(&self, text: &str) {
-        tracing::warn!(error = text, "a conversion got no more footage");
+        tracing::warn!(note = text, "a conversion was not smooth");
     }
 
     fn bytes(&self, _: &str, _: u64) -> Progress {

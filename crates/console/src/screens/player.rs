@@ -28,6 +28,7 @@ use crate::url::segment;
 use crate::viewings::{Purpose, Shown, Viewing};
 use crate::visit::Visit;
 use crate::{guard, streaming, time};
+pub(super) use media::stream;
 
 routes! {
     Form "/view/{item}" [ViewBegin] begin;
@@ -72,7 +73,7 @@ async fn begin(v: &Visit) -> Answer {
     }
     Form::new(v.t("查阅", "View"), item_address(&item_id))
         .about(parts::items(v, &[item]))
-.about(granted)
+        .about(granted)
         .about(html! {
             (v.t("本次查阅先记入存证日志，画面上显示您的姓名。", "This view is recorded first, and your name stands over the picture."))
         })

@@ -235,7 +235,7 @@ fn actions(v: &Visit, request: &Request, rule: Option<&ActRule>) -> Markup {
         }
         @if is_granted && request.act() != Act::View && is_free && is_named(executor_roles(request)) {
             (super::package::button(v, request, request.state() == RequestState::Approved))
-            (parts::button(v, &format!("/copy/{}", segment(&request.request_id)), v.t("只下载原件", "Only the originals")))
+            (parts::button(v, &format!("/copy/{}", segment(&request.request_id)), v.t("下载或剪辑原件", "Download or cut the originals")))
         }
         @if (has_approved && (is_pending || is_granted)) || (is_granted && v.me.roles.contains(&Role::Legal)) {
             (parts::button(v, &to("revoke"), v.t("撤销批准", "Revoke")))

@@ -79,19 +79,23 @@ pub(super) async fn original(v: &Visit) -> Answer {
     Ok(streaming::ranged(v, reply, (granted.size_bytes, &hex::encode(&granted.sha256)), &range))
 }
 
-/// The film from `at` on. It has no ranges: the player seeks by asking again.
 pub(super) async fn converted(v: &Visit) -> Answer {
     let viewing = streaming::viewing(v, Purpose::View)?;
+    stream(v, &source(v, &viewing)).await
+}
+
+/// The film from `at` on. It has no ranges: the player seeks by asking again.
+pub(crate) async fn stream(v: &Visit, source: &Source<'_>) -> Answer {
     if v.header("sec-fetch-dest") != "video" || !["", "bytes=0-"].contains(&v.header("range")) {
         return Err(forbidden());
     }
     let turn = FILMS.try_acquire().map_err(|_| v.failed(&Failure::failed(msg!("console-busy-converting"))))?;
-    let film = source(v, &viewing).film(position(v)?).await.map_err(|failure| v.failed(&failure))?;
+    let film = source.film(position(v)?).await.map_err(|failure| v.failed(&failure))?;
     // ffmpeg may have read the whole item by the time the view ends.
-    let (console, session) = (v.console.clone(), viewing.session);
+    let (console, session, person) = (v.console.clone(), source.session, v.me.name.clone());
     let film = film.take_while(move |_| {
         let _turn = &turn;
-        std::future::ready(console.viewings.of(&viewing.person).iter().any(|one| one.session == session))
+        std::future::ready(console.viewings.of(&person).iter().any(|one| one.session == session))
     });
     Ok(Reply::raw(StatusCode::OK, &[(header::CONTENT_TYPE, "video/mp4")], Body::from_stream(film)))
 }

@@ -57,3 +57,52 @@ fn what_cameras_and_scanners_write_is_shown_with_its_sound_and_marked_as_convert
     chromium.look("story-scan");
     chromium.close();
 }
+
+#[test]
+fn a_box_that_is_drawn_in_the_browser_becomes_a_masked_copy() {
+    let (world, chromium) = (World::up(), Chromium::start());
+    let path = world.cluster.path("现场.avi");
+    assert!(Command::new("ffmpeg").args(SCENE.split(' ')).arg(&path).output().expect("runs").status.success());
+    let item = world.cluster.ingest(&path)["item"].as_str().expect("an item").to_owned();
+    let request = world.cluster.submit(&item);
+    world.cluster.done(&["--as", "head", "request", "approve", &request]);
+    let archivist = world.with_passkey("archivist");
+    chromium.take_over(&archivist);
+    chromium.open(&world.origins[0], &format!("/copy/{request}"));
+    chromium.follow(GO);
+    chromium.follow("a[href$='/edit/0']");
+    let editor = archivist.get(chromium.value("location.pathname").as_str().expect("a path"));
+    for (position, left, button) in [(2, 0.1, "#from"), (6, 0.5, "#to")] {
+        chromium.value(&format!(
+            "(place.value = {position}, place.oninput(), stage.scrollIntoView({{ block: 'center' }}))"
+        ));
+        chromium.until(&format!("film.currentSrc.includes('at={position}.') && film.readyState > 1"));
+        for (kind, x, y) in
+            [("mousePressed", left, 0.2), ("mouseMoved", left + 0.3, 0.8), ("mouseReleased", left + 0.3, 0.8)]
+        {
+            let at = chromium.value(&format!(
+                "(r => [r.left + {x} * r.width, r.top + {y} * r.height])(film.getBoundingClientRect())"
+            ));
+            let event = serde_json::json!({ "type": kind, "x": at[0], "y": at[1], "button": "left", "clickCount": 1 });
+            chromium.devtools("Input.dispatchMouseEvent", &event);
+        }
+        chromium.click(button);
+    }
+    chromium.until("drawn.children.length === 1 && film.muted");
+    chromium.look("story-editor");
+    chromium.follow(GO);
+    let made = chromium.value("location.pathname.split('/')[2]").as_str().expect("an item").to_owned();
+    chromium.close();
+
+    let copy = world.cluster.copy_out(&made, "masked");
+    let is_black = |at: &str, x: usize| {
+        let words = ["-ss", at, "-frames:v", "1", "-vf", "scale=10:3,format=gray", "-f", "rawvideo", "-"];
+        Command::new("ffmpeg").arg("-i").arg(&copy).args(words).output().expect("runs").stdout[10 + x] < 20
+    };
+    assert_eq!([("1", 2), ("2", 2), ("2", 6), ("6", 6)].map(|(at, x)| is_black(at, x)), [false, true, false, true]);
+    archivist.submit(&editor, "/edit/", &[("method", "still"), ("start", "1"), ("muted", "1-2")]).says("不作遮挡");
+    archivist.submit(&editor, "/edit/", &[("boxes", "1@1,1,1,1")]).says("两个以上");
+    archivist.submit(&editor, "/edit/", &[("method", "still"), ("start", "1")]).ok();
+    archivist.submit(&editor, "/edit/", &[("method", "clip"), ("start", "1"), ("end", "3")]).ok();
+    assert_eq!(world.cluster.json(&["item", "show", &item])["derived_items"].as_array().map(Vec::len), Some(3));
+}
