@@ -182,12 +182,12 @@ mod tests {
             ("\t@SUM(A1)", "' @SUM(A1)"),
             ("＋1", "'＋1"),
             ("-2+cmd|' /C calc'!A0", "'-2+cmd|' /C calc'!A0"),
-            ("a\",=1\r\n=2", "a\"\",=1  =2"),
+            ("a\",=1\r\n=2", "\"a\"\",=1  =2\""),
             ("\u{202e}\0\u{ffff}", "\u{fffd}\u{fffd}\u{fffd}"),
         ] {
             let mut sheet = Sheet::new(typed, &[typed]);
             sheet.texts([typed.to_owned()]);
-            assert_eq!(sheet.csv(), format!("\u{feff}\"{expected}\"\r\n\"{expected}\"\r\n"));
+            assert_eq!(sheet.csv(), format!("\u{feff}{expected}\r\n{expected}\r\n"));
         }
     }
 
@@ -195,7 +195,7 @@ mod tests {
     fn a_text_that_is_too_long_for_a_cell_does_not_stop_the_export() {
         let mut sheet = Sheet::new("a/b", &["a"]);
         sheet.texts(["长".repeat(40_000)]);
-        assert!(sheet.xlsx().is_ok() && sheet.csv().ends_with("长…\"\r\n"));
+        assert!(sheet.xlsx().is_ok() && sheet.csv().ends_with("长…\r\n"));
     }
 
     #[test]

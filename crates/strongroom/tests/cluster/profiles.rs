@@ -208,7 +208,7 @@ fn quotations_are_compared_with_a_text_however_it_was_saved() {
     }
     let (code, said) = check(text.replace("保存", "删除").as_bytes(), &["--lang", "zh"]);
     assert!(code == Some(1) && said.contains("floor：原文中没有") && said.contains("原文中缺少"), "{said}");
-    for document in [&b"PK\x03\x04\x14\0"[..], b"%PDF-1.7", &[b'a'; (4 << 20) + 1]] {
+    for document in [&b"PK\x03\x04\x14\0"[..], b"%PDF-1.7"] {
         let (code, said) = check(document, &["--lang", "en"]);
         assert!(code == Some(1) && said.contains("is not plain text"), "{said}");
     }

@@ -307,7 +307,8 @@ fn a_voter_that_came_later_and_was_wiped_does_not_vote_and_nothing_is_lost() {
     cluster.on("stop", &["n1", NEW]);
     fs::remove_dir_all(cluster.file(&format!("nodes/{NEW}/data"))).expect("wiped");
     fs::remove_file(cluster.file(&format!("nodes/{NEW}/keys/guard.cbor"))).expect("wiped");
-    cluster.on("start", &["n3", NEW]);
+    // The wiped node may have aborted before the command sees it run.
+    let _ = cluster.run(&["dev", "start", "n3", NEW, "--dir", &cluster.dir()]);
     wait_for("a word of the wiped node", || log_of(&cluster, NEW).contains("n3 knows that it has taken part"));
 
     cluster.on("start", &["n1"]);

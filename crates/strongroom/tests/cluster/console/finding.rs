@@ -68,7 +68,7 @@ fn searches(world: &World, item: &str) {
     }
 
     let csv = legal.get("/items?q=xhcy&format=csv");
-    assert!(csv.html().starts_with("\u{feff}\"资料编号\"") && csv.html().contains("\"'=1+1<script>"), "{}", csv.html());
+    assert!(csv.html().starts_with("\u{feff}资料编号,") && csv.html().contains(",'=1+1<script>"), "{}", csv.html());
     let file = world.cluster.path("items.xlsx");
     std::fs::write(&file, &legal.get("/items?q=xhcy&format=xlsx").body).expect("writes");
     let unpack = "import sys, zipfile; z = zipfile.ZipFile(sys.argv[1]); sys.stdout.buffer.writelines(map(z.read, z.namelist()))";

@@ -244,7 +244,7 @@ impl Office {
             assert!(shown.contains(word), "{line}: no {word} in {shown}");
         }
         let form: Value = serde_json::from_slice(&fs::read(json).expect("reads")).expect("JSON");
-        assert!(fs::read_to_string(csv).expect("reads").starts_with(&format!("\u{feff}{},", form["title"])));
+        assert!(fs::read_to_string(csv).expect("reads").starts_with(&format!("\u{feff}{},", text(&form["title"]))));
         assert_eq!(shown.contains("草稿"), line.contains("--draft"));
         printed.push(text(&form["kind"]));
         fs::read(pdf).expect("reads")

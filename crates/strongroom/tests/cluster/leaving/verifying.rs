@@ -87,10 +87,7 @@ fn links_pipes_and_added_files_are_named_and_not_followed() {
     symlink("..", bag.join("data/loop")).expect("a link");
     ends(0, Command::new("mkfifo").arg(bag.join("bag-info.txt")));
     fs::write(bag.join("data/originals/\x1b[2J\n✓"), "added").expect("writes");
-    assert_eq!(
-        named(&bag),
-        ["B3SUMS", "bag-info.txt", "bagit.txt", "data/loop", "data/originals/\u{fffd}[2J\u{fffd}✓"]
-    );
+    assert_eq!(named(&bag), ["B3SUMS", "bag-info.txt", "bagit.txt", "data/loop", r"data/originals/\u{1b}[2J\n✓"]);
     says(1, verify(&bag).args(["--lang", "zh"]), "bagit.txt：文件缺失");
 
     let (around, bag) = copy(fixture::xiamen());

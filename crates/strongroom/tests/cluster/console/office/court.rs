@@ -16,7 +16,7 @@ fn a_whole_case_becomes_a_package_that_verifies_and_is_signed_for() {
     run("--as legal case open C-17 --unit U1 --title 占道经营");
     run(&format!("--as legal case bind C-17 --item {} --item {}", items[0], items[1]));
     let [legal, head, archivist] = ["legal", "head", "archivist"].map(|who| world.with_passkey(who));
-    let asked = legal.open("/cases/C-17").click("申请调取全案").click("申请复制").fill("reason=行政诉讼答辩");
+    let asked = legal.open("/case/C-17").click("申请调取全案").click("申请复制调取").fill("reason=行政诉讼答辩");
     let request = &asked.says("现场.mp4").says("询问.mp4").page.path;
     archivist.open(request).lacks("制作证据包");
     head.open(request).click("批准").sign();
