@@ -2903,3 +2903,25 @@ hint-item-list-ids-only = write one whole item id in each line, without a headin
 mask-size = a mask needs a box or a muted stretch, and takes at most { $max } key frames and stretches
 hint-box-syntax = a box needs two or more key frames in order, in percent of the picture: 0:01@10,10,20,30 0:05@40,10,20,30
 hint-stretch-syntax = write a start and a later end, such as 0:02-0:04
+to-enter-verdict = enter the verdict of a case review
+hint-import-apply = nothing was entered; add --apply to enter the new rows
+import-bad-rows = rows that cannot be entered: { $count }
+hint-import-again = correct them and import the file again; no row is entered twice
+import-no-headings = no row has the headings { $headings }; the first two are needed
+import-headings-ambiguous = the headings { $headings } mean the same column; rename all but one
+import-row-repeats = row { $row } has the same name with other values
+import-row-differs = it is registered with other values, which an import does not change
+import-unreadable = the spreadsheet cannot be read: { $error }
+hint-import-save-as = save it as XLSX or CSV, without a password
+import-too-large = an import takes { $rows } rows and { $columns } columns; split the file
+import-cell-lost = the cell { $heading } is a date, a rounded number, an error or too long; format the column as text and type it again
+import-cell-empty = the cell { $heading } is empty
+import-unit-unknown = no unit, or more than one, is called { $unit }; write its id or its full name
+import-word-unknown = { $word } is none of: { $known }
+transcript-line-unreadable = this line of the transcript cannot be read: { $line }. Write it as 0:05-0:09 speaker: words
+recogniser-failed = speech recognition failed: { $error }
+recogniser-not-named = no program is named
+hint-name-recogniser = STRONGROOM_RECOGNISER names a program that takes a WAV file and prints WebVTT
+derive-fetched-other-bytes = the bytes that arrived are not the original; tell the operators
+label-form-source-transcript = ITEM=FILE of a transcript
+form-transcript-not-sealed = name a transcript as ITEM=FILE, with the very file that was sealed as that item

@@ -2880,3 +2880,25 @@ hint-item-list-ids-only = 每行只写一个完整的资料编号，不要表头
 mask-size = 遮挡处理至少要有一个遮挡框或消音时段，关键帧和时段合计不超过 { $max } 个
 hint-box-syntax = 遮挡框须有两个以上按先后排列的关键帧，以画面的百分比表示：0:01@10,10,20,30 0:05@40,10,20,30
 hint-stretch-syntax = 请写明开始位置和其后的结束位置，如 0:02-0:04
+to-enter-verdict = 登记案审意见
+hint-import-apply = 尚未登记；加上 --apply 即登记新增的行
+import-bad-rows = 有 { $count } 行不能登记
+hint-import-again = 改正后重新导入即可，不会重复登记
+import-no-headings = 没有找到表头 { $headings }；前两列必须有
+import-headings-ambiguous = 表头 { $headings } 指同一栏；请只保留一个，其余改名
+import-row-repeats = 与第 { $row } 行名称相同而内容不同
+import-row-differs = 已有登记且内容不同；导入不作更改
+import-unreadable = 无法读取表格：{ $error }
+hint-import-save-as = 请另存为不加密码的 XLSX 或 CSV
+import-too-large = 一次最多导入 { $rows } 行、{ $columns } 列；请拆分文件
+import-cell-lost = “{ $heading }”一栏是日期、被舍入的数字、错误值或者过长；请把该列设为文本后重新输入
+import-cell-empty = “{ $heading }”一栏为空
+import-unit-unknown = 没有名为 { $unit } 的单位，或者不止一个；请写单位编号或全称
+import-word-unknown = { $word } 不是下列之一：{ $known }
+transcript-line-unreadable = 无法识别文字记录中的这一行：{ $line }。请写作 0:05-0:09 说话人：内容
+recogniser-failed = 语音识别失败：{ $error }
+recogniser-not-named = 没有指定程序
+hint-name-recogniser = 请用 STRONGROOM_RECOGNISER 指定读取 WAV 文件、输出 WebVTT 的程序
+derive-fetched-other-bytes = 收到的内容与原件不符，请告知系统管理员
+label-form-source-transcript = 文字记录的 资料编号=文件
+form-transcript-not-sealed = 请以 资料编号=文件 指明文字记录，文件须与该资料入库时一致

@@ -5,6 +5,7 @@ mod commands;
 mod act;
 mod conditions;
 mod copied;
+mod import;
 mod items;
 mod proofs;
 mod scans;

@@ -6,7 +6,7 @@ use std::pin::Pin;
 
 use bytes::Bytes;
 use sha2::{Digest as _, Sha256};
-use strongroom_net::pki::key_hash_of_certificate;
+use strongroom_net::pki::{key_hash_of_certificate, key_hash_without_certificate};
 use strongroom_proto::convert::{fixed, optional_parsed, parsed, required, stray_slots};
 use strongroom_proto::correction::mistake::Kind;
 use strongroom_proto::loss;
@@ -98,7 +98,7 @@ macro_rules! decisions {
 decisions! {
     admin::RegisterPrincipalRequest: |asked| DecisionText::register_principal(
         &parsed("principal_id", &asked.principal_id)?,
-        &key_of(&asked.certificate)?,
+        &if asked.passkey_only && asked.certificate.is_empty() { key_hash_without_certificate(&asked.principal_id) } else { key_of(&asked.certificate)? },
         &asked.roles.iter().map(|role| parsed("roles", role)).collect::<Result<Vec<_>, _>>()?,
         optional_parsed("unit_id", &asked.unit_id)?.as_ref(),
     );

@@ -23,8 +23,8 @@ use strongroom_types::{ClusterId, KeyHash, Message, NodeId, ToMessage, UnixMilli
 use zeroize::Zeroizing;
 
 pub use certificate::{
-    CertificateFacts, CertificateUse, IssuedBy, inspect, issuers_among, key_hash_of_certificate, keys_of_authorities,
-    public_key_of_certificate,
+    CertificateFacts, CertificateUse, IssuedBy, inspect, issuers_among, key_hash_of_certificate,
+    key_hash_without_certificate, keys_of_authorities, public_key_of_certificate,
 };
 pub use files::{write_private, write_public, write_secret};
 pub use own_key::{Asked, OwnKey, asked};

@@ -35,6 +35,7 @@ const LAYERS: &[(&str, Layer)] = &[
     ("strongroom-metastore", Layer::At(6)),
     ("strongroom-client", Layer::At(6)),
     ("strongroom-forms", Layer::At(7)),
+    ("strongroom-import", Layer::At(7)),
     ("strongroom-station", Layer::At(7)),
     ("strongroom-verify", Layer::At(7)),
     ("strongroom-node", Layer::At(8)),
@@ -52,7 +53,8 @@ const LAYERS: &[(&str, Layer)] = &[
 ];
 
 /// Crates for the side of clients: they build without the rules and without a database.
-const CLIENT_SIDE: [&str; 8] = [
+const CLIENT_SIDE: [&str; 9] = [
+    "strongroom-import",
     "strongroom-station",
     "strongroom-i18n",
     "strongroom-client",

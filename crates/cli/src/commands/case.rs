@@ -6,6 +6,7 @@ use clap::{Subcommand, ValueEnum};
 use serde_json::json;
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::json;
+use strongroom_import::Register;
 use strongroom_proto::activity::ShowActivityRequest;
 use strongroom_proto::case::{
     AnswerCaseRequest, ArchiveCaseRequest, BindCaseRequest, CloseCaseRequest, ListCaseItemsRequest, ListCasesRequest,
@@ -17,6 +18,7 @@ use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, ids, or_empty};
 use strongroom_types::{ActivityId, CaseId, ItemId, UnitId, UnixMillis, limits};
 
+use crate::import::Import;
 use crate::items::Items;
 
 /// What can be done with cases.
@@ -35,6 +37,8 @@ pub(crate) enum Case {
         #[arg(long, value_name = "TEXT")]
         title: String,
     },
+    /// Opens the cases of a spreadsheet
+    Import(Import),
     /// Binds items to a case; items already bound are skipped
     Bind {
         /// The case's number
@@ -189,6 +193,7 @@ impl Case {
         let usual = if matches!(self, Self::Archive { .. }) { Usual::Archivist } else { Usual::Legal };
         let client = globals.client(usual)?;
         let (case, record_seq) = match self {
+            Self::Import(import) => return import.run(globals, &client, Register::Cases).await,
             Self::Bind { case, items, activity } => {
                 let mut items = if activity.is_some() { items.read_if_any()? } else { items.read()? };
                 if let Some(activity) = activity {

@@ -5,12 +5,15 @@ use clap::builder::PossibleValuesParser;
 use clap::{Args, Subcommand};
 use strongroom_client::Failure;
 use strongroom_i18n::json;
+use strongroom_import::Register;
 use strongroom_profile::equipment::DeviceType;
 use strongroom_proto::{admin, device};
 use strongroom_terminal::clock::at;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, or_empty};
 use strongroom_types::{DeviceId, PrincipalId, UnitId, UnixMillis};
+
+use crate::import::Import;
 
 /// What can be done with devices.
 #[derive(Debug, Subcommand)]
@@ -39,6 +42,8 @@ pub(crate) enum Device {
         #[arg(long, value_name = "NAME")]
         custodian: Option<PrincipalId>,
     },
+    /// Registers the devices of a spreadsheet
+    Import(Import),
     /// All devices
     List,
     /// Compares each unit's equipment with what its regulation requires
@@ -245,6 +250,7 @@ impl Device {
             Self::ConfirmFault { .. } => Usual::UnitHead,
             Self::DockCheck { .. } => Usual::Station,
             Self::Add { .. }
+            | Self::Import(_)
             | Self::List
             | Self::Equipment { .. }
             | Self::Show { .. }
@@ -266,6 +272,7 @@ impl Device {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let client = globals.client(self.usual())?;
         let (device, record_seq) = match self {
+            Self::Import(import) => return import.run(globals, &client, Register::Devices).await,
             Self::List => {
                 let devices = client.ask(admin::ListDevicesRequest {}).await?.devices;
                 let columns = ["device", "unit", "device.kind=type", "brand and model=model", "asset number=asset"];

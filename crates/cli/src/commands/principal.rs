@@ -7,6 +7,7 @@ use clap::Subcommand;
 use strongroom_client::{Client, Context, Failure, IdentityFiles};
 use strongroom_i18n::json;
 use strongroom_i18n::text_file;
+use strongroom_import::Register;
 use strongroom_proto::admin::{
     ListPrincipalsRequest, RegisterPrincipalRequest, RevokePrincipalRequest, RotatePrincipalRequest,
 };
@@ -16,6 +17,8 @@ use strongroom_terminal::output::Format;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{done, list, or_empty};
 use strongroom_types::{PrincipalId, Role, UnitId, UnixMillis, msg};
+
+use crate::import::Import;
 
 /// What can be done with principals.
 #[derive(Debug, Subcommand)]
@@ -31,8 +34,11 @@ pub(crate) enum Principal {
         /// Name
         principal: PrincipalId,
         /// Its certificate, PEM or DER; only its key is registered
-        #[arg(long, value_name = "FILE")]
-        certificate: PathBuf,
+        #[arg(long, value_name = "FILE", required_unless_present = "passkey_only")]
+        certificate: Option<PathBuf>,
+        /// The person has no certificate, and only uses a passkey
+        #[arg(long, conflicts_with = "certificate")]
+        passkey_only: bool,
         /// Role (repeatable)
         #[arg(long = "role", required = true)]
         roles: Vec<Role>,
@@ -40,6 +46,8 @@ pub(crate) enum Principal {
         #[arg(long)]
         unit: Option<UnitId>,
     },
+    /// Registers the people of a spreadsheet, who only use passkeys
+    Import(Import),
     /// Replaces a principal's key; the old one stops working immediately
     Rotate {
         /// Name
@@ -116,16 +124,18 @@ impl Principal {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let client = globals.client(Usual::Security)?;
         let principal = match self {
-            Self::Register { principal, certificate, roles, unit } => {
+            Self::Import(import) => return import.run(globals, &client, Register::People).await,
+            Self::Register { principal, certificate, passkey_only, roles, unit } => {
                 let request = RegisterPrincipalRequest {
                     principal_id: principal.to_string(),
-                    certificate: read_certificate(&certificate)?,
+                    certificate: certificate.as_deref().map(read_certificate).transpose()?.unwrap_or_default(),
+                    passkey_only,
                     roles: roles.iter().map(ToString::to_string).collect(),
                     unit_id: or_empty(unit),
                     ..Default::default()
                 };
                 let registered = client.decide(request).await?.principal;
-                can_act_here(globals, &principal, &certificate)?;
+                certificate.map(|certificate| can_act_here(globals, &principal, &certificate)).transpose()?;
                 registered
             }
             Self::Rotate { principal, certificate } => {

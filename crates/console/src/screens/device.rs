@@ -59,7 +59,7 @@ async fn list(v: &Visit) -> Answer {
     let ties = v.ask(ListTiesRequest { principal_id: v.me.name.clone() }).await?.ties;
     let ids = ties.into_iter().filter(|tie| tie.kind == "holds").map(|tie| tie.device_id).collect();
     let mine = states(v, ids).await?;
-    Page::new(v.t("设备", "Devices")).action(parts::main_button(v, "/devices/new", v.t("登记设备", "Register a device"))).show(html! {
+    Page::new(v.t("设备", "Devices")).action(parts::button(v, "/devices/import", v.t("从表格导入", "Import a spreadsheet"))).action(parts::main_button(v, "/devices/new", v.t("登记设备", "Register a device"))).show(html! {
         (matter::tabs(v, TABS))
         @if !mine.is_empty() { (parts::section(v.t("我持有的设备", "Devices that I hold"), listed(v, &mine).show(""))) }
         (form::filters(v, vec![Field::text("q", v.t("编号或型号", "Number or model")), pick::unit(v)]))

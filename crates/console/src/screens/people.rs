@@ -49,6 +49,7 @@ async fn list(v: &Visit) -> Answer {
         Field::choice("role", v.t("岗位", "Office"), roles(v, &Role::ALL)),
     ];
     Page::new(v.t("人员", "People"))
+        .action(parts::button(v, "/people/import", v.t("从表格导入", "Import a spreadsheet")))
         .action(parts::main_button(v, "/people/new", v.t("登记人员", "Register somebody")))
         .show(html! {
             (matter::tabs(v, super::unit::TABS))
@@ -141,15 +142,17 @@ async fn register(v: &Visit) -> Answer {
                 .optional()
                 .hint(v.t("不选则权限及于全机关。", "Without one, their rights reach the whole agency.")),
         )
-        .field(Field::area("certificate", v.t("本人的证书", "Their certificate")).hint(
-            v.t("粘贴 .pem 文件的全文；不要粘贴私钥。", "Paste the text of the .pem file, and never a private key."),
-        ))
+        .field(Field::area("certificate", v.t("本人的证书", "Their certificate")).optional().hint(v.t(
+            "只用通行密钥的人员不填。粘贴 .pem 文件的全文；不要粘贴私钥。",
+            "None for whoever only uses a passkey. Paste the text of the .pem file, and never a private key.",
+        )))
         .button(v.t("下一步：签署", "Go on to sign"))
         .filled(v)?;
     let certificate = v.get("certificate").to_owned().into();
     let request = RegisterPrincipalRequest {
         principal_id: v.text("name"),
         certificate,
+        passkey_only: !v.has("certificate"),
         roles: v.all("roles"),
         unit_id: v.text("unit"),
         ..Default::default()

@@ -77,6 +77,13 @@ pub fn key_hash_of_certificate(pem_or_der: &[u8]) -> Result<KeyHash, PkiError> {
     inspect(pem_or_der).map(|facts| facts.key_hash)
 }
 
+/// Stands for the key of a person without a certificate. What it is the hash of is no public key, so no certificate has it.
+#[must_use]
+pub fn key_hash_without_certificate(principal: &str) -> KeyHash {
+    let text = format!("strongroom: no certificate\n{principal}");
+    KeyHash::new(Sha256::digest(text).into())
+}
+
 /// What whoever trusts the authorities in a PEM text trusts: the hash of the one key, or one of all keys where an authority is being
 /// replaced.
 ///

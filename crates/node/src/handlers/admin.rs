@@ -12,7 +12,7 @@ use strongroom_custody::{
     },
     rulebook::in_force::{PROFILES, ProfileRow, newest_profile},
 };
-use strongroom_net::pki::key_hash_of_certificate;
+use strongroom_net::pki::{key_hash_of_certificate, key_hash_without_certificate};
 use strongroom_profile::{Profile, act::Act, equipment::DeviceType, words};
 use strongroom_proto::{
     admin::{
@@ -139,7 +139,11 @@ pub(super) fn small(version: u64) -> u32 {
 fn registration(asked: &RegisterPrincipalRequest) -> Result<RegisterPrincipal, Refusal> {
     Ok(RegisterPrincipal {
         principal: convert::parsed("principal_id", &asked.principal_id)?,
-        key: key_hash(&asked.certificate)?,
+        key: if asked.passkey_only && asked.certificate.is_empty() {
+            key_hash_without_certificate(&asked.principal_id)
+        } else {
+            key_hash(&asked.certificate)?
+        },
         roles: asked.roles.iter().map(|role| convert::parsed("roles", role)).collect::<Result<_, _>>()?,
         unit: convert::optional_parsed("unit_id", &asked.unit_id)?,
     })

@@ -510,6 +510,7 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         }),
         row("/strongroom.admin.v1.AdminService/RegisterPrincipal", Act::PrincipalRegister, move |key| {
             RegisterPrincipalRequest {
+                passkey_only: false,
                 idempotency_key: key,
                 principal_id: "legal".to_owned(),
                 certificate: certificate.clone(),

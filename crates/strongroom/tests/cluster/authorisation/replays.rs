@@ -214,6 +214,7 @@ async fn registers(world: &World) {
     let (name, first, second) = (world.fresh("person"), certificate(), certificate());
     let key = world.fresh("register");
     let register = |role: Role| RegisterPrincipalRequest {
+        passkey_only: false,
         idempotency_key: key.clone(),
         principal_id: name.clone(),
         certificate: first.clone(),

@@ -1,0 +1,133 @@
+//! Fills the registers of devices, cases and people from an agency's spreadsheets.
+//!
+//! A plan changes nothing, and says of each row below the headings what would become of it. An import only adds, so it can be run again.
+
+mod register;
+mod sheet;
+
+use std::collections::BTreeMap;
+
+use futures::{StreamExt as _, TryStreamExt as _};
+use strongroom_client::{Client, ClientError, Failure};
+use strongroom_proto::admin::{AddDeviceRequest, RegisterPrincipalRequest};
+use strongroom_proto::case::OpenCaseRequest;
+use strongroom_types::{Message, msg, text::folded};
+
+pub use register::Register;
+use register::{Headings, Known};
+
+const LOOKUPS_AT_ONCE: usize = 16;
+
+pub struct Row {
+    /// Its number as the spreadsheet shows it, after the name of its sheet where there are several.
+    pub place: String,
+    pub name: String,
+    /// Its other cells that are read.
+    pub details: String,
+    pub state: State,
+}
+
+pub enum State {
+    New(Entry),
+    Entered,
+    /// The register, or an earlier row, has it just so.
+    Present,
+    Bad(Message),
+}
+
+#[derive(Clone, PartialEq)]
+pub enum Entry {
+    Device(AddDeviceRequest),
+    Case(OpenCaseRequest),
+    Person(RegisterPrincipalRequest),
+}
+
+/// What would become of each row. `unit` stands for an empty cell.
+///
+/// # Errors
+/// Where the file is no spreadsheet with the register's headings, or the cluster does not answer.
+pub async fn plan(client: &Client, register: Register, file: &[u8], unit: &str) -> Result<Vec<Row>, Failure> {
+    let (sheets, known) = (sheet::read(file)?, Known::read(client, register, unit).await?);
+    let (mut rows, mut first) = (Vec::new(), BTreeMap::new());
+    let found: Vec<_> = sheets.iter().map(|sheet| Headings::find(register, sheet)).collect::<Result<_, _>>()?;
+    if found.iter().all(Option::is_none) {
+        return Err(Failure::failed(msg!("import-no-headings", headings = register.headings())));
+    }
+    for (sheet, headings) in sheets.iter().zip(found) {
+        let Some(headings) = headings else {
+            let state = State::Bad(msg!("import-no-headings", headings = register.headings()));
+            rows.push(Row { place: sheet.name.clone(), name: String::new(), details: String::new(), state });
+            continue;
+        };
+        for (number, cells) in
+            sheet.rows.range(headings.row + 1..).filter(|(_, cells)| **cells != sheet.rows[&headings.row])
+        {
+            let place = if sheets.len() > 1 { format!("{}!{number}", sheet.name) } else { number.to_string() };
+            let (name, details) = headings.shown(cells);
+            let state =
+                headings.values(cells).and_then(|values| known.entry(&values)).map_or_else(State::Bad, |entry| {
+                    match first.entry(folded(&name)).or_insert_with(|| (place.clone(), entry.clone())) {
+                        (row, _) if *row == place => State::New(entry),
+                        (_, earlier) if *earlier == entry => State::Present,
+                        (row, _) => State::Bad(msg!("import-row-repeats", row = row.as_str())),
+                    }
+                });
+            rows.push(Row { place, name, details, state });
+        }
+    }
+    let lookups: Vec<_> = rows.into_iter().map(|row| Box::pin(compared(client, &known, row))).collect();
+    Ok(futures::stream::iter(lookups).buffered(LOOKUPS_AT_ONCE).try_collect().await?)
+}
+
+impl Row {
+    /// Enters a new row. A refusal makes it a bad one.
+    ///
+    /// # Errors
+    /// What would stop the next row too.
+    pub async fn enter(&mut self, client: &Client) -> Result<(), ClientError> {
+        let State::New(entry) = &self.state else { return Ok(()) };
+        let entered = match entry.clone() {
+            Entry::Device(request) => Box::pin(client.ask(request)).await.map(drop),
+            Entry::Case(request) => Box::pin(client.ask(request)).await.map(drop),
+            Entry::Person(request) => Box::pin(client.decide(request)).await.map(drop),
+        };
+        self.state = match entered {
+            Ok(()) => State::Entered,
+            Err(error) => State::Bad(of_one_row(error)?),
+        };
+        Ok(())
+    }
+}
+
+impl State {
+    #[must_use]
+    pub const fn name(&self) -> &'static str {
+        match self {
+            Self::New(_) => "new",
+            Self::Entered => "entered",
+            Self::Present => "present",
+            Self::Bad(_) => "bad",
+        }
+    }
+
+    #[must_use]
+    pub const fn problem(&self) -> Option<&Message> {
+        if let Self::Bad(problem) = self { Some(problem) } else { None }
+    }
+}
+
+async fn compared(client: &Client, known: &Known, mut row: Row) -> Result<Row, ClientError> {
+    let State::New(entry) = &row.state else { return Ok(row) };
+    match known.has_same(client, entry).await {
+        Ok(None) => {}
+        Ok(Some(true)) => row.state = State::Present,
+        Ok(Some(false)) => row.state = State::Bad(msg!("import-row-differs")),
+        Err(error) => row.state = State::Bad(of_one_row(error)?),
+    }
+    Ok(row)
+}
+
+fn of_one_row(error: ClientError) -> Result<Message, ClientError> {
+    let is_of_all = error.is_outage() || error.is(strongroom_types::Reason::RoleNotAllowed);
+    error.refusal().filter(|_| !is_of_all).map(|refusal| refusal.message.clone()).ok_or(error)
+}

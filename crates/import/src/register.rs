@@ -1,0 +1,220 @@
+//! The columns of each register by the headings that offices give them, and what their cells mean.
+
+use std::collections::BTreeMap;
+use std::str::FromStr;
+
+use strongroom_client::{Client, ClientError, Failure};
+use strongroom_i18n::{chinese, offices};
+use strongroom_profile::equipment::DeviceType;
+use strongroom_proto::admin::{
+    AddDeviceRequest, Device, ListDevicesRequest, ListPrincipalsRequest, ListUnitsRequest, Principal,
+    RegisterPrincipalRequest, Unit,
+};
+use strongroom_proto::case::{OpenCaseRequest, ShowCaseRequest};
+use strongroom_types::text::folded;
+use strongroom_types::{CaseId, DeviceId, Message, PrincipalId, Reason, Role, ToMessage, msg};
+
+use crate::Entry;
+use crate::sheet::{Cells, Sheet};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Register {
+    Devices,
+    Cases,
+    People,
+}
+
+const UNIT: &str = "单位|unit|所属单位|部门|所属部门|使用部门|使用单位|承办单位|办案单位|承办机构|中队";
+/// What a person's unit is called where their rights reach the whole agency. An empty cell never means that.
+const AGENCY: [&str; 2] = ["全机关", "agency"];
+
+impl Register {
+    /// Each column's headings. The first two columns must be there.
+    const fn columns(self) -> [&'static str; 6] {
+        match self {
+            Self::Devices => [
+                "设备编号|device|设备号|记录仪编号|编号",
+                "种类|type|类型|设备类型|设备种类|类别|设备名称",
+                UNIT,
+                "品牌型号|model|型号|规格型号",
+                "资产编号|asset|固定资产编号",
+                "配件|accessories",
+            ],
+            Self::Cases => ["案号|case|案件编号|立案号", "案由|title|案件名称", UNIT, "", "", ""],
+            Self::People => ["姓名|name|人员", "岗位|role|roles|角色|职责", UNIT, "", "", ""],
+        }
+    }
+
+    /// The usual headings, for people to read.
+    #[must_use]
+    pub fn headings(self) -> String {
+        let usual = |column: &str| column.split('|').take(2).collect::<Vec<_>>().join("/");
+        self.columns().into_iter().filter(|column| !column.is_empty()).map(usual).collect::<Vec<_>>().join(", ")
+    }
+}
+
+/// Where a sheet has its headings and its columns.
+pub(crate) struct Headings {
+    pub(crate) row: u32,
+    register: Register,
+    columns: [Option<u32>; 6],
+}
+
+impl Headings {
+    /// The first row that has them.
+    pub(crate) fn find(register: Register, sheet: &Sheet) -> Result<Option<Self>, Failure> {
+        for (&row, cells) in &sheet.rows {
+            let headed = |words: &str| -> Vec<u32> {
+                // As in `*设备编号（必填）`.
+                let bare = |text: &str| folded(text.split(['(', '（']).next().unwrap_or(text).trim_matches('*'));
+                let is_it = |text: &String| words.split('|').any(|word| !word.is_empty() && folded(word) == bare(text));
+                cells.iter().filter(|(_, text)| text.as_ref().is_some_and(is_it)).map(|(column, _)| *column).collect()
+            };
+            let found = register.columns().map(headed);
+            if found[..2].iter().any(Vec::is_empty) {
+                continue;
+            }
+            if let Some(twice) = found.iter().find(|columns| columns.len() > 1) {
+                let headings = twice.iter().filter_map(|column| cells[column].clone()).collect::<Vec<_>>().join(", ");
+                return Err(Failure::failed(msg!("import-headings-ambiguous", headings)));
+            }
+            return Ok(Some(Self { row, register, columns: found.map(|columns| columns.first().copied()) }));
+        }
+        Ok(None)
+    }
+
+    /// A row's name, and its other cells.
+    pub(crate) fn shown(&self, cells: &Cells) -> (String, String) {
+        let [name, others @ ..] = self.columns.map(|column| cells.get(&column?)?.clone());
+        (name.unwrap_or_default(), others.into_iter().flatten().collect::<Vec<_>>().join(" · "))
+    }
+
+    pub(crate) fn values(&self, cells: &Cells) -> Result<[String; 6], Message> {
+        let mut values = <[String; 6]>::default();
+        for (index, words) in self.register.columns().into_iter().enumerate() {
+            let heading = words.split('|').next().unwrap_or(words);
+            match self.columns[index].and_then(|column| cells.get(&column)) {
+                Some(Some(text)) => values[index] = text.replace(['\n', '\t'], " "),
+                Some(None) => return Err(msg!("import-cell-lost", heading)),
+                None if index < 2 => return Err(msg!("import-cell-empty", heading)),
+                None => {}
+            }
+        }
+        Ok(values)
+    }
+}
+
+/// What the cluster has, by folded names. Cases are too many, and are looked up one by one.
+pub(crate) struct Known {
+    register: Register,
+    usual_unit: String,
+    units: Vec<Unit>,
+    devices: BTreeMap<String, Device>,
+    people: BTreeMap<String, Principal>,
+}
+
+impl Known {
+    pub(crate) async fn read(client: &Client, register: Register, unit: &str) -> Result<Self, ClientError> {
+        let (mut units, mut devices, mut people) =
+            (Box::pin(client.ask(ListUnitsRequest {})).await?.units, Vec::new(), Vec::new());
+        units.retain(|unit| unit.ended_unix_ms.is_none());
+        match register {
+            Register::Devices => devices = Box::pin(client.ask(ListDevicesRequest {})).await?.devices,
+            Register::People => people = Box::pin(client.ask(ListPrincipalsRequest {})).await?.principals,
+            Register::Cases => {}
+        }
+        let devices = devices.into_iter().map(|one| (folded(&one.device_id), one)).collect();
+        let people = people.into_iter().map(|one| (folded(&one.principal_id), one)).collect();
+        Ok(Self { register, usual_unit: unit.to_owned(), units, devices, people })
+    }
+
+    pub(crate) fn entry(&self, values: &[String; 6]) -> Result<Entry, Message> {
+        let [name, what, unit, brand_model, asset_no, accessories] = values.clone();
+        let unit_id = self.unit(if unit.is_empty() { &self.usual_unit } else { &unit })?;
+        Ok(match self.register {
+            Register::Devices => {
+                let (device_id, device_type, custodian) =
+                    (id::<DeviceId>(name)?, code(&DeviceType::ALL.map(DeviceType::name), &what)?, String::new());
+                let device = Device { device_id, unit_id, device_type, brand_model, asset_no, accessories, custodian };
+                Entry::Device(AddDeviceRequest { device: Some(device), ..Default::default() })
+            }
+            Register::Cases => Entry::Case(OpenCaseRequest {
+                case_id: id::<CaseId>(name)?,
+                unit_id,
+                title: what,
+                ..Default::default()
+            }),
+            Register::People => {
+                let of_people: Vec<_> = Role::ALL
+                    .into_iter()
+                    .filter(|role| !matches!(role, Role::Station | Role::Console))
+                    .map(Role::name)
+                    .collect();
+                let said = what.split(['、', '，', ',', '；', ';', '/', ' ']).filter(|said| !said.is_empty());
+                let mut roles = said.map(|said| code(&of_people, said)).collect::<Result<Vec<_>, _>>()?;
+                roles.sort();
+                roles.dedup();
+                let principal_id = id::<PrincipalId>(name)?;
+                Entry::Person(RegisterPrincipalRequest {
+                    principal_id,
+                    roles,
+                    unit_id,
+                    passkey_only: true,
+                    ..Default::default()
+                })
+            }
+        })
+    }
+
+    /// None if the register lacks its name; else whether it says the same.
+    pub(crate) async fn has_same(&self, client: &Client, entry: &Entry) -> Result<Option<bool>, ClientError> {
+        Ok(match entry {
+            Entry::Device(AddDeviceRequest { device, .. }) => {
+                let new = device.clone().unwrap_or_default();
+                let old = self.devices.get(&folded(&new.device_id));
+                old.map(|old| {
+                    *old == Device { device_id: old.device_id.clone(), custodian: old.custodian.clone(), ..new }
+                })
+            }
+            Entry::Case(new) => match Box::pin(client.ask(ShowCaseRequest { case_id: new.case_id.clone() })).await {
+                Err(error) if error.is(Reason::NotFound) => None,
+                shown => shown?.case.map(|old| (&old.title, &old.unit_id) == (&new.title, &new.unit_id)),
+            },
+            Entry::Person(new) => self.people.get(&folded(&new.principal_id)).map(|old| {
+                let has_roles =
+                    old.roles.len() == new.roles.len() && old.roles.iter().all(|role| new.roles.contains(role));
+                has_roles && !old.revoked && old.unit_id == new.unit_id
+            }),
+        })
+    }
+
+    fn unit(&self, said: &str) -> Result<String, Message> {
+        if self.register == Register::People && AGENCY.contains(&said) {
+            return Ok(String::new());
+        }
+        let mut named = self
+            .units
+            .iter()
+            .filter(|unit| [&unit.unit_id, &unit.full_name].iter().any(|name| folded(name) == folded(said)));
+        match named.next().filter(|_| named.next().is_none()) {
+            _ if said.is_empty() => Err(msg!("import-cell-empty", heading = "单位")),
+            Some(unit) => Ok(unit.unit_id.clone()),
+            None => Err(msg!("import-unit-unknown", unit = said)),
+        }
+    }
+}
+
+fn id<T: FromStr<Err: ToMessage>>(name: String) -> Result<String, Message> {
+    name.parse::<T>().map_err(|error| error.to_message())?;
+    Ok(name)
+}
+
+/// The code that has just this word. A part of one is not enough: it would grant an office by a guess.
+fn code(known: &[&str], said: &str) -> Result<String, Message> {
+    let is_it =
+        |code: &&&str| **code == said || chinese::word_for(code) == said || offices::OFFICES.contains(&(said, **code));
+    known.iter().find(is_it).map(|code| (*code).to_owned()).ok_or_else(|| {
+        let known = known.iter().map(|code| chinese::word_for(code)).collect::<Vec<_>>().join("、");
+        msg!("import-word-unknown", word = said, known)
+    })
+}
