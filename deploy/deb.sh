@@ -30,6 +30,7 @@ sed -i 's,/usr/local/bin/,/usr/bin/,' "$tree"/usr/lib/systemd/system/*.service
 # The manual keeps its paths, because pages link to each other and messages name them.
 (cd "$here/.." && find ./*.md deploy docs \( -name '*.md' -o -name '*.png' \) -exec install -D -m 644 {} "$tree/usr/share/doc/strongroom/{}" \;)
 install -D -m 644 -t "$tree/usr/share/strongroom/profiles" "$here"/../profiles/*.toml
+install -m 755 "$here/whisper.py" "$tree/usr/share/strongroom/whisper.py"
 install -D -m 644 "$here/../LICENSE" "$tree/usr/share/doc/strongroom/copyright"
 "$binary" pages --to "$tree/usr/share"
 find "$tree/usr/share/man" -name '*.1' -exec gzip -9n {} +

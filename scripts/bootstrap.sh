@@ -126,6 +126,7 @@ if needs test; then
 fi
 if needs soak; then
     if ! has qemu-system-x86_64; then missing+=(qemu-system-x86); fi
+    if ! has espeak-ng; then missing+=(espeak-ng); fi
     if [ ! -x /usr/sbin/debootstrap ]; then missing+=(debootstrap e2fsprogs); fi
 fi
 

@@ -6,6 +6,7 @@
 
 mod derived;
 mod mask;
+mod recogniser;
 mod run;
 mod streams;
 pub mod viewing;
@@ -22,6 +23,7 @@ use strongroom_types::{UnixMillis, msg};
 use crate::Failure;
 use crate::report::Reporter;
 pub use mask::{Mask, MovingBox, Stretch};
+pub use recogniser::recogniser;
 use run::{Job, Micros};
 use streams::Streams;
 

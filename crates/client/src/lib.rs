@@ -24,6 +24,7 @@ pub mod file_name;
 pub mod media;
 pub mod player;
 pub mod reading;
+pub mod transcript;
 
 pub mod backup;
 pub mod copy_out;

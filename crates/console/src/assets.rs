@@ -26,6 +26,8 @@ assets! {
     "play.js"
     "film.js"
     "editor.js"
+    "transcript.js"
+    "import.js"
     "progress.js"
     "sha256.js"
     "upload.js"

@@ -8,6 +8,7 @@ mod player;
 mod upload;
 
 mod editor;
+mod import;
 mod item;
 mod request;
 mod view_list;
@@ -68,6 +69,7 @@ const ALL: &[&[Handler]] = &[
     health::ROUTES,
     player::ROUTES,
     editor::ROUTES,
+    import::ROUTES,
     upload::ROUTES,
     activity::ROUTES,
     case::ROUTES,

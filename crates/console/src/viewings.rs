@@ -44,6 +44,7 @@ pub(crate) enum Shown {
     Media(strongroom_client::ffmpeg::viewing::Probed),
     /// A PDF with so many pages.
     Pages(u32),
+    Transcript(strongroom_client::transcript::Transcript),
 }
 
 /// The session of a view is never good for a download.

@@ -48,6 +48,7 @@ kinds! {
     DisposalApproval "disposal-approval",
     DisposalCertificate "disposal-certificate",
     HoldOrder "hold-order",
+    Transcript "transcript",
 }
 
 /// What a form is filled from.
@@ -70,6 +71,8 @@ pub enum Source {
     Disposal,
     /// A hold.
     Hold,
+    /// A file of WebVTT.
+    Transcript,
 }
 
 impl Kind {

@@ -7,6 +7,7 @@ mod activity;
 mod device;
 mod inspection;
 mod keeping;
+pub(crate) mod transcript;
 
 use std::{collections::BTreeMap, pin::Pin, sync::Arc};
 
@@ -69,6 +70,7 @@ pub fn read<'a>(client: &'a Client, kind: Kind, about: &'a About) -> Reading<'a,
             Source::Activity => activity::facts(reader, kind, subject).await,
             Source::Inspection => inspection::facts(reader, subject).await,
             Source::Disposal => keeping::of_disposal(reader, subject).await,
+            Source::Transcript => transcript::of_file(reader, about).await,
             Source::Hold => keeping::of_hold(reader, about).await,
         }
     })

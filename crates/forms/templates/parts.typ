@@ -11,7 +11,7 @@
   sha256: if form.kind == "extraction-list" { 19em } else { 10.2em }, package_no: 10.2em,
   item: 10.2em, device_no: 7em, category: 6em, recorder: 5.1em, by: 6.1em,
   content: 1.6fr, content_viewed: 1.6fr, reason: 1.6fr, place: 1.4fr, details: 3fr, results: 3fr, object: 1.8fr,
-  rectification: 1.7fr, preservation_status: 7.1em,
+  position: 7.5em, speaker: 6em, rectification: 1.7fr, preservation_status: 7.1em,
 )
 #let is-time(name) = name != "used_at" and name.ends-with(regex("_at|start|end"))
 

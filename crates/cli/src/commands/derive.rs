@@ -64,6 +64,8 @@ pub(crate) enum Derive {
         #[arg(long, value_name = "TIME", required = true)]
         at: Vec<Offset>,
     },
+    /// Has the speech recogniser write a transcript, which is marked as machine-made
+    Transcript(CopiedOut),
     /// Imports a file made with another tool, such as a masked copy or a transcript
     ///
     /// Example: strongroom derive import masked.mp4 --from 5f0c… --request REQ-1 --method masked --tool "Kdenlive 24.08"
@@ -119,6 +121,13 @@ impl Derive {
             }
             Self::Playable(source) => (source, vec![Work::Playable]),
             Self::Stills { source, at } => (source, BTreeSet::from_iter(at).into_iter().map(Work::Still).collect()),
+            Self::Transcript(source) => {
+                let original = source.original(globals.output(), &client).await?;
+                fs::create_dir_all(&source.to).map_err(Failure::file("create", &source.to))?;
+                let draft = Box::pin(async { Film::open(&source.file, &original).await?.recognise(&source.to).await });
+                let made = signals::unless_ended(draft).await?.made(&original.file_name, &source.to)?;
+                return show(globals.output(), &[source.grant.bring_in(globals, &client, &original, made).await?]);
+            }
             Self::Import { file, from, method, tool, grant } => {
                 let (original, made) = (item(&client, from.into()).await?, Made { file, method, tool, part: None });
                 return show(globals.output(), &[grant.bring_in(globals, &client, &original, made).await?]);

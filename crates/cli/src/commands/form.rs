@@ -150,6 +150,7 @@ fn list(output: Output) -> Result<(), Failure> {
         Source::Activity => output.say(&msg!("label-form-source-activity")),
         Source::Inspection => output.say(&msg!("label-form-source-inspection")),
         Source::Disposal => output.say(&msg!("label-form-source-batch")),
+        Source::Transcript => output.say(&msg!("label-form-source-transcript")),
         Source::Hold => output.say(&msg!("label-form-source-hold")),
     };
     let kinds = || Kind::ALL.iter().copied();

@@ -13,9 +13,24 @@ use strongroom_types::{DeviceId, ItemId, RequestId, UnixMillis};
 use tokio::io::AsyncWriteExt as _;
 
 use super::{Film, Made, Work, viewing};
-use crate::{ClientError, Failure, IngestOptions, Original, Station, VerifyReceipt, card, file_name};
+use crate::transcript::{self, Transcript};
+use crate::{Client, ClientError, Failure, IngestOptions, Original, Station, VerifyReceipt, card, file_name};
 
 impl Made {
+    /// Seals it, from a folder that the caller deletes.
+    pub async fn seal(
+        &self,
+        client: &Client,
+        original: &Item,
+        request: RequestId,
+        verify: &VerifyReceipt,
+    ) -> Result<ItemId, Failure> {
+        let options = IngestOptions::new(Arc::new(Station::new(self.file.with_file_name("state"))));
+        Ok(Box::pin(client.ingest_file(&self.file, &self.about(original, request)?, &options, verify, drop))
+            .await?
+            .item)
+    }
+
     /// What is sealed about it. The original was handed out under `request`.
     pub fn about(&self, original: &Item, request: RequestId) -> Result<Original, Failure> {
         let Self { file, method, tool, part } = self;
@@ -76,14 +91,15 @@ impl Made {
 }
 
 impl viewing::Source<'_> {
-    /// Fetches the original into an empty folder, does the work there, and seals the result. The caller deletes the folder.
-    pub async fn derive(
-        &self,
-        work: Work<'_>,
-        (original, request): (&Item, RequestId),
-        folder: &Path,
-        verify: &VerifyReceipt,
-    ) -> Result<ItemId, Failure> {
+    /// Does the work on the original in an empty folder, which the caller deletes.
+    pub async fn derive(&self, work: Work<'_>, original: &Item, folder: &Path) -> Result<Made, Failure> {
+        let film = self.fetch(original, folder).await?;
+        film.check(work)?;
+        film.make(&viewing::Log, work, folder).await
+    }
+
+    /// Fetches the original into such a folder.
+    pub async fn fetch<'a>(&self, original: &'a Item, folder: &Path) -> Result<Film<'a>, Failure> {
         let path = folder.join(&crate::copy_out::name::plan(std::slice::from_ref(self.granted))[0]);
         let item = convert::fixed("item_id", &self.granted.item_id)?;
         let mut reading = self.client.read(self.session, item, 0..self.granted.size_bytes);
@@ -95,14 +111,23 @@ impl viewing::Source<'_> {
         }
         file.flush().await.map_err(Failure::file("write", &path))?;
         if digest.finalize() != original.blake3[..] {
-            let message = strongroom_types::msg!("derive-source-not-in-request", path = &original.file_name, request);
-            return Err(Failure::failed(message));
+            return Err(Failure::failed(strongroom_types::msg!("derive-fetched-other-bytes")));
         }
-        let film = Film::open(&path, original).await?;
-        film.check(work)?;
-        let made = film.make(&viewing::Log, work, folder).await?;
-        let options = IngestOptions::new(Arc::new(Station::new(folder.join("state"))));
-        let about = made.about(original, request)?;
-        Ok(Box::pin(self.client.ingest_file(&made.file, &about, &options, verify, drop)).await?.item)
+        Film::open(&path, original).await
+    }
+
+    /// None for an item that is no WebVTT of a transcript's size.
+    pub async fn transcript(&self) -> Result<Option<Transcript>, Failure> {
+        let (size_bytes, mut bytes) = (self.granted.size_bytes, Vec::new());
+        if size_bytes > transcript::BYTES_MAX {
+            return Ok(None);
+        }
+        let mut reading =
+            self.client.read(self.session, convert::fixed("item_id", &self.granted.item_id)?, 0..size_bytes);
+        while let Some(piece) = reading.next().await? {
+            bytes.extend(piece);
+        }
+        let text = strongroom_i18n::text_file::decode(&bytes).ok().filter(|text| text.starts_with(transcript::HEAD));
+        text.map(|text| Transcript::from_vtt(&text).map_err(|error| Failure::failed(error.0))).transpose()
     }
 }

@@ -90,7 +90,8 @@ async fn files(v: &Visit) -> Answer {
         let buttons = html! { .nowrap {
             a.btn.go href={ (here) "/original/" (index) } { (v.t("下载", "Download")) } " "
             a.btn href={ (here) "/receipt/" (index) } { (v.t("回执", "Receipt")) } " "
-            a.btn href={ (here) "/edit/" (index) } { (v.t("剪辑与遮挡", "Cut and mask")) }
+            a.btn href={ (here) "/edit/" (index) } { (v.t("剪辑与遮挡", "Cut and mask")) } " "
+            a.btn href={ (here) "/transcript/" (index) } { (v.t("文字记录", "Transcript")) }
         } };
         cells![named, parts::size(item.size_bytes), buttons]
     });

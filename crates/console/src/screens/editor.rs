@@ -1,15 +1,15 @@
 //! 剪辑与遮挡: whoever is handing out an original makes a clip, a still or a masked copy of it, under the same session.
 
-use std::sync::Arc;
+mod transcript;
 
 use maud::{Markup, html};
 use strongroom_client::Failure;
 use strongroom_client::ffmpeg::viewing::Source;
-use strongroom_client::ffmpeg::{Mask, Work};
-use strongroom_proto::catalog::ShowItemRequest;
+use strongroom_client::ffmpeg::{Made, Mask, Work};
+use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_types::message::MessageError;
-use strongroom_types::{Refusal, msg};
-use tokio::sync::Semaphore;
+use strongroom_types::{ItemId, Refusal, msg};
+use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::player;
 use crate::form::{Field, Form};
@@ -21,6 +21,7 @@ use crate::{assets, parts, streaming};
 
 routes! {
     Form "/copying/{session}/edit/{index}" [CopyOutBegin] edit;
+    Form "/copying/{session}/transcript/{index}" [CopyOutBegin] transcript::write;
     Page "/copying/{session}/edit/{index}/converted" [CopyOutBegin] converted;
 }
 
@@ -40,6 +41,11 @@ async fn edit(v: &Visit) -> Answer {
     let methods = methods.map(|(code, words)| (code.to_owned(), words.to_owned())).into();
     Form::new(v.t("剪辑与遮挡", "Cut and mask"), format!("/copying/{}", copy.session))
         .about(stage(v, probed.length_s))
+        .about(parts::link(
+            v,
+            &crate::url::address("/upload", &[("from", &hex::encode(&item.item_id)), ("request", &copy.request)]),
+            v.t("已用其他软件处理？作为派生资料上传。", "Made with another program? Upload it as a derived item."),
+        ))
         .field(Field::choice("method", v.t("制作", "Make"), methods).preset("masked"))
         .field(Field::area("boxes", v.t("遮挡框", "Boxes")).optional().hint(v.t(
             "每行一个框，从第一个关键帧遮挡到最后一个。关键帧写作 秒@左,上,宽,高（百分比）。",
@@ -62,12 +68,22 @@ async fn edit(v: &Visit) -> Answer {
         "clip" => Work::Clip(v.parse("start")?, v.parse("end")?),
         _ => Work::Still(v.parse("start")?),
     };
-    let _turn = WORKS.try_acquire().map_err(|_| v.failed(&Failure::failed(msg!("console-busy-converting"))))?;
-    let folder = v.console.workshop.scratch().map_err(|failure| v.failed(&failure))?;
-    let (request, verify) =
-        (copy.request.parse().expect("the cluster has named it"), Arc::clone(&v.console.verify_receipt));
-    let made = Box::pin(source.derive(work, (&item, request), folder.path(), &*verify)).await;
-    v.done(&format!("/items/{}", made.map_err(|failure| v.failed(&failure))?))
+    let (_turn, folder) = bench(v)?;
+    let made = Box::pin(source.derive(work, &item, folder.path())).await;
+    v.done(&format!("/items/{}", seal(v, &copy, &item, made).await?))
+}
+
+fn bench(v: &Visit) -> Result<(SemaphorePermit<'static>, tempfile::TempDir), Stop> {
+    let turn = WORKS.try_acquire().map_err(|_| v.failed(&Failure::failed(msg!("console-busy-converting"))))?;
+    Ok((turn, v.console.workshop.scratch().map_err(|failure| v.failed(&failure))?))
+}
+
+async fn seal(v: &Visit, copy: &Viewing, original: &Item, made: Result<Made, Failure>) -> Result<ItemId, Stop> {
+    let (made, request) =
+        (made.map_err(|failure| v.failed(&failure))?, copy.request.parse().expect("the cluster has named it"));
+    Box::pin(made.seal(&v.client, original, request, &*v.console.verify_receipt))
+        .await
+        .map_err(|failure| v.failed(&failure))
 }
 
 /// The player on which boxes are drawn and previewed. `editor.js` writes them into the fields.

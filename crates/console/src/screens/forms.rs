@@ -1,8 +1,9 @@
 //! 文书: the forms of a matter, as PDF.
 
 use maud::{Markup, html};
+use strongroom_client::transcript::Transcript;
 use strongroom_forms::{About, FormError, Kind, Printer, Source, Values};
-use strongroom_types::TypedTime;
+use strongroom_types::{ItemId, TypedTime};
 use tokio::sync::Semaphore;
 
 use crate::form::{self, Field, Form};
@@ -68,9 +69,7 @@ async fn list(v: &Visit) -> Answer {
 }
 
 async fn fill(v: &Visit) -> Answer {
-    let stop = |error: FormError| -> Stop {
-        if let FormError::Client(error) = error { error.into() } else { v.failed(&error.into()) }
-    };
+    let stop = |error| stop(v, error);
     let period = match v.has("month").then(|| v.time("month")).transpose()? {
         Some(month @ TypedTime::Month(from)) => Some((from, month.end())),
         Some(TypedTime::Day(_) | TypedTime::Instant(_)) => {
@@ -79,6 +78,10 @@ async fn fill(v: &Visit) -> Answer {
         None => None,
     };
     let (kind, unit) = (v.parse::<Kind>("kind")?, v.has("unit").then(|| v.text("unit")));
+    // Its subject names a file, which would be one of this machine.
+    if kind.source() == Source::Transcript {
+        return Err(v.mistake(v.t("文字记录请在其编辑页打印", "A transcript is printed where it is written")));
+    }
     let about = About { subject: v.text("about"), period, unit };
     let facts = strongroom_forms::read(&v.client, kind, &about).await.map_err(stop)?;
     let blank = facts.form(kind, &Values::new());
@@ -103,7 +106,24 @@ async fn fill(v: &Visit) -> Answer {
         false if empty.is_empty() => draft.finalise().map_err(stop)?,
         false => return Err(v.mistake(t!(v, "请填写：{empty}", "Please fill in: {empty}"))),
     };
+    download(v, &form).await
+}
+
+/// The paper of a transcript. What a machine made prints as a draft.
+pub(super) async fn transcript(v: &Visit, item: ItemId, transcript: &Transcript) -> Answer {
+    let facts =
+        Box::pin(strongroom_forms::of_transcript(&v.client, item, transcript)).await.map_err(|error| stop(v, error))?;
+    let draft = facts.form(Kind::Transcript, &Values::new());
+    download(v, &if transcript.is_draft { draft } else { draft.finalise().map_err(|error| stop(v, error))? }).await
+}
+
+fn stop(v: &Visit, error: FormError) -> Stop {
+    if let FormError::Client(error) = error { error.into() } else { v.failed(&error.into()) }
+}
+
+async fn download(v: &Visit, form: &strongroom_forms::Form) -> Answer {
+    let stop = |error| stop(v, error);
     let (printer, _turn) = (Printer::find(None).map_err(stop)?, PRINTS.acquire().await);
-    let pdf = printer.pdf(&form).await.map_err(stop)?;
+    let pdf = printer.pdf(form).await.map_err(stop)?;
     Ok(Reply::download(&form.file_name("pdf"), "application/pdf", pdf))
 }

@@ -5,6 +5,7 @@
 
 mod desk;
 mod media;
+mod words;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,6 +13,7 @@ use std::time::Duration;
 use axum::body::Body;
 use http::StatusCode;
 use maud::{Markup, html};
+use strongroom_client::ffmpeg::viewing::Probed;
 use strongroom_profile::act::Act;
 use strongroom_proto::access::{BeginViewRequest, EndSessionRequest};
 use strongroom_proto::catalog::{LabelItemRequest, ShowItemRequest};
@@ -31,6 +33,7 @@ use crate::{guard, streaming, time};
 pub(super) use media::stream;
 
 routes! {
+    Form "/transcripts" [ViewBegin] words::search;
     Form "/view/{item}" [ViewBegin] begin;
     Page "/viewing/{session}" [SessionRead] player;
     Page "/viewing/{session}/footage" [SessionRead] media::original;
@@ -179,7 +182,7 @@ async fn player(v: &Visit) -> Answer {
 /// Picture, watermark and buttons in one box, which goes to the full screen as a whole.
 fn screen(v: &Visit, viewing: &Viewing, shown: &Shown, second: Option<Markup>) -> Markup {
     let is_film = matches!(shown, Shown::Media(probed) if !probed.is_still);
-    let is_converted = !matches!(shown, Shown::Media(probed) if probed.playable_as.is_some());
+    let is_converted = !matches!(shown, Shown::Media(Probed { playable_as: Some(_), .. }) | Shown::Transcript(_));
     let office = v.join(v.me.roles.iter().map(|role| v.role(role.name())));
     html! {
         #player {

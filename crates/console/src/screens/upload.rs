@@ -14,11 +14,11 @@ use maud::{Markup, html};
 use prost::Message as _;
 use sha2::{Digest as _, Sha256};
 use strongroom_client::ClientError;
-use strongroom_profile::{act::Act, words::Of};
+use strongroom_profile::{act::Act, derived::Method, words::Of};
 use strongroom_proto::activity::ListActivitiesRequest;
 use strongroom_proto::admin::ListDevicesRequest;
 use strongroom_proto::catalog::{LabelItemRequest, ShowItemRequest};
-use strongroom_proto::ingest::{FetchReceiptRequest, OpenUploadRequest, OriginalDescription, SealRequest};
+use strongroom_proto::ingest::{Derivation, FetchReceiptRequest, OpenUploadRequest, OriginalDescription, SealRequest};
 use strongroom_proto::search::ListUploadsRequest;
 use strongroom_types::{DeviceId, ItemId, MediaType, Reason, Role, Sha256Digest};
 
@@ -111,6 +111,18 @@ async fn unfinished(v: &Visit) -> Result<Markup, Stop> {
 
 /// What is asked once for all files.
 async fn fields(v: &Visit) -> Result<Vec<Field>, Stop> {
+    if v.has("from") {
+        let methods = v.values("method", &Method::ALL.map(Method::name));
+        return Ok(vec![
+            Field::hidden("from", ""),
+            Field::hidden("request", ""),
+            Field::choice("method", v.t("派生方式", "How it was made"), methods).hint(v.t(
+                "作为派生资料入库，时间以原件为准。",
+                "It is kept as a derived item, with the times of its original.",
+            )),
+            Field::text("tool", v.t("所用软件及版本", "Program and version")),
+        ]);
+    }
     let is_own = |unit: &str| v.me.unit.is_empty() || v.me.unit == unit;
     let mut devices = Choices::new();
     if v.me.roles.iter().any(|role| matches!(role, Role::Recorder | Role::Custodian)) {
@@ -196,6 +208,7 @@ async fn open(v: &Visit) -> Answer {
         activity_id: v.text("activity"),
         ..read
     };
+    let original = if v.has("from") { derived(v, original).await? } else { original };
     let mut asked =
         OpenUploadRequest { original: Some(original), size_bytes: Some(v.parse("size")?), ..Default::default() };
     let (sha256, round) = (v.parse::<Sha256Digest>("sha256")?, v.parse::<u8>("round")?);
@@ -206,6 +219,26 @@ async fn open(v: &Visit) -> Answer {
         Ok(opened) => told(&[("item", &hex::encode(&opened.item_id)), ("offset", &opened.committed_bytes.to_string())]),
         Err(stop) => anew(stop),
     }
+}
+
+/// A file that another program made has the unit and the times of its original.
+async fn derived(v: &Visit, read: OriginalDescription) -> Result<OriginalDescription, Stop> {
+    let from = v.ask(ShowItemRequest { item_id: v.item_id("from")? }).await?.item.unwrap_or_default();
+    let derivation = Derivation {
+        from_item_id: from.item_id,
+        method: v.text("method"),
+        tool: v.text("tool"),
+        request_id: v.text("request"),
+    };
+    Ok(OriginalDescription {
+        device_id: DeviceId::DESK.to_owned(),
+        unit_id: from.unit_id,
+        recorded_start_unix_ms: from.recorded_start_unix_ms,
+        recorded_end_unix_ms: from.recorded_end_unix_ms,
+        facts: None,
+        derived: Some(derivation),
+        ..read
+    })
 }
 
 /// Keeps the login from ending for silence while one long file is sent.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use strongroom_i18n::chinese;
-use strongroom_profile::words::Of;
+use strongroom_profile::words::{Of, VERDICT};
 use strongroom_proto::{
     activity::{ActivityReport, ShowActivityRequest},
     admin::{Device, ListDevicesRequest},
@@ -152,6 +152,11 @@ async fn rows(reader: &Reader<'_>, mut hits: Vec<Hit>) -> Result<Vec<Values>, Fo
                 row.insert(name.to_owned(), label.clone());
             }
         }
+        for (name, column) in [("complete", "review_complete"), ("standard", "review_standard"), ("remark", "remark")] {
+            row.extend(
+                item.labels.get(&format!("{VERDICT}{name}")).map(|verdict| (column.to_owned(), verdict.clone())),
+            );
+        }
         if item.loss.is_some() {
             row.insert("preservation_status".to_owned(), "已灭失或损毁，无法完整读取".to_owned());
         }
@@ -202,6 +207,7 @@ fn row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> 
         format: or(&or(ending, &media.container).to_uppercase(), "未注明"),
         media_type: item.media_type,
         nature: nature,
+        method: item.derivation_method,
         size: item.size_bytes,
         sha256: hex::encode(&item.sha256),
         sealed_at: time(item.sealed_at_unix_ms),

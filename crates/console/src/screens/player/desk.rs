@@ -111,7 +111,7 @@ pub(super) fn strip(v: &Visit, here: &str, shown: &Shown) -> Markup {
             span { (t!(v, "第 {page} 页，共 {count} 页", "Page {page} of {count}")) }
             @if page < *count { a.btn href={ (here) "?page=" (page + 1) } { (v.t("下一页", "Next")) } }
         },
-        Shown::Media(_) | Shown::Pages(_) => {},
+        Shown::Media(_) | Shown::Pages(_) | Shown::Transcript(_) => {},
     } }
 }
 

@@ -28,7 +28,13 @@ pub(super) async fn shown<'a>(v: &Visit, viewing: &'a Viewing) -> Result<&'a Sho
     let find_out = async || {
         let item = convert::fixed("item_id", &granted.item_id)?;
         let beginning = v.client.read(viewing.session, item, 0..granted.size_bytes.min(5)).next().await?;
-        if beginning.is_some_and(|bytes| bytes.starts_with(b"%PDF-")) {
+        let begins = |with: &[u8]| beginning.as_ref().is_some_and(|bytes| bytes.starts_with(with));
+        if (begins(b"WEBVT") || begins("\u{feff}WE".as_bytes()))
+            && let Some(transcript) = source(v, viewing).transcript().await?
+        {
+            return Ok(Shown::Transcript(transcript));
+        }
+        if begins(b"%PDF-") {
             return Ok(Shown::Pages(source(v, viewing).page_count().await?));
         }
         let named = media::content_type(&granted.file_name);
@@ -46,6 +52,7 @@ pub(super) fn element(v: &Visit, viewing: &Viewing, shown: &Shown, id: &str, lat
     let here = format!("/viewing/{}", viewing.session);
     let alt = v.t("正在查阅的图像", "The picture that is viewed");
     html! { @match shown {
+        Shown::Transcript(transcript) => .box.transcript { (super::words::lines(v, transcript, "")) },
         Shown::Pages(_) => { img id=(id) .page alt=(alt) data-source={ (here) "/picture?page=" (v.parse::<u32>("page").unwrap_or(1)) }; },
         Shown::Media(Probed { is_still: true, playable_as, .. }) => {
             img id=(id) alt=(alt) data-source={ (here) (if playable_as.is_some() { "/footage" } else { "/picture" }) };

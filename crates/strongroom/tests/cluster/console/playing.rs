@@ -106,3 +106,74 @@ fn a_box_that_is_drawn_in_the_browser_becomes_a_masked_copy() {
     archivist.submit(&editor, "/edit/", &[("method", "clip"), ("start", "1"), ("end", "3")]).ok();
     assert_eq!(world.cluster.json(&["item", "show", &item])["derived_items"].as_array().map(Vec::len), Some(3));
 }
+
+/// The recogniser is a script that says how much sound it got. `make whisper` tries the real one.
+#[test]
+fn a_draft_stays_marked_until_a_person_confirms_it_and_only_viewers_search_it() {
+    let (world, chromium) = (World::up(), Chromium::start());
+    let (path, program) = (world.cluster.path("询问.avi"), world.cluster.path("recogniser"));
+    assert!(Command::new("ffmpeg").args(SCENE.split(' ')).arg(&path).output().expect("runs").status.success());
+    let script = "#!/bin/sh\nprintf 'WEBVTT\\n\\n00:01.000 --> 00:02.000\\n%s 秒\\n' $(($(wc -c < \"$1\") / 32000))\n";
+    fs::write(&program, script).expect("writes");
+    fs::set_permissions(&program, std::os::unix::fs::PermissionsExt::from_mode(0o755)).expect("permits");
+    let item = world.cluster.ingest(&path)["item"].as_str().expect("an item").to_owned();
+    let request = world.cluster.submit(&item);
+    world.cluster.done(&["--as", "head", "request", "approve", &request]);
+    let archivist = world.with_passkey("archivist");
+    chromium.take_over(&archivist);
+    chromium.open(&world.origins[0], &format!("/copy/{request}"));
+    chromium.follow(GO);
+    chromium.follow("a[href$='/transcript/0']");
+    let page = archivist.get(chromium.value("location.pathname").as_str().expect("a path"));
+    chromium.value("(place.value = 3, place.oninput())");
+    chromium.click("#stamp");
+    chromium.fill("#lines", "当事人：车牌是苏F·00001");
+    chromium.look("story-transcript");
+    chromium.follow(GO);
+    chromium.says("这是派生资料");
+
+    let to = world.cluster.path("made");
+    let mut derive = world.cluster.command(&["derive", "transcript", "--request", &request, "--output", "json"]);
+    let done = derive.arg(&path).arg("--to").arg(&to).env("STRONGROOM_RECOGNISER", &program).output().expect("runs");
+    assert!(done.status.success(), "{done:?}");
+    archivist.submit(&page, "/transcript/", &[("lines", "没有时间")]).says("无法识别").says("没有时间");
+    let confirmed = [("lines", "1-2 甲：已核对"), ("machine", "yes"), ("heard", "yes"), ("print", "yes")];
+    let mut form = page.form("/transcript/");
+    form.fields.retain(|(name, _)| name == "_key");
+    form.fields.extend(confirmed.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    assert!(archivist.post(&form.action, &form.fields).body.starts_with(b"%PDF"));
+
+    let search = |who: &str, sought: &str| {
+        let visitor = world.visitor(who);
+        let form = visitor.get(&format!("/transcripts?item={item}"));
+        visitor.submit(&form, "/transcripts", &[("sought", sought), ("reason", "案审")]).text()
+    };
+    assert!(search("legal", "苏F00001").contains("车牌是") && search("legal", "秒").contains("20 秒"));
+    assert_eq!(search("legal", "").matches("未经人工核对").count(), 0, "no words, no search");
+    assert_eq!(search("legal", "核").matches("未经人工核对").count(), 1);
+    let refused = search("archivist", "车牌");
+    assert!(refused.contains("未检索") && !refused.contains("车牌是"));
+
+    let masked = world.cluster.path("别处遮挡.mp4");
+    assert!(Command::new("ffmpeg").arg("-i").arg(&path).arg(&masked).output().expect("runs").status.success());
+    chromium.open(&world.origins[0], &format!("/upload?from={item}&request={request}"));
+    chromium.fill("#files", masked.to_str().expect("a path"));
+    chromium.click("option[value=masked]");
+    chromium.fill("[name=tool]", "Kdenlive");
+    chromium.until("!start.disabled");
+    chromium.click("#start");
+    chromium.until("!finished.hidden");
+    let derived = world.cluster.json(&["item", "show", &item])["derived_items"].clone();
+    assert_eq!(derived.as_array().map(Vec::len), Some(4));
+    let is_text = |id: &&serde_json::Value| {
+        world.cluster.json(&["item", "show", id.as_str().expect("an id")]).to_string().contains(".vtt")
+    };
+    let text =
+        derived.as_array().expect("items").iter().find(is_text).and_then(|id| id.as_str()).expect("a transcript");
+    chromium.take_over(&world.visitor("legal"));
+    chromium.open(&world.origins[0], &format!("/view/{text}?reason=案审"));
+    chromium.follow(GO);
+    chromium.says("说话人");
+    chromium.look("story-transcript-viewed");
+    chromium.close();
+}

@@ -109,6 +109,14 @@ fn of_a_copy(office: &Office, [first, second]: &[Item; 2]) {
     office.print("extraction-list REQ-1 --field witness=吴海", &format!("VID_0001.mp4 50000 原始记录 {}", second.1));
     office.print("disc-record REQ-1", "警翼G7 00:20:00 陈志远（签名） 林晓梅（签名） 使用部门室主要负责人（签名）");
     office.print(&format!("disc-label REQ-1 --field digest={}", first.1), &format!("{CASE} 1–2 1/1 {}", first.1));
+    let vtt = office.cluster.path("words.vtt").display().to_string();
+    fs::write(&vtt, "WEBVTT\n\n00:01.000 --> 00:03.000\n<v 当事人>货是我放的\n").expect("writes");
+    let made = office.run(&format!(
+        "--as 赵敏 derive import {vtt} --from {} --request REQ-1 --method transcript --tool 记事本",
+        first.0
+    ));
+    office.print(&format!("transcript {}={vtt}", text(&made[0]["item"])), "当事人 货是我放的 00:00:03");
+    office.refused(&format!("transcript {}={vtt}", first.0), "very file");
     office.refused("publish-approval REQ-1", "is not a request for");
     office.refused("transfer-letter REQ-1", "包校验值 digest");
 

@@ -1,0 +1,138 @@
+//! Transcripts 文字记录: timed lines with speakers. People edit them as `0:05-0:09 张三：words`, and they are kept as WebVTT.
+
+use std::fmt::{self, Write as _};
+use std::path::Path;
+use std::str::FromStr;
+
+use strongroom_profile::derived::Method;
+use strongroom_types::message::MessageError;
+use strongroom_types::msg;
+
+use crate::Failure;
+use crate::ffmpeg::{Made, Offset};
+
+pub const BYTES_MAX: u64 = 1 << 20;
+pub const HEAD: &str = "WEBVTT";
+const DRAFT: &str = "NOTE machine-made, not confirmed 机器识别，未经人工核对";
+
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Transcript {
+    pub lines: Vec<Line>,
+    /// A program made it, and nobody has confirmed it.
+    pub is_draft: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Line {
+    pub from: Offset,
+    pub to: Offset,
+    /// Empty where it is not known.
+    pub speaker: String,
+    pub words: String,
+}
+
+impl Transcript {
+    /// Reads WebVTT, as recognisers and [`Self::vtt`] write it. Styles and settings are left out.
+    ///
+    /// # Errors
+    /// Names the first block that is neither a cue nor a note.
+    pub fn from_vtt(text: &str) -> Result<Self, MessageError> {
+        let text = text.replace("\r\n", "\n");
+        let blocks = text.trim_start_matches('\u{feff}').split("\n\n").map(str::trim);
+        let is_cue = |block: &&str| {
+            !block.is_empty() && ![HEAD, "NOTE", "STYLE", "REGION"].iter().any(|head| block.starts_with(head))
+        };
+        let cue = |block: &str| {
+            let mut lines = block.lines().skip_while(|line| !line.contains("-->"));
+            let (from, to) = lines.next()?.split_once("-->")?;
+            let said = lines.collect::<Vec<_>>().join(" ");
+            let (speaker, words) =
+                said.strip_prefix("<v ").and_then(|said| said.split_once('>')).unwrap_or(("", &said));
+            let [speaker, words] = [speaker, words.trim_end_matches("</v>")]
+                .map(|text| text.trim().replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&"));
+            Some(Line {
+                from: from.trim().parse().ok()?,
+                to: to.split_whitespace().next()?.parse().ok()?,
+                speaker,
+                words,
+            })
+        };
+        let lines = blocks.filter(is_cue).map(|block| cue(block).ok_or_else(|| unreadable(block)));
+        Ok(Self { lines: lines.collect::<Result<_, _>>()?, is_draft: text.lines().any(|line| line == DRAFT) })
+    }
+
+    #[must_use]
+    pub fn vtt(&self) -> String {
+        let mut text = format!("{HEAD}\n\n{}", if self.is_draft { format!("{DRAFT}\n\n") } else { String::new() });
+        for Line { from, to, speaker, words } in &self.lines {
+            let [speaker, words] =
+                [speaker, words].map(|text| text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;"));
+            let voice = if speaker.is_empty() { speaker } else { format!("<v {speaker}>") };
+            write!(text, "{from} --> {to}\n{voice}{words}\n\n").expect("memory takes it");
+        }
+        text
+    }
+
+    /// Writes it into a folder, under a name that follows from the original's and from its text.
+    ///
+    /// # Errors
+    /// Where the folder cannot be written.
+    pub fn made(&self, original_name: &str, folder: &Path) -> Result<Made, Failure> {
+        let stem: String =
+            original_name.chars().take(40).map(|letter| if letter.is_alphanumeric() { letter } else { '_' }).collect();
+        let (text, tool) =
+            (self.vtt(), if self.is_draft { &DRAFT[5..] } else { "written or confirmed by its sender 人工记录或核对" });
+        let file = folder.join(format!("{stem}.{:.8}.vtt", blake3::hash(text.as_bytes()).to_hex().as_str()));
+        std::fs::write(&file, text).map_err(Failure::file("write", &file))?;
+        Ok(Made { file, method: Method::Transcript.name().to_owned(), tool: tool.to_owned(), part: None })
+    }
+}
+
+impl FromStr for Transcript {
+    type Err = MessageError;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let line = |line: &str| {
+            let (times, said) = line.split_once(char::is_whitespace)?;
+            let ((from, to), (speaker, words)) = (times.split_once('-')?, said.split_once([':', '：'])?);
+            let [speaker, words] = [speaker, words].map(|text| text.trim().to_owned());
+            Some(Line { from: from.parse().ok()?, to: to.parse().ok()?, speaker, words })
+                .filter(|line| line.from < line.to)
+        };
+        let lines = text.lines().map(str::trim).filter(|text| !text.is_empty());
+        let mut lines = lines.map(|text| line(text).ok_or_else(|| unreadable(text))).collect::<Result<Vec<_>, _>>()?;
+        lines.sort_by_key(|line| line.from);
+        Ok(Self { lines, is_draft: false })
+    }
+}
+
+impl fmt::Display for Transcript {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.lines
+            .iter()
+            .try_for_each(|Line { from, to, speaker, words }| writeln!(f, "{from}-{to} {speaker}：{words}"))
+    }
+}
+
+fn unreadable(text: &str) -> MessageError {
+    msg!("transcript-line-unreadable", line = text.chars().take(60).collect::<String>()).into_error()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_typed_comes_back_from_webvtt_and_cannot_forge_a_cue() {
+        let typed: Transcript = "1:02-1:05.5 当事人: a --> <b> &lt; 9:30\r\n\n0:01-0:02　：喂".parse().expect("reads");
+        assert_eq!(
+            typed.vtt(),
+            "WEBVTT\n\n00:00:01.000 --> 00:00:02.000\n喂\n\n00:01:02.000 --> 00:01:05.500\n<v 当事人>a --&gt; &lt;b&gt; &amp;lt; 9:30\n\n"
+        );
+        assert_eq!(typed.to_string().parse::<Transcript>().expect("reads"), typed);
+        let draft = Transcript { is_draft: true, ..typed };
+        assert_eq!(Transcript::from_vtt(&draft.vtt()).expect("reads"), draft);
+        assert!(["喂", "2-1 甲：喂", "1-2 喂"].iter().all(|text| text.parse::<Transcript>().is_err()));
+        assert!(Transcript::from_vtt("WEBVTT\n\nno time").is_err());
+    }
+}

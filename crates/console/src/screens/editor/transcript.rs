@@ -1,0 +1,86 @@
+//! 文字记录: what is said is written down beside the player, and kept as a derived item.
+
+use maud::html;
+use strongroom_client::{ffmpeg::recogniser, transcript::Transcript};
+use strongroom_proto::catalog::ShowItemRequest;
+use strongroom_types::Refusal;
+
+use super::{bench, seal, source};
+use crate::form::Field;
+use crate::parts::{self, Tone};
+use crate::reply::{Answer, Page};
+use crate::screens::forms;
+use crate::streaming;
+use crate::viewings::Purpose;
+use crate::visit::Visit;
+
+pub(super) async fn write(v: &Visit) -> Answer {
+    let copy = streaming::viewing(v, Purpose::Copy)?;
+    let (source, here) = (source(v, &copy)?, format!("/copying/{}", copy.session));
+    let item = v.ask(ShowItemRequest { item_id: source.granted.item_id.clone() }).await?.item.unwrap_or_default();
+    let (mut lines, mut is_by_machine) = (v.get("lines").to_owned(), v.has("machine"));
+    let work = async || {
+        let (_turn, folder) = bench(v)?;
+        if v.has("recognise") {
+            let draft = async { source.fetch(&item, folder.path()).await?.recognise(folder.path()).await };
+            return Ok(Err(Box::pin(draft).await.map_err(|failure| v.failed(&failure))?));
+        }
+        let typed = v.get("lines").parse::<Transcript>().map_err(|error| Refusal::invalid(error.0))?;
+        if typed.lines.is_empty() {
+            return Err(v.mistake(v.t("还没有内容", "Nothing is written yet")));
+        }
+        let transcript = Transcript { is_draft: v.has("machine") && !v.has("heard"), ..typed };
+        let sealed = seal(v, &copy, &item, transcript.made(&item.file_name, folder.path())).await?;
+        Ok(Ok(if v.has("print") {
+            forms::transcript(v, sealed, &transcript).await
+        } else {
+            v.done(&format!("/items/{sealed}"))
+        }))
+    };
+    let mut problem = None;
+    if v.is_sent() {
+        match work().await {
+            Ok(Ok(answer)) => return answer,
+            Ok(Err(draft)) => (lines, is_by_machine) = (draft.to_string(), true),
+            // The page comes back with what was typed.
+            Err(crate::reply::Stop::Failed(error)) => {
+                problem = Some(strongroom_client::Failure::from(*error).told(v.lang))
+            }
+            Err(shown) => return Err(shown),
+        }
+    }
+    let length_s = source.probe().await.map_err(|failure| v.failed(&failure))?.length_s;
+    let page = Page::new(v.t("文字记录", "Transcript")).crumb(&here, parts::item_name(&item));
+    page.asset("media.css").asset("transcript.js").show(html! { .halves {
+        .box.stack {
+            video #film data-address={ (here) "/edit/" (v.get("index")) } data-converted data-length=[length_s] playsinline {}
+            input #place type="range" min="0" max=(length_s.unwrap_or(0.0)) step="any" value="0" aria-label=(v.t("播放位置", "Position"));
+            .buttons {
+                button.btn #toggle type="button" { (v.t("播放／暂停（Esc）", "Play or pause (Esc)")) }
+                button.btn #stamp type="button" { (v.t("到这里为一句（Ctrl+Enter）", "A line up to here (Ctrl+Enter)")) }
+            }
+            #unplayable role="alert" hidden { (parts::note(Tone::Amber, v.t("无法播放这件资料。", "This item cannot be played."))) }
+        }
+        form.box.stack method="post" action=(v.here()) {
+            (v.key_field())
+            @if let Some(problem) = problem { div role="alert" { (parts::note(Tone::Amber, problem)) } }
+            .field {
+                label for="lines" { (v.t("每句一行，如：0:05-0:09 执法人员：请出示证件", "One line each, such as: 0:05-0:09 officer: your licence, please")) }
+                textarea #lines name="lines" rows="18" { (lines) }
+            }
+            @if is_by_machine {
+                input type="hidden" name="machine" value="yes";
+                (parts::note(Tone::Amber, v.t("这是机器识别的草稿。未经核对的，入库后标明为机器识别。", "A machine made this draft. Unless you confirm it, it is kept marked as that.")))
+                (Field::check("heard", v.t("本人已逐句听过并核对", "I have listened to it and checked each line")).show(v))
+            }
+            .buttons {
+                button.btn.go { (v.t("入库", "Keep it")) }
+                button.btn name="print" value="yes" { (v.t("入库并下载 PDF", "Keep it, and download the PDF")) }
+                @if recogniser().is_some() && lines.is_empty() {
+                    button.btn #recognise name="recognise" value="yes" { (v.t("机器识别草稿", "Let the machine draft it")) }
+                }
+            }
+            p #working role="status" hidden { (v.t("正在识别，请不要关闭本页。", "It is listening. Keep this page open.")) " " progress {} }
+        }
+    } })
+}

@@ -1,0 +1,98 @@
+//! Transcripts, shown and searched. They are footage: no index has their words, and a search is a recorded view of each.
+
+use maud::{Markup, html};
+use strongroom_client::ffmpeg::viewing::Source;
+use strongroom_client::transcript::Transcript;
+use strongroom_profile::derived::Method;
+use strongroom_proto::access::{BeginViewRequest, EndSessionRequest};
+use strongroom_proto::catalog::Item;
+use strongroom_proto::convert;
+use strongroom_types::text::folded;
+
+use crate::form::{Field, Form};
+use crate::parts::{self, Tone, cells, matter::table};
+use crate::pick;
+use crate::reply::{Answer, Page, Stop};
+use crate::visit::Visit;
+use crate::words::t;
+
+const ITEMS_MAX: usize = 200;
+
+/// The lines that have these words.
+pub(super) fn lines(v: &Visit, transcript: &Transcript, sought: &str) -> Markup {
+    let sought = folded(sought);
+    let found =
+        transcript.lines.iter().filter(|line| folded(&format!("{}{}", line.speaker, line.words)).contains(&sought));
+    let rows = found.map(|line| {
+        cells![format!("{:.8}", line.from.to_string()), parts::typed(&line.speaker), parts::typed(&line.words)]
+    });
+    html! {
+        @if transcript.is_draft { (parts::note(Tone::Amber, v.t("机器识别，未经人工核对", "Machine-made, not confirmed"))) }
+        (table(v, "位置|说话人|内容", "At|Speaker|Words").rows(rows).show(v.t("没有找到。", "Nothing was found.")))
+    }
+}
+
+pub(super) async fn search(v: &Visit) -> Answer {
+    let title = v.t("检索文字记录", "Search transcripts");
+    let mut items = if v.has("whole") {
+        v.items(&v.client.evidence_of(v.get("whole")).await?).await
+    } else {
+        pick::items(v, title).await?
+    };
+    let derived: Vec<_> = items.iter().flat_map(|item| item.derived_item_ids.clone()).collect();
+    if items.len().max(derived.len()) > ITEMS_MAX {
+        return Err(v.mistake(t!(
+            v,
+            "一次最多检索 {ITEMS_MAX} 件资料，请在资料页分批选择",
+            "A search takes {ITEMS_MAX} items: choose some in the list of items"
+        )));
+    }
+    items.retain(|item| !derived.contains(&item.item_id));
+    items.extend(v.items(&derived).await);
+    items.retain(|item| item.derivation_method == Method::Transcript.name());
+    Form::new(title, "/items")
+        .about(parts::items(v, &items))
+        .about(
+            v.t("检索即查阅：每份文字记录各记一次查阅。", "A search is a view, and is recorded for each transcript."),
+        )
+        .field(Field::text("sought", v.t("关键词", "Words")))
+        .field(Field::reason(v))
+        .filled(v)?;
+    let mut found = Vec::new();
+    for item in &items {
+        let shown = match read(v, item).await {
+            Ok(Some(transcript)) => lines(v, &transcript, v.get("sought")),
+            Ok(None) => parts::note(Tone::Amber, v.t("未检索：不是 WebVTT 格式。", "Not searched: it is no WebVTT.")),
+            Err(Stop::Failed(error)) if !error.is_outage() => parts::note(
+                Tone::Amber,
+                t!(
+                    v,
+                    "未检索：{}",
+                    "Not searched: {}",
+                    error.refusal().map(|refusal| v.say(&refusal.message)).unwrap_or_default()
+                ),
+            ),
+            Err(stop) => return Err(stop),
+        };
+        found.push(html! { section.box { h2 { (parts::item(v, item)) } (shown) } });
+    }
+    Page::new(title).beside(parts::typed(v.get("sought"))).show(html! {
+        @if found.is_empty() { .box { (v.t("这些资料没有文字记录。", "These items have no transcript.")) } }
+        @for one in found { (one) }
+    })
+}
+
+async fn read(v: &Visit, item: &Item) -> Result<Option<Transcript>, Stop> {
+    // Each search is a view of its own, so the client draws the keys.
+    let asked = BeginViewRequest { item_id: item.item_id.clone(), reason: v.text("reason"), ..Default::default() };
+    let begun = Box::pin(v.client.ask(asked)).await?;
+    let (session, granted) = (convert::fixed("session_id", &begun.session_id)?, convert::required("item", begun.item)?);
+    let read = Box::pin(Source { client: &v.client, session, granted: &granted }.transcript()).await;
+    Box::pin(v.client.ask(EndSessionRequest {
+        session_id: begun.session_id,
+        complete: read.is_ok(),
+        ..Default::default()
+    }))
+    .await?;
+    read.map_err(|failure| v.failed(&failure))
+}
