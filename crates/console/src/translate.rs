@@ -16,6 +16,16 @@ use crate::visit::Visit;
 use crate::words::{self, t};
 use crate::{session, time};
 
+/// Labels that the console writes, and that a profile need not name.
+const OWN_LABELS: [(&str, &str); 6] = [
+    (strongroom_profile::words::DISC, "长期留存光盘"),
+    ("category", "执法类别"),
+    ("record_item", "记录事项"),
+    ("review.complete", "案审：是否完整"),
+    ("review.standard", "案审：是否规范"),
+    ("review.remark", "案审意见"),
+];
+
 impl Visit {
     /// A message of the cluster, such as what a request still lacks. Commands to type are left out.
     pub(crate) fn say(&self, message: &Message) -> String {
@@ -68,7 +78,9 @@ impl Visit {
     pub(crate) fn word(&self, of: Of, code: &str) -> String {
         let every = self.known.agencies.iter().flat_map(|agency| &agency.words);
         let word = self.own_words().chain(every).find(|word| word.of == of.name() && word.code == code);
-        word.filter(|_| self.lang == Lang::Zh).map_or_else(|| code.replace('_', " "), |word| word.words.clone())
+        let ours = OWN_LABELS.iter().find(|(name, _)| of == Of::Label && *name == code).map(|(_, words)| *words);
+        let word = word.map(|word| word.words.as_str()).or(ours);
+        word.filter(|_| self.lang == Lang::Zh).map_or_else(|| code.replace('_', " "), str::to_owned)
     }
 
     /// Every code of this kind that the person's agency has, to choose from.

@@ -7,6 +7,7 @@
 //! Each list is looked through with a bounded amount of work. One that was too long is named, so that a short inbox never misleads.
 
 mod decisions;
+mod discs;
 mod docking;
 mod work;
 
@@ -102,6 +103,7 @@ const LISTS: &[(&str, Act, List)] = &[
     ("notices", Act::NoticeAcknowledge, work::notices),
     ("activities", Act::ActivityInterruption, work::activities),
     ("labels", Act::ItemLabel, work::labels),
+    ("labels", Act::ItemLabel, discs::to_burn),
     ("visits", Act::ActivityOpen, docking::visits),
     ("stations", Act::StationList, docking::stations),
     ("stations", Act::DeviceAccept, docking::cameras),

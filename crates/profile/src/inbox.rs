@@ -58,5 +58,6 @@ named! {
         45 TendStation = "tend-station",
         46 DockCameras = "dock-cameras",
         47 ConfirmVisits = "confirm-visits",
+        48 BurnDisc = "burn-disc",
     }
 }

@@ -11,6 +11,11 @@ use crate::{
 use strongroom_types::named;
 use strongroom_types::{Joint, Message, Refusal, Role, limits, msg};
 
+/// Labels whose names begin so are the verdict of a case review 案审.
+pub const VERDICT: &str = "review.";
+/// The label that names the disc on which an item is kept for good.
+pub const DISC: &str = "long_term_disc";
+
 named! {
     /// What a word is said of.
     pub enum Of {

@@ -19,6 +19,8 @@ pub(crate) struct Sheet {
     pub(crate) title: String,
     heads: Vec<String>,
     pub(crate) rows: Vec<Vec<Cell>>,
+    /// Whether its page draws each column of shares.
+    pub(crate) has_bars: bool,
 }
 
 pub(crate) enum Cell {
@@ -60,7 +62,25 @@ impl Cell {
 
 impl Sheet {
     pub(crate) fn new(title: &str, heads: &[&str]) -> Self {
-        Self { title: title.to_owned(), heads: heads.iter().map(|head| plain(head)).collect(), rows: Vec::new() }
+        Self {
+            title: title.to_owned(),
+            heads: heads.iter().map(|head| plain(head)).collect(),
+            rows: Vec::new(),
+            has_bars: false,
+        }
+    }
+
+    /// A chart for each column of shares, with a bar for each row that has one.
+    pub(crate) fn bars(&self) -> Markup {
+        html! { .halves { @for (column, head) in self.heads.iter().enumerate().filter(|_| self.has_bars) {
+            @let shares: Vec<_> = self.rows.iter().filter_map(|row| Some((row, row[column].permille()?))).collect();
+            @if !shares.is_empty() { section.box {
+                h2 { (head) }
+                @for (row, permille) in shares { label.bar {
+                    span { (row[0].text()) } meter max="1000" value=(permille) {} span { (row[column].text()) }
+                } }
+            } }
+        } } }
     }
 
     /// Every row of a list, if a sheet can have so many.

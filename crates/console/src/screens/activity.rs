@@ -24,6 +24,7 @@ use crate::words::t;
 use crate::{pick, time, url};
 
 routes! {
+    Form "/activity/{id}/document" [ActivityCorrect] change::document;
     Page "/activities" [ActivityShow] list;
     Form "/activities/new" [ActivityOpen] change::open;
     Page "/activities/proposed" [ActivityOpen] proposed::list;
@@ -277,7 +278,14 @@ fn facts(v: &Visit, one: &Activity, report: &ActivityReport) -> Facts {
             html! { @for officer in &one.officers { div { (officer.name) " " span.dim { (officer.certificate) } } } },
         )
         .fact(v.t("地点", "Place"), &one.place)
-        .fact(v.t("文书", "Document"), one.document.as_ref().map_or("", |document| &document.name))
+        .fact(v.t("文书", "Document"), html! {
+            @if let Some(document) = &one.document {
+                (document.name) " "
+                div { ([document.start_unix_ms, document.end_unix_ms].map(|at| at.map(time::full).unwrap_or_default()).join(" – ")) }
+            }
+            (parts::button(v, &format!("{}/document", back(v)), v.t("登记文书时间", "Enter its times")))
+        })
+        .fact(v.t("应有角度", "Expected angles"), v.join(one.angles.clone()))
         .fact(
             v.t("入库期限", "Ingest by"),
             html! { (due(report.ingest_due.as_ref())) (matter::state(v, "ingest", &report.ingest)) },

@@ -1,6 +1,7 @@
 //! 案件: a case with its evidence and its list of matters 事项清单, from the opening to the archive.
 
 mod change;
+mod review;
 
 use std::collections::BTreeSet;
 
@@ -23,6 +24,7 @@ use crate::words::t;
 use crate::{time, url};
 
 routes! {
+    Form "/case/{id}/review" [ItemLabel] review::rows;
     Page "/cases" [CaseList] list;
     Form "/cases/new" [CaseOpen] change::open;
     Form "/cases/bind" [CaseBind] change::bind;
@@ -66,7 +68,7 @@ async fn list(v: &Visit) -> Answer {
             "No case here. Items that are bound to a case are kept as long as its file.",
         ),
     };
-    Page::new(v.t("案件", "Cases")).action(parts::main_button(v, "/cases/new", v.t("建立案件", "Open a case"))).show(html! {
+    Page::new(v.t("案件", "Cases")).action(parts::button(v, "/cases/import", v.t("从表格导入", "Import a spreadsheet"))).action(parts::main_button(v, "/cases/new", v.t("建立案件", "Open a case"))).show(html! {
         @if !offers.is_empty() { (parts::section(v.t("待接收的案件", "Cases that are offered"), transfers(v, &offers))) }
         (form::filters(v, filters))
         .box { (table.show(none)) }
@@ -118,6 +120,12 @@ async fn show(v: &Visit) -> Answer {
         .crumb("/cases", v.t("案件", "Cases"))
         .beside(matter::state(v, "case.state", case.state().as_str_name()))
         .action(actions)
+        .action(parts::button(v, &format!("{}/review", back(v)), v.t("逐项填写与案审", "List and review")))
+        .action(parts::button(
+            v,
+            &crate::url::address("/transcripts", &[("whole", &case.case_id)]),
+            v.t("检索文字记录", "Search transcripts"),
+        ))
         .action(super::forms::button(v, "cases", &case.case_id))
         .show(html! {
             (steps(v, &case))

@@ -134,6 +134,8 @@ fn beside_the_list(v: &Visit, waiting: &[InboxEntry], signed: &[SignedAssent]) -
 
 fn title(v: &Visit, entry: &InboxEntry) -> String {
     let InboxEntry { kind, subject, detail, .. } = entry;
+    // An item is known by the end of its id.
+    let subject = subject.get(26..).filter(|_| kind == Kind::BurnDisc.name()).unwrap_or(subject);
     let (known, chinese) = (Kind::from_name(kind), v.value("inbox.task", kind));
     let step = v.t(&chinese, known.map_or("", english));
     if known == Some(Kind::ReadNotice) {
@@ -201,6 +203,7 @@ fn address(entry: &InboxEntry) -> Option<String> {
         Kind::ConfirmDelay | Kind::BringIn | Kind::LabelActivity | Kind::ExplainGaps => format!("/activity/{id}"),
         Kind::LabelItems if entry.roles == ["recorder"] => "/items?mark=unlabelled&mine=yes".to_owned(),
         Kind::LabelItems => "/items?mark=unlabelled".to_owned(),
+        Kind::BurnDisc => format!("/items/{id}/disc"),
         Kind::Help | Kind::ReadAnswer => format!("/help/{id}"),
         Kind::TendMachines | Kind::ChangeDisk => "/health".to_owned(),
         Kind::CheckRefusals => format!("/ledger?actor={id}&refused=yes"),
@@ -254,6 +257,7 @@ const fn english(kind: Kind) -> &'static str {
         Kind::BringIn => "Bring in the footage of",
         Kind::LabelActivity => "Complete the labels of",
         Kind::ExplainGaps => "Explain the gaps in",
+        Kind::BurnDisc => "Put it on a disc for good",
         Kind::LabelItems => "Complete missing labels",
         Kind::Help => "A colleague asks for your help",
         Kind::ReadAnswer => "A colleague has answered",

@@ -26,6 +26,7 @@ routes! {
     Form "/items/{item}/label" [ItemLabel] change::label;
     Form "/items/{item}/extend" [ItemExtend] change::extend;
     Form "/items/{item}/keep" [ItemTrigger] change::keep;
+    Form "/items/{item}/disc" [ItemLabel] change::disc;
     Form "/items/{item}/restrict" [ItemRestrict] change::restrict;
     Form "/items/{item}/unrestrict" [ItemUnrestrict] change::unrestrict;
     Form "/items/{item}/classify" [ItemClassify] change::classify;

@@ -1,5 +1,7 @@
 //! 管理制度: what the cluster does by which article, and new versions with what they change.
 
+mod settle;
+
 use maud::{Markup, html};
 use strongroom_profile::{
     Profile,
@@ -26,6 +28,7 @@ routes! {
     Page "/profiles" [ProfileShow] list;
     Form "/profiles/new" [ProfilePropose] propose;
     Page "/profile/{id}" [ProfileShow] show;
+    Form "/profile/{id}/settle" [ProfilePropose] settle::choose;
     Page "/profile/{id}/proposal" [ProfilePreview] proposal;
     Form "/profile/{id}/approve" [ProfileApprove] approve;
     Form "/profile/{id}/withdraw" [ProfileWithdraw] withdraw;
@@ -80,7 +83,7 @@ async fn show(v: &Visit) -> Answer {
         .show(html! {
             .box { (stated(v, &explain::explained(&profile))) }
             @if !open.is_empty() {
-                (parts::section(v.t("制度没有规定的事项", "What the text leaves open"), html! { ul { @for left in &open { li { (use_of(v, &left.place)) (v.t(&left.zh, &left.en)) } } } }))
+                (parts::section(v.t("制度没有规定的事项", "What the text leaves open"), html! { ul { @for left in &open { li { (use_of(v, &left.place)) (v.t(&left.zh, &left.en)) } } } (parts::main_button(v, &to(v, "settle"), v.t("由本机关确定", "Let the agency choose"))) }))
             }
         })
 }
@@ -120,7 +123,11 @@ async fn propose(v: &Visit) -> Answer {
         .field(Field::area("toml", v.t("配置全文（TOML）", "The profile, in TOML")).preset(before))
         .button(v.t("下一步：核对影响", "See what it changes"))
         .filled(v)?;
-    let toml = format!("{}\n", v.get("toml").replace("\r\n", "\n"));
+    submit(v, title, format!("{}\n", v.get("toml").replace("\r\n", "\n"))).await
+}
+
+/// Shows what a version changes, and then has it signed.
+async fn submit(v: &Visit, title: &str, toml: String) -> Answer {
     if !matter::is_confirmed(v) {
         let effects = effects(v, &toml).await?;
         return matter::preview(v, title, "/profiles", effects);

@@ -79,6 +79,7 @@ fn answer(v: &Visit, sheet: &Sheet, conditions: &Markup, note: &str) -> Answer {
             }
         }
         form.box.conditions.no-print action=(v.path()) { .line { (filter::unit(v)) (conditions) button.btn.go { (v.t("查看", "Show")) } } }
+        @if sheet.has_bars { (sheet.bars()) }
         .box.sheet { (sheet.table(v).show(v.t("没有记录。可另选月份或单位。", "Nothing is entered. Try another month or unit."))) }
         @if !note.is_empty() { p.small.dim { (note) } }
     })

@@ -1,5 +1,7 @@
 //! 资料: from a million items to fifty, by words, unit and days. It shows no picture: that would be a viewing.
 
+mod calendar;
+
 use maud::{Markup, html};
 use strongroom_profile::words::Of;
 use strongroom_proto::catalog::Item;
@@ -15,6 +17,7 @@ use crate::words::t;
 
 routes! {
     Page "/items" [ItemList] search;
+    Page "/calendar" [ItemList] calendar::year;
 }
 
 const PAGE_ROWS: u32 = 50;
@@ -127,6 +130,7 @@ fn bars(v: &Visit, days: &[DayCount], is_chosen: &dyn Fn(i64) -> bool) -> Markup
         nav.box.days.no-print aria-label=(v.t("每天件数", "Items by day")) {
             .small {
                 span.dim { (v.t("每天件数", "Items by day")) }
+                a href=(address("/calendar", &[("unit", v.get("unit"))])) { (v.t("按年月日浏览", "By year, month and day")) }
                 a href=(v.here_with("bars", &time::date(first.day_unix_ms.saturating_sub(1)))) { (v.t("‹ 更早", "‹ Earlier")) }
                 @if later.saturating_sub(last.day_unix_ms) >= DAY_MS { a href=(v.here_with("bars", &time::date(later))) { (v.t("更晚 ›", "Later ›")) } }
             }
@@ -154,6 +158,7 @@ fn results(v: &Visit, found: &SearchItemsResponse) -> Markup {
         ("/cases/bind", v.t("关联入案", "Bind to a case")),
         ("/activities/attach", v.t("归入执法活动", "Attach to an activity")),
         ("/holds/new", v.t("设暂缓销毁", "Place a hold")),
+        ("/transcripts", v.t("检索文字记录", "Search transcripts")),
         ("/lists/new", v.t("交人查阅", "Hand over for viewing")),
         ("/inspections/target", v.t("定向检查", "Inspect")),
     ];

@@ -55,6 +55,12 @@ impl Rules {
         self.0 >= 4
     }
 
+    /// Whether the labels of a case review are the legal office's alone.
+    #[must_use]
+    pub const fn knows_verdicts(self) -> bool {
+        self.0 >= 4
+    }
+
     /// Whether people may view what they must label, approve or attest.
     #[must_use]
     pub const fn knows_duty_views(self) -> bool {

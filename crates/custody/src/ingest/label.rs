@@ -2,9 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use strongroom_profile::{Profile, act::Act, words::check_label_name};
-use strongroom_types::{ActivityId, ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, limits, msg};
+use strongroom_profile::{
+    Profile,
+    act::Act,
+    words::{VERDICT, check_label_name},
+};
+use strongroom_types::{ActivityId, ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, Role, limits, msg};
 
+use crate::registers::access::{PrincipalRow, role_refused};
 use crate::{
     base::{
         check::check_text,
@@ -51,6 +56,7 @@ pub struct LabelActivity {
 pub(crate) fn label(decision: &mut Decision<'_>, command: &LabelItem) -> Result<RecordSeq, Stop> {
     let principal = decision.authorize(Act::ItemLabel)?;
     check_label_name(&command.name)?;
+    refuse_verdict(decision, &principal, &command.name)?;
     check_text(Message::text(&command.name), &command.value)?;
     let item = sealed(decision.rows, command.item)?;
     within_item(decision.rows, &principal, command.item, &item)?;
@@ -66,6 +72,7 @@ pub(crate) fn label(decision: &mut Decision<'_>, command: &LabelItem) -> Result<
 pub(crate) fn label_activity(decision: &mut Decision<'_>, command: &LabelActivity) -> Result<RecordSeq, Stop> {
     let principal = decision.authorize(Act::ItemLabel)?;
     check_label_name(&command.name)?;
+    refuse_verdict(decision, &principal, &command.name)?;
     check_text(Message::text(&command.name), &command.value)?;
     let activity = activity::own(decision, &principal, &command.activity)?;
     let profile = in_force::profile_of(decision.rows, &activity.unit)?;
@@ -87,6 +94,14 @@ pub(crate) fn label_activity(decision: &mut Decision<'_>, command: &LabelActivit
     let mut facts = facts(&said);
     facts.insert(Fact::Activity, activity.id.as_str().into());
     Ok(decision.record(Act::ItemLabel, profile.labels_rule(), items, facts))
+}
+
+/// Forms print these labels as the verdict of a case review (R-003-5d), so whoever recorded must not write them.
+pub(super) fn refuse_verdict(decision: &Decision<'_>, by: &PrincipalRow, name: &str) -> Result<(), Refusal> {
+    if decision.rules.knows_verdicts() && name.starts_with(VERDICT) && !by.roles.contains(&Role::Legal) {
+        return Err(role_refused(by, msg!("to-enter-verdict"), &[Role::Legal], "R-003-5d"));
+    }
+    Ok(())
 }
 
 /// A value of a label, and who gives it.

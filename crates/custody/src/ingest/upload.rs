@@ -475,6 +475,7 @@ fn as_registered(rows: &dyn Rows, command: &OpenUpload) -> Result<OpenUpload, St
 fn check_open(decision: &Decision<'_>, station: &PrincipalRow, command: &OpenUpload) -> Result<(), Stop> {
     let description = &command.description;
     check_sender(station, description)?;
+    description.labels.keys().try_for_each(|name| super::label::refuse_verdict(decision, station, name))?;
     if UNITS.read(decision.rows, &description.unit)?.is_none() {
         return Err(Refusal::new(
             Reason::NotFound,

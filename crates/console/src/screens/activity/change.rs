@@ -2,7 +2,7 @@
 
 use strongroom_profile::words::Of;
 use strongroom_proto::activity::{
-    Activity, AddPhaseRequest, AttachItemRequest, CorrectActivityRequest, ListActivitiesRequest, Officer,
+    Activity, AddPhaseRequest, AttachItemRequest, CorrectActivityRequest, Document, ListActivitiesRequest, Officer,
     OpenActivityRequest, Phase, SetMomentRequest, TriggerActivityRequest,
 };
 
@@ -20,6 +20,10 @@ pub(super) async fn open(v: &Visit) -> Answer {
     Form::new(v.t("登记执法活动", "Open an activity"), "/activities")
         .field(pick::unit(v))
         .fields(fields(v, &Activity { officers, started_unix_ms: v.now().0, ..Default::default() }))
+        .field(Field::area("angles", v.t("应有的拍摄角度", "Expected angles")).optional().hint(v.t(
+            "专项整治、强制拆除等须多角度拍摄的，每行写一个。",
+            "One a line, where an operation must be filmed from several.",
+        )))
         .field(Field::text("activity", v.t("活动编号", "Number of the activity")).preset(number).hint(v.t(
             "上传时已经用了某个编号的，请改成那个编号。",
             "If its recordings were uploaded under a number, give that one.",
@@ -50,8 +54,31 @@ pub(super) fn given(v: &Visit) -> Result<Activity, Stop> {
         started_unix_ms: v.instant("started_at")?,
         matter: v.text("matter"),
         party: v.text("party"),
+        angles: v.get("angles").lines().map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect(),
         ..Default::default()
     })
+}
+
+/// The times that the written record states, which the recordings must fit (R-000-10).
+pub(super) async fn document(v: &Visit) -> Answer {
+    let (one, _) = read(v).await?;
+    let before = one.document.clone().unwrap_or_default();
+    let stated = |name, words, at: Option<i64>| Field::time(name, words).preset(at.map(time::full).unwrap_or_default());
+    form_about(v, &one, v.t("登记文书时间", "Enter the document's times"))
+        .field(Field::text("name", v.t("文书名称", "Document")).preset(&before.name))
+        .field(stated("start", v.t("文书记载的开始时间", "Start that it states"), before.start_unix_ms))
+        .field(stated("end", v.t("文书记载的结束时间", "End that it states"), before.end_unix_ms))
+        .field(Field::reason(v).preset(if one.document.is_none() {
+            v.t("文书已制作", "The document is written")
+        } else {
+            ""
+        }))
+        .filled(v)?;
+    let (start_unix_ms, end_unix_ms) = (Some(v.instant("start")?), Some(v.instant("end")?));
+    let document = Some(Document { name: v.text("name"), start_unix_ms, end_unix_ms });
+    let (activity_id, field, reason) = (v.text("id"), "document".to_owned(), v.text("reason"));
+    v.ask(CorrectActivityRequest { activity_id, field, document, reason, ..Default::default() }).await?;
+    v.done(&back(v))
 }
 
 /// Corrects what differs from the form as it was shown, so that a colleague's newer correction stays.

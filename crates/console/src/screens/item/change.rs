@@ -1,7 +1,7 @@
 //! What people add to an item's entry: labels, a longer term, a restriction, a class, a correction.
 
 use maud::html;
-use strongroom_profile::words::Of;
+use strongroom_profile::words::{DISC, Of};
 use strongroom_proto::catalog::{
     ClassifyItemRequest, CorrectItemRequest, ExtendItemRequest, Item, LabelItemRequest, RestrictItemRequest,
     TriggerItemRequest, UnrestrictItemRequest,
@@ -65,6 +65,21 @@ pub(super) async fn label(v: &Visit) -> Answer {
     for (name, value) in labels {
         v.ask(LabelItemRequest { item_id: item.item_id.clone(), name, value, ..Default::default() }).await?;
     }
+    v.done(&item_address(&item.item_id))
+}
+
+pub(super) async fn disc(v: &Visit) -> Answer {
+    let item = entry(v).await?;
+    let ask = format!("/requests/new?item={}", hex::encode(&item.item_id));
+    form(v, &item, v.t("登记长期留存光盘", "Record its disc"))
+        .about(html! {
+            (v.t("经复制申请制作光盘镜像，刻录并核验后在此登记。", "Make a disc image under a request to copy, burn and verify it, and then record it here. "))
+            (parts::button(v, &ask, v.t("申请调取使用", "Ask for it")))
+        })
+        .field(Field::text("disc", v.t("光盘编号及存放地点", "Number and place of the disc")))
+        .filled(v)?;
+    let (item_id, name) = (item.item_id.clone(), DISC.to_owned());
+    v.ask(LabelItemRequest { item_id, name, value: v.text("disc"), ..Default::default() }).await?;
     v.done(&item_address(&item.item_id))
 }
 

@@ -23,7 +23,7 @@ enum Column {
     Punctuality,
 }
 
-const COLUMNS: [(Column, &str, &str); 19] = [
+const COLUMNS: [(Column, &str, &str); 21] = [
     (Column::Count(Figure::Activities), "执法活动", "Activities"),
     (Column::Count(Figure::Recorded), "已记录", "Recorded"),
     (Column::Count(Figure::Exempt), "免录", "Exempt"),
@@ -41,6 +41,8 @@ const COLUMNS: [(Column, &str, &str); 19] = [
     (Column::Count(Figure::Gaps), "间断未说明", "Gaps open"),
     (Column::Count(Figure::LabelledLate), "逾期标注", "Labels late"),
     (Column::Count(Figure::Unlabelled), "逾期未标注", "Labels overdue"),
+    (Column::Count(Figure::Met), "抽查符合", "Spot checks met"),
+    (Column::Count(Figure::NotMet), "抽查不符合", "Spot checks not met"),
     (Column::Count(Figure::Faults), "设备故障", "Device faults"),
     (Column::Count(Figure::Losses), "设备遗失", "Devices lost"),
 ];
@@ -65,11 +67,13 @@ pub(super) async fn month(v: &Visit) -> Answer {
     }
     let by = [("", v.t("单位", "Unit")), ("person", v.t("人员", "Person"))];
     let note = v.t(
-        "统计本月开始的执法活动及其资料，以及本月录制而未归入活动的资料，截至此刻。记录率＝已记录÷（执法活动－免录－涉密封存）。按时率＝按时入库÷（按时入库＋逾期入库），按件计。按人员分列时，执法活动计入列名第一的执法人员，其余资料计入录制时的设备持有人。",
+        "统计本月开始的执法活动及其资料，以及本月录制而未归入活动的资料，截至此刻。记录率＝已记录÷（执法活动－免录－涉密封存）。按时率＝按时入库÷（按时入库＋逾期入库），按件计。抽查结果按登记的月份计。按人员分列时，执法活动计入列名第一的执法人员，其余资料计入录制时的设备持有人。",
         "Activities that began in this month with their items, and recordings without an activity, as they stand now. \
          Coverage = recorded ÷ (activities − exempt − device sealed). Share on time = on time ÷ (on time + late), of items. \
+         A spot check counts in the month in which its result was entered. \
          By person, an activity counts for the officer who is named first, and other recordings for whoever had the device.",
     );
+    sheet.has_bars = true;
     answer(v, &sheet, &html! { (month.field(v)) (filter::choice(v, "by", v.t("分列", "A line for each"), &by)) }, note)
 }
 
@@ -114,7 +118,7 @@ fn request(v: &Visit, month: &Month) -> ListFiguresRequest {
         unit_id: v.text("unit"),
         from_unix_ms: month.from,
         to_unix_ms: month.to,
-        field_only: true,
+        field_only: ![Figure::Met, Figure::NotMet].map(Figure::name).contains(&v.get("figure")),
         ..Default::default()
     }
 }
@@ -139,7 +143,7 @@ async fn sums(v: &Visit, month: &Month) -> Result<BTreeMap<Whose, Sums>, Stop> {
         }
         true
     };
-    walk(v, request(v, month), &mut take).await?;
+    walk(v, ListFiguresRequest { field_only: false, ..request(v, month) }, &mut take).await?;
     for (unit_id, activities) in activities {
         let mut take = |one: Interruption| {
             if let Some(whose) = activities.get(&one.activity_id) {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use maud::html;
 use strongroom_proto::activity::{ListExemptionsRequest, ListInterruptionsRequest};
-use strongroom_proto::admin::ListDevicesRequest;
+use strongroom_proto::device::ListDeviceStatesRequest;
 use strongroom_proto::report::{Field, ListUsesRequest, Use};
 use strongroom_proto::rpc::Paged;
 
@@ -161,13 +161,13 @@ pub(super) async fn devices(v: &Visit) -> Answer {
         v.t("资产编号", "Asset number"),
         v.t("配件", "Accessories"),
         v.t("专管人", "Custodian"),
+        v.t("使用人", "User"),
     ];
     let mut sheet = Sheet::new(&format!("{} {}", v.t("设备台账", "Devices"), time::date(v.now().0)), &heads);
-    for one in v.ask(ListDevicesRequest {}).await?.devices {
-        if !v.has("unit") || one.unit_id == v.get("unit") {
-            let (unit, kind) = (v.unit(&one.unit_id), device::kind(v, &one.device_type));
-            sheet.texts([one.device_id, unit, kind, one.brand_model, one.asset_no, one.accessories, one.custodian]);
-        }
+    for one in Sheet::all(v, ListDeviceStatesRequest { unit_id: v.text("unit"), ..Default::default() }).await? {
+        let (unit, kind) = (v.unit(&one.unit_id), device::kind(v, &one.device_type));
+        let user = if one.place == "person" { one.holder } else { String::new() };
+        sheet.texts([one.device_id, unit, kind, one.brand_model, one.asset_no, one.accessories, one.custodian, user]);
     }
     answer(v, &sheet, &html! {}, "")
 }

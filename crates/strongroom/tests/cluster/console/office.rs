@@ -3,8 +3,10 @@
 
 mod court;
 mod field;
+mod imports;
 mod keeping;
 mod organisation;
+mod review;
 
 use std::fs;
 

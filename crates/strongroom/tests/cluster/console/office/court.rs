@@ -21,7 +21,12 @@ fn a_whole_case_becomes_a_package_that_verifies_and_is_signed_for() {
     archivist.open(request).lacks("制作证据包");
     head.open(request).click("批准").sign();
 
-    let files = archivist.open(request).click("制作证据包").fill("carrier=zip").page.path;
+    let files = archivist
+        .open(request)
+        .click("制作证据包")
+        .fill("field.purpose_of_proof=占道经营|field.witness=吴海")
+        .page
+        .path;
     wait_for("the package", || !archivist.get(&files).html().contains("id=\"progress\""));
     let ready = archivist.open(&files);
     let zip = ready.says("尚未签收").page.links().into_iter().find(|link| link.ends_with(".zip")).expect("a zip");

@@ -1,0 +1,58 @@
+//! Footage that a profile wants on a disc for good (R-000-21b) is the custodian's task until a label names its disc.
+
+use std::collections::BTreeSet;
+
+use strongroom_profile::{act::Act, inbox::Kind, parts::Medium, words::DISC};
+use strongroom_types::{ActivityId, ItemId, Role};
+
+use crate::{
+    base::step::Stop,
+    inbox::{Desk, Entry, name_in},
+    item::ITEMS,
+    keeping::{
+        KEEPING, TriggerRow,
+        shared::{ACTIVITY_ITEMS, ACTIVITY_KEEPING},
+        transfer::within_item,
+    },
+    rulebook::in_force::newest_profile,
+};
+
+pub(super) fn to_burn(desk: &mut Desk<'_>) -> Result<(), Stop> {
+    if !desk.has(Role::Custodian) {
+        return Ok(());
+    }
+    let standing = |triggers: Vec<TriggerRow>| triggers.into_iter().find(|set| set.corrected.is_none());
+    let mut seen = BTreeSet::new();
+    let mut look = |desk: &mut Desk<'_>, key: &[u8], set: &TriggerRow| {
+        // The keys of both tables end with the item.
+        let id = key.last_chunk().map(|bytes| ItemId::new(*bytes)).filter(|id| seen.insert(*id));
+        id.map_or(Ok(()), |id| task(desk, id, set))
+    };
+    desk.each(&KEEPING, &(), |desk, key, row| standing(row.triggers).map_or(Ok(()), |set| look(desk, key, &set)))?;
+    desk.each(&ACTIVITY_KEEPING, &(), |desk, key, row| {
+        let Some((activity, set)) = name_in::<ActivityId>(key).zip(standing(row.triggers)) else { return Ok(()) };
+        desk.each(
+            &ACTIVITY_ITEMS,
+            &activity,
+            |desk, key, attached| {
+                if attached.detached.is_none() { look(desk, key, &set) } else { Ok(()) }
+            },
+        )
+    })
+}
+
+fn task(desk: &mut Desk<'_>, id: ItemId, set: &TriggerRow) -> Result<(), Stop> {
+    let Some(item) = ITEMS.read(desk.rows, &id)?.filter(|item| !item.labels.contains_key(DISC)) else { return Ok(()) };
+    let (_, row) = newest_profile(desk.rows, &item.retention.profile)?;
+    let Some(long_term) = row.profile.long_term.filter(|stated| stated.media.contains(&Medium::OpticalDisc)) else {
+        return Ok(());
+    };
+    match within_item(desk.rows, desk.who, id, &item) {
+        Err(Stop::Refused(_)) => return Ok(()),
+        within => within?,
+    }
+    let entry = Entry { from: Some(set.by.clone()), seq: Some(set.seq), ..Entry::new(Kind::BurnDisc, &id) };
+    let (rule, roles) = (long_term.source.rule, vec![Role::Custodian]);
+    desk.add(Entry { item: Some(id), items: 1, rule, roles, ..entry }, Act::ItemLabel);
+    Ok(())
+}

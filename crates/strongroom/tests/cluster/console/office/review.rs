@@ -1,0 +1,45 @@
+//! What single regulations ask for: verdicts, discs, a document's times, and browsing by day.
+
+use std::path::PathBuf;
+
+use super::ingest;
+use crate::console::world::World;
+
+/// R-003-5d, R-000-21b, R-000-10, R-000-17, R-004-14.
+#[test]
+fn verdicts_discs_and_the_times_of_documents_are_kept() {
+    let profile = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../profiles/qidong-chengguan.toml");
+    let world = World::up_with(Some(profile), &["--samples"]);
+    let run = |words: &str| world.cluster.json(&words.split(' ').collect::<Vec<_>>());
+    let item = ingest(&world, "现场.mp4", "--device D1");
+    run("--as legal case open C-1 --unit U1 --title 占道经营");
+    run(&format!("--as legal case bind C-1 --item {item}"));
+    let [legal, recorder, custodian] = ["legal", "recorder", "custodian"].map(|who| world.visitor(who));
+    let verdict = format!("{item}.review.complete=否|{item}.review.remark=缺少亮证");
+    legal.open("/case/C-1").click("逐项填写与案审").fill(&verdict);
+    recorder.open("/case/C-1/review").says("记录事项").lacks("是否完整");
+    let forged = world.cluster.run(&["--as", "recorder", "item", "label", &item, "review.complete=是"]);
+    assert_eq!(forged.status.code(), Some(3));
+    let file = world.cluster.path("另一段.mp4").display().to_string();
+    std::fs::write(&file, "other footage").expect("writes");
+    let sent =
+        world.cluster.run(&["ingest", &file, "--device", "DSJ-0417", "--unit", "U1", "--label", "review.complete=是"]);
+    assert!(String::from_utf8_lossy(&sent.stderr).contains("verdict"), "{sent:?}");
+    let files =
+        run(&format!("form fill review-sheet C-1 --draft --no-pdf --to {}", world.cluster.path("forms").display()));
+    assert!(
+        std::fs::read_to_string(files[0]["file"].as_str().expect("a file")).expect("reads").contains("否,,缺少亮证")
+    );
+
+    legal.open(&format!("/items/{item}/keep")).fill("code=hostile_or_prior_conflict|basis=曾有冲突");
+    custodian.open("/").says("刻录光盘");
+    custodian.open(&format!("/items/{item}/disc")).fill("disc=2026-17，档案室").says("长期留存光盘");
+    custodian.open("/").lacks("刻录光盘");
+
+    let times = "name=现场笔录|start=2026-01-05T08:00|end=2026-01-05T09:00";
+    legal.open("/activity/HD-0001").click("登记文书时间").fill(times).says("2026-01-05 09:00");
+    assert!(run("activity show HD-0001")["findings"].to_string().contains("DOCUMENT"));
+    legal.open("/items").click("按年月日浏览").says(" 日 · 2 件");
+    legal.open("/reports/month").says("抽查不符合");
+    custodian.open("/reports/devices").says("使用人").says("recorder");
+}
