@@ -264,7 +264,8 @@ fn sentence(v: &Visit, message: &Message) -> Markup {
 /// Where the record is not known yet, an auditor finds it by the time and the person's name.
 fn to_read_out(v: &Visit, reason: Reason, record_seq: u64) -> Markup {
     let at = time::full(v.now().0);
-    html! { p.small.dim {
+    html! { details.small.dim {
+        summary { (v.t("详细信息", "Details")) }
         (t!(v, "电话咨询时请报：{reason}，{at}", "If you call for help, read out: {reason}, {at}"))
         @if record_seq > 0 { (v.t("，", ", ")) (parts::record(v, record_seq)) }
     } }

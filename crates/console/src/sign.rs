@@ -90,7 +90,7 @@ impl Signing {
                     @if !items.is_empty() { (parts::items(v, &items)) }
                 }
                 @if !self.about.0.is_empty() { (parts::section(v.t("供参考", "For your information"), &self.about)) }
-                details.box open { summary { (v.t("密钥实际签署的原文", "The very text that the key signs")) } (text) }
+                details.box { summary { (v.t("密钥实际签署的原文", "The very text that the key signs")) } (text) }
             }
             .box.signing {
                 div {

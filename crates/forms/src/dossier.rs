@@ -102,7 +102,9 @@ impl Dossier {
     /// Name and words of what people must type for its forms, beside what the register asks for; then of what the letter can take.
     pub fn to_type(&self) -> [Vec<(String, String)>; 2] {
         let mut begun = self.clone();
-        let later = OF_SESSION.into_iter().chain(MAKERS).chain(OF_PACKAGE).chain(["approvers", "receiving_org"]);
+        // A request need not name the office that receives a transfer.
+        let receiver = (!self.kinds.contains(&Kind::TransferRegister)).then_some("receiving_org");
+        let later = OF_SESSION.into_iter().chain(MAKERS).chain(OF_PACKAGE).chain(["approvers"]).chain(receiver);
         for name in later.chain(
             self.to_register
                 .iter()
@@ -183,7 +185,9 @@ impl Dossier {
         });
         let day = first(&facts.values, &["provided_at"]).split(' ').next().unwrap_or_default();
         facts.usual.extend(values! { content: contents, burnt_at: day, period: day });
-        if !each("media_type").contains(&"audio") {
+        if each("method").contains(&"transcript") {
+            facts.usual.insert("transcript".to_owned(), "见下列文件中的文字记录。".to_owned());
+        } else if !each("media_type").contains(&"audio") {
             facts.usual.insert("transcript".to_owned(), "未附声音内容的文字记录。".to_owned());
         }
         // What the register had to be told, because the cluster did not know it of every item.

@@ -6,16 +6,16 @@
 #let day = [年#h(2em)月#h(2em)日]
 #align(center, text(24pt, weight: "bold", fill: red, form.agency))
 #block(above: 1.2em, line(length: 100%, stroke: 1.5pt + red))
-#align(right)[编号：#shown(form.subject)]
+#align(right)[#shown(field("document_no").cell.text)]
 #align(center, text(19pt, weight: "bold", form.title))
 
 #text(12pt)[
   #set par(leading: 0.9em)
   #value("receiving_org")：
 
-  #h(2em)现将下列执法音像资料移送你单位，请查收。收到后请打开资料包中的#box[“核验.html”]进行核验，并将页面显示的包校验值、策略文件指纹与本函逐字比对；如不一致，请勿使用，并即与我单位联系。
+  #h(2em)现将下列执法音像资料移送你单位，请查收。收到后请打开资料包中的#box[“核验.html”]进行核验，输入本函所载策略文件指纹的前三组，再将页面显示的包校验值与本函逐字比对；如不一致，请勿使用，并即与我单位联系。
 ]
-#fields(form.fields.filter(field => field.name != "receiving_org"))
+#fields(form.fields.filter(field => field.name not in ("receiving_org", "document_no")))
 #notes
 
 #block(above: 16mm, breakable: false, grid(

@@ -83,12 +83,15 @@ function show(report) {
   compare();
 }
 
+// Three groups of eight: a forger would have to try 2^96 policies.
+const TYPED_MIN = 24;
+
 // Only a fingerprint from elsewhere makes a package trusted.
 function compare() {
   const given = $("given").value.normalize("NFKC").toLowerCase().replace(/[\s:-]/g, "");
-  const fits = shown.policies.some(({ fingerprint }) => fingerprint === given);
-  $("typed").textContent = `${given.length} / 64`;
-  enter(fits ? "trusted" : given.length < 64 ? "self-consistent" : "other-policy");
+  const fits = shown.policies.some(({ fingerprint }) => given.length >= TYPED_MIN && fingerprint.startsWith(given));
+  $("typed").textContent = `${given.length} / ${TYPED_MIN}`;
+  enter(fits ? "trusted" : given.length < TYPED_MIN ? "self-consistent" : "other-policy");
 }
 
 $("language").onclick = () => document.documentElement.lang = document.documentElement.lang === "zh" ? "en" : "zh";

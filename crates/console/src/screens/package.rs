@@ -65,6 +65,7 @@ async fn begin(v: &Visit) -> Answer {
             "It holds the originals, the forms, the sums and the page that verifies it; the letter comes beside it. It is recorded first. If it breaks off, it goes on without a second use.",
         ))
         .field(Field::choice("carrier", v.t("载体", "Carrier"), carriers).preset("zip"))
+        .field(Field::text("field.document_no", v.t("移送函的发文字号", "Document number of the letter")).optional().hint(v.t("不填则留空，供手写。", "Without it the letter has a blank to fill in by hand.")))
         .fields(copy::register(v, &request))
         .fields(needed.iter().filter_map(field))
         .fields(of_letter.iter().filter_map(field).map(|field| field.optional().hint(v.t("不填则移交函印为草稿。", "Without it the letter prints as a draft."))))
@@ -72,6 +73,7 @@ async fn begin(v: &Visit) -> Answer {
         .filled(v)?;
     let names = request.to_register.iter().chain(needed.iter().chain(&of_letter).map(|(name, _)| name));
     let said: Values = names
+        .chain([&"document_no".to_owned()])
         .map(|name| (name.clone(), v.text(&format!("field.{name}"))))
         .filter(|(_, text)| !text.is_empty())
         .collect();

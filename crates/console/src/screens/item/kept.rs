@@ -32,7 +32,7 @@ pub(super) fn show(v: &Visit, item: &Item, why: &ExplainItemResponse) -> Markup 
             h2 { (verdict) @if why.reasons.len() > 1 { " " small { (v.t("几个理由中最长的算数", "The longest reason counts")) } } }
             @for (index, reason) in why.reasons.iter().enumerate() {
                 .reason {
-                    (told(v, reason, start))
+                    (told(v, reason, item))
                     svg.counts[reason.until_unix_ms == why.kept_until_unix_ms] aria-hidden="true" {
                         rect y="20" height="14" width=(reason.until_unix_ms.map_or_else(|| "96%".to_owned(), place)) {}
                         @if let Some(until) = reason.until_unix_ms {
@@ -47,8 +47,10 @@ pub(super) fn show(v: &Visit, item: &Item, why: &ExplainItemResponse) -> Markup 
     }
 }
 
-fn told(v: &Visit, reason: &RetentionReason, start: i64) -> Markup {
+fn told(v: &Visit, reason: &RetentionReason, item: &Item) -> Markup {
+    let start = item.retention_start_unix_ms;
     let text = v.t(&reason.text_zh, &reason.text_en).replace(&UnixMillis(start).to_string(), &time::date(start));
+    let text = text.replace(&format!("配置 {} ", item.profile), "").replace(&format!(" {}", item.profile), "");
     let in_words = |text: String, (code, words)| text.replace(&format!("情形 {code}，"), &format!("情形“{words}”，"));
     let text = v.words(Of::Trigger).into_iter().fold(text, in_words);
     // Where a reason rests on an article, the cluster puts its words last.
