@@ -91,13 +91,14 @@ pub fn create(root: &Path, plan: &Plan, system: &System) -> Result<DevFolder, Fa
 
     let founder = FirstNode::draw("strongroom.local", system)?;
     let voters = plan::voters(&plan.districts, plan::usual_voters(requests.len()));
+    let people = people(&plan.profiles);
     let terms = Terms {
         trial: true,
         scheme: plan.scheme,
         promise: plan.promise,
         profiles: plan.profiles.clone(),
         devices: vec![device()],
-        people: write_identities(&root, &founder)?,
+        people: write_identities(&root, &founder, &people)?,
         voters: voters.clone(),
     };
     let founded = founder.found(terms, &requests)?;
@@ -109,7 +110,7 @@ pub fn create(root: &Path, plan: &Plan, system: &System) -> Result<DevFolder, Fa
     }
     voters.into_iter().for_each(|voter| machines[voter].dev.voter = true);
     let nodes: Vec<_> = machines.into_iter().map(|machine| machine.dev).collect();
-    write_context(&root, &founder, nodes.iter().map(|node| node.client.clone()).collect())?;
+    write_context(&root, &founder, &people, nodes.iter().map(|node| node.client.clone()).collect())?;
     let (cluster, scheme) = (founder.cluster.to_string(), plan.scheme.to_string());
     DevFolder::complete(&root, DevFile { cluster, scheme, nodes })
 }
@@ -124,8 +125,22 @@ fn device() -> AddDevice {
     }
 }
 
-/// The authorities, and one identity for each role, named as the role.
-fn write_identities(root: &Path, founder: &FirstNode) -> Result<Vec<RegisterPrincipal>, Failure> {
+/// One identity for each role, named as the role; the unit's own custodian, where a profile lets no other hand out; and a second
+/// legal officer, where one must approve what another asks for.
+fn people(profiles: &[(Profile, String)]) -> Vec<(&'static str, Role)> {
+    let rules = || profiles.iter().flat_map(|(profile, _)| profile.acts.values().flatten());
+    let others: Vec<_> = Role::ALL.into_iter().filter(|role| *role != Role::Legal).collect();
+    let second = rules().any(|rule| !rule.approvers.satisfied_by(&others)).then_some(("u1-legal", Role::Legal));
+    let of_unit = rules().any(|rule| rule.owning_unit).then_some(("u1-keeper", Role::Custodian));
+    Role::ALL.into_iter().map(|role| (role.name(), role)).chain(of_unit).chain(second).collect()
+}
+
+/// The authorities, and the people's certificates.
+fn write_identities(
+    root: &Path,
+    founder: &FirstNode,
+    people: &[(&str, Role)],
+) -> Result<Vec<RegisterPrincipal>, Failure> {
     let folder = root.join("pki");
     make_folder(&folder)?;
     for authority in [&founder.clients, &founder.peers] {
@@ -134,15 +149,15 @@ fn write_identities(root: &Path, founder: &FirstNode) -> Result<Vec<RegisterPrin
     let folder = root.join("identities");
     make_folder(&folder)?;
     let unit: UnitId = UNIT.parse().expect("a name");
-    let people = Role::ALL.into_iter().map(|role| {
-        let issued = founder.clients.issue_client(role.name(), founder.clients.whole_life(founder.now))?;
-        write_new(&folder, role.name(), &issued.certificate_pem, &issued.key_pem)?;
+    let people = people.iter().map(|&(name, role)| {
+        let issued = founder.clients.issue_client(name, founder.clients.whole_life(founder.now))?;
+        write_new(&folder, name, &issued.certificate_pem, &issued.key_pem)?;
         Ok(RegisterPrincipal {
-            principal: role.name().parse().expect("a role's name is a name"),
+            principal: name.parse().expect("a role's name is a name"),
             key: pki::key_hash_of_certificate(issued.certificate_pem.as_bytes())?,
             roles: vec![role],
-            // A station sends for its own unit; everybody else is there for the whole agency.
-            unit: (role == Role::Station).then(|| unit.clone()),
+            // A station sends for its own unit; whoever is named as a role is there for the whole agency.
+            unit: (role == Role::Station || name != role.name()).then(|| unit.clone()),
         })
     });
     people.collect()
@@ -157,10 +172,14 @@ fn write_shares(root: &Path, founder: &FirstNode, system: &System) -> Result<(),
     Ok(())
 }
 
-fn write_context(root: &Path, founder: &FirstNode, endpoints: Vec<String>) -> Result<(), Failure> {
+fn write_context(
+    root: &Path,
+    founder: &FirstNode,
+    people: &[(&str, Role)],
+    endpoints: Vec<String>,
+) -> Result<(), Failure> {
     let folder = Path::new("identities");
-    let files = |role: Role| {
-        let name = role.name();
+    let files = |&(name, _): &(&str, Role)| {
         let certificate = folder.join(format!("{name}.pem"));
         (name.to_owned(), IdentityFiles { certificate, key: folder.join(format!("{name}.key")) })
     };
@@ -171,7 +190,7 @@ fn write_context(root: &Path, founder: &FirstNode, endpoints: Vec<String>) -> Re
         policy: Some(PathBuf::from("policy.tlog-policy")),
         default_identity: None,
         server_name: None,
-        identities: Role::ALL.into_iter().map(files).collect(),
+        identities: people.iter().map(files).collect(),
     };
     node::write_context(&root.join("context.toml"), &context)
 }

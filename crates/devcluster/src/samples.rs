@@ -1,4 +1,4 @@
-//! A made-up week of a squad, for visitors of a trial cluster with the built-in profile: activities with footage, two cases, a
+//! A made-up week of a squad, for visitors of a trial cluster under any profile: activities with footage, two cases, a
 //! hold, requests at each step, and a station with a camera and a stick in its bays. All of it goes through the calls that people use. No name in it is of a real person.
 
 use std::collections::BTreeMap;
@@ -6,14 +6,18 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use strongroom_bootstrap::clock;
 use strongroom_client::{Client, Context, Failure};
+use strongroom_profile::Profile;
+use strongroom_profile::acts::{ActRule, RequestAct};
+use strongroom_profile::fields::{PURPOSE, RECIPIENT_KIND};
+use strongroom_profile::words::{self, Of};
 use strongroom_proto::activity::{Activity, Officer, OpenActivityRequest, SetMomentRequest};
-use strongroom_proto::admin::{AddDeviceRequest, Device};
+use strongroom_proto::admin::{AddDeviceRequest, Device, ListUnitsRequest, ShowProfileRequest};
 use strongroom_proto::case::{BindCaseRequest, OpenCaseRequest};
 use strongroom_proto::device::{AnswerOfferRequest, IssueDeviceRequest};
 use strongroom_proto::hold::{PlaceHoldRequest, Scope};
 use strongroom_proto::ingest::{IngestOriginalRequest, OriginalDescription};
 use strongroom_proto::request::{Act, SubmitRequestRequest};
-use strongroom_types::{UnixMillis, msg, with_causes};
+use strongroom_types::{RequestId, Role, ToMessage as _, UnixMillis, msg, with_causes};
 
 use super::create::UNIT;
 use super::folder::DevFolder;
@@ -44,9 +48,13 @@ pub async fn add(cluster: &DevFolder) -> Result<(), Failure> {
         let device = Some(Device { device_id, unit_id, device_type, brand_model, ..Default::default() });
         custodian.ask(AddDeviceRequest { device, ..Default::default() }).await?;
     }
+    let units = custodian.ask(ListUnitsRequest {}).await?.units;
+    let name = units.into_iter().find(|unit| unit.unit_id == UNIT).unwrap_or_default().profile;
+    let profile = Profile::from_stored(&custodian.ask(ShowProfileRequest { name }).await?.toml)
+        .map_err(|mistakes| Failure::failed(mistakes.to_message()))?;
     let mut items = Vec::new();
     for index in 0..WEEK.len() {
-        items.push(activity(&context, index, system.clock.wall(), &film).await?);
+        items.push(activity((&context, &profile), index, system.clock.wall(), &film).await?);
     }
     let legal = Client::connect(&context, Some("legal"))?;
     case(&legal, ("城执罚〔示例〕147号", "鑫禾餐饮店占道经营案"), [&items[0][..], &items[3]].concat()).await?;
@@ -55,12 +63,19 @@ pub async fn add(cluster: &DevFolder) -> Result<(), Failure> {
         ["周建国行政复议", "市司法局", "复字〔示例〕31号", "复议期间保全证据"].map(str::to_owned);
     let scope = Some(Scope { item_ids: items[2].clone(), ..Default::default() });
     legal.ask(PlaceHoldRequest { hold_id, authority, document, reason, scope, ..Default::default() }).await?;
-    let approved = request(&legal, Act::Copy, "随案卷移送法制审核", &items[1]).await?;
-    let approved =
-        approved.parse().map_err(|error| Failure::caused_by(msg!("request-number-unreadable"), with_causes!(error)))?;
-    Client::connect(&context, Some("approver"))?.approve_request(approved).await?;
-    request(&legal, Act::Copy, "行政复议答复，需提交现场勘验录像", &items[2]).await?;
-    request(&Client::connect(&context, Some("inspector"))?, Act::View, "核查当事人对执法态度的投诉", &items[0]).await?;
+    if let Some((id, rule)) = request((&context, &profile), Role::Legal, "随案卷移送法制审核", &items[1]).await?
+    {
+        let mut given = Vec::new();
+        for role in [Role::UnitHead, Role::Approver, Role::Head] {
+            let before = rule.approvers.missing(&given).len();
+            if rule.approvers.missing(&[&given[..], &[role]].concat()).len() < before {
+                Client::connect(&context, Some(role.name()))?.approve_request(id).await?;
+                given.push(role);
+            }
+        }
+    }
+    request((&context, &profile), Role::Legal, "行政复议答复，需提交现场勘验录像", &items[2]).await?;
+    request((&context, &profile), Role::Inspector, "核查当事人对执法态度的投诉", &items[0]).await?;
     dock(cluster, &context, &film).await
 }
 
@@ -78,7 +93,12 @@ async fn dock(cluster: &DevFolder, context: &Context, film: &Bytes) -> Result<()
 }
 
 /// One activity of the week with its two recordings. The last one still lacks a label, and has a gap.
-async fn activity(context: &Context, index: usize, now: UnixMillis, film: &Bytes) -> Result<Vec<Bytes>, Failure> {
+async fn activity(
+    (context, profile): (&Context, &Profile),
+    index: usize,
+    now: UnixMillis,
+    film: &Bytes,
+) -> Result<Vec<Bytes>, Failure> {
     let (recorder, station) = (Client::connect(context, Some("recorder"))?, Client::connect(context, Some("station"))?);
     let (hours, place, party, matter) = WEEK[index];
     let (is_last, (officer, device)) = (index + 1 == WEEK.len(), OFFICERS[index % OFFICERS.len()]);
@@ -88,7 +108,10 @@ async fn activity(context: &Context, index: usize, now: UnixMillis, film: &Bytes
     let activity = Activity {
         activity_id: activity_id.clone(),
         unit_id: UNIT.to_owned(),
-        kind: "现场检查".to_owned(),
+        kind: words::of(profile)
+            .into_iter()
+            .find(|word| word.of == Of::Activity)
+            .map_or_else(|| "现场检查".to_owned(), |word| word.code),
         officers: officers
             .map(|index| Officer { name: OFFICERS[index].0.to_owned(), certificate: format!("1206000{index}") })
             .into(),
@@ -99,7 +122,14 @@ async fn activity(context: &Context, index: usize, now: UnixMillis, film: &Bytes
         ..Default::default()
     };
     recorder.ask(OpenActivityRequest { activity: Some(activity), ..Default::default() }).await?;
-    let labels = [("officer", officer), ("content", matter)].map(|(name, value)| (name.to_owned(), value.to_owned()));
+    let labels = [("officer", officer), ("content", matter), ("inspect_content", matter)];
+    let is_asked =
+        |name: &str| profile.labels.iter().flat_map(|labels| &labels.required).any(|label| label.name == name);
+    let labels: BTreeMap<_, _> = labels
+        .into_iter()
+        .filter(|(name, _)| is_asked(name))
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .collect();
     let mut items = Vec::new();
     for (number, start) in [(1, started_unix_ms), (2, second_ms)] {
         let original = OriginalDescription {
@@ -109,7 +139,7 @@ async fn activity(context: &Context, index: usize, now: UnixMillis, film: &Bytes
             recorded_start_unix_ms: start,
             recorded_end_unix_ms: start + CLIP_MS,
             activity_id: activity_id.clone(),
-            labels: if is_last { BTreeMap::new() } else { labels.clone().into() },
+            labels: if is_last { BTreeMap::new() } else { labels.clone() },
             media_type: "video".to_owned(),
             ..Default::default()
         };
@@ -130,8 +160,23 @@ async fn case(legal: &Client, (id, title): (&str, &str), item_ids: Vec<Bytes>) -
     Ok(())
 }
 
-async fn request(by: &Client, act: Act, reason: &str, items: &[Bytes]) -> Result<String, Failure> {
-    let fields = BTreeMap::from([("reason".to_owned(), reason.to_owned())]);
-    let asked = SubmitRequestRequest { act: act.into(), item_ids: items.to_vec(), fields, ..Default::default() };
-    Ok(by.ask(asked).await?.request.unwrap_or_default().request_id)
+/// The legal office asks for a copy, and the inspector for a view, where the profile lets them.
+async fn request<'a>(
+    (context, profile): (&Context, &'a Profile),
+    by: Role,
+    reason: &str,
+    items: &[Bytes],
+) -> Result<Option<(RequestId, &'a ActRule)>, Failure> {
+    let (act, wire) = if by == Role::Legal { (RequestAct::Copy, Act::Copy) } else { (RequestAct::View, Act::View) };
+    let Some(rule) = profile.acts.get(&act).into_iter().flatten().find(|rule| rule.requesters.contains(&by)) else {
+        return Ok(None);
+    };
+    let mut fields: BTreeMap<_, _> = rule.fields.iter().map(|name| (name.clone(), "示例".to_owned())).collect();
+    fields.insert("reason".to_owned(), reason.to_owned());
+    fields.extend(rule.purpose.as_ref().map(|purpose| (PURPOSE.to_owned(), purpose.code.clone())));
+    fields.extend(rule.recipients.first().map(|kind| (RECIPIENT_KIND.to_owned(), kind.name().to_owned())));
+    let asked = SubmitRequestRequest { act: wire.into(), item_ids: items.to_vec(), fields, ..Default::default() };
+    let id = Client::connect(context, Some(by.name()))?.ask(asked).await?.request.unwrap_or_default().request_id;
+    let id = id.parse().map_err(|error| Failure::caused_by(msg!("request-number-unreadable"), with_causes!(error)))?;
+    Ok(Some((id, rule)))
 }

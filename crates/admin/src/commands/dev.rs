@@ -42,7 +42,7 @@ pub(crate) enum Dev {
         #[arg(long)]
         no_console: bool,
         /// Load sample footage, cases and requests if the cluster has no items yet
-        #[arg(long, conflicts_with = "profiles")]
+        #[arg(long)]
         samples: bool,
     },
     /// Shows the running processes and their status in the cluster

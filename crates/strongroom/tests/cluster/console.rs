@@ -13,5 +13,6 @@ mod frame;
 mod identity;
 mod office;
 mod playing;
+mod profiles;
 mod screens;
 mod stories;
