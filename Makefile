@@ -15,7 +15,7 @@ RELEASE := $(CARGO_TARGET_DIR)/release
 NEXTEST := STRONGROOM_TRIAL_SPEED=3 cargo nextest run $(ALL)
 
 .DEFAULT_GOAL := help
-.PHONY: help demo dev check test soak only crate console lives flips faults crashes disasters upgrade build deb installed machines station bench \
+.PHONY: help demo dev check test soak only crate console lives flips faults crashes disasters upgrade build deb installed machines station whisper bench \
 	verify lint doc tidy fmt fix bootstrap
 
 help: ## this menu
@@ -45,7 +45,7 @@ soak: ## before a release, and after a change to the data path: release build, p
 	@scripts/bootstrap.sh --soak
 	$(MAKE) --no-print-directory doc
 	$(SHIPPED) LIVES=0..1000 ASKING=0..1000 LOSSES=0..300 FLIPS=1000 MIGRATION_CUTS=100000 STATION_CUTS=all cargo nextest run $(ALL) --release --profile soak
-	$(MAKE) --no-print-directory faults crashes disasters upgrade station
+	$(MAKE) --no-print-directory faults crashes disasters upgrade station whisper
 	cargo deny check
 
 only: ## the tests that a nextest filter names: make only TESTS='test(voters::)'
@@ -100,9 +100,14 @@ station: deb ## an ingest station in QEMU, from the package to cleared FAT32 and
 	@scripts/bootstrap.sh --soak
 	tests/machines/station.py "$(RELEASE)/strongroom" "$(CARGO_TARGET_DIR)"/deb/*.deb
 
+whisper: build ## a transcript drafted by the smallest Whisper, from the model hub
+	@scripts/bootstrap.sh --soak
+	tests/machines/whisper.sh "$(RELEASE)/strongroom"
+
 bench: build ## what the path costs, stage by stage and end to end: make bench ARGS=--quick
 	$(SHIPPED) cargo build $(ALL) --release --bin strongroom-benches
 	"$(RELEASE)/strongroom-benches" $(ARGS)
+	$(if $(ARGS),,benches/console.py "$(RELEASE)/strongroom")
 
 verify: lint doc tidy ## lints, documentation and tidiness; writes nothing to the checkout
 
