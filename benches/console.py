@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The console on a trial cluster: how soon H.265 at 1080p begins to play, and its memory while a package is made and fetched.
+"""How soon the console plays H.265 at 1080p, and its memory while a package is made and fetched.
 
 Usage: console.py STRONGROOM [PACKAGE_MB]. It writes four times the package to the temporary folder.
 """

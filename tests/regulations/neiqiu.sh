@@ -108,9 +108,7 @@ refused legal RESTRICTED R-004-19 request submit --act publish --item "$first" -
 run legal item classify "$first" open --basis '已脱密'
 # Originals are published by nobody, and that is said before anybody signs.
 refused legal OUTSIDE_GRANT G8 request submit --act publish --item "$first" --reason '宣传' --field recipient_kind=society
-for act in transfer provide; do
-    refused legal ACT_UNSPECIFIED R-004-15 request submit --act "$act" --item "$first" --reason '来函'
-done
+refused legal ACT_UNSPECIFIED R-004-15 request submit --act provide --item "$first" --reason '来函'
 step "what is secret is not published, and nothing is given to outsiders by a procedure that nobody wrote (R-004-15, R-004-17, R-004-19)"
 
 # 第十五条 forbids to give footage to outsiders; the file is the agency's own.

@@ -103,7 +103,8 @@ impl Dossier {
     pub fn to_type(&self) -> [Vec<(String, String)>; 2] {
         let mut begun = self.clone();
         // A request need not name the office that receives a transfer.
-        let receiver = (!self.kinds.contains(&Kind::TransferRegister)).then_some("receiving_org");
+        let is_registered = self.to_register.iter().any(|name| uses::RECEIVING_ORG.contains(&name.as_str()));
+        let receiver = (is_registered || !self.kinds.contains(&Kind::TransferRegister)).then_some("receiving_org");
         let later = OF_SESSION.into_iter().chain(MAKERS).chain(OF_PACKAGE).chain(["approvers"]).chain(receiver);
         for name in later.chain(
             self.to_register

@@ -379,9 +379,8 @@ fn r_004_17_and_18_take_the_heads_named_there() {
     let publish = rule(&profile, RequestAct::Publish, None);
     assert_eq!(publish.approvers, Chain::Any(vec![Chain::Role(Role::Approver), Chain::Role(Role::Head)]));
     assert!(rule(&profile, RequestAct::Copy, None).approvers.satisfied_by(&[]), "one's own dossier is no outsider");
-    for act in [RequestAct::Transfer, RequestAct::Provide] {
-        open(&profile, act, None, "R-004-15");
-    }
+    assert_eq!(rule(&profile, RequestAct::Transfer, None).approvers, Chain::Role(Role::Head));
+    open(&profile, RequestAct::Provide, None, "R-004-15");
 }
 
 #[test]
@@ -501,7 +500,7 @@ fn offices_have_the_names_that_the_texts_give_them() {
 fn what_is_left_open_is_told_with_what_is_refused_for_it() {
     let left = |number: &str| left_open(&profile(number));
     let has = |left: &[Left], place: &str| left.iter().any(|left| left.place == place);
-    assert!(has(&left("004"), "floor") && has(&left("002"), "acts.provide") && has(&left("004"), "acts.transfer"));
+    assert!(has(&left("004"), "floor") && has(&left("002"), "acts.provide") && has(&left("004"), "acts.provide"));
     let all = left("001");
     for act in RequestAct::ALL {
         let place = format!("acts.{}", act.name());

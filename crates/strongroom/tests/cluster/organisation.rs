@@ -95,9 +95,9 @@ fn a_name_changes_at_once(cluster: &Cluster) {
 fn a_merger_is_counted_proposed_approved_and_in_effect_at_its_time(cluster: &Cluster, item: &str) {
     let merge = ["unit", "merge", "U1", "--into", "U9", "--basis", BASIS];
     let planned = cluster.json(&[&merge[..], &["--dry-run"]].concat());
-    // The station and the head of U1, its one device and its one case.
+    // The station, the keeper and the head of U1, its one device and its one case.
     let counts = ["people", "devices", "cases", "requests", "notices"].map(|name| planned[0][name].as_u64());
-    assert_eq!(counts, [Some(2), Some(1), Some(1), Some(0), Some(0)], "{planned:#}");
+    assert_eq!(counts, [Some(3), Some(1), Some(1), Some(0), Some(0)], "{planned:#}");
     assert_eq!(cluster.json(&["unit", "waiting"]), Value::Array(Vec::new()), "a count proposes nothing");
     let said = cluster.refused(REFUSED, &[&["--as", "legal"], &merge[..]].concat());
     assert!(said.contains("security"), "{said}");

@@ -164,10 +164,26 @@ pub(super) async fn devices(v: &Visit) -> Answer {
         v.t("使用人", "User"),
     ];
     let mut sheet = Sheet::new(&format!("{} {}", v.t("设备台账", "Devices"), time::date(v.now().0)), &heads);
-    for one in Sheet::all(v, ListDeviceStatesRequest { unit_id: v.text("unit"), ..Default::default() }).await? {
-        let (unit, kind) = (v.unit(&one.unit_id), device::kind(v, &one.device_type));
-        let user = if one.place == "person" { one.holder } else { String::new() };
-        sheet.texts([one.device_id, unit, kind, one.brand_model, one.asset_no, one.accessories, one.custodian, user]);
+    let mut users = std::collections::BTreeMap::new();
+    if v.may(strongroom_profile::act::Act::DeviceLedger) {
+        let states = Sheet::all(v, ListDeviceStatesRequest { unit_id: v.text("unit"), ..Default::default() }).await?;
+        users.extend(states.into_iter().filter(|one| one.place == "person").map(|one| (one.device_id, one.holder)));
+    }
+    for one in v.ask(strongroom_proto::admin::ListDevicesRequest {}).await?.devices {
+        if !v.has("unit") || one.unit_id == v.get("unit") {
+            let (unit, kind) = (v.unit(&one.unit_id), device::kind(v, &one.device_type));
+            let user = users.remove(&one.device_id).unwrap_or_default();
+            sheet.texts([
+                one.device_id,
+                unit,
+                kind,
+                one.brand_model,
+                one.asset_no,
+                one.accessories,
+                one.custodian,
+                user,
+            ]);
+        }
     }
     answer(v, &sheet, &html! {}, "")
 }

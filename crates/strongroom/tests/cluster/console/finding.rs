@@ -178,11 +178,11 @@ fn reports(world: &World) {
     let head = world.visitor("unit-head");
     let figures = |query: &str| head.get(&format!("/reports/month?format=csv&{query}")).html().replace('"', "");
     // The recording without an activity counts for the unit, and for no officer.
-    let expected = ",3,1,1,0,1,0,50.0%,0,2,0.0%,1,1,0,1,0,0,2,0,0\r\n";
+    let expected = ",3,1,1,0,1,0,50.0%,0,2,0.0%,1,1,0,1,0,0,2,0,0,0,0\r\n";
     assert!(figures("month=2026-03").ends_with(expected), "{}", figures("month=2026-03"));
     let by_person = figures("month=2026-03&by=person");
-    assert!(by_person.contains("单国强,3,1,1,0,1,0,50.0%,0,1,0.0%,1,0,0,1,0,0,1,0,0\r\n"), "{by_person}");
-    assert!(figures("month=2026-02").ends_with(",0,0,0,0,0,0,,0,0,,0,0,0,0,0,0,0,0,0\r\n"));
+    assert!(by_person.contains("单国强,3,1,1,0,1,0,50.0%,0,1,0.0%,1,0,0,1,0,0,1,0,0,0,0\r\n"), "{by_person}");
+    assert!(figures("month=2026-02").ends_with(",0,0,0,0,0,0,,0,0,,0,0,0,0,0,0,0,0,0,0,0\r\n"));
     let missing =
         head.get("/reports/month?month=2026-03").links().into_iter().find(|link| link.contains("=not-recorded"));
     assert!(!head.get(&missing.expect("a link")).says("A-2").text().contains("A-1"));
