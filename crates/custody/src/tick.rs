@@ -72,12 +72,8 @@ pub(crate) fn tick(decision: &mut Decision<'_>, command: &Tick) -> Result<UnixMi
     Ok(clock::read(decision.rows)?.t)
 }
 
-/// Files the next page of each register's older names. The entry that raises the rules does so too, so that a small cluster is
-/// never without them.
-///
-/// # Errors
-/// [`RowError`] where a row cannot be read.
-pub fn file_names(rows: &mut dyn Rows) -> Result<(), RowError> {
+/// Files the next page of each register's older names.
+fn file_names(rows: &mut dyn Rows) -> Result<(), RowError> {
     if !Rules::read(rows)?.folds_names() {
         return Ok(());
     }

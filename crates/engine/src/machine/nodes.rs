@@ -82,7 +82,6 @@ pub(super) fn node_says(
 pub(super) fn raise_rules(rows: &mut dyn Rows, envelope: &Envelope, awaited: rules::Awaited) -> Result<(), RowError> {
     let (before, Some(now)) = (rules::version(rows)?, rules::next(rows, awaited)?) else { return Ok(()) };
     rules::set(rows, now)?;
-    strongroom_custody::tick::file_names(rows)?;
     let Actor::Node(by) = &envelope.actor else { return Ok(()) };
     let facts = BTreeMap::from([(Fact::State, Rules(before).fact(&msg!("state-rules-raised", before, now)))]);
     let record = node_change(*by, clock::read(rows)?.bounded_wall(envelope.wall), Act::NodeChange, Vec::new(), facts);
