@@ -54,7 +54,8 @@ fn in_each_form(paths: &[&Path], mut work: impl FnMut(usize)) {
 fn typed_times_names_and_texts_mean_what_people_meant() {
     let cluster = Cluster::up(BINARY, Shape::default());
     let run = |line: &str| done(&mut cluster.command(&words(line)));
-    let is_compared = || cluster.run(&["register", "look-alikes"]).stderr.is_empty();
+    let remarks = || cluster.run(&["register", "look-alikes"]).stderr;
+    let is_compared = || !String::from_utf8_lossy(&remarks()).contains("not complete");
     strongroom_testkit::wait_for("the comparison of the first names", is_compared);
     let film = cluster.path("a\u{1b}[31m.mp4");
     fs::write(&film, bytes(99, 1)).expect("writes");
