@@ -44,7 +44,7 @@ class Visitor:
 
     def submit(self, path: str, form: dict[str, str], to: str = "") -> str:
         page = self.ask(path).read().decode()
-        needed = dict.fromkeys(re.findall(r'name="([^"]+)" value="" required', page), "bench")
+        needed = dict.fromkeys(re.findall(r'name="([^"]+)" (?:value=""|rows="\d+") required', page), "bench")
         key = re.findall(r'name="_key" value="([^"]+)"', page)[0]
         return self.ask(to or path, needed | form | {"_key": key}).headers["location"]
 
