@@ -6,7 +6,7 @@ use clap::Args;
 use serde_json::json;
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::text_file;
-use strongroom_import::{Register, State};
+use strongroom_import::{Plan, Register, State};
 use strongroom_terminal::session::Globals;
 use strongroom_types::{UnitId, msg};
 
@@ -26,7 +26,7 @@ impl Import {
     pub(crate) async fn run(self, globals: &Globals, client: &Client, register: Register) -> Result<(), Failure> {
         let bytes = text_file::read_bytes(&self.file).map_err(Failure::file("read", &self.file))?;
         let (output, unit) = (globals.output(), self.unit.as_ref().map_or("", UnitId::as_str));
-        let mut rows = Box::pin(strongroom_import::plan(client, register, &bytes, unit)).await?;
+        let Plan { mut rows, note } = Box::pin(strongroom_import::plan(client, register, &bytes, unit)).await?;
         let (bar, mut ended) = (output.counter("rows", rows.len() as u64), Ok(()));
         for row in rows.iter_mut().filter(|_| self.apply) {
             ended = Box::pin(row.enter(client)).await;
@@ -41,6 +41,7 @@ impl Import {
             json!({ "row": row.place, "name": row.name, "details": row.details, "plan": row.state.name(), "problem": problem })
         });
         output.things(&shown.collect::<Vec<_>>(), &["row", "name", "details", "plan", "problem"])?;
+        note.iter().for_each(|note| output.talk(output.say(note)));
         ended?;
         if rows.iter().any(|row| matches!(row.state, State::New(_))) {
             output.talk(output.say(&msg!("hint-import-apply")));

@@ -5,7 +5,7 @@
 mod register;
 mod sheet;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{StreamExt as _, TryStreamExt as _};
 use strongroom_client::{Client, ClientError, Failure};
@@ -18,11 +18,17 @@ use register::{Headings, Known};
 
 const LOOKUPS_AT_ONCE: usize = 16;
 
+pub struct Plan {
+    pub rows: Vec<Row>,
+    /// Names the columns that are not read.
+    pub note: Option<Message>,
+}
+
 pub struct Row {
     /// Its number as the spreadsheet shows it, after the name of its sheet where there are several.
     pub place: String,
     pub name: String,
-    /// Its other cells that are read.
+    /// Its other cells that are read, and the unit that stands for an empty one.
     pub details: String,
     pub state: State,
 }
@@ -46,24 +52,36 @@ pub enum Entry {
 ///
 /// # Errors
 /// Where the file is no spreadsheet with the register's headings, or the cluster does not answer.
-pub async fn plan(client: &Client, register: Register, file: &[u8], unit: &str) -> Result<Vec<Row>, Failure> {
-    let (sheets, known) = (sheet::read(file)?, Known::read(client, register, unit).await?);
-    let (mut rows, mut first) = (Vec::new(), BTreeMap::new());
-    let found: Vec<_> = sheets.iter().map(|sheet| Headings::find(register, sheet)).collect::<Result<_, _>>()?;
-    if found.iter().all(Option::is_none) {
-        return Err(Failure::failed(msg!("import-no-headings", headings = register.headings())));
+pub async fn plan(client: &Client, register: Register, file: &[u8], unit: &str) -> Result<Plan, Failure> {
+    let known = Known::read(client, register, unit).await?;
+    let Plan { rows, note } = read(&known, file)?;
+    let lookups: Vec<_> = rows.into_iter().map(|row| Box::pin(compared(client, &known, row))).collect();
+    Ok(Plan { rows: futures::stream::iter(lookups).buffered(LOOKUPS_AT_ONCE).try_collect().await?, note })
+}
+
+/// The plan as if the register were empty.
+fn read(known: &Known, file: &[u8]) -> Result<Plan, Failure> {
+    let (sheets, mut rows, mut first) = (sheet::read(file)?, Vec::new(), BTreeMap::new());
+    let found: Vec<_> = sheets.iter().map(|sheet| Headings::find(known.register, sheet)).collect::<Result<_, _>>()?;
+    let no_headings = || msg!("import-no-headings", headings = known.register.headings());
+    let headless = |place| Row { place, name: String::new(), details: String::new(), state: State::Bad(no_headings()) };
+    let all: Vec<_> = found.iter().flat_map(BTreeMap::values).flatten().collect();
+    if all.is_empty() {
+        return Err(Failure::failed(no_headings()));
     }
-    for (sheet, headings) in sheets.iter().zip(found) {
-        let Some(headings) = headings else {
-            let state = State::Bad(msg!("import-no-headings", headings = register.headings()));
-            rows.push(Row { place: sheet.name.clone(), name: String::new(), details: String::new(), state });
+    for (sheet, found) in sheets.iter().zip(&found) {
+        let Some((top, _)) = found.iter().find(|(_, headings)| headings.is_some()) else {
+            rows.push(headless(sheet.name.clone()));
             continue;
         };
-        for (number, cells) in
-            sheet.rows.range(headings.row + 1..).filter(|(_, cells)| **cells != sheet.rows[&headings.row])
+        for (number, cells) in sheet.rows.range(top..).filter(|(number, _)| !matches!(found.get(number), Some(Some(_))))
         {
             let place = if sheets.len() > 1 { format!("{}!{number}", sheet.name) } else { number.to_string() };
-            let (name, details) = headings.shown(cells);
+            let Some((_, Some(headings))) = found.range(..=number).next_back() else {
+                rows.push(headless(place));
+                continue;
+            };
+            let (name, details) = headings.shown(cells, &known.usual_unit);
             let state =
                 headings.values(cells).and_then(|values| known.entry(&values)).map_or_else(State::Bad, |entry| {
                     match first.entry(folded(&name)).or_insert_with(|| (place.clone(), entry.clone())) {
@@ -75,8 +93,9 @@ pub async fn plan(client: &Client, register: Register, file: &[u8], unit: &str) 
             rows.push(Row { place, name, details, state });
         }
     }
-    let lookups: Vec<_> = rows.into_iter().map(|row| Box::pin(compared(client, &known, row))).collect();
-    Ok(futures::stream::iter(lookups).buffered(LOOKUPS_AT_ONCE).try_collect().await?)
+    let unread: BTreeSet<_> = all.iter().flat_map(|headings| &headings.unread).map(String::as_str).collect();
+    let headings = Vec::from_iter(unread).join(", ");
+    Ok(Plan { rows, note: (!headings.is_empty()).then(|| msg!("import-headings-unread", headings)) })
 }
 
 impl Row {

@@ -24,7 +24,8 @@ pub enum Register {
     People,
 }
 
-const UNIT: &str = "单位|unit|所属单位|部门|所属部门|使用部门|使用单位|承办单位|办案单位|承办机构|中队";
+const UNIT: &str =
+    "单位|unit|所属单位|所在单位|单位名称|部门|所属部门|所在部门|使用部门|使用单位|承办单位|办案单位|承办机构|中队";
 /// What a person's unit is called where their rights reach the whole agency. An empty cell never means that.
 const AGENCY: [&str; 2] = ["全机关", "agency"];
 
@@ -53,39 +54,47 @@ impl Register {
     }
 }
 
-/// Where a sheet has its headings and its columns.
+/// Where the rows below a row of headings have their columns.
 pub(crate) struct Headings {
-    pub(crate) row: u32,
     register: Register,
     columns: [Option<u32>; 6],
+    /// Those that mean nothing here.
+    pub(crate) unread: Vec<String>,
 }
 
 impl Headings {
-    /// The first row that has them.
-    pub(crate) fn find(register: Register, sheet: &Sheet) -> Result<Option<Self>, Failure> {
-        for (&row, cells) in &sheet.rows {
-            let headed = |words: &str| -> Vec<u32> {
-                // As in `*设备编号（必填）`.
-                let bare = |text: &str| folded(text.split(['(', '（']).next().unwrap_or(text).trim_matches('*'));
-                let is_it = |text: &String| words.split('|').any(|word| !word.is_empty() && folded(word) == bare(text));
-                cells.iter().filter(|(_, text)| text.as_ref().is_some_and(is_it)).map(|(column, _)| *column).collect()
-            };
-            let found = register.columns().map(headed);
+    /// Those of each row that has one of the needed headings; none for a row that lacks the other.
+    pub(crate) fn find(register: Register, sheet: &Sheet) -> Result<BTreeMap<u32, Option<Self>>, Failure> {
+        let words = register.columns().map(|words| words.split_terminator('|').map(folded).collect::<Vec<_>>());
+        // As in `*设备编号（必填）`.
+        let bare = |text: &str| folded(text.split(['(', '（']).next().unwrap_or(text).trim_matches('*'));
+        let mut all = BTreeMap::new();
+        for (&row, cells) in sheet.rows.iter().filter(|(_, cells)| cells.len() > 1) {
+            let (mut found, mut unread) = (<[Vec<u32>; 6]>::default(), Vec::new());
+            for (column, text) in cells.iter().filter_map(|(column, text)| Some((*column, text.as_ref()?))) {
+                let bare = bare(text);
+                match words.iter().position(|words| words.contains(&bare)) {
+                    Some(index) => found[index].push(column),
+                    None => unread.push(text.clone()),
+                }
+            }
             if found[..2].iter().any(Vec::is_empty) {
+                all.extend(found[..2].iter().any(|columns| !columns.is_empty()).then_some((row, None)));
                 continue;
             }
             if let Some(twice) = found.iter().find(|columns| columns.len() > 1) {
                 let headings = twice.iter().filter_map(|column| cells[column].clone()).collect::<Vec<_>>().join(", ");
                 return Err(Failure::failed(msg!("import-headings-ambiguous", headings)));
             }
-            return Ok(Some(Self { row, register, columns: found.map(|columns| columns.first().copied()) }));
+            all.insert(row, Some(Self { register, columns: found.map(|columns| columns.first().copied()), unread }));
         }
-        Ok(None)
+        Ok(all)
     }
 
-    /// A row's name, and its other cells.
-    pub(crate) fn shown(&self, cells: &Cells) -> (String, String) {
-        let [name, others @ ..] = self.columns.map(|column| cells.get(&column?)?.clone());
+    /// A row's name, and its other cells. `unit` stands for an empty one.
+    pub(crate) fn shown(&self, cells: &Cells, unit: &str) -> (String, String) {
+        let [name, mut others @ ..] = self.columns.map(|column| cells.get(&column?)?.clone());
+        others[1] = others[1].take().or_else(|| (!unit.is_empty()).then(|| unit.to_owned()));
         (name.unwrap_or_default(), others.into_iter().flatten().collect::<Vec<_>>().join(" · "))
     }
 
@@ -106,8 +115,8 @@ impl Headings {
 
 /// What the cluster has, by folded names. Cases are too many, and are looked up one by one.
 pub(crate) struct Known {
-    register: Register,
-    usual_unit: String,
+    pub(crate) register: Register,
+    pub(crate) usual_unit: String,
     units: Vec<Unit>,
     devices: BTreeMap<String, Device>,
     people: BTreeMap<String, Principal>,
@@ -217,4 +226,22 @@ fn code(known: &[&str], said: &str) -> Result<String, Message> {
         let known = known.iter().map(|code| chinese::word_for(code)).collect::<Vec<_>>().join("、");
         msg!("import-word-unknown", word = said, known)
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_row_is_read_by_the_headings_above_it_and_shows_its_unit() {
+        let units = ["U1", "U2"].map(|id| Unit { unit_id: id.to_owned(), ..Unit::default() }).into();
+        let (devices, people) = Default::default();
+        let known = Known { register: Register::Cases, usual_unit: "U1".to_owned(), units, devices, people };
+        let file = "案号,案由,归口\nC1,甲,U2\n所在单位,案由,案号\nU2,乙,C2\n案件号,案由\nC3,丙\n";
+        let plan = crate::read(&known, file.as_bytes()).expect("reads");
+        let rows =
+            plan.rows.iter().map(|row| format!("{} {} {} {}", row.place, row.name, row.details, row.state.name()));
+        assert_eq!(rows.collect::<Vec<_>>(), ["2 C1 甲 · U1 new", "4 C2 乙 · U2 new", "5   bad", "6   bad"]);
+        assert!(strongroom_i18n::Lang::En.say(&plan.note.expect("a note")).ends_with("归口"));
+    }
 }

@@ -29,16 +29,18 @@ type Read<T> = Result<T, Box<dyn std::error::Error>>;
 
 /// The sheets that are shown and not empty. Reading stops beyond the limit.
 pub(crate) fn read(file: &[u8]) -> Result<Vec<Sheet>, Failure> {
-    let sheets = if file.starts_with(b"PK\x03\x04") { xlsx(file) } else { separated(file).map(|sheet| vec![sheet]) };
-    let unread =
-        |error: Box<dyn std::error::Error>| Failure::failed(msg!("import-unreadable", error = error.to_string()));
-    let mut sheets = sheets.map_err(|error| unread(error).hint(msg!("hint-import-save-as")))?;
+    let mut sheets =
+        if file.starts_with(b"PK\x03\x04") { xlsx(file).map_err(unreadable)? } else { vec![separated(file)?] };
     sheets.retain(|sheet| !sheet.rows.is_empty());
     let is_wide = |sheet: &Sheet| sheet.rows.values().any(|cells| cells.contains_key(&COLUMNS_MAX));
     if count(&sheets) > ROWS_MAX || sheets.iter().any(is_wide) {
         return Err(Failure::failed(msg!("import-too-large", rows = ROWS_MAX, columns = COLUMNS_MAX)));
     }
     Ok(sheets)
+}
+
+fn unreadable(error: impl std::fmt::Display) -> Failure {
+    Failure::failed(msg!("import-unreadable", error = error.to_string())).hint(msg!("hint-import-save-as"))
 }
 
 fn count(sheets: &[Sheet]) -> usize {
@@ -103,18 +105,23 @@ fn xlsx(file: &[u8]) -> Read<Vec<Sheet>> {
 }
 
 /// CSV, or cells that were copied and pasted.
-fn separated(file: &[u8]) -> Read<Sheet> {
-    let text = text_file::decode(file)?;
+fn separated(file: &[u8]) -> Result<Sheet, Failure> {
+    let text = text_file::decode(file).map_err(unreadable)?;
     let most = |mark: &u8| text.bytes().filter(|byte| byte == mark).count();
     let mark = [b';', b'\t', b','].into_iter().max_by_key(most).unwrap_or(b',');
     let mut reader =
         csv::ReaderBuilder::new().has_headers(false).flexible(true).delimiter(mark).from_reader(text.as_bytes());
-    let (mut sheet, mut row) = (Sheet::default(), 0);
-    for record in reader.records() {
-        let record = record?;
+    let (mut sheet, mut row, mut record) = (Sheet::default(), 0, csv::StringRecord::new());
+    let offset = |position: &csv::Position| usize::try_from(position.byte()).map_err(unreadable);
+    while reader.read_record(&mut record).map_err(unreadable)? {
+        let written = &text[record.position().map_or(Ok(0), offset)?..offset(reader.position())?];
         // The reader passes over empty lines, which are rows to people.
-        let from = usize::try_from(record.position().map_or(0, csv::Position::byte))?;
-        row += 1 + u32::try_from(text[from..].bytes().take_while(|byte| *byte == b'\n').count())?;
+        row += 1 + u32::try_from(written.bytes().take_while(|byte| *byte == b'\n').count()).map_err(unreadable)?;
+        // It also takes all that follows an open quote for one cell.
+        let is_closed = |cell: &str| written.contains(&format!("\"{}\"", cell.replace('"', "\"\"")));
+        if record.iter().any(|cell| cell.contains(['\n', '\r', char::from(mark)]) && !is_closed(cell)) {
+            return Err(Failure::failed(msg!("import-quote-open", row)));
+        }
         for (column, cell) in (0..).zip(&record) {
             sheet.put(row, column, Some(cell));
         }
@@ -137,6 +144,14 @@ mod tests {
             )
         };
         sheets.iter().flat_map(|sheet| &sheet.rows).map(row).collect()
+    }
+
+    #[test]
+    fn a_quote_that_is_not_closed_swallows_no_row() {
+        assert_eq!(rows(b"a,\"b,\r\n\"\"c\"\"\"\r\n5\" d,\"e\"f"), ["1:a|b,\n\"c\"", "2:5\" d|ef"]);
+        for open in ["a,b\nc,\"d\ne,f\n", "a,b\nc,\"d\ne,\"f\"\n", "a,b\n\"c,d"] {
+            assert!(read(open.as_bytes()).is_err_and(|why| why.told(strongroom_i18n::Lang::En).contains("row 2")));
+        }
     }
 
     #[test]

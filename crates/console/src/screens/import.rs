@@ -2,7 +2,7 @@
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use maud::html;
-use strongroom_import::{Entry, Register, Row, State};
+use strongroom_import::{Entry, Plan, Register, Row, State};
 
 use crate::form::{Field, Form};
 use crate::handler::routes;
@@ -59,7 +59,7 @@ async fn import(v: &Visit) -> Answer {
         }
     };
     let planned = Box::pin(strongroom_import::plan(&v.client, register, &file, v.get("unit"))).await;
-    let mut rows = planned.map_err(|failure| v.failed(&failure))?;
+    let Plan { mut rows, note } = planned.map_err(|failure| v.failed(&failure))?;
     let is_new = |row: &Row| matches!(row.state, State::New(_));
     let is_asked = |row: &Row| matter::is_confirmed(v) && ["yes", &row.place].contains(&v.get(matter::CONFIRMED));
     let asked: Vec<_> = rows.iter_mut().filter(|row| is_new(row) && is_asked(row)).take(STEP_ROWS).collect();
@@ -89,6 +89,7 @@ async fn import(v: &Visit) -> Answer {
         form.box.stack method="post" action=(v.here()) {
             (v.key_field())
             @for (name, value) in [("file", v.get("file")), ("cells", pasted), ("unit", v.get("unit"))] { input type="hidden" name=(name) value=(value); }
+            @if let Some(note) = &note { (parts::note(Tone::Amber, v.say(note))) }
             .buttons {
                 @if new_count > 0 && register != Register::People {
                     button.btn.go name=(matter::CONFIRMED) value="yes" { (t!(v, "登记 {} 行", "Enter {} rows", new_count.min(STEP_ROWS))) }
