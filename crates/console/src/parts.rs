@@ -154,6 +154,15 @@ pub(crate) fn items(v: &Visit, items: &[Item]) -> Markup {
     Table::new(&heads).numbers(&[2, 3]).rows(items.iter().map(row)).show(v.t("没有资料。", "No items."))
 }
 
+/// Names those of [`Visit::entries`] that the cluster did not show, and that a page therefore leaves out.
+pub(crate) fn left_out(v: &Visit, items: &[Item]) -> Markup {
+    let refused: Vec<_> = items.iter().filter(|one| one.size_bytes == 0).collect();
+    html! { @if !refused.is_empty() { (note(Tone::Amber, html! {
+        (v.t("以下资料您无权查看或已不存在，未列入：", "Left out, because you may not see them or they are gone:"))
+        @for one in refused { " " (item(v, one)) }
+    })) } }
+}
+
 /// A number with commas between thousands.
 pub(crate) fn count(number: u64) -> String {
     if number < 1000 { number.to_string() } else { format!("{},{:03}", count(number / 1000), number % 1000) }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_i18n::Lang;
-use strongroom_profile::words::Of;
+use strongroom_profile::words::{Of, VERDICT};
 use strongroom_proto::admin::Word;
 use strongroom_proto::identity::Person;
 use strongroom_proto::message::Message as WireMessage;
@@ -76,6 +76,9 @@ impl Visit {
 
     /// The agency's word for one of its codes; in English the code itself, with spaces.
     pub(crate) fn word(&self, of: Of, code: &str) -> String {
+        if let Some((name, case)) = code.split_once('#').filter(|_| of == Of::Label && code.starts_with(VERDICT)) {
+            return t!(self, "{}（立案存证 #{case}）", "{} (case opened in record #{case})", self.word(of, name));
+        }
         let every = self.known.agencies.iter().flat_map(|agency| &agency.words);
         let word = self.own_words().chain(every).find(|word| word.of == of.name() && word.code == code);
         let ours = OWN_LABELS.iter().find(|(name, _)| of == Of::Label && *name == code).map(|(_, words)| *words);

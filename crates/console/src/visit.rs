@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use bytes::Bytes;
-use futures::StreamExt as _;
+use futures::{StreamExt as _, TryFutureExt as _, TryStreamExt as _};
 use http::{Method, request::Parts};
 use maud::{Markup, html};
 use strongroom_client::Client;
@@ -303,10 +303,19 @@ impl Visit {
         hex::decode(self.get("page")).map(Bytes::from).map_err(|_| self.unreadable("page"))
     }
 
-    /// The entries of these items. One that the person may not see, or that is gone, has nothing but its id.
+    /// The entries of these items, to name them. One that the cluster does not tell has nothing but its id.
     pub(crate) async fn items(&self, ids: &[Bytes]) -> Vec<Item> {
-        let calls: Vec<_> = ids.iter().enumerate().map(|(index, id)| self.item_at(index, id.clone())).collect();
-        futures::stream::iter(calls).buffered(CALLS_AT_ONCE).collect().await
+        let (named, others) = ids.split_at(ids.len().min(ITEMS_NAMED_MAX));
+        let calls: Vec<_> = named.iter().map(|id| self.entry(id).unwrap_or_else(|_| bare(id))).collect();
+        let items: Vec<_> = futures::stream::iter(calls).buffered(CALLS_AT_ONCE).collect().await;
+        items.into_iter().chain(others.iter().map(bare)).collect()
+    }
+
+    /// The entries of all these items, to act on them: an outage is an error. One that the person may not see, or that is
+    /// gone, has nothing but its id.
+    pub(crate) async fn entries(&self, ids: &[Bytes]) -> Result<Vec<Item>, Stop> {
+        let calls: Vec<_> = ids.iter().map(|id| self.entry(id)).collect();
+        futures::stream::iter(calls).buffered(CALLS_AT_ONCE).try_collect().await
     }
 
     /// The entries of the items whose ids stand in a text.
@@ -317,13 +326,18 @@ impl Visit {
         self.items(&ids).await
     }
 
-    async fn item_at(&self, index: usize, item_id: Bytes) -> Item {
-        let bare = Item { item_id: item_id.clone(), ..Item::default() };
-        if index >= ITEMS_NAMED_MAX || !self.may(Act::ItemShow) {
-            return bare;
+    async fn entry(&self, id: &Bytes) -> Result<Item, Stop> {
+        if !self.may(Act::ItemShow) {
+            return Ok(bare(id));
         }
-        let shown = self.ask(ShowItemRequest { item_id }).await.ok().and_then(|shown| shown.item);
-        shown.filter(|item| item.item_id == bare.item_id).unwrap_or(bare)
+        match Box::pin(self.client.ask(ShowItemRequest { item_id: id.clone() })).await {
+            Err(error) if error.is_outage() || error.refusal().is_none() => Err(error.into()),
+            shown => Ok(shown
+                .ok()
+                .and_then(|shown| shown.item)
+                .filter(|item| item.item_id == *id)
+                .unwrap_or_else(|| bare(id))),
+        }
     }
 
     /// Nobody where the cluster does not tell: a page is still of use without names.
@@ -417,4 +431,8 @@ impl Visit {
     pub(crate) fn notes(&self) -> MutexGuard<'_, Notes> {
         self.notes.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
+
+fn bare(id: &Bytes) -> Item {
+    Item { item_id: id.clone(), ..Item::default() }
 }

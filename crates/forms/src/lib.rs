@@ -34,4 +34,4 @@ pub use facts::{Facts, Values};
 pub use form::Form;
 pub use kind::{Kind, Source};
 pub use printer::{Printer, TEMPLATES};
-pub use records::{About, read, transcript::of_transcript};
+pub use records::{About, items::verdict_label, read, transcript::of_transcript};

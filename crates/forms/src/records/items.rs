@@ -8,7 +8,7 @@ use strongroom_profile::words::{Of, VERDICT};
 use strongroom_proto::{
     activity::{ActivityReport, ShowActivityRequest},
     admin::{Device, ListDevicesRequest},
-    case::{ListCaseItemsRequest, ShowCaseRequest},
+    case::{Case, ListCaseItemsRequest, ShowCaseRequest},
     catalog::{Item, ShowItemRequest},
     convert,
     search::{Hit, SearchItemsRequest},
@@ -32,12 +32,13 @@ pub(crate) async fn facts(reader: &mut Reader<'_>, subject: &str, ids: &[Bytes])
     let hits = hits(reader, ids).await?;
     let unit = hits.first().and_then(|hit| hit.item.as_ref()).map_or("", |item| item.unit_id.as_str());
     let mut facts = reader.begin(unit, subject).await?;
+    let mut reviewed = None;
     if let [case] = common_cases(&hits)[..] {
         let shown = reader.ask_if_there(ShowCaseRequest { case_id: case.to_owned() }).await?;
-        facts.values =
-            values! { case_no: case, case_title: shown.and_then(|shown| shown.case).unwrap_or_default().title };
+        reviewed = shown.and_then(|shown| shown.case);
+        facts.values = values! { case_no: case, case_title: reviewed.clone().unwrap_or_default().title };
     }
-    facts.rows = rows(reader, hits).await?;
+    facts.rows = rows(reader, hits, reviewed.as_ref()).await?;
     Ok(facts)
 }
 
@@ -52,7 +53,7 @@ pub(super) async fn of_case(reader: &mut Reader<'_>, id: &str) -> Result<Facts, 
         facts.notes.push(format!("本案另有 {} 件资料已销毁或已移交涉密载体，未列入。", bound.len() - ids.len()));
     }
     facts.values = values! { case_no: case.case_id, case_title: case.title };
-    facts.rows = rows(reader, recordings(hits(reader, &ids).await?)).await?;
+    facts.rows = rows(reader, recordings(hits(reader, &ids).await?), Some(&case)).await?;
     Ok(facts)
 }
 
@@ -61,12 +62,19 @@ pub(super) async fn of_unit(reader: &mut Reader<'_>, about: &About) -> Result<Fa
     let (from_unix_ms, to_unix_ms) = about.bounds();
     let asked = SearchItemsRequest { unit_id: facts.unit.clone(), from_unix_ms, to_unix_ms, ..Default::default() };
     facts.values = values! { department: reader.unit_name(&facts.unit), period: about.period_words() };
-    facts.rows = rows(reader, recordings(reader.all(asked).await?)).await?;
+    facts.rows = rows(reader, recordings(reader.all(asked).await?), None).await?;
     // In the archive, a file name does not count as what a recording shows (R-000-20).
     for row in &mut facts.rows {
         row.insert("content".to_owned(), row["labelled"].clone());
     }
     Ok(facts)
+}
+
+/// The label that keeps a verdict such as `review.complete` for one case. It names the record of the case's opening, since a
+/// case's number can be corrected, and can be too long for a label.
+#[must_use]
+pub fn verdict_label(name: &str, case: &Case) -> String {
+    format!("{name}#{}", case.record_seq)
 }
 
 /// Not a scanned paper, and not derived.
@@ -124,7 +132,7 @@ async fn hits(reader: &Reader<'_>, ids: &[Bytes]) -> Result<Vec<Hit>, FormError>
     Ok(hits)
 }
 
-async fn rows(reader: &Reader<'_>, mut hits: Vec<Hit>) -> Result<Vec<Values>, FormError> {
+async fn rows(reader: &Reader<'_>, mut hits: Vec<Hit>, case: Option<&Case>) -> Result<Vec<Values>, FormError> {
     hits.sort_by_key(|hit| hit.started_unix_ms);
     let devices = reader.ask(ListDevicesRequest {}).await?.devices;
     let (mut rows, mut reports) = (Vec::new(), BTreeMap::new());
@@ -153,9 +161,8 @@ async fn rows(reader: &Reader<'_>, mut hits: Vec<Hit>) -> Result<Vec<Values>, Fo
             }
         }
         for (name, column) in [("complete", "review_complete"), ("standard", "review_standard"), ("remark", "remark")] {
-            row.extend(
-                item.labels.get(&format!("{VERDICT}{name}")).map(|verdict| (column.to_owned(), verdict.clone())),
-            );
+            let verdict = case.and_then(|case| item.labels.get(&verdict_label(&format!("{VERDICT}{name}"), case)));
+            row.extend(verdict.map(|verdict| (column.to_owned(), verdict.clone())));
         }
         if item.loss.is_some() {
             row.insert("preservation_status".to_owned(), "已灭失或损毁，无法完整读取".to_owned());

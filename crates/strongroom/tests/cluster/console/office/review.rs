@@ -25,6 +25,11 @@ fn verdicts_discs_and_the_times_of_documents_are_kept() {
     let sent =
         world.cluster.run(&["ingest", &file, "--device", "DSJ-0417", "--unit", "U1", "--label", "review.complete=是"]);
     assert!(String::from_utf8_lossy(&sent.stderr).contains("verdict"), "{sent:?}");
+    run("--as legal case open C-2 --unit U1 --title 违法搭建");
+    run(&format!("--as legal case bind C-2 --item {item}"));
+    let second = legal.open("/case/C-2/review");
+    assert!(!second.page.html().contains("缺少亮证"), "a verdict is of one case");
+    second.fill(&format!("{item}.review.complete=是"));
     let files =
         run(&format!("form fill review-sheet C-1 --draft --no-pdf --to {}", world.cluster.path("forms").display()));
     assert!(
