@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::Item;
-use strongroom_types::{UnixMillis, msg};
+use strongroom_types::{Message, UnixMillis, msg};
 
 use crate::Failure;
 use crate::report::Reporter;
@@ -87,6 +87,7 @@ impl<'a> Film<'a> {
             Some(length) if last > length => {
                 Err(Failure::usage(msg!("recording-position-past-end", length, position = last)))
             }
+            Some(_) | None if let Work::Masked(mask) = work => mask.check_boxes(&self.streams),
             Some(_) | None => Ok(()),
         }
     }
@@ -116,12 +117,13 @@ impl<'a> Film<'a> {
         };
         // It passes over what it cannot read, as at the end of a file whose camera lost its power.
         let had_errors = self.job(&input, &output, Some(draft.path())).run(follow).await?;
+        let had_errors = self.decode(work, draft.path()).await? || had_errors;
         drop(bar);
         let part = self.shown(work, &plan, draft.path()).await?;
         let holds = match (work, part) {
             (Work::Clip(..), Some((start, end))) => format!("{start}-{end}"),
             (Work::Still(_), Some((at, _))) => at.to_string(),
-            (Work::Masked(mask), _) => format!("masked-{}", &blake3::hash(mask.to_string().as_bytes()).to_hex()[..8]),
+            (Work::Masked(_), _) => format!("masked-{}", &blake3::hash(plan.output.as_bytes()).to_hex()[..8]),
             (Work::Playable, _) => "h264".to_owned(),
             (Work::Clip(..) | Work::Still(_), None) => "part".to_owned(),
         };
@@ -137,7 +139,8 @@ impl<'a> Film<'a> {
                 _ => (self.streams.others > 0).then(|| msg!("derive-tracks-left-out", count = self.streams.others)),
             },
         ];
-        notes.iter().flatten().for_each(|note| reporter.note(&reporter.say(note)));
+        let notes: Vec<_> = notes.into_iter().flatten().collect();
+        notes.iter().for_each(|note| reporter.note(&reporter.say(note)));
 
         // One that is there may be of a run whose upload broke off.
         if !file.exists() || digest_of(reporter, &file)? != digest_of(reporter, draft.path())? {
@@ -147,7 +150,7 @@ impl<'a> Film<'a> {
         // A mask's filters are longer than a record may be.
         let output = if let Work::Masked(mask) = work { mask.summary() } else { output };
         let tool = format!("ffmpeg {} {} -i {original} {output}{remark}", self.version, plan.input);
-        Ok(Made { file, method: plan.method.name().to_owned(), tool, part })
+        Ok(Made { file, method: plan.method.name().to_owned(), tool, part, notes })
     }
 
     /// Copies packets from the last key frame before the start. It reads from the beginning, because seeking is not exact
@@ -196,7 +199,7 @@ impl<'a> Film<'a> {
 
     /// The first film and the first sound track, encoded anew from what is left, with no other data of the original.
     fn masked(&self, mask: &Mask) -> Plan {
-        let filters = self.timed_filters(&mask.picture_filters(), &mask.sound_filters());
+        let filters = self.timed_filters(&mask.picture_filters(&self.streams), &mask.sound_filters());
         let only = "-map 0:V:0? -map 0:a:0? -map_metadata -1 -map_chapters -1";
         Plan { method: Method::Masked, output: format!("{only} {filters} {PLAYABLE} -write_tmcd 0"), ..self.playable() }
     }
@@ -249,6 +252,17 @@ impl<'a> Film<'a> {
         Err(Failure::failed(msg!("derive-no-picture")))
     }
 
+    /// Decodes a result to its end, and answers whether it has errors. Only a clip may: it copies those of its original.
+    async fn decode(&self, work: Work<'_>, result: &Path) -> Result<bool, Failure> {
+        let input = if matches!(work, Work::Still(_)) { "-format_whitelist png_pipe -f png_pipe" } else { "" };
+        let output = "-abort_on empty_output -map 0:V? -map 0:a? -fps_mode vfr -af asetpts=N -f null -";
+        let has_errors = Job { file: result, ..self.job(input, output, None) }.run(|_| {}).await?;
+        if has_errors && !matches!(work, Work::Clip(..)) {
+            return Err(Failure::failed(msg!("derive-result-damaged")));
+        }
+        Ok(has_errors)
+    }
+
     /// The part of the original that a result shows. A clip of another shape is refused.
     async fn shown(&self, work: Work<'_>, plan: &Plan, result: &Path) -> Result<Option<(Offset, Offset)>, Failure> {
         let mut start = plan.first - self.streams.zero;
@@ -272,7 +286,7 @@ impl<'a> Film<'a> {
     }
 
     fn timestamp(&self, at: Offset) -> Micros {
-        self.streams.zero + Micros(i64::from(at.0) * 1000)
+        self.streams.zero + at.micros()
     }
 
     fn job<'b>(&'b self, input: &'b str, output: &'b str, to: Option<&'b Path>) -> Job<'b> {
@@ -303,6 +317,10 @@ impl<'a> Film<'a> {
 impl Offset {
     fn of(time: Micros) -> Self {
         Self(u32::try_from(((time + HALF_A_MILLISECOND).0 / 1000).max(0)).unwrap_or(u32::MAX))
+    }
+
+    fn micros(self) -> Micros {
+        Micros(i64::from(self.0) * 1000)
     }
 
     pub fn after(self, start: UnixMillis) -> UnixMillis {
@@ -339,6 +357,8 @@ pub struct Made {
     pub tool: String,
     /// Which part of the recording it shows; none for all of it.
     pub part: Option<(Offset, Offset)>,
+    /// What its maker should know.
+    pub notes: Vec<Message>,
 }
 
 pub fn digest_of(reporter: &dyn Reporter, path: &Path) -> Result<blake3::Hash, Failure> {

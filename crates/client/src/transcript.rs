@@ -13,6 +13,8 @@ use crate::ffmpeg::{Made, Offset};
 
 pub const BYTES_MAX: u64 = 1 << 20;
 pub const HEAD: &str = "WEBVTT";
+/// The tool that is sealed with a transcript for which a person answers.
+pub const BY_PERSON: &str = "written or confirmed by its sender 人工记录或核对";
 const DRAFT: &str = "NOTE machine-made, not confirmed 机器识别，未经人工核对";
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -31,21 +33,41 @@ pub struct Line {
     pub words: String,
 }
 
+/// What lines of WebVTT belong to.
+#[derive(Clone, Copy)]
+enum Block {
+    Cue,
+    Other,
+}
+
 impl Transcript {
     /// Reads WebVTT, as recognisers and [`Self::vtt`] write it. Styles and settings are left out.
     ///
     /// # Errors
-    /// Names the first block that is neither a cue nor a note.
+    /// Names the first line that belongs neither to a cue nor to a note.
     pub fn from_vtt(text: &str) -> Result<Self, MessageError> {
-        let text = text.replace("\r\n", "\n");
-        let blocks = text.trim_start_matches('\u{feff}').split("\n\n").map(str::trim);
-        let is_cue = |block: &&str| {
-            !block.is_empty() && ![HEAD, "NOTE", "STYLE", "REGION"].iter().any(|head| block.starts_with(head))
-        };
-        let cue = |block: &str| {
-            let mut lines = block.lines().skip_while(|line| !line.contains("-->"));
-            let (from, to) = lines.next()?.split_once("-->")?;
-            let said = lines.collect::<Vec<_>>().join(" ");
+        let text = text.trim_start_matches('\u{feff}').replace("\r\n", "\n").replace('\r', "\n");
+        let (all, mut cues) = (text.lines().collect::<Vec<_>>(), Vec::<(&str, Vec<&str>)>::new());
+        let mut block = None;
+        for (index, &line) in all.iter().enumerate() {
+            let is_first = index == 0 || all[index - 1].trim().is_empty();
+            let names_cue = is_first && all.get(index + 1).is_some_and(|next| next.contains("-->"));
+            let first_word = line.split_whitespace().next().unwrap_or_default();
+            match block {
+                _ if line.contains("-->") => {
+                    cues.push((line, Vec::new()));
+                    block = Some(Block::Cue);
+                }
+                _ if line.is_empty() => block = None,
+                _ if first_word.is_empty() || names_cue => {}
+                Some(Block::Cue) => cues.last_mut().expect("one has begun").1.push(line),
+                Some(Block::Other) => {}
+                None if [HEAD, "NOTE", "STYLE", "REGION"].contains(&first_word) => block = Some(Block::Other),
+                None => return Err(unreadable(line)),
+            }
+        }
+        let cue = |times: &str, said: String| {
+            let (from, to) = times.split_once("-->")?;
             let (speaker, words) =
                 said.strip_prefix("<v ").and_then(|said| said.split_once('>')).unwrap_or(("", &said));
             let [speaker, words] = [speaker, words.trim_end_matches("</v>")]
@@ -57,7 +79,7 @@ impl Transcript {
                 words,
             })
         };
-        let lines = blocks.filter(is_cue).map(|block| cue(block).ok_or_else(|| unreadable(block)));
+        let lines = cues.iter().map(|(times, said)| cue(times, said.join(" ")).ok_or_else(|| unreadable(times)));
         Ok(Self { lines: lines.collect::<Result<_, _>>()?, is_draft: text.lines().any(|line| line == DRAFT) })
     }
 
@@ -80,11 +102,16 @@ impl Transcript {
     pub fn made(&self, original_name: &str, folder: &Path) -> Result<Made, Failure> {
         let stem: String =
             original_name.chars().take(40).map(|letter| if letter.is_alphanumeric() { letter } else { '_' }).collect();
-        let (text, tool) =
-            (self.vtt(), if self.is_draft { &DRAFT[5..] } else { "written or confirmed by its sender 人工记录或核对" });
+        let (text, tool) = (self.vtt(), if self.is_draft { &DRAFT[5..] } else { BY_PERSON });
         let file = folder.join(format!("{stem}.{:.8}.vtt", blake3::hash(text.as_bytes()).to_hex().as_str()));
         std::fs::write(&file, text).map_err(Failure::file("write", &file))?;
-        Ok(Made { file, method: Method::Transcript.name().to_owned(), tool: tool.to_owned(), part: None })
+        Ok(Made {
+            file,
+            method: Method::Transcript.name().to_owned(),
+            tool: tool.to_owned(),
+            part: None,
+            notes: Vec::new(),
+        })
     }
 }
 
@@ -134,5 +161,15 @@ mod tests {
         assert_eq!(Transcript::from_vtt(&draft.vtt()).expect("reads"), draft);
         assert!(["喂", "2-1 甲：喂", "1-2 喂"].iter().all(|text| text.parse::<Transcript>().is_err()));
         assert!(Transcript::from_vtt("WEBVTT\n\nno time").is_err());
+    }
+
+    #[test]
+    fn every_line_with_times_begins_a_cue() {
+        let text = "WEBVTT\n00:01.000 --> 00:02.000\nA\n\nNOTE x\ny\n\nNOTE2\n00:03.000 --> 00:04.000\n \nB\n \n3\n\
+            00:05.000 --> 00:06.000\nC\nc\n00:07.000 --> 00:08.000\nD";
+        for text in [text.to_owned(), text.replace('\n', "\r")] {
+            let lines = Transcript::from_vtt(&text).expect("reads").lines;
+            assert_eq!(lines.iter().map(|line| &line.words).collect::<Vec<_>>(), ["A", "B", "C c", "D"]);
+        }
     }
 }

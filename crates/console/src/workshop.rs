@@ -1,7 +1,7 @@
 //! Packages that are assembled for download, each in a folder of one person and one request.
 //!
 //! The folder says where a package stands, so a console that starts again goes on with it and spends no second use. It is
-//! deleted when its person says so, or three days after it last changed.
+//! deleted when its person says so, once its grant is seen to have ended, or three days after it last changed.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -17,13 +17,14 @@ use strongroom_client::{Client, Failure};
 use strongroom_export::{Made, Package};
 use strongroom_forms::Values;
 use strongroom_i18n::Lang;
-use strongroom_types::RequestId;
+use strongroom_types::{Reason, RequestId};
 
 use crate::guard;
 
 const KEPT: Duration = Duration::from_secs(3 * 24 * 3600);
 const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
 const PREFIX: &str = "package-";
+const SCRATCH_PREFIX: &str = "scratch-";
 
 /// Makes a package with these typed fields. It blocks. The caller of the console brings it, since it needs the reader of records.
 pub type MakePackage = dyn Fn(&Package, &Client, &dyn Reporter, Values) -> Result<Vec<Made>, Failure> + Send + Sync;
@@ -32,6 +33,13 @@ pub(crate) struct Workshop {
     top: PathBuf,
     make: Arc<MakePackage>,
     jobs: Mutex<BTreeMap<PathBuf, Job>>,
+}
+
+/// A folder for one piece of work. It is deleted with this.
+pub(crate) struct Scratch {
+    folder: tempfile::TempDir,
+    /// Tells it from one that a crash has left, also to another console with the same folder.
+    _lock: fs::File,
 }
 
 /// What one run has told.
@@ -70,11 +78,16 @@ impl Workshop {
         self.top.join(format!("{PREFIX}{}", &guard::digest([person, &request.to_string()])[..32]))
     }
 
-    /// A folder for one piece of work. What a crash leaves is swept like a package.
-    pub(crate) fn scratch(&self) -> Result<tempfile::TempDir, Failure> {
-        let made = fs::DirBuilder::new().recursive(true).mode(0o700).create(&self.top);
-        made.and_then(|()| tempfile::TempDir::with_prefix_in(PREFIX, &self.top))
-            .map_err(Failure::file("create", &self.top))
+    pub(crate) fn scratch(&self) -> Result<Scratch, Failure> {
+        let make = || {
+            fs::DirBuilder::new().recursive(true).mode(0o700).create(&self.top)?;
+            let folder = tempfile::TempDir::with_prefix_in(SCRATCH_PREFIX, &self.top)?;
+            let lock = fs::File::open(folder.path())?;
+            // Where the file system has no locks, nothing is erased for the lack of one.
+            let _ = lock.try_lock();
+            Ok(Scratch { folder, _lock: lock })
+        };
+        make().map_err(Failure::file("create", &self.top))
     }
 
     pub(crate) fn told(&self, folder: &Path) -> Told {
@@ -117,6 +130,9 @@ impl Workshop {
             let made = make(&package, &client, &job, said);
             // The archive or the image has all that the bag has.
             made.iter().flatten().for_each(|bag| erase(&bag.folder));
+            if made.as_ref().is_err_and(|failure| failure.reason() == Some(Reason::GrantEnded)) {
+                erase(&package.to);
+            }
             let mut told = lock(&job.told);
             (told.is_running, told.failure) = (false, made.err());
         });
@@ -131,17 +147,29 @@ impl Workshop {
         }
     }
 
-    /// Deletes what nobody has fetched. It never returns.
+    /// Deletes what nobody has fetched and what a crash has left, at once and from then on. It never returns.
     pub(crate) async fn watch(&self) {
         loop {
-            for entry in fs::read_dir(&self.top).into_iter().flatten().flatten() {
-                let age = entry.metadata().and_then(|found| found.modified()).ok().and_then(|at| at.elapsed().ok());
-                if entry.file_name().to_string_lossy().starts_with(PREFIX) && age > Some(KEPT) {
-                    self.forget(&entry.path());
-                }
-            }
+            self.sweep();
             tokio::time::sleep(SWEEP_INTERVAL).await;
         }
+    }
+
+    fn sweep(&self) {
+        for entry in fs::read_dir(&self.top).into_iter().flatten().flatten() {
+            let age = entry.metadata().and_then(|found| found.modified()).ok().and_then(|at| at.elapsed().ok());
+            let is_a = |prefix| entry.file_name().to_string_lossy().starts_with(prefix);
+            let is_left = is_a(SCRATCH_PREFIX) && fs::File::open(entry.path()).is_ok_and(|it| it.try_lock().is_ok());
+            if is_left || ((is_a(PREFIX) || is_a(SCRATCH_PREFIX)) && age > Some(KEPT)) {
+                self.forget(&entry.path());
+            }
+        }
+    }
+}
+
+impl Scratch {
+    pub(crate) fn path(&self) -> &Path {
+        self.folder.path()
     }
 }
 
@@ -176,4 +204,19 @@ fn erase(folder: &Path) {
 
 fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
     shared.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_sweep_erases_the_work_that_a_crash_left_and_no_other() {
+        let top = tempfile::tempdir().expect("a folder");
+        let workshop = Workshop::new(top.path().to_owned(), Arc::new(|_, _, _, _| Ok(Vec::new())));
+        let (at_work, left) =
+            (workshop.scratch().expect("a folder"), workshop.scratch().expect("a folder").folder.keep());
+        workshop.sweep();
+        assert!(at_work.path().exists() && !left.exists());
+    }
 }

@@ -129,7 +129,8 @@ impl Derive {
                 return show(globals.output(), &[source.grant.bring_in(globals, &client, &original, made).await?]);
             }
             Self::Import { file, from, method, tool, grant } => {
-                let (original, made) = (item(&client, from.into()).await?, Made { file, method, tool, part: None });
+                let (original, made) =
+                    (item(&client, from.into()).await?, Made { file, method, tool, part: None, notes: Vec::new() });
                 return show(globals.output(), &[grant.bring_in(globals, &client, &original, made).await?]);
             }
         };

@@ -33,7 +33,7 @@ impl Made {
 
     /// What is sealed about it. The original was handed out under `request`.
     pub fn about(&self, original: &Item, request: RequestId) -> Result<Original, Failure> {
-        let Self { file, method, tool, part } = self;
+        let Self { file, method, tool, part, .. } = self;
         let (start, end) = (UnixMillis(original.recorded_start_unix_ms), UnixMillis(original.recorded_end_unix_ms));
         let (recorded_start, recorded_end) =
             part.map_or((start, end), |(from, to)| (from.after(start), to.after(start)));
@@ -95,7 +95,7 @@ impl viewing::Source<'_> {
     pub async fn derive(&self, work: Work<'_>, original: &Item, folder: &Path) -> Result<Made, Failure> {
         let film = self.fetch(original, folder).await?;
         film.check(work)?;
-        film.make(&viewing::Log, work, folder).await
+        film.make(&viewing::Log::default(), work, folder).await
     }
 
     /// Fetches the original into such a folder.

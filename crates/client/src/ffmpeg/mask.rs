@@ -1,20 +1,20 @@
 //! What a masked copy hides: black boxes that move between key frames, and stretches of silence. No blur is offered, since a blur
 //! can be undone in part.
 
-use std::fmt::{self, Write as _};
+use std::fmt::Write as _;
 use std::str::FromStr;
 
 use strongroom_types::message::MessageError;
 use strongroom_types::msg;
 
-use super::Offset;
+use super::{Offset, streams::Streams};
 use crate::Failure;
 
 /// Key frames and stretches in all. Their filters must fit one argument of a program.
 const KEYS_MAX: usize = 100;
 /// A box moves in steps, and in each covers all that it passes.
 const STEPS: u32 = 8;
-/// Each step begins this much earlier and ends this much later, for the picture and the sound that have begun before it.
+/// Each step and each stretch begins this much earlier and ends this much later.
 const MARGIN_S: f64 = 0.25;
 
 #[derive(Clone, Debug, Default)]
@@ -42,7 +42,14 @@ impl Mask {
         starts.max().filter(|_| count <= KEYS_MAX).ok_or_else(|| Failure::usage(msg!("mask-size", max = KEYS_MAX)))
     }
 
-    pub(super) fn picture_filters(&self) -> String {
+    /// A box that hides nothing is a mistake in its positions, and what it was meant for would be seen.
+    pub(super) fn check_boxes(&self, streams: &Streams) -> Result<(), Failure> {
+        let mut spans = self.boxes.iter().map(|one| (one.0[0].0, one.0[one.0.len() - 1].0));
+        let idle = spans.find(|(from, to)| !streams.has_picture_between(from.micros(), to.micros()));
+        idle.map_or(Ok(()), |(from, to)| Err(Failure::usage(msg!("mask-box-covers-nothing", from, to))))
+    }
+
+    pub(super) fn picture_filters(&self, streams: &Streams) -> String {
         // Side data holds captions. With colour in every pixel, none is shared across the edge of a box.
         let mut filters = ",sidedata=delete,format=yuv444p".to_owned();
         for pair in self.boxes.iter().flat_map(|one| one.0.windows(2)) {
@@ -50,33 +57,32 @@ impl Mask {
             let at = |step: u32| {
                 let between = |first: f64, last: f64| first + (last - first) * f64::from(step) / f64::from(STEPS);
                 let [left, top, width, height] = [0, 1, 2, 3].map(|side| between(first[side], last[side]) / 100.0);
-                (between(seconds(from), seconds(to)), [left, top, left + width, top + height])
+                (
+                    Offset(from.0 + (to.0 - from.0) / STEPS * step + (to.0 - from.0) % STEPS * step / STEPS),
+                    [left, top, left + width, top + height],
+                )
             };
             for step in 0..STEPS {
-                let ((from_s, one), (to_s, next)) = (at(step), at(step + 1));
+                let ((from, one), (to, next)) = (at(step), at(step + 1));
+                // In a slow film, the picture on the screen has begun long before.
+                let from = streams.on_screen(from.micros()).map_or(from, Offset::of);
                 let (left, top) = (one[0].min(next[0]), one[1].min(next[1]));
                 let (width, height) = (one[2].max(next[2]) - left, one[3].max(next[3]) - top);
                 let place = format!("iw*{left:.4}-2:ih*{top:.4}-2:iw*{width:.4}+5:ih*{height:.4}+5");
-                write!(filters, ",drawbox={place}:black:fill:{}", during(from_s, to_s)).expect("memory takes it");
+                write!(filters, ",drawbox={place}:black:fill:{}", during(from, to)).expect("memory takes it");
             }
         }
         filters
     }
 
     pub(super) fn sound_filters(&self) -> String {
-        let mute = |one: &Stretch| format!(",volume=0:{}", during(seconds(one.0), seconds(one.1)));
+        let mute = |one: &Stretch| format!(",volume=0:{}", during(one.0, one.1));
         // A filter is switched on for whole frames of sound, which can be longer than the margin.
         [",asetnsamples=256:0".to_owned()].into_iter().chain(self.muted.iter().map(mute)).collect()
     }
 
     pub(super) fn summary(&self) -> String {
         format!("(black boxes: {}, muted stretches: {})", self.boxes.len(), self.muted.len())
-    }
-}
-
-impl fmt::Display for Mask {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", self.picture_filters(), self.sound_filters())
     }
 }
 
@@ -113,6 +119,6 @@ fn seconds(at: Offset) -> f64 {
     f64::from(at.0) / 1000.0
 }
 
-fn during(from_s: f64, to_s: f64) -> String {
-    format!("enable=between(t\\,{:.3}\\,{:.3})", from_s - MARGIN_S, to_s + MARGIN_S)
+fn during(from: Offset, to: Offset) -> String {
+    format!("enable=between(t\\,{:.3}\\,{:.3})", seconds(from) - MARGIN_S, seconds(to) + MARGIN_S)
 }

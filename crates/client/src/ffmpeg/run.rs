@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use strongroom_types::{msg, with_causes};
-use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
+use tokio::io::{AsyncBufReadExt as _, BufReader};
 use tokio::process::Command;
 
 use crate::Failure;
@@ -21,7 +21,9 @@ const MEMORY_GIB_MAX: u64 = 4;
 const TIMEOUT_MIN: Duration = Duration::from_secs(600);
 const TIMEOUT_MAX: Duration = Duration::from_secs(24 * 3600);
 /// Of the program's errors, the first name the cause.
-const ERROR_BYTES_MAX: u64 = 1024;
+const ERROR_BYTES_MAX: usize = 1024;
+/// After these ffmpeg can exit with 0, though its file is not whole.
+const WRITE_ERRORS: [&str; 2] = ["Error writing trailer", "Error closing file"];
 
 /// A timestamp or a length, in microseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -52,7 +54,7 @@ impl Job<'_> {
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
         let mut child = command.spawn().map_err(not_run)?;
         limit_memory(&child);
-        let (stdout, mut stderr) = child.stdout.take().zip(child.stderr.take()).expect("they are piped");
+        let (stdout, stderr) = child.stdout.take().zip(child.stderr.take()).expect("they are piped");
         let follow = async {
             let mut lines = BufReader::new(stdout).split(b'\n');
             while let Some(line) = lines.next_segment().await? {
@@ -60,15 +62,22 @@ impl Job<'_> {
             }
             Ok(())
         };
+        let mut is_cut = false;
         let errors = async {
-            let mut first = Vec::new();
-            (&mut stderr).take(ERROR_BYTES_MAX).read_to_end(&mut first).await?;
-            tokio::io::copy(&mut stderr, &mut tokio::io::sink()).await.map(|_| first)
+            let (mut first, mut lines) = (Vec::new(), BufReader::new(stderr).split(b'\n'));
+            while let Some(line) = lines.next_segment().await? {
+                if WRITE_ERRORS.iter().any(|error| line.starts_with(error.as_bytes())) {
+                    (first, is_cut) = (line, true);
+                } else if first.len() < ERROR_BYTES_MAX {
+                    first.extend(line.into_iter().take(ERROR_BYTES_MAX).chain(*b"\n"));
+                }
+            }
+            Ok(first)
         };
         let timeout = self.timeout();
         let ended = tokio::time::timeout(timeout, async { tokio::try_join!(follow, errors, child.wait()) }).await;
         let message = match ended {
-            Ok(Ok(((), errors, status))) if status.success() => return Ok(!errors.is_empty()),
+            Ok(Ok(((), errors, status))) if status.success() && !is_cut => return Ok(!errors.is_empty()),
             Ok(Ok(((), errors, status))) => match status.signal() {
                 Some(signal) => msg!("ffmpeg-killed", program, signal = i64::from(signal), gib = MEMORY_GIB_MAX),
                 None => msg!("ffmpeg-command-failed", error = cause(&String::from_utf8_lossy(&errors))),

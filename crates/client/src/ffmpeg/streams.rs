@@ -11,6 +11,8 @@ use crate::Failure;
 const STEP_BACK_MAX: Micros = Micros(500_000);
 /// Key frames closer than this are not all noted, which bounds the list where every picture is one.
 const KEY_STEP_MIN: Micros = Micros(10_000);
+/// A picture that stays for longer is a pause.
+const PICTURE_MAX: Micros = Micros(10_000_000);
 
 pub(super) struct Streams {
     format: String,
@@ -24,6 +26,8 @@ pub(super) struct Streams {
     pub(super) others: usize,
     /// Of the first video track, or else of the first sound track, in order.
     keys: Vec<Key>,
+    /// The position at which each packet of that track is shown, in order.
+    positions: Vec<Micros>,
     /// Whether it has timestamps, and they never jump back.
     pub(super) has_timeline: bool,
 }
@@ -61,11 +65,13 @@ impl Streams {
             let (shown, stored) = (times.next().flatten(), times.next().flatten());
             let Some((shown, stored)) = shown.or(stored).zip(stored.or(shown)) else { return };
             streams.has_timeline &= last.replace(stored).is_none_or(|last| last - stored < STEP_BACK_MAX);
+            streams.positions.push(shown - streams.zero);
             if line.contains(",K") && streams.keys.last().is_none_or(|key| shown - key.shown >= KEY_STEP_MIN) {
                 streams.keys.push(Key { stored, shown });
             }
         };
         job(input, &packets).run(note).await?;
+        streams.positions.sort_unstable();
         Ok(streams)
     }
 
@@ -98,9 +104,9 @@ impl Streams {
             zero: Micros::parse(&text(&json["format"]["start_time"])).unwrap_or_default(),
             length: Micros::parse(&text(&json["format"]["duration"])),
             others: all.len() - videos.len() - sound_codecs.len(),
-            // ffmpeg guesses the rate of bare pictures.
-            has_timeline: !["h264", "hevc"].contains(&format.as_str()),
+            has_timeline: !is_bare(&format),
             keys: Vec::new(),
+            positions: Vec::new(),
             format,
             videos,
             sound_codecs,
@@ -112,14 +118,24 @@ impl Streams {
         &self.keys[..self.keys.partition_point(|key| key.shown <= at).max(1).min(self.keys.len())]
     }
 
+    /// Where the picture began that is on the screen at this position.
+    pub(super) fn on_screen(&self, at: Micros) -> Option<Micros> {
+        self.positions[..self.positions.partition_point(|shown| *shown <= at)].last().copied()
+    }
+
+    /// Whether a picture runs between these positions: they are neither before the first, nor within a pause.
+    pub(super) fn has_picture_between(&self, from: Micros, to: Micros) -> bool {
+        let next = self.positions.iter().copied().find(|shown| *shown > to).or(self.length).unwrap_or(to);
+        self.on_screen(to).is_some_and(|last| last >= from || next - last <= PICTURE_MAX)
+    }
+
     /// AVI has no times for showing, and those that ffmpeg generates for it are a frame late.
     pub(super) fn is_avi(&self) -> bool {
         self.format == "avi"
     }
 
-    /// The option that gives every packet a time.
     pub(super) fn input(&self) -> &'static str {
-        if self.is_avi() { "-fflags -genpts" } else { "-fflags +genpts" }
+        input_for(&self.format)
     }
 
     pub(super) fn has_pictures(&self) -> bool {
@@ -154,4 +170,14 @@ impl Streams {
             |Video { codec, size, pixel_shape, rotation }: &Video| format!("{codec} {size} {pixel_shape} {rotation}°");
         self.videos.iter().map(video).chain(self.sound_codecs.iter().cloned()).collect::<Vec<_>>().join(", ")
     }
+}
+
+/// The option that gives every packet of this format a time.
+pub(super) fn input_for(format: &str) -> &'static str {
+    if format == "avi" { "-fflags -genpts" } else { "-fflags +genpts" }
+}
+
+/// Whether a format is pictures without timestamps, whose rate ffmpeg guesses.
+pub(super) fn is_bare(format: &str) -> bool {
+    ["h264", "hevc"].contains(&format)
 }

@@ -64,7 +64,7 @@ async fn pictures(file: &Path) -> Vec<(u32, u32)> {
 async fn second_heard(file: &Path, at_ms: u32) -> usize {
     let zero = Streams::of(file).await.expect("reads").zero;
     let filters = format!("asetpts=PTS-({zero})/TB,aresample=16000:async=1:first_pts=0");
-    let sound = ffmpeg(&format!("-copyts -i {} -map 0:a:0 -af {filters} -f s8 -", file.display()));
+    let sound = ffmpeg(&format!("-copyts -i {} -map 0:a:0 -af {filters} -ac 1 -f s8 -", file.display()));
     let window = &sound[(at_ms as usize - 250) * 16..][..8000];
     let hertz = window.windows(2).filter(|pair| (pair[0] ^ pair[1]) & 0x80 != 0).count();
     (hertz - 350) / 100
@@ -216,4 +216,90 @@ async fn no_masked_pixel_no_muted_sample_and_no_other_track_survives() {
     {
         assert!(text.parse::<MovingBox>().is_err(), "{text}");
     }
+}
+
+/// Runs what a conversion would run under a session.
+fn on_file(program: &str, file: &Path, options: &viewing::Options) -> Vec<u8> {
+    let mut command = Command::new(program);
+    command.args(options.input.split_whitespace()).arg("-i").arg(file).args(options.output.split_whitespace());
+    let ran = command.output().expect("it is installed");
+    assert!(ran.status.success(), "{command:?}: {}", String::from_utf8_lossy(&ran.stderr));
+    ran.stdout
+}
+
+#[tokio::test]
+async fn a_conversion_and_a_thumbnail_show_at_each_position_what_a_still_shows() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (converted, thumbnail) = (folder.path().join("converted.mp4"), folder.path().join("thumbnail.jpg"));
+    for (name, pauses, options) in [
+        ("paused.ts", true, format!("{H264} -g 40 -bf 2 -c:a aac")),
+        ("paused.mp4", true, format!("{H264} -bf 2 -c:a aac")),
+        ("plain.avi", false, format!("{H264} -c:a pcm_s16le")),
+        ("plain.mpg", false, "-c:v mpeg2video -q:v 2 -bf 2 -g 40 -c:a mp2".to_owned()),
+    ] {
+        let path = folder.path().join(name);
+        film(&path, pauses, &options);
+        let original = pictures(&path).await;
+        let probed = viewing::Probed::of(&on_file("ffprobe", &path, &viewing::Probed::options()));
+        let run = |options| std::future::ready(Ok(on_file("ffmpeg", &path, &options)));
+        let on_screen = |of: &[(u32, u32)], at| of.iter().rfind(|picture| picture.1 <= at).unwrap_or(&of[0]).0;
+        for at in [0, 11_050, 25_450] {
+            let at_s = f64::from(at) / 1000.0;
+            std::fs::write(&converted, on_file("ffmpeg", &path, &probed.film(at_s, run).await)).expect("writes");
+            let shown = pictures(&converted).await;
+            assert_eq!(shown[0].0, on_screen(&original, at), "{name} at {at}");
+            let later = on_screen(&shown, 28_550 - at);
+            assert!(later.abs_diff(on_screen(&original, 28_550)) <= FRAME_MS, "{name} from {at}: {later}");
+            assert_eq!(second_heard(&converted, 28_550 - at).await, 28, "{name} from {at}");
+            std::fs::write(&thumbnail, on_file("ffmpeg", &path, &probed.picture(at_s, 96, run).await)).expect("writes");
+            assert_eq!(pictures(&thumbnail).await[0].0, shown[0].0, "{name} at {at}");
+        }
+    }
+
+    // Nothing is left out where timestamps jump back, or where there are none.
+    for (format, count) in [("mpegts", 2), ("h264", 1)] {
+        let path = folder.path().join(format);
+        let stream = ffmpeg(&format!("-f lavfi -i testsrc=s=96x64:r=25:d=3 {H264} -f {format} -"));
+        std::fs::write(&path, stream.repeat(count)).expect("writes");
+        let probed = viewing::Probed::of(&on_file("ffprobe", &path, &viewing::Probed::options()));
+        let options = probed.film(0.0, |options| std::future::ready(Ok(on_file("ffmpeg", &path, &options)))).await;
+        std::fs::write(&converted, on_file("ffmpeg", &path, &options)).expect("writes");
+        let frames = ffmpeg(&format!("-i {} -vf scale=1:1,format=gray -f rawvideo -", converted.display())).len();
+        assert!(frames.abs_diff(75 * count) <= 2, "{format}: {frames}");
+    }
+}
+
+#[tokio::test]
+async fn a_box_covers_the_picture_that_is_on_the_screen_and_is_refused_in_a_pause() {
+    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let (slow, paused) = (folder.path().join("slow.mp4"), folder.path().join("paused.ts"));
+    let whole = |from, to| {
+        let boxes = vec![format!("{from}@0,0,100,100 {to}@0,0,100,100").parse().expect("a box")];
+        Mask { boxes, muted: Vec::new() }
+    };
+    film(&paused, true, &format!("{H264} -an"));
+    let film = Film::open(&paused, &item).await.expect("opens");
+    assert!(film.check(Work::Masked(&whole(7.5, 8.5))).is_err_and(|why| why.told(Lang::En).contains("no picture")));
+    film.check(Work::Masked(&whole(4.5, 8.5))).expect("it fits");
+
+    ffmpeg(&format!("-f lavfi -i color=white:s=96x64:r=1:d=4 {H264} {}", slow.display()));
+    let (film, mask) = (Film::open(&slow, &item).await.expect("opens"), whole(1.5, 1.7));
+    film.check(Work::Masked(&mask)).expect("it fits");
+    let copy = film.make(&Quiet, Work::Masked(&mask), folder.path()).await.expect("a copy").file;
+    let greys = ffmpeg(&format!("-i {} -fps_mode passthrough -vf scale=1:1,format=gray -f rawvideo -", copy.display()));
+    assert_eq!(greys.iter().map(|grey| *grey < 40).collect::<Vec<_>>(), [false, true, false, false]);
+}
+
+#[tokio::test]
+async fn a_result_that_is_not_whole_is_refused() {
+    let (folder, item) = (tempfile::tempdir().expect("a folder"), Item::default());
+    let (path, work) = (folder.path().join("film.mp4"), Work::Still(Offset(0)));
+    ffmpeg(&format!("-f lavfi -i testsrc=s=96x64:r=10:d=1 {H264} {}", path.display()));
+    let film = Film::open(&path, &item).await.expect("opens");
+    let to_full_disk = film.job("-y", "-c copy -f matroska", Some(Path::new("/dev/full"))).run(|_| {}).await;
+    assert!(to_full_disk.is_err_and(|why| why.told(Lang::En).contains("No space")));
+    let still = film.make(&Quiet, work, folder.path()).await.expect("is made").file;
+    let whole = std::fs::read(&still).expect("reads");
+    std::fs::write(&still, &whole[..whole.len() / 2]).expect("writes");
+    assert!(film.decode(work, &still).await.is_err());
 }

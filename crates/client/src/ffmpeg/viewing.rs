@@ -1,9 +1,10 @@
 //! Converts an item for one viewer's browser while it is viewed. The programs read it range by range under the viewer's session, and
-//! write to a pipe: nothing reaches a disk.
+//! write to a pipe: nothing reaches a disk. Positions are those of clips, stills and masks.
 
 use std::io;
 use std::process::Stdio;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
@@ -17,16 +18,20 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::process::{Child, Command};
 use tokio::task::JoinSet;
 
-use super::run::{FORMATS, limit_memory, not_run};
+use super::run::{FORMATS, Micros, limit_memory, not_run};
+use super::{HALF_A_MILLISECOND, streams};
 use crate::player::Server;
 use crate::report::{Progress, Reporter};
 use crate::{Client, Failure};
 
 const PICTURES: &str = "jpeg_pipe,png_pipe,bmp_pipe,tiff_pipe,webp_pipe,gif";
-/// Fragments of half a second, at most 720 lines high, encoded for speed.
-const FILM: &str = "-map 0:V:0? -map 0:a:0? -map_metadata -1 -vf scale=-2:'2*trunc(min(720,ih)/2)':flags=fast_bilinear -c:v libx264 \
-    -preset ultrafast -tune zerolatency -crf 23 -pix_fmt yuv420p -fps_mode vfr -c:a aac -ac 2 -ar 48000 -f mp4 \
-    -movflags empty_moov+default_base_moof -frag_duration 500000 pipe:1";
+/// Fragments of half a second, encoded for speed.
+const FILM: &str = "-map 0:V:0? -map 0:a:0? -map_metadata -1 -c:v libx264 -preset ultrafast -tune zerolatency -crf 23 \
+    -pix_fmt yuv420p -fps_mode vfr -c:a aac -ac 2 -ar 48000 -f mp4 -movflags empty_moov+default_base_moof \
+    -frag_duration 500000 pipe:1";
+const FILM_SIZE: &str = "scale=-2:'2*trunc(min(720,ih)/2)':flags=fast_bilinear";
+/// How far before a position a key frame is sought, in turn. After that, the file is read from its beginning.
+const LEADS_S: [i64; 5] = [0, 2, 8, 32, 128];
 /// For one picture, one page, or a probe.
 const TIMEOUT: Duration = Duration::from_secs(30);
 const OUTPUT_BYTES_MAX: u64 = 32 << 20;
@@ -41,18 +46,35 @@ pub struct Source<'a> {
 }
 
 /// What a file holds, by its content.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub struct Probed {
     /// Its type, where every browser shows it as it is.
     pub playable_as: Option<&'static str>,
     pub is_still: bool,
     pub has_picture: bool,
     pub length_s: Option<f64>,
+    pub timing: Timing,
+}
+
+/// What a conversion must know to begin at a position.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Timing {
+    format: String,
+    /// The timestamp of position 0.
+    zero: Micros,
+    pictures_per_s: u32,
+}
+
+/// The options of one run, before and after its file.
+pub(super) struct Options {
+    pub(super) input: String,
+    pub(super) output: String,
 }
 
 /// A running program, and the server that it reads from. Both end with this.
 struct Running {
     child: Child,
+    log: Arc<Log>,
     _server: JoinSet<Result<(), Failure>>,
 }
 
@@ -60,24 +82,28 @@ impl Source<'_> {
     /// # Errors
     /// Where ffprobe is missing, or does not know the file.
     pub async fn probe(&self) -> Result<Probed, Failure> {
-        let asked = "-of json -show_entries format=format_name,duration:stream=codec_type,codec_name,pix_fmt";
-        let found: Value =
-            serde_json::from_slice(&output(self.start("ffprobe", 0.0, asked).await?).await?).unwrap_or_default();
-        Ok(Probed::of(&found))
+        // An item whose end is lost still plays up to there, so a failed read does not count here.
+        let running = Running { log: Arc::default(), ..self.start("ffprobe", Probed::options()).await? };
+        Ok(Probed::of(&output(running).await?))
     }
 
     /// H.264 and AAC in fragmented MP4, from this position on. It is made as fast as it is taken.
     ///
     /// # Errors
     /// Where ffmpeg is missing.
-    pub async fn film(&self, from_s: f64) -> Result<impl Stream<Item = io::Result<Bytes>> + use<>, Failure> {
-        Ok(stream::try_unfold(self.start("ffmpeg", from_s, FILM).await?, |mut running| async move {
+    pub async fn film(
+        &self,
+        probed: &Probed,
+        from_s: f64,
+    ) -> Result<impl Stream<Item = io::Result<Bytes>> + use<>, Failure> {
+        let options = probed.film(from_s, |options| self.ffmpeg(options)).await;
+        Ok(stream::try_unfold(self.start("ffmpeg", options).await?, |mut running| async move {
             let mut piece = BytesMut::with_capacity(64 << 10);
             if running.child.stdout.as_mut().expect("it is piped").read_buf(&mut piece).await? > 0 {
                 return Ok(Some((piece.freeze(), running)));
             }
             // A film that was cut short must not look as if it had ended.
-            if running.child.wait().await?.success() { Ok(None) } else { Err(io::Error::other("ffmpeg has failed")) }
+            if running.has_succeeded().await? { Ok(None) } else { Err(io::Error::other("ffmpeg has failed")) }
         }))
     }
 
@@ -85,9 +111,8 @@ impl Source<'_> {
     ///
     /// # Errors
     /// Where ffmpeg is missing or finds none.
-    pub async fn picture(&self, at_s: f64, width: u32) -> Result<Vec<u8>, Failure> {
-        let asked = format!("-frames:v 1 -vf scale='min({width},iw)':-1 -q:v 3 -c:v mjpeg -f image2pipe pipe:1");
-        output(self.start("ffmpeg", at_s, &asked).await?).await
+    pub async fn picture(&self, probed: &Probed, at_s: f64, width: u32) -> Result<Vec<u8>, Failure> {
+        self.ffmpeg(probed.picture(at_s, width, |options| self.ffmpeg(options)).await).await
     }
 
     /// How many pages a PDF has.
@@ -125,13 +150,18 @@ impl Source<'_> {
             {}
             Ok::<_, Failure>(())
         };
-        let (fed, made) = tokio::join!(feed, output(Running { child, _server: JoinSet::new() }));
+        let (fed, made) = tokio::join!(feed, output(Running { child, log: Arc::default(), _server: JoinSet::new() }));
         fed.and_then(|()| made.map_err(|failure| failed(failure.message().clone())))
     }
 
-    async fn start(&self, program: &str, at_s: f64, options: &str) -> Result<Running, Failure> {
-        let item = fixed("item_id", &self.granted.item_id)?;
-        let mut server = Server::bind(self.client.clone(), self.session, item, self.granted, Arc::new(Log)).await?;
+    async fn ffmpeg(&self, options: Options) -> Result<Vec<u8>, Failure> {
+        Box::pin(async { output(self.start("ffmpeg", options).await?).await }).await
+    }
+
+    async fn start(&self, program: &str, options: Options) -> Result<Running, Failure> {
+        let (item, log) = (fixed("item_id", &self.granted.item_id)?, Arc::new(Log::default()));
+        let mut server =
+            Server::bind(self.client.clone(), self.session, item, self.granted, Arc::<Log>::clone(&log)).await?;
         let mut command = Command::new(program);
         command.env("http_proxy", server.lock()).env_remove("no_proxy").stdin(Stdio::null());
         command.args([
@@ -145,16 +175,27 @@ impl Source<'_> {
             "http,tcp",
         ]);
         command.arg("-format_whitelist").arg(format!("{FORMATS},{PICTURES}"));
-        if at_s > 0.0 {
-            command.arg("-ss").arg(format!("{at_s:.3}"));
-        }
-        let child = spawn(command.arg("-i").arg(server.address()).args(options.split_whitespace())).map_err(not_run)?;
-        Ok(Running { child, _server: JoinSet::from_iter([server.run()]) })
+        command.args(options.input.split_whitespace()).arg("-i").arg(server.address());
+        let child = spawn(command.args(options.output.split_whitespace())).map_err(not_run)?;
+        Ok(Running { child, log, _server: JoinSet::from_iter([server.run()]) })
+    }
+}
+
+impl Running {
+    /// ffmpeg takes a read that fails for the end of the file.
+    async fn has_succeeded(&mut self) -> io::Result<bool> {
+        Ok(self.child.wait().await?.success() && !self.log.has_notes.load(Ordering::SeqCst))
     }
 }
 
 impl Probed {
-    fn of(found: &Value) -> Self {
+    pub(super) fn options() -> Options {
+        let entries = "format=format_name,start_time,duration:stream=codec_type,codec_name,pix_fmt,avg_frame_rate";
+        Options { input: String::new(), output: format!("-of json -show_entries {entries}") }
+    }
+
+    pub(super) fn of(json: &[u8]) -> Self {
+        let found: Value = serde_json::from_slice(json).unwrap_or_default();
         let first = |kind: &str| found["streams"].as_array()?.iter().find(|stream| stream["codec_type"] == kind);
         let codec = |kind| first(kind).map(|stream| stream["codec_name"].as_str().unwrap_or_default());
         let format = found["format"]["format_name"].as_str().unwrap_or_default().split(',').next().unwrap_or_default();
@@ -168,13 +209,97 @@ impl Probed {
             ("png_pipe", ..) => Some("image/png"),
             _ => None,
         };
+        let rate = first("video").and_then(|stream| fraction(stream["avg_frame_rate"].as_str()?));
+        let timing = Timing {
+            format: format.to_owned(),
+            zero: found["format"]["start_time"].as_str().and_then(Micros::parse).unwrap_or_default(),
+            pictures_per_s: rate.map_or(0, |(count, seconds)| count.div_ceil(seconds)).clamp(25, 60),
+        };
         Self {
+            timing,
             playable_as,
             is_still: PICTURES.split(',').any(|known| known == format),
             has_picture: first("video").is_some(),
             length_s: found["format"]["duration"].as_str().and_then(|seconds| seconds.parse().ok()),
         }
     }
+
+    /// `ffmpeg` runs that program on the file.
+    pub(super) async fn film<F>(&self, from_s: f64, ffmpeg: impl Fn(Options) -> F) -> Options
+    where
+        F: Future<Output = Result<Vec<u8>, Failure>>,
+    {
+        let from = self.timestamp(from_s);
+        let sound = format!("asettb=AVTB,a{},atrim=start=0,aresample=async=1:first_pts=0", timed_from(from));
+        let output = format!("-vf {},{FILM_SIZE} -af {sound} {FILM}", self.pictures_from(from));
+        Options { input: self.seek(from, ffmpeg).await, output }
+    }
+
+    pub(super) async fn picture<F>(&self, at_s: f64, width: u32, ffmpeg: impl Fn(Options) -> F) -> Options
+    where
+        F: Future<Output = Result<Vec<u8>, Failure>>,
+    {
+        let at = self.timestamp(at_s);
+        let (input, timed) = if self.is_still {
+            Default::default()
+        } else {
+            (self.seek(at, ffmpeg).await, self.pictures_from(at) + ",")
+        };
+        let output =
+            format!("-frames:v 1 -vf {timed}scale='min({width},iw)':-1 -q:v 3 -c:v mjpeg -f image2pipe pipe:1");
+        Options { input, output }
+    }
+
+    fn timestamp(&self, at_s: f64) -> Micros {
+        self.timing.zero + Micros::parse(&format!("{at_s:.6}")).unwrap_or_default() + HALF_A_MILLISECOND
+    }
+
+    /// It begins with the picture that is on the screen by then, and holds a picture through a pause.
+    fn pictures_from(&self, from: Micros) -> String {
+        format!("settb=AVTB,{},fps={}:start_time=0:round=up", timed_from(from), self.timing.pictures_per_s.max(1))
+    }
+
+    /// Input options with which decoding begins by this timestamp. In a file without an index, a seek lands between key frames.
+    async fn seek<F>(&self, wanted: Micros, ffmpeg: impl Fn(Options) -> F) -> String
+    where
+        F: Future<Output = Result<Vec<u8>, Failure>>,
+    {
+        let whole = format!("{} -copyts", streams::input_for(&self.timing.format));
+        let track = if self.has_picture { "V:0" } else { "a:0" };
+        // MPEG-PS times only some pictures, and after a seek the others are wrong until the next that it does.
+        let wanted = wanted - Micros(if self.timing.format == "mpeg" { 2_000_000 } else { 0 });
+        for lead_s in LEADS_S {
+            let from = wanted - Micros(lead_s * 1_000_000);
+            if streams::is_bare(&self.timing.format) || from - self.timing.zero < Micros(1_000_000) {
+                break;
+            }
+            let input = format!("{whole} -seek_timestamp 1 -noaccurate_seek -ss {from}");
+            // A copy begins with a key frame.
+            let output = format!("-map 0:{track} -c copy -frames 1 -f framecrc pipe:1");
+            let Ok(listed) = ffmpeg(Options { input: input.clone(), output }).await else { break };
+            if first_timestamp(&String::from_utf8_lossy(&listed)).is_some_and(|key| key <= wanted) {
+                return input;
+            }
+        }
+        whole
+    }
+}
+
+/// The filter that counts from this timestamp. Where timestamps jump back, it counts on, so that nothing is left out.
+fn timed_from(from: Micros) -> String {
+    format!("setpts='st(0,ld(0)+if(gt(PREV_INPTS-PTS,500000),PREV_INPTS-PTS));PTS+ld(0)-({})'", from.0)
+}
+
+/// Of what `framecrc` lists.
+fn first_timestamp(listed: &str) -> Option<Micros> {
+    let (seconds, ticks) = fraction(listed.lines().find_map(|line| line.strip_prefix("#tb 0: "))?)?;
+    let shown: i64 = listed.lines().find(|line| !line.starts_with('#'))?.split(',').nth(2)?.trim().parse().ok()?;
+    i64::try_from(i128::from(shown) * i128::from(seconds) * 1_000_000 / i128::from(ticks)).ok().map(Micros)
+}
+
+fn fraction(text: &str) -> Option<(u32, u32)> {
+    let (above, below) = text.split_once('/')?;
+    Some((above.parse().ok()?, below.parse().ok().filter(|below| *below > 0)?))
 }
 
 fn spawn(command: &mut Command) -> io::Result<Child> {
@@ -185,10 +310,10 @@ async fn output(mut running: Running) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
     let whole = async {
         running.child.stdout.take().expect("it is piped").take(OUTPUT_BYTES_MAX).read_to_end(&mut bytes).await?;
-        running.child.wait().await
+        running.has_succeeded().await
     };
     match tokio::time::timeout(TIMEOUT, whole).await {
-        Ok(Ok(status)) if status.success() && !bytes.is_empty() => Ok(bytes),
+        Ok(Ok(true)) if !bytes.is_empty() => Ok(bytes),
         Ok(Ok(_)) => Err(Failure::failed(msg!("viewing-format-unknown"))),
         Ok(Err(error)) => Err(not_run(error)),
         Err(_) => Err(Failure::failed(msg!("viewing-timed-out", duration = TIMEOUT))),
@@ -196,7 +321,11 @@ async fn output(mut running: Running) -> Result<Vec<u8>, Failure> {
 }
 
 /// Nobody watches a terminal here.
-pub(super) struct Log;
+#[derive(Default)]
+pub(super) struct Log {
+    /// A server has notes only of reads that failed.
+    has_notes: AtomicBool,
+}
 
 impl Reporter for Log {
     fn lang(&self) -> Lang {
@@ -204,6 +333,7 @@ impl Reporter for Log {
     }
 
     fn note(&self, text: &str) {
+        self.has_notes.store(true, Ordering::SeqCst);
         tracing::warn!(note = text, "a conversion was not smooth");
     }
 
@@ -213,5 +343,21 @@ impl Reporter for Log {
 
     fn count(&self, _: &'static str, _: u64) -> Progress {
         Progress::new(drop)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_program_that_ends_well_after_a_failed_read_has_failed() {
+        let running = || {
+            let child = spawn(&mut Command::new("echo")).expect("runs");
+            Running { child, log: Arc::default(), _server: JoinSet::new() }
+        };
+        let cut = running();
+        cut.log.note("no more");
+        assert!(output(running()).await.is_ok() && output(cut).await.is_err());
     }
 }

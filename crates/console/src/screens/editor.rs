@@ -14,9 +14,10 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use super::player;
 use crate::form::{Field, Form};
 use crate::handler::routes;
-use crate::reply::{Answer, Stop};
+use crate::reply::{Answer, Page, Stop};
 use crate::viewings::{Purpose, Viewing};
 use crate::visit::Visit;
+use crate::workshop::Scratch;
 use crate::{assets, parts, streaming};
 
 routes! {
@@ -70,10 +71,18 @@ async fn edit(v: &Visit) -> Answer {
     };
     let (_turn, folder) = bench(v)?;
     let made = Box::pin(source.derive(work, &item, folder.path())).await;
-    v.done(&format!("/items/{}", seal(v, &copy, &item, made).await?))
+    let notes = made.as_ref().map(|made| made.notes.clone()).unwrap_or_default();
+    let sealed = format!("/items/{}", seal(v, &copy, &item, made).await?);
+    if notes.is_empty() {
+        return v.done(&sealed);
+    }
+    Page::new(v.t("已入库", "It is kept")).show(html! { .box.stack {
+        @for note in &notes { (parts::note(parts::Tone::Amber, v.say(note))) }
+        .buttons { a.btn.go href=(sealed) { (v.t("打开派生资料", "Open the new item")) } }
+    } })
 }
 
-fn bench(v: &Visit) -> Result<(SemaphorePermit<'static>, tempfile::TempDir), Stop> {
+fn bench(v: &Visit) -> Result<(SemaphorePermit<'static>, Scratch), Stop> {
     let turn = WORKS.try_acquire().map_err(|_| v.failed(&Failure::failed(msg!("console-busy-converting"))))?;
     Ok((turn, v.console.workshop.scratch().map_err(|failure| v.failed(&failure))?))
 }
@@ -112,7 +121,7 @@ fn stage(v: &Visit, length_s: Option<f64>) -> Markup {
 
 async fn converted(v: &Visit) -> Answer {
     let copy = streaming::viewing(v, Purpose::Copy)?;
-    player::stream(v, &source(v, &copy)?).await
+    player::stream(v, &source(v, &copy)?, None).await
 }
 
 fn source<'a>(v: &'a Visit, copy: &'a Viewing) -> Result<Source<'a>, Stop> {

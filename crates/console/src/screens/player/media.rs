@@ -38,10 +38,10 @@ pub(super) async fn shown<'a>(v: &Visit, viewing: &'a Viewing) -> Result<&'a Sho
             return Ok(Shown::Pages(source(v, viewing).page_count().await?));
         }
         let named = media::content_type(&granted.file_name);
-        let (is_still, has_picture) = (named.starts_with("image/"), false);
+        let is_still = named.starts_with("image/");
         source(v, viewing).probe().await.map(Shown::Media).or_else(|failure| match named {
             "application/octet-stream" | "video/x-msvideo" | "video/mp2t" => Err(failure),
-            _ => Ok(Shown::Media(Probed { playable_as: Some(named), is_still, has_picture, length_s: None })),
+            _ => Ok(Shown::Media(Probed { playable_as: Some(named), is_still, ..Probed::default() })),
         })
     };
     viewing.shown.get_or_try_init(|| Box::pin(find_out())).await
@@ -69,9 +69,7 @@ pub(super) async fn original(v: &Visit) -> Answer {
     let viewing = streaming::viewing(v, Purpose::View)?;
     let granted = &viewing.items[0];
     let mut range = streaming::asked_range(v, granted.size_bytes)?;
-    let Shown::Media(Probed { playable_as: Some(content_type), is_still, .. }) =
-        shown(v, &viewing).await.map_err(|failure| v.failed(&failure))?
-    else {
+    let Probed { playable_as: Some(content_type), is_still, .. } = probed(v, &viewing).await? else {
         return Err(forbidden());
     };
     match (is_still, v.header("sec-fetch-dest")) {
@@ -88,21 +86,26 @@ pub(super) async fn original(v: &Visit) -> Answer {
 
 pub(super) async fn converted(v: &Visit) -> Answer {
     let viewing = streaming::viewing(v, Purpose::View)?;
-    stream(v, &source(v, &viewing)).await
+    stream(v, &source(v, &viewing), Some(probed(v, &viewing).await?)).await
 }
 
-/// The film from `at` on. It has no ranges: the player seeks by asking again.
-pub(crate) async fn stream(v: &Visit, source: &Source<'_>) -> Answer {
+/// The film from `at` on. It has no ranges: the player seeks by asking again. An item that is not `probed` yet is probed.
+pub(crate) async fn stream(v: &Visit, source: &Source<'_>, probed: Option<&Probed>) -> Answer {
     if v.header("sec-fetch-dest") != "video" || !["", "bytes=0-"].contains(&v.header("range")) {
         return Err(forbidden());
     }
     let turn = FILMS.try_acquire().map_err(|_| v.failed(&Failure::failed(msg!("console-busy-converting"))))?;
-    let film = source.film(position(v)?).await.map_err(|failure| v.failed(&failure))?;
+    let probed = match probed {
+        Some(probed) => probed.clone(),
+        None => source.probe().await.map_err(|failure| v.failed(&failure))?,
+    };
+    let film = Box::pin(source.film(&probed, position(v)?)).await.map_err(|failure| v.failed(&failure))?;
     // ffmpeg may have read the whole item by the time the view ends.
     let (console, session, person) = (v.console.clone(), source.session, v.me.name.clone());
-    let film = film.take_while(move |_| {
+    let film = film.map(move |piece| {
         let _turn = &turn;
-        std::future::ready(console.viewings.of(&person).iter().any(|one| one.session == session))
+        let is_open = console.viewings.of(&person).iter().any(|one| one.session == session);
+        if is_open { piece } else { Err(std::io::Error::other("the view has ended")) }
     });
     Ok(Reply::raw(StatusCode::OK, &[(header::CONTENT_TYPE, "video/mp4")], Body::from_stream(film)))
 }
@@ -116,13 +119,23 @@ pub(super) async fn picture(v: &Visit) -> Answer {
     let (source, _turn) = (source(v, &viewing), PICTURES.acquire().await);
     let made = match v.optional("page")? {
         Some(number) => source.page(number).await,
-        None => source.picture(position(v)?, if v.has("at") { THUMBNAIL_WIDTH } else { PICTURE_WIDTH }).await,
+        None => {
+            let width = if v.has("at") { THUMBNAIL_WIDTH } else { PICTURE_WIDTH };
+            Box::pin(source.picture(probed(v, &viewing).await?, position(v)?, width)).await
+        }
     };
     Ok(Reply::raw(
         StatusCode::OK,
         &[(header::CONTENT_TYPE, "image/jpeg")],
         made.map_err(|failure| v.failed(&failure))?.into(),
     ))
+}
+
+async fn probed<'a>(v: &Visit, viewing: &'a Viewing) -> Result<&'a Probed, Stop> {
+    match shown(v, viewing).await.map_err(|failure| v.failed(&failure))? {
+        Shown::Media(probed) => Ok(probed),
+        Shown::Pages(_) | Shown::Transcript(_) => Err(forbidden()),
+    }
 }
 
 fn position(v: &Visit) -> Result<f64, Stop> {
