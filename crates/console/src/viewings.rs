@@ -94,7 +94,7 @@ impl Viewings {
     }
 
     /// While the cluster does not answer, the session stays and is tried again.
-    async fn end(&self, viewing: Arc<Viewing>) {
+    pub(crate) async fn end(&self, viewing: Arc<Viewing>) {
         let (session_id, complete) = (viewing.session.into(), viewing.purpose == Purpose::View);
         match viewing.client.ask(EndSessionRequest { session_id, complete, ..Default::default() }).await {
             Err(error) if error.refusal().is_none_or(|refusal| refusal.reason.kind() == ErrorKind::TryAgain) => {}

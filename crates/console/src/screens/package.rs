@@ -1,7 +1,7 @@
 //! 证据包: whoever hands out makes the court's package, downloads it with its letter, and files the signed receipt.
 
 use std::io::SeekFrom;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use axum::body::Body;
 use http::{StatusCode, header};
@@ -12,7 +12,7 @@ use strongroom_forms::{Dossier, Values};
 use strongroom_profile::act::Act;
 use strongroom_proto::package::{self, ListPackagesRequest, PreviewPackageRequest, ReceivePackageRequest};
 use strongroom_proto::request::{Request, RequestState};
-use strongroom_types::{Refusal, Sha256Digest, msg};
+use strongroom_types::{Reason, Refusal, Sha256Digest, msg};
 use tokio::io::{AsyncReadExt as _, AsyncSeekExt as _};
 use tokio_util::io::ReaderStream;
 
@@ -37,6 +37,8 @@ routes! {
 }
 
 const PIECE_BYTES: usize = 256 << 10;
+/// The file in a package's folder with the [`limits`] under which it was begun.
+const LIMITS_FILE: &str = "limits";
 
 async fn begin(v: &Visit) -> Answer {
     let (request, folder) = (copy::request(v).await?, folder(v)?);
@@ -86,13 +88,17 @@ async fn begin(v: &Visit) -> Answer {
         disc => (Some(disc_bytes(disc).map_err(|error| Refusal::invalid(error.0))?), Vec::new()),
     };
     let package = Package { disc, archives, no_forms: false, ..Package::plain(v.parse("request")?, folder.clone()) };
+    let limits = if matches!(stage, Stage::NotBegun) { Some(limits(v, &request).await?.join("\n")) } else { None };
     let started = v.console.workshop.start(package, v.client.clone(), v.lang, said);
+    let started =
+        started.and_then(|()| limits.map_or(Ok(()), |limits| std::fs::write(folder.join(LIMITS_FILE), limits)));
     started.map_err(|error| v.failed(&Failure::file("create", &folder)(error)))?;
     Ok(Reply::redirect(&here(v, "files")))
 }
 
 async fn files(v: &Visit) -> Answer {
     let (request, folder) = (copy::request(v).await?, folder(v)?);
+    forget_if_ended(v, &request, &folder);
     let (id, stage, told) = (&request.request_id, v.console.workshop.stage(&folder), v.console.workshop.told(&folder));
     let row = |(name, size_bytes): &(String, u64)| {
         let button =
@@ -113,6 +119,7 @@ async fn files(v: &Visit) -> Answer {
                 @if let Some(failure) = &told.failure { (parts::note(Tone::Amber, failure.told(v.lang))) }
                 p { (v.t("本控制台没有制作完成的证据包。", "This console has no finished package.")) }
                 (parts::main_button(v, &format!("/package/{}", segment(id)), v.t("制作或继续制作", "Make it, or go on")))
+                @if folder.exists() { (parts::post_button(v, &here(v, "erase"), v.t("放弃制作，从控制台删除", "Give it up: delete it from the console"))) }
             },
             Stage::Ready(files) => (parts::section(v.t("下载", "Download"), html! {
                 (Table::new(&[v.t("文件", "File"), v.t("大小", "Size"), ""]).numbers(&[1, 2]).rows(files.iter().map(row)).show(""))
@@ -140,15 +147,24 @@ async fn progress(v: &Visit) -> Answer {
 }
 
 async fn download(v: &Visit) -> Answer {
-    // The cluster is asked each time, so that no file leaves after a logout, a revocation or the disposal of an item.
+    // The cluster is asked each time, so that no file leaves after a logout, the end of the grant, or a change to an item.
     let (request, folder) = (copy::request(v).await?, folder(v)?);
-    if request.state() == RequestState::Revoked {
+    forget_if_ended(v, &request, &folder);
+    let previewed = v.ask(PreviewPackageRequest { request_id: request.request_id.clone() }).await;
+    if matches!(&previewed, Err(Stop::Failed(error)) if error.is(Reason::GrantEnded) || error.is(Reason::Disposed)) {
         v.console.workshop.forget(&folder);
     }
-    v.ask(PreviewPackageRequest { request_id: request.request_id }).await?;
+    previewed?;
     let files = if let Stage::Ready(files) = v.console.workshop.stage(&folder) { files } else { Vec::new() };
     let found = files.into_iter().find(|(name, _)| name == v.get("name"));
     let (name, size_bytes) = found.ok_or_else(|| Refusal::not_found(msg!("the-package", package = v.get("name"))))?;
+    let begun = std::fs::read_to_string(folder.join(LIMITS_FILE)).unwrap_or_default();
+    if limits(v, &request).await?.iter().any(|limit| !begun.lines().any(|line| line == limit)) {
+        return Err(v.mistake(v.t(
+            "制作以后，包内有资料变更了密级、被限制或被隔离。请删除证据包，重新申请",
+            "Since it was made, an item in it got another class, a restriction or a quarantine. Delete the package, and ask anew",
+        )));
+    }
     let (range, path) = (streaming::asked_range(v, size_bytes)?, folder.join(&name));
     let open = async {
         let mut file = tokio::fs::File::open(&path).await?;
@@ -165,11 +181,28 @@ async fn download(v: &Visit) -> Answer {
 }
 
 async fn erase(v: &Visit) -> Answer {
-    let folder = folder(v)?;
-    if matches!(v.console.workshop.stage(&folder), Stage::Ready(_)) {
-        v.console.workshop.forget(&folder);
-    }
+    v.console.workshop.forget(&folder(v)?);
     v.done(&back(v))
+}
+
+/// Deletes the package of a request that grants nothing any more. One whose uses are spent has an end, too.
+fn forget_if_ended(v: &Visit, request: &Request, folder: &Path) {
+    let is_granted = [RequestState::Approved, RequestState::Spent].contains(&request.state());
+    if folder.exists() && (!is_granted || request.valid_until_unix_ms.is_some_and(|until| until <= v.now().0)) {
+        v.console.workshop.forget(folder);
+    }
+}
+
+/// A line for each class, restriction and quarantine of the request's items, and for each item that is not shown.
+async fn limits(v: &Visit, request: &Request) -> Result<Vec<String>, Stop> {
+    let mut limits = Vec::new();
+    for item in v.entries(&request.item_ids).await? {
+        let states = [(item.quarantined, "quarantined"), (item.size_bytes == 0, "hidden")];
+        let states = states.into_iter().filter_map(|(is, name)| is.then_some(name));
+        let all = states.chain([item.class.as_str(), &item.restriction]).filter(|name| !["", "open"].contains(name));
+        limits.extend(all.map(|name| format!("{} {name}", hex::encode(&item.item_id))));
+    }
+    Ok(limits)
 }
 
 async fn receipt(v: &Visit) -> Answer {
@@ -192,17 +225,18 @@ async fn receipt(v: &Visit) -> Answer {
 
 /// The button on a request's page: to its files, where this person has some here.
 pub(super) fn button(v: &Visit, request: &Request, may_begin: bool) -> Markup {
-    let stage =
-        request.request_id.parse().map(|id| v.console.workshop.stage(&v.console.workshop.folder(&v.me.name, id)));
+    let folder = request.request_id.parse().map(|id| v.console.workshop.folder(&v.me.name, id));
     let begin = format!("/package/{}", segment(&request.request_id));
-    match stage {
-        Ok(Stage::NotBegun) | Err(_) => {
-            html! { @if may_begin { (parts::main_button(v, &begin, v.t("制作证据包", "Make the package"))) } }
-        }
-        Ok(Stage::Running | Stage::BrokenOff | Stage::Ready(_)) => {
-            parts::main_button(v, &format!("{begin}/files"), v.t("证据包", "The package"))
-        }
+    // An attempt that failed before it read anything has left only its limits.
+    let has_files = |folder: &PathBuf| {
+        forget_if_ended(v, request, folder);
+        v.console.workshop.told(folder).is_running
+            || folder.read_dir().into_iter().flatten().flatten().any(|entry| entry.file_name() != LIMITS_FILE)
+    };
+    if folder.as_ref().is_ok_and(has_files) {
+        return parts::main_button(v, &format!("{begin}/files"), v.t("证据包", "The package"));
     }
+    html! { @if may_begin { (parts::main_button(v, &begin, v.t("制作证据包", "Make the package"))) } }
 }
 
 /// The packages of a request, and who has signed for them.

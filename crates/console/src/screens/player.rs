@@ -8,6 +8,7 @@ mod media;
 mod words;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::body::Body;
@@ -19,7 +20,7 @@ use strongroom_proto::access::{BeginViewRequest, EndSessionRequest};
 use strongroom_proto::catalog::{LabelItemRequest, ShowItemRequest};
 use strongroom_proto::convert;
 use strongroom_proto::request::{self, ListRequestsRequest, Request, RequestState};
-use strongroom_types::SessionId;
+use strongroom_types::{ErrorKind, Reason, SessionId};
 
 use super::copy;
 use crate::form::{Field, Form};
@@ -31,6 +32,7 @@ use crate::viewings::{Purpose, Shown, Viewing};
 use crate::visit::Visit;
 use crate::{guard, streaming, time};
 pub(super) use media::stream;
+pub(super) use words::read as read_transcript;
 
 routes! {
     Form "/transcripts" [ViewBegin] words::search;
@@ -132,6 +134,7 @@ async fn player(v: &Visit) -> Answer {
     v.console.viewings.keep_for(viewing.session, v.console.timing.of(SILENCE_MAX));
     let (granted, here) = (&viewing.items[0], format!("/viewing/{}", viewing.session));
     let item = v.ask(ShowItemRequest { item_id: granted.item_id.clone() }).await?.item.unwrap_or_default();
+    check(v, &viewing).await?;
     let shown = media::shown(v, &viewing).await;
     let is_film = matches!(&shown, Ok(Shown::Media(probed)) if !probed.is_still);
     let visit = if is_film { desk::Visited::of(v, &viewing, &item).await } else { desk::Visited::default() };
@@ -242,7 +245,28 @@ async fn alive(v: &Visit) -> Answer {
     v.console
         .viewings
         .keep_for(viewing.session, if v.has("leaving") { AFTER_LEAVING } else { v.console.timing.of(SILENCE_MAX) });
+    // An outage ends no view: nothing can be read meanwhile.
+    if !v.has("leaving") && tokio::time::timeout(HEARTBEAT, check(v, &viewing)).await.is_ok() {
+        streaming::viewing(v, Purpose::View)?;
+    }
     Ok(Reply::raw(StatusCode::NO_CONTENT, &[], Body::empty()))
+}
+
+/// Reads a byte under the view, and ends the view if that is refused: a page shows what was read earlier, too.
+async fn check(v: &Visit, viewing: &Arc<Viewing>) -> Result<(), Stop> {
+    let granted = &viewing.items[0];
+    let item = convert::fixed("item_id", &granted.item_id)?;
+    let Err(error) = Box::pin(v.client.read(viewing.session, item, 0..granted.size_bytes.min(1)).next()).await else {
+        return Ok(());
+    };
+    let ends = |reason: Reason| reason.kind() == ErrorKind::RefusedByPolicy || reason == Reason::NotFound;
+    if error.refusal().is_some_and(|refusal| ends(refusal.reason)) {
+        Box::pin(v.console.viewings.end(Arc::clone(viewing))).await;
+    } else if error.refusal().is_some() && !error.is_outage() {
+        // The session has passed. Of lost bytes the player tells.
+        return Ok(());
+    }
+    Err(error.into())
 }
 
 async fn mark(v: &Visit) -> Answer {

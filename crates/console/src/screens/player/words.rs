@@ -34,24 +34,20 @@ pub(super) fn lines(v: &Visit, transcript: &Transcript, sought: &str) -> Markup 
 
 pub(super) async fn search(v: &Visit) -> Answer {
     let title = v.t("检索文字记录", "Search transcripts");
-    let mut items = if v.has("whole") {
-        v.items(&v.client.evidence_of(v.get("whole")).await?).await
+    let ids = if v.has("whole") {
+        v.client.evidence_of(v.get("whole")).await?
     } else {
-        pick::items(v, title).await?
+        pick::items(v, title).await?.into_iter().map(|item| item.item_id).collect()
     };
+    let mut items = entries(v, &ids).await?;
     let derived: Vec<_> = items.iter().flat_map(|item| item.derived_item_ids.clone()).collect();
-    if items.len().max(derived.len()) > ITEMS_MAX {
-        return Err(v.mistake(t!(
-            v,
-            "一次最多检索 {ITEMS_MAX} 件资料，请在资料页分批选择",
-            "A search takes {ITEMS_MAX} items: choose some in the list of items"
-        )));
-    }
     items.retain(|item| !derived.contains(&item.item_id));
-    items.extend(v.items(&derived).await);
+    items.extend(entries(v, &derived).await?);
+    let left_out = parts::left_out(v, &items);
     items.retain(|item| item.derivation_method == Method::Transcript.name());
     Form::new(title, "/items")
         .about(parts::items(v, &items))
+        .about(left_out.clone())
         .about(
             v.t("检索即查阅：每份文字记录各记一次查阅。", "A search is a view, and is recorded for each transcript."),
         )
@@ -60,7 +56,7 @@ pub(super) async fn search(v: &Visit) -> Answer {
         .filled(v)?;
     let mut found = Vec::new();
     for item in &items {
-        let shown = match read(v, item).await {
+        let shown = match read(v, item, v.text("reason")).await {
             Ok(Some(transcript)) => lines(v, &transcript, v.get("sought")),
             Ok(None) => parts::note(Tone::Amber, v.t("未检索：不是 WebVTT 格式。", "Not searched: it is no WebVTT.")),
             Err(Stop::Failed(error)) if !error.is_outage() => parts::note(
@@ -77,14 +73,27 @@ pub(super) async fn search(v: &Visit) -> Answer {
         found.push(html! { section.box { h2 { (parts::item(v, item)) } (shown) } });
     }
     Page::new(title).beside(parts::typed(v.get("sought"))).show(html! {
-        @if found.is_empty() { .box { (v.t("这些资料没有文字记录。", "These items have no transcript.")) } }
+        (left_out)
+        @if found.is_empty() && left_out.0.is_empty() { .box { (v.t("这些资料没有文字记录。", "These items have no transcript.")) } }
         @for one in found { (one) }
     })
 }
 
-async fn read(v: &Visit, item: &Item) -> Result<Option<Transcript>, Stop> {
+async fn entries(v: &Visit, ids: &[bytes::Bytes]) -> Result<Vec<Item>, Stop> {
+    if ids.len() > ITEMS_MAX {
+        return Err(v.mistake(t!(
+            v,
+            "一次最多检索 {ITEMS_MAX} 件资料，请在资料页分批选择",
+            "A search takes {ITEMS_MAX} items: choose some in the list of items"
+        )));
+    }
+    v.entries(ids).await
+}
+
+/// Reads a transcript in a recorded view.
+pub(crate) async fn read(v: &Visit, item: &Item, reason: String) -> Result<Option<Transcript>, Stop> {
     // Each search is a view of its own, so the client draws the keys.
-    let asked = BeginViewRequest { item_id: item.item_id.clone(), reason: v.text("reason"), ..Default::default() };
+    let asked = BeginViewRequest { item_id: item.item_id.clone(), reason, ..Default::default() };
     let begun = Box::pin(v.client.ask(asked)).await?;
     let (session, granted) = (convert::fixed("session_id", &begun.session_id)?, convert::required("item", begun.item)?);
     let read = Box::pin(Source { client: &v.client, session, granted: &granted }.transcript()).await;

@@ -46,6 +46,8 @@ fn a_whole_case_becomes_a_package_that_verifies_and_is_signed_for() {
     let scan = run(&format!("--as archivist form attach production-note REQ-1 {}", scan.display()));
     let scan = scan["item"].as_str().expect("an item");
     ready.click("登记签收").fill(&format!("signer=书记员|scan={scan}")).says("书记员").lacks("尚未签收");
+    run(&format!("--as legal item classify {} trade-secret --basis 配方", items[0]));
+    archivist.get(&zip).says("密级");
     ready.press("已全部下载，从控制台删除", "");
     assert_eq!(archivist.get(&zip).status, 404);
 
@@ -63,13 +65,16 @@ fn whoever_must_approve_sees_what_is_asked_for_while_it_waits_and_the_profile_al
         if form.status == 200 { visitor.submit(&form, "/view/", &[]) } else { form }
     };
     let request = world.cluster.submit(&asked);
-    world.visitor("head").open(&format!("/requests/{request}")).click("查阅 现场.mp4").fill("").says("本次查阅");
+    let head = world.visitor("head");
+    let view = head.open(&format!("/requests/{request}")).click("查阅 现场.mp4").fill("");
+    view.says("本次查阅");
     assert!(world.history(&asked).contains(&"view.begin head".to_owned()));
     assert_ne!(begin("head", &other, &request).status, 200, "only what is asked for");
     assert_ne!(begin("archivist", &asked, &request).status, 200, "only who must approve");
     world.cluster.done(&["--as", "legal", "item", "classify", &other, "trade-secret", "--basis", "配方"]);
     begin("head", &other, &world.cluster.submit(&other)).says("已定密级");
     world.cluster.done(&["--as", "head", "request", "approve", &request]);
+    assert_ne!(head.get(&view.page.path).status, 200, "the view ends with the decision");
     assert_ne!(begin("head", &asked, &request).status, 200, "only while it waits");
     assert_eq!(world.cluster.json(&["--as", "legal", "request", "show", &request])["uses"], 0);
 }
