@@ -1,7 +1,8 @@
 //! The paper of a transcript. It is printed only from a sealed item's very text, so it says what the cluster keeps.
 
 use sha2::{Digest as _, Sha256};
-use strongroom_client::{Client, transcript::Transcript};
+use strongroom_client::Client;
+use strongroom_client::transcript::{BY_PERSON, Transcript};
 use strongroom_i18n::text_file;
 use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_types::{ItemId, Refusal, msg};
@@ -37,11 +38,16 @@ pub(super) async fn of_file(reader: &mut Reader<'_>, about: &About) -> Result<Fa
 
 async fn facts(reader: &mut Reader<'_>, item: Item, transcript: &Transcript) -> Result<Facts, FormError> {
     let original = reader.ask(ShowItemRequest { item_id: item.derived_from_item_id }).await?.item.unwrap_or_default();
+    let made = match item.derivation_tool.as_str() {
+        _ if transcript.is_draft => "机器识别，未经人工核对".to_owned(),
+        BY_PERSON => format!("由 {} 记录或核对", item.sent_by),
+        tool => format!("{tool}（由 {} 导入）", item.sent_by),
+    };
     let values = values! {
         file_name: original.file_name,
         rec_start: time(original.recorded_start_unix_ms),
         sha256: hex::encode(&original.sha256),
-        production_method: if transcript.is_draft { "机器识别，未经人工核对".to_owned() } else { format!("由 {} 记录或核对", item.sent_by) },
+        production_method: made,
     };
     let rows = transcript.lines.iter().map(|line| {
         values! { position: format!("{:.8}\n{:.8}", line.from.to_string(), line.to.to_string()), speaker: line.speaker, details: line.words }

@@ -1,17 +1,19 @@
 //! 文字记录: what is said is written down beside the player, and kept as a derived item.
 
 use maud::html;
-use strongroom_client::{ffmpeg::recogniser, transcript::Transcript};
-use strongroom_proto::catalog::ShowItemRequest;
+use strongroom_client::ffmpeg::{recogniser, viewing::Source};
+use strongroom_client::transcript::{BY_PERSON, Transcript};
+use strongroom_profile::derived::Method;
+use strongroom_proto::catalog::{Item, ShowItemRequest};
 use strongroom_types::Refusal;
 
 use super::{bench, seal, source};
 use crate::form::Field;
 use crate::parts::{self, Tone};
-use crate::reply::{Answer, Page};
-use crate::screens::forms;
+use crate::reply::{Answer, Page, Stop};
+use crate::screens::{forms, player};
 use crate::streaming;
-use crate::viewings::Purpose;
+use crate::viewings::{Purpose, Viewing};
 use crate::visit::Visit;
 
 pub(super) async fn write(v: &Visit) -> Answer {
@@ -19,7 +21,12 @@ pub(super) async fn write(v: &Visit) -> Answer {
     let (source, here) = (source(v, &copy)?, format!("/copying/{}", copy.session));
     let item = v.ask(ShowItemRequest { item_id: source.granted.item_id.clone() }).await?.item.unwrap_or_default();
     let (mut lines, mut is_by_machine) = (v.get("lines").to_owned(), v.has("machine"));
+    let mut drafts = v.items(&item.derived_item_ids).await;
+    drafts.retain(|one| one.derivation_method == Method::Transcript.name() && one.derivation_tool != BY_PERSON);
     let work = async || {
+        if let Some(draft) = drafts.iter().find(|one| hex::encode(&one.item_id) == v.get("load")) {
+            return Ok(Err(Box::pin(load(v, &copy, draft)).await?));
+        }
         let (_turn, folder) = bench(v)?;
         if v.has("recognise") {
             let draft = async { source.fetch(&item, folder.path()).await?.recognise(folder.path()).await };
@@ -43,9 +50,7 @@ pub(super) async fn write(v: &Visit) -> Answer {
             Ok(Ok(answer)) => return answer,
             Ok(Err(draft)) => (lines, is_by_machine) = (draft.to_string(), true),
             // The page comes back with what was typed.
-            Err(crate::reply::Stop::Failed(error)) => {
-                problem = Some(strongroom_client::Failure::from(*error).told(v.lang))
-            }
+            Err(Stop::Failed(error)) => problem = Some(strongroom_client::Failure::from(*error).told(v.lang)),
             Err(shown) => return Err(shown),
         }
     }
@@ -79,8 +84,25 @@ pub(super) async fn write(v: &Visit) -> Answer {
                 @if recogniser().is_some() && lines.is_empty() {
                     button.btn #recognise name="recognise" value="yes" { (v.t("机器识别草稿", "Let the machine draft it")) }
                 }
+                @for draft in drafts.iter().filter(|_| lines.is_empty()) {
+                    button.btn name="load" value=(hex::encode(&draft.item_id)) {
+                        (v.t("核对草稿 ", "Check the draft ")) (parts::typed(&parts::item_name(draft)))
+                    }
+                }
             }
             p #working role="status" hidden { (v.t("正在识别，请不要关闭本页。", "It is listening. Keep this page open.")) " " progress {} }
         }
     } })
+}
+
+/// A kept draft is footage. It is read under this copy if that grants it, and else in a view of its own.
+async fn load(v: &Visit, copy: &Viewing, draft: &Item) -> Result<Transcript, Stop> {
+    let read = match copy.items.iter().find(|granted| granted.item_id == draft.item_id) {
+        Some(granted) => {
+            let source = Source { client: &v.client, session: copy.session, granted };
+            source.transcript().await.map_err(|failure| v.failed(&failure))?
+        }
+        None => player::read_transcript(v, draft, copy.reason.clone()).await?,
+    };
+    read.ok_or_else(|| v.mistake(v.t("草稿不是 WebVTT 格式", "The draft is no WebVTT")))
 }

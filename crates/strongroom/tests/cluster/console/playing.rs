@@ -137,6 +137,7 @@ fn a_draft_stays_marked_until_a_person_confirms_it_and_only_viewers_search_it() 
     let done = derive.arg(&path).arg("--to").arg(&to).env("STRONGROOM_RECOGNISER", &program).output().expect("runs");
     assert!(done.status.success(), "{done:?}");
     archivist.submit(&page, "/transcript/", &[("lines", "没有时间")]).says("无法识别").says("没有时间");
+    assert_eq!(archivist.get(&page.path).text().matches("核对草稿").count(), 1, "only the machine's waits for that");
     let confirmed = [("lines", "1-2 甲：已核对"), ("machine", "yes"), ("heard", "yes"), ("print", "yes")];
     let mut form = page.form("/transcript/");
     form.fields.retain(|(name, _)| name == "_key");

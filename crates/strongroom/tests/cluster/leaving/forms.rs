@@ -115,7 +115,7 @@ fn of_a_copy(office: &Office, [first, second]: &[Item; 2]) {
         "--as 赵敏 derive import {vtt} --from {} --request REQ-1 --method transcript --tool 记事本",
         first.0
     ));
-    office.print(&format!("transcript {}={vtt}", text(&made[0]["item"])), "当事人 货是我放的 00:00:03");
+    office.print(&format!("transcript {}={vtt}", text(&made[0]["item"])), "当事人 货是我放的 00:00:03 记事本");
     office.refused(&format!("transcript {}={vtt}", first.0), "very file");
     office.refused("publish-approval REQ-1", "is not a request for");
     office.refused("transfer-letter REQ-1", "包校验值 digest");
