@@ -101,6 +101,11 @@ pub(super) fn refuse_verdict(decision: &Decision<'_>, by: &PrincipalRow, name: &
     if decision.rules.knows_verdicts() && name.starts_with(VERDICT) && !by.roles.contains(&Role::Legal) {
         return Err(role_refused(by, msg!("to-enter-verdict"), &[Role::Legal], "R-003-5d"));
     }
+    // This label ends the custodian's task to make the disc.
+    let is_disc = name == strongroom_profile::words::DISC;
+    if decision.rules.knows_verdicts() && is_disc && !by.roles.contains(&Role::Custodian) {
+        return Err(role_refused(by, msg!("to-enter-disc"), &[Role::Custodian], "C5"));
+    }
     Ok(())
 }
 
