@@ -15,7 +15,7 @@ RELEASE := $(CARGO_TARGET_DIR)/release
 NEXTEST := STRONGROOM_TRIAL_SPEED=3 cargo nextest run $(ALL)
 
 .DEFAULT_GOAL := help
-.PHONY: help demo dev check test soak only crate console lives flips faults crashes disasters upgrade build deb installed machines station whisper bench \
+.PHONY: help demo dev check test soak only crate console lives flips faults crashes disasters upgrade build deb installed machines station whisper ceph bench \
 	verify lint doc tidy fmt fix bootstrap
 
 help: ## this menu
@@ -45,7 +45,7 @@ soak: ## before a release, and after a change to the data path: release build, p
 	@scripts/bootstrap.sh --soak
 	$(MAKE) --no-print-directory doc
 	$(SHIPPED) LIVES=0..1000 ASKING=0..1000 LOSSES=0..300 FLIPS=1000 MIGRATION_CUTS=100000 STATION_CUTS=all cargo nextest run $(ALL) --release --profile soak
-	$(MAKE) --no-print-directory faults crashes disasters upgrade station whisper
+	$(MAKE) --no-print-directory faults crashes disasters upgrade station whisper ceph
 	cargo deny check
 
 only: ## the tests that a nextest filter names: make only TESTS='test(voters::)'
@@ -104,10 +104,15 @@ whisper: build ## a transcript drafted by the smallest Whisper, from the model h
 	@scripts/bootstrap.sh --soak
 	tests/machines/whisper.sh "$(RELEASE)/strongroom"
 
+ceph: ## the test of an archive in a bucket, against Ceph's gateway in place of MinIO
+	@scripts/bootstrap.sh --soak
+	$(SHIPPED) tests/machines/ceph.sh cargo nextest run $(ALL) --release --profile soak archives::g1_a_bucket
+
 bench: build ## what the path costs, stage by stage and end to end: make bench ARGS=--quick
 	$(SHIPPED) cargo build $(ALL) --release --bin strongroom-benches
 	"$(RELEASE)/strongroom-benches" $(ARGS)
 	$(if $(ARGS),,benches/console.py "$(RELEASE)/strongroom")
+	$(if $(ARGS),,benches/archive.py "$(RELEASE)/strongroom" "$$(scripts/tools.sh minio-server)/bin/minio")
 
 verify: lint doc tidy ## lints, documentation and tidiness; writes nothing to the checkout
 

@@ -66,6 +66,20 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations: {summary: "there is no backup of the last day", what_to_do: "strongroom backup write DIR, and look why it does not run by itself"}
+      - alert: StrongroomArchiveLags
+        expr: min by (archive) (strongroom_archive_lag_seconds) > 3600
+        for: 15m
+        labels: {severity: warning}
+        annotations: {summary: "items have waited an hour for the archive {{ $labels.archive }}", what_to_do: "archive status says why; look at its --rate and at the link"}
+      - alert: StrongroomArchiveMetadataOld
+        expr: min by (archive) (strongroom_archive_metadata_age_seconds) > 6 * 3600
+        labels: {severity: critical}
+        annotations: {summary: "the locks on the keys in the archive {{ $labels.archive }} are running out", what_to_do: "archive status says why; if nothing explains it, replace the credentials"}
+      - alert: StrongroomArchiveConcern
+        expr: min by (archive) (strongroom_archive_concerns) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations: {summary: "the archive {{ $labels.archive }} needs somebody", what_to_do: "archive status names cause and remedy"}
       - alert: StrongroomStationSilent
         expr: max by (station) (strongroom_station_concern{concern="silent"}) == 1
         for: 5m

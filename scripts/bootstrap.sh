@@ -126,6 +126,7 @@ if needs test; then
 fi
 if needs soak; then
     if ! has qemu-system-x86_64; then missing+=(qemu-system-x86); fi
+    if ! has radosgw; then missing+=(ceph-mon ceph-osd ceph-common radosgw); fi
     if ! has espeak-ng; then missing+=(espeak-ng); fi
     if [ ! -x /usr/sbin/debootstrap ]; then missing+=(debootstrap e2fsprogs); fi
 fi
@@ -214,6 +215,10 @@ if needs soak; then cargo_subcommand deny; fi
 if needs test && ! has faketime; then
     say "installing faketime for the test of clocks"
     install faketime || say "could not install faketime; the test of clocks is skipped"
+fi
+
+if needs test && ! scripts/tools.sh minio-server >/dev/null; then
+    say "could not install MinIO, which needs micromamba; the test of an archive in a real bucket is skipped"
 fi
 
 if needs test && [ ! -e "$axe" ]; then

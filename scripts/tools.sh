@@ -5,13 +5,14 @@
 #   scripts/tools.sh typst | cargo-nextest | cargo-deny   conda-forge's build where micromamba exists, else compiled
 #   scripts/tools.sh --no-compile NAME                    the same, but fails where it would have to compile
 #   scripts/tools.sh typst-licences                       the licences of Typst and of what is linked into it
+#   scripts/tools.sh minio-server                         conda-forge's build; fails without micromamba
 #   scripts/tools.sh linters                              shellcheck, and what scripts/lint/ pins from PyPI and npm
 set -euo pipefail
 shopt -s inherit_errexit nullglob
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
 # crates/forms/src/printer.rs names Typst's folder too.
-declare -A versions=([typst]=0.15.1 [cargo-nextest]=0.9.132 [cargo-deny]=0.19.0 [shellcheck]=0.9.0)
+declare -A versions=([typst]=0.15.1 [cargo-nextest]=0.9.132 [cargo-deny]=0.19.0 [shellcheck]=0.9.0 [minio-server]=2025.01.20.14.49.07)
 cache=$HOME/.cache/strongroom
 
 say() { printf '%s\n' "tools: $*" >&2; }
@@ -44,6 +45,14 @@ rust_program() {
         rm -rf "$folder"
         env -u CARGO_TARGET_DIR cargo install --locked --root "$folder" --version "${versions[$1]}" "$2" >&2
     fi
+    echo "$folder"
+}
+
+# crates/strongroom/tests/cluster/archives/place.rs names the folder too.
+minio_server() {
+    local folder=$cache/minio-server-${versions[minio-server]}
+    lock "$folder"
+    runs "$folder/bin/minio" || from_conda "$folder" minio-server
     echo "$folder"
 }
 
@@ -118,9 +127,10 @@ case "${1:-}" in
     typst) rust_program typst typst-cli ;;
     cargo-nextest | cargo-deny) rust_program "$1" "$1" ;;
     typst-licences) typst_licences ;;
+    minio-server) minio_server ;;
     linters) linters ;;
     *)
-        say "usage: scripts/tools.sh [--no-compile] typst | cargo-nextest | cargo-deny | typst-licences | linters"
+        say "usage: scripts/tools.sh [--no-compile] typst | cargo-nextest | cargo-deny | typst-licences | minio-server | linters"
         exit 2
         ;;
 esac

@@ -156,6 +156,39 @@ pub fn table(assumed: &Assumed) -> String {
     text
 }
 
+/// A film's chunks go to this many open volumes at most, and it is lost with any of them.
+const VOLUMES_OF_A_FILM: f64 = 32.0;
+/// The shortest retention, over which the time before an item is archived is spread.
+const KEPT_HOURS: f64 = HOURS_OF_A_YEAR / 2.0;
+
+/// How many films of one are lost in a year, at most. Disks fail under single volumes. Districts take all volumes that are spread
+/// alike, so that part counts once for each way to spread the shards.
+#[must_use]
+pub fn films_lost_in_a_year(data: u32, parity: u32, districts: u32, assumed: &Assumed) -> f64 {
+    let together = lost_in_a_year(data, parity, districts, &Assumed { disks_lost: 0.0, nodes_lost: 0.0, ..*assumed });
+    let ways = (0..(data + parity) % districts).fold(1, |ways, at| ways * (districts - at) / (at + 1));
+    together * f64::from(ways) + (lost_in_a_year(data, parity, districts, assumed) - together) * VOLUMES_OF_A_FILM
+}
+
+/// The share of the cluster's losses that an archive does not make good: it lags, and `fails` so often when it is needed.
+fn unsaved(lag_hours: f64, fails: f64) -> f64 {
+    lag_hours / KEPT_HOURS + fails
+}
+
+/// The table for films, in Markdown.
+#[must_use]
+pub fn film_table(assumed: &Assumed) -> String {
+    let heads = ["scheme", "districts", "no archive", "lag 10 min", "lag 1 day", "lag 10 min, archive fails 1 in 100"];
+    let mut text = format!("| {} |\n|{}\n", heads.join(" | "), "---|".repeat(heads.len()));
+    for (data, parity, districts) in [(4, 2, 3), (4, 2, 4), (6, 3, 3), (8, 4, 4)] {
+        let lost = films_lost_in_a_year(data, parity, districts, assumed);
+        let shares = [1.0, unsaved(1.0 / 6.0, 1e-4), unsaved(24.0, 1e-4), unsaved(1.0 / 6.0, 1e-2)];
+        let nines = shares.map(|share| format!("{:.1}", -(lost * share).log10()));
+        let _ = writeln!(text, "| {data}+{parity} | {districts} | {} |", nines.join(" | "));
+    }
+    text
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -175,6 +208,13 @@ mod tests {
         let lost = lost_in_a_year(1, 1, 2, &ASSUMED);
         let formula = 2.0 * 0.02 * 0.02 * 24.0 / HOURS_OF_A_YEAR;
         assert!((lost / formula - 1.0).abs() < 0.001, "{lost} {formula}");
+    }
+
+    #[test]
+    fn a_film_is_lost_with_any_of_its_volumes_and_districts_take_them_together() {
+        let ratio = |assumed: &Assumed| films_lost_in_a_year(4, 2, 3, assumed) / lost_in_a_year(4, 2, 3, assumed);
+        assert!((ratio(&ASSUMED) - VOLUMES_OF_A_FILM).abs() < 1e-6);
+        assert!((ratio(&Assumed { disks_lost: 0.0, districts_lost: 0.001, ..ASSUMED }) - 1.0).abs() < 1e-6);
     }
 
     #[test]

@@ -24,7 +24,8 @@ fn main() -> Result<ExitCode> {
         }
         ["durability", hours] => {
             let repair_hours = hours.parse()?;
-            print!("{}", durability::table(&durability::Assumed { repair_hours, ..durability::USUAL }));
+            let assumed = durability::Assumed { repair_hours, ..durability::USUAL };
+            print!("{}\n{}", durability::table(&assumed), durability::film_table(&assumed));
             Ok(ExitCode::SUCCESS)
         }
         _ => {

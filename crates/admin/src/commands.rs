@@ -1,5 +1,6 @@
 //! The commands, one file each, and the runtime that each of them gets.
 
+mod archive;
 mod backup;
 mod cluster;
 mod console;
@@ -73,6 +74,9 @@ pub enum Maintenance {
     /// Backups of metadata and ledger
     #[command(subcommand)]
     Backup(backup::Backup),
+    /// Off-site archives 异地归档: a copy of every item and of the metadata, in a bucket or a folder
+    #[command(subcommand)]
+    Archive(archive::Archive),
     /// Runs a witness 见证方 on another agency's machine, which cosigns the ledger as long as it stays append-only
     #[command(subcommand)]
     Witness(witness::Witness),
@@ -88,6 +92,7 @@ impl Maintenance {
         match self {
             Self::Cluster(command) => on_one_thread(command.run(globals)),
             Self::Backup(command) => on_threads(command.run(globals)),
+            Self::Archive(command) => on_threads(command.run(globals)),
             Self::Witness(command) => on_one_thread(command.run(globals)),
             Self::Fsck(command) => command.run(globals),
         }

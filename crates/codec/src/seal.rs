@@ -91,6 +91,14 @@ pub struct SealedChunk {
 }
 
 impl SealedChunk {
+    /// Names bytes that were sealed before. Compare the name with the manifest's.
+    #[must_use]
+    pub fn of(ciphertext: BytesMut, tag: GcmTag) -> Self {
+        let (name, sealed_bytes) = (name_of(&ciphertext, &tag), ciphertext.len());
+        let padded = erasure::pad_in_place(ciphertext);
+        Self { name, tag, bytes: padded.slice(..sealed_bytes), padded }
+    }
+
     /// Cuts the ciphertext into k + m shards, as [`erasure::encode`] does, but without copying any data shard if the
     /// buffer had room for padding (those of the chunker have).
     #[must_use]
@@ -127,9 +135,7 @@ pub fn seal(key: &ItemKey, at: ChunkPosition, mut plain: BytesMut) -> SealedChun
     assert!(plain.len() <= CHUNK_BYTES, "a chunk is at most {CHUNK_BYTES} bytes");
     let sealed_bytes = plain.len();
     let tag = GcmTag(Cipher::new(&key.0).seal(nonce(at), &associated_data(at, sealed_bytes), &mut plain));
-    let name = name_of(&plain, &tag);
-    let padded = erasure::pad_in_place(plain);
-    SealedChunk { name, tag, bytes: padded.slice(..sealed_bytes), padded }
+    SealedChunk::of(plain, tag)
 }
 
 /// Opens the sealed chunk of this position where it stands.

@@ -8,6 +8,7 @@ use strongroom_types::{
 
 use crate::{
     aliases,
+    archive::copies,
     audit::digest,
     base::{context::Context, record::Record, step::Stop},
     command::{Answer, Command},
@@ -46,10 +47,11 @@ pub fn apply(rows: &mut dyn Rows, context: &Context, command: &Command) -> Resul
     let decided = decided.and_then(|answer| place.check(&mut decision, command.act()).map(|()| answer));
     match decided {
         Ok(answer) => {
-            let records = decision.records;
+            let (records, wall) = (decision.records, decision.wall);
             let changes = overlay.into_changes();
             let sum = digest::changed(&*rows, &changes)?;
             let touched = filing::touched(&*rows, &changes)?;
+            let items = copies::touched(&changes);
             for ((table, key), value) in changes {
                 match value {
                     Some(value) => rows.write(table, &key, value),
@@ -57,6 +59,7 @@ pub fn apply(rows: &mut dyn Rows, context: &Context, command: &Command) -> Resul
                 }
             }
             filing::refile(rows, touched)?;
+            copies::follow(rows, &items, (context.next_seq, wall))?;
             if let Some(sum) = sum {
                 digest::write(rows, &sum)?;
             }

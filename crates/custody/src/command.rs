@@ -6,6 +6,7 @@ use strongroom_profile::act::Act;
 use strongroom_types::{CorrectionId, ItemId, RecordSeq, SessionId, ToMessage, UnixMillis, UploadEpoch, limits};
 
 use crate::{
+    archive::{self, ApproveArchive, ProposeArchive, VerifyArchive, WithdrawArchive, notes::NoteArchive},
     base::{
         record::{Fact, Value},
         step::Stop,
@@ -336,6 +337,12 @@ commands! {
     431 ClearDevice(ClearDevice) DeviceClear [items ..BATCH_ITEMS_MAX, Device device], docking::clear => Recorded;
     432 FinishDocking(FinishDocking) DeviceFinishDocking [Device device], docking::finish => Recorded;
     433 ReportStation(Box<ReportStation>) StationReport [Unit unit], station::report => Changed;
+    440 ProposeArchive(Box<ProposeArchive>) ArchivePropose
+        {propose => []; Archive = first(&propose.name, limits::NAME_BYTES_MAX)}, archive::propose => Recorded;
+    441 ApproveArchive(ApproveArchive) ArchiveApprove [Proposal proposal], archive::approve => Recorded;
+    442 WithdrawArchive(WithdrawArchive) ArchiveWithdraw [Proposal proposal], archive::withdraw => Recorded;
+    443 VerifyArchive(VerifyArchive) ArchiveVerify [], archive::verify => Recorded;
+    444 NoteArchive(Box<NoteArchive>) {told => told.note.act()} [], archive::notes::note => Changed;
     410 NoteLoss(NoteLoss) ItemLose [], loss::note => Changed;
     411 RecoverChunks(RecoverChunks) ItemRecover [item], loss::recover => Changed;
     413 WriteOff(WriteOff) LossWriteOff [items ..PAGE_ROWS_MAX], loss::write_off => Recorded;

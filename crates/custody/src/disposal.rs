@@ -507,6 +507,7 @@ pub(crate) fn sign(decision: &mut Decision<'_>, command: &SignDisposal) -> Resul
     facts.insert(Fact::Supervisors, names(&execution.supervisors).into());
     facts.insert(Fact::EraseCount, u64::from(execution.disposed).into());
     facts.insert(Fact::Order, execution.step.seq.0.into());
+    facts.extend(crate::archive::told(&*decision.rows, execution.step.seq)?);
     row.execution = Some(execution);
     write(decision.rows, &row);
     decision.record(Act::DisposalSign, "C4", Vec::new(), facts);

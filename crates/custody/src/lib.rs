@@ -14,6 +14,8 @@ pub mod rulebook;
 
 pub mod item;
 
+pub mod archive;
+
 pub mod keeping;
 
 pub mod field;

@@ -14,6 +14,7 @@ use strongroom_profile::act::Act;
 use strongroom_types::{ChunkIndex, ItemId, Message, Reason, RecordSeq, Refusal, limits, msg};
 
 use crate::{
+    archive::Register,
     base::{
         check::{check_reason, names},
         record::{Fact, Value},
@@ -58,6 +59,9 @@ pub struct RecoverChunks {
     /// Plain bytes in them.
     #[n(3)]
     pub bytes: u64,
+    /// The archive that had the chunks; `upload` then means nothing.
+    #[n(4)]
+    pub archive: Option<RecordSeq>,
 }
 
 /// Signs that lost items will not come back. Legal and the head each sign.
@@ -120,7 +124,13 @@ pub(crate) fn recover(decision: &mut Decision<'_>, command: &RecoverChunks) -> R
     let is_step = (1..=limits::PROGRESS_CHUNKS).contains(&runs.len())
         && chunks.len() == runs.len()
         && Chunks::from_iter(chunks.iter().copied()).bytes(item.original.size_bytes) == command.bytes;
-    let Some(copy) = copy.filter(|_| is_step) else { return Err(not_the_chunks(id).into()) };
+    let source = match (command.archive, &copy) {
+        (Some(archive), _) if is_step => {
+            (Fact::Archive, Register::read(&*decision.rows)?.by_id(archive)?.name.as_str().into())
+        }
+        (None, Some(copy)) if is_step => (Fact::Principal, Value::from(&copy.opened_by)),
+        _ => return Err(not_the_chunks(id).into()),
+    };
     for run in runs {
         let old = upload::run_of(&*decision.rows, id, run.first)?.and_then(|old| old.only(run.first));
         let is_same = old.is_some_and(|old| old.epoch == run.epoch && old.chunks == run.chunks)
@@ -133,13 +143,15 @@ pub(crate) fn recover(decision: &mut Decision<'_>, command: &RecoverChunks) -> R
     manifest::relocate(decision.rows, id, steps, runs);
     if unmark(decision, id, &item, &chunks)? {
         let facts = BTreeMap::from([
-            (Fact::Principal, Value::from(&copy.opened_by)),
+            source,
             (Fact::SizeBytes, item.original.size_bytes.into()),
             (Fact::Blake3, item.original.blake3.as_bytes().as_slice().into()),
             (Fact::Sha256, item.original.sha256.as_bytes().as_slice().into()),
         ]);
         decision.record(Act::ItemRecover, "G1", vec![id], facts);
-        upload::expire_copy(decision, command.upload, &copy)?;
+        if let Some(copy) = copy {
+            upload::expire_copy(decision, command.upload, &copy)?;
+        }
     }
     Ok(u32::try_from(runs.len()).expect("at most a step"))
 }

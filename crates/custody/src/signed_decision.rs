@@ -116,6 +116,12 @@ pub fn asked(rows: &(impl Rows + ?Sized), command: &Command) -> Result<Option<De
         Command::TransferDisk(transfer) => DecisionText::transfer_disk(transfer.disk, transfer.to, &transfer.reason),
         Command::AdoptOrphans(adopt) => DecisionText::adopt_strays(&adopt.slots, &adopt.reason),
         Command::DisposeOrphans(dispose) => DecisionText::dispose_strays(&dispose.items, &dispose.reason),
+        Command::ApproveArchive(approve) => {
+            let Ok(found) = crate::archive::Register::read(rows)?.take_proposal(approve.proposal) else {
+                return Ok(None);
+            };
+            DecisionText::approve_archive(found.seq, &found.said.name, found.said.settings.as_ref())
+        }
         Command::SetWitness(set) => DecisionText::set_witness(&set.key, &set.url, &set.reason),
         Command::SetTimeAuthority(set) => {
             let certificate =

@@ -69,6 +69,7 @@ pub(crate) fn tick(decision: &mut Decision<'_>, command: &Tick) -> Result<UnixMi
     index::catch_up(decision.rows)?;
     filing::catch_up(decision.rows)?;
     file_names(decision.rows)?;
+    crate::archive::copies::catch_up(decision)?;
     Ok(clock::read(decision.rows)?.t)
 }
 

@@ -16,7 +16,8 @@ use strongroom_ledger::{TreeHead, tree};
 use strongroom_package::{
     FactsError, Records,
     certificate::{
-        CertifiedItem, Disposal, DisposalExecution, DisposalFacts, DisposalStep, ErasureStep, Parts, SignedStatement,
+        Archives, CertifiedItem, Disposal, DisposalExecution, DisposalFacts, DisposalStep, ErasureStep, Parts,
+        SignedStatement,
     },
 };
 use strongroom_profile::act::Act;
@@ -179,7 +180,11 @@ pub(crate) fn erasure_step(record: &Record, batch: Option<BatchId>) -> Result<Er
             ErasureStep::KeysGone { node, signed: signed_word(record, batch.unwrap_or_default(), node)? }
         }
         Act::DisposalCloseLost if is_closed()? => ErasureStep::Lost { disk: disk(), replica: node() },
-        Act::DisposalSign => ErasureStep::Signed { closed: is_closed()? },
+        Act::DisposalSign => {
+            let [erased, holding] =
+                [Fact::ArchivesErased, Fact::ArchivesHolding].map(|fact| record.text(fact).map(str::to_owned));
+            ErasureStep::Signed { closed: is_closed()?, archives: Archives { erased, holding } }
+        }
         other => return Err(FactsError(format!("the record is of {}, no step of this", other.name()))),
     })
 }

@@ -4,7 +4,7 @@
 //! bytes that were sealed for this very place open there. If that fails, and for whoever has no key, the chunk's name
 //! decides which shards are right: other combinations are tried and the liar is named. A bad shard is reported and gone around.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, convert::Infallible, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use futures::{StreamExt, stream::FuturesUnordered};
@@ -212,9 +212,18 @@ impl Engine {
         })
     }
 
+    /// A chunk as it is stored, verified by its name. This needs no key.
+    ///
+    /// # Errors
+    /// `SHARDS_MISSING` where too few good shards answer.
+    pub async fn sealed(&self, chunk: &StoredChunk) -> Result<Decoded, Refusal> {
+        let Gathered::Named(decoded) = self.gather(chunk, None, |_| std::future::ready(None::<Infallible>)).await?;
+        Ok(decoded)
+    }
+
     /// Whether enough shards answer that decode to the chunk's name.
     pub(crate) async fn verify(&self, chunk: &StoredChunk) -> bool {
-        self.gather(chunk, None, |_| std::future::ready(None::<()>)).await.is_ok()
+        self.sealed(chunk).await.is_ok()
     }
 
     /// The chunk for a reader who has its key.

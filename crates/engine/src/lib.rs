@@ -19,6 +19,7 @@ pub mod genesis;
 pub mod health;
 pub mod ingest;
 pub mod key_ring;
+pub mod last_source;
 mod late;
 pub mod loss;
 pub mod machine;

@@ -68,6 +68,18 @@ pub(crate) enum Probe {
     Unknown,
 }
 
+/// Where lost chunks come from.
+#[derive(Clone, Copy)]
+pub(crate) enum Source<'a> {
+    /// The upload that repeats the item with its key, its chunks, and the item's key.
+    Upload {
+        copy: (ItemId, &'a ItemKey),
+        chunks: &'a Original,
+        key: &'a ItemKey,
+    },
+    Archive(strongroom_types::RecordSeq, &'a dyn crate::last_source::LastSource),
+}
+
 type Check = watch::Receiver<Option<Result<Stored, Refusal>>>;
 
 /// Checks that run on this node. They outlive the call that began them, because a large item takes longer than a call.
@@ -324,12 +336,21 @@ impl Engine {
     /// # Errors
     /// Where the copy cannot be read, is not the original, or finds no volume.
     pub async fn recover(&self, item: ItemId, key: &ItemKey, copy: (ItemId, &ItemKey)) -> Result<(), Refusal> {
-        let (mut lost, source) = {
+        let chunks = Original::of_upload(&*self.catalog.read().await?, copy.0)?;
+        self.store_again(item, Source::Upload { copy, chunks: &chunks, key }).await
+    }
+
+    pub(crate) async fn store_again(&self, item: ItemId, source: Source<'_>) -> Result<(), Refusal> {
+        let mut lost = {
             let rows = self.catalog.read().await?;
             let marked = marked(&*rows, item).map_err(|error| broken(&error))?;
             let mut chunks = Original::of(&*rows, item)?.chunks()?;
             chunks.retain(|chunk| marked.contains(chunk.index));
-            (chunks, Original::of_upload(&*rows, copy.0)?)
+            chunks
+        };
+        let (upload, archive) = match source {
+            Source::Upload { copy, .. } => (copy.0, None),
+            Source::Archive(archive, _) => (item, Some(archive)),
         };
         // A put does not replace a corrupt shard, so the chunks have to go to another volume.
         let open: BTreeSet<_> = lost.iter().filter(|chunk| chunk.volume.is_open()).map(|it| it.volume.id).collect();
@@ -343,10 +364,15 @@ impl Engine {
             let (mut runs, mut bytes) = (Vec::new(), 0);
             for chunk in lost.drain(..lost.len().min(limits::PROGRESS_CHUNKS)).collect::<Vec<_>>() {
                 let _permit = self.chunk_permit().await;
-                let plain = self.read_chunk(&source, copy.1, chunk.index).await?;
-                let (index, epoch, key) = (chunk.index, chunk.upload_epoch, key.clone());
-                let position = ChunkPosition { item, upload_epoch: epoch, index };
-                let sealed = off_the_runtime(plain.len(), move || seal::seal(&key, position, plain.into())).await;
+                let (index, epoch) = (chunk.index, chunk.upload_epoch);
+                let sealed = match source {
+                    Source::Upload { copy, chunks, key } => {
+                        let (plain, key) = (self.read_chunk(chunks, copy.1, index).await?, key.clone());
+                        let position = ChunkPosition { item, upload_epoch: epoch, index };
+                        off_the_runtime(plain.len(), move || seal::seal(&key, position, plain.into())).await
+                    }
+                    Source::Archive(_, archive) => archive.chunk(&chunk).await?,
+                };
                 if sealed.name != chunk.entry.name {
                     let message = msg!("recovered-chunks-differ", item);
                     return Err(Refusal::new(Reason::Corrupt, "G1", message, msg!("hint-operator-must-investigate")));
@@ -355,7 +381,7 @@ impl Engine {
                 runs.push(run_of(epoch, index, chunk.entry, &placed));
                 bytes += chunk.plain_bytes as u64;
             }
-            let step = RecoverChunks { item, upload: copy.0, step: ManifestStep { runs }, bytes };
+            let step = RecoverChunks { item, upload, step: ManifestStep { runs }, bytes, archive };
             self.catalog.submit(Actor::Node(self.node), Command::from(step).into(), None).await?;
         }
         info!(item_id = %item, "a lost item is recovered from a copy");

@@ -130,6 +130,14 @@ impl Command {
         use strongroom_custody::Command as Of;
         match self {
             Self::Custody(Of::NumberDevice(_) | Of::ClearDevice(_) | Of::FinishDocking(_) | Of::ReportStation(_)) => 4,
+            Self::Custody(
+                Of::ProposeArchive(_)
+                | Of::ApproveArchive(_)
+                | Of::WithdrawArchive(_)
+                | Of::VerifyArchive(_)
+                | Of::NoteArchive(_),
+            ) => 4,
+            Self::Custody(Of::RecoverChunks(recover)) if recover.archive.is_some() => 4,
             Self::Custody(Of::OpenUpload(open) | Of::SealOriginal(SealOriginal { open, .. }))
                 if open.description.findings().any(|finding| finding.is_of_station()) =>
             {

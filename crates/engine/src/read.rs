@@ -301,12 +301,13 @@ impl Engine {
     ) -> Result<Bytes, Refusal> {
         let (mut chunk, opening) = original.chunk(key, index)?;
         self.follow_moves(&mut chunk)?;
-        let decoded = match self.gather_open(&chunk, &opening).await? {
-            Gathered::Ready(plain) => return Ok(plain),
-            Gathered::Named(decoded) => decoded,
+        let (sealed, tag) = match self.gather_open(&chunk, &opening).await {
+            Ok(Gathered::Ready(plain)) => return Ok(plain),
+            Ok(Gathered::Named(decoded)) => (decoded.sealed, decoded.tag),
+            Err(refusal) => self.last_copy(&chunk).await.map(|copy| (copy.bytes.into(), copy.tag)).ok_or(refusal)?,
         };
         let plain_bytes = chunk.plain_bytes;
-        let plain = off_the_runtime(plain_bytes, move || opening.open(decoded.sealed, &decoded.tag)).await;
+        let plain = off_the_runtime(plain_bytes, move || opening.open(sealed, &tag)).await;
         plain.map_err(|why| {
             Refusal::new(Reason::Corrupt, "G1", Message::prose(why), msg!("hint-operator-investigate-failed-read"))
         })

@@ -4,17 +4,19 @@
 //!  rows of the newest replica ─▶ plan, and proofs of who may sign it ─▶ two signatures ─▶ command: the new group's first
 //! ```
 
+use minicbor::bytes::ByteVec;
 use sha2::{Digest, Sha256};
 use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::{
     Actor, Fact, Record,
+    base::cluster::CLUSTER,
     organisation::restore::{RestoreCluster, RestoreNow, RestoreOrder, RestorePlan, ShownRecord},
     registers::{access::PRINCIPALS, signature::SIGNED_DECISIONS},
 };
 use strongroom_ledger::{KeyName, LogKey, OutsideRule, Policy, VerifierKey, tree};
 use strongroom_profile::act::Act;
 use strongroom_shardstore::restore::check_order;
-use strongroom_topology as topology;
+use strongroom_topology::{self as topology, NodeState, Part, Reachability, ReachabilityNote, Registration};
 use strongroom_types::{
     Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnixMillis, limits, msg,
     rows::{Overlay, RowError, Rows, encode},
@@ -22,8 +24,9 @@ use strongroom_types::{
 use zeroize::Zeroizing;
 
 use crate::{
+    NodeRequest,
     catalog::broken,
-    machine::{CHECKPOINT, Envelope},
+    machine::{CHECKPOINT, Envelope, machine_time},
     policies,
     receipt::evidence_under,
 };
@@ -177,11 +180,52 @@ fn impossible(rows: &dyn Rows, order: &RestoreOrder) -> Result<Option<Refusal>, 
         Ok(next) => next,
         Err(error) => return wrong(msg!("policy-invalid", error)),
     };
-    if next.origin() != before.origin() || next.outside() != before.outside() || !is_of(rows, &next, plan)? {
+    let mut after = Overlay::new(rows);
+    let changed = change_nodes(&mut after, plan)?;
+    if next.origin() != before.origin() || next.outside() != before.outside() || !is_of(&after, &next, plan)? {
         return wrong(msg!("restore-policy-voters-mismatch"));
     }
-    let voters = topology::Command::SetVoters { voters: plan.voters.clone() };
-    Ok(topology::apply(&mut Overlay::new(rows), &voters)?.err())
+    if !plan.machines.is_empty() && plan.key != RestorePlan::key_of(&plan.machines, &plan.root) {
+        return wrong(msg!("restore-machines-not-signed"));
+    }
+    Ok(changed.err())
+}
+
+/// What the new machines of a plan are registered as.
+///
+/// # Errors
+/// `INVALID_ARGUMENT` where a request does not read.
+pub fn registrations_of(origin: &str, machines: &[(NodeId, ByteVec)]) -> Result<Vec<Registration>, Refusal> {
+    let unnamed = |error: strongroom_ledger::key::KeyError| Refusal::invalid(msg!("node-keys-unnamed", error));
+    let origin: KeyName = origin.parse().map_err(unnamed)?;
+    let registration = |(node, request): &(NodeId, ByteVec)| {
+        NodeRequest::from_bytes(request).map_err(Refusal::invalid)?.registration(*node, &origin).map_err(unnamed)
+    };
+    machines.iter().map(registration).collect()
+}
+
+/// Registers the new machines of a plan, gives the votes, and calls the machines before them lost.
+pub(crate) fn change_nodes(rows: &mut dyn Rows, plan: &RestorePlan) -> Result<Result<(), Refusal>, RowError> {
+    let origin = CLUSTER.read(rows, &())?.map(|cluster| cluster.origin).unwrap_or_default();
+    let (mut commands, mut lost) = (Vec::new(), Vec::new());
+    if !plan.machines.is_empty() {
+        match registrations_of(&origin, &plan.machines) {
+            Ok(new) => commands.extend(new.into_iter().map(topology::Command::RegisterNode)),
+            Err(refusal) => return Ok(Err(refusal)),
+        }
+        let (says, at) = (Reachability::LostIn(0), machine_time(rows)?);
+        for old in topology::read::nodes(rows)?.into_iter().filter(|old| old.state != NodeState::Removed) {
+            let part = Part { node: old.id, disk: None };
+            lost.push(topology::Command::NoteReachability(ReachabilityNote { part, says, at }));
+        }
+    }
+    commands.push(topology::Command::SetVoters { voters: plan.voters.clone() });
+    for command in commands.iter().chain(&lost) {
+        if let Err(refusal) = topology::apply(rows, command)? {
+            return Ok(Err(refusal));
+        }
+    }
+    Ok(Ok(()))
 }
 
 fn is_of(rows: &dyn Rows, policy: &Policy, plan: &RestorePlan) -> Result<bool, RowError> {

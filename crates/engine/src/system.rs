@@ -57,6 +57,7 @@ pub struct Engine {
     pub(crate) turns: Arc<Turns>,
     pub(crate) checks: Arc<crate::loss::Checks>,
     pub(crate) first_streams: Arc<FirstStreams>,
+    pub(crate) last_source: Arc<std::sync::OnceLock<Arc<dyn crate::last_source::LastSource>>>,
     /// One permit for each chunk that this node holds in memory, whatever for.
     pub(crate) chunks: Arc<Semaphore>,
     /// One permit for each chunk that counts and is held for shards that come late.
@@ -84,6 +85,7 @@ impl Engine {
             turns: Arc::default(),
             checks: Arc::default(),
             first_streams: Arc::default(),
+            last_source: Arc::default(),
             chunks: Arc::new(Semaphore::new(limits::GATEWAY_CHUNKS_IN_FLIGHT)),
             late_chunks: Arc::new(Semaphore::new(limits::GATEWAY_LATE_CHUNKS)),
         }

@@ -213,6 +213,13 @@ impl Renderer<'_> {
                 let texts: Vec<_> = values.iter().map(|value| self.text(name, value)).collect();
                 texts.join(if texts.iter().any(|text| text.contains(' ')) { "; " } else { self.between(name) })
             }
+            Value::Object(copy) if name == "archives" => {
+                let archive = copy["archive"].as_str().unwrap_or_default();
+                self.lang.say(&match copy["locked_until"].as_str() {
+                    Some(time) => msg!("archive-has-item", archive, time),
+                    None => msg!("archive-lacks-item", archive),
+                })
+            }
             Value::Object(offer) if name == "offer" => {
                 let part = |name: &str| Self { lang: Lang::En, ..self }.text(name, &offer[name]);
                 let to = Some(part("to")).filter(|to| !to.is_empty());

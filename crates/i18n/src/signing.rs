@@ -191,6 +191,13 @@ pub fn told(text: &str) -> Vec<Message> {
             });
             reason(&mut tell);
         }
+        "archive.approve" => tell(match one("address") {
+            "" => msg!("sign-archive-remove", archive = one("archive")),
+            address => {
+                let lock = crate::units::length_text(one("key-lock-ms").parse().unwrap_or_default());
+                msg!("sign-archive-add", archive = one("archive"), address, lock)
+            }
+        }),
         "stamp.authority" => {
             tell(match one("address") {
                 "" => msg!("sign-timestamps-stop"),

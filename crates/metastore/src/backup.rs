@@ -12,7 +12,7 @@ use std::{
 };
 
 use strongroom_codec::backup::{BackupKey, OVERHEAD_BYTES, PIECE_BYTES, sealed_bytes};
-use strongroom_types::{Message, ToMessage, msg, rows::MemoryRows};
+use strongroom_types::{Message, Reason, Refusal, ToMessage, msg, rows::MemoryRows};
 
 use crate::{
     Applier, ForgetError, Metastore, MetastoreConfig, OpenError, StateSigners, StoreError,
@@ -76,6 +76,12 @@ impl Metastore {
 }
 
 impl Backup {
+    /// What it is encrypted with.
+    #[must_use]
+    pub const fn key(&self) -> &BackupKey {
+        &self.key
+    }
+
     /// The list of files and the voters' signatures, encrypted.
     #[must_use]
     pub fn contents(&self) -> Vec<u8> {
@@ -155,6 +161,12 @@ pub fn load<R: Read>(
     state.snapshots().adopt(&reception.read()?, None)?;
     state.catch_up_with_snapshot(None)?;
     Ok(log.begin_after(last)?)
+}
+
+/// Says that this node gives no backup now.
+#[must_use]
+pub fn not_given(error: Message) -> Refusal {
+    Refusal::new(Reason::NoLeader, "", msg!("node-backup-unavailable", error), msg!("hint-retry-or-another-node"))
 }
 
 fn read_piece(from: &mut impl Read, length: u64, piece: &mut Vec<u8>) -> io::Result<()> {

@@ -50,10 +50,17 @@ use tokio::{sync::watch, time::Instant};
 use tonic::Request;
 use tracing::{debug, warn};
 
-use crate::{Applier, EntryPosition, Metastore, PeerChannels, ProposeError, RaftRole, ReadRows, StateView, network};
+use crate::{
+    Applier, EntryPosition, Metastore, PeerChannels, ProposeError, RaftRole, ReadRows, StateView,
+    backup::{self, Backup},
+    network,
+};
 
 /// A command whose fate stays unknown is proposed again for this long.
 const SUBMIT_DEADLINE: Duration = Duration::from_secs(30);
+/// A snapshot is written and signed within this.
+const BACKUP_TIMEOUT: Duration = Duration::from_secs(60);
+const BACKUP_CHECKPOINT_TIMEOUT_MS: u64 = 20_000;
 /// One call to another node.
 const CALL_DEADLINE: Duration = Duration::from_secs(3);
 /// The leader looks this often for records without a checkpoint, besides being told.
@@ -205,6 +212,29 @@ impl RaftCatalog {
     /// `NO_LEADER` where this node is no voter.
     pub fn backup_key(&self) -> Result<BackupKey, Refusal> {
         Ok(BackupKey::of(&self.keys()?.ring.in_force(&*self.metastore.view().rows())?))
+    }
+
+    /// A backup of at least so many records, which a cluster can be restored from.
+    ///
+    /// # Errors
+    /// `NO_LEADER` where this node is no voter, or the voters or keys are changing.
+    pub async fn backup(&self, records: u64) -> Result<Backup, Refusal> {
+        let key = self.backup_key()?;
+        let kek = key.kek();
+        // A restore proves who may sign it by a checkpoint of the present voters, which has to be in the backup.
+        self.checkpoint_covers(records, BACKUP_CHECKPOINT_TIMEOUT_MS).await;
+        let count = |rows: &dyn Rows| policies::count(rows).map_err(|error| broken(&error));
+        let changes = {
+            let rows = self.read().await?;
+            strongroom_engine::restore::people(&*rows).map_err(|refusal| backup::not_given(refusal.message))?;
+            count(&*rows)?
+        };
+        let taken =
+            self.metastore.backup(key, BACKUP_TIMEOUT).await.map_err(|error| backup::not_given(argument!(error)))?;
+        if count(&*self.read().await?)? != changes || self.backup_key()?.kek() != kek {
+            return Err(backup::not_given(msg!("current-voters-without-checkpoint")));
+        }
+        Ok(taken)
     }
 
     /// Signs a statement of this node with its cosigner key; none without one. Its first bytes must be a domain of its own.

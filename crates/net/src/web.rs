@@ -17,7 +17,7 @@ use tokio::{
     time::timeout,
 };
 
-pub use client::{WebError, post};
+pub use client::{WebError, client_for, post};
 
 /// The content type of text.
 pub const TEXT: &str = "text/plain; charset=utf-8";

@@ -31,9 +31,10 @@ pub(crate) struct Directory {
 }
 
 impl Directory {
-    pub(crate) fn new(genesis: &Genesis) -> Self {
-        let genesis: Vec<_> =
-            genesis.nodes.iter().map(|node| row_of(node, genesis.voters.contains(&node.id))).collect();
+    /// `later` are the new machines of a restore, which have to find each other before any rows name them.
+    pub(crate) fn new(genesis: &Genesis, later: Vec<NodeRow>) -> Self {
+        let first = genesis.nodes.iter().map(|node| row_of(node, genesis.voters.contains(&node.id)));
+        let genesis: Vec<_> = first.chain(later).collect();
         Self {
             known: RwLock::new(Arc::new(genesis.clone())),
             introduced: Mutex::default(),
@@ -147,7 +148,7 @@ mod tests {
 
     #[test]
     fn the_voters_are_those_of_the_genesis_after_each_of_its_commands() {
-        let directory = Directory::new(&genesis(3));
+        let directory = Directory::new(&genesis(3), Vec::new());
         let mut rows = MemoryRows::default();
         for (command, _) in genesis(3).commands() {
             if let strongroom_engine::Command::Topology(command) = command {
@@ -163,7 +164,7 @@ mod tests {
 
     #[test]
     fn a_peer_is_known_by_its_key_until_it_is_removed() {
-        let directory = Directory::new(&genesis(3));
+        let directory = Directory::new(&genesis(3), Vec::new());
         let key = registration(2).peer_key;
         assert_eq!(directory.by_key(&key), Some(NodeId(2)));
         let name = peer_name(NodeId(2));

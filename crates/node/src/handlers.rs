@@ -4,6 +4,7 @@
 mod access;
 mod activity;
 mod admin;
+pub(crate) mod archive;
 mod backup;
 mod case;
 mod catalog;
@@ -39,6 +40,7 @@ mod witnesses;
 use std::sync::Arc;
 
 use axum::{Router, http::HeaderValue, middleware, response::Response};
+use strongroom_proto::archive::archive_service_server::ArchiveServiceServer;
 use strongroom_proto::identity::identity_service_server::IdentityServiceServer;
 use strongroom_proto::package::package_service_server::PackageServiceServer;
 use strongroom_proto::{
@@ -98,6 +100,7 @@ pub(crate) fn routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::
         .add_service(ActivityServiceServer::new(edge.clone()))
         .add_service(ProfileServiceServer::new(edge.clone()))
         .add_service(OrganisationServiceServer::new(edge.clone()))
+        .add_service(ArchiveServiceServer::new(edge.clone()))
         .add_service(BackupServiceServer::new(edge.clone()))
         .add_service(LedgerServiceServer::new(edge.clone()))
         .add_service(ClusterServiceServer::new(edge.clone()))

@@ -1,6 +1,7 @@
 //! Background work. Every job has an owner that notices its end: one that panics, or ends although it should not, is
 //! a mistake of ours, and the process aborts rather than go on without it.
 
+mod archives;
 mod bootstrap;
 mod certificates;
 mod compliance;
@@ -39,6 +40,7 @@ use tokio::sync::watch;
 use tonic_health::server::HealthReporter;
 use tracing::Instrument;
 
+pub(crate) use archives::members as archive_members;
 pub(crate) use each_disk::ProofTurns;
 pub(crate) use incoming_moves::IncomingMoves;
 pub(crate) use pings::unanswered;
@@ -116,6 +118,7 @@ pub(crate) fn start(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: Heal
     jobs.spawn("repair", repair::run(Arc::clone(node)));
     jobs.spawn("scrub", scrub::run(Arc::clone(node)));
     jobs.spawn("losses", losses::run(Arc::clone(node)));
+    jobs.spawn("archives", archives::run(Arc::clone(node)));
     jobs.spawn("orphans", orphans::run(Arc::clone(node)));
     jobs.spawn("erasure", erasure::run(Arc::clone(node)));
     jobs.spawn("incoming moves", incoming_moves::run(Arc::clone(node)));

@@ -154,6 +154,14 @@ pub(crate) fn certificate_end(certificate: &'static str, not_after: UnixMillis) 
 }
 
 /// When the newest complete backup began; 1970 where there is none.
+pub(crate) fn archive(name: &str, [waiting, lag_seconds, metadata_age_seconds, concerns]: [u64; 4]) {
+    let archive = [("archive", name.to_owned())];
+    gauge!("strongroom_archive_waiting_items", &archive).set(waiting as f64);
+    gauge!("strongroom_archive_lag_seconds", &archive).set(lag_seconds as f64);
+    gauge!("strongroom_archive_metadata_age_seconds", &archive).set(metadata_age_seconds as f64);
+    gauge!("strongroom_archive_concerns", &archive).set(concerns as f64);
+}
+
 pub(crate) fn newest_backup(at: UnixMillis) {
     gauge!("strongroom_backup_timestamp_seconds").set(at.0 as f64 / 1000.0);
 }

@@ -5,6 +5,7 @@
 //! ```
 //! Nothing here changes what a node holds but [`begin`], and that in one write.
 
+pub mod archive;
 pub mod backup;
 pub mod fsck;
 pub mod migration;
@@ -271,6 +272,7 @@ fn planned(
         policy: policy.to_string(),
         reason: wanted.reason,
         next_term: latest.saturating_add(rules::TERMS_LEFT_OUT),
+        machines: Vec::new(),
     };
     let people = restore::people(rows).map_err(refused)?;
     let sealing = |voter: &NodeId| surveys.iter().find(|survey| survey.node == *voter).map(|survey| survey.sealing_key);
@@ -393,8 +395,8 @@ pub fn begin(config: &Config, order: &RestoreOrder) -> anyhow::Result<()> {
     }
     let command = restore::command(order);
     let (tried, address) = replica.at_end(|rows| {
-        let address = read::node(&*rows, config.node).map(|row| row.map(|row| row.peer_address));
-        (Machine.apply(rows, &command), address)
+        let tried = Machine.apply(rows, &command);
+        (tried, read::node(&*rows, config.node).map(|row| row.map(|row| row.peer_address)))
     })?;
     if let Outcome::Refused(refusal) = tried? {
         return Err(refused(refusal));

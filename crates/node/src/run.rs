@@ -293,7 +293,7 @@ async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
     let disks = open_disks(config, &genesis, &own).await?;
     pin_voters(&disks, &genesis)?;
     let local = Arc::new(MeasuredShards::new(Arc::clone(&disks)));
-    let directory = Arc::new(Directory::new(&genesis));
+    let directory = Arc::new(Directory::new(&genesis, new_machines(config, &genesis)?));
     let known = Arc::clone(&directory);
     let registered: RegisteredKeys = Arc::new(move |name, key| known.is_key_of(name, key));
     let tls = tls::peer_client(Arc::clone(&peer_files), &peer_ca, time, registered)?;
@@ -464,6 +464,13 @@ pub(crate) fn check_log_key(
         config.node
     );
     Ok(())
+}
+
+/// The machines that the cluster was restored onto, where this is one of them.
+fn new_machines(config: &Config, genesis: &Genesis) -> anyhow::Result<Vec<NodeRow>> {
+    let Some(RestoreOrder { plan, .. }) = read_restore_order(config)? else { return Ok(Vec::new()) };
+    let new = strongroom_engine::restore::registrations_of(&genesis.create.cluster.origin, &plan.machines)?;
+    Ok(new.iter().map(|node| row_of(node, plan.voters.contains(&node.id))).collect())
 }
 
 /// The order by which the cluster began anew, where that was said on this machine.

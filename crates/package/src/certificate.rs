@@ -101,7 +101,16 @@ pub enum ErasureStep {
     Signed {
         /// Whether this closed the batch.
         closed: bool,
+        archives: Archives,
     },
+}
+
+/// What the off-site archives had done about the keys when a supervisor signed. Names are joined by `; `.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Archives {
+    pub erased: Option<String>,
+    /// Each with the time until which the keys are locked at least.
+    pub holding: Option<String>,
 }
 
 /// What a node signed.
@@ -137,6 +146,7 @@ pub struct CertificateVerdict {
     pub lost: usize,
     /// As [`DisposalExecution::backups`].
     pub backups: Option<String>,
+    pub archives: Archives,
     pub steps: Vec<Step>,
     /// The newest checkpoint of its proofs.
     pub checkpoint: VerifiedCheckpoint,
@@ -189,6 +199,7 @@ impl Provable for Disposal {
             replicas_clean: story.replicas.len(),
             lost: story.lost(),
             backups,
+            archives: story.archives,
             steps: story.steps,
             checkpoint,
         })
@@ -209,6 +220,7 @@ pub(crate) struct Story {
     lost_replicas: BTreeSet<NodeId>,
     supervisors: BTreeSet<PrincipalId>,
     closed: bool,
+    pub(crate) archives: Archives,
     pub(crate) steps: Vec<Step>,
 }
 
@@ -265,10 +277,10 @@ impl Story {
                 self.lost_disks.extend(disk);
                 self.lost_replicas.extend(replica);
             }
-            ErasureStep::Signed { closed } => {
+            ErasureStep::Signed { closed, archives } => {
                 let by = self.step(msg!("label-step-supervisor-signed"), taken)?;
                 self.supervisors.insert(by);
-                self.closed = closed;
+                (self.closed, self.archives) = (closed, archives);
             }
         }
         Ok(())

@@ -110,6 +110,7 @@ pub struct RemovalVerdict {
     pub items: Vec<RemovedItem>,
     pub disks_erased: usize,
     pub replicas_clean: usize,
+    pub archives: crate::certificate::Archives,
     /// Number of disks and replicas that were closed as lost.
     pub lost: usize,
     pub steps: Vec<Step>,
@@ -174,6 +175,7 @@ impl Provable for Removal {
             disks_erased: story.disks.len(),
             replicas_clean: story.replicas.len(),
             lost: story.lost(),
+            archives: story.archives,
             steps: story.steps,
             checkpoint,
         })

@@ -466,6 +466,20 @@ acts! {
     434 StationReport "station.report" [Station];
     /// Lists stations, and cameras that were not docked.
     435 StationList "station.list" [Custodian UnitHead Head Inspector Ops Auditor];
+    /// Proposes an off-site archive, other settings for it, or its removal.
+    440 ArchivePropose "archive.propose" [Ops];
+    /// Approves that.
+    441 ArchiveApprove "archive.approve" [Security];
+    /// Withdraws such a proposal.
+    442 ArchiveWithdraw "archive.withdraw" [Ops Security];
+    /// Has an archive read back.
+    443 ArchiveVerify "archive.verify" [Ops Auditor];
+    /// A node says what it did for an archive. Only the end of a read-back is recorded.
+    444 ArchiveNote "archive.note" [];
+    /// An archive no longer holds the keys of disposed or removed items.
+    445 ArchiveErase "archive.erase" [];
+    /// Something in an archive is missing or changed.
+    446 ArchiveDamage "archive.damage" [];
     /// An original got its SM3 digest.
     404 ItemSm3 "item.sm3" [];
     /// A node says what a disk holds that restored metadata does not know.

@@ -2,7 +2,8 @@
 
 use bytes::Bytes;
 use strongroom_types::{
-    Joint, Message, NodeId, OrphanSlot, PlacementEpoch, Refusal, ShardIndex, ToMessage, UnixMillis, VolumeId, msg,
+    ArchiveSettings, Joint, Message, NodeId, OrphanSlot, PlacementEpoch, Refusal, ShardIndex, ToMessage, UnixMillis,
+    VolumeId, msg,
 };
 
 use crate::backup;
@@ -120,6 +121,47 @@ pub fn stray_slots(slots: &[backup::StraySlot]) -> Result<Vec<OrphanSlot>, Refus
 impl From<OrphanSlot> for backup::StraySlot {
     fn from(OrphanSlot { volume, slot, epoch, node, disk }: OrphanSlot) -> Self {
         Self { volume: volume.0, slot: slot.0.into(), node_id: node.0, disk_id: disk.into(), placement_epoch: epoch.0 }
+    }
+}
+
+impl From<crate::archive::ArchiveSettings> for ArchiveSettings {
+    fn from(sent: crate::archive::ArchiveSettings) -> Self {
+        let crate::archive::ArchiveSettings {
+            place,
+            region,
+            credentials_file,
+            node_ids,
+            key_lock_ms,
+            every_ms,
+            rate_bytes,
+        } = sent;
+        let nodes = node_ids.into_iter().map(strongroom_types::NodeId).collect();
+        Self {
+            place,
+            region,
+            credentials: credentials_file,
+            nodes,
+            key_lock_ms,
+            every_ms,
+            bytes_per_second: rate_bytes,
+        }
+    }
+}
+
+impl From<ArchiveSettings> for crate::archive::ArchiveSettings {
+    fn from(
+        ArchiveSettings { place, region, credentials, nodes, key_lock_ms, every_ms, bytes_per_second }: ArchiveSettings,
+    ) -> Self {
+        let node_ids = nodes.iter().map(|node| node.0).collect();
+        Self {
+            place,
+            region,
+            credentials_file: credentials,
+            node_ids,
+            key_lock_ms,
+            every_ms,
+            rate_bytes: bytes_per_second,
+        }
     }
 }
 

@@ -22,6 +22,8 @@ pub use strongroom::access::v1 as access;
 pub use strongroom::activity::v1 as activity;
 /// Principals, units, devices, profiles.
 pub use strongroom::admin::v1 as admin;
+/// Off-site archives.
+pub use strongroom::archive::v1 as archive;
 /// Backups and strays.
 pub use strongroom::backup::v1 as backup;
 pub use strongroom::case::v1 as case;

@@ -127,6 +127,7 @@ pub fn item(globals: &Globals, item: &Item) -> Result<(), Failure> {
         "kept until=retention.kept_until",
         "profile=retention.profile",
         "holds",
+        "off-site copies=archives",
         "restriction",
         "class",
         "quarantined",

@@ -7,6 +7,7 @@
 // The derived code names this crate.
 extern crate self as strongroom_types;
 
+mod archive;
 pub mod buffer;
 pub mod clock;
 pub mod cpu;
@@ -34,6 +35,7 @@ mod timing;
 
 mod cbor;
 
+pub use archive::ArchiveSettings;
 pub use clock::Clock;
 pub use digest::{
     ChunkDigest, CommandDigest, DrawCommitment, DrawDigest, DrawSeed, DrawShare, ItemDigest, KeyHash, NameDigest,

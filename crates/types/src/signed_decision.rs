@@ -319,6 +319,20 @@ impl DecisionText {
         Self::of("witness.set").about("witness", key).about("address", address).about("reason", reason)
     }
 
+    /// Approves a proposed archive, or without settings its removal.
+    #[must_use]
+    pub fn approve_archive(proposal: RecordSeq, name: &str, settings: Option<&crate::ArchiveSettings>) -> Self {
+        let text = Self::of("archive.approve").about("proposal", proposal.0).about("archive", name);
+        let Some(settings) = settings else { return text };
+        text.about("address", &settings.place)
+            .about("region", &settings.region)
+            .about("credentials", &settings.credentials)
+            .about_all("node", &settings.nodes)
+            .about("key-lock-ms", settings.key_lock_ms)
+            .about("every-ms", settings.every_ms)
+            .about("bytes-per-second", settings.bytes_per_second)
+    }
+
     /// Names the time-stamp authority, by its address and the digest of its certificate; none where the address is empty.
     #[must_use]
     pub fn set_time_authority(address: &str, certificate: &Sha256Digest, reason: &str) -> Self {

@@ -17,7 +17,7 @@ use crate::SourceFile;
 const LIST: &str = "docs/deletes.txt";
 
 /// Calls that can make something disappear, as they stand in the code.
-const CALLS: [&str; 28] = [
+const CALLS: [&str; 29] = [
     "remove_file(",
     "remove_dir(",
     "remove_dir_all(",
@@ -42,6 +42,7 @@ const CALLS: [&str; 28] = [
     "drop_cf(",
     "DB::destroy(",
     ".erase(",
+    "Method::Delete",
     "ITEMS.remove(",
     "ITEM_KEYS.remove(",
     "remove(MANIFEST",

@@ -34,6 +34,7 @@ const LAYERS: &[(&str, Layer)] = &[
     ("strongroom-net", Layer::At(5)),
     ("strongroom-metastore", Layer::At(6)),
     ("strongroom-client", Layer::At(6)),
+    ("strongroom-archive", Layer::At(7)),
     ("strongroom-forms", Layer::At(7)),
     ("strongroom-import", Layer::At(7)),
     ("strongroom-station", Layer::At(7)),

@@ -159,7 +159,9 @@ async fn check(globals: &Globals, path: &Path, keys: Option<(PathBuf, PathBuf)>)
 }
 
 /// The catalogue lies there unencrypted. The folder is deleted also when this is dropped while `work` still runs.
-async fn in_private_folder(work: impl FnOnce(&Path) -> Result<u64, Failure> + Send + 'static) -> Result<u64, Failure> {
+pub(super) async fn in_private_folder<T: Send + 'static>(
+    work: impl FnOnce(&Path) -> Result<T, Failure> + Send + 'static,
+) -> Result<T, Failure> {
     let private = std::os::unix::fs::PermissionsExt::from_mode(0o700);
     let folder = tempfile::Builder::new().permissions(private).tempdir();
     let folder = Private(folder.map_err(Failure::file("write", &std::env::temp_dir()))?);

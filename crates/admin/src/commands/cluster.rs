@@ -1,7 +1,7 @@
 //! `strongroom cluster`: the machines, for operators. Never footage.
 
 mod admission;
-mod create;
+pub(super) mod create;
 mod keys;
 mod machines;
 mod orphans;

@@ -66,7 +66,7 @@ pub(crate) enum Node {
         /// This machine's admission file
         admission: PathBuf,
         /// Folder that `strongroom node init` wrote to
-        #[arg(long, value_name = "DIR", default_value = HOME)]
+        #[arg(long, value_name = "DIR", env = "STRONGROOM_HOME", default_value = HOME)]
         to: PathBuf,
         /// Install the files, but do not start the node
         #[arg(long)]
@@ -230,7 +230,7 @@ pub(crate) struct Init {
     #[arg(long, value_name = "IP")]
     listen: Option<IpAddr>,
     /// Folder for the node's keys, configuration and metadata
-    #[arg(long, value_name = "DIR", default_value = HOME)]
+    #[arg(long, value_name = "DIR", env = "STRONGROOM_HOME", default_value = HOME)]
     to: PathBuf,
 }
 
@@ -416,6 +416,13 @@ fn restore(globals: &Globals, path: &Path, home: &Home, set_aside: bool) -> Resu
     file.signers().map_err(|missing| {
         Failure::failed(msg!("restore-order-not-effective", missing)).hint(msg!("hint-two-people-sign-restore"))
     })?;
+    if let Some(keys) = config.keys.voter.as_ref().filter(|_| plan.machines.iter().any(|(new, _)| *new == node))
+        && offline::standing(&config, plan).map_err(of_node)? == Standing::Empty
+    {
+        let kek = strongroom_node::key_files::in_force(&config, &keys.kek).map_err(of_node)?;
+        let metadata = path.with_file_name(super::archive::restore::METADATA);
+        offline::archive::source(&metadata, &kek).and_then(|source| source.load(&config)).map_err(of_node)?;
+    }
     let standing = match offline::standing(&config, plan) {
         // What does not open is put away by somebody who says so.
         Err(_) if set_aside => Standing::Ahead,

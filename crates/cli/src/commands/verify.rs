@@ -139,7 +139,9 @@ fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
             page.line("");
         }
         Ok(Found::Certificate(certified)) => {
-            let is_whole = certified.verdict.lost == 0 && certified.verdict.backups.is_none();
+            let is_whole = certified.verdict.lost == 0
+                && certified.verdict.backups.is_none()
+                && certified.verdict.archives.holding.is_none();
             let told =
                 output.say(&if is_whole { msg!("verify-disposal-complete") } else { msg!("verify-disposal-partial") });
             page.line(lang.pair(format!("✓ {path}"), told));
@@ -149,7 +151,7 @@ fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
         }
         Ok(Found::Removal(certified)) => {
             let verdict = &certified.verdict;
-            let told = output.say(&if verdict.lost == 0 {
+            let told = output.say(&if verdict.lost == 0 && verdict.archives.holding.is_none() {
                 msg!("verify-removal-complete")
             } else {
                 msg!("verify-removal-partial")
@@ -215,6 +217,8 @@ fn certificate_facts(page: &mut Page, verdict: &CertificateVerdict) {
         ("disks erased", verdict.disks_erased.to_string()),
         ("replicas without keys", verdict.replicas_clean.to_string()),
         ("closed as lost", verdict.lost.to_string()),
+        ("archives without keys", verdict.archives.erased.clone().unwrap_or_default()),
+        ("archives with keys (at least until)", verdict.archives.holding.clone().unwrap_or_default()),
         ("backups with keys (at least until)", verdict.backups.clone().unwrap_or_default()),
         ("checkpoint", verdict.checkpoint.head().size.to_string()),
         ("cluster", verdict.cluster.to_string()),
@@ -235,6 +239,8 @@ fn removal_facts(page: &mut Page, output: strongroom_terminal::output::Output, v
         ("disks erased", verdict.disks_erased.to_string()),
         ("replicas without keys", verdict.replicas_clean.to_string()),
         ("closed as lost", verdict.lost.to_string()),
+        ("archives without keys", verdict.archives.erased.clone().unwrap_or_default()),
+        ("archives with keys (at least until)", verdict.archives.holding.clone().unwrap_or_default()),
         ("copies", execution.copies.to_string()),
         ("checkpoint", verdict.checkpoint.head().size.to_string()),
         ("cluster", execution.parts.cluster.to_string()),
@@ -283,6 +289,8 @@ fn removal_json(path: &str, certified: &Certified<RemovalVerdict>) -> Value {
         "copies": execution.copies,
         "disks_erased": verdict.disks_erased,
         "replicas_clean": verdict.replicas_clean,
+        "archives_erased": verdict.archives.erased,
+        "archives_holding": verdict.archives.holding,
         "lost": verdict.lost,
         "steps": verdict.steps.iter().map(step).collect::<Vec<_>>(),
         "checkpoint_size": verdict.checkpoint.head().size,
@@ -327,22 +335,24 @@ fn json(checked: &Checked) -> Value {
                 })
                 .collect();
             json!({
-                "path": path,
-                "verified": true,
-                "kind": "certificate",
-                "trust": receipts::trust_name(certified.trust),
-                "policy": verdict.checkpoint.policy().to_string(),
-                "batch": verdict.batch.to_string(),
-                "cluster": verdict.cluster.to_string(),
-                "disposed": verdict.disposed,
-                "dropped": verdict.dropped,
-                "disks_erased": verdict.disks_erased,
-                "replicas_clean": verdict.replicas_clean,
-                "lost": verdict.lost,
-                "backups": verdict.backups,
-                "steps": steps,
-                "checkpoint_size": verdict.checkpoint.head().size,
-            })
+                    "path": path,
+                    "verified": true,
+                    "kind": "certificate",
+                    "trust": receipts::trust_name(certified.trust),
+                    "policy": verdict.checkpoint.policy().to_string(),
+                    "batch": verdict.batch.to_string(),
+                    "cluster": verdict.cluster.to_string(),
+                    "disposed": verdict.disposed,
+                    "dropped": verdict.dropped,
+                    "disks_erased": verdict.disks_erased,
+                    "replicas_clean": verdict.replicas_clean,
+            "archives_erased": verdict.archives.erased,
+            "archives_holding": verdict.archives.holding,
+                    "lost": verdict.lost,
+                    "backups": verdict.backups,
+                    "steps": steps,
+                    "checkpoint_size": verdict.checkpoint.head().size,
+                })
         }
         Ok(Found::Removal(certified)) => removal_json(&path, certified),
         Ok(Found::Package(report)) => package::json(&path, report),

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use futures::future::try_join_all;
 use maud::{Markup, html};
+use strongroom_proto::archive::{Archive, ListArchivesRequest};
 use strongroom_proto::cluster::{
     ListSamplesRequest, NodeStatus, PlanStopRequest, Sample, ShowRepairRequest, ShowRepairResponse, ShowStatusRequest,
     ShowStatusResponse,
@@ -32,6 +33,7 @@ async fn health(v: &Visit) -> Answer {
     let repair = v.ask(ShowRepairRequest {}).await?;
     let day = v.ask(ListSamplesRequest { span_ms: DAY_MS }).await?.samples;
     let year = v.ask(ListSamplesRequest { span_ms: 365 * DAY_MS }).await?.samples;
+    let archives = v.ask(ListArchivesRequest::default()).await?.archives;
     let verdict = verdict(v, &status).await?;
     let now = day.last().copied().unwrap_or_default();
     let age = html! { span.small.dim {
@@ -53,7 +55,7 @@ async fn health(v: &Visit) -> Answer {
             (trends::checkpoint(v, &day, status.ledger_size.saturating_sub(status.checkpoint_size)))
         }
         .split {
-            .stack { .box { (nodes(v, &status, &repair)) } (moves(v, &repair)) }
+            .stack { .box { (nodes(v, &status, &repair)) } (moves(v, &repair)) (off_site(v, &archives)) }
             (capacity(v, &status, &now))
         }
     })
@@ -139,6 +141,40 @@ fn moves(v: &Visit, repair: &ShowRepairResponse) -> Markup {
     });
     let table = Table::new(&[v.t("卷", "Volume"), v.t("节点", "Nodes"), v.t("原因", "Cause"), v.t("进度", "Progress")]);
     html! { @if !repair.moves.is_empty() { (parts::section(v.t("正在迁移", "On their way"), table.numbers(&[3]).rows(rows).show(""))) } }
+}
+
+fn off_site(v: &Visit, archives: &[Archive]) -> Markup {
+    let rows = archives.iter().map(|one| {
+        let read_back = match one.verification {
+            None => html! { (v.t("从未", "never")) },
+            Some(running) if running.finished_at_unix_ms == 0 => {
+                html! { (parts::size(running.verified_bytes)) " / " (parts::size(one.copied_bytes)) }
+            }
+            Some(done) => time::at(v, done.finished_at_unix_ms),
+        };
+        let lag = t!(v, "{} 分钟", "{} min", one.lag_ms.unsigned_abs().div_ceil(60_000));
+        cells![
+            one.name,
+            parts::count(one.archived),
+            parts::count(one.waiting),
+            lag,
+            time::at(v, one.metadata_at_unix_ms),
+            read_back
+        ]
+    });
+    let table = Table::new(&[
+        v.t("名称", "Name"),
+        v.t("已归档", "Archived"),
+        v.t("尚未归档", "Not yet"),
+        v.t("滞后", "Lag"),
+        v.t("元数据时间", "Metadata of"),
+        v.t("回读", "Read back"),
+    ]);
+    let none = v.t(
+        "没有异地归档：所有机房同时损毁时，资料无法找回。",
+        "There is none: if all districts are destroyed, the footage is gone.",
+    );
+    parts::section(v.t("异地归档", "Off-site archives"), table.numbers(&[1, 2, 3]).rows(rows).show(none))
 }
 
 fn capacity(v: &Visit, status: &ShowStatusResponse, now: &Sample) -> Markup {

@@ -259,6 +259,10 @@ fn facts(v: &Visit, item: &Item) -> Facts {
             html! { (time::at(v, item.sealed_at_unix_ms)) " " (parts::record(v, item.record_seq)) },
         )
         .fact(v.t("上传者", "Sent by"), &item.sent_by)
+        .fact(v.t("异地副本", "Off-site copies"), html! { @for copy in &item.archives { div { (copy.archive) " · "
+            @if copy.state == "archived" { (v.t("已归档，锁定至 ", "archived, locked until ")) (time::at(v, copy.locked_until_unix_ms)) }
+            @else { (v.t("尚未归档", "not archived yet")) }
+        } } })
         .fact(v.t("资料编号", "Id"), html! { span.mono { (hex::encode(&item.item_id)) } })
         .fact("SHA-256", html! { span.mono { (hex::encode(&item.sha256)) } })
         .fact("SM3", html! { @if !item.sm3.is_empty() { span.mono { (hex::encode(&item.sm3)) } } })

@@ -351,6 +351,12 @@ named! {
         401 WitnessKey = "witness_key",
         /// Where a witness or a time-stamp authority is asked.
         402 Address = "address",
+        /// The name of an off-site archive.
+        440 Archive = "archive",
+        /// Archives that no longer hold the keys of a disposal or removal.
+        441 ArchivesErased = "archives_erased",
+        /// Those that do, each with the time until which the keys are locked at least.
+        442 ArchivesHolding = "archives_holding",
         /// Records that are known to have been, and that a cluster which began anew does not have.
         260 RecordsMissing = "records_missing",
         /// The order by which a cluster began anew, as people signed it.

@@ -675,6 +675,7 @@ fn close(decision: &mut Decision<'_>, row: &mut RemovalRow, by: &PrincipalRow) -
     facts.insert(Fact::Supervisors, names(&execution.supervisors).into());
     facts.insert(Fact::EraseCount, u64::from(execution.disposed).into());
     facts.insert(Fact::Order, execution.step.seq.0.into());
+    facts.extend(crate::archive::told(&*decision.rows, execution.step.seq)?);
     row.execution = Some(execution);
     write(decision.rows, row);
     decision.record(Act::DisposalSign, "B10", Vec::new(), facts);

@@ -39,7 +39,7 @@ const FIRST_STEPS: [Act; 7] = [
 ];
 
 /// Acts that change the machines, or erase without a disposal.
-const BY_CERTIFICATE: [Act; 9] = [
+const BY_CERTIFICATE: [Act; 10] = [
     Act::DiskTransfer,
     Act::ConsoleSet,
     Act::VoterApprove,
@@ -48,6 +48,7 @@ const BY_CERTIFICATE: [Act; 9] = [
     Act::OrphanAdopt,
     Act::OrphanDispose,
     Act::WitnessSet,
+    Act::ArchiveApprove,
     Act::StampAuthority,
 ];
 

@@ -87,9 +87,20 @@ pub struct RestorePlan {
     /// Later than every term that the nodes know.
     #[n(11)]
     pub next_term: u64,
+    /// New machines that take the place of all others, each with its request. [`Self::key_of`] them is the plan's key.
+    #[n(12)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub machines: Vec<(NodeId, ByteVec)>,
 }
 
 impl RestorePlan {
+    /// The key of a plan with new machines. Every signature names the key, and so covers them.
+    #[must_use]
+    pub fn key_of(machines: &[(NodeId, ByteVec)], root: &TreeHash) -> IdempotencyKey {
+        let digest = strongroom_types::Sha256Digest::new(sha256(&encode(&(machines, root))));
+        digest.to_string()[..40].parse().expect("hex digits are a key")
+    }
+
     /// What people sign.
     #[must_use]
     pub fn assent(&self) -> DecisionText {
@@ -320,6 +331,9 @@ pub(crate) fn restore(decision: &mut Decision<'_>, command: &RestoreCluster) -> 
     let uploads = upload::keep_open(decision.rows, seq, plan.lost_histories())?;
     rotation::end_waiting(decision.rows)?;
     lapsed::end_logins(decision.rows)?;
+    if !plan.machines.is_empty() {
+        crate::archive::forget_nodes(decision.rows)?;
+    }
     for voter in &now.voters {
         if !plan.voters.contains(voter) {
             SET_ASIDE.write(decision.rows, voter, &seq);

@@ -488,6 +488,8 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
         (Command::CommitProgress(_), _) => 0,
         // A report is no act, and comes every five minutes.
         (Command::ReportStation(_), _) => 0,
+        // Most of what nodes do for an archive is housekeeping.
+        (Command::NoteArchive(_), _) => records.len().min(1),
         (Command::Tick(_), _) => records.len(),
         (Command::ExpireUploads(_), Answer::Expired(count)) => usize::try_from(*count).expect("few"),
         // Besides the disposal, one refusal of each item that dropped out.
@@ -635,10 +637,16 @@ fn act_of(command: &Command) -> Act {
         Command::FinishBackup(_) => Act::BackupFinish,
         Command::ForgetFolder(_) => Act::BackupForget,
         Command::SetWitness(_) => Act::WitnessSet,
+        Command::ProposeArchive(_) => Act::ArchivePropose,
+        Command::ApproveArchive(_) => Act::ArchiveApprove,
+        Command::WithdrawArchive(_) => Act::ArchiveWithdraw,
+        Command::VerifyArchive(_) => Act::ArchiveVerify,
+        Command::NoteArchive(_) => command.act(),
         Command::NoteWitness(_) => Act::WitnessNote,
         Command::SetTimeAuthority(_) => Act::StampAuthority,
         Command::StampCheckpoint(_) => Act::StampCheckpoint,
         Command::NoteSm3(_) => Act::ItemSm3,
+        Command::NoteLoss(note) if note.lost.is_empty() => Act::ItemRecover,
         Command::NoteLoss(_) => Act::ItemLose,
         Command::RecoverChunks(_) => Act::ItemRecover,
         Command::WriteOff(_) => Act::LossWriteOff,
@@ -814,6 +822,11 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         | Command::FinishBackup(_)
         | Command::ForgetFolder(_)
         | Command::SetWitness(_)
+        | Command::ProposeArchive(_)
+        | Command::ApproveArchive(_)
+        | Command::WithdrawArchive(_)
+        | Command::VerifyArchive(_)
+        | Command::NoteArchive(_)
         | Command::NoteWitness(_)
         | Command::SetTimeAuthority(_)
         | Command::StampCheckpoint(_)

@@ -40,6 +40,7 @@ mod stations;
 mod uploads;
 
 mod approvals;
+mod archives;
 mod articles;
 mod asking;
 mod mandates;

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use strongroom_custody::{
-    Command,
+    Command, archive,
     base::clock::Reading,
     disposal::erasure::NoteErasedAgain,
     disposal::{
@@ -262,6 +262,10 @@ pub(crate) fn of_clients() -> Vec<Command> {
         Command::BeginBackup(BeginBackup { folder: id("f1"), place: "desk:/srv/backup".to_owned(), keep_ms: 1000 }),
         Command::FinishBackup(FinishBackup { holds_older: false, folder: id("f1"), begun: RecordSeq(3) }),
         Command::ForgetFolder(ForgetFolder { folder: id("f1"), reason: "shredded".to_owned() }),
+        crate::archives::proposal("offsite", "/mnt/nas"),
+        Command::ApproveArchive(archive::ApproveArchive { proposal: RecordSeq(3) }),
+        Command::WithdrawArchive(archive::WithdrawArchive { proposal: RecordSeq(3) }),
+        Command::VerifyArchive(archive::VerifyArchive { name: "offsite".to_owned() }),
         Command::SetWitness(Box::new(SetWitness {
             key: "w1+key".to_owned(),
             url: "http://w1".to_owned(),
@@ -614,6 +618,7 @@ fn of_requests() -> Vec<Command> {
 pub(crate) fn restore_order() -> RestoreOrder {
     RestoreOrder {
         plan: RestorePlan {
+            machines: Vec::new(),
             key: id("plan-1"),
             node: NodeId(1),
             term: 4,
@@ -775,7 +780,9 @@ pub(crate) fn of_nodes() -> Vec<Command> {
             lost: vec![(item(1), [0, 2].map(ChunkIndex).into_iter().collect())],
             readable: vec![],
         }),
+        crate::archives::note(RecordSeq(3), crate::archives::packed(1, &[(1, 0, 1)])),
         Command::RecoverChunks(RecoverChunks {
+            archive: None,
             item: item(1),
             upload: item(2),
             step: ManifestStep { runs: vec![] },
@@ -931,6 +938,11 @@ pub(crate) const fn number(command: &Command) -> u16 {
         Command::FinishBackup(_) => 241,
         Command::ForgetFolder(_) => 242,
         Command::SetWitness(_) => 400,
+        Command::ProposeArchive(_) => 440,
+        Command::ApproveArchive(_) => 441,
+        Command::WithdrawArchive(_) => 442,
+        Command::VerifyArchive(_) => 443,
+        Command::NoteArchive(_) => 444,
         Command::NoteWitness(_) => 401,
         Command::SetTimeAuthority(_) => 402,
         Command::StampCheckpoint(_) => 403,
@@ -1007,6 +1019,7 @@ fn there_is_a_sample_of_every_command() {
             .chain(400..=404)
             .chain([410, 411, 413, 415, 416, 417, 420])
             .chain(430..=433)
+            .chain(440..=444)
             .collect::<Vec<_>>()
     );
 }

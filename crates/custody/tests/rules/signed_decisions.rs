@@ -59,6 +59,7 @@ fn what_is_signed_is_what_ends_retention_opens_footage_or_says_who_may() {
         Act::OrphanAdopt,
         Act::OrphanDispose,
         Act::WitnessSet,
+        Act::ArchiveApprove,
         Act::StampAuthority,
         Act::ConsoleSet,
         Act::LoginOpen,
@@ -78,6 +79,7 @@ fn what_is_signed_is_what_ends_retention_opens_footage_or_says_who_may() {
         Act::VoterApprove,
         Act::KeysApprove,
         Act::NodeApprove,
+        Act::ArchiveApprove,
         Act::SecretApprove,
         Act::SecretExecute,
     ]

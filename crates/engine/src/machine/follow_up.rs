@@ -267,7 +267,7 @@ fn begin_anew(rows: &mut dyn Rows, seq: RecordSeq, plan: &RestorePlan) -> Result
     let before = policies::current(rows)?.ok_or_else(|| corrupt(Refusal::not_found(Message::term("cluster"))))?;
     let row = PolicyChangeRow { seq, before, after: plan.policy.clone(), settled: None, restored: Some(true) };
     POLICY_CHANGES.write(rows, &seq, &row);
-    topology::apply(rows, &topology::Command::SetVoters { voters: plan.voters.clone() })?.map_err(corrupt)?;
+    crate::restore::change_nodes(rows, plan)?.map_err(corrupt)?;
     for _ in 0..plan.lost_histories() {
         topology::apply(rows, &topology::Command::RestoreCluster)?.map_err(corrupt)?;
     }

@@ -157,7 +157,7 @@ async fn g1_a_lost_item_is_not_called_stored_and_comes_back_from_a_copy() {
     for (run, what) in [(run(upload).only(ChunkIndex(1)), "another name"), (run(item).only(ChunkIndex(0)), "not lost")]
     {
         let step = ManifestStep { runs: run.into_iter().collect() };
-        let forged = Custody::from(RecoverChunks { item, upload, step, bytes: CHUNK_BYTES as u64 });
+        let forged = Custody::from(RecoverChunks { item, upload, step, archive: None, bytes: CHUNK_BYTES as u64 });
         let refused = cluster.submit(Actor::Node(NodeId(1)), forged).await.expect_err(what);
         assert_eq!(refused.reason, Reason::OriginalImmutable, "{what}");
     }

@@ -33,6 +33,7 @@ fn plan(cluster: &Cluster) -> RestoreOrder {
     let policy = restore::policy_of(rows, log.verifier().clone(), &[LEFT]).expect("a policy");
     let TreeHead { size, root } = cluster.head();
     let plan = RestorePlan {
+        machines: Vec::new(),
         key: id("plan-1"),
         node: LEFT,
         term: 4,

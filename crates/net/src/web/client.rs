@@ -4,7 +4,7 @@
 use std::{env, net::IpAddr, sync::Arc};
 
 use http::{StatusCode, header};
-use reqwest::{Client, Url, redirect};
+use reqwest::{Client, ClientBuilder, Url, redirect};
 use rustls::{ClientConfig, RootCertStore};
 use strongroom_i18n::text_file;
 use strongroom_types::{Message, ToMessage};
@@ -51,18 +51,7 @@ pub async fn post(url: &str, content_type: &str, body: Vec<u8>) -> Result<Reply,
 
 /// The answer, and where it redirects to.
 async fn exchange(url: &Url, content_type: &str, body: Vec<u8>) -> Result<(Reply, Option<Url>), AnyError> {
-    let host = url.host_str().unwrap_or_default();
-    let mut roots = RootCertStore::empty();
-    if url.scheme() == "https" {
-        roots.add_parsable_certificates(
-            tokio::task::spawn_blocking(rustls_native_certs::load_native_certs).await?.certs,
-        );
-    }
-    let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::aws_lc_rs::default_provider()));
-    let tls = tls.with_safe_default_protocol_versions()?.with_root_certificates(roots).with_no_client_auth();
-    let client = Client::builder().use_preconfigured_tls(tls).redirect(redirect::Policy::none()).timeout(TIMEOUT);
-    let is_here = host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
-    let client = if is_here { client.no_proxy() } else { client }.build()?;
+    let (host, client) = (url.host_str().unwrap_or_default(), client_for(url).await?.timeout(TIMEOUT).build()?);
     let mut request = client.post(url.clone()).header(header::CONTENT_TYPE, content_type).body(body);
     if let Some(path) = env::var_os("STRONGROOM_NETRC") {
         let logins = text_file::read(path).map_err(|error| format!("STRONGROOM_NETRC: {error}"))?;
@@ -75,6 +64,25 @@ async fn exchange(url: &Url, content_type: &str, body: Vec<u8>) -> Result<(Reply
     let next = text(header::LOCATION).filter(|_| head.status.is_redirection()).map(|to| url.join(to)).transpose()?;
     let content_type = text(header::CONTENT_TYPE).unwrap_or_default().to_owned();
     Ok((Reply { status: head.status.as_u16(), content_type, body: whole(body).await? }, next))
+}
+
+/// A client for this address that follows no redirect.
+///
+/// # Errors
+/// Where TLS cannot be set up.
+pub async fn client_for(url: &Url) -> Result<ClientBuilder, AnyError> {
+    let host = url.host_str().unwrap_or_default();
+    let mut roots = RootCertStore::empty();
+    if url.scheme() == "https" {
+        roots.add_parsable_certificates(
+            tokio::task::spawn_blocking(rustls_native_certs::load_native_certs).await?.certs,
+        );
+    }
+    let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::aws_lc_rs::default_provider()));
+    let tls = tls.with_safe_default_protocol_versions()?.with_root_certificates(roots).with_no_client_auth();
+    let client = Client::builder().use_preconfigured_tls(tls).redirect(redirect::Policy::none());
+    let is_here = host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback());
+    Ok(if is_here { client.no_proxy() } else { client })
 }
 
 /// Name and password behind `machine HOST login NAME password SECRET`.

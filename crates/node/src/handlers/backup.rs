@@ -10,7 +10,8 @@ use strongroom_custody::{
     organisation::orphans::{self, AdoptOrphans, DisposeOrphans},
     registers::backups::{self, BACKUP_FOLDERS, BeginBackup, FinishBackup, FolderRow, ForgetFolder},
 };
-use strongroom_engine::{Catalog, policies, restore};
+use strongroom_engine::{Catalog, policies};
+use strongroom_metastore::backup::not_given;
 use strongroom_profile::act::Act;
 use strongroom_proto::{
     backup::{
@@ -21,9 +22,7 @@ use strongroom_proto::{
     convert,
 };
 use strongroom_topology::{NodeState, read};
-use strongroom_types::{
-    DiskId, IdempotencyKey, Message, Reason, RecordSeq, Refusal, argument, limits, msg, rows::RowError,
-};
+use strongroom_types::{DiskId, IdempotencyKey, Message, RecordSeq, argument, limits, msg, rows::RowError};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Request, Response, Status};
@@ -35,9 +34,6 @@ use crate::{
     streams::{Answers, until_stalled},
 };
 
-/// A snapshot is written and signed within this.
-const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(60);
-const CHECKPOINT_TIMEOUT_MS: u64 = 20_000;
 /// Pieces that are encrypted and not yet sent.
 const PIECES_AHEAD: usize = 2;
 /// A weekly backup is never older.
@@ -82,29 +78,19 @@ async fn take(caller: Caller, asked: TakeBackupRequest) -> Result<Answers<TakeBa
     let node = Arc::clone(&caller.edge.node);
     caller.look(Act::BackupBegin, (), |_, ()| Ok(())).await?;
     let folder: IdempotencyKey = convert::parsed("folder_id", &asked.folder_id)?;
-    let (key, slot) = (node.catalog.backup_key()?, caller.edge.streams.reads.take(caller.key)?);
-    let kek = key.kek();
+    // A node without the key is refused before the record.
+    let (_, slot) = (node.catalog.backup_key()?, caller.edge.streams.reads.take(caller.key)?);
     // Without an idempotency key: a repeated call takes another copy, and so is another record.
     let begin = BeginBackup { folder: folder.clone(), place: asked.place, keep_ms: asked.keep_ms };
     node.catalog.submit(caller.actor(), Command::from(begin).into(), None).await?;
     let begun = BACKUP_FOLDERS.read(&*caller.rows().await?, &folder)?.ok_or_else(|| unexpected(&folder))?.begun;
-    // A restore proves who may sign it by a checkpoint of the present voters, which has to be in the backup.
-    node.catalog.checkpoint_covers(begun.seq.0 + 1, CHECKPOINT_TIMEOUT_MS).await;
-    let changes = {
-        let rows = caller.rows().await?;
-        restore::people(&*rows).map_err(|refusal| not_given(refusal.message))?;
-        policies::count(&*rows)?
-    };
-    let backup = node.metastore.backup(key, SNAPSHOT_TIMEOUT).await.map_err(|error| not_given(argument!(error)))?;
-    if policies::count(&*caller.rows().await?)? != changes || node.catalog.backup_key()?.kek() != kek {
-        return Err(not_given(msg!("current-voters-without-checkpoint")).into());
-    }
+    let backup = node.catalog.backup(begun.seq.0 + 1).await?;
     let parts = backup.parts().map(|(name, size_bytes)| BackupPart { name: name.to_vec().into(), size_bytes });
     let head = BackupHead {
         cluster_id: node.genesis.create.cluster.cluster.into(),
         record_seq: begun.seq.0,
         taken_at_unix_ms: begun.at.0,
-        key_id: Bytes::copy_from_slice(kek.as_bytes()),
+        key_id: Bytes::copy_from_slice(backup.key().kek().as_bytes()),
         contents: backup.contents().into(),
         parts: parts.collect(),
         endpoint: String::new(),
@@ -123,10 +109,6 @@ async fn take(caller: Caller, asked: TakeBackupRequest) -> Result<Answers<TakeBa
     });
     let first = stream::iter([Ok(TakeBackupResponse { head: Some(head), data: Bytes::new() })]);
     Ok(Box::pin(until_stalled(first.chain(ReceiverStream::new(queue)), Duration::from_millis(limits::READ_STALL_MS))))
-}
-
-fn not_given(error: Message) -> Refusal {
-    Refusal::new(Reason::NoLeader, "", msg!("node-backup-unavailable", error), msg!("hint-retry-or-another-node"))
 }
 
 fn folder(row: FolderRow) -> BackupFolder {

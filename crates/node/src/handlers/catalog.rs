@@ -147,6 +147,7 @@ fn show(look: &ReadContext<'_>, id: ItemId) -> Result<ShowItemResponse, Stop> {
             let ingest_due_unix_ms = alone.as_ref().and_then(|alone| alone.ingest_due).map(|due| due.0);
             let ingest = text(alone.map(|alone| alone.ingest.name()));
             Item {
+                archives: super::archive::copies(look.rows, id)?,
                 derived_item_ids,
                 ingest_due_unix_ms,
                 ingest,
@@ -409,6 +410,7 @@ pub(super) fn item_message(
     let current =
         |(name, values): (&String, &Vec<LabelValue>)| values.last().map(|label| (name.clone(), label.value.clone()));
     Ok(Item {
+        archives: Vec::new(),
         item_id: id.into(),
         loss: super::loss::of_item(look.rows, id, row)?,
         recovered_record_seq: strongroom_custody::item::loss::RECOVERED.read(look.rows, &id)?.map_or(0, |seq| seq.0),

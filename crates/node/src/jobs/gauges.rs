@@ -3,6 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use strongroom_custody::{
+    archive::Register,
     base::{check::every, clock, step::Stop},
     field::station,
     registers::equipment::DEVICES,
@@ -18,6 +19,7 @@ use crate::{metrics, node::Node};
 const INTERVAL: Duration = Duration::from_secs(2);
 
 pub(super) async fn run(node: Arc<Node>) {
+    let mut named = Vec::new();
     for round in 0_u64.. {
         metrics::raft(node.id, &node.metastore.metrics());
         node.local.stat().iter().filter(|stat| !node.is_removed(stat.disk)).for_each(metrics::disk);
@@ -32,7 +34,10 @@ pub(super) async fn run(node: Arc<Node>) {
         scrub_ages(&node);
         newest_backup(&node);
         // Counting cameras reads the whole register of devices.
-        if let Err(error) = stations(&node).and_then(|()| if round % 30 == 0 { cameras(&node) } else { Ok(()) }) {
+        if let Err(error) = archives(&node, &mut named)
+            .and_then(|()| stations(&node))
+            .and_then(|()| if round % 30 == 0 { cameras(&node) } else { Ok(()) })
+        {
             tracing::error!(?error, "rows could not be read");
         }
         metrics::upkeep();
@@ -80,6 +85,26 @@ fn cameras(node: &Node) -> Result<(), Stop> {
         }
     }
     metrics::undocked_cameras(count);
+    Ok(())
+}
+
+/// `named` are the archives that have gauges. Those of a removed one go to 0, so that it raises no alert.
+fn archives(node: &Node, named: &mut Vec<String>) -> Result<(), Stop> {
+    let view = node.metastore.view();
+    let rows = view.rows();
+    let (register, now) = (Register::read(&*rows)?, clock::read(&*rows)?.bounded_wall(node.system.clock.wall()));
+    for gone in named.iter().filter(|name| register.archives.iter().all(|row| row.name != **name)) {
+        metrics::archive(gone, [0; 4]);
+    }
+    for row in &register.archives {
+        let age_ms = now.since_ms(row.head.map_or(row.waiting_since, |head| head.at)).max(0);
+        let [lag, age] = [row.lag_ms(now), age_ms].map(|ms| ms.unsigned_abs() / 1000);
+        metrics::archive(
+            &row.name,
+            [row.waiting(), lag, age, crate::handlers::archive::concerns_of(node, row, now).len() as u64],
+        );
+    }
+    *named = register.archives.into_iter().map(|row| row.name).collect();
     Ok(())
 }
 

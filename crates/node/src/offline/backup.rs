@@ -120,7 +120,7 @@ pub(super) fn settings(config: &Config) -> MetastoreConfig {
     settings_in(&config.meta_dir.with_file_name(LOADED), config.node)
 }
 
-fn settings_in(folder: &Path, node: NodeId) -> MetastoreConfig {
+pub(super) fn settings_in(folder: &Path, node: NodeId) -> MetastoreConfig {
     MetastoreConfig::new(folder, node, folder.join("guard-when-loaded.cbor"))
 }
 

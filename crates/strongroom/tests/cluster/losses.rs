@@ -16,14 +16,14 @@ mod disasters;
 mod rounds;
 
 /// An original that the cluster has acknowledged.
-struct Film {
-    item: String,
-    file: PathBuf,
-    content: Vec<u8>,
+pub(crate) struct Film {
+    pub(crate) item: String,
+    pub(crate) file: PathBuf,
+    pub(crate) content: Vec<u8>,
 }
 
 impl Film {
-    fn ingest(cluster: &Cluster, name: &str, size: usize) -> Self {
+    pub(crate) fn ingest(cluster: &Cluster, name: &str, size: usize) -> Self {
         // A new cluster takes the newest rules at a tick of its clock, some seconds after its start.
         wait_for("rules that know losses", || cluster.status()["rules_version"].as_u64() >= Some(3));
         let content = bytes(size, name.bytes().map(u64::from).sum());
@@ -32,7 +32,7 @@ impl Film {
     }
 
     /// Whether three people can copy it out. What comes out is the original.
-    fn is_readable(&self, cluster: &Cluster) -> bool {
+    pub(crate) fn is_readable(&self, cluster: &Cluster) -> bool {
         let request = cluster.submit(&self.item);
         cluster.done(&["--as", "approver", "request", "approve", &request]);
         let to = tempfile::tempdir().expect("a folder");
@@ -46,7 +46,7 @@ impl Film {
     }
 }
 
-fn text(path: &Path) -> String {
+pub(crate) fn text(path: &Path) -> String {
     path.display().to_string()
 }
 
@@ -55,23 +55,23 @@ fn system(words: &[&str]) {
 }
 
 /// The items of `loss list`, sorted.
-fn listed(cluster: &Cluster, filter: &[&str]) -> Vec<String> {
+pub(crate) fn listed(cluster: &Cluster, filter: &[&str]) -> Vec<String> {
     let losses = cluster.json(&[&["loss", "list"], filter].concat());
     losses.as_array().expect("a list").iter().map(|loss| loss["item"].as_str().expect("an id").to_owned()).collect()
 }
 
-fn sorted<'a>(films: impl IntoIterator<Item = &'a Film>) -> Vec<String> {
+pub(crate) fn sorted<'a>(films: impl IntoIterator<Item = &'a Film>) -> Vec<String> {
     let mut items: Vec<_> = films.into_iter().map(|film| film.item.clone()).collect();
     items.sort();
     items
 }
 
-fn concerns(cluster: &Cluster) -> String {
+pub(crate) fn concerns(cluster: &Cluster) -> String {
     cluster.status()["concerns"].to_string()
 }
 
 /// Stops the nodes, copies their disks aside or back, and starts them.
-fn images(cluster: &Cluster, nodes: &[&str], back: bool) {
+pub(crate) fn images(cluster: &Cluster, nodes: &[&str], back: bool) {
     cluster.on("stop", nodes);
     for node in nodes {
         let (disk, image) = (text(&cluster.file(&format!("nodes/{node}/disk0"))), text(&cluster.path(node)));
@@ -83,7 +83,7 @@ fn images(cluster: &Cluster, nodes: &[&str], back: bool) {
     wait_for("all nodes", || !concerns(cluster).contains("does not answer"));
 }
 
-fn burn(cluster: &Cluster, nodes: &[&str]) {
+pub(crate) fn burn(cluster: &Cluster, nodes: &[&str]) {
     cluster.on("kill", nodes);
     for node in nodes {
         system(&["rm", "-rf", &text(&cluster.file(&format!("nodes/{node}/disk0")))]);
@@ -91,22 +91,22 @@ fn burn(cluster: &Cluster, nodes: &[&str]) {
     }
 }
 
-fn declare_lost(cluster: &Cluster, node: &str) {
+pub(crate) fn declare_lost(cluster: &Cluster, node: &str) {
     wait_for("its silence", || cluster.run(&["cluster", "lost", node, "--reason", "burnt"]).status.success());
 }
 
-fn add_node(cluster: &Cluster, district: &str) {
+pub(crate) fn add_node(cluster: &Cluster, district: &str) {
     cluster.done(&["dev", "add-node", "--can-vote", "--district", district, "--dir", &cluster.dir()]);
 }
 
-fn pass_days(cluster: &Cluster, days: &str) {
+pub(crate) fn pass_days(cluster: &Cluster, days: &str) {
     wait_for("a clock", || {
         cluster.run(&["cluster", "advance-clock", "--days", days, "--reason", "a test"]).status.success()
     });
 }
 
 /// Lets the retention of these items end, and has both offices approve their disposal as `DSP-1`.
-fn approve_disposal(cluster: &Cluster, films: &[&Film]) {
+pub(crate) fn approve_disposal(cluster: &Cluster, films: &[&Film]) {
     pass_days(cluster, "200");
     let mut propose = vec!["--as", "archivist", "disposal", "propose", "--basis", "due"];
     propose.extend(films.iter().flat_map(|film| ["--item", &film.item]));
@@ -120,7 +120,7 @@ fn approve_disposal(cluster: &Cluster, films: &[&Film]) {
 const EXECUTE: [&str; 9] =
     ["--as", "custodian", "disposal", "execute", "DSP-1", "--supervisor", "inspector", "--supervisor", "unit-head"];
 
-fn execute(cluster: &Cluster) {
+pub(crate) fn execute(cluster: &Cluster) {
     cluster.done(&EXECUTE);
     wait_until_erased(cluster);
 }
@@ -132,7 +132,7 @@ fn wait_until_erased(cluster: &Cluster) {
     });
 }
 
-fn hold(cluster: &Cluster, film: &Film) {
+pub(crate) fn hold(cluster: &Cluster, film: &Film) {
     cluster.done(&["hold", "place", "appeal", "--authority", "court", "--reason", "appeal", "--item", &film.item]);
 }
 

@@ -3,6 +3,7 @@
 //! They are one program, so that they link once. nextest gives each test a process of its own.
 
 mod approvals;
+mod archives;
 mod attacks;
 mod audit;
 mod authorisation;

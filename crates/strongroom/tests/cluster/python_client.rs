@@ -17,6 +17,21 @@ struct Python {
     client: PathBuf,
 }
 
+/// Makes `folder/venv` with these requirements, unless it has them.
+pub(crate) fn install(folder: &Path, requirements: &Path) {
+    let lock = fs::File::create(folder.with_extension("lock")).expect("a file");
+    lock.lock().expect("locks");
+    let (stamp, wanted) = (folder.join("complete"), fs::read(requirements).expect("reads"));
+    if fs::read(&stamp).ok().as_ref() != Some(&wanted) {
+        let _ = fs::remove_dir_all(folder);
+        fs::create_dir_all(folder).expect("a folder");
+        succeed(Command::new("python3").args(["-m", "venv"]).arg(folder.join("venv")));
+        let install = ["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "-r"];
+        succeed(Command::new(folder.join("venv/bin/python")).args(install).arg(requirements));
+        fs::write(stamp, wanted).expect("writes");
+    }
+}
+
 impl Python {
     fn prepare() -> Self {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
@@ -28,15 +43,7 @@ impl Python {
             generated: folder.join("generated"),
             client: here.join("evidence.py"),
         };
-        let (stamp, wanted) = (folder.join("complete"), fs::read(&requirements).expect("reads"));
-        if fs::read(&stamp).ok().as_ref() != Some(&wanted) {
-            let _ = fs::remove_dir_all(&folder);
-            fs::create_dir_all(&folder).expect("a folder");
-            succeed(Command::new("python3").args(["-m", "venv"]).arg(folder.join("venv")));
-            let install = ["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "-r"];
-            succeed(Command::new(&python.program).args(install).arg(&requirements));
-            fs::write(stamp, wanted).expect("writes");
-        }
+        install(&folder, &requirements);
         python.generate(&root.join("proto"));
         python
     }

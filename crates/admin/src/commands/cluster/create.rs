@@ -197,7 +197,7 @@ fn read_person(file: &Path, role: Role) -> Result<Person, Failure> {
 }
 
 /// A machine that was copied with its keys would be two nodes with one name, and so would a request that is named twice.
-fn refuse_alike(files: &[PathBuf], requests: &[NodeRequest]) -> Result<(), Failure> {
+pub(crate) fn refuse_alike(files: &[PathBuf], requests: &[NodeRequest]) -> Result<(), Failure> {
     let mut known = BTreeMap::<&[u8], &Path>::new();
     for (file, request) in files.iter().zip(requests) {
         for key in [&request.peer_key[..], &request.cosigner_key, &request.sealing_key] {
@@ -220,7 +220,7 @@ fn refuse_alike(files: &[PathBuf], requests: &[NodeRequest]) -> Result<(), Failu
     Ok(())
 }
 
-fn refuse_other_versions(requests: &[NodeRequest]) -> Result<(), Failure> {
+pub(crate) fn refuse_other_versions(requests: &[NodeRequest]) -> Result<(), Failure> {
     let ours = env!("CARGO_PKG_VERSION");
     let Some(other) = requests.iter().find(|request| request.version != ours) else { return Ok(()) };
     let message = msg!(
@@ -352,7 +352,12 @@ impl Made<'_> {
     }
 }
 
-fn write_authority(folder: &Path, authority: &Authority, passphrase: &str, system: &System) -> Result<(), Failure> {
+pub(crate) fn write_authority(
+    folder: &Path,
+    authority: &Authority,
+    passphrase: &str,
+    system: &System,
+) -> Result<(), Failure> {
     let stem = file_stem(authority.kind());
     pki::write_private(&folder.join(format!("{stem}.key")), &authority.key_pem().locked(passphrase, system.draw())?)?;
     Ok(pki::write_public(&folder.join(format!("{stem}.pem")), authority.certificate_pem())?)

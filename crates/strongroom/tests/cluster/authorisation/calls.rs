@@ -840,6 +840,21 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         row("/strongroom.ledger.v1.LedgerService/ListTimeStamps", Act::LedgerProve, |_| {
             ListTimeStampsRequest::default()
         }),
+        row("/strongroom.archive.v1.ArchiveService/ProposeArchive", Act::ArchivePropose, |key| {
+            strongroom_proto::archive::ProposeArchiveRequest { idempotency_key: key, ..Default::default() }
+        }),
+        row("/strongroom.archive.v1.ArchiveService/ApproveArchive", Act::ArchiveApprove, |key| {
+            strongroom_proto::archive::ApproveArchiveRequest { idempotency_key: key, ..Default::default() }
+        }),
+        row("/strongroom.archive.v1.ArchiveService/WithdrawArchive", Act::ArchiveWithdraw, |key| {
+            strongroom_proto::archive::WithdrawArchiveRequest { idempotency_key: key, ..Default::default() }
+        }),
+        row("/strongroom.archive.v1.ArchiveService/VerifyArchive", Act::ArchiveVerify, |key| {
+            strongroom_proto::archive::VerifyArchiveRequest { idempotency_key: key, ..Default::default() }
+        }),
+        row("/strongroom.archive.v1.ArchiveService/ListArchives", Act::ClusterStatus, |_| {
+            strongroom_proto::archive::ListArchivesRequest::default()
+        }),
         row("/strongroom.ledger.v1.LedgerService/SetWitness", Act::WitnessSet, |key| SetWitnessRequest {
             idempotency_key: key,
             ..Default::default()

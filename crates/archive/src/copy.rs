@@ -1,0 +1,166 @@
+//! Copies the chunks of queued items into packs, held items first. This needs no key.
+//!
+//! A large item has packs of its own, and small ones share one. A pack counts once its note is committed, so a crash costs one pack.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use futures::{StreamExt, stream};
+use strongroom_custody::{
+    archive::{
+        copies::{COPIES, CopyRow, Extent, PackRow, QUEUE},
+        notes::Note,
+    },
+    keeping::retention::Keepers,
+};
+use strongroom_engine::{StoredChunk, last_source};
+use strongroom_types::{ItemId, limits, rows::Rows};
+use tokio::{task::JoinSet, time::Instant};
+
+use crate::{
+    locks,
+    site::{DAY_MS, IDLE, Job, Share, Site, Stop, is_held},
+};
+
+/// An item of this size shares no pack, so that its room is free when it is disposed of.
+const LARGE_BYTES: u64 = 32 << 20;
+/// A pack of small items is full with so many bytes, or so many items.
+const SHARED_BYTES: u64 = 128 << 20;
+const SHARED_ITEMS: usize = 500;
+/// A gibibyte.
+const PACK_CHUNKS_MAX: usize = 256;
+/// Entries of the queue that one step looks at.
+const LOOKED_MAX: usize = 4 * limits::PAGE_ROWS_MAX;
+const READ_AHEAD: usize = 2;
+/// An item that could not be read is left alone for this long.
+const REST: Duration = Duration::from_secs(60);
+
+#[derive(Default)]
+pub(crate) struct Copier {
+    /// Where the search for held items goes on.
+    held_after: Option<Vec<u8>>,
+    resting: BTreeMap<ItemId, Instant>,
+}
+
+type Queued = (ItemId, CopyRow);
+
+#[async_trait]
+impl Job for Copier {
+    async fn step(&mut self, site: &Arc<Site>, share: Share) -> Result<Duration, Stop> {
+        self.resting.retain(|_, since| since.elapsed() < REST);
+        let (chunks, until) = {
+            let (rows, _) = site.rows()?;
+            let chosen = self.choose(site, &*rows, share)?;
+            let items: Vec<_> = chosen.iter().map(|(item, _)| *item).collect();
+            let mut chunks = Vec::new();
+            for (item, row) in chosen {
+                let left =
+                    last_source::chunks_of(&*rows, item)?.into_iter().filter(|chunk| chunk.index.0 >= row.chunks());
+                chunks.extend(left.take(PACK_CHUNKS_MAX));
+            }
+            (chunks, locks::wanted(&*rows, &Keepers::load(&*rows as &dyn Rows)?, &items, site.now())?.until)
+        };
+        if chunks.is_empty() {
+            return Ok(IDLE);
+        }
+        site.confirm().await?;
+        let id = ((site.now().0 / DAY_MS).unsigned_abs(), u64::from_be_bytes(site.host.system.draw()));
+        let mut upload = site.target.create(&site.names.pack(id, "").name, until).await?;
+        let (mut items, mut extents, mut offset_bytes) = (Vec::new(), Vec::<Extent>::new(), 0);
+        let mut reads = stream::iter(chunks).map(|chunk| read(site, chunk)).buffered(READ_AHEAD).boxed();
+        let mut began = Instant::now();
+        while let Some((chunk, bytes)) = reads.next().await {
+            let Some(pieces) = bytes.filter(|_| !self.resting.contains_key(&chunk.item)) else {
+                self.resting.insert(chunk.item, Instant::now());
+                continue;
+            };
+            match extents.last_mut().filter(|_| items.last() == Some(&chunk.item)) {
+                Some(extent) => extent.chunks += 1,
+                None => {
+                    items.push(chunk.item);
+                    extents.push(Extent { pack: id, offset_bytes, first: chunk.index.0, chunks: 1 });
+                }
+            }
+            for piece in pieces {
+                offset_bytes += piece.len() as u64;
+                upload.write(piece).await?;
+            }
+            site.pace(share, chunk.plain_bytes, began).await;
+            began = Instant::now();
+        }
+        if !items.is_empty() {
+            let version = upload.finish().await?.version;
+            site.note(Note::Packed(PackRow { id, version, locked_until: until, items }, extents)).await?;
+        }
+        Ok(Duration::ZERO)
+    }
+}
+
+impl Copier {
+    /// The items of the next pack; none where it is worth waiting for more.
+    fn choose(&mut self, site: &Site, rows: &dyn Rows, share: Share) -> Result<Vec<Queued>, Stop> {
+        let (first, _) = self.page(site, rows, share, None)?;
+        let (large, small): (Vec<_>, Vec<_>) = first.iter().partition(|(_, row)| row.size_bytes >= LARGE_BYTES);
+        let due = site.cluster_now(rows)?.plus_ms(-site.settings.every_ms / 2);
+        let is_full =
+            small.len() >= SHARED_ITEMS || small.iter().map(|(_, row)| row.size_bytes).sum::<u64>() >= SHARED_BYTES;
+        let is_small_due = is_full || small.iter().any(|(_, row)| row.since <= due);
+        if large.is_empty() && !is_small_due {
+            return Ok(Vec::new());
+        }
+        let ((page, next), keepers) = (self.page(site, rows, share, self.held_after.as_deref())?, Keepers::load(rows)?);
+        let mut held = Vec::new();
+        for (item, row) in page {
+            held.extend(is_held(rows, &keepers, item)?.then_some((item, row)));
+        }
+        if !held.is_empty() {
+            return Ok(one_pack(held));
+        }
+        self.held_after = next;
+        Ok(one_pack(first.into_iter().filter(|(_, row)| is_small_due || row.size_bytes >= LARGE_BYTES).collect()))
+    }
+
+    /// This node's items in a stretch of the queue, and where the next stretch begins.
+    fn page(
+        &self,
+        site: &Site,
+        rows: &dyn Rows,
+        share: Share,
+        after: Option<&[u8]>,
+    ) -> Result<(Vec<Queued>, Option<Vec<u8>>), Stop> {
+        let (page, mut found) = (QUEUE.scan(rows, &site.id, after, LOOKED_MAX)?, Vec::new());
+        for (key, item) in &page {
+            let is_ours = key.last_chunk().is_some_and(|number| share.has(u64::from_be_bytes(*number)));
+            if is_ours && !self.resting.contains_key(item) {
+                found.extend(COPIES.read(rows, &(site.id, *item))?.map(|row| (*item, row)));
+            }
+        }
+        Ok((found, page.get(LOOKED_MAX - 1).map(|(key, _)| key.clone())))
+    }
+}
+
+/// The first item alone if it is large, and else the small ones that fit.
+fn one_pack(mut queued: Vec<Queued>) -> Vec<Queued> {
+    if queued.first().is_some_and(|(_, row)| row.size_bytes >= LARGE_BYTES) {
+        queued.truncate(1);
+        return queued;
+    }
+    let mut size_bytes = 0;
+    let fits = |(_, row): &Queued| {
+        let before = size_bytes;
+        size_bytes += row.size_bytes;
+        before < SHARED_BYTES
+    };
+    queued.into_iter().filter(|(_, row)| row.size_bytes < LARGE_BYTES).take_while(fits).take(SHARED_ITEMS).collect()
+}
+
+/// The ciphertext and the tag. It is a task of its own, so that its deadlines do not run out while the target is slow.
+fn read(site: &Site, chunk: StoredChunk) -> impl Future<Output = (StoredChunk, Option<[Bytes; 2]>)> + use<> {
+    let (mut task, engine, asked) = (JoinSet::new(), site.host.engine.clone(), chunk.clone());
+    task.spawn(async move { engine.sealed(&asked).await.ok() });
+    async move {
+        let read = task.join_next().await.and_then(Result::ok).flatten();
+        (chunk, read.map(|read| [read.sealed.freeze(), Bytes::copy_from_slice(read.tag.as_bytes())]))
+    }
+}

@@ -1,0 +1,15 @@
+//! Off-site archives: what nodes write there, keep locked, read back and recover from (`docs/dev/design/archive.md`).
+//!
+//! Rows change only through `custody::archive::notes`, after the target has confirmed. Nothing here is on the path of an upload.
+
+mod copy;
+pub mod layout;
+mod locks;
+mod metadata;
+mod recover;
+mod run;
+mod site;
+pub mod targets;
+mod verify;
+
+pub use run::{Host, Member, run};

@@ -1,0 +1,107 @@
+//! Goes round the packs: extends their locks as retention asks, and deletes those that no item needs.
+//!
+//! A pack is locked for as long as any item in it is in the catalogue, because only a disposal ends the duty to keep it.
+
+use std::{sync::Arc, time::Duration};
+
+use async_trait::async_trait;
+use strongroom_custody::{
+    archive::{copies::PACKS, notes::Note},
+    base::clock,
+    item::ITEMS,
+    keeping::retention::Keepers,
+    registers::freeze,
+};
+use strongroom_engine::Catalog;
+use strongroom_types::{
+    ItemId, UnixMillis, limits,
+    rows::{RowError, Rows},
+};
+
+use crate::site::{DAY_MS, Job, Share, Site, Stop};
+
+/// The lock runs this far ahead of an item whose retention has ended, and of one whose retention has no end.
+const AHEAD_MS: i64 = 30 * DAY_MS;
+const AHEAD_OPEN_MS: i64 = 2 * 365 * DAY_MS;
+/// Nobody can shorten a lock, so a mistaken extension must not cost a century of storage.
+const AHEAD_MS_MAX: i64 = 10 * 365 * DAY_MS;
+/// Between two pages.
+const PAUSE_MS_MAX: i64 = 10_000;
+
+#[derive(Default)]
+pub(crate) struct Locker {
+    after: Option<Vec<u8>>,
+}
+
+/// The lock of a pack.
+pub(crate) struct Wanted {
+    pub(crate) until: UnixMillis,
+    /// A lock that ends before this is extended.
+    least: UnixMillis,
+}
+
+pub(crate) fn wanted(
+    rows: &dyn Rows,
+    keepers: &Keepers<'_, dyn Rows + '_>,
+    items: &[ItemId],
+    now: UnixMillis,
+) -> Result<Wanted, RowError> {
+    let (trial_ms, mut end, mut ahead_ms) = (clock::read(rows)?.trial_ms, now, AHEAD_MS);
+    for id in items {
+        let Some(item) = ITEMS.read(rows, id)? else { continue };
+        for kept in keepers.of(*id, &item)? {
+            match kept.until {
+                Some(until) => end = end.max(until.plus_ms(-trial_ms)),
+                None => ahead_ms = AHEAD_OPEN_MS,
+            }
+        }
+    }
+    let at = |part: i64| end.min(now.plus_ms(AHEAD_MS_MAX / part)).max(now.plus_ms(ahead_ms / part));
+    Ok(Wanted { until: at(1), least: at(2) })
+}
+
+#[async_trait]
+impl Job for Locker {
+    async fn step(&mut self, site: &Arc<Site>, _: Share) -> Result<Duration, Stop> {
+        let (mut short, mut unneeded, now) = (Vec::new(), Vec::new(), site.now());
+        let next = {
+            let snapshot = site.host.catalog.read().await?;
+            let rows: &dyn Rows = &*snapshot;
+            let (keepers, is_frozen) = (Keepers::load(rows)?, freeze::in_force(rows)?.is_some());
+            let page = PACKS.scan(rows, &site.id, self.after.as_deref(), limits::PAGE_ROWS_MAX)?;
+            let next = page.get(limits::PAGE_ROWS_MAX - 1).map(|(key, _)| key.clone());
+            for (_, pack) in page {
+                let Wanted { until, least } = wanted(rows, &keepers, &pack.items, now)?;
+                match pack.items.is_empty() {
+                    false if pack.locked_until < least => short.push((pack, until)),
+                    true if pack.locked_until < now && !is_frozen => unneeded.push(pack),
+                    true | false => {}
+                }
+            }
+            next
+        };
+        let (mut locked, mut deleted) = (Vec::new(), Vec::new());
+        for (pack, until) in short {
+            if site.target.lock(&site.names.pack(pack.id, &pack.version), until).await? {
+                locked.push((pack.id, until));
+            } else {
+                site.confirm().await?;
+                site.note(Note::Damaged(pack.id, pack.items)).await?;
+            }
+        }
+        if !locked.is_empty() {
+            site.note(Note::Locked(locked)).await?;
+        }
+        if !unneeded.is_empty() {
+            site.confirm().await?;
+        }
+        for pack in unneeded {
+            deleted.extend(site.target.delete(&site.names.pack(pack.id, &pack.version)).await?.then_some(pack.id));
+        }
+        if !deleted.is_empty() {
+            site.note(Note::Deleted(deleted)).await?;
+        }
+        self.after = next;
+        Ok(Duration::from_millis(site.settings.every_ms.min(PAUSE_MS_MAX).unsigned_abs()))
+    }
+}

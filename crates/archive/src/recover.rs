@@ -1,0 +1,104 @@
+//! Stores the chunks of lost items again out of an archive, held items first. This needs no key, and nobody's hand.
+
+use std::{sync::Arc, time::Duration};
+
+use async_trait::async_trait;
+use futures::{StreamExt, stream};
+use strongroom_custody::{
+    archive::{
+        Register, Work,
+        copies::{COPIES, CopyRow},
+    },
+    item::loss::{LOSSES, LossRow},
+    keeping::retention::Keepers,
+};
+use strongroom_types::{ItemId, limits, rows::Rows};
+use tokio::time::Instant;
+
+use crate::site::{IDLE, Job, Share, Site, Stop, is_held};
+
+const ITEMS_AT_ONCE: usize = 3;
+/// Looking through the losses takes at most one part in so many of the time.
+const LOOK_PARTS: u32 = 10;
+/// Other items are recovered for at least this long before held ones are looked for again.
+const ROUND_MIN: Duration = Duration::from_secs(5);
+
+#[derive(Default)]
+pub(crate) struct Recoverer {
+    /// Where the items without a hold go on.
+    after: Option<Vec<u8>>,
+    /// The first failure of this step.
+    failed: Option<Stop>,
+}
+
+#[async_trait]
+impl Job for Recoverer {
+    async fn step(&mut self, site: &Arc<Site>, share: Share) -> Result<Duration, Stop> {
+        let (mut after, mut looked) = (None, Duration::ZERO);
+        loop {
+            let began = Instant::now();
+            let items = page(site, share, &mut after, Order::Held)?;
+            looked += began.elapsed();
+            self.recover(site, items).await;
+            if after.is_none() {
+                break;
+            }
+        }
+        let (began, round) = (Instant::now(), ROUND_MIN.max(looked * LOOK_PARTS));
+        loop {
+            let items = page(site, share, &mut self.after, Order::Rest)?;
+            self.recover(site, items).await;
+            if self.after.is_none() || began.elapsed() >= round {
+                break;
+            }
+        }
+        match self.failed.take() {
+            Some(stop) => Err(stop),
+            None if self.after.is_some() => Ok(Duration::ZERO),
+            None => Ok(IDLE.max(looked * LOOK_PARTS)),
+        }
+    }
+}
+
+impl Recoverer {
+    async fn recover(&mut self, site: &Site, items: Vec<ItemId>) {
+        let one = |item| site.host.engine.recover_from(item, site.id, site);
+        let outcomes: Vec<_> = stream::iter(items).map(one).buffer_unordered(ITEMS_AT_ONCE).boxed().collect().await;
+        self.failed = self.failed.take().or_else(|| outcomes.into_iter().find_map(Result::err).map(Stop));
+        tokio::task::yield_now().await;
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Order {
+    Held,
+    Rest,
+}
+
+/// This node's items in the next page of losses. `after` is none again behind the last page.
+fn page(site: &Site, share: Share, after: &mut Option<Vec<u8>>, order: Order) -> Result<Vec<ItemId>, Stop> {
+    const PAGE: usize = limits::PAGE_ROWS_MAX / 10;
+    let (snapshot, _) = site.rows()?;
+    let rows: &dyn Rows = &*snapshot;
+    let (page, keepers, register) =
+        (LOSSES.scan(rows, &(), after.as_deref(), PAGE)?, Keepers::load(rows)?, Register::read(rows)?);
+    *after = page.get(PAGE - 1).map(|(key, _)| key.clone());
+    let mut items = Vec::new();
+    for (_, loss) in page.iter().filter(|(_, loss)| share.has(loss.item.as_bytes()[15].into())) {
+        // The first archive that has it and is in no trouble does it.
+        for archive in &register.archives {
+            let has_it = COPIES.read(rows, &(archive.id, loss.item))?.is_some_and(|copy| covers(&copy, loss));
+            if has_it && archive.id == site.id && is_held(rows, &keepers, loss.item)? == (order == Order::Held) {
+                items.push(loss.item);
+            }
+            if archive.id == site.id || (has_it && archive.troubles.keys().all(|(_, work)| *work != Work::Recover)) {
+                break;
+            }
+        }
+    }
+    Ok(items)
+}
+
+fn covers(copy: &CopyRow, loss: &LossRow) -> bool {
+    loss.chunks.byte_ranges(copy.size_bytes).all(|(_, end)| end.div_ceil(limits::CHUNK_BYTES as u64) <= copy.chunks())
+}

@@ -1,0 +1,152 @@
+//! Starts the jobs of each archive that this node works for, shares them out, and reports their troubles.
+//!
+//! No node hands out work. Each reckons its share from the nodes that answer and have no trouble with that job. Where two reckon
+//! differently for a while, something is written twice, and nothing is lost.
+
+use std::{
+    sync::{Arc, Mutex, PoisonError, Weak},
+    time::Duration,
+};
+
+use async_trait::async_trait;
+use strongroom_codec::seal::SealedChunk;
+use strongroom_custody::archive::{ArchiveRow, Register, Work, notes::Note};
+use strongroom_engine::{Catalog, Engine, Genesis, StoredChunk, System, last_source::LastSource};
+use strongroom_metastore::catalog::RaftCatalog;
+use strongroom_types::{Joint, Message, NodeId, Reason, Refusal};
+use tokio::task::JoinSet;
+
+use crate::{
+    copy::Copier,
+    layout::Names,
+    locks::Locker,
+    metadata::Writer,
+    recover::Recoverer,
+    site::{IDLE, Job, Share, Site, Stop},
+    targets,
+    verify::Verifier,
+};
+
+/// Pauses after failures double up to this.
+const BACKOFF_MAX: Duration = Duration::from_secs(60);
+
+/// The node that does the work.
+pub struct Host {
+    pub node: NodeId,
+    pub genesis: Genesis,
+    /// The certificates of the authorities of people, in PEM.
+    pub client_ca: String,
+    pub engine: Engine,
+    pub catalog: Arc<RaftCatalog>,
+    pub system: System,
+    /// The nodes that answer, by id; none until this node trusts its own metadata.
+    pub members: Box<dyn Fn() -> Vec<Member> + Send + Sync>,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Member {
+    pub node: NodeId,
+    pub votes: bool,
+}
+
+type Sites = Mutex<Vec<Arc<Site>>>;
+
+/// Any archive, for reads. It does not keep the engine alive that holds it.
+struct Any(Weak<Sites>);
+
+/// Works until it is dropped.
+pub async fn run(host: Host) {
+    let (host, sites) = (Arc::new(host), Arc::new(Sites::default()));
+    host.engine.fall_back_on(Arc::new(Any(Arc::downgrade(&sites))));
+    let (mut running, mut jobs) = (Vec::new(), JoinSet::new());
+    loop {
+        tokio::time::sleep(IDLE).await;
+        let Some(register) = host.catalog.read_here().ok().and_then(|rows| Register::read(&*rows).ok()) else {
+            continue;
+        };
+        let ours = register.archives.into_iter().filter(|row| row.settings.is_for(host.node));
+        let wanted: Vec<_> = ours.map(|row| (row.id, row.settings)).collect();
+        if wanted == running {
+            continue;
+        }
+        jobs.shutdown().await;
+        let mut opened = Vec::new();
+        for (id, settings) in wanted.clone() {
+            let names = Names::new(host.genesis.create.cluster.cluster, id);
+            match targets::open(&settings, Arc::clone(&host.system.clock)).await {
+                Ok(target) => opened.push(Arc::new(Site { host: Arc::clone(&host), id, settings, names, target })),
+                Err(refusal) => tracing::error!(error = %refusal, "an archive cannot be opened"),
+            }
+        }
+        for site in &opened {
+            jobs.spawn(work(Arc::clone(site), Work::Copy, Box::<Copier>::default()));
+            jobs.spawn(work(Arc::clone(site), Work::Metadata, Box::<Writer>::default()));
+            jobs.spawn(work(Arc::clone(site), Work::Lock, Box::<Locker>::default()));
+            jobs.spawn(work(Arc::clone(site), Work::Verify, Box::new(Verifier)));
+            jobs.spawn(work(Arc::clone(site), Work::Recover, Box::<Recoverer>::default()));
+        }
+        *sites.lock().unwrap_or_else(PoisonError::into_inner) = opened;
+        running = wanted;
+    }
+}
+
+async fn work(site: Arc<Site>, work: Work, mut job: Box<dyn Job>) {
+    let (own, mut backoff) = (site.host.node, IDLE);
+    loop {
+        let (members, row) = ((site.host.members)(), site.rows().ok().map(|(_, row)| row));
+        let Some(row) = row.filter(|_| !members.is_empty()) else {
+            tokio::time::sleep(IDLE).await;
+            continue;
+        };
+        let outcome = match share(&row, work, own, &members) {
+            Some(share) => job.step(&site, share).await,
+            None => Ok(IDLE),
+        };
+        let known = row.troubles.get(&(own, work));
+        let (pause, trouble) = match outcome {
+            Ok(pause) => (pause, None),
+            // That is the cluster's trouble, and the status shows it.
+            Err(Stop(refusal)) if refusal.reason == Reason::NoLeader => (IDLE, known.cloned()),
+            Err(Stop(refusal)) => {
+                tracing::warn!(archive = row.name, ?work, error = %refusal, "work for an archive waits");
+                (backoff, Some(Joint::Semicolon.of([refusal.message, refusal.remedy]).shortened(300)))
+            }
+        };
+        backoff = if trouble.is_some() { BACKOFF_MAX.min(backoff * 2) } else { IDLE };
+        if trouble.as_ref() != known {
+            // The next step says it again.
+            let _ = site.note(Note::Trouble(work, trouble)).await;
+        }
+        tokio::time::sleep(pause).await;
+    }
+}
+
+/// A node in trouble goes on trying a share, while the others do its work too.
+fn share(row: &ArchiveRow, work: Work, own: NodeId, members: &[Member]) -> Option<Share> {
+    let is_able = |member: &&Member| {
+        let is_well = member.node == own || !row.troubles.contains_key(&(member.node, work));
+        row.settings.is_for(member.node) && is_well && (member.votes || ![Work::Metadata, Work::Verify].contains(&work))
+    };
+    let able: Vec<_> = members.iter().filter(is_able).map(|member| member.node).collect();
+    let index = able.iter().position(|node| *node == own)? as u64;
+    match work {
+        // The first head shows where the archive is.
+        _ if work != Work::Metadata && row.head.is_none() => None,
+        Work::Copy | Work::Recover => Some(Share { index, count: able.len() as u64 }),
+        // Always the same node, because another voter's tables are all new.
+        Work::Metadata | Work::Lock | Work::Verify => (index == 0).then_some(Share { index, count: 1 }),
+    }
+}
+
+#[async_trait]
+impl LastSource for Any {
+    async fn chunk(&self, chunk: &StoredChunk) -> Result<SealedChunk, Refusal> {
+        let sites = self.0.upgrade().map(|sites| sites.lock().unwrap_or_else(PoisonError::into_inner).clone());
+        for site in sites.unwrap_or_default() {
+            if let Ok(sealed) = site.chunk(chunk).await {
+                return Ok(sealed);
+            }
+        }
+        Err(Refusal::not_found(Message::term("archive")))
+    }
+}

@@ -1,0 +1,81 @@
+//! Where an archive is: objects that are written once, locked until a time, and read in ranges.
+//!
+//! No name is used twice, so nothing is ever overwritten. A bucket enforces the locks. In a folder they bind only this program.
+
+mod bucket;
+mod folder;
+
+use std::{sync::Arc, time::Duration};
+
+use async_trait::async_trait;
+use bytes::{Bytes, BytesMut};
+use serde::{Deserialize, Serialize};
+use strongroom_types::{ArchiveSettings, Clock, Message, Reason, Refusal, UnixMillis, msg};
+
+/// A target that says nothing for this long is given up.
+const SILENCE_MAX: Duration = Duration::from_secs(300);
+/// Objects in one listing.
+const LISTED_MAX: usize = 1_000_000;
+
+/// One version of an object.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Object {
+    pub name: String,
+    /// Empty in a folder.
+    pub version: String,
+}
+
+/// Each method fails with the cause and the remedy, after the retries that are worth making at once.
+#[async_trait]
+pub trait Target: Send + Sync {
+    /// Whether it can be reached, and can be an archive. This writes nothing.
+    async fn check(&self) -> Result<(), Refusal>;
+
+    /// Every version whose name begins with `prefix`, with its size, in the order of names. Nothing below the prefix may be a folder.
+    async fn list(&self, prefix: &str) -> Result<Vec<(Object, u64)>, Refusal>;
+
+    /// Whether anything has such a name.
+    async fn has_any(&self, prefix: &str) -> Result<bool, Refusal>;
+
+    async fn create(&self, name: &str, locked_until: UnixMillis) -> Result<Box<dyn Upload>, Refusal>;
+
+    /// None where the object is missing or too short.
+    async fn read(&self, object: &Object, offset_bytes: u64, size_bytes: usize) -> Result<Option<BytesMut>, Refusal>;
+
+    /// None where the object is missing.
+    async fn locked_until(&self, object: &Object) -> Result<Option<UnixMillis>, Refusal>;
+
+    /// Locks an object at least until then. False where it is missing.
+    async fn lock(&self, object: &Object, until: UnixMillis) -> Result<bool, Refusal>;
+
+    /// Deletes an object whose lock has ended. False where it is still there.
+    async fn delete(&self, object: &Object) -> Result<bool, Refusal>;
+}
+
+/// An object under way. Dropped, it leaves nothing.
+#[async_trait]
+pub trait Upload: Send {
+    async fn write(&mut self, bytes: Bytes) -> Result<(), Refusal>;
+
+    /// Returns once the target has confirmed size and lock.
+    async fn finish(self: Box<Self>) -> Result<Object, Refusal>;
+}
+
+/// The target of these settings. Nothing is asked of it yet.
+///
+/// # Errors
+/// Where the address is none.
+pub async fn open(settings: &ArchiveSettings, clock: Arc<dyn Clock>) -> Result<Arc<dyn Target>, Refusal> {
+    Ok(match settings.is_bucket() {
+        true => Arc::new(bucket::Bucket::open(settings, clock).await?),
+        false => Arc::new(folder::Folder::new(settings.place.clone().into(), clock)),
+    })
+}
+
+pub(crate) fn trouble(cause: Message, remedy: Message) -> Refusal {
+    Refusal::new(Reason::WrongState, "G1", cause, remedy)
+}
+
+fn too_many() -> Refusal {
+    trouble(msg!("archive-listing-too-long", max = LISTED_MAX), msg!("hint-archive-own-place"))
+}

@@ -1,0 +1,280 @@
+//! A bucket with Object Lock as a target.
+//!
+//! Every object is locked in compliance mode by the request that creates it, and is read by its version. So neither a later
+//! version nor a delete marker hides it. The bucket checks each part against its MD5, the one checksum that all of them know.
+
+mod request;
+
+use std::{collections::VecDeque, fmt::Write as _, sync::Arc};
+
+use async_trait::async_trait;
+use bytes::{Bytes, BytesMut};
+use rusty_s3::Method;
+use serde::Deserialize;
+use strongroom_types::{ArchiveSettings, Clock, Refusal, UnixMillis, msg};
+use tokio::task::JoinHandle;
+
+use super::{LISTED_MAX, Object, Target, Upload, too_many, trouble};
+use request::{Endpoint, Request, unexpected};
+
+/// Every part but the last has at least 5 MiB.
+const PART_BYTES_MIN: usize = 8 << 20;
+const PARTS_AT_ONCE: usize = 2;
+
+const MODE: &str = "x-amz-object-lock-mode";
+const UNTIL: &str = "x-amz-object-lock-retain-until-date";
+const VERSION: &str = "x-amz-version-id";
+
+pub(super) struct Bucket(Arc<Endpoint>);
+
+struct Sending {
+    endpoint: Arc<Endpoint>,
+    name: String,
+    until: UnixMillis,
+    unsent: Vec<u8>,
+    size_bytes: u64,
+    /// Of the multipart upload, from its first part until it is complete.
+    id: Option<String>,
+    running: VecDeque<JoinHandle<Result<String, Refusal>>>,
+    tags: Vec<String>,
+}
+
+/// The elements that we read of any answer.
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "PascalCase", default)]
+struct Elements {
+    code: String,
+    message: String,
+    object_lock_enabled: String,
+    upload_id: String,
+    is_truncated: bool,
+    next_key_marker: String,
+    next_version_id_marker: String,
+    version: Vec<Listed>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Listed {
+    key: String,
+    version_id: String,
+    size: u64,
+}
+
+impl Bucket {
+    pub(super) async fn open(settings: &ArchiveSettings, clock: Arc<dyn Clock>) -> Result<Self, Refusal> {
+        Ok(Self(Arc::new(Endpoint::open(settings, clock).await?)))
+    }
+
+    /// Follows the pages of a listing until it has `enough` versions.
+    async fn versions(&self, prefix: &str, enough: usize) -> Result<Vec<(Object, u64)>, Refusal> {
+        let (mut found, mut marker) = (Vec::new(), None::<(String, String)>);
+        while found.len() < enough {
+            let mut request =
+                Request::new(Method::Get, "").query("versions", "").query("prefix", self.0.key_of(prefix));
+            request = request.query("max-keys", enough.min(1000).to_string());
+            if let Some((key, version)) = marker.clone() {
+                request = request.query("key-marker", key).query("version-id-marker", version);
+            }
+            let page = self.0.ask(request).await?.done()?.elements()?;
+            for Listed { key, version_id: version, size } in page.version {
+                found.push((Object { name: self.0.name_of(&key).ok_or_else(unexpected)?.to_owned(), version }, size));
+            }
+            let next = Some((page.next_key_marker, page.next_version_id_marker));
+            match page.is_truncated {
+                true if next == marker => return Err(unexpected()),
+                true => marker = next,
+                false => break,
+            }
+        }
+        found.sort();
+        Ok(found)
+    }
+}
+
+#[async_trait]
+impl Target for Bucket {
+    async fn check(&self) -> Result<(), Refusal> {
+        let answer = self.0.ask(Request::new(Method::Get, "").query("object-lock", "")).await?;
+        let lacks = answer.status == 501 || answer.code().starts_with("ObjectLockConfigurationNotFound");
+        if lacks || answer.done()?.elements()?.object_lock_enabled != "Enabled" {
+            return Err(trouble(msg!("archive-bucket-without-lock"), msg!("hint-archive-create-locked-bucket")));
+        }
+        Ok(())
+    }
+
+    async fn list(&self, prefix: &str) -> Result<Vec<(Object, u64)>, Refusal> {
+        Some(self.versions(prefix, LISTED_MAX).await?).filter(|found| found.len() < LISTED_MAX).ok_or_else(too_many)
+    }
+
+    async fn has_any(&self, prefix: &str) -> Result<bool, Refusal> {
+        Ok(!self.versions(prefix, 10).await?.is_empty())
+    }
+
+    async fn create(&self, name: &str, until: UnixMillis) -> Result<Box<dyn Upload>, Refusal> {
+        let (endpoint, name, running) = (Arc::clone(&self.0), name.to_owned(), VecDeque::new());
+        Ok(Box::new(Sending {
+            endpoint,
+            name,
+            until,
+            unsent: Vec::new(),
+            size_bytes: 0,
+            id: None,
+            running,
+            tags: Vec::new(),
+        }))
+    }
+
+    async fn read(&self, object: &Object, offset_bytes: u64, size_bytes: usize) -> Result<Option<BytesMut>, Refusal> {
+        let range = format!("bytes={offset_bytes}-{}", offset_bytes + size_bytes.max(1) as u64 - 1);
+        let answer = self.0.ask(Request::of(Method::Get, object).header("range", range).expecting(size_bytes)).await?;
+        if answer.is_missing() || answer.status == 416 {
+            return Ok(None);
+        }
+        let answer = answer.done()?;
+        if answer.status != 206 && offset_bytes > 0 {
+            return Err(unexpected());
+        }
+        Ok(Some(answer.body).filter(|body| body.len() == size_bytes))
+    }
+
+    async fn locked_until(&self, object: &Object) -> Result<Option<UnixMillis>, Refusal> {
+        Ok(facts(&self.0, object).await?.map(|(_, until)| until))
+    }
+
+    async fn lock(&self, object: &Object, until: UnixMillis) -> Result<bool, Refusal> {
+        // A bucket refuses a time before the one that it has.
+        match self.locked_until(object).await? {
+            None => return Ok(false),
+            Some(known) if known >= until => return Ok(true),
+            Some(_) => {}
+        }
+        let body =
+            format!("<Retention><Mode>COMPLIANCE</Mode><RetainUntilDate>{}</RetainUntilDate></Retention>", date(until));
+        self.0.ask(Request::of(Method::Put, object).query("retention", "").body(body.into()).await).await?.done()?;
+        Ok(true)
+    }
+
+    async fn delete(&self, object: &Object) -> Result<bool, Refusal> {
+        match self.locked_until(object).await? {
+            None => return Ok(true),
+            Some(until) if until >= self.0.clock.wall() => return Ok(false),
+            Some(_) => {}
+        }
+        let answer = self.0.ask(Request::of(Method::Delete, object)).await?;
+        // Its clock is behind, somebody has put a legal hold on it, or the credentials may not delete.
+        if [400, 403].contains(&answer.status) {
+            tracing::warn!(
+                object = object.name,
+                code = answer.code(),
+                "an archive does not delete an object whose lock has ended"
+            );
+            return Ok(false);
+        }
+        answer.done()?;
+        Ok(self.locked_until(object).await?.is_none())
+    }
+}
+
+impl Sending {
+    fn locked(&self, method: Method) -> Request {
+        Request::new(method, &self.name).header(MODE, "COMPLIANCE").header(UNTIL, date(self.until))
+    }
+
+    /// Begins to send what is unsent as the next part, and answers the id of the upload.
+    async fn send_part(&mut self) -> Result<String, Refusal> {
+        let id = match self.id.clone() {
+            Some(id) => id,
+            None => {
+                self.endpoint.ask(self.locked(Method::Post).query("uploads", "")).await?.done()?.elements()?.upload_id
+            }
+        };
+        self.id = Some(id.clone());
+        self.wait_until(PARTS_AT_ONCE - 1).await?;
+        let number = self.tags.len() + self.running.len() + 1;
+        let request =
+            Request::new(Method::Put, &self.name).query("partNumber", number.to_string()).query("uploadId", &id);
+        let (endpoint, body) = (Arc::clone(&self.endpoint), std::mem::take(&mut self.unsent));
+        if !body.is_empty() {
+            self.running.push_back(tokio::spawn(async move {
+                endpoint.ask(request.body(body.into()).await).await?.done()?.header("etag").ok_or_else(unexpected)
+            }));
+        }
+        Ok(id)
+    }
+
+    async fn wait_until(&mut self, running: usize) -> Result<(), Refusal> {
+        while self.running.len() > running {
+            let part = self.running.pop_front().expect("more than none run");
+            self.tags.push(part.await.map_err(|_| unexpected())??);
+        }
+        Ok(())
+    }
+}
+
+#[async_trait]
+impl Upload for Sending {
+    async fn write(&mut self, bytes: Bytes) -> Result<(), Refusal> {
+        if self.unsent.len() >= PART_BYTES_MIN {
+            self.send_part().await?;
+            self.unsent.reserve(PART_BYTES_MIN + 64);
+        }
+        self.size_bytes += bytes.len() as u64;
+        self.unsent.extend_from_slice(&bytes);
+        Ok(())
+    }
+
+    async fn finish(mut self: Box<Self>) -> Result<Object, Refusal> {
+        let request = if self.id.is_none() {
+            self.locked(Method::Put).body(std::mem::take(&mut self.unsent).into()).await
+        } else {
+            let id = self.send_part().await?;
+            self.wait_until(0).await?;
+            let mut body = "<CompleteMultipartUpload>".to_owned();
+            for (number, tag) in (1..).zip(&self.tags) {
+                let tag = quick_xml::escape::escape(tag.as_str());
+                let _ = write!(body, "<Part><PartNumber>{number}</PartNumber><ETag>{tag}</ETag></Part>");
+            }
+            body.push_str("</CompleteMultipartUpload>");
+            Request::new(Method::Post, &self.name).query("uploadId", id).body(body.into()).await
+        };
+        let version = self.endpoint.ask(request).await?.done()?.header(VERSION).filter(|version| version != "null");
+        self.id = None;
+        let unconfirmed = || trouble(msg!("archive-write-unconfirmed"), msg!("hint-archive-create-locked-bucket"));
+        let object = Object { name: self.name.clone(), version: version.ok_or_else(unconfirmed)? };
+        match facts(&self.endpoint, &object).await? {
+            Some((size_bytes, until)) if size_bytes == self.size_bytes && until >= self.until => Ok(object),
+            Some(_) | None => Err(unconfirmed()),
+        }
+    }
+}
+
+impl Drop for Sending {
+    fn drop(&mut self) {
+        self.running.iter().for_each(JoinHandle::abort);
+        if let (Some(id), Ok(runtime)) = (self.id.take(), tokio::runtime::Handle::try_current()) {
+            let (endpoint, abort) =
+                (Arc::clone(&self.endpoint), Request::new(Method::Delete, &self.name).query("uploadId", id));
+            runtime.spawn(async move { endpoint.ask(abort).await.map(drop) });
+        }
+    }
+}
+
+/// The size of an object and the end of its compliance lock; none where it is missing.
+async fn facts(endpoint: &Endpoint, object: &Object) -> Result<Option<(u64, UnixMillis)>, Refusal> {
+    let answer = endpoint.ask(Request::of(Method::Head, object)).await?;
+    if answer.is_missing() {
+        return Ok(None);
+    }
+    let answer = answer.done()?;
+    let until = answer.header(UNTIL).filter(|_| answer.header(MODE).as_deref() == Some("COMPLIANCE"));
+    let until =
+        until.and_then(|until| until.parse::<jiff::Timestamp>().ok()).map_or(0, jiff::Timestamp::as_millisecond);
+    let size_bytes = answer.header("content-length").and_then(|size| size.parse().ok()).ok_or_else(unexpected)?;
+    Ok(Some((size_bytes, UnixMillis(until))))
+}
+
+/// In whole seconds, rounded up.
+fn date(time: UnixMillis) -> String {
+    jiff::Timestamp::from_second(time.0.div_euclid(1000) + 1).unwrap_or(jiff::Timestamp::MAX).to_string()
+}

@@ -1,0 +1,256 @@
+//! One request to a bucket: signed, retried where that can help, and its failure put into words.
+//!
+//! The credentials are read for each request, so that they can be replaced while the node runs. No message holds a signed address.
+
+use std::{sync::Arc, time::Duration};
+
+use base64::{Engine as _, prelude::BASE64_STANDARD};
+use bytes::{Bytes, BytesMut};
+use md5::{Digest, Md5};
+use reqwest::{Client, Url, header::HeaderMap};
+use rusty_s3::Method;
+use strongroom_i18n::text_file;
+use strongroom_net::web;
+use strongroom_types::{ArchiveSettings, Clock, Message, Refusal, msg};
+use zeroize::Zeroizing;
+
+use super::Elements;
+use crate::targets::{Object, SILENCE_MAX, trouble};
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// After each attempt but the last.
+const PAUSES: [Duration; 3] = [Duration::from_millis(200), Duration::from_secs(1), Duration::from_secs(4)];
+const SIGNED_SECONDS: u64 = 900;
+/// Locks are times, so the two clocks have to agree.
+const SKEW_SECONDS_MAX: u64 = 300;
+/// A listing of 1,000 long names.
+const ANSWER_BYTES_MAX: usize = 4 << 20;
+
+pub(super) struct Endpoint {
+    client: Client,
+    /// Ends with a slash.
+    bucket: Url,
+    /// Begins every key; empty, or with a slash at its end.
+    prefix: String,
+    settings: ArchiveSettings,
+    pub(super) clock: Arc<dyn Clock>,
+}
+
+pub(super) struct Request {
+    method: Method,
+    /// Empty for the bucket itself.
+    name: String,
+    query: Vec<(&'static str, String)>,
+    headers: Vec<(&'static str, String)>,
+    body: Bytes,
+    expected_bytes: usize,
+}
+
+pub(super) struct Answer {
+    pub(super) status: u16,
+    headers: HeaderMap,
+    pub(super) body: BytesMut,
+}
+
+impl Request {
+    pub(super) fn new(method: Method, name: &str) -> Self {
+        Self {
+            method,
+            name: name.to_owned(),
+            query: Vec::new(),
+            headers: Vec::new(),
+            body: Bytes::new(),
+            expected_bytes: 0,
+        }
+    }
+
+    pub(super) fn of(method: Method, object: &Object) -> Self {
+        Self::new(method, &object.name).query("versionId", &object.version)
+    }
+
+    pub(super) fn query(mut self, name: &'static str, value: impl Into<String>) -> Self {
+        self.query.push((name, value.into()));
+        self.query.sort();
+        self
+    }
+
+    pub(super) fn header(mut self, name: &'static str, value: impl Into<String>) -> Self {
+        self.headers.push((name, value.into()));
+        self.headers.sort();
+        self
+    }
+
+    pub(super) async fn body(self, body: Bytes) -> Self {
+        let hashed = body.clone();
+        let digest = tokio::task::spawn_blocking(move || Md5::digest(&hashed)).await.unwrap_or_default();
+        Self { body, ..self }.header("content-md5", BASE64_STANDARD.encode(digest))
+    }
+
+    pub(super) fn expecting(self, expected_bytes: usize) -> Self {
+        Self { expected_bytes, ..self }
+    }
+}
+
+impl Endpoint {
+    /// The address is `HOST/BUCKET/PREFIX`, or `BUCKET.HOST` alone.
+    pub(super) async fn open(settings: &ArchiveSettings, clock: Arc<dyn Clock>) -> Result<Self, Refusal> {
+        let mut bucket = Url::parse(&settings.place).map_err(|_| Refusal::invalid(msg!("archive-place-invalid")))?;
+        let path = bucket.path().to_owned();
+        let mut parts = path.split('/').filter(|part| !part.is_empty()).map(|part| format!("{part}/"));
+        bucket.set_path(&parts.next().unwrap_or_default());
+        let prefix: String = parts.collect();
+        if !prefix.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte)) {
+            return Err(Refusal::invalid(msg!("archive-place-invalid")));
+        }
+        let client = web::client_for(&bucket).await.map_err(|error| silent(&*error))?;
+        let client =
+            client.connect_timeout(CONNECT_TIMEOUT).timeout(SILENCE_MAX).build().map_err(|error| silent(&error))?;
+        Ok(Self { client, bucket, prefix, settings: settings.clone(), clock })
+    }
+
+    pub(super) fn key_of(&self, name: &str) -> String {
+        format!("{}{name}", self.prefix)
+    }
+
+    pub(super) fn name_of<'a>(&self, key: &'a str) -> Option<&'a str> {
+        key.strip_prefix(&self.prefix)
+    }
+
+    /// The first answer that does not say to try again, or the last one.
+    pub(super) async fn ask(&self, request: Request) -> Result<Answer, Refusal> {
+        for pause in PAUSES {
+            match self.ask_once(&request, self.signed(&request)?).await {
+                Ok(answer) if !answer.is_passing() => return self.in_time(answer),
+                Ok(_) | Err(_) => tokio::time::sleep(pause).await,
+            }
+        }
+        self.in_time(self.ask_once(&request, self.signed(&request)?).await?)
+    }
+
+    async fn ask_once(&self, request: &Request, url: Url) -> Result<Answer, Refusal> {
+        let method = request.method.to_str().parse().expect("a method has a name");
+        let mut sending = self.client.request(method, url);
+        if matches!(request.method, Method::Put | Method::Post) {
+            sending = sending.header("content-length", request.body.len()).body(request.body.clone());
+        }
+        for (name, value) in &request.headers {
+            sending = sending.header(*name, value);
+        }
+        let broken = |error: reqwest::Error| silent(&error.without_url());
+        let mut response = sending.send().await.map_err(broken)?;
+        // The room behind the bytes saves a copy when a chunk is cut into shards.
+        let mut body = BytesMut::with_capacity(request.expected_bytes + 4096);
+        while let Some(piece) = response.chunk().await.map_err(broken)? {
+            if body.len() + piece.len() > request.expected_bytes.max(ANSWER_BYTES_MAX) {
+                return Err(unexpected());
+            }
+            body.extend_from_slice(&piece);
+        }
+        let answer = Answer { status: response.status().as_u16(), headers: response.headers().clone(), body };
+        // The completion of an upload can fail after its status was sent.
+        let has_failed = matches!(request.method, Method::Post) && answer.status == 200 && !answer.code().is_empty();
+        Ok(if has_failed { Answer { status: 500, ..answer } } else { answer })
+    }
+
+    fn signed(&self, request: &Request) -> Result<Url, Refusal> {
+        let path = &self.settings.credentials;
+        let unusable = |why| {
+            trouble(msg!("archive-credentials-unreadable", path, error = why), msg!("hint-archive-credentials-file"))
+        };
+        let file = Zeroizing::new(text_file::read(path).map_err(|error| unusable(Message::of_error(&error)))?);
+        let value = |name: &str| {
+            let mut lines = file.lines().filter_map(|line| line.split_once('='));
+            let mut values =
+                lines.by_ref().filter(|(key, _)| key.trim().eq_ignore_ascii_case(name)).map(|(_, value)| value.trim());
+            // Of several profiles, none is guessed.
+            values.next().filter(|_| values.next().is_none())
+        };
+        let (Some(key), Some(secret)) = (value("aws_access_key_id"), value("aws_secret_access_key")) else {
+            return Err(unusable(msg!("archive-credentials-incomplete")));
+        };
+        let mut url = self.bucket.clone();
+        match request.name.as_str() {
+            "" => url.set_path(self.bucket.path().trim_end_matches('/')),
+            name => url.set_path(&format!("{}{}", self.bucket.path(), self.key_of(name))),
+        }
+        let now = jiff::Timestamp::from_millisecond(self.clock.wall().0).unwrap_or_default();
+        let [query, headers] =
+            [&request.query, &request.headers].map(|pairs| pairs.iter().map(|(name, value)| (*name, value.as_str())));
+        let (token, region) = (value("aws_session_token"), &self.settings.region);
+        Ok(rusty_s3::signing::sign(
+            &now,
+            request.method,
+            url,
+            key,
+            secret,
+            token,
+            region,
+            SIGNED_SECONDS,
+            query,
+            headers,
+        ))
+    }
+
+    fn in_time(&self, answer: Answer) -> Result<Answer, Refusal> {
+        let theirs =
+            answer.header("date").and_then(|date| jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(date).ok());
+        match theirs.map(|theirs| theirs.as_second().abs_diff(self.clock.wall().0 / 1000)) {
+            Some(seconds) if seconds > SKEW_SECONDS_MAX => {
+                Err(trouble(msg!("archive-clock-skewed", seconds), msg!("hint-archive-set-clocks")))
+            }
+            Some(_) | None => Ok(answer),
+        }
+    }
+}
+
+impl Answer {
+    pub(super) fn header(&self, name: &str) -> Option<String> {
+        Some(self.headers.get(name)?.to_str().ok()?.to_owned())
+    }
+
+    pub(super) fn elements(&self) -> Result<Elements, Refusal> {
+        let text = str::from_utf8(&self.body).map_err(|_| unexpected())?;
+        // A proxy's page would otherwise pass for an empty listing.
+        let is_xml =
+            text.trim_start().starts_with("<?xml") || text.contains("<Code>") || text.contains("s3.amazonaws.com");
+        quick_xml::de::from_str(text.trim_start()).ok().filter(|_| is_xml).ok_or_else(unexpected)
+    }
+
+    /// Of an error; empty where it has none.
+    pub(super) fn code(&self) -> String {
+        self.elements().unwrap_or_default().code
+    }
+
+    pub(super) fn is_missing(&self) -> bool {
+        self.status == 404 && ["", "NoSuchKey", "NoSuchVersion"].contains(&self.code().as_str())
+    }
+
+    fn is_passing(&self) -> bool {
+        [408, 429, 500, 502, 503, 504].contains(&self.status) || (self.status == 400 && self.code() == "RequestTimeout")
+    }
+
+    /// The answer, unless it is an error.
+    pub(super) fn done(self) -> Result<Self, Refusal> {
+        if (200..300).contains(&self.status) {
+            return Ok(self);
+        }
+        let Elements { code, message, .. } = self.elements().unwrap_or_default();
+        let said = Message::quoted(format!("{} {code} {message}", self.status).trim_end()).shortened(200);
+        let (cause, remedy) = match (self.status, code.as_str()) {
+            _ if self.status == 507 || code.contains("Quota") => (msg!("archive-full"), msg!("hint-archive-make-room")),
+            (_, "NoSuchBucket") => (msg!("archive-bucket-missing"), msg!("hint-archive-create-locked-bucket")),
+            (401 | 403, _) => (msg!("archive-access-denied"), msg!("hint-archive-check-rights")),
+            (429 | 503, _) => (msg!("archive-throttled"), msg!("hint-archive-lower-rate")),
+            _ => (msg!("archive-request-refused"), msg!("hint-archive-check-address")),
+        };
+        Err(trouble(cause.because(said), remedy))
+    }
+}
+
+pub(super) fn unexpected() -> Refusal {
+    trouble(msg!("archive-answer-unexpected"), msg!("hint-archive-check-address"))
+}
+
+fn silent(error: &(dyn std::error::Error + 'static)) -> Refusal {
+    trouble(msg!("archive-unreachable", error = Message::of_error(error)), msg!("hint-archive-check-address"))
+}

@@ -1,0 +1,226 @@
+//! A folder as a target: a NAS, an LTFS tape, a removable disk.
+//!
+//! Each file is written from start to end, synced, and then renamed. Its modification time is the end of its lock. The folder
+//! itself is never created, because a missing one is a share that is not mounted.
+
+use std::{
+    fs::{self, File},
+    io::{self, ErrorKind, Write},
+    os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt},
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::{Duration, UNIX_EPOCH},
+};
+
+use async_trait::async_trait;
+use bytes::{Bytes, BytesMut};
+use strongroom_types::{Clock, Message, Refusal, UnixMillis, msg};
+use tokio::sync::Semaphore;
+
+use super::{LISTED_MAX, Object, SILENCE_MAX, Target, Upload, too_many, trouble};
+
+/// A share that hangs keeps its threads, and must not take those of the node's own disks.
+const THREADS_MAX: usize = 8;
+/// Written bytes are synced this often, so that no single call waits for a gigabyte.
+const UNSYNCED_BYTES_MAX: u64 = 64 << 20;
+/// FAT keeps times in steps of two seconds.
+const TIME_STEP_MS: i64 = 2000;
+
+#[derive(Clone)]
+pub(super) struct Folder {
+    root: PathBuf,
+    clock: Arc<dyn Clock>,
+    threads: Arc<Semaphore>,
+}
+
+struct Writing {
+    folder: Folder,
+    name: String,
+    until: UnixMillis,
+    draft: Arc<Draft>,
+    size_bytes: u64,
+}
+
+/// A file that is deleted unless it was renamed.
+struct Draft {
+    file: File,
+    path: PathBuf,
+}
+
+impl Folder {
+    pub(super) fn new(root: PathBuf, clock: Arc<dyn Clock>) -> Self {
+        Self { root, clock, threads: Arc::new(Semaphore::new(THREADS_MAX)) }
+    }
+
+    /// Does blocking work on the path of a name.
+    async fn at<T: Send + 'static>(
+        &self,
+        name: &str,
+        work: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
+    ) -> Result<T, Refusal> {
+        let path = self.root.join(name);
+        let done = tokio::time::timeout(SILENCE_MAX, async {
+            let thread = Arc::clone(&self.threads).acquire_owned().await.map_err(io::Error::other)?;
+            tokio::task::spawn_blocking(move || (work(&path), drop(thread)).0).await?
+        });
+        done.await.unwrap_or_else(|_| Err(ErrorKind::TimedOut.into())).map_err(|error| match error.kind() {
+            ErrorKind::StorageFull | ErrorKind::QuotaExceeded => {
+                trouble(msg!("archive-full"), msg!("hint-archive-make-room"))
+            }
+            _ => {
+                let cause = msg!("archive-folder-failed", path = self.root, error = Message::of_error(&error));
+                trouble(cause, msg!("hint-archive-mount-folder"))
+            }
+        })
+    }
+}
+
+#[async_trait]
+impl Target for Folder {
+    async fn check(&self) -> Result<(), Refusal> {
+        self.at("", |root| fs::read_dir(root).map(drop)).await
+    }
+
+    async fn list(&self, prefix: &str) -> Result<Vec<(Object, u64)>, Refusal> {
+        let (folder, start) =
+            prefix.rsplit_once('/').map(|(folder, start)| (folder.to_owned(), start.to_owned())).unwrap_or_default();
+        self.check().await?;
+        let inner = folder.clone();
+        let listing = self.at(&inner, move |path| {
+            let mut found = Vec::new();
+            for entry in unless_missing(fs::read_dir(path))?.into_iter().flatten().take(LISTED_MAX) {
+                let entry = entry?;
+                let Some(name) = entry.file_name().into_string().ok().filter(|name| name.starts_with(&start)) else {
+                    continue;
+                };
+                let object = Object { name: format!("{folder}/{name}"), version: String::new() };
+                found.extend(unless_missing(entry.metadata())?.map(|facts| (object, facts.len())));
+            }
+            found.sort();
+            Ok(found)
+        });
+        Some(listing.await?).filter(|found| found.len() < LISTED_MAX).ok_or_else(too_many)
+    }
+
+    async fn has_any(&self, prefix: &str) -> Result<bool, Refusal> {
+        let (folder, start) = prefix.rsplit_once('/').unwrap_or_default();
+        let start = start.to_owned();
+        let is_one = move |entry: fs::DirEntry| entry.file_name().as_encoded_bytes().starts_with(start.as_bytes());
+        self.at(folder, |path| Ok(unless_missing(fs::read_dir(path))?.into_iter().flatten().flatten().any(is_one)))
+            .await
+    }
+
+    async fn create(&self, name: &str, until: UnixMillis) -> Result<Box<dyn Upload>, Refusal> {
+        let inner = PathBuf::from(format!("{name}.partial"));
+        let draft = self.at("", move |root| {
+            let mut path = root.to_owned();
+            for folder in inner.parent().into_iter().flatten() {
+                let parent = File::open(&path)?;
+                path.push(folder);
+                match fs::create_dir(&path) {
+                    Err(error) if error.kind() != ErrorKind::AlreadyExists => return Err(error),
+                    // Another node may have made it and not synced it yet.
+                    Ok(()) | Err(_) => parent.sync_all()?,
+                }
+            }
+            let path = root.join(inner);
+            Ok(Draft { file: File::options().write(true).create_new(true).mode(0o640).open(&path)?, path })
+        });
+        let draft = Arc::new(draft.await?);
+        Ok(Box::new(Writing { folder: self.clone(), name: name.to_owned(), until, draft, size_bytes: 0 }))
+    }
+
+    async fn read(&self, object: &Object, offset_bytes: u64, size_bytes: usize) -> Result<Option<BytesMut>, Refusal> {
+        let reading = self.at(&object.name, move |path| {
+            let mut bytes = BytesMut::zeroed(size_bytes);
+            let read = File::open(path).and_then(|file| file.read_exact_at(&mut bytes, offset_bytes));
+            Ok(unless_missing(read)?.map(|()| bytes))
+        });
+        reading.await
+    }
+
+    async fn locked_until(&self, object: &Object) -> Result<Option<UnixMillis>, Refusal> {
+        self.at(&object.name, |path| Ok(unless_missing(fs::metadata(path))?.map(|facts| lock_of(&facts)))).await
+    }
+
+    async fn lock(&self, object: &Object, until: UnixMillis) -> Result<bool, Refusal> {
+        let locking = self.at(&object.name, move |path| match unless_missing(File::open(path))? {
+            Some(file) => lock(&file, until).map(|()| true),
+            None => Ok(false),
+        });
+        locking.await
+    }
+
+    async fn delete(&self, object: &Object) -> Result<bool, Refusal> {
+        let now = self.clock.wall();
+        let deleting = self.at(&object.name, move |path| match unless_missing(fs::metadata(path))? {
+            Some(facts) if lock_of(&facts) >= now => Ok(false),
+            Some(_) => unless_missing(fs::remove_file(path)).and_then(|_| sync_folder_of(path)).map(|()| true),
+            None => Ok(true),
+        });
+        deleting.await
+    }
+}
+
+#[async_trait]
+impl Upload for Writing {
+    async fn write(&mut self, bytes: Bytes) -> Result<(), Refusal> {
+        let (draft, before) = (Arc::clone(&self.draft), self.size_bytes);
+        self.size_bytes += bytes.len() as u64;
+        let is_due = before / UNSYNCED_BYTES_MAX != self.size_bytes / UNSYNCED_BYTES_MAX;
+        let writing = move |_: &Path| {
+            (&draft.file).write_all(&bytes)?;
+            if is_due { draft.file.sync_data() } else { Ok(()) }
+        };
+        self.folder.at("", writing).await
+    }
+
+    async fn finish(self: Box<Self>) -> Result<Object, Refusal> {
+        let Self { folder, name, until, draft, size_bytes } = *self;
+        let finishing = folder.at(&name, move |path| {
+            // A share sets the time again when it flushes.
+            draft.file.sync_data()?;
+            lock(&draft.file, until)?;
+            fs::rename(&draft.path, path)?;
+            drop(draft);
+            sync_folder_of(path)?;
+            let facts = fs::metadata(path)?;
+            Ok(facts.len() == size_bytes && lock_of(&facts) >= until)
+        });
+        if !finishing.await? {
+            return Err(trouble(msg!("archive-write-unconfirmed"), msg!("hint-archive-keep-times")));
+        }
+        Ok(Object { name, version: String::new() })
+    }
+}
+
+impl Drop for Draft {
+    fn drop(&mut self) {
+        let path = std::mem::take(&mut self.path);
+        if let Ok(runtime) = tokio::runtime::Handle::try_current() {
+            runtime.spawn_blocking(move || fs::remove_file(path));
+        }
+    }
+}
+
+fn lock(file: &File, until: UnixMillis) -> io::Result<()> {
+    if lock_of(&file.metadata()?) < until {
+        file.set_modified(UNIX_EPOCH + Duration::from_millis(until.plus_ms(TIME_STEP_MS).0.unsigned_abs()))?;
+    }
+    file.sync_all()
+}
+
+fn lock_of(facts: &fs::Metadata) -> UnixMillis {
+    UnixMillis(facts.mtime().saturating_mul(1000))
+}
+
+fn sync_folder_of(path: &Path) -> io::Result<()> {
+    File::open(path.with_file_name("."))?.sync_all()
+}
+
+fn unless_missing<T>(outcome: io::Result<T>) -> io::Result<Option<T>> {
+    match outcome {
+        Err(error) if [ErrorKind::NotFound, ErrorKind::UnexpectedEof].contains(&error.kind()) => Ok(None),
+        other => other.map(Some),
+    }
+}

@@ -1,0 +1,392 @@
+//! Off-site archives 异地归档: which there are, and the two people who decide that (`docs/dev/design/archive.md`).
+//!
+//! ```text
+//!  ops propose ─▶ security approves ─▶ every item is queued ─▶ its chunks are in packs ─▶ a head holds its key: archived
+//! ```
+//! Only nodes reach an archive. The rows hold what they have reported, which [`copies`] and [`notes`] keep.
+
+pub mod copies;
+pub mod notes;
+
+use std::collections::BTreeMap;
+
+use minicbor::{Decode, Encode};
+use strongroom_profile::act::Act;
+use strongroom_types::{
+    ArchiveSettings, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, msg,
+    rows::{RowError, Rows, Table},
+};
+
+use crate::{
+    base::{
+        check::check_given,
+        record::{Fact, Value},
+        step::Stop,
+    },
+    item::index::Indexed,
+    registers::{access, decision::Decision},
+};
+
+/// One row, because every seal reads it.
+const REGISTER: Table<(), Register> = Table::new(160, "archives");
+
+/// Archives, and apart from them proposals.
+const ARCHIVES_MAX: usize = 4;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Register {
+    #[n(0)]
+    pub archives: Vec<ArchiveRow>,
+    #[n(1)]
+    pub proposals: Vec<Proposal>,
+    /// Removed archives whose rows are not swept yet.
+    #[n(2)]
+    removed: Vec<RecordSeq>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Proposal {
+    #[n(0)]
+    pub seq: RecordSeq,
+    #[n(1)]
+    pub by: PrincipalId,
+    #[n(2)]
+    pub said: ProposeArchive,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct ArchiveRow {
+    /// The record of its first approval.
+    #[n(0)]
+    pub id: RecordSeq,
+    #[n(1)]
+    pub name: String,
+    #[n(2)]
+    pub settings: ArchiveSettings,
+    /// How far the items from before it are queued; none before the first page.
+    #[n(3)]
+    pub listed: Option<Indexed>,
+    #[n(4)]
+    pub counts: Counts,
+    /// The newest head that the archive has confirmed.
+    #[n(5)]
+    pub head: Option<Head>,
+    /// Since when something has waited without a break.
+    #[n(6)]
+    pub waiting_since: UnixMillis,
+    /// Oldest first.
+    #[n(7)]
+    pub erasures: Vec<Erasure>,
+    #[n(8)]
+    pub troubles: BTreeMap<(NodeId, Work), Message>,
+    #[n(9)]
+    pub verification: Option<Verification>,
+    /// Counts the times that its metadata was found damaged, and so is written anew.
+    #[n(10)]
+    pub rewrites: u64,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Counts {
+    /// Items that are in the queue.
+    #[n(0)]
+    pub queued: u64,
+    #[n(1)]
+    pub queued_bytes: u64,
+    /// Items whose chunks are all in packs.
+    #[n(2)]
+    pub copied: u64,
+    #[n(3)]
+    pub copied_bytes: u64,
+    /// Items that were lost before that.
+    #[n(4)]
+    pub lost: u64,
+    /// The number of the item that was queued last.
+    #[n(5)]
+    pub last_number: u64,
+    /// The number of the copy that was completed last.
+    #[n(6)]
+    pub last_copy: u64,
+}
+
+/// Executions of disposals or removals whose keys an archive still holds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Erasure {
+    #[n(0)]
+    pub first: RecordSeq,
+    #[n(1)]
+    pub last: RecordSeq,
+    /// The keys are locked at least until then.
+    #[n(2)]
+    pub until: UnixMillis,
+}
+
+/// A state of the metadata that is complete in an archive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Head {
+    #[n(0)]
+    pub at: UnixMillis,
+    /// Records of its ledger.
+    #[n(1)]
+    pub records: u64,
+    /// It holds the keys of the copies up to this number.
+    #[n(2)]
+    pub last_copy: u64,
+    /// Every item that was queued before this time is in it.
+    #[n(3)]
+    pub covers: UnixMillis,
+    /// All its parts are locked until then, by the clocks of the machines.
+    #[n(4)]
+    pub locked_until: UnixMillis,
+}
+
+/// What nodes do for an archive.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[cbor(index_only)]
+pub enum Work {
+    #[n(0)]
+    Copy,
+    #[n(1)]
+    Metadata,
+    #[n(2)]
+    Lock,
+    #[n(3)]
+    Verify,
+    #[n(4)]
+    Recover,
+}
+
+/// A read-back of everything in an archive.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Verification {
+    /// The record that asked for it.
+    #[n(0)]
+    pub seq: RecordSeq,
+    #[n(1)]
+    pub after: Option<copies::PackId>,
+    #[n(2)]
+    pub bytes: u64,
+    /// Items and parts of the metadata that were missing or changed.
+    #[n(3)]
+    pub damaged: u64,
+    #[n(4)]
+    pub finished_at: Option<UnixMillis>,
+}
+
+/// Proposes an archive, other settings for it, or its removal. It replaces an earlier proposal of this name.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct ProposeArchive {
+    #[n(0)]
+    pub name: String,
+    /// None removes it.
+    #[n(1)]
+    pub settings: Option<ArchiveSettings>,
+    #[n(2)]
+    pub reason: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct ApproveArchive {
+    #[n(0)]
+    pub proposal: RecordSeq,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct WithdrawArchive {
+    #[n(0)]
+    pub proposal: RecordSeq,
+}
+
+/// Begins a read-back, unless one is under way.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct VerifyArchive {
+    #[n(0)]
+    pub name: String,
+}
+
+impl Register {
+    /// # Errors
+    /// [`RowError`] where the row cannot be read.
+    pub fn read(rows: &(impl Rows + ?Sized)) -> Result<Self, RowError> {
+        Ok(REGISTER.read(rows, &())?.unwrap_or_default())
+    }
+
+    fn write(&self, rows: &mut dyn Rows) {
+        REGISTER.write(rows, &(), self);
+    }
+
+    /// # Errors
+    /// `NOT_FOUND`.
+    pub fn named(&mut self, name: &str) -> Result<&mut ArchiveRow, Refusal> {
+        let found = self.archives.iter_mut().find(|row| row.name == name);
+        found.ok_or_else(|| Refusal::not_found(msg!("the-archive", archive = Message::quoted(name).shortened(64))))
+    }
+
+    /// # Errors
+    /// `NOT_FOUND`.
+    pub fn by_id(&mut self, id: RecordSeq) -> Result<&mut ArchiveRow, Refusal> {
+        let found = self.archives.iter_mut().find(|row| row.id == id);
+        found.ok_or_else(|| Refusal::not_found(msg!("the-archive", archive = id)))
+    }
+
+    /// # Errors
+    /// `NOT_FOUND`.
+    pub fn take_proposal(&mut self, seq: RecordSeq) -> Result<Proposal, Refusal> {
+        let at = self.proposals.iter().position(|proposal| proposal.seq == seq);
+        Ok(self.proposals.remove(at.ok_or_else(|| Refusal::not_found(msg!("the-archive-proposal", record = seq)))?))
+    }
+
+    /// Refuses a change that cannot be made now.
+    fn check(&mut self, said: &ProposeArchive) -> Result<(), Refusal> {
+        let Some(settings) = &said.settings else { return self.named(&said.name).map(drop) };
+        let others: Vec<_> = self.archives.iter().filter(|row| row.name != said.name).collect();
+        if let Some(same) = others.iter().find(|row| row.settings.place == settings.place) {
+            let message = msg!("archive-place-taken", archive = same.name);
+            return Err(Refusal::new(Reason::AlreadyExists, "C3", message, msg!("hint-see-archives")));
+        }
+        check_count(others.len())
+    }
+}
+
+impl ArchiveRow {
+    /// Whether all items are queued that were sealed before it.
+    #[must_use]
+    pub fn is_listed(&self) -> bool {
+        self.listed == Some(Indexed::All)
+    }
+
+    /// Items whose chunks and key the archive has confirmed.
+    #[must_use]
+    pub fn archived(&self) -> u64 {
+        self.counts.copied.saturating_sub(self.uncovered())
+    }
+
+    /// Items that are not archived yet, and can be.
+    #[must_use]
+    pub fn waiting(&self) -> u64 {
+        self.counts.queued + self.uncovered().min(self.counts.copied)
+    }
+
+    /// How long the oldest of them has waited, at most.
+    #[must_use]
+    pub fn lag_ms(&self, now: UnixMillis) -> i64 {
+        let since = self.waiting_since.max(self.head.map(|head| head.covers).unwrap_or_default());
+        if self.waiting() == 0 { 0 } else { now.since_ms(since).max(0) }
+    }
+
+    /// Copies that no head holds the key of.
+    fn uncovered(&self) -> u64 {
+        self.counts.last_copy - self.head.map_or(0, |head| head.last_copy)
+    }
+}
+
+/// What each archive did about the keys of an execution, for the record that closes it.
+pub(crate) fn told(rows: &dyn Rows, order: RecordSeq) -> Result<BTreeMap<Fact, Value>, RowError> {
+    let mut told = BTreeMap::<Fact, Vec<String>>::new();
+    for row in Register::read(rows)?.archives.into_iter().filter(|row| row.id < order) {
+        let (fact, text) = match row.erasures.iter().find(|erasure| (erasure.first..=erasure.last).contains(&order)) {
+            Some(Erasure { until, .. }) => (Fact::ArchivesHolding, format!("{} ({until})", row.name)),
+            None => (Fact::ArchivesErased, row.name),
+        };
+        told.entry(fact).or_default().push(text);
+    }
+    Ok(told.into_iter().map(|(fact, names)| (fact, names.join("; ").into())).collect())
+}
+
+/// After a restore onto new machines, any node may work for any archive.
+pub(crate) fn forget_nodes(rows: &mut dyn Rows) -> Result<(), RowError> {
+    let mut register = Register::read(rows)?;
+    for row in &mut register.archives {
+        row.settings.nodes.clear();
+        row.troubles.clear();
+    }
+    register.write(rows);
+    Ok(())
+}
+
+pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeArchive) -> Result<RecordSeq, Stop> {
+    let by = decision.authorize(Act::ArchivePropose)?;
+    access::whole_agency(&by)?;
+    check_given(msg!("the-reason"), &command.reason, "C3")?;
+    ArchiveSettings::check_name(&command.name)?;
+    if let Some(settings) = &command.settings {
+        settings.check(decision.cluster()?.trial)?;
+    }
+    let mut register = Register::read(&*decision.rows)?;
+    register.check(command)?;
+    register.proposals.retain(|proposal| proposal.said.name != command.name);
+    check_count(register.proposals.len())?;
+    register.proposals.push(Proposal { seq: decision.next_seq(), by: by.id, said: command.clone() });
+    register.write(decision.rows);
+    Ok(decision.record(Act::ArchivePropose, "C3", Vec::new(), facts(command)))
+}
+
+pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveArchive) -> Result<RecordSeq, Stop> {
+    let by = decision.authorize(Act::ArchiveApprove)?;
+    access::whole_agency(&by)?;
+    let mut register = Register::read(&*decision.rows)?;
+    let Proposal { seq, by: proposer, said } = register.take_proposal(command.proposal)?;
+    access::different_person(&by.id, &proposer, msg!("archive-approve-same-person"))?;
+    register.check(&said)?;
+    match (register.archives.iter().position(|row| row.name == said.name), said.settings.clone()) {
+        (Some(at), Some(settings)) => {
+            register.archives[at].settings = settings;
+            register.archives[at].troubles.clear();
+        }
+        (Some(at), None) => register.removed.push(register.archives.remove(at).id),
+        (None, Some(settings)) => register.archives.push(ArchiveRow {
+            id: decision.next_seq(),
+            name: said.name.clone(),
+            settings,
+            listed: None,
+            counts: Counts::default(),
+            head: None,
+            waiting_since: decision.wall,
+            erasures: Vec::new(),
+            troubles: BTreeMap::new(),
+            verification: None,
+            rewrites: 0,
+        }),
+        (None, None) => {}
+    }
+    register.write(decision.rows);
+    copies::catch_up(decision)?;
+    let mut facts = facts(&said);
+    facts.insert(Fact::Proposal, seq.0.into());
+    Ok(decision.record(Act::ArchiveApprove, "C3", Vec::new(), facts))
+}
+
+pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawArchive) -> Result<RecordSeq, Stop> {
+    access::whole_agency(&decision.authorize(Act::ArchiveWithdraw)?)?;
+    let mut register = Register::read(&*decision.rows)?;
+    let Proposal { seq, said, .. } = register.take_proposal(command.proposal)?;
+    register.write(decision.rows);
+    let facts = [(Fact::Archive, said.name.into()), (Fact::Proposal, seq.0.into())];
+    Ok(decision.record(Act::ArchiveWithdraw, "C3", Vec::new(), facts.into()))
+}
+
+pub(crate) fn verify(decision: &mut Decision<'_>, command: &VerifyArchive) -> Result<RecordSeq, Stop> {
+    access::whole_agency(&decision.authorize(Act::ArchiveVerify)?)?;
+    let mut register = Register::read(&*decision.rows)?;
+    let verification = &mut register.named(&command.name)?.verification;
+    verification.take_if(|known| known.finished_at.is_some());
+    verification.get_or_insert_with(|| Verification { seq: decision.next_seq(), ..Verification::default() });
+    register.write(decision.rows);
+    let facts = [(Fact::Archive, command.name.as_str().into())];
+    Ok(decision.record(Act::ArchiveVerify, "C3", Vec::new(), facts.into()))
+}
+
+fn check_count(others: usize) -> Result<(), Refusal> {
+    if others < ARCHIVES_MAX {
+        return Ok(());
+    }
+    Err(Refusal::new(Reason::WrongState, "C3", msg!("archive-too-many", max = ARCHIVES_MAX), msg!("hint-see-archives")))
+}
+
+fn facts(said: &ProposeArchive) -> BTreeMap<Fact, Value> {
+    let place = match &said.settings {
+        Some(settings) => (Fact::Address, settings.place.as_str().into()),
+        None => (Fact::State, "removed".into()),
+    };
+    [(Fact::Archive, said.name.as_str().into()), (Fact::ReasonGiven, said.reason.as_str().into()), place].into()
+}

@@ -1,0 +1,272 @@
+//! Where each item is in each archive, and which items wait.
+//!
+//! No rule has to remember these tables: [`crate::apply()`] sees which items a command seals, loses or takes out, and [`follow`]
+//! brings them in line.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use minicbor::{Decode, Encode};
+use strongroom_types::{
+    ItemId, RecordSeq, UnixMillis, limits,
+    rows::{Key, RowError, Rows, Table, TableId},
+};
+
+use super::{ArchiveRow, Counts, Erasure, Register};
+use crate::{
+    item::{ITEMS, index::Indexed, loss::LOSSES},
+    registers::decision::Decision,
+};
+
+/// Keys begin with the id of the archive, as in the tables below.
+pub const COPIES: Table<(RecordSeq, ItemId), CopyRow> = Table::new(161, "archive_copies");
+/// Items whose chunks are not all in packs, by their numbers.
+pub const QUEUE: Table<(RecordSeq, u64), ItemId> = Table::new(162, "archive_queue");
+/// Items whose chunks are, by group and number.
+pub const GROUPED: Table<(RecordSeq, u64, u64), ItemId> = Table::new(163, "archive_grouped");
+/// Each group's number, and how often its items have changed.
+pub const GROUPS: Table<(RecordSeq, u64), (u64, u64)> = Table::new(164, "archive_groups");
+pub const PACKS: Table<(RecordSeq, PackId), PackRow> = Table::new(165, "archive_packs");
+
+/// Items of so many consecutive numbers share one index in the archive.
+pub const GROUP_ITEMS: u64 = 1000;
+/// Erasures that are told apart.
+const ERASURES_MAX: usize = 128;
+
+/// The day on which a pack was written, since 1970, and a random number.
+pub type PackId = (u64, u64);
+
+/// An item in one archive.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct CopyRow {
+    #[n(0)]
+    pub number: u64,
+    /// When it was queued.
+    #[n(1)]
+    pub since: UnixMillis,
+    #[n(2)]
+    pub size_bytes: u64,
+    /// Its chunks from the first on, without gaps.
+    #[n(3)]
+    pub extents: Vec<Extent>,
+    #[n(4)]
+    pub state: CopyState,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum CopyState {
+    #[n(0)]
+    Queued,
+    /// It was lost before it was copied.
+    #[n(1)]
+    Lost,
+    /// With the number of the copy.
+    #[n(2)]
+    Copied(#[n(0)] u64),
+}
+
+/// Consecutive chunks in a pack, each followed by its tag.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Extent {
+    #[n(0)]
+    pub pack: PackId,
+    #[n(1)]
+    pub offset_bytes: u64,
+    #[n(2)]
+    pub first: u64,
+    #[n(3)]
+    pub chunks: u64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct PackRow {
+    #[n(0)]
+    pub id: PackId,
+    /// Of the object in a bucket; empty in a folder.
+    #[n(1)]
+    pub version: String,
+    #[n(2)]
+    pub locked_until: UnixMillis,
+    /// Those that still need it. A pack without any is deleted when its lock ends.
+    #[n(3)]
+    pub items: Vec<ItemId>,
+}
+
+impl CopyRow {
+    /// How many of its chunks are in packs.
+    #[must_use]
+    pub fn chunks(&self) -> u64 {
+        self.extents.last().map_or(0, |last| last.first + last.chunks)
+    }
+
+    pub(super) const fn chunks_needed(&self) -> u64 {
+        self.size_bytes.div_ceil(limits::CHUNK_BYTES as u64)
+    }
+
+    /// Whether a head holds its key.
+    #[must_use]
+    pub fn is_archived(&self, archive: &ArchiveRow) -> bool {
+        matches!((self.state, archive.head), (CopyState::Copied(copy), Some(head)) if copy <= head.last_copy)
+    }
+}
+
+impl Counts {
+    fn change(&mut self, row: &CopyRow, sign: i64) {
+        let bytes = sign * i64::try_from(row.size_bytes).unwrap_or_default();
+        let add = |count: &mut u64, more: i64| *count = count.saturating_add_signed(more);
+        match row.state {
+            CopyState::Queued => {
+                add(&mut self.queued, sign);
+                add(&mut self.queued_bytes, bytes);
+            }
+            CopyState::Copied(_) => {
+                add(&mut self.copied, sign);
+                add(&mut self.copied_bytes, bytes);
+            }
+            CopyState::Lost => add(&mut self.lost, sign),
+        }
+    }
+}
+
+/// The items that a command may have sealed, lost, recovered or taken out.
+pub(crate) fn touched(changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>) -> BTreeSet<ItemId> {
+    let of_items = changes.keys().filter(|(table, _)| [ITEMS.id, LOSSES.id].contains(table));
+    of_items.filter_map(|(_, key)| ItemId::try_from(key.as_slice()).ok()).collect()
+}
+
+/// Done after the changes of a command are written. `seq` is its first record.
+pub(crate) fn follow(
+    rows: &mut dyn Rows,
+    items: &BTreeSet<ItemId>,
+    (seq, wall): (RecordSeq, UnixMillis),
+) -> Result<(), RowError> {
+    let mut register = if items.is_empty() { Register::default() } else { Register::read(rows)? };
+    if register.archives.is_empty() {
+        return Ok(());
+    }
+    for archive in &mut register.archives {
+        let mut is_any_gone = false;
+        for item in items {
+            is_any_gone |= !align(rows, archive, *item, wall)?;
+        }
+        // Its metadata holds the key of every item, copied or not.
+        if is_any_gone {
+            let until = archive.head.map_or(wall, |head| head.locked_until);
+            match archive.erasures.get_mut(ERASURES_MAX - 1) {
+                Some(newest) => newest.last = seq,
+                None => archive.erasures.push(Erasure { first: seq, last: seq, until }),
+            }
+        }
+    }
+    register.write(rows);
+    Ok(())
+}
+
+/// Queues the next page of the items from before each archive, and sweeps a page of a removed one. Every tick does.
+pub(crate) fn catch_up(decision: &mut Decision<'_>) -> Result<(), RowError> {
+    let (rows, wall) = (&mut *decision.rows, decision.wall);
+    let mut register = Register::read(rows)?;
+    if register.removed.is_empty() && register.archives.iter().all(ArchiveRow::is_listed) {
+        return Ok(());
+    }
+    for archive in register.archives.iter_mut().filter(|archive| !archive.is_listed()) {
+        let after = match &archive.listed {
+            Some(Indexed::Through(key)) => Some(key.as_slice()),
+            Some(Indexed::All) | None => None,
+        };
+        let page = ITEMS.scan(rows, &(), after, limits::PAGE_ROWS_MAX)?;
+        let last = page.get(limits::PAGE_ROWS_MAX - 1);
+        archive.listed = Some(last.map_or(Indexed::All, |(key, _)| Indexed::Through(key.clone().into())));
+        for item in page.iter().filter_map(|(key, _)| ItemId::try_from(key.as_slice()).ok()) {
+            align(rows, archive, item, wall)?;
+        }
+    }
+    if let Some(id) = register.removed.last().copied() {
+        let (from, to, mut swept) = (id.to_bytes(), RecordSeq(id.0 + 1).to_bytes(), 0);
+        for table in [COPIES.id, QUEUE.id, GROUPED.id, GROUPS.id, PACKS.id] {
+            for (key, _) in rows.scan(table, &from, std::ops::Bound::Excluded(&to), limits::PAGE_ROWS_MAX)? {
+                rows.remove(table, &key);
+                swept += 1;
+            }
+        }
+        register.removed.pop_if(|_| swept == 0);
+    }
+    register.write(rows);
+    Ok(())
+}
+
+/// Gives an item the rows that it should have. Answers whether it exists.
+fn align(rows: &mut dyn Rows, archive: &mut ArchiveRow, id: ItemId, wall: UnixMillis) -> Result<bool, RowError> {
+    let known = COPIES.read(rows, &(archive.id, id))?;
+    let Some(item) = ITEMS.read(rows, &id)? else {
+        put(rows, archive, id, None, wall)?;
+        return Ok(false);
+    };
+    let row = known.unwrap_or_else(|| {
+        archive.counts.last_number += 1;
+        let (number, size_bytes) = (archive.counts.last_number, item.original.size_bytes);
+        CopyRow { number, since: wall, size_bytes, extents: Vec::new(), state: CopyState::Queued }
+    });
+    put(rows, archive, id, Some(row), wall)?;
+    Ok(true)
+}
+
+/// Writes or removes the row of an item, with the state that follows from its extents, and everything that is derived from it.
+pub(super) fn put(
+    rows: &mut dyn Rows,
+    archive: &mut ArchiveRow,
+    item: ItemId,
+    mut new: Option<CopyRow>,
+    wall: UnixMillis,
+) -> Result<(), RowError> {
+    let (id, old) = (archive.id, COPIES.read(rows, &(archive.id, item))?);
+    if archive.waiting() == 0 {
+        archive.waiting_since = wall;
+    }
+    if let Some(row) = &mut new {
+        row.state = match row.state {
+            _ if row.chunks() < row.chunks_needed() && LOSSES.read(rows, &item)?.is_some() => CopyState::Lost,
+            _ if row.chunks() < row.chunks_needed() => CopyState::Queued,
+            CopyState::Copied(copy) => CopyState::Copied(copy),
+            CopyState::Queued | CopyState::Lost => {
+                archive.counts.last_copy += 1;
+                CopyState::Copied(archive.counts.last_copy)
+            }
+        };
+    }
+    if old == new {
+        return Ok(());
+    }
+    if let Some(old) = &old {
+        archive.counts.change(old, -1);
+        QUEUE.remove(rows, &(id, old.number));
+        regroup(rows, id, old, None)?;
+        let is_left = |extent: &&Extent| new.as_ref().is_none_or(|new| !new.extents.contains(extent));
+        for extent in old.extents.iter().filter(is_left) {
+            let Some(mut pack) = PACKS.read(rows, &(id, extent.pack))? else { continue };
+            pack.items.retain(|other| *other != item);
+            PACKS.write(rows, &(id, pack.id), &pack);
+        }
+    }
+    let Some(new) = new else {
+        COPIES.remove(rows, &(id, item));
+        return Ok(());
+    };
+    archive.counts.change(&new, 1);
+    if new.state == CopyState::Queued {
+        QUEUE.write(rows, &(id, new.number), &item);
+    }
+    COPIES.write(rows, &(id, item), &new);
+    regroup(rows, id, &new, Some(item))
+}
+
+/// Puts a complete copy into its group, or takes it out.
+fn regroup(rows: &mut dyn Rows, archive: RecordSeq, row: &CopyRow, item: Option<ItemId>) -> Result<(), RowError> {
+    let (CopyState::Copied(_), group) = (row.state, row.number / GROUP_ITEMS) else { return Ok(()) };
+    match item {
+        Some(item) => GROUPED.write(rows, &(archive, group, row.number), &item),
+        None => GROUPED.remove(rows, &(archive, group, row.number)),
+    }
+    let changes = GROUPS.read(rows, &(archive, group))?.map_or(0, |(_, changes)| changes);
+    GROUPS.write(rows, &(archive, group), &(group, changes + 1));
+    Ok(())
+}

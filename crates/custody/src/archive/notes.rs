@@ -1,0 +1,210 @@
+//! What nodes report of an archive. Only an erasure, damage and the end of a read-back leave a record: the rest is housekeeping.
+
+use std::collections::BTreeMap;
+
+use minicbor::{Decode, Encode};
+use strongroom_profile::act::Act;
+use strongroom_types::{ItemId, Message, RecordSeq, Refusal, UnixMillis, limits, msg, rows::encode};
+
+use super::{
+    ArchiveRow, Head, Register, Verification, Work,
+    copies::{self, COPIES, CopyRow, Extent, PACKS, PackId, PackRow},
+};
+use crate::{
+    base::{
+        record::{Fact, Value},
+        step::Stop,
+    },
+    item::loss::LOSSES,
+    registers::decision::Decision,
+};
+
+/// A stored trouble, and the version of an object.
+const TEXT_BYTES_MAX: usize = 2048;
+const TROUBLES_MAX: usize = 32;
+
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct NoteArchive {
+    #[n(0)]
+    pub archive: RecordSeq,
+    #[n(1)]
+    pub note: Note,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum Note {
+    /// The archive has confirmed a pack. Each item of the row has one of the extents, in their order.
+    #[n(0)]
+    Packed(#[n(0)] PackRow, #[n(1)] Vec<Extent>),
+    #[n(1)]
+    Locked(#[n(0)] Vec<(PackId, UnixMillis)>),
+    /// Packs without items are deleted.
+    #[n(2)]
+    Deleted(#[n(0)] Vec<PackId>),
+    #[n(3)]
+    Head(#[n(0)] Head),
+    /// Nothing in the archive holds a key that was taken out before this record.
+    #[n(4)]
+    Erased(#[n(0)] RecordSeq),
+    /// Why this node's work fails; none once it goes on.
+    #[n(5)]
+    Trouble(#[n(0)] Work, #[n(1)] Option<Message>),
+    /// Chunks of these items are missing or changed in a pack. The items are queued again.
+    #[n(6)]
+    Damaged(#[n(0)] PackId, #[n(1)] Vec<ItemId>),
+    /// A part of the metadata is missing or changed. All parts are written again.
+    #[n(7)]
+    MetadataDamaged,
+    /// How far a read-back is.
+    #[n(8)]
+    Verified(#[n(0)] Verification),
+}
+
+impl Note {
+    /// The act of its record, or of its refusal.
+    pub(crate) const fn act(&self) -> Act {
+        match self {
+            Self::Erased(_) => Act::ArchiveErase,
+            Self::Damaged(..) | Self::MetadataDamaged => Act::ArchiveDamage,
+            Self::Packed(..)
+            | Self::Locked(_)
+            | Self::Deleted(_)
+            | Self::Head(_)
+            | Self::Trouble(..)
+            | Self::Verified(_) => Act::ArchiveNote,
+        }
+    }
+
+    fn is_within_limits(&self) -> bool {
+        let count = match self {
+            Self::Packed(pack, extents) if pack.items.len() == extents.len() => {
+                return extents.len() <= limits::PAGE_ROWS_MAX && pack.version.len() <= TEXT_BYTES_MAX;
+            }
+            Self::Packed(..) => return false,
+            Self::Trouble(_, why) => return encode(why).len() <= TEXT_BYTES_MAX,
+            Self::Locked(packs) => packs.len(),
+            Self::Deleted(packs) => packs.len(),
+            Self::Damaged(_, items) => items.len(),
+            Self::Head(_) | Self::Erased(_) | Self::MetadataDamaged | Self::Verified(_) => 0,
+        };
+        count <= limits::PAGE_ROWS_MAX
+    }
+}
+
+/// What a note records: its items, and a fact beside the archive's name.
+type Recorded = Option<(Vec<ItemId>, Vec<(Fact, Value)>)>;
+
+pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteArchive) -> Result<u32, Stop> {
+    decision.node()?;
+    if !command.note.is_within_limits() {
+        return Err(Refusal::invalid(msg!("archive-note-invalid")).into());
+    }
+    let mut register = Register::read(&*decision.rows)?;
+    let archive = register.by_id(command.archive)?;
+    if let Some((items, facts)) = take(decision, archive, &command.note)? {
+        let facts = BTreeMap::from_iter(facts.into_iter().chain([(Fact::Archive, archive.name.as_str().into())]));
+        decision.record(command.note.act(), "C4", items, facts);
+    }
+    register.write(decision.rows);
+    Ok(1)
+}
+
+fn take(decision: &mut Decision<'_>, archive: &mut ArchiveRow, note: &Note) -> Result<Recorded, Stop> {
+    let id = archive.id;
+    match note {
+        Note::Packed(pack, extents) => packed(decision, archive, pack, extents)?,
+        Note::Locked(packs) => {
+            for (pack, until) in packs {
+                let Some(row) = PACKS.read(&*decision.rows, &(id, *pack))? else { continue };
+                PACKS.write(
+                    decision.rows,
+                    &(id, *pack),
+                    &PackRow { locked_until: row.locked_until.max(*until), ..row },
+                );
+            }
+        }
+        Note::Deleted(packs) => {
+            for pack in packs {
+                if PACKS.read(&*decision.rows, &(id, *pack))?.is_some_and(|row| row.items.is_empty()) {
+                    PACKS.remove(decision.rows, &(id, *pack));
+                }
+            }
+        }
+        Note::Head(head) => {
+            let is_newer = archive.head.is_none_or(|known| known.last_copy <= head.last_copy);
+            if is_newer && head.last_copy <= archive.counts.last_copy {
+                archive.head = Some(*head);
+            }
+        }
+        Note::Erased(before) => {
+            let erased = archive.erasures.iter().map(|erasure| erasure.last).rfind(|last| last < before);
+            archive.erasures.retain(|erasure| erasure.last >= *before);
+            return Ok(erased.map(|order| (Vec::new(), vec![(Fact::Order, order.0.into())])));
+        }
+        Note::Trouble(work, why) => {
+            let key = (decision.node()?, *work);
+            archive.troubles.remove(&key);
+            if let Some(why) = why.clone().filter(|_| archive.troubles.len() < TROUBLES_MAX) {
+                archive.troubles.insert(key, why);
+            }
+        }
+        Note::Damaged(pack, items) => return damaged(decision, archive, *pack, items),
+        Note::MetadataDamaged => {
+            archive.rewrites += 1;
+            return Ok(Some((Vec::new(), Vec::new())));
+        }
+        Note::Verified(now) => {
+            let is_open = |known: &Verification| known.seq == now.seq && known.finished_at.is_none();
+            let Some(known) = archive.verification.as_mut().filter(|known| is_open(known)) else { return Ok(None) };
+            *known = Verification { finished_at: now.finished_at.map(|_| decision.wall), ..*now };
+            let facts = vec![(Fact::SizeBytes, now.bytes.into()), (Fact::Count, now.damaged.into())];
+            return Ok(now.finished_at.map(|_| (Vec::new(), facts)));
+        }
+    }
+    Ok(None)
+}
+
+/// Takes the extents that continue their items. Another node may have been faster, and an item may be gone.
+fn packed(
+    decision: &mut Decision<'_>,
+    archive: &mut ArchiveRow,
+    pack: &PackRow,
+    extents: &[Extent],
+) -> Result<(), Stop> {
+    let key = (archive.id, pack.id);
+    if PACKS.read(&*decision.rows, &key)?.is_some() {
+        return Ok(());
+    }
+    let mut items = Vec::new();
+    for (item, extent) in pack.items.iter().zip(extents) {
+        let Some(mut row) = COPIES.read(&*decision.rows, &(archive.id, *item))? else { continue };
+        let fits = extent.first == row.chunks() && (1..=row.chunks_needed() - row.chunks()).contains(&extent.chunks);
+        if fits && extent.pack == pack.id {
+            row.extents.push(*extent);
+            copies::put(decision.rows, archive, *item, Some(row), decision.wall)?;
+            items.push(*item);
+        }
+    }
+    PACKS.write(decision.rows, &key, &PackRow { items, ..pack.clone() });
+    Ok(())
+}
+
+fn damaged(
+    decision: &mut Decision<'_>,
+    archive: &mut ArchiveRow,
+    pack: PackId,
+    items: &[ItemId],
+) -> Result<Recorded, Stop> {
+    let mut found = Vec::new();
+    for item in items {
+        let known = COPIES.read(&*decision.rows, &(archive.id, *item))?;
+        let Some(row) = known.filter(|row| row.extents.iter().any(|extent| extent.pack == pack)) else { continue };
+        found.push(*item);
+        // What is left of a lost item may be all there is of it.
+        if LOSSES.read(&*decision.rows, item)?.is_none() {
+            let row = CopyRow { extents: Vec::new(), since: decision.wall, ..row };
+            copies::put(decision.rows, archive, *item, Some(row), decision.wall)?;
+        }
+    }
+    Ok((!found.is_empty()).then(|| (found, Vec::new())))
+}

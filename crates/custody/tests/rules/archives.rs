@@ -1,0 +1,224 @@
+//! Off-site archives: who decides them, what counts as archived, and what a disposal says of them.
+
+use strongroom_custody::{
+    Command, Fact,
+    archive::{
+        ApproveArchive, ArchiveRow, Head, ProposeArchive, Register, WithdrawArchive,
+        copies::{COPIES, Extent, PACKS, PackRow, QUEUE},
+        notes::{Note, NoteArchive},
+    },
+    disposal::{
+        SignDisposal,
+        erasure::{self, CloseLost},
+    },
+    item::loss::Chunks,
+    loss::NoteLoss,
+};
+use strongroom_profile::act::Act;
+use strongroom_types::{ArchiveSettings, BatchId, ChunkIndex, Reason, RecordSeq, Role, UnixMillis, limits};
+
+use crate::{
+    disposals,
+    fixture::{Cluster, item, small},
+};
+
+const DAY_MS: i64 = 24 * 3600 * 1000;
+
+fn settings(place: &str) -> ArchiveSettings {
+    ArchiveSettings {
+        place: place.to_owned(),
+        key_lock_ms: 14 * DAY_MS,
+        every_ms: 300_000,
+        ..ArchiveSettings::default()
+    }
+}
+
+fn proposed(name: &str, settings: Option<ArchiveSettings>) -> Command {
+    Box::new(ProposeArchive { name: name.to_owned(), settings, reason: "容灾".to_owned() }).into()
+}
+
+pub(crate) fn proposal(name: &str, place: &str) -> Command {
+    proposed(name, Some(settings(place)))
+}
+
+pub(crate) fn note(archive: RecordSeq, note: Note) -> Command {
+    Box::new(NoteArchive { archive, note }).into()
+}
+
+/// A pack of these items, each with its first chunk and their number.
+pub(crate) fn packed(pack: u64, runs: &[(u8, u64, u64)]) -> Note {
+    let items = runs.iter().map(|(number, ..)| item(*number)).collect();
+    let extents = runs.iter().map(|&(_, first, chunks)| Extent { pack: (1, pack), offset_bytes: 0, first, chunks });
+    Note::Packed(
+        PackRow { id: (1, pack), version: "v".to_owned(), locked_until: UnixMillis(9), items },
+        extents.collect(),
+    )
+}
+
+impl Cluster {
+    fn archives(&self) -> Register {
+        Register::read(&self.rows).expect("reads")
+    }
+
+    fn archive(&self) -> ArchiveRow {
+        self.archives().archives.remove(0)
+    }
+
+    fn decide_archive(&mut self, proposal: Command) {
+        self.done("ops", proposal);
+        let proposal = self.archives().proposals[0].seq;
+        self.done("security", ApproveArchive { proposal }.into());
+    }
+
+    fn with_archive() -> Self {
+        let mut cluster = Self::with_items();
+        cluster.decide_archive(proposal("offsite", "/mnt/nas"));
+        cluster
+    }
+
+    fn tell(&mut self, told: Note) {
+        self.by_node(note(self.archive().id, told)).expect("a node may");
+    }
+
+    fn tell_head(&mut self) {
+        let (at, last_copy) = (self.machine_wall(), self.archive().counts.last_copy);
+        self.tell(Note::Head(Head { at, records: 1, last_copy, covers: at, locked_until: at.plus_ms(DAY_MS) }));
+    }
+
+    /// Archived, waiting and lost.
+    fn counted(&self) -> [u64; 3] {
+        let row = self.archive();
+        [row.archived(), row.waiting(), row.counts.lost]
+    }
+}
+
+#[test]
+fn c3_two_people_decide_an_archive() {
+    let mut cluster = Cluster::with_items();
+    cluster.refused("security", proposal("offsite", "/mnt/nas"), Reason::RoleNotAllowed);
+    cluster.had("both", &[Role::Ops, Role::Security]);
+    cluster.done("both", proposal("offsite", "/mnt/nas"));
+    let first = cluster.archives().proposals[0].seq;
+    cluster.refused("both", ApproveArchive { proposal: first }.into(), Reason::SamePerson);
+    // What was looked at is not what would be approved.
+    cluster.done("ops", proposal("offsite", "/mnt/other"));
+    cluster.refused("security", ApproveArchive { proposal: first }.into(), Reason::NotFound);
+    let second = cluster.archives().proposals[0].seq;
+    cluster.done("security", WithdrawArchive { proposal: second }.into());
+    assert_eq!(cluster.archives(), Register::default());
+
+    cluster.decide_archive(proposal("offsite", "/mnt/nas"));
+    cluster.refused("ops", proposal("again", "/mnt/nas"), Reason::AlreadyExists);
+    cluster.refused("ops", proposed("unknown", None), Reason::NotFound);
+    cluster.refused("ops", note(cluster.archive().id, Note::MetadataDamaged), Reason::RoleNotAllowed);
+}
+
+#[test]
+fn wrong_settings_are_refused() {
+    let mut cluster = Cluster::new();
+    let bucket =
+        |place: &str| ArchiveSettings { credentials: "/etc/k".to_owned(), region: "r".to_owned(), ..settings(place) };
+    for wrong in [
+        settings("mnt/nas"),
+        settings("/mnt/\u{1b}[31m"),
+        settings("https://s3/bucket"),
+        bucket("/mnt/nas"),
+        bucket("https://key:secret@s3/bucket"),
+        ArchiveSettings { every_ms: 7 * DAY_MS, ..settings("/mnt/nas") },
+        ArchiveSettings { key_lock_ms: i64::MAX, ..settings("/mnt/nas") },
+        ArchiveSettings { bytes_per_second: 1, ..settings("/mnt/nas") },
+    ] {
+        cluster.refused("ops", proposed("offsite", Some(wrong)), Reason::InvalidArgument);
+    }
+    cluster.refused("ops", proposal("Off Site", "/mnt/nas"), Reason::InvalidArgument);
+    cluster.done("ops", proposed("offsite", Some(bucket("https://s3/bucket"))));
+}
+
+#[test]
+fn g1_an_item_is_archived_only_with_its_chunks_and_a_later_head() {
+    let mut cluster = Cluster::with_archive();
+    cluster.done("station", Command::SealOriginal(small(6, "U1")));
+    cluster.tell_head();
+    assert_eq!(cluster.counted(), [0, 6, 0], "items from before and after the approval wait");
+    // Chunks that item 3 does not have, and an item that does not exist.
+    cluster.tell(packed(1, &[(1, 0, 1), (2, 0, 1), (3, 0, 2), (4, 1, 1), (9, 0, 1)]));
+    assert_eq!(cluster.counted(), [0, 6, 0]);
+    cluster.tell_head();
+    assert_eq!(cluster.counted(), [2, 4, 0]);
+
+    // A repeated note must not empty the pack, which would then be deleted. A slower node's pack is of no use.
+    cluster.tell(packed(1, &[(1, 0, 1), (2, 0, 1)]));
+    cluster.tell(packed(2, &[(1, 0, 1)]));
+    cluster.tell(Note::Deleted(vec![(1, 1), (1, 2)]));
+    let packs = PACKS.scan(&cluster.rows, &(), None, 9).expect("reads");
+    assert_eq!(packs.into_iter().map(|(_, pack)| pack.items).collect::<Vec<_>>(), [vec![item(1), item(2)]]);
+}
+
+#[test]
+fn g1_damage_queues_an_item_again_unless_the_archive_has_all_that_is_left() {
+    let mut cluster = Cluster::with_archive();
+    cluster.tell(packed(1, &[(1, 0, 1), (2, 0, 1)]));
+    cluster.tell_head();
+    let first = |number| (item(number), Chunks::from_iter([ChunkIndex(0)]));
+    cluster.by_node(NoteLoss { lost: vec![first(2), first(3)], readable: Vec::new() }.into()).expect("marks");
+    assert_eq!(cluster.counted(), [2, 2, 1]);
+    cluster.tell(Note::Damaged((1, 1), vec![item(1), item(2), item(4)]));
+    assert_eq!(
+        (cluster.last_record().act, &cluster.last_record().items),
+        (Act::ArchiveDamage, &vec![item(1), item(2)])
+    );
+    assert_eq!(cluster.counted(), [1, 3, 1]);
+    cluster.by_node(NoteLoss { lost: Vec::new(), readable: vec![first(3)] }.into()).expect("unmarks");
+    assert_eq!(cluster.counted(), [1, 4, 0]);
+}
+
+#[test]
+fn c4_the_signatures_of_a_disposal_say_whether_each_archive_has_the_keys() {
+    let mut cluster = Cluster::with_archive();
+    cluster.tell(packed(1, &[(1, 0, 1)]));
+    cluster.tell_head();
+    cluster.pass_months(7);
+    cluster.done("archivist", disposals::propose(&[1]));
+    cluster.pass(limits::DISPOSAL_COOLING_MS + 1);
+    for person in ["legal", "head"] {
+        cluster.done(person, disposals::approve());
+    }
+    cluster.done("custodian", disposals::execute());
+    let (archive, batch) = (cluster.archive(), BatchId(1));
+    assert_eq!(COPIES.read(&cluster.rows, &(archive.id, item(1))).expect("reads"), None);
+    assert_eq!(PACKS.read(&cluster.rows, &(archive.id, (1, 1))).expect("reads").expect("it stays").items, []);
+    for (keeper, _) in erasure::all_parts(&cluster.rows, batch).expect("reads") {
+        for person in ["legal", "head"] {
+            cluster.done(person, CloseLost { keeper, reason: "burnt".to_owned() }.into());
+        }
+    }
+    let sign = |cluster: &mut Cluster, person| {
+        cluster.done(person, SignDisposal { batch }.into());
+        [Fact::ArchivesErased, Fact::ArchivesHolding].map(|fact| cluster.last_record().text(fact).map(str::to_owned))
+    };
+    let erasure = archive.erasures[0];
+    cluster.tell(Note::Erased(erasure.first));
+    assert_eq!(sign(&mut cluster, "inspector"), [None, Some(format!("offsite ({})", erasure.until))]);
+    cluster.tell(Note::Erased(RecordSeq(erasure.first.0 + 1)));
+    assert_eq!(cluster.last_record().number(Fact::Order), Some(erasure.first.0));
+    assert_eq!(sign(&mut cluster, "unit-head"), [Some("offsite".to_owned()), None]);
+}
+
+#[test]
+fn a_removed_archive_leaves_no_rows() {
+    let mut cluster = Cluster::with_archive();
+    cluster.decide_archive(proposed("offsite", None));
+    cluster.pass(1000);
+    assert_eq!(cluster.archives(), Register::default());
+    assert!(COPIES.scan(&cluster.rows, &(), None, 1).expect("reads").is_empty());
+    assert!(QUEUE.scan(&cluster.rows, &(), None, 1).expect("reads").is_empty());
+}
+
+#[test]
+fn only_a_custodian_says_that_a_disc_was_made() {
+    let mut cluster = Cluster::with_items();
+    let (name, value) = (strongroom_profile::words::DISC.to_owned(), "光盘 1".to_owned());
+    let label = Command::from(strongroom_custody::ingest::label::LabelItem { item: item(1), name, value });
+    cluster.refused("recorder", label.clone(), Reason::RoleNotAllowed);
+    cluster.done("custodian", label);
+}

@@ -1,0 +1,45 @@
+//! The last source of a chunk that has too few shards: an archive. What it gives counts only under the name in the manifest.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use strongroom_codec::seal::SealedChunk;
+use strongroom_types::{ItemId, RecordSeq, Refusal, rows::Rows};
+
+use crate::{Engine, StoredChunk, loss::Source, read::Original};
+
+#[async_trait]
+pub trait LastSource: Send + Sync {
+    /// What stands in the place of a chunk.
+    ///
+    /// # Errors
+    /// Where this source does not have the chunk, or cannot be reached.
+    async fn chunk(&self, chunk: &StoredChunk) -> Result<SealedChunk, Refusal>;
+}
+
+/// Every chunk of a sealed item, in order.
+///
+/// # Errors
+/// Where the item is gone, or its rows cannot be read.
+pub fn chunks_of(rows: &dyn Rows, item: ItemId) -> Result<Vec<StoredChunk>, Refusal> {
+    Original::of(rows, item)?.chunks()
+}
+
+impl Engine {
+    /// Lets reads fall back on `source`. Only the first call counts.
+    pub fn fall_back_on(&self, source: Arc<dyn LastSource>) {
+        let _ = self.last_source.set(source);
+    }
+
+    /// Stores the lost chunks of an item again, out of an archive. This needs no key.
+    ///
+    /// # Errors
+    /// Where the archive lacks a chunk or has other bytes, or no volume takes it.
+    pub async fn recover_from(&self, item: ItemId, archive: RecordSeq, source: &dyn LastSource) -> Result<(), Refusal> {
+        self.store_again(item, Source::Archive(archive, source)).await
+    }
+
+    pub(crate) async fn last_copy(&self, chunk: &StoredChunk) -> Option<SealedChunk> {
+        self.last_source.get()?.chunk(chunk).await.ok().filter(|sealed| sealed.name == chunk.entry.name)
+    }
+}

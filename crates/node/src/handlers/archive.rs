@@ -1,0 +1,178 @@
+//! Off-site archives: what is decided stands in `custody::archive`, and the crate `archive` does the work.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use strongroom_archive::targets;
+use strongroom_custody::{
+    archive::{
+        ApproveArchive, ArchiveRow, Proposal, ProposeArchive, Register, VerifyArchive, WithdrawArchive,
+        copies::{COPIES, PACKS, QUEUE},
+    },
+    base::step::Stop,
+    registers::access,
+};
+use strongroom_profile::act::Act;
+use strongroom_proto::{
+    archive::{
+        ApproveArchiveRequest, Archive, ArchiveProposal, ListArchivesRequest, ListArchivesResponse,
+        ProposeArchiveRequest, Verification, VerifyArchiveRequest, WithdrawArchiveRequest,
+        archive_service_server::ArchiveService,
+    },
+    catalog::ArchivedCopy,
+    typed,
+};
+use strongroom_types::{
+    ArchiveSettings, ItemId, Joint, Message, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
+    rows::{RowError, Rows},
+};
+
+use super::service::service;
+use crate::{
+    edge::{Caller, ReadContext},
+    node::Node,
+};
+
+/// The caller waits this long for the check of a proposed archive.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(7);
+/// An item or the metadata that waits this much longer than it should is a concern.
+const LATE_MS: i64 = 3600 * 1000;
+
+service! { ArchiveService, caller, asked;
+    propose_archive(ProposeArchiveRequest) records Box::new(checked(&caller, asked).await?);
+    approve_archive(ApproveArchiveRequest) records ApproveArchive { proposal: RecordSeq(asked.proposal_record_seq) };
+    withdraw_archive(WithdrawArchiveRequest) records WithdrawArchive { proposal: RecordSeq(asked.proposal_record_seq) };
+    verify_archive(VerifyArchiveRequest) records VerifyArchive { name: asked.name };
+    list_archives(ListArchivesRequest) => caller.look(Act::ClusterStatus, asked, list).await?;
+}
+
+/// Tries the archive first, for a caller who may propose it. The rules refuse everybody else, and wrong settings.
+async fn checked(caller: &Caller, asked: ProposeArchiveRequest) -> Result<ProposeArchive, Stop> {
+    let (node, settings) = (&caller.edge.node, asked.settings.map(ArchiveSettings::from));
+    let may =
+        access::authorize(&*caller.rows().await?, &caller.key, Act::ArchivePropose).is_ok_and(|by| by.unit.is_none());
+    if let Some(settings) =
+        settings.as_ref().filter(|settings| may && settings.check(node.genesis.create.cluster.trial).is_ok())
+    {
+        if let Some(unknown) = settings.nodes.iter().find(|id| node.directory.node(**id).is_none()) {
+            return Err(Refusal::not_found(msg!("the-node", node = unknown)).into());
+        }
+        if !node.directory.nodes().iter().any(|row| row.voter && settings.is_for(row.id)) {
+            return Err(Refusal::invalid(msg!("archive-needs-voter")).into());
+        }
+        if settings.is_for(node.id) {
+            let target = targets::open(settings, Arc::clone(&node.system.clock)).await?;
+            let late =
+                |_| Refusal::new(Reason::WrongState, "G1", msg!("archive-silent"), msg!("hint-archive-check-address"));
+            let checked = tokio::time::timeout(CHECK_TIMEOUT, target.check()).await.map_err(late).flatten();
+            checked.map_err(|refusal| Refusal {
+                message: Joint::Colon.of([Message::text(node.id), refusal.message]),
+                ..refusal
+            })?;
+        }
+    }
+    Ok(ProposeArchive { name: asked.name, settings, reason: asked.reason })
+}
+
+fn list(look: &ReadContext<'_>, asked: ListArchivesRequest) -> Result<ListArchivesResponse, Stop> {
+    let (mut register, now, mut queued_item_ids) = (Register::read(look.rows)?, look.now()?, Vec::new());
+    if !asked.queue_of.is_empty() {
+        let queue = QUEUE.scan(look.rows, &register.named(&asked.queue_of)?.id, None, limits::PAGE_ROWS_MAX)?;
+        queued_item_ids.extend(queue.into_iter().map(|(_, item)| item.into()));
+    }
+    let proposal = |Proposal { seq, by, said }| ArchiveProposal {
+        record_seq: seq.0,
+        name: said.name,
+        settings: said.settings.map(Into::into),
+        reason: said.reason,
+        proposed_by: by.to_string(),
+    };
+    Ok(ListArchivesResponse {
+        archives: register.archives.into_iter().map(|row| shown(look.node, row, now)).collect(),
+        proposals: register.proposals.into_iter().map(proposal).collect(),
+        queued_item_ids,
+    })
+}
+
+fn shown(node: &Node, row: ArchiveRow, now: UnixMillis) -> Archive {
+    let concerns = concerns_of(node, &row, now);
+    Archive {
+        archived: row.archived(),
+        waiting: row.waiting(),
+        waiting_bytes: row.counts.queued_bytes,
+        lost: row.counts.lost,
+        copied_bytes: row.counts.copied_bytes,
+        lag_ms: row.lag_ms(now) / 1000 * 1000,
+        metadata_at_unix_ms: row.head.map_or(0, |head| head.at.0),
+        keys_locked_until_unix_ms: row.head.map_or(0, |head| head.locked_until.0),
+        erasures_pending: row.erasures.len() as u64,
+        verification: row.verification.map(|known| Verification {
+            record_seq: known.seq.0,
+            verified_bytes: known.bytes,
+            damaged: known.damaged,
+            finished_at_unix_ms: known.finished_at.map_or(0, |at| at.0),
+        }),
+        concerns: typed::english(&concerns),
+        concerns_typed: typed::all(&concerns),
+        name: row.name,
+        settings: Some(row.settings.into()),
+    }
+}
+
+/// What `cluster status` has to say of archives.
+pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
+    let now = look.now()?;
+    Ok(Register::read(look.rows)?.archives.iter().flat_map(|row| concerns_of(look.node, row, now)).collect())
+}
+
+pub(crate) fn concerns_of(node: &Node, row: &ArchiveRow, now: UnixMillis) -> Vec<Message> {
+    let (archive, members, wall) = (&row.name, crate::jobs::archive_members(node), node.system.clock.wall());
+    let mut troubles = BTreeMap::<String, (&Message, Vec<_>)>::new();
+    for ((id, _), why) in row.troubles.iter().filter(|((id, _), _)| members.iter().any(|member| member.node == *id)) {
+        troubles.entry(why.english()).or_insert_with(|| (why, Vec::new())).1.push(*id);
+    }
+    let told = troubles.into_values().map(|(why, mut nodes)| {
+        nodes.dedup();
+        msg!("archive-trouble", archive, nodes = Joint::Comma.of(nodes.into_iter().map(Message::text)), trouble = why)
+    });
+    let mut concerns: Vec<_> = told.collect();
+    if !members.iter().any(|member| member.votes && row.settings.is_for(member.node)) {
+        concerns.push(msg!("archive-without-voter", archive));
+    }
+    if !row.is_listed() {
+        concerns.push(msg!("archive-still-listing", archive));
+    }
+    let late_ms = LATE_MS + 2 * row.settings.every_ms;
+    if row.lag_ms(now) > late_ms {
+        concerns.push(msg!("archive-lags", archive, count = row.waiting(), hours = row.lag_ms(now) / LATE_MS));
+    }
+    let is_stale = |until: &UnixMillis| wall.since_ms(until.plus_ms(-row.settings.key_lock_ms)) > LATE_MS + late_ms;
+    if let Some(until) = row.head.map(|head| head.locked_until).filter(is_stale) {
+        concerns.push(msg!("archive-metadata-old", archive, time = until));
+    }
+    let is_overdue = |until: UnixMillis| wall.since_ms(until) > row.settings.key_lock_ms + late_ms;
+    if let Some(erasure) = row.erasures.first().filter(|erasure| is_overdue(erasure.until)) {
+        concerns.push(msg!("archive-erasure-overdue", archive, record = erasure.first.0));
+    }
+    if let Some(found) = row.verification.filter(|known| known.damaged > 0) {
+        concerns.push(msg!("archive-damage-found", archive, count = found.damaged));
+    }
+    concerns
+}
+
+/// Where an item stands in each archive.
+pub(super) fn copies(rows: &dyn Rows, item: ItemId) -> Result<Vec<ArchivedCopy>, RowError> {
+    let mut copies = Vec::new();
+    for archive in Register::read(rows)?.archives {
+        let (copy, mut locks) =
+            (COPIES.read(rows, &(archive.id, item))?.filter(|copy| copy.is_archived(&archive)), Vec::new());
+        for extent in copy.iter().flat_map(|copy| &copy.extents) {
+            locks.extend(PACKS.read(rows, &(archive.id, extent.pack))?.map(|pack| pack.locked_until.0));
+        }
+        copies.push(ArchivedCopy {
+            archive: archive.name,
+            state: if copy.is_some() { "archived" } else { "not-archived" }.to_owned(),
+            locked_until_unix_ms: locks.into_iter().min().unwrap_or(0),
+        });
+    }
+    Ok(copies)
+}

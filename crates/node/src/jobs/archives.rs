@@ -1,0 +1,29 @@
+//! Lends this node to the off-site archives.
+
+use std::sync::Arc;
+
+use strongroom_archive::{Host, Member};
+use strongroom_topology::NodeState;
+
+use crate::node::Node;
+
+pub(super) async fn run(node: Arc<Node>) {
+    let host = Host {
+        node: node.id,
+        genesis: node.genesis.clone(),
+        client_ca: String::from_utf8_lossy(&node.renewing.clients_pem).into_owned(),
+        engine: node.engine.clone(),
+        catalog: Arc::clone(&node.catalog),
+        system: node.system.clone(),
+        members: Box::new(move || if node.settled.is_known() { members(&node) } else { Vec::new() }),
+    };
+    strongroom_archive::run(host).await;
+}
+
+/// The nodes that answer.
+pub(crate) fn members(node: &Node) -> Vec<Member> {
+    let answers = |id| id == node.id || node.beats.fresh(id, node.boottime_ms()).is_some();
+    let nodes = node.directory.nodes();
+    let there = nodes.iter().filter(|row| row.state != NodeState::Removed && answers(row.id));
+    there.map(|row| Member { node: row.id, votes: row.voter }).collect()
+}

@@ -1,0 +1,176 @@
+//! Off-site archives in a folder and in a real bucket: what is there, what a thief and a disposal can do, and the way back.
+
+mod disasters;
+mod place;
+
+use std::fs;
+use std::os::unix::fs::MetadataExt as _;
+
+use serde_json::{Value, json};
+use strongroom_testkit::{Cluster, Shape, wait_for};
+
+use crate::BINARY;
+use crate::losses::{self, Film, concerns, text};
+use place::Place;
+
+const IMAGED: [&str; 3] = ["n4", "n5", "n6"];
+const DAY_SECONDS: i64 = 24 * 3600;
+
+fn proposal<'a>(place: &[&'a str]) -> Vec<&'a str> {
+    [&["archive", "add", "offsite"], place, &["--key-lock", "24s", "--every", "3s", "--reason", "容灾"]].concat()
+}
+
+/// Has two people add the archive, or change it.
+fn add(cluster: &Cluster, place: &Place, further: &[&str]) {
+    wait_for("rules that know archives", || cluster.status()["rules_version"].as_u64() >= Some(4));
+    let record = cluster.json(&[&proposal(&place.words())[..], further].concat())["record"].to_string();
+    cluster.refused(3, &["--as", "ops", "archive", "approve", &record]);
+    cluster.done(&["archive", "approve", &record]);
+}
+
+fn status(cluster: &Cluster) -> Value {
+    cluster.json(&["archive", "status"])["archives"][0].clone()
+}
+
+fn is_archived(cluster: &Cluster, item: &str) -> bool {
+    cluster.json(&["item", "show", item])["archives"][0]["state"] == "archived"
+}
+
+fn wait_until_archived(cluster: &Cluster, count: u64) {
+    wait_for("the archive", || {
+        let status = status(cluster);
+        status["archived"] == count && status["waiting"] == 0
+    });
+}
+
+/// Three films in an archive, from before and after it was added. The first has several parts in a bucket.
+fn filled(cluster: &Cluster, place: &Place) -> [Film; 3] {
+    let large = Film::ingest(cluster, "large-recording", 34 << 20);
+    add(cluster, place, &[]);
+    let [small, due] = ["small-recording", "due-recording"].map(|name| Film::ingest(cluster, name, 70_000));
+    wait_until_archived(cluster, 3);
+    assert_eq!(place.ask(&["shown", "-recording", "place=gate", "strongroom-receipt", &large.item]), json!([]));
+    [large, small, due]
+}
+
+/// The script of the manual gives the original and a receipt that verifies.
+fn is_recovered_by_script(cluster: &Cluster, place: &Place, film: &Film) -> bool {
+    let folder = tempfile::tempdir().expect("a folder");
+    let to = folder.path().join("recovered");
+    let ran = place.recover(&film.item, &to);
+    if !ran.status.success() {
+        assert!(String::from_utf8_lossy(&ran.stderr).contains("no such item"), "{ran:?}");
+        return false;
+    }
+    cluster.done(&["verify", &text(&to)]);
+    fs::read(to).expect("reads") == film.content
+}
+
+fn locks_follow_retention(cluster: &Cluster, place: &Place, film: &Film) {
+    let now = fs::metadata(&film.file).expect("is there").mtime();
+    let days = || (place.ask_of("lock", &film.item).as_i64().expect("seconds") - now) / DAY_SECONDS;
+    assert!((28..200).contains(&days()), "{}", days());
+    losses::hold(cluster, film);
+    wait_for("the lock of a hold", || days() > 700);
+    let until = strongroom_types::UnixMillis((now + 1500 * DAY_SECONDS) * 1000).to_string();
+    cluster.done(&["item", "extend", &film.item, "--until", &until, "--reason", "appeal"]);
+    wait_for("the lock of an extension", || days() >= 1499);
+}
+
+/// The first supervisor signs while the archive has the keys, and the second when it has none.
+fn a_disposal_reaches(cluster: &Cluster, place: &Place, film: &Film) {
+    assert_eq!(place.ask_of("keys", &film.item), json!(["index", "table"]));
+    losses::approve_disposal(cluster, &[film]);
+    losses::execute(cluster);
+    cluster.done(&["--as", "inspector", "disposal", "sign", "DSP-1"]);
+    wait_for("the erasure in the archive", || status(cluster)["erasures_pending"] == 0);
+    assert_eq!(place.ask_of("keys", &film.item), json!([]));
+    assert!(!is_recovered_by_script(cluster, place, film));
+    cluster.done(&["--as", "unit-head", "disposal", "sign", "DSP-1"]);
+    let path = text(&cluster.path("DSP-1.certificate"));
+    wait_for("the certificate", || cluster.run(&["disposal", "certificate", "DSP-1", "--to", &path]).status.success());
+    let verdict = &cluster.json(&["verify", &path])[0];
+    assert_eq!((&verdict["archives_erased"], &verdict["archives_holding"]), (&json!("offsite"), &Value::Null));
+}
+
+/// Three disks come back from images without the film. It is read at once, and stored again by nobody's hand.
+fn lost_shards_come_back(cluster: &Cluster, film: &Film) {
+    losses::images(cluster, &IMAGED, true);
+    assert!(film.is_readable(cluster));
+    wait_for("the recovery", || cluster.json(&["item", "history", &film.item]).to_string().contains("item.recover"));
+}
+
+#[test]
+fn g1_a_folder_keeps_what_is_sealed_and_forgets_what_is_disposed_of() {
+    let cluster = Cluster::up(BINARY, Shape::default());
+    let place = Place::folder(&cluster);
+    wait_for("rules that know archives", || cluster.status()["rules_version"].as_u64() >= Some(4));
+    assert!(cluster.refused(3, &proposal(&[&text(&cluster.path("unmounted"))])).contains("mount the folder"));
+    let [large, small, due] = filled(&cluster, &place);
+    locks_follow_retention(&cluster, &place, &large);
+
+    // An empty mount point is no archive, takes nothing, and holds up no upload.
+    let away = cluster.path("away");
+    fs::rename(&place.address, &away).expect("renames");
+    fs::create_dir(&place.address).expect("a folder");
+    let late = Film::ingest(&cluster, "late", 9);
+    wait_for("the concern", || concerns(&cluster).contains("does not hold this archive"));
+    assert!(!is_archived(&cluster, &late.item));
+    assert_eq!(cluster.json(&["archive", "status", "--waiting", "offsite"])["queued_items"], json!([late.item]));
+    fs::remove_dir_all(&place.address).expect("deletes");
+    fs::rename(&away, &place.address).expect("renames");
+    wait_until_archived(&cluster, 4);
+
+    // One pack is changed and the others are gone.
+    let packs = std::process::Command::new("find")
+        .args([&place.address, "-path", "*/packs/*", "-type", "f"])
+        .output()
+        .expect("runs");
+    for pack in String::from_utf8_lossy(&packs.stdout).lines() {
+        let mut content = fs::read(pack).expect("reads");
+        match content.get_mut(33 << 20) {
+            Some(byte) => *byte ^= 1,
+            None => content.clear(),
+        }
+        if content.is_empty() { fs::remove_file(pack) } else { fs::write(pack, content) }.expect("damages");
+    }
+    assert!(cluster.refused(1, &["archive", "verify", "offsite"]).contains("found 4 items"));
+    wait_until_archived(&cluster, 4);
+    assert_eq!(cluster.json(&["archive", "verify", "offsite"])["damaged"], 0);
+    assert!([&large, &small, &late].iter().all(|film| is_recovered_by_script(&cluster, &place, film)));
+    a_disposal_reaches(&cluster, &place, &due);
+}
+
+#[test]
+#[allow(clippy::print_stderr, reason = "the run says what it could not try")]
+fn g1_a_bucket_outlasts_a_thief_of_its_credentials_and_forgets_what_is_disposed_of() {
+    if !Place::can_be_bucket() {
+        return eprintln!(
+            "SKIPPED: there is no MinIO; scripts/tools.sh minio-server installs it where micromamba exists"
+        );
+    }
+    let cluster = Cluster::up(BINARY, Shape::default());
+    let place = Place::bucket(&cluster);
+    wait_for("rules that know archives", || cluster.status()["rules_version"].as_u64() >= Some(4));
+    let (right, wrong) = (place.credentials.clone().expect("a file"), text(&cluster.path("wrong")));
+    fs::write(&wrong, "aws_access_key_id=strongroom\naws_secret_access_key=guessed\n").expect("writes");
+    for (bucket, credentials, cause) in [
+        ("plain", &right, "has no Object Lock"),
+        ("absent", &right, "create a bucket with Object Lock"),
+        ("evidence", &wrong, "refuses the credentials"),
+        ("evidence", &text(&cluster.path("none")), "cannot be used"),
+    ] {
+        let said = cluster
+            .refused(3, &proposal(&[&place.address.replace("evidence/city", bucket), "--credentials", credentials]));
+        assert!(said.contains(cause) && !said.contains("X-Amz"), "{said}");
+    }
+    losses::images(&cluster, &IMAGED, false);
+    let [large, small, due] = filled(&cluster, &place);
+    locks_follow_retention(&cluster, &place, &large);
+
+    assert_eq!(place.ask(&["vandalise"]), 0);
+    assert_eq!(cluster.json(&["archive", "verify", "offsite"])["damaged"], 0);
+    assert!([&large, &small].iter().all(|film| is_recovered_by_script(&cluster, &place, film)));
+    a_disposal_reaches(&cluster, &place, &due);
+    lost_shards_come_back(&cluster, &large);
+}

@@ -1,0 +1,183 @@
+//! Two districts burn, and then all of them, with the commands of `docs/operate/restore.md`.
+
+use std::fs;
+use std::net::Ipv4Addr;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use serde_json::Value;
+use strongroom_testkit::{Cluster, Shape, free_ports, wait_for};
+
+use super::{Place, add, is_archived, status, wait_until_archived};
+use crate::BINARY;
+use crate::coming_back::{Machines, Step, play, steps, voters};
+use crate::losses::{Film, add_node, burn, declare_lost, hold, listed, text};
+
+#[test]
+fn g1_after_two_districts_burn_under_load_every_archived_item_is_read_and_stored_again() {
+    let cluster = Cluster::up(BINARY, Shape::default());
+    let (machines, place) = (Machines::of(&cluster), Place::folder(&cluster));
+    add(&cluster, &place, &[]);
+    let films = [("one", 9_000_000), ("two", 5_000_000)].map(|(name, size)| Film::ingest(&cluster, name, size));
+    let (burns, burnt) = (AtomicBool::new(false), ["n1", "n4", "n2", "n5"]);
+    std::thread::scope(|scope| {
+        scope.spawn(|| {
+            let mut uploading = None::<std::process::Child>;
+            for number in (0..).take_while(|_| !burns.load(Ordering::Relaxed)) {
+                if uploading.as_mut().is_none_or(|upload| upload.try_wait().expect("asks").is_some()) {
+                    let file = cluster.path(&format!("load-{number}"));
+                    fs::write(&file, strongroom_testkit::bytes(300_000, number)).expect("writes");
+                    let words = [
+                        "ingest",
+                        &text(&file),
+                        "--device",
+                        "D1",
+                        "--unit",
+                        "U1",
+                        "--recorded-start",
+                        "2026-03-01T09:30:00",
+                    ];
+                    uploading = cluster.command(&words).stdout(std::process::Stdio::null()).spawn().ok();
+                }
+                std::thread::sleep(std::time::Duration::from_millis(300));
+            }
+            let _ = uploading.map(|mut upload| (upload.kill(), upload.wait()));
+        });
+        let is_ready = strongroom_testkit::comes_about(|| {
+            films.iter().all(|film| is_archived(&cluster, &film.item))
+                && status(&cluster)["archived"].as_u64() >= Some(5)
+        });
+        burn(&cluster, &burnt);
+        burns.store(true, Ordering::Relaxed);
+        assert!(is_ready);
+    });
+    play(&machines, "All voters but one are gone", &["n3", "n6"]);
+    assert!(films.iter().all(|film| film.is_readable(&cluster)), "before any machine is replaced");
+
+    burnt.iter().for_each(|node| declare_lost(&cluster, node));
+    wait_for("the marks", || films.iter().all(|film| listed(&cluster, &[]).contains(&film.item)));
+    ["d1", "d2", "d1", "d2"].iter().for_each(|district| add_node(&cluster, district));
+    wait_for("the recovery", || {
+        let lost = listed(&cluster, &[]);
+        lost.len() as u64 == status(&cluster)["lost"] && !lost.iter().any(|item| is_archived(&cluster, item))
+    });
+    fs::rename(&place.address, cluster.path("away")).expect("renames");
+    assert!(films.iter().all(|film| film.is_readable(&cluster)), "without the archive");
+}
+
+#[test]
+fn g1_after_all_nodes_burn_the_archive_and_two_shares_give_the_cluster_back() {
+    let cluster = Cluster::up(BINARY, Shape::default());
+    let (machines, place) = (Machines::of(&cluster), Place::folder(&cluster));
+    add(&cluster, &place, &["--node", "n2", "--node", "n5"]);
+    let [held, other] = [("held", 9_000_000), ("other", 2000)].map(|(name, size)| Film::ingest(&cluster, name, size));
+    hold(&cluster, &held);
+    wait_until_archived(&cluster, 2);
+    // At this rate the metadata knows of the last film long before the archive has it.
+    add(&cluster, &place, &["--node", "n2", "--node", "n5", "--rate", "1"]);
+    let late = Film::ingest(&cluster, "late", 30 << 20);
+    let sealed_at = cluster.json(&["item", "show", &late.item])["sealed_at"].clone();
+    wait_for("the metadata", || status(&cluster)["metadata_at"].as_str() > sealed_at.as_str());
+    cluster.on("kill", &["n1", "n2", "n3", "n4", "n5", "n6"]);
+    fs::remove_dir_all(cluster.file("nodes")).expect("burns");
+
+    let new = NewMachines::init(&cluster, &machines);
+    for share in ["share-1.txt", "share-3.txt"] {
+        fs::copy(cluster.file("recovery-shares").join(share), cluster.path("stick").join(share)).expect("copies");
+    }
+    fs::write(cluster.path("passphrase"), "five words that nobody guesses").expect("writes");
+    let mut fingerprint = String::new();
+    for Step { place: step, commands } in steps("All nodes are gone") {
+        match &step[..2] {
+            "2." => {
+                let set = format!(
+                    "export STRONGROOM_PASSPHRASE_FILE={} ARCHIVE={}",
+                    text(&cluster.path("passphrase")),
+                    place.address
+                );
+                machines.done("desk", &format!("{set}\n{commands} --output json >\"$STICK/plan.json\""));
+                let plan: Value =
+                    serde_json::from_slice(&fs::read(cluster.path("stick/plan.json")).expect("reads")).expect("JSON");
+                assert_eq!(
+                    (plan["items"].as_u64(), plan["archives"][0]["items"].as_u64()),
+                    (Some(3), Some(2)),
+                    "{plan:#}"
+                );
+                plan["fingerprint"].as_str().expect("a fingerprint").clone_into(&mut fingerprint);
+            }
+            "3." => ["ops", "security"].iter().for_each(|person| machines.at_desk(person, &commands)),
+            "4." => {
+                for number in 7..=12 {
+                    machines.done(
+                        &format!("n{number}"),
+                        &format!("NODE=n{number} FINGERPRINT='{fingerprint}'\n{commands}"),
+                    );
+                }
+            }
+            _ => {}
+        }
+    }
+    fs::copy(cluster.path("stick/restore/client-ca.pem"), cluster.file("pki/client-ca.pem")).expect("copies");
+    fs::rename(cluster.context_at("new", &new.addresses), cluster.file("context.toml")).expect("renames");
+
+    wait_for("three new voters", || voters(&cluster).len() == 3);
+    assert!(held.is_readable(&cluster));
+    wait_for("the recovery", || {
+        listed(&cluster, &[]) == [late.item.clone()] && recovered(&cluster, &other) && recovered(&cluster, &held)
+    });
+    assert_eq!(cluster.json(&["item", "show", &held.item])["holds"][0], "appeal");
+    let after = Film::ingest(&cluster, "after", 9);
+    wait_for("the archive of the new cluster", || is_archived(&cluster, &after.item));
+    cluster.done(&["verify", &text(&held.file), &text(&late.file), &text(&after.file)]);
+    fs::rename(&place.address, cluster.path("away")).expect("renames");
+    assert!(held.is_readable(&cluster) && other.is_readable(&cluster) && !late.is_readable(&cluster));
+    for person in ["legal", "head"] {
+        cluster.done(&["--as", person, "loss", "write-off", "--all", "--reason", "burnt before it was archived"]);
+    }
+    for number in 1..=6 {
+        wait_for("the removal", || {
+            cluster.run(&["cluster", "remove", &format!("n{number}"), "--reason", "burnt"]).status.success()
+        });
+    }
+}
+
+fn recovered(cluster: &Cluster, film: &Film) -> bool {
+    cluster.json(&["item", "history", &film.item]).to_string().contains("item.recover")
+}
+
+/// Six machines that have only their own keys. They end with the test.
+struct NewMachines<'a> {
+    cluster: &'a Cluster,
+    addresses: Vec<String>,
+}
+
+impl<'a> NewMachines<'a> {
+    fn init(cluster: &'a Cluster, machines: &Machines<'_>) -> Self {
+        let init = |number: u8| {
+            let (address, district) = (Ipv4Addr::new(127, 0, 41, number), number % 3);
+            let port = free_ports(address.into());
+            let place = format!("--district new{district} --address {address} --listen {address} --port {port}");
+            let copy = format!("cp \"$STRONGROOM_HOME/node.request\" \"$STICK/m{number:02}.request\"");
+            machines.done(
+                &format!("n{number}"),
+                &format!("strongroom node init {place} --disk \"$STRONGROOM_HOME/disk0\"\n{copy}"),
+            );
+            format!("{address}:{port}")
+        };
+        Self { cluster, addresses: (7..=12).map(init).collect() }
+    }
+}
+
+impl Drop for NewMachines<'_> {
+    #[allow(clippy::print_stderr, reason = "the logs explain a failure")]
+    fn drop(&mut self) {
+        for number in 7..=12 {
+            let read = |name: &str| {
+                fs::read_to_string(self.cluster.file(&format!("nodes/n{number}/{name}"))).unwrap_or_default()
+            };
+            let _ = std::process::Command::new("kill").args(["-KILL", read("pid").trim()]).output();
+            if std::thread::panicking() {
+                eprintln!("--- n{number}\n{}", read("node.log"));
+            }
+        }
+    }
+}

@@ -1,0 +1,133 @@
+#!/usr/bin/env python3
+# mypy: disable-error-code="import-not-found"
+"""Recovers one original from an off-site archive, without Strongroom. The format is in archive.md.
+
+    recover.py PLACE SHARE SHARE              lists the items
+    recover.py PLACE SHARE SHARE ITEM FILE    writes FILE and FILE.receipt
+
+PLACE is a folder or https://HOST/BUCKET/PREFIX. Needs blake3 and cryptography, and for a bucket boto3.
+"""
+
+import hashlib
+import json
+import re
+import struct
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+from urllib.parse import urlsplit
+
+from blake3 import blake3
+from cryptography.exceptions import InvalidTag
+from cryptography.hazmat.primitives.ciphers.aead import AESGCM
+
+CHUNK, TAG = 4 << 20, 16
+
+
+class Archive:
+    def __init__(self, place: str) -> None:
+        self.folder, url = Path(place), urlsplit(place)
+        self.s3: Any = None
+        if url.scheme in ("http", "https"):
+            import boto3
+
+            self.s3 = boto3.client("s3", endpoint_url=f"{url.scheme}://{url.netloc}")
+            self.bucket, _, self.prefix = (url.path.strip("/") + "/").partition("/")
+
+    def versions(self, folder: str) -> list[tuple[str, str]]:
+        if not self.s3:
+            return [(f"{folder}/{path.name}", "") for path in (self.folder / folder).iterdir()]
+        pages = self.s3.get_paginator("list_object_versions").paginate(Bucket=self.bucket, Prefix=self.prefix + folder)
+        return [
+            (v["Key"].removeprefix(self.prefix), v["VersionId"]) for page in pages for v in page.get("Versions", [])
+        ]
+
+    def read(self, name: str, version: str, offset: int = 0, size: int = -1) -> bytes:
+        if not self.s3:
+            with (self.folder / name).open("rb") as file:
+                file.seek(offset)
+                return file.read(size)
+        span = f"bytes={offset}-{offset + size - 1 if size > 0 else ''}"
+        return bytes(
+            self.s3.get_object(Bucket=self.bucket, Key=self.prefix + name, VersionId=version, Range=span)["Body"].read()
+        )
+
+
+def times(a: int, b: int) -> int:
+    """The product in the field of AES."""
+    product = 0
+    for bit in range(8):
+        product ^= a if b >> bit & 1 else 0
+        a = (a << 1) ^ (0x11B if a & 0x80 else 0)
+    return product
+
+
+def key_of(*files: str) -> bytes:
+    """The key-encryption key: the line through two shares, at 0."""
+    points = []
+    for file in files:
+        text = re.sub(r"\s", "", Path(file).read_text().lower())
+        found = re.search(r"srshare1-2of\d+-(\d+)-\w{16}((?:-\w{8}){8})", text) or sys.exit(f"{file} holds no share")
+        points.append((int(found[1]), bytes.fromhex(found[2].replace("-", ""))))
+    (x, one), (z, other) = points
+    inverse = next((n for n in range(256) if times(n, x ^ z) == 1), 0) or sys.exit("name two different shares")
+    return bytes(times(times(a, z) ^ times(b, x), inverse) for a, b in zip(one, other, strict=True))
+
+
+def open_piece(kek: bytes, piece: bytes) -> bytes:
+    keys = blake3(kek + b"backup keys", derive_key_context="strongroom secret of the key-encryption key").digest()
+    return bytes(AESGCM(blake3(piece[:32], key=keys).digest()).decrypt(bytes(12), piece[32:], piece[:32]))
+
+
+def entries(archive: Archive, kek: bytes) -> Iterator[dict[str, Any]]:
+    """The items of the newest head that the key opens."""
+    for name, version in sorted(archive.versions("heads"), key=lambda head: head[0].split("-", 2)[-1], reverse=True):
+        try:
+            head = json.loads(open_piece(kek, archive.read(name, version)))
+        except (InvalidTag, ValueError):
+            print(f"{name} does not open", file=sys.stderr)
+            continue
+        if head["name"] == name:
+            for index in head["indexes"]:
+                yield from json.loads(open_piece(kek, archive.read(index["name"], index["version"])))
+            return
+    sys.exit("these shares open no head")
+
+
+def chunks(archive: Archive, entry: dict[str, Any]) -> Iterator[bytes]:
+    cipher, index = AESGCM(bytes.fromhex(entry["key"])), 0
+    for extent in entry["extents"]:
+        for position in range(extent["chunks"]):
+            size = min(CHUNK, entry["size_bytes"] - index * CHUNK)
+            sealed = archive.read(
+                extent["name"], extent["version"], extent["offset_bytes"] + position * (CHUNK + TAG), size + TAG
+            )
+            epoch = [epoch for first, epoch in entry["epochs"] if first <= index][-1]
+            yield cipher.decrypt(
+                struct.pack(">IQ", epoch, index), sealed, bytes.fromhex(entry["item"]) + struct.pack(">QQ", index, size)
+            )
+            index += 1
+
+
+def main(place: str, one: str, other: str, item: str = "", to: str = "") -> None:
+    archive = Archive(place)
+    for entry in entries(archive, key_of(one, other)):
+        if not item:
+            print(entry["item"], entry["size_bytes"], entry["sha256"])
+        elif entry["item"] == item:
+            digest = hashlib.sha256()
+            with Path(to).open("xb") as file:
+                for chunk in chunks(archive, entry):
+                    digest.update(chunk)
+                    file.write(chunk)
+            Path(to + ".receipt").write_text(entry["receipt"])
+            sys.exit(0 if digest.hexdigest() == entry["sha256"] else "the digest differs")
+    if item:
+        sys.exit("the archive has no such item")
+
+
+if __name__ == "__main__":
+    if len(sys.argv) not in (4, 6):
+        sys.exit(__doc__)
+    main(*sys.argv[1:])
