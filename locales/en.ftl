@@ -1785,7 +1785,7 @@ upload-stands-still = the upload stands still
 ## forms
 
 form-receiver-conflict = the request or its register names { $receiver } as the receiver, so { $field } cannot be { $text }
-hint-name-receiver-as-applicant = name the receiving office and its person as the applicants, or leave this field out
+hint-name-same-receiver = write the same name; an office other than the approved one needs a new request
 pdf-typst-missing = PDF needs the program typst: run `scripts/bootstrap.sh --forms`, or install Typst 0.15.1 and name it in STRONGROOM_TYPST
 pdf-chinese-font-missing = PDF needs a Chinese font: install the package fonts-noto-cjk, or put a font into the folder of templates
 template-typesetting-failed = could not typeset the template: { $error }

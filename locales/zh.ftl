@@ -1765,7 +1765,7 @@ upload-stands-still = 上传停滞不前
 ## forms
 
 form-receiver-conflict = 申请或登记簿所载的接收方是 { $receiver }，“{ $field }”不能填为 { $text }
-hint-name-receiver-as-applicant = 请将接收单位及其经办人填为申请单位、申请人，或不填此项
+hint-name-same-receiver = 请填写相同的名称；要交给批准的单位以外的单位，须重新申请
 pdf-typst-missing = 生成 PDF 需要排版程序 Typst：请系统管理员运行 `scripts/bootstrap.sh --forms`，或安装 Typst 0.15.1 并在 STRONGROOM_TYPST 中写明其路径
 pdf-chinese-font-missing = 生成 PDF 需要中文字体：请安装软件包 fonts-noto-cjk，或将字体放入模板文件夹
 template-typesetting-failed = 模板排版失败：{ $error }

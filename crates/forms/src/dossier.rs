@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use strongroom_client::Client;
-use strongroom_i18n::chinese;
+use strongroom_i18n::{chinese, units};
 use strongroom_profile::{acts::RequestAct, words::Of};
 use strongroom_proto::{
     convert,
@@ -89,7 +89,7 @@ impl Dossier {
                 |(name, text): &(&String, &String)| *text != known && self.names(name).iter().any(|one| one == field);
             if let Some((name, text)) = said.iter().find(differs).filter(|_| !known.is_empty()) {
                 let message = msg!("form-receiver-conflict", receiver = known, field = name, text);
-                let remedy = msg!("hint-name-receiver-as-applicant");
+                let remedy = msg!("hint-name-same-receiver");
                 return Err(Refusal::new(Reason::InvalidArgument, "", message, remedy).into());
             }
         }
@@ -106,12 +106,7 @@ impl Dossier {
         let is_registered = self.to_register.iter().any(|name| uses::RECEIVING_ORG.contains(&name.as_str()));
         let receiver = (is_registered || !self.kinds.contains(&Kind::TransferRegister)).then_some("receiving_org");
         let later = OF_SESSION.into_iter().chain(MAKERS).chain(OF_PACKAGE).chain(["approvers"]).chain(receiver);
-        for name in later.chain(
-            self.to_register
-                .iter()
-                .map(String::as_str)
-                .filter(|name| !["applicant", "applicant_unit", "slip_no"].contains(name)),
-        ) {
+        for name in later.chain(self.to_register.iter().map(String::as_str)) {
             begun.facts.values.insert(name.to_owned(), "?".to_owned());
         }
         name_receivers(&mut begun.facts.values);
@@ -180,7 +175,7 @@ impl Dossier {
             self.facts.rows.iter().filter_map(|row| row.get("size")?.parse().ok()).fold(0, u64::saturating_add);
         let contents = items::summary(&each("content"), facts.rows.len());
         facts.values.extend(values! {
-            amount: format!("{} 件，共 {bytes} 字节", facts.rows.len()),
+            amount: format!("{} 件，共 {}", facts.rows.len(), units::short_size(bytes)),
             matters: ranges(&each("seq")),
             content_copied: contents,
         });
@@ -232,6 +227,7 @@ async fn of_request(reader: &Reader<'_>, request: &Request, act: RequestAct) -> 
     let state = request.state().as_str_name().trim_start_matches("REQUEST_STATE_").to_lowercase();
     let state = if state == "spent" { "已批准并使用".to_owned() } else { chinese::value("state", &state) };
     let approvals: Vec<_> = request.approvals.iter().map(|one| approval(reader, one)).collect();
+    known.extend([uses::approved_org(&request.fields)]);
     name_receivers(&mut known);
     let steps = values! {
         act: chinese::value("covers", act.name()),
@@ -285,4 +281,35 @@ pub(crate) fn ranges(numbers: &[&str]) -> String {
         _ => run[0].to_string(),
     };
     numbers.chunk_by(|before, next| before.checked_add(1) == Some(*next)).map(range).collect::<Vec<_>>().join("、")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A transfer that was approved for a court, with this in its register.
+    fn transfer(registered: Values, to_register: &[&str]) -> Dossier {
+        let mut values = registered;
+        values.extend([uses::approved_org(&values! { recipient: "法院" })]);
+        name_receivers(&mut values);
+        let to_register = to_register.iter().map(ToString::to_string).collect();
+        Dossier { facts: Facts { values, ..Facts::default() }, kinds: vec![Kind::TransferRegister], to_register }
+    }
+
+    #[test]
+    fn the_letter_goes_to_the_approved_office_whatever_is_typed() {
+        for typed in [values! { applicant_unit: "陈某" }, values! { receiving_org: "陈某" }] {
+            let letter = transfer(typed.clone(), &[]).form(Kind::TransferLetter, &typed);
+            assert!(letter.cells().any(|(name, cell)| name == "receiving_org" && cell.text == "法院"));
+        }
+        let refused = transfer(Values::new(), &["receiving_org"]).check(&values! { receiving_org: "陈某" });
+        assert!(refused.is_err_and(|why| why.to_string().contains("cannot be 陈某")));
+    }
+
+    #[test]
+    fn who_comes_for_it_is_asked_once() {
+        let asks =
+            |to_register| transfer(Values::new(), to_register).to_type()[0].iter().any(|(name, _)| name == "receiver");
+        assert!(asks(&[]) && !asks(&["applicant", "applicant_unit"]));
+    }
 }

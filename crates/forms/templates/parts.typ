@@ -104,7 +104,9 @@
 }
 
 #let notes = {
-  let cells = form.fields.map(field => field.cell) + form.rows.map(dictionary.values).flatten()
+  // The letter's number is set without a mark.
+  let marked = form.fields.filter(field => (form.kind, field.name) != ("transfer-letter", "document_no"))
+  let cells = marked.map(field => field.cell) + form.rows.map(dictionary.values).flatten()
   let lines = form.notes
   if cells.any(cell => cell.from == "hand") { lines.push("标※的内容为制表时填写，并非取自系统记录。") }
   if cells.any(cell => cell.text.ends-with("（推算）")) { lines.push("推算时间已按测得的设备时钟偏差校正。") }

@@ -13,7 +13,7 @@
   #set par(leading: 0.9em)
   #value("receiving_org")：
 
-  #h(2em)现将下列执法音像资料移送你单位，请查收。收到后请打开资料包中的#box[“核验.html”]进行核验，输入本函所载策略文件指纹的前三组，再将页面显示的包校验值与本函逐字比对；如不一致，请勿使用，并即与我单位联系。
+  #h(2em)现将下列执法音像资料移送你单位，请查收。收到后请打开资料包中的#box[“核验.html”]进行核验，输入本函所载策略文件指纹的前三组，再将页面显示的包校验值的前三组与本函比对；如不一致，请勿使用，并即与我单位联系。
 ]
 #fields(form.fields.filter(field => field.name not in ("receiving_org", "document_no")))
 #notes

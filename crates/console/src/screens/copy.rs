@@ -175,14 +175,17 @@ pub(super) async fn request(v: &Visit) -> Result<Request, Stop> {
 
 /// What the agency's register asks of whoever shows or hands out.
 pub(super) fn register(v: &Visit, request: &Request) -> Vec<Field> {
+    let approved = ["receiving_org", "recipient"].iter().find_map(|name| request.fields.get(*name));
     let field = |name: &String| {
         let (id, label) = (format!("field.{name}"), v.word(Of::Field, name));
         // For the agency's own use, the rules take only the name of a registered unit.
-        if name == "applicant_unit" {
+        let field = if name == "applicant_unit" {
             Field::suggest(&id, &label, v.units().into_iter().map(|(_, name)| (name, String::new())).collect())
         } else {
             Field::text(&id, &label)
-        }
+        };
+        let is_office = ["receiving_org", "applicant_unit", "viewer_org"].contains(&name.as_str());
+        approved.filter(|_| is_office).into_iter().fold(field, Field::preset)
     };
     request.to_register.iter().map(field).collect()
 }

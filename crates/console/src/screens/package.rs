@@ -63,14 +63,14 @@ async fn begin(v: &Visit) -> Answer {
     Form::new(t!(v, "制作证据包 {id}", "Make the package of {id}"), back(v))
         .about(parts::items(v, &v.items(&request.item_ids).await))
         .about(v.t(
-            "包内有原件、文书、校验清单和核验页面，另附移交函。先记入存证日志，再提供文件；中断后可以继续，不重复计次。",
+            "包内有原件、文书、校验清单和核验页面，另附移送函。先记入存证日志，再提供文件；中断后可以继续，不重复计次。",
             "It holds the originals, the forms, the sums and the page that verifies it; the letter comes beside it. It is recorded first. If it breaks off, it goes on without a second use.",
         ))
         .field(Field::choice("carrier", v.t("载体", "Carrier"), carriers).preset("zip"))
         .field(Field::text("field.document_no", v.t("移送函的发文字号", "Document number of the letter")).optional().hint(v.t("不填则留空，供手写。", "Without it the letter has a blank to fill in by hand.")))
         .fields(copy::register(v, &request))
         .fields(needed.iter().filter_map(field))
-        .fields(of_letter.iter().filter_map(field).map(|field| field.optional().hint(v.t("不填则移交函印为草稿。", "Without it the letter prints as a draft."))))
+        .fields(of_letter.iter().filter_map(field).map(|field| field.optional().hint(v.t("不填则移送函印为草稿。", "Without it the letter prints as a draft."))))
         .button(if matches!(stage, Stage::BrokenOff) { v.t("继续制作", "Go on") } else { v.t("登记并制作", "Record it and make it") })
         .filled(v)?;
     let names = request.to_register.iter().chain(needed.iter().chain(&of_letter).map(|(name, _)| name));
@@ -124,7 +124,7 @@ async fn files(v: &Visit) -> Answer {
             Stage::Ready(files) => (parts::section(v.t("下载", "Download"), html! {
                 (Table::new(&[v.t("文件", "File"), v.t("大小", "Size"), ""]).numbers(&[1, 2]).rows(files.iter().map(row)).show(""))
                 p.small.dim { (v.t(
-                    "中断的下载可以继续。移交函请打印盖章；接收方打开包内的 核验.html 即可核验。文件在控制台保留三天。",
+                    "中断的下载可以继续。移送函请打印盖章；接收方打开包内的 核验.html 即可核验。文件在控制台保留三天。",
                     "A download that breaks off can go on. Print and stamp the letter; the receiver opens 核验.html in the package. The console keeps these files for three days.",
                 )) }
                 (parts::post_button(v, &here(v, "erase"), v.t("已全部下载，从控制台删除", "All arrived: delete them from the console")))

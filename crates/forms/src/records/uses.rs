@@ -12,9 +12,11 @@ use crate::{
     facts::{distinct, first, or, time, values},
 };
 
+/// The office that a request names, and so its approvers. It goes before what whoever hands out has typed.
+const APPROVED_ORG: &str = "approved_org";
 /// What profiles call the office that gets footage, and the person who comes for it.
-pub(crate) const RECEIVING_ORG: [&str; 5] =
-    ["receiving_org", "viewer_org", "viewer_dept", "applicant_unit", "recipient"];
+pub(crate) const RECEIVING_ORG: [&str; 6] =
+    [APPROVED_ORG, "receiving_org", "viewer_org", "viewer_dept", "applicant_unit", "recipient"];
 pub(crate) const RECEIVER: [&str; 3] = ["receiver", "viewer", "applicant"];
 
 pub(super) async fn facts(reader: &mut Reader<'_>, kind: Kind, about: &About) -> Result<Facts, FormError> {
@@ -35,9 +37,9 @@ pub(super) async fn facts(reader: &mut Reader<'_>, kind: Kind, about: &About) ->
     lines.sort_by_key(|line| line.record_seq);
     for line in lines {
         let mut row = registered(&line);
-        if first(&row, &RECEIVING_ORG).is_empty() && !line.request_id.is_empty() {
+        if (kind == Kind::TransferRegister || first(&row, &RECEIVING_ORG).is_empty()) && !line.request_id.is_empty() {
             let shown = reader.ask_if_there(ShowRequestRequest { request_id: line.request_id.clone() }).await?;
-            row.extend(shown.and_then(|shown| shown.request?.fields.remove_entry("recipient")));
+            row.extend(shown.and_then(|shown| Some(approved_org(&shown.request?.fields))));
         }
         row.extend(of_line(reader, &line, &row));
         if kind == Kind::TransferRegister {
@@ -46,6 +48,11 @@ pub(super) async fn facts(reader: &mut Reader<'_>, kind: Kind, about: &About) ->
         facts.rows.push(row);
     }
     Ok(facts)
+}
+
+/// The entry for the office that these fields of a request name. Its text may be empty.
+pub(crate) fn approved_org(asked: &Values) -> (String, String) {
+    (APPROVED_ORG.to_owned(), first(asked, &["receiving_org", "recipient"]).to_owned())
 }
 
 /// The fields of a line that have a text.

@@ -38,7 +38,7 @@ pub(crate) fn xiamen() -> &'static Made {
             let two = "--field applicant=林某 --field applicant_unit=法制科 --field receiving_org=海沧区人民法院";
             let said = cluster.refused(2, &words(&format!("archivist package make REQ-1 --to {wrong} {FIELDS} {two}")));
             assert!(said.contains("cannot be 海沧区人民法院"), "{said}");
-            make(&cluster, to, "archivist", "--field applicant=法官赵某 --field applicant_unit=思明区人民法院")
+            make(&cluster, to, "archivist", "--field applicant=法官赵某 --field applicant_unit=行政庭")
         })
     });
     &MADE

@@ -86,6 +86,9 @@ fn check_with_carriers(made: &Made) {
 #[test]
 fn a_package_from_xiamen_is_valid_and_the_same_on_every_carrier() {
     check_with_carriers(fixture::xiamen());
+    let letter = fixture::xiamen().bag.with_file_name("REQ-1_音像资料移送函.pdf");
+    let letter = succeed(Command::new("pdftotext").arg("-raw").arg(letter).arg("-"));
+    assert!(letter.contains("思明区人民法院："), "it goes to the approved office: {letter}");
 }
 
 #[test]
