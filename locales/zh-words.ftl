@@ -846,6 +846,12 @@ values-disk = disk
 values-disk--reason = disk.reason, …
     .the__disk__is__no__longer__in__its__folderxx3a__mount__it__again__and__restart__the__nodexx2c__or__replace__it = 磁盘已不在其目录中：请重新挂载并重启节点，或更换磁盘
 
+values-plan = plan
+    .new = 将登记
+    .entered = 已登记
+    .present = 已有
+    .bad = 不能登记
+
 values-bad__shard = bad shard
     .missing = 缺失
     .corrupt = 损坏

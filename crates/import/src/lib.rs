@@ -11,7 +11,7 @@ use futures::{StreamExt as _, TryStreamExt as _};
 use strongroom_client::{Client, ClientError, Failure};
 use strongroom_proto::admin::{AddDeviceRequest, RegisterPrincipalRequest};
 use strongroom_proto::case::OpenCaseRequest;
-use strongroom_types::{Message, msg, text::folded};
+use strongroom_types::{Joint, Message, msg, text::folded};
 
 pub use register::Register;
 use register::{Headings, Known};
@@ -63,22 +63,30 @@ pub async fn plan(client: &Client, register: Register, file: &[u8], unit: &str) 
 fn read(known: &Known, file: &[u8]) -> Result<Plan, Failure> {
     let (sheets, mut rows, mut first) = (sheet::read(file)?, Vec::new(), BTreeMap::new());
     let found: Vec<_> = sheets.iter().map(|sheet| Headings::find(known.register, sheet)).collect::<Result<_, _>>()?;
-    let no_headings = || msg!("import-no-headings", headings = known.register.headings());
-    let headless = |place| Row { place, name: String::new(), details: String::new(), state: State::Bad(no_headings()) };
+    let no_headings = |found: Option<&Result<Headings, Message>>| {
+        let lacks = found.and_then(|found| found.as_ref().err()).cloned();
+        lacks.unwrap_or_else(|| msg!("import-no-headings", headings = known.register.headings()))
+    };
+    let headless = |place, found| Row {
+        place,
+        name: String::new(),
+        details: String::new(),
+        state: State::Bad(no_headings(found)),
+    };
     let all: Vec<_> = found.iter().flat_map(BTreeMap::values).flatten().collect();
     if all.is_empty() {
-        return Err(Failure::failed(no_headings()));
+        return Err(Failure::failed(no_headings(found.iter().flat_map(BTreeMap::values).next())));
     }
     for (sheet, found) in sheets.iter().zip(&found) {
-        let Some((top, _)) = found.iter().find(|(_, headings)| headings.is_some()) else {
-            rows.push(headless(sheet.name.clone()));
+        let Some((top, _)) = found.iter().find(|(_, headings)| headings.is_ok()) else {
+            rows.push(headless(sheet.name.clone(), found.values().next()));
             continue;
         };
-        for (number, cells) in sheet.rows.range(top..).filter(|(number, _)| !matches!(found.get(number), Some(Some(_))))
-        {
+        for (number, cells) in sheet.rows.range(top..).filter(|(number, _)| !matches!(found.get(number), Some(Ok(_)))) {
             let place = if sheets.len() > 1 { format!("{}!{number}", sheet.name) } else { number.to_string() };
-            let Some((_, Some(headings))) = found.range(..=number).next_back() else {
-                rows.push(headless(place));
+            let above = found.range(..=number).next_back().map(|(_, above)| above);
+            let Some(Ok(headings)) = above else {
+                rows.push(headless(place, above));
                 continue;
             };
             let (name, details) = headings.shown(cells, &known.usual_unit);
@@ -86,6 +94,10 @@ fn read(known: &Known, file: &[u8]) -> Result<Plan, Failure> {
                 headings.values(cells).and_then(|values| known.entry(&values)).map_or_else(State::Bad, |entry| {
                     match first.entry(folded(&name)).or_insert_with(|| (place.clone(), entry.clone())) {
                         (row, _) if *row == place => State::New(entry),
+                        // Two people can have one name, office and unit.
+                        (row, Entry::Person(_)) => {
+                            State::Bad(namesake(msg!("import-name-repeats", row = row.as_str()), &name))
+                        }
                         (_, earlier) if *earlier == entry => State::Present,
                         (row, _) => State::Bad(msg!("import-row-repeats", row = row.as_str())),
                     }
@@ -140,10 +152,17 @@ async fn compared(client: &Client, known: &Known, mut row: Row) -> Result<Row, C
     match known.has_same(client, entry).await {
         Ok(None) => {}
         Ok(Some(true)) => row.state = State::Present,
+        Ok(Some(false)) if known.register == Register::People => {
+            row.state = State::Bad(namesake(msg!("import-row-differs"), &row.name));
+        }
         Ok(Some(false)) => row.state = State::Bad(msg!("import-row-differs")),
         Err(error) => row.state = State::Bad(of_one_row(error)?),
     }
     Ok(row)
+}
+
+fn namesake(problem: Message, name: &str) -> Message {
+    Joint::Semicolon.of([problem, msg!("hint-import-namesake", name)])
 }
 
 fn of_one_row(error: ClientError) -> Result<Message, ClientError> {

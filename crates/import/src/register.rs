@@ -10,7 +10,7 @@ use strongroom_proto::admin::{
     AddDeviceRequest, Device, ListDevicesRequest, ListPrincipalsRequest, ListUnitsRequest, Principal,
     RegisterPrincipalRequest, Unit,
 };
-use strongroom_proto::case::{OpenCaseRequest, ShowCaseRequest};
+use strongroom_proto::case::{Case, OpenCaseRequest, ShowCaseRequest};
 use strongroom_types::text::folded;
 use strongroom_types::{CaseId, DeviceId, Message, PrincipalId, Reason, Role, ToMessage, msg};
 
@@ -24,14 +24,15 @@ pub enum Register {
     People,
 }
 
-const UNIT: &str =
-    "单位|unit|所属单位|所在单位|单位名称|部门|所属部门|所在部门|使用部门|使用单位|承办单位|办案单位|承办机构|中队";
+const UNIT: &str = "单位|unit|所属单位|所在单位|工作单位|单位名称|部门|所属部门|所在部门|使用部门|使用单位|承办单位|承办部门|办案单位|承办机构|\
+    中队|所属中队|所在中队|使用中队|承办中队|办案中队|大队|所属大队|所在大队|科室|所属科室|所在科室";
+const COLUMN_COUNT: usize = 7;
 /// What a person's unit is called where their rights reach the whole agency. An empty cell never means that.
 const AGENCY: [&str; 2] = ["全机关", "agency"];
 
 impl Register {
     /// Each column's headings. The first two columns must be there.
-    const fn columns(self) -> [&'static str; 6] {
+    const fn columns(self) -> [&'static str; COLUMN_COUNT] {
         match self {
             Self::Devices => [
                 "设备编号|device|设备号|记录仪编号|编号",
@@ -40,9 +41,10 @@ impl Register {
                 "品牌型号|model|型号|规格型号",
                 "资产编号|asset|固定资产编号",
                 "配件|accessories",
+                "品牌|brand",
             ],
-            Self::Cases => ["案号|case|案件编号|立案号", "案由|title|案件名称", UNIT, "", "", ""],
-            Self::People => ["姓名|name|人员", "岗位|role|roles|角色|职责", UNIT, "", "", ""],
+            Self::Cases => ["案号|case|案件编号|立案号", "案由|title|案件名称", UNIT, "", "", "", ""],
+            Self::People => ["姓名|name|人员", "岗位|role|roles|角色|职责", UNIT, "", "", "", ""],
         }
     }
 
@@ -57,20 +59,20 @@ impl Register {
 /// Where the rows below a row of headings have their columns.
 pub(crate) struct Headings {
     register: Register,
-    columns: [Option<u32>; 6],
+    columns: [Option<u32>; COLUMN_COUNT],
     /// Those that mean nothing here.
     pub(crate) unread: Vec<String>,
 }
 
 impl Headings {
-    /// Those of each row that has one of the needed headings; none for a row that lacks the other.
-    pub(crate) fn find(register: Register, sheet: &Sheet) -> Result<BTreeMap<u32, Option<Self>>, Failure> {
+    /// Those of each row that has one of the needed headings; or which other one it lacks.
+    pub(crate) fn find(register: Register, sheet: &Sheet) -> Result<BTreeMap<u32, Result<Self, Message>>, Failure> {
         let words = register.columns().map(|words| words.split_terminator('|').map(folded).collect::<Vec<_>>());
         // As in `*设备编号（必填）`.
         let bare = |text: &str| folded(text.split(['(', '（']).next().unwrap_or(text).trim_matches('*'));
         let mut all = BTreeMap::new();
         for (&row, cells) in sheet.rows.iter().filter(|(_, cells)| cells.len() > 1) {
-            let (mut found, mut unread) = (<[Vec<u32>; 6]>::default(), Vec::new());
+            let (mut found, mut unread) = (<[Vec<u32>; COLUMN_COUNT]>::default(), Vec::new());
             for (column, text) in cells.iter().filter_map(|(column, text)| Some((*column, text.as_ref()?))) {
                 let bare = bare(text);
                 match words.iter().position(|words| words.contains(&bare)) {
@@ -78,15 +80,17 @@ impl Headings {
                     None => unread.push(text.clone()),
                 }
             }
-            if found[..2].iter().any(Vec::is_empty) {
-                all.extend(found[..2].iter().any(|columns| !columns.is_empty()).then_some((row, None)));
+            if let Some(index) = found[..2].iter().position(Vec::is_empty) {
+                let heading = register.columns()[index].split('|').take(2).collect::<Vec<_>>().join("/");
+                let lacks = msg!("import-heading-missing", row, heading);
+                all.extend((!found[1 - index].is_empty()).then_some((row, Err(lacks))));
                 continue;
             }
             if let Some(twice) = found.iter().find(|columns| columns.len() > 1) {
                 let headings = twice.iter().filter_map(|column| cells[column].clone()).collect::<Vec<_>>().join(", ");
                 return Err(Failure::failed(msg!("import-headings-ambiguous", headings)));
             }
-            all.insert(row, Some(Self { register, columns: found.map(|columns| columns.first().copied()), unread }));
+            all.insert(row, Ok(Self { register, columns: found.map(|columns| columns.first().copied()), unread }));
         }
         Ok(all)
     }
@@ -98,8 +102,8 @@ impl Headings {
         (name.unwrap_or_default(), others.into_iter().flatten().collect::<Vec<_>>().join(" · "))
     }
 
-    pub(crate) fn values(&self, cells: &Cells) -> Result<[String; 6], Message> {
-        let mut values = <[String; 6]>::default();
+    pub(crate) fn values(&self, cells: &Cells) -> Result<[String; COLUMN_COUNT], Message> {
+        let mut values = <[String; COLUMN_COUNT]>::default();
         for (index, words) in self.register.columns().into_iter().enumerate() {
             let heading = words.split('|').next().unwrap_or(words);
             match self.columns[index].and_then(|column| cells.get(&column)) {
@@ -137,8 +141,9 @@ impl Known {
         Ok(Self { register, usual_unit: unit.to_owned(), units, devices, people })
     }
 
-    pub(crate) fn entry(&self, values: &[String; 6]) -> Result<Entry, Message> {
-        let [name, what, unit, brand_model, asset_no, accessories] = values.clone();
+    pub(crate) fn entry(&self, values: &[String; COLUMN_COUNT]) -> Result<Entry, Message> {
+        let [name, what, unit, model, asset_no, accessories, brand] = values.clone();
+        let brand_model = if model.contains(&brand) { model } else { format!("{brand} {model}").trim().to_owned() };
         let unit_id = self.unit(if unit.is_empty() { &self.usual_unit } else { &unit })?;
         Ok(match self.register {
             Register::Devices => {
@@ -185,10 +190,9 @@ impl Known {
                     *old == Device { device_id: old.device_id.clone(), custodian: old.custodian.clone(), ..new }
                 })
             }
-            Entry::Case(new) => match Box::pin(client.ask(ShowCaseRequest { case_id: new.case_id.clone() })).await {
-                Err(error) if error.is(Reason::NotFound) => None,
-                shown => shown?.case.map(|old| (&old.title, &old.unit_id) == (&new.title, &new.unit_id)),
-            },
+            Entry::Case(new) => {
+                case(client, &new.case_id).await?.map(|old| (&old.title, &old.unit_id) == (&new.title, &new.unit_id))
+            }
             Entry::Person(new) => self.people.get(&folded(&new.principal_id)).map(|old| {
                 let has_roles =
                     old.roles.len() == new.roles.len() && old.roles.iter().all(|role| new.roles.contains(role));
@@ -213,6 +217,18 @@ impl Known {
     }
 }
 
+/// The case with this number in any spelling. The cluster's refusal names the one that it has.
+async fn case(client: &Client, number: &str) -> Result<Option<Case>, ClientError> {
+    let show = |number: &str| Box::pin(client.ask(ShowCaseRequest { case_id: number.to_owned() }));
+    match show(number).await {
+        Err(error) if error.is(Reason::NotFound) => match Failure::from(error).registered_spelling() {
+            Some((_, registered)) => Ok(show(registered).await?.case),
+            None => Ok(None),
+        },
+        shown => Ok(shown?.case),
+    }
+}
+
 fn id<T: FromStr<Err: ToMessage>>(name: String) -> Result<String, Message> {
     name.parse::<T>().map_err(|error| error.to_message())?;
     Ok(name)
@@ -232,13 +248,32 @@ fn code(known: &[&str], said: &str) -> Result<String, Message> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn each_row_is_read_by_the_headings_above_it_and_shows_its_unit() {
+    fn read(register: Register, file: &str) -> Result<crate::Plan, Failure> {
         let units = ["U1", "U2"].map(|id| Unit { unit_id: id.to_owned(), ..Unit::default() }).into();
         let (devices, people) = Default::default();
-        let known = Known { register: Register::Cases, usual_unit: "U1".to_owned(), units, devices, people };
+        crate::read(&Known { register, usual_unit: "U1".to_owned(), units, devices, people }, file.as_bytes())
+    }
+
+    #[test]
+    fn a_brand_joins_its_model_and_a_missing_heading_is_named() {
+        let plan = read(Register::Devices, "编号,种类,品牌,型号,所在中队\nD1,bwc,警翼,G7,U2").expect("reads");
+        let crate::State::New(Entry::Device(added)) = &plan.rows[0].state else { panic!("it is new") };
+        assert!(added.device.as_ref().is_some_and(|one| one.brand_model == "警翼 G7" && one.unit_id == "U2"));
+        let refused = read(Register::People, "姓名,职务,所属部门\n刘洋,队长,U1").err().expect("is refused");
+        assert!(refused.told(strongroom_i18n::Lang::Zh).contains("缺少“岗位/role”"));
+    }
+
+    #[test]
+    fn a_second_person_of_one_name_is_not_taken_for_the_first() {
+        let file = "姓名,岗位,执法证号\n刘洋,recorder,1\n刘洋,recorder,2\n刘洋2,recorder,2";
+        let rows = read(Register::People, file).expect("reads").rows;
+        assert_eq!(rows.iter().map(|row| row.state.name()).collect::<Vec<_>>(), ["new", "bad", "new"]);
+    }
+
+    #[test]
+    fn each_row_is_read_by_the_headings_above_it_and_shows_its_unit() {
         let file = "案号,案由,归口\nC1,甲,U2\n所在单位,案由,案号\nU2,乙,C2\n案件号,案由\nC3,丙\n";
-        let plan = crate::read(&known, file.as_bytes()).expect("reads");
+        let plan = read(Register::Cases, file).expect("reads");
         let rows =
             plan.rows.iter().map(|row| format!("{} {} {} {}", row.place, row.name, row.details, row.state.name()));
         assert_eq!(rows.collect::<Vec<_>>(), ["2 C1 甲 · U1 new", "4 C2 乙 · U2 new", "5   bad", "6   bad"]);

@@ -106,7 +106,8 @@ fn xlsx(file: &[u8]) -> Read<Vec<Sheet>> {
 
 /// CSV, or cells that were copied and pasted.
 fn separated(file: &[u8]) -> Result<Sheet, Failure> {
-    let text = text_file::decode(file).map_err(unreadable)?;
+    let text = text_file::decode(file)
+        .map_err(|_| Failure::failed(msg!("import-other-format")).hint(msg!("hint-import-save-as")))?;
     let most = |mark: &u8| text.bytes().filter(|byte| byte == mark).count();
     let mark = [b';', b'\t', b','].into_iter().max_by_key(most).unwrap_or(b',');
     let mut reader =
@@ -169,8 +170,10 @@ mod tests {
         book.add_worksheet().set_hidden(true).write(0, 0, "hidden").expect("writes");
         let file = book.save_to_buffer().expect("saves");
         assert_eq!(rows(&file), ["2:一中队|1001", "3:一中队|?", "4:一中队|?", "1048576:合计"]);
-        for bad in [&file[..file.len() / 2], "a\n".repeat(ROWS_MAX + 1).as_bytes(), b"\xd0\xcf\x11\xe0\0\0"] {
+        for bad in [&file[..file.len() / 2], "a\n".repeat(ROWS_MAX + 1).as_bytes()] {
             assert!(read(bad).is_err());
         }
+        let old = read(b"\xd0\xcf\x11\xe0\0\0").err().expect("is refused").told(strongroom_i18n::Lang::Zh);
+        assert!(old.contains("旧版") && !old.contains(".txt"), "{old}");
     }
 }

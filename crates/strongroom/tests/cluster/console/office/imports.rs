@@ -43,6 +43,7 @@ fn an_import_shows_its_plan_names_each_bad_row_and_enters_nothing_twice() {
     chromium.says("还有 0 行");
     chromium.close();
     assert_eq!(world.cluster.json(&["case", "show", "城罚〔2026〕1号"])["title"], "占道经营");
+    fs::write(&file, "案号,案由,承办单位\n城罚[2026]1号,占道经营,U1").expect("writes");
     let again = world.cluster.run(&["case", "import", file.to_str().expect("a path"), "--output", "json"]);
     assert!(String::from_utf8_lossy(&again.stdout).contains("present"));
 }
