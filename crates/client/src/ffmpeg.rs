@@ -323,6 +323,14 @@ impl Offset {
         Micros(i64::from(self.0) * 1000)
     }
 
+    /// Reads `FROM-TO`, of which the end is the later.
+    pub(crate) fn span(text: &str) -> Option<(Self, Self)> {
+        let text = narrow(text);
+        let (from, to) = text.split_once(['-', '~', '–', '—'])?;
+        let to = to.trim_start_matches('—');
+        Some((from.trim().parse().ok()?, to.trim().parse().ok()?)).filter(|(from, to)| from < to)
+    }
+
     pub fn after(self, start: UnixMillis) -> UnixMillis {
         start.plus_ms(self.0.into())
     }
@@ -336,7 +344,7 @@ impl FromStr for Offset {
         let add = |sum: Duration, part: &str| {
             sum.checked_mul(60)?.checked_add(Duration::try_from_secs_f64(part.parse().ok()?).ok()?)
         };
-        let sum = text.splitn(3, [':', '：']).try_fold(Duration::ZERO, add);
+        let sum = narrow(text).splitn(3, ':').try_fold(Duration::ZERO, add);
         sum.and_then(|sum| u32::try_from(sum.as_millis()).ok())
             .map(Self)
             .ok_or_else(|| msg!("hint-position-syntax").into_error())
@@ -367,6 +375,11 @@ pub fn digest_of(reporter: &dyn Reporter, path: &Path) -> Result<blake3::Hash, F
         Ok(blake3::Hasher::new().update_reader(bar.wrap_read(file))?.finalize())
     });
     digest.map_err(Failure::file("read", path))
+}
+
+/// With ASCII for the full-width digits and marks that a Chinese keyboard types.
+fn narrow(text: &str) -> String {
+    icu_normalizer::ComposingNormalizer::new_nfkc().normalize(text).into_owned()
 }
 
 #[cfg(test)]

@@ -121,10 +121,9 @@ impl FromStr for Transcript {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let line = |line: &str| {
             let (times, said) = line.split_once(char::is_whitespace)?;
-            let ((from, to), (speaker, words)) = (times.split_once('-')?, said.split_once([':', '：'])?);
+            let ((from, to), (speaker, words)) = (Offset::span(times)?, said.split_once([':', '：'])?);
             let [speaker, words] = [speaker, words].map(|text| text.trim().to_owned());
-            Some(Line { from: from.parse().ok()?, to: to.parse().ok()?, speaker, words })
-                .filter(|line| line.from < line.to)
+            Some(Line { from, to, speaker, words })
         };
         let lines = text.lines().map(str::trim).filter(|text| !text.is_empty());
         let mut lines = lines.map(|text| line(text).ok_or_else(|| unreadable(text))).collect::<Result<Vec<_>, _>>()?;
@@ -161,6 +160,14 @@ mod tests {
         assert_eq!(Transcript::from_vtt(&draft.vtt()).expect("reads"), draft);
         assert!(["喂", "2-1 甲：喂", "1-2 喂"].iter().all(|text| text.parse::<Transcript>().is_err()));
         assert!(Transcript::from_vtt("WEBVTT\n\nno time").is_err());
+    }
+
+    #[test]
+    fn times_may_be_typed_in_full_width_and_the_words_stay_as_they_are() {
+        for times in ["0：03－0：05", "０：０３～０：０５．０", "0:03——0:05"] {
+            let typed: Transcript = format!("{times}　当事人：１，２").parse().expect(times);
+            assert_eq!(typed.to_string(), "00:00:03.000-00:00:05.000 当事人：１，２\n");
+        }
     }
 
     #[test]

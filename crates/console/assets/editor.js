@@ -14,7 +14,7 @@ let drag = null;
 let from = "0.00";
 
 /** @param {string} position */
-const seconds = (position) => position.split(/[:：]/).reduce((sum, part) => sum * 60 + Number(part), 0);
+const seconds = (position) => position.normalize("NFKC").split(":").reduce((sum, part) => sum * 60 + Number(part), 0);
 /** @param {string} line */
 const keysOf = (line) => line.split(/\s+/).filter((text) => text.includes("@")).map((text) => (
   { text, at: seconds(text.split("@")[0]), sides: text.split("@")[1].split(/[,，]/).map(Number) }
@@ -44,7 +44,7 @@ function show() {
     for (const [index, name] of ["left", "top", "width", "height"].entries()) box.style.setProperty(name, `${sides[index]}%`);
     return box;
   }));
-  video.muted = muted.value.split("\n").map((line) => line.split("-").map(seconds)).some(([start, end]) => start <= film.time && film.time <= end);
+  video.muted = muted.value.split("\n").map((line) => line.split(/[-－~～–—]+/).map(seconds)).some(([start, end]) => start <= film.time && film.time <= end);
   place.value = byId("at").value = film.time.toFixed(2);
   requestAnimationFrame(show);
 }

@@ -9,7 +9,7 @@ const lines = byId("lines"), place = byId("place");
 const film = new Film(video, 0, () => { byId("unplayable").hidden = false; });
 
 /** @param {string} line */
-const timesOf = (line) => line.split(/\s/)[0].split("-").map((at) => at.split(/[:：]/).reduce((sum, part) => sum * 60 + Number(part), 0));
+const timesOf = (line) => line.normalize("NFKC").split(/\s/)[0].split(/[-~–—]+/).map((at) => at.split(":").reduce((sum, part) => sum * 60 + Number(part), 0));
 /** @param {number} seconds */
 const written = (seconds) => `${Math.floor(seconds / 60)}:${(seconds % 60).toFixed(1).padStart(4, "0")}`;
 const toggle = () => video.paused ? video.play().catch(() => {}) : video.pause();

@@ -110,7 +110,7 @@
   let lines = form.notes
   if cells.any(cell => cell.from == "hand") { lines.push("标※的内容为制表时填写，并非取自系统记录。") }
   if cells.any(cell => cell.text.ends-with("（推算）")) { lines.push("推算时间已按测得的设备时钟偏差校正。") }
-  lines.push("时间均为北京时间。")
+  lines.push(if form.kind == "transcript" { "起止位置自来源文件开头算起（时:分:秒）。摄录开始时间为北京时间。" } else { "时间均为北京时间。" })
   block(above: 0.9em, text(8.5pt)[说明：#lines.join()])
 }
 

@@ -107,11 +107,7 @@ impl FromStr for Stretch {
     type Err = MessageError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let read = || {
-            let (from, to) = text.split_once('-')?;
-            Some(Self(from.trim().parse().ok()?, to.trim().parse().ok()?)).filter(|one| one.0 < one.1)
-        };
-        read().ok_or_else(|| msg!("hint-stretch-syntax").into_error())
+        Offset::span(text).map(|(from, to)| Self(from, to)).ok_or_else(|| msg!("hint-stretch-syntax").into_error())
     }
 }
 
