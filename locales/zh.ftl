@@ -2869,7 +2869,7 @@ timestamps-unchecked = 另有 { $count } 个时间戳的类型不受支持，未
 
 ## from the recording to the court
 
-duty-view-forbidden = 管理制度 { $profile } 不允许因{ $duty }而查阅
+duty-view-forbidden = 管理制度配置 { $profile } 不允许因{ $duty }而查阅
 duty-view-classified = 已定密级的资料须经批准方可查阅
 case-has-no-items = 案件 { $case } 没有可申请的资料
 poppler-failed = 无法显示该 PDF：{ $error }

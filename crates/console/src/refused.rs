@@ -54,9 +54,9 @@ pub(crate) async fn reply(v: &Visit, error: &ClientError) -> Reply {
     if is_by_rule && roles.is_empty() && offers.is_empty() {
         roles = usual_helpers(v, refusal.reason);
     }
-    let matter = v.lang.pair(form.as_ref().map_or(title, |form| &form.page.title), v.say(&refusal.message));
+    let mut message = v.without_profiles(v.say(&refusal.message));
+    let matter = v.lang.pair(form.as_ref().map_or(title, |form| &form.page.title), &message);
     let helpers = helpers(v, if is_by_rule || status == StatusCode::NOT_FOUND { &roles } else { &[] }, &matter).await;
-    let mut message = v.say(&refusal.message);
     if !refusal.article.is_empty() {
         // It is quoted below.
         for joint in ["; ", "；"] {

@@ -3,15 +3,17 @@
 
 use std::collections::BTreeMap;
 
+use strongroom_client::Failure;
 use strongroom_i18n::Lang;
 use strongroom_profile::words::{Of, VERDICT};
-use strongroom_proto::admin::Word;
+use strongroom_proto::admin::{AgencyWords, Word};
 use strongroom_proto::identity::Person;
 use strongroom_proto::message::Message as WireMessage;
 use strongroom_proto::typed;
 use strongroom_types::{Message, Role, UnixMillis};
 
 use crate::form::Choices;
+use crate::reply::Stop;
 use crate::visit::Visit;
 use crate::words::{self, t};
 use crate::{session, time};
@@ -45,6 +47,23 @@ impl Visit {
     /// The remedy of a refusal, as far as it can be followed in a browser.
     pub(crate) fn advice(&self, remedy: &Message) -> String {
         short_times(&for_browsers(&self.lang.say(remedy)))
+    }
+
+    /// A failure of work that the console does itself, with its remedy.
+    pub(crate) fn failed(&self, failure: &Failure) -> Stop {
+        self.mistake(self.failure(failure))
+    }
+
+    /// Its words. Where the console's files lie is nothing for a page.
+    pub(crate) fn failure(&self, failure: &Failure) -> String {
+        without_folders(&failure.told(self.lang))
+    }
+
+    /// A sentence about the agency's rules, without the id of their profile.
+    pub(crate) fn without_profiles(&self, sentence: String) -> String {
+        self.known.agencies.iter().fold(sentence, |sentence, AgencyWords { profile, .. }| {
+            sentence.replace(&format!("配置 {profile} "), "").replace(&format!("profile {profile} "), "the profile ")
+        })
     }
 
     /// A code under its head in `zh-words.ftl`: `value("state", "pending")`, `value("act", "item.seal")`.
@@ -144,13 +163,21 @@ impl Visit {
 }
 
 /// A text whose instants are written as on every page: `2026-12-15 09:05:00`.
-fn short_times(text: &str) -> String {
+pub(crate) fn short_times(text: &str) -> String {
     let short = |piece: &str| {
         let (before, instant) =
             piece.split_at_checked(piece.len().checked_sub("2026-12-15T09:05:00.000+08:00".len())?)?;
         Some(format!("{before}{}", time::full(UnixMillis::from_rfc_3339(instant)?.0)))
     };
     text.split_inclusive("+08:00").map(|piece| short(piece).unwrap_or_else(|| piece.to_owned())).collect()
+}
+
+/// A text with only the last name of each absolute path.
+fn without_folders(text: &str) -> String {
+    let pieces = text.split_inclusive([' ', '\n', '"', '\'', ':', '：', '“']);
+    pieces
+        .map(|piece| piece.strip_prefix('/').and_then(|path| path.rsplit_once('/')).map_or(piece, |(_, name)| name))
+        .collect()
 }
 
 /// How a command or one of its options begins in a sentence.
@@ -188,6 +215,12 @@ mod tests {
     #[test]
     fn instants_in_a_sentence_are_short() {
         assert_eq!(short_times("自 2026-12-25T15:11:54.317+08:00 起，+08:00"), "自 2026-12-25 15:11:54 起，+08:00");
+    }
+
+    #[test]
+    fn a_failure_names_no_folder() {
+        let told = "未能完成：/var/scratch-1/a.jpg: 1/2 / 3 at path \"/tmp/x/b\"";
+        assert_eq!(without_folders(told), "未能完成：a.jpg: 1/2 / 3 at path \"b\"");
     }
 
     #[test]

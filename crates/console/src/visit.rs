@@ -11,7 +11,6 @@ use futures::{StreamExt as _, TryFutureExt as _, TryStreamExt as _};
 use http::{Method, request::Parts};
 use maud::{Markup, html};
 use strongroom_client::Client;
-use strongroom_client::Failure;
 use strongroom_i18n::Lang;
 use strongroom_profile::{Profile, act::Act};
 use strongroom_proto::admin::ShowProfileRequest;
@@ -411,11 +410,6 @@ impl Visit {
     /// A mistake in what was sent, said in the reader's language.
     pub(crate) fn mistake(&self, words: impl Into<String>) -> Stop {
         Refusal::invalid(Message::text(words.into())).into()
-    }
-
-    /// A failure of work that the console does itself, with its remedy.
-    pub(crate) fn failed(&self, failure: &Failure) -> Stop {
-        self.mistake(failure.told(self.lang))
     }
 
     /// If the rules refuse what follows, the refusal offers this button: the way to ask for what is missing.

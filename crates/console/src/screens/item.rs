@@ -70,7 +70,7 @@ async fn show(v: &Visit) -> Answer {
                 }
                 .stack {
                     @if item.removed.is_none() { (actions(v, &item)) }
-                    .box { (facts(v, &item)) (proof(v, &item)) }
+                    .box { (facts(v, &item)) (codes(v, &item)) (proof(v, &item)) }
                 }
             }
         })
@@ -245,7 +245,7 @@ fn facts(v: &Visit, item: &Item) -> Facts {
             html! { (parts::size(item.size_bytes)) " " (v.value("media type", &item.media_type)) },
         )
         .fact(v.t("文件名", "File name"), &item.file_name)
-        .fact(v.t("制作工具", "Made with"), &item.derivation_tool)
+        .fact(v.t("制作工具", "Made with"), if is_by_command(item) { "ffmpeg" } else { &item.derivation_tool })
         .fact(v.t("单位", "Unit"), v.unit(&item.unit_id))
         .fact(
             v.t("设备", "Device"),
@@ -263,9 +263,20 @@ fn facts(v: &Visit, item: &Item) -> Facts {
             @if copy.state == "archived" { (v.t("已归档，锁定至 ", "archived, locked until ")) (time::at(v, copy.locked_until_unix_ms)) }
             @else { (v.t("尚未归档", "not archived yet")) }
         } } })
+}
+
+fn is_by_command(item: &Item) -> bool {
+    item.derivation_tool.starts_with("ffmpeg ")
+}
+
+/// An original's digests stay in sight, since its page is printed for the file.
+fn codes(v: &Visit, item: &Item) -> Markup {
+    let codes = Facts::new()
+        .fact(v.t("制作命令", "Command"), if is_by_command(item) { item.derivation_tool.as_str() } else { "" })
         .fact(v.t("资料编号", "Id"), html! { span.mono { (hex::encode(&item.item_id)) } })
         .fact("SHA-256", html! { span.mono { (hex::encode(&item.sha256)) } })
-        .fact("SM3", html! { @if !item.sm3.is_empty() { span.mono { (hex::encode(&item.sm3)) } } })
+        .fact("SM3", html! { @if !item.sm3.is_empty() { span.mono { (hex::encode(&item.sm3)) } } });
+    html! { @if item.derived_from_item_id.is_empty() { (codes) } @else { details { summary { (v.t("详细信息", "Details")) } (codes) } } }
 }
 
 fn proof(v: &Visit, item: &Item) -> Markup {

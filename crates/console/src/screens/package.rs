@@ -116,7 +116,7 @@ async fn files(v: &Visit) -> Answer {
                 noscript { a.btn href=(v.here()) { (v.t("刷新", "Refresh")) } }
             },
             Stage::NotBegun | Stage::BrokenOff => .box {
-                @if let Some(failure) = &told.failure { (parts::note(Tone::Amber, failure.told(v.lang))) }
+                @if let Some(failure) = &told.failure { (parts::note(Tone::Amber, v.failure(failure))) }
                 p { (v.t("本控制台没有制作完成的证据包。", "This console has no finished package.")) }
                 (parts::main_button(v, &format!("/package/{}", segment(id)), v.t("制作或继续制作", "Make it, or go on")))
                 @if folder.exists() { (parts::post_button(v, &here(v, "erase"), v.t("放弃制作，从控制台删除", "Give it up: delete it from the console"))) }

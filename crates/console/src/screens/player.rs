@@ -156,7 +156,7 @@ async fn player(v: &Visit) -> Answer {
                 noscript { (parts::note(Tone::Amber, v.t("播放需要启用 JavaScript。", "The player needs JavaScript."))) }
                 #undecodable role="alert" hidden[shown.is_ok()] { (parts::note(Tone::Amber, html! {
                     (v.t("无法显示这件资料。", "This item cannot be shown. "))
-                    @if let Err(failure) = &shown { (failure.told(v.lang)) " " }
+                    @if let Err(failure) = &shown { (v.failure(failure)) " " }
                     (parts::link(v, "/check", v.t("检查本机", "Check this PC")))
                 })) }
                 #broken role="alert" hidden { (parts::note(Tone::Amber, html! {

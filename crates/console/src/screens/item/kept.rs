@@ -7,7 +7,7 @@ use strongroom_types::UnixMillis;
 
 use crate::visit::Visit;
 use crate::words::t;
-use crate::{parts, time};
+use crate::{parts, time, translate};
 
 /// The latest date stands at this percentage of the width. Only a bar without an end goes further.
 const DATED_PERCENT: f64 = 72.0;
@@ -53,6 +53,13 @@ fn told(v: &Visit, reason: &RetentionReason, item: &Item) -> Markup {
     let text = text.replace(&format!("配置 {} ", item.profile), "").replace(&format!(" {}", item.profile), "");
     let in_words = |text: String, (code, words)| text.replace(&format!("情形 {code}，"), &format!("情形“{words}”，"));
     let text = v.words(Of::Trigger).into_iter().fold(text, in_words);
+    let mut text = translate::short_times(&text);
+    if !item.derived_from_item_id.is_empty() {
+        let original = hex::encode(&item.derived_from_item_id);
+        text = text
+            .replace(&format!("所涉资料 {original} "), "原件")
+            .replace(&original, v.t("（原件）", "(the original)"));
+    }
     // Where a reason rests on an article, the cluster puts its words last.
     let floor = text.split_once("起算。").map(|(said, article)| (&text[..said.len() + "起算".len()], article));
     let parted = text.rsplit_once("; ").or(floor).filter(|_| reason.rule.starts_with("R-"));
