@@ -123,11 +123,16 @@ impl<'a> Film<'a> {
         let holds = match (work, part) {
             (Work::Clip(..), Some((start, end))) => format!("{start}-{end}"),
             (Work::Still(_), Some((at, _))) => at.to_string(),
-            (Work::Masked(_), _) => format!("masked-{}", &blake3::hash(plan.output.as_bytes()).to_hex()[..8]),
+            (Work::Masked(_), _) => {
+                let mask = blake3::Hasher::new().update(&self.item.item_id).update(plan.output.as_bytes()).finalize();
+                format!("masked-{}", &mask.to_hex()[..8])
+            }
             (Work::Playable, _) => "h264".to_owned(),
             (Work::Clip(..) | Work::Still(_), None) => "part".to_owned(),
         };
-        let file = folder.join(format!("{stem}.{}.{}", holds.replace(':', ""), plan.ending));
+        // A party's name may stand in the original's.
+        let stem = if matches!(work, Work::Masked(_)) { String::new() } else { stem + "." };
+        let file = folder.join(format!("{stem}{}.{}", holds.replace(':', ""), plan.ending));
 
         let notes = [
             had_errors.then(|| msg!("ffmpeg-reported-errors")),

@@ -11,7 +11,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use strongroom_client::Client;
 use strongroom_proto::access::{EndSessionRequest, GrantedItem};
-use strongroom_types::{ErrorKind, SessionId, UnixMillis};
+use strongroom_types::{ErrorKind, ItemId, SessionId, UnixMillis};
 use tokio::time::Instant;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -37,6 +37,17 @@ pub(crate) struct Viewing {
     pub(crate) sent: Mutex<BTreeSet<usize>>,
     /// How a view's item is shown, once that is known.
     pub(crate) shown: tokio::sync::OnceCell<Shown>,
+    /// The last masked copy that was made under a copy, for its maker to watch.
+    pub(crate) masked: Mutex<Option<Masked>>,
+}
+
+/// Its file is open and has no name, so it is gone with the session, and after a crash.
+#[derive(Clone)]
+pub(crate) struct Masked {
+    pub(crate) item: ItemId,
+    pub(crate) original: ItemId,
+    pub(crate) file: Arc<std::fs::File>,
+    pub(crate) size_bytes: u64,
 }
 
 /// What a viewed item is, by its content.
@@ -108,6 +119,10 @@ impl Viewings {
 }
 
 impl Viewing {
+    pub(crate) fn masked(&self) -> MutexGuard<'_, Option<Masked>> {
+        self.masked.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub(crate) fn sent(&self) -> MutexGuard<'_, BTreeSet<usize>> {
         self.sent.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -199,6 +199,7 @@ async fn no_masked_pixel_no_muted_sample_and_no_other_track_survives() {
     }
     let [one, other] = [0, 1].map(|index| std::fs::read(&copies[index]).expect("reads"));
     assert!(one == other && !one.windows(6).any(|bytes| bytes == b"SECRET"));
+    assert!(copies[0].file_name().is_some_and(|name| !name.to_string_lossy().contains("film")));
 
     // The rest is still there.
     let name = copies[0].display();

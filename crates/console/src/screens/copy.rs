@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use maud::html;
-use strongroom_client::copy_out::name;
+use strongroom_client::{copy_out::name, media};
 use strongroom_profile::words::Of;
 use strongroom_proto::access::{BeginCopyOutRequest, EndSessionRequest, GrantedItem};
 use strongroom_proto::convert;
@@ -16,7 +16,7 @@ use crate::form::{Field, Form};
 use crate::handler::routes;
 use crate::parts::{self, Facts, Table, Tone, cells};
 use crate::reply::{Answer, Page, Reply, Stop};
-use crate::url::segment;
+use crate::url::{address, segment};
 use crate::viewings::{Purpose, Viewing};
 use crate::visit::Visit;
 use crate::words::t;
@@ -73,6 +73,7 @@ async fn begin(v: &Visit) -> Answer {
         items: begun.items,
         sent: Default::default(),
         shown: Default::default(),
+        masked: Default::default(),
     };
     v.console.viewings.add(copy, LASTS);
     Ok(Reply::redirect(&format!("/copying/{session}")))
@@ -90,8 +91,12 @@ async fn files(v: &Visit) -> Answer {
         let buttons = html! { .nowrap {
             a.btn.go href={ (here) "/original/" (index) } { (v.t("下载", "Download")) } " "
             a.btn href={ (here) "/receipt/" (index) } { (v.t("回执", "Receipt")) } " "
-            a.btn href={ (here) "/edit/" (index) } { (v.t("剪辑与遮挡", "Cut and mask")) } " "
-            a.btn href={ (here) "/transcript/" (index) } { (v.t("文字记录", "Transcript")) }
+            @if media::content_type(&item.file_name).starts_with("image/") {
+                (parts::button(v, &upload_address(&copy, &item.item_id), v.t("上传遮挡处理件", "Upload a masked copy")))
+            } @else {
+                a.btn href={ (here) "/edit/" (index) } { (v.t("剪辑与遮挡", "Cut and mask")) } " "
+                a.btn href={ (here) "/transcript/" (index) } { (v.t("文字记录", "Transcript")) }
+            }
         } };
         cells![named, parts::size(item.size_bytes), buttons]
     });
@@ -193,6 +198,11 @@ pub(super) fn register(v: &Visit, request: &Request) -> Vec<Field> {
 /// What was filled in there.
 pub(super) fn registered(v: &Visit, request: &Request) -> BTreeMap<String, String> {
     request.to_register.iter().map(|name| (name.clone(), v.text(&format!("field.{name}")))).collect()
+}
+
+/// Where a file that another program made of this original is brought in.
+pub(super) fn upload_address(copy: &Viewing, original: &[u8]) -> String {
+    address("/upload", &[("from", &hex::encode(original)), ("request", &copy.request)])
 }
 
 /// Index and name of the file that the path names.

@@ -2,20 +2,24 @@
 
 mod transcript;
 
+use std::os::unix::fs::FileExt as _;
+
+use http::{StatusCode, header};
 use maud::{Markup, html};
 use strongroom_client::Failure;
 use strongroom_client::ffmpeg::viewing::Source;
 use strongroom_client::ffmpeg::{Made, Mask, Work};
 use strongroom_proto::catalog::{Item, ShowItemRequest};
+use strongroom_proto::convert;
 use strongroom_types::message::MessageError;
-use strongroom_types::{ItemId, Refusal, msg};
+use strongroom_types::{ItemId, Refusal, limits, msg};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::player;
 use crate::form::{Field, Form};
 use crate::handler::routes;
-use crate::reply::{Answer, Page, Stop};
-use crate::viewings::{Purpose, Viewing};
+use crate::reply::{Answer, Page, Reply, Stop};
+use crate::viewings::{Masked, Purpose, Viewing};
 use crate::visit::Visit;
 use crate::workshop::Scratch;
 use crate::{assets, parts, streaming};
@@ -24,6 +28,7 @@ routes! {
     Form "/copying/{session}/edit/{index}" [CopyOutBegin] edit;
     Form "/copying/{session}/transcript/{index}" [CopyOutBegin] transcript::write;
     Page "/copying/{session}/edit/{index}/converted" [CopyOutBegin] converted;
+    Page "/copying/{session}/masked/{item}" [CopyOutBegin] masked;
 }
 
 /// Each takes the processors, and room for an original and its copy.
@@ -34,6 +39,18 @@ async fn edit(v: &Visit) -> Answer {
     let source = source(v, &copy)?;
     let item = v.ask(ShowItemRequest { item_id: source.granted.item_id.clone() }).await?.item.unwrap_or_default();
     let probed = source.probe().await.map_err(|failure| v.failed(&failure))?;
+    let upload = parts::link(
+        v,
+        &super::copy::upload_address(&copy, &item.item_id),
+        v.t("已用其他软件处理？作为派生资料上传。", "Made with another program? Upload it as a derived item."),
+    );
+    if probed.is_still {
+        let words = v.t(
+            "这里只处理录像和录音；照片请用其他软件遮挡。",
+            "This is for film and sound. Mask a photo with another program.",
+        );
+        return Page::new(v.t("剪辑与遮挡", "Cut and mask")).show(html! { .box { p { (words) } (upload) } });
+    }
     let methods = [
         ("masked", v.t("遮挡处理件", "Masked copy")),
         ("clip", v.t("片段（不遮挡）", "Clip, not masked")),
@@ -42,11 +59,7 @@ async fn edit(v: &Visit) -> Answer {
     let methods = methods.map(|(code, words)| (code.to_owned(), words.to_owned())).into();
     Form::new(v.t("剪辑与遮挡", "Cut and mask"), format!("/copying/{}", copy.session))
         .about(stage(v, probed.length_s))
-        .about(parts::link(
-            v,
-            &crate::url::address("/upload", &[("from", &hex::encode(&item.item_id)), ("request", &copy.request)]),
-            v.t("已用其他软件处理？作为派生资料上传。", "Made with another program? Upload it as a derived item."),
-        ))
+        .about(upload)
         .field(Field::choice("method", v.t("制作", "Make"), methods).preset("masked"))
         .field(Field::area("boxes", v.t("遮挡框", "Boxes")).optional().hint(v.t(
             "每行一个框，从第一个关键帧遮挡到最后一个。关键帧写作 秒@左,上,宽,高（百分比）。",
@@ -72,14 +85,47 @@ async fn edit(v: &Visit) -> Answer {
     let (_turn, folder) = bench(v)?;
     let made = Box::pin(source.derive(work, &item, folder.path())).await;
     let notes = made.as_ref().map(|made| made.notes.clone()).unwrap_or_default();
-    let sealed = format!("/items/{}", seal(v, &copy, &item, made).await?);
-    if notes.is_empty() {
+    let to_watch = made.as_ref().ok().filter(|_| matches!(work, Work::Masked(_))).map(|made| made.file.clone());
+    let id = seal(v, &copy, &item, made).await?;
+    let sealed = format!("/items/{id}");
+    if let Some(path) = &to_watch {
+        let opened = std::fs::File::open(path).and_then(|file| Ok((file.metadata()?.len(), file.into())));
+        let (size_bytes, file) = opened.map_err(|error| v.failed(&Failure::file("read", path)(error)))?;
+        *copy.masked() =
+            Some(Masked { item: id, original: convert::fixed("item_id", &item.item_id)?, file, size_bytes });
+    } else if notes.is_empty() {
         return v.done(&sealed);
     }
-    Page::new(v.t("已入库", "It is kept")).show(html! { .box.stack {
+    Page::new(v.t("已入库", "It is kept")).asset("media.css").show(html! { .box.stack {
+        @if to_watch.is_some() {
+            p { (v.t(
+                "请现在从头到尾看一遍。如有遗漏，请重新制作，不要使用这一份。",
+                "Watch it through now. If it shows what it should hide, make another, and do not use this one.",
+            )) }
+            video #film src={ "/copying/" (copy.session) "/masked/" (id) } controls playsinline {}
+        }
         @for note in &notes { (parts::note(parts::Tone::Amber, v.say(note))) }
         .buttons { a.btn.go href=(sealed) { (v.t("打开派生资料", "Open the new item")) } }
     } })
+}
+
+/// A range of the masked copy that was made last. Its maker sees it for as long as the cluster lets them read its original.
+async fn masked(v: &Visit) -> Answer {
+    let (copy, id) = (streaming::viewing(v, Purpose::Copy)?, v.parse::<ItemId>("item")?);
+    let last = copy.masked().clone().filter(|last| last.item == id);
+    let Masked { original, file, size_bytes, .. } =
+        last.ok_or_else(|| Refusal::not_found(msg!("the-item", item = id)))?;
+    v.client.read(copy.session, original, 0..1).next().await?;
+    let mut range = streaming::asked_range(v, size_bytes)?;
+    let mut bytes = vec![0; usize::try_from(range.end - range.start).unwrap_or(usize::MAX).min(limits::CHUNK_BYTES)];
+    range.end = range.start + bytes.len() as u64;
+    let read = tokio::task::spawn_blocking(move || file.read_exact_at(&mut bytes, range.start).map(|()| bytes));
+    let bytes = read
+        .await
+        .expect("reading does not panic")
+        .map_err(|error| v.failed(&Failure::file("read", id.to_string().as_ref())(error)))?;
+    let reply = Reply::raw(StatusCode::OK, &[(header::CONTENT_TYPE, "video/mp4")], bytes.into());
+    Ok(streaming::ranged(v, reply, (size_bytes, &id.to_string()), &range))
 }
 
 fn bench(v: &Visit) -> Result<(SemaphorePermit<'static>, Scratch), Stop> {
@@ -102,8 +148,8 @@ fn stage(v: &Visit, length_s: Option<f64>) -> Markup {
         link rel="stylesheet" href=(assets::address("media.css"));
         script type="module" src=(assets::address("editor.js")) {}
         p { (v.t(
-            "在画面上拖出一个框；换一个位置再拖一次，框就在两处之间移动。播放即可预览。入库后请从头到尾看一遍。",
-            "Drag a box on the picture. Drag again at another position, and the box moves between the two. Play to preview, and watch the result through.",
+            "在画面上拖出一个框；换一个位置再拖一次，框就在两处之间移动。播放即可预览；制作完成后，下一页播放成品。",
+            "Drag a box on the picture. Drag again at another position, and the box moves between the two. Play to preview; the next page plays the result.",
         )) }
         #stage { video #film data-address=(v.path()) data-converted data-length=[length_s] playsinline {} #drawn {} }
         input #place type="range" min="0" max=(length_s.unwrap_or(0.0)) step="any" value="0" aria-label=(v.t("播放位置", "Position"));

@@ -105,6 +105,7 @@ async fn begin(v: &Visit) -> Answer {
         items: vec![convert::required("item", begun.item)?],
         sent: Default::default(),
         shown: Default::default(),
+        masked: Default::default(),
     };
     v.console.viewings.add(viewing, v.console.timing.of(SILENCE_MAX));
     Ok(Reply::redirect(&match v.optional::<SessionId>("beside")? {

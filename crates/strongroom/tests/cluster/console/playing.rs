@@ -91,6 +91,9 @@ fn a_box_that_is_drawn_in_the_browser_becomes_a_masked_copy() {
     chromium.until("drawn.children.length === 1 && film.muted");
     chromium.look("story-editor");
     chromium.follow(GO);
+    chromium.until("film.readyState > 0 && film.duration > 19");
+    chromium.look("story-editor-result");
+    chromium.follow("main a.go");
     let made = chromium.value("location.pathname.split('/')[2]").as_str().expect("an item").to_owned();
     chromium.close();
 
