@@ -1,6 +1,6 @@
 //! A bucket with Object Lock as a target.
 //!
-//! Every object is locked in compliance mode by the request that creates it, and is read by its version. So neither a later
+//! Every object is locked in compliance mode before it counts, and is read by its version. So neither a later
 //! version nor a delete marker hides it. The bucket checks each part against its MD5, the one checksum that all of them know.
 
 mod request;
@@ -143,16 +143,7 @@ impl Target for Bucket {
     }
 
     async fn lock(&self, object: &Object, until: UnixMillis) -> Result<bool, Refusal> {
-        // A bucket refuses a time before the one that it has.
-        match self.locked_until(object).await? {
-            None => return Ok(false),
-            Some(known) if known >= until => return Ok(true),
-            Some(_) => {}
-        }
-        let body =
-            format!("<Retention><Mode>COMPLIANCE</Mode><RetainUntilDate>{}</RetainUntilDate></Retention>", date(until));
-        self.0.ask(Request::of(Method::Put, object).query("retention", "").body(body.into()).await).await?.done()?;
-        Ok(true)
+        lock(&self.0, object, until).await
     }
 
     async fn delete(&self, object: &Object) -> Result<bool, Refusal> {
@@ -239,9 +230,13 @@ impl Upload for Sending {
             Request::new(Method::Post, &self.name).query("uploadId", id).body(body.into()).await
         };
         let version = self.endpoint.ask(request).await?.done()?.header(VERSION).filter(|version| version != "null");
-        self.id = None;
+        let had_parts = self.id.take().is_some();
         let unconfirmed = || trouble(msg!("archive-write-unconfirmed"), msg!("hint-archive-create-locked-bucket"));
         let object = Object { name: self.name.clone(), version: version.ok_or_else(unconfirmed)? };
+        // Ceph 16 takes the lock of a multipart upload and does not apply it.
+        if had_parts {
+            lock(&self.endpoint, &object, self.until).await?;
+        }
         match facts(&self.endpoint, &object).await? {
             Some((size_bytes, until)) if size_bytes == self.size_bytes && until >= self.until => Ok(object),
             Some(_) | None => Err(unconfirmed()),
@@ -258,6 +253,19 @@ impl Drop for Sending {
             runtime.spawn(async move { endpoint.ask(abort).await.map(drop) });
         }
     }
+}
+
+async fn lock(endpoint: &Endpoint, object: &Object, until: UnixMillis) -> Result<bool, Refusal> {
+    // A bucket refuses a time before the one that it has.
+    match facts(endpoint, object).await? {
+        None => return Ok(false),
+        Some((_, known)) if known >= until => return Ok(true),
+        Some(_) => {}
+    }
+    let body =
+        format!("<Retention><Mode>COMPLIANCE</Mode><RetainUntilDate>{}</RetainUntilDate></Retention>", date(until));
+    endpoint.ask(Request::of(Method::Put, object).query("retention", "").body(body.into()).await).await?.done()?;
+    Ok(true)
 }
 
 /// The size of an object and the end of its compliance lock; none where it is missing.
