@@ -19,7 +19,6 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from blake3 import blake3
-from cryptography.exceptions import InvalidTag
 from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 CHUNK, TAG = 4 << 20, 16
@@ -85,8 +84,8 @@ def entries(archive: Archive, kek: bytes) -> Iterator[dict[str, Any]]:
     for name, version in sorted(archive.versions("heads"), key=lambda head: head[0].split("-", 2)[-1], reverse=True):
         try:
             head = json.loads(open_piece(kek, archive.read(name, version)))
-        except (InvalidTag, ValueError):
-            print(f"{name} does not open", file=sys.stderr)
+        except Exception as error:  # Anybody with the credentials can add objects.
+            print(f"{name} does not open: {error!r}", file=sys.stderr)
             continue
         if head["name"] == name:
             for index in head["indexes"]:

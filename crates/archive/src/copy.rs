@@ -91,6 +91,7 @@ impl Job for Copier {
         }
         if !items.is_empty() {
             let version = upload.finish().await?.version;
+            site.confirm().await?;
             site.note(Note::Packed(PackRow { id, version, locked_until: until, items }, extents)).await?;
         }
         Ok(Duration::ZERO)

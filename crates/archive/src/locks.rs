@@ -6,7 +6,10 @@ use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
 use strongroom_custody::{
-    archive::{copies::PACKS, notes::Note},
+    archive::{
+        copies::{PACKS, PackRow},
+        notes::Note,
+    },
     base::clock,
     item::ITEMS,
     keeping::retention::Keepers,
@@ -18,7 +21,7 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
-use crate::site::{DAY_MS, Job, Share, Site, Stop};
+use crate::site::{DAY_MS, FAILURES_MAX, Job, Share, Site, Stop};
 
 /// The lock runs this far ahead of an item whose retention has ended, and of one whose retention has no end.
 const AHEAD_MS: i64 = 30 * DAY_MS;
@@ -80,28 +83,48 @@ impl Job for Locker {
             }
             next
         };
-        let (mut locked, mut deleted) = (Vec::new(), Vec::new());
+        self.after = next;
+        let (mut locked, mut deleted, mut failures) = (Vec::new(), Vec::new(), Vec::new());
         for (pack, until) in short {
-            if site.target.lock(&site.names.pack(pack.id, &pack.version), until).await? {
-                locked.push((pack.id, until));
-            } else {
-                site.confirm().await?;
-                site.note(Note::Damaged(pack.id, pack.items)).await?;
+            match site.target.lock(&site.names.pack(pack.id, &pack.version), until).await {
+                Ok(true) => locked.push((pack.id, until)),
+                Ok(false) => missing(site, pack).await?,
+                Err(refusal) => failures.push(refusal),
+            }
+            if failures.len() >= FAILURES_MAX {
+                break;
             }
         }
         if !locked.is_empty() {
             site.note(Note::Locked(locked)).await?;
         }
-        if !unneeded.is_empty() {
-            site.confirm().await?;
-        }
         for pack in unneeded {
-            deleted.extend(site.target.delete(&site.names.pack(pack.id, &pack.version)).await?.then_some(pack.id));
+            match site.target.delete(&site.names.pack(pack.id, &pack.version)).await {
+                Ok(is_gone) => deleted.extend(is_gone.then_some(pack.id)),
+                Err(refusal) => failures.push(refusal),
+            }
+            if failures.len() >= FAILURES_MAX {
+                break;
+            }
         }
         if !deleted.is_empty() {
+            site.confirm().await?;
             site.note(Note::Deleted(deleted)).await?;
         }
-        self.after = next;
+        failures.into_iter().next().map_or(Ok(()), Err)?;
         Ok(Duration::from_millis(site.settings.every_ms.min(PAUSE_MS_MAX).unsigned_abs()))
     }
+}
+
+/// Reports the items of a pack that is gone, once.
+async fn missing(site: &Site, pack: PackRow) -> Result<(), Stop> {
+    let mut items = Vec::new();
+    for item in pack.items {
+        items.extend(site.extent_in(pack.id, item)?.map(|_| item));
+    }
+    if !items.is_empty() {
+        site.confirm().await?;
+        site.note(Note::Damaged(pack.id, items)).await?;
+    }
+    Ok(())
 }

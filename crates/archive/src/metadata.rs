@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use strongroom_codec::{backup::BackupKey, wrap::WrappedKey};
 use strongroom_custody::{
     archive::{
-        self, ArchiveRow,
+        self, ArchiveRow, Work,
         copies::{COPIES, GROUPED, GROUPS, PACKS, QUEUE},
         notes::Note,
     },
@@ -38,9 +38,13 @@ use zeroize::Zeroizing;
 
 use crate::{
     layout::{self, FORMAT, Head, Part},
-    site::{IDLE, Job, Share, Site, Stop},
+    site::{FAILURES_MAX, IDLE, Job, Share, Site, Stop},
     targets::Object,
 };
+
+/// A head under way keeps this replica from erasing keys, so it gives way. But not for good, because locks have to be extended.
+const GIVE_WAY_MAX: Duration = Duration::from_secs(600);
+const COMPACTION_TIMEOUT: Duration = Duration::from_secs(120);
 
 #[derive(Default)]
 pub(crate) struct Writer {
@@ -50,8 +54,12 @@ pub(crate) struct Writer {
     clean: BTreeMap<String, RecordSeq>,
     /// The locks of objects that wait for their deletion.
     locks: BTreeMap<Object, UnixMillis>,
-    /// What the last head was of, and when it was begun.
+    /// What the last head was of, and when it was done.
     last: Option<(State, Instant)>,
+    /// Whether this replica is known to have compacted the keys of disposals that it had no part in.
+    is_compacted: bool,
+    /// The erasure that this replica works at, and since when.
+    erasing: Option<(RecordSeq, Instant)>,
 }
 
 /// What makes a new head worth writing.
@@ -79,56 +87,85 @@ struct Round<'a> {
 #[async_trait]
 impl Job for Writer {
     async fn step(&mut self, site: &Arc<Site>, share: Share) -> Result<Duration, Stop> {
-        let (rows, row) = site.rows()?;
-        let state = State::of(site, &*rows, &row)?;
+        let (state, row) = site.rows().and_then(|(rows, row)| Ok((self.state(site, &*rows, &row)?, row)))?;
         let waited_ms = |at: Instant| i64::try_from(at.elapsed().as_millis()).unwrap_or(i64::MAX);
         let is_due = self.last.is_none_or(|(last, at)| {
             let is_new = last != state || row.erasures.first().is_some_and(|erasure| erasure.until < site.now());
             waited_ms(at)
                 >= if is_new { site.settings.every_ms } else { (site.settings.key_lock_ms / 8).min(3_600_000) }
         });
-        if is_due {
-            drop(rows);
-            self.write(site, share, row.head.is_some()).await?;
+        let mut erasing = self.erasing;
+        if is_due && !gives_way(site, &mut erasing) {
+            let is_in_the_way = async {
+                while !gives_way(site, &mut erasing) {
+                    tokio::time::sleep(IDLE).await;
+                }
+            };
+            tokio::select! {
+                written = self.write(site, share, &row) => written?,
+                () = is_in_the_way => {}
+            }
         }
+        self.erasing = erasing;
         Ok(IDLE)
     }
 }
 
-impl State {
-    fn of(site: &Site, rows: &dyn Rows, row: &ArchiveRow) -> Result<Self, Stop> {
-        // The tables hold a deleted key until this replica has compacted them, and has said so.
-        let (records, pending) = (tree::size(rows)?, erasure::pending(rows, Keeper::Replica(site.host.node), 1)?);
-        let clean = pending.first().map_or(RecordSeq(records), |(order, _)| *order);
-        Ok(Self { records, last_copy: row.counts.last_copy, rewrites: row.rewrites, clean })
-    }
+/// The first erasure that this replica has not attested.
+fn pending(site: &Site, rows: &dyn Rows) -> Result<Option<RecordSeq>, Stop> {
+    Ok(erasure::pending(rows, Keeper::Replica(site.host.node), 1)?.first().map(|(order, _)| *order))
+}
+
+fn gives_way(site: &Site, erasing: &mut Option<(RecordSeq, Instant)>) -> bool {
+    let order = site.rows().and_then(|(rows, _)| pending(site, &*rows)).unwrap_or(None);
+    *erasing =
+        order.map(|order| erasing.filter(|(known, _)| *known == order).unwrap_or_else(|| (order, Instant::now())));
+    erasing.is_some_and(|(_, since)| since.elapsed() < GIVE_WAY_MAX)
 }
 
 impl Writer {
-    async fn write(&mut self, site: &Arc<Site>, share: Share, has_head: bool) -> Result<(), Stop> {
+    fn state(&self, site: &Site, rows: &dyn Rows, row: &ArchiveRow) -> Result<State, Stop> {
+        // The tables hold a deleted key until this replica has compacted them. Nobody asks that of one that was closed as lost.
+        let is_asked = erasure::LOST.read(rows, &Keeper::Replica(site.host.node))?.is_none();
+        let records = tree::size(rows)?;
+        let clean = if self.is_compacted && is_asked {
+            pending(site, rows)?.unwrap_or(RecordSeq(records))
+        } else {
+            RecordSeq(0)
+        };
+        Ok(State { records, last_copy: row.counts.last_copy, rewrites: row.rewrites, clean })
+    }
+
+    async fn write(&mut self, site: &Arc<Site>, share: Share, before: &ArchiveRow) -> Result<(), Stop> {
         site.target.check().await?;
-        if has_head {
+        if before.head.is_some() {
             site.confirm().await?;
         }
-        if self.parts.is_none() {
-            let parts =
-                newest_head(site).await?.into_iter().flat_map(|head| head.tables.into_iter().chain(head.indexes));
-            self.parts = Some(parts.map(|part| (part.id.clone(), part)).collect());
+        if !self.is_compacted {
+            let (metastore, applied) = (&site.host.metastore, *site.host.metastore.applied_watch().borrow());
+            self.is_compacted =
+                before.erasures.is_empty() || metastore.forget_through(applied, COMPACTION_TIMEOUT).await.is_ok();
         }
-        let listed: BTreeSet<_> = site.target.list(&site.names.parts()).await?.into_iter().collect();
+        // Whoever has the credentials can make a listing too long. The locks must be extended all the same.
+        if self.parts.is_none() {
+            let parts = newest_head(site).await.ok().flatten().map(|head| [head.tables, head.indexes].concat());
+            self.parts = Some(parts.into_iter().flatten().map(|part| (part.id.clone(), part)).collect());
+        }
         site.host.catalog.read().await?;
-        let ((rows, row), began) = (site.rows()?, Instant::now());
+        let (rows, row) = site.rows()?;
         let rows = Arc::new(rows);
-        let state = State::of(site, &**rows, &row)?;
+        let state = self.state(site, &**rows, &row)?;
         let (at, term) = (site.cluster_now(&**rows)?, restore::last(&**rows)?.map_or(0, |last| last.plan.next_term));
         let backup = Arc::new(site.host.catalog.backup(state.records).await?);
         let known = self.parts.get_or_insert_default();
-        known.retain(|_, part| {
-            part.rewrites == state.rewrites && listed.contains(&(part.object.clone(), part.size_bytes))
-        });
+        known.retain(|_, part| part.rewrites == state.rewrites);
         let least = site.now().plus_ms(site.settings.key_lock_ms);
         let mut round = Round { site, share, state, least, until: least.plus_ms(site.settings.key_lock_ms / 4), known };
-        let (tables, indexes) = (round.tables(&backup).await?, round.indexes(&rows, &backup, term).await?);
+        let (mut tables, mut indexes) = (round.tables(&backup).await?, round.indexes(&rows, &backup, term).await?);
+        round.confirm([&mut tables, &mut indexes]).await?;
+        if before.head.is_some() {
+            site.confirm().await?;
+        }
         let head = Head {
             format: FORMAT.to_owned(),
             name: site.names.head((term, state.records, site.now().0), site.host.system.draw()),
@@ -154,9 +191,10 @@ impl Writer {
         let mut needed: BTreeSet<_> = parts.values().map(|part| part.object.name.clone()).collect();
         self.parts = Some(parts);
         needed.insert(head.name);
-        self.prune(site, &needed, state.clean).await?;
-        self.last = Some((state, began));
-        Ok(())
+        self.last = Some((state, Instant::now()));
+        // Its own trouble, because another voter that took over would meet the same.
+        let pruned = self.prune(site, &needed, state.clean).await;
+        site.report(Work::Prune, pruned.err()).await
     }
 
     /// Deletes what the newest head does not need, and reports the erasures that this completes.
@@ -167,29 +205,46 @@ impl Writer {
         }
         let (parts, heads) =
             (site.target.list(&site.names.parts()).await?, site.target.list(&site.names.heads()).await?);
-        let (mut left, mut names) = (BTreeMap::new(), needed.clone());
-        for (object, _) in heads.into_iter().chain(parts).filter(|(object, _)| !needed.contains(&object.name)) {
-            let until = match self.locks.get(&object) {
-                Some(until) => Some(*until),
-                None => site.target.locked_until(&object).await?,
-            };
-            let Some(until) = until else { continue };
-            if until < site.now() && site.target.delete(&object).await? {
-                continue;
-            }
-            if object.name.starts_with(&site.names.parts()) {
-                clean = clean
-                    .min(self.clean.get(&object.name).copied().unwrap_or_else(|| site.names.clean_of(&object.name)));
-            }
-            names.insert(object.name.clone());
-            left.insert(object, until);
+        let listed: Vec<_> = heads.into_iter().chain(parts).map(|(object, _)| object).collect();
+        let names: BTreeSet<_> = listed.iter().map(|object| &object.name).collect();
+        // The listing of an empty mount point would show every key as erased.
+        if !needed.iter().all(|name| names.contains(name)) {
+            return Err(site.not_here().into());
         }
-        self.locks = left;
         self.clean.retain(|name, _| names.contains(name));
+        self.locks.retain(|object, _| names.contains(&object.name));
+        let mut failures = Vec::new();
+        for object in listed.iter().filter(|object| !needed.contains(&object.name)) {
+            match self.delete(site, object).await {
+                Ok(false) if object.name.starts_with(&site.names.parts()) => {
+                    clean = clean.min(
+                        self.clean.get(&object.name).copied().unwrap_or_else(|| site.names.clean_of(&object.name)),
+                    );
+                }
+                Ok(_) => {}
+                Err(stop) => failures.push(stop),
+            }
+            if failures.len() >= FAILURES_MAX {
+                break;
+            }
+        }
+        failures.into_iter().next().map_or(Ok(()), Err)?;
         if site.rows()?.1.erasures.first().is_some_and(|erasure| erasure.last < clean) {
+            site.confirm().await?;
             site.note(Note::Erased(clean)).await?;
         }
         Ok(())
+    }
+
+    /// Whether an object is deleted now. One that has vanished counts only once a listing lacks it.
+    async fn delete(&mut self, site: &Site, object: &Object) -> Result<bool, Stop> {
+        let until = match self.locks.get(object) {
+            Some(until) if *until >= site.now() => return Ok(false),
+            Some(_) | None => site.target.locked_until(object).await?,
+        };
+        let Some(until) = until else { return Ok(false) };
+        self.locks.insert(object.clone(), until);
+        Ok(until < site.now() && site.target.delete(object).await?)
     }
 }
 
@@ -197,6 +252,27 @@ impl Round<'_> {
     /// A bucket refuses a lock that has ended, which a short one may have during a long round.
     fn fresh(&self, until: UnixMillis) -> UnixMillis {
         until.max(self.site.now().plus_ms(self.site.settings.key_lock_ms))
+    }
+
+    /// Refuses a head of which a part has gone meanwhile, and locks those again that a long round has left short.
+    async fn confirm(&mut self, lists: [&mut Vec<Part>; 2]) -> Result<(), Stop> {
+        let (site, mut is_whole) = (self.site, true);
+        let listed = site.target.list(&site.names.parts()).await.ok().map(BTreeSet::from_iter);
+        let (least, until) = (site.now().plus_ms(site.settings.key_lock_ms / 2), self.fresh(self.until));
+        for list in lists {
+            for part in list {
+                let mut is_there =
+                    listed.as_ref().is_none_or(|listed| listed.contains(&(part.object.clone(), part.size_bytes)));
+                if is_there && part.locked_until_unix_ms < least.0 {
+                    (is_there, part.locked_until_unix_ms) = (site.target.lock(&part.object, until).await?, until.0);
+                }
+                if !is_there {
+                    self.known.remove(&part.id);
+                    is_whole = false;
+                }
+            }
+        }
+        if is_whole { Ok(()) } else { Err(site.not_here().into()) }
     }
 
     async fn tables(&mut self, backup: &Arc<Backup>) -> Result<Vec<Part>, Stop> {
@@ -273,11 +349,15 @@ impl Round<'_> {
     }
 }
 
-/// The newest head of this archive, if the key in force opens it.
+/// The newest head of this archive that the key in force opens.
 pub(crate) async fn newest_head(site: &Site) -> Result<Option<Head>, Stop> {
     let (key, heads) = (site.host.catalog.backup_key()?, layout::heads(&*site.target, &site.names.heads()).await?);
-    let Some(newest) = heads.first() else { return Ok(None) };
-    Ok(layout::open_head(&*site.target, &key, newest).await?)
+    for listed in &heads {
+        if let Some(head) = layout::open_head(&*site.target, &key, listed).await? {
+            return Ok(Some(head));
+        }
+    }
+    Ok(None)
 }
 
 /// The encrypted index of a group: all that a script needs to recover its items.

@@ -100,5 +100,6 @@ fn page(site: &Site, share: Share, after: &mut Option<Vec<u8>>, order: Order) ->
 }
 
 fn covers(copy: &CopyRow, loss: &LossRow) -> bool {
-    loss.chunks.byte_ranges(copy.size_bytes).all(|(_, end)| end.div_ceil(limits::CHUNK_BYTES as u64) <= copy.chunks())
+    let is_there = |end: u64| copy.places(end.saturating_sub(1) / limits::CHUNK_BYTES as u64).next().is_some();
+    loss.chunks.byte_ranges(copy.size_bytes).all(|(_, end)| is_there(end))
 }

@@ -10,11 +10,11 @@ use std::{
 
 use async_trait::async_trait;
 use strongroom_codec::seal::SealedChunk;
-use strongroom_custody::archive::{ArchiveRow, Register, Work, notes::Note};
+use strongroom_custody::archive::{ArchiveRow, Register, Work};
 use strongroom_engine::{Catalog, Engine, Genesis, StoredChunk, System, last_source::LastSource};
-use strongroom_metastore::catalog::RaftCatalog;
-use strongroom_types::{Joint, Message, NodeId, Reason, Refusal};
-use tokio::task::JoinSet;
+use strongroom_metastore::{Metastore, catalog::RaftCatalog};
+use strongroom_types::{Message, NodeId, Reason, Refusal, limits};
+use tokio::{sync::Semaphore, task::JoinSet, time::Instant};
 
 use crate::{
     copy::Copier,
@@ -30,6 +30,11 @@ use crate::{
 /// Pauses after failures double up to this.
 const BACKOFF_MAX: Duration = Duration::from_secs(60);
 
+/// The cluster's own troubles pass, and the status shows them. One that lasts this long is this node's.
+const NO_LEADER_MAX: Duration = Duration::from_secs(180);
+/// A read waits so long for each archive.
+const READ_TIMEOUT: Duration = Duration::from_secs(30);
+
 /// The node that does the work.
 pub struct Host {
     pub node: NodeId,
@@ -38,6 +43,7 @@ pub struct Host {
     pub client_ca: String,
     pub engine: Engine,
     pub catalog: Arc<RaftCatalog>,
+    pub metastore: Arc<Metastore>,
     pub system: System,
     /// The nodes that answer, by id; none until this node trusts its own metadata.
     pub members: Box<dyn Fn() -> Vec<Member> + Send + Sync>,
@@ -52,12 +58,19 @@ pub struct Member {
 type Sites = Mutex<Vec<Arc<Site>>>;
 
 /// Any archive, for reads. It does not keep the engine alive that holds it.
-struct Any(Weak<Sites>);
+struct Any {
+    sites: Weak<Sites>,
+    /// Each read holds a chunk's permit of the engine, and an archive that hangs must leave some to uploads.
+    reads: Semaphore,
+}
 
 /// Works until it is dropped.
 pub async fn run(host: Host) {
     let (host, sites) = (Arc::new(host), Arc::new(Sites::default()));
-    host.engine.fall_back_on(Arc::new(Any(Arc::downgrade(&sites))));
+    host.engine.fall_back_on(Arc::new(Any {
+        sites: Arc::downgrade(&sites),
+        reads: Semaphore::new(limits::GATEWAY_CHUNKS_IN_FLIGHT / 2),
+    }));
     let (mut running, mut jobs) = (Vec::new(), JoinSet::new());
     loop {
         tokio::time::sleep(IDLE).await;
@@ -91,7 +104,7 @@ pub async fn run(host: Host) {
 }
 
 async fn work(site: Arc<Site>, work: Work, mut job: Box<dyn Job>) {
-    let (own, mut backoff) = (site.host.node, IDLE);
+    let (own, mut backoff, mut well_at) = (site.host.node, IDLE, Instant::now());
     loop {
         let (members, row) = ((site.host.members)(), site.rows().ok().map(|(_, row)| row));
         let Some(row) = row.filter(|_| !members.is_empty()) else {
@@ -100,23 +113,23 @@ async fn work(site: Arc<Site>, work: Work, mut job: Box<dyn Job>) {
         };
         let outcome = match share(&row, work, own, &members) {
             Some(share) => job.step(&site, share).await,
+            None if work == Work::Metadata => site.report(Work::Prune, None).await.map(|()| IDLE),
             None => Ok(IDLE),
         };
-        let known = row.troubles.get(&(own, work));
-        let (pause, trouble) = match outcome {
-            Ok(pause) => (pause, None),
-            // That is the cluster's trouble, and the status shows it.
-            Err(Stop(refusal)) if refusal.reason == Reason::NoLeader => (IDLE, known.cloned()),
-            Err(Stop(refusal)) => {
-                tracing::warn!(archive = row.name, ?work, error = %refusal, "work for an archive waits");
-                (backoff, Some(Joint::Semicolon.of([refusal.message, refusal.remedy]).shortened(300)))
+        let pause = match outcome {
+            Ok(pause) => {
+                (backoff, well_at) = (IDLE, Instant::now());
+                // The next step says it again.
+                let _ = site.report(work, None).await;
+                pause
+            }
+            Err(Stop(refusal)) if refusal.reason == Reason::NoLeader && well_at.elapsed() < NO_LEADER_MAX => IDLE,
+            Err(stop) => {
+                let _ = site.report(work, Some(stop)).await;
+                backoff = BACKOFF_MAX.min(backoff * 2);
+                backoff / 2
             }
         };
-        backoff = if trouble.is_some() { BACKOFF_MAX.min(backoff * 2) } else { IDLE };
-        if trouble.as_ref() != known {
-            // The next step says it again.
-            let _ = site.note(Note::Trouble(work, trouble)).await;
-        }
         tokio::time::sleep(pause).await;
     }
 }
@@ -134,16 +147,21 @@ fn share(row: &ArchiveRow, work: Work, own: NodeId, members: &[Member]) -> Optio
         _ if work != Work::Metadata && row.head.is_none() => None,
         Work::Copy | Work::Recover => Some(Share { index, count: able.len() as u64 }),
         // Always the same node, because another voter's tables are all new.
-        Work::Metadata | Work::Lock | Work::Verify => (index == 0).then_some(Share { index, count: 1 }),
+        Work::Metadata | Work::Lock | Work::Verify | Work::Prune => (index == 0).then_some(Share { index, count: 1 }),
     }
 }
 
 #[async_trait]
 impl LastSource for Any {
     async fn chunk(&self, chunk: &StoredChunk) -> Result<SealedChunk, Refusal> {
-        let sites = self.0.upgrade().map(|sites| sites.lock().unwrap_or_else(PoisonError::into_inner).clone());
+        let permit = self.reads.try_acquire();
+        let sites = self
+            .sites
+            .upgrade()
+            .filter(|_| permit.is_ok())
+            .map(|sites| sites.lock().unwrap_or_else(PoisonError::into_inner).clone());
         for site in sites.unwrap_or_default() {
-            if let Ok(sealed) = site.chunk(chunk).await {
+            if let Ok(Ok(sealed)) = tokio::time::timeout(READ_TIMEOUT, site.chunk(chunk)).await {
                 return Ok(sealed);
             }
         }

@@ -7,8 +7,8 @@ use strongroom_codec::seal::{GcmTag, SealedChunk, TAG_BYTES};
 use strongroom_custody::{
     Actor, Command,
     archive::{
-        ArchiveRow, Register,
-        copies::{COPIES, PACKS},
+        ArchiveRow, Register, Work,
+        copies::{COPIES, Extent, PACKS, PackId},
         notes::{Note, NoteArchive},
     },
     base::clock,
@@ -17,7 +17,7 @@ use strongroom_custody::{
 };
 use strongroom_engine::{Catalog, Snapshot, StoredChunk, catalog::broken, last_source::LastSource};
 use strongroom_types::{
-    ArchiveSettings, ItemId, RecordSeq, Refusal, UnixMillis, limits, msg,
+    ArchiveSettings, ItemId, Joint, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows},
 };
 use tokio::time::Instant;
@@ -55,6 +55,8 @@ pub(crate) trait Job: Send {
     async fn step(&mut self, site: &Arc<Site>, share: Share) -> Result<Duration, Stop>;
 }
 
+/// Objects of one step that may fail before it ends. One bad object must not stop the work on those behind it.
+pub(crate) const FAILURES_MAX: usize = 10;
 /// Between two looks for work.
 pub(crate) const IDLE: Duration = Duration::from_secs(1);
 
@@ -101,14 +103,26 @@ impl Site {
         self.host.catalog.read().await.map(drop)
     }
 
+    /// Commits and logs this node's trouble with a job, or its end, unless the rows have it.
+    pub(crate) async fn report(&self, work: Work, trouble: Option<Stop>) -> Result<(), Stop> {
+        let told = trouble.map(|Stop(refusal)| Joint::Semicolon.of([refusal.message, refusal.remedy]).shortened(200));
+        let row = self.rows()?.1;
+        if row.troubles.get(&(self.host.node, work)) == told.as_ref() {
+            return Ok(());
+        }
+        if let Some(told) = &told {
+            tracing::warn!(archive = row.name, ?work, error = told.english(), "work for an archive waits");
+        }
+        Ok(self.note(Note::Trouble(work, told)).await?)
+    }
+
     /// Refuses a place without this archive's heads: an empty mount point, another disk, another bucket.
     pub(crate) async fn confirm(&self) -> Result<(), Refusal> {
-        match self.target.has_any(&self.names.heads()).await? {
-            true => Ok(()),
-            false => {
-                Err(trouble(msg!("archive-not-at-place", place = self.settings.place), msg!("hint-archive-bring-back")))
-            }
-        }
+        if self.target.has_any(&self.names.heads()).await? { Ok(()) } else { Err(self.not_here()) }
+    }
+
+    pub(crate) fn not_here(&self) -> Refusal {
+        trouble(msg!("archive-not-at-place", place = self.settings.place), msg!("hint-archive-bring-back"))
     }
 
     /// Pauses after bytes have moved since `began`: to keep the rate, and for as long as that took while people use this node.
@@ -122,36 +136,45 @@ impl Site {
         }
     }
 
-    /// What stands in the place of a chunk; none where its pack is missing or too short.
-    pub(crate) async fn read(&self, chunk: &StoredChunk) -> Result<Option<SealedChunk>, Stop> {
-        let (object, offset_bytes) = {
-            let (rows, index) = (self.host.catalog.read_here()?, chunk.index.0);
-            let extents = COPIES.read(&*rows, &(self.id, chunk.item))?.map(|row| row.extents).unwrap_or_default();
-            let extent = extents.iter().find(|extent| (extent.first..extent.first + extent.chunks).contains(&index));
-            let Some(extent) = extent else { return Ok(None) };
-            let Some(pack) = PACKS.read(&*rows, &(self.id, extent.pack))? else { return Ok(None) };
-            let before_bytes = (index - extent.first) * (limits::CHUNK_BYTES + TAG_BYTES) as u64;
-            (self.names.pack(pack.id, &pack.version), extent.offset_bytes + before_bytes)
-        };
-        let Some(mut bytes) = self.target.read(&object, offset_bytes, chunk.plain_bytes + TAG_BYTES).await? else {
+    /// The chunk at one of its places, verified by its name; none where it is missing or changed.
+    pub(crate) async fn read(&self, chunk: &StoredChunk, extent: Extent) -> Result<Option<SealedChunk>, Stop> {
+        let Some(pack) = PACKS.read(&*self.host.catalog.read_here()?, &(self.id, extent.pack))? else {
             return Ok(None);
         };
+        let offset_bytes =
+            extent.offset_bytes + (chunk.index.0 - extent.first) * (limits::CHUNK_BYTES + TAG_BYTES) as u64;
+        let read = self
+            .target
+            .read(&self.names.pack(pack.id, &pack.version), offset_bytes, chunk.plain_bytes + TAG_BYTES)
+            .await?;
+        let Some(mut bytes) = read else { return Ok(None) };
         let tag = GcmTag::new(*bytes.last_chunk().expect("a tag was read"));
         bytes.truncate(chunk.plain_bytes);
-        Ok(Some(
-            tokio::task::spawn_blocking(move || SealedChunk::of(bytes, tag)).await.map_err(|error| broken(&error))?,
-        ))
+        let sealed =
+            tokio::task::spawn_blocking(move || SealedChunk::of(bytes, tag)).await.map_err(|error| broken(&error))?;
+        Ok(Some(sealed).filter(|sealed| sealed.name == chunk.entry.name))
+    }
+
+    /// Where an item lies in a pack, unless that copy is known to be damaged.
+    pub(crate) fn extent_in(&self, pack: PackId, item: ItemId) -> Result<Option<Extent>, Stop> {
+        let row = COPIES.read(&*self.host.catalog.read_here()?, &(self.id, item))?;
+        Ok(row.and_then(|row| row.extents.into_iter().find(|extent| extent.pack == pack)))
     }
 }
 
 #[async_trait]
 impl LastSource for Site {
     async fn chunk(&self, chunk: &StoredChunk) -> Result<SealedChunk, Refusal> {
-        let found =
-            self.read(chunk).await.map_err(|Stop(refusal)| refusal)?.filter(|sealed| sealed.name == chunk.entry.name);
-        found.ok_or_else(|| {
-            trouble(msg!("archive-chunk-damaged", item = chunk.item, chunk = chunk.index), msg!("hint-archive-verify"))
-        })
+        let row =
+            COPIES.read(&*self.host.catalog.read_here()?, &(self.id, chunk.item)).map_err(|error| broken(&error))?;
+        let places: Vec<_> = row.map(|row| row.places(chunk.index.0).copied().collect()).unwrap_or_default();
+        for extent in places {
+            if let Some(sealed) = self.read(chunk, extent).await.map_err(|Stop(refusal)| refusal)? {
+                return Ok(sealed);
+            }
+        }
+        let message = msg!("archive-chunk-damaged", item = chunk.item, chunk = chunk.index);
+        Err(Refusal::new(Reason::Corrupt, "G1", message, msg!("hint-archive-verify")))
     }
 }
 

@@ -73,7 +73,7 @@ pub async fn open(settings: &ArchiveSettings, clock: Arc<dyn Clock>) -> Result<A
 }
 
 pub(crate) fn trouble(cause: Message, remedy: Message) -> Refusal {
-    Refusal::new(Reason::WrongState, "G1", cause, remedy)
+    Refusal::new(Reason::WrongState, "", cause, remedy)
 }
 
 fn too_many() -> Refusal {

@@ -7,11 +7,11 @@ use std::{sync::Arc, time::Duration};
 use async_trait::async_trait;
 use strongroom_custody::archive::{
     Verification,
-    copies::{COPIES, PACKS, PackRow},
+    copies::{Extent, PACKS, PackRow},
     notes::Note,
 };
 use strongroom_engine::{StoredChunk, last_source};
-use strongroom_types::{ItemId, rows::Key};
+use strongroom_types::rows::Key;
 use tokio::time::Instant;
 
 use crate::{
@@ -45,11 +45,14 @@ impl Job for Verifier {
 async fn verify_pack(site: &Site, share: Share, pack: &PackRow, progress: &mut Verification) -> Result<(), Stop> {
     let mut damaged = Vec::new();
     for item in &pack.items {
-        for chunk in chunks_in(site, pack, *item)? {
+        let Some(extent) = site.extent_in(pack.id, *item)? else { continue };
+        let mut chunks = last_source::chunks_of(&*site.rows()?.0, *item)?;
+        chunks.retain(|chunk| (extent.first..extent.first + extent.chunks).contains(&chunk.index.0));
+        for chunk in chunks {
             let began = Instant::now();
-            if site.read(&chunk).await?.is_none_or(|sealed| sealed.name != chunk.entry.name) {
+            if !is_good(site, &chunk, extent).await? {
                 // It may have been disposed of meanwhile.
-                damaged.extend((!chunks_in(site, pack, *item)?.is_empty()).then_some(*item));
+                damaged.extend(site.extent_in(pack.id, *item)?.map(|_| *item));
                 break;
             }
             progress.bytes += chunk.plain_bytes as u64;
@@ -69,18 +72,18 @@ async fn verify_pack(site: &Site, share: Share, pack: &PackRow, progress: &mut V
     Ok(())
 }
 
-fn chunks_in(site: &Site, pack: &PackRow, item: ItemId) -> Result<Vec<StoredChunk>, Stop> {
-    let (rows, _) = site.rows()?;
-    let extents = COPIES.read(&*rows, &(site.id, item))?.map(|row| row.extents).unwrap_or_default();
-    let Some(extent) = extents.iter().find(|extent| extent.pack == pack.id) else { return Ok(Vec::new()) };
-    let mut chunks = last_source::chunks_of(&*rows, item)?;
-    chunks.retain(|chunk| (extent.first..extent.first + extent.chunks).contains(&chunk.index.0));
-    Ok(chunks)
+/// A chunk that fails twice while a head can be read in between is damaged too.
+async fn is_good(site: &Site, chunk: &StoredChunk, extent: Extent) -> Result<bool, Stop> {
+    match site.read(chunk, extent).await {
+        Ok(found) => Ok(found.is_some()),
+        Err(stop) if metadata::newest_head(site).await?.is_none() => Err(stop),
+        Err(_) => Ok(site.read(chunk, extent).await.is_ok_and(|found| found.is_some())),
+    }
 }
 
 async fn verify_metadata(site: &Site, share: Share, progress: &mut Verification) -> Result<(), Stop> {
-    let head = metadata::newest_head(site).await?;
-    let mut damaged = u64::from(head.is_none());
+    let (reported, head) = (site.rows()?.1.head.map_or(0, |head| head.records), metadata::newest_head(site).await?);
+    let mut damaged = u64::from(head.as_ref().is_none_or(|head| head.records < reported));
     for part in head.map(|head| [head.tables, head.indexes].concat()).unwrap_or_default() {
         let (began, size_bytes) = (Instant::now(), usize::try_from(part.size_bytes).unwrap_or_default());
         damaged += u64::from(!layout::read_part(&*site.target, &part, |_| Ok(())).await?);

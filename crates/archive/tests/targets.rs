@@ -145,6 +145,19 @@ async fn a_write_that_the_bucket_does_not_confirm_does_not_count() {
 }
 
 #[tokio::test]
+async fn a_delete_that_is_refused_long_after_the_lock_is_a_trouble() {
+    let (target, _keys) = bucket(|_, request| match *request.method() {
+        Method::HEAD => ([("content-length", "0")], "").into_response(),
+        _ => xml(403, "<Code>AccessDenied</Code>"),
+    })
+    .await;
+    assert!(
+        cause(target.delete(&Object { name: "meta/a".to_owned(), version: "v".to_owned() }).await)
+            .contains("does not delete")
+    );
+}
+
+#[tokio::test]
 async fn a_bucket_that_never_answers_is_given_up() {
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
     let keys = tempfile::NamedTempFile::new().unwrap();

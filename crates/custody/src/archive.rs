@@ -32,6 +32,8 @@ const REGISTER: Table<(), Register> = Table::new(160, "archives");
 
 /// Archives, and apart from them proposals.
 const ARCHIVES_MAX: usize = 4;
+/// Abandoned places from which on no archive is added or moved.
+const ABANDONED_MAX: usize = 32;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
 pub struct Register {
@@ -42,6 +44,9 @@ pub struct Register {
     /// Removed archives whose rows are not swept yet.
     #[n(2)]
     removed: Vec<RecordSeq>,
+    /// Places that an archive has left, by `NAME@RECORD`. They hold keys until two people say that they were destroyed.
+    #[n(3)]
+    pub abandoned: BTreeMap<String, String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -154,6 +159,9 @@ pub enum Work {
     Verify,
     #[n(4)]
     Recover,
+    /// Whoever writes the metadata deletes the old.
+    #[n(5)]
+    Prune,
 }
 
 /// A read-back of everything in an archive.
@@ -178,7 +186,7 @@ pub struct Verification {
 pub struct ProposeArchive {
     #[n(0)]
     pub name: String,
-    /// None removes it.
+    /// None removes it, or says that the abandoned place of this name was destroyed.
     #[n(1)]
     pub settings: Option<ArchiveSettings>,
     #[n(2)]
@@ -238,11 +246,21 @@ impl Register {
 
     /// Refuses a change that cannot be made now.
     fn check(&mut self, said: &ProposeArchive) -> Result<(), Refusal> {
-        let Some(settings) = &said.settings else { return self.named(&said.name).map(drop) };
+        let Some(settings) = &said.settings else {
+            return if self.abandoned.contains_key(&said.name) { Ok(()) } else { self.named(&said.name).map(drop) };
+        };
+        if let Some((archive, place)) = self.abandoned.iter().nth(ABANDONED_MAX - 1) {
+            return Err(Refusal::new(
+                Reason::WrongState,
+                "",
+                msg!("archive-abandoned", archive, place),
+                Message::none(),
+            ));
+        }
         let others: Vec<_> = self.archives.iter().filter(|row| row.name != said.name).collect();
         if let Some(same) = others.iter().find(|row| row.settings.place == settings.place) {
             let message = msg!("archive-place-taken", archive = same.name);
-            return Err(Refusal::new(Reason::AlreadyExists, "C3", message, msg!("hint-see-archives")));
+            return Err(Refusal::new(Reason::AlreadyExists, "", message, msg!("hint-see-archives")));
         }
         check_count(others.len())
     }
@@ -283,7 +301,9 @@ impl ArchiveRow {
 /// What each archive did about the keys of an execution, for the record that closes it.
 pub(crate) fn told(rows: &dyn Rows, order: RecordSeq) -> Result<BTreeMap<Fact, Value>, RowError> {
     let mut told = BTreeMap::<Fact, Vec<String>>::new();
-    for row in Register::read(rows)?.archives.into_iter().filter(|row| row.id < order) {
+    let register = Register::read(rows)?;
+    register.abandoned.into_keys().for_each(|name| told.entry(Fact::ArchivesHolding).or_default().push(name));
+    for row in register.archives.into_iter().filter(|row| row.id < order) {
         let (fact, text) = match row.erasures.iter().find(|erasure| (erasure.first..=erasure.last).contains(&order)) {
             Some(Erasure { until, .. }) => (Fact::ArchivesHolding, format!("{} ({until})", row.name)),
             None => (Fact::ArchivesErased, row.name),
@@ -308,8 +328,8 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeArchive) -> 
     let by = decision.authorize(Act::ArchivePropose)?;
     access::whole_agency(&by)?;
     check_given(msg!("the-reason"), &command.reason, "C3")?;
-    ArchiveSettings::check_name(&command.name)?;
     if let Some(settings) = &command.settings {
+        ArchiveSettings::check_name(&command.name)?;
         settings.check(decision.cluster()?.trial)?;
     }
     let mut register = Register::read(&*decision.rows)?;
@@ -328,6 +348,11 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveArchive) -> 
     let Proposal { seq, by: proposer, said } = register.take_proposal(command.proposal)?;
     access::different_person(&by.id, &proposer, msg!("archive-approve-same-person"))?;
     register.check(&said)?;
+    let next = said.settings.as_ref().map(|settings| &settings.place);
+    if let Some(left) = register.archives.iter().find(|row| row.name == said.name && Some(&row.settings.place) != next)
+    {
+        register.abandoned.insert(format!("{}@{}", left.name, decision.next_seq().0), left.settings.place.clone());
+    }
     match (register.archives.iter().position(|row| row.name == said.name), said.settings.clone()) {
         (Some(at), Some(settings)) => {
             register.archives[at].settings = settings;
@@ -347,7 +372,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveArchive) -> 
             verification: None,
             rewrites: 0,
         }),
-        (None, None) => {}
+        (None, None) => drop(register.abandoned.remove(&said.name)),
     }
     register.write(decision.rows);
     copies::catch_up(decision)?;
@@ -380,7 +405,7 @@ fn check_count(others: usize) -> Result<(), Refusal> {
     if others < ARCHIVES_MAX {
         return Ok(());
     }
-    Err(Refusal::new(Reason::WrongState, "C3", msg!("archive-too-many", max = ARCHIVES_MAX), msg!("hint-see-archives")))
+    Err(Refusal::new(Reason::WrongState, "", msg!("archive-too-many", max = ARCHIVES_MAX), msg!("hint-see-archives")))
 }
 
 fn facts(said: &ProposeArchive) -> BTreeMap<Fact, Value> {

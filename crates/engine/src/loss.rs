@@ -360,30 +360,43 @@ impl Engine {
         }
         self.catalog.read().await?;
         self.volumes.forget();
+        let mut damaged = None;
         while !lost.is_empty() {
             let (mut runs, mut bytes) = (Vec::new(), 0);
             for chunk in lost.drain(..lost.len().min(limits::PROGRESS_CHUNKS)).collect::<Vec<_>>() {
-                let _permit = self.chunk_permit().await;
                 let (index, epoch) = (chunk.index, chunk.upload_epoch);
                 let sealed = match source {
                     Source::Upload { copy, chunks, key } => {
+                        let _permit = self.chunk_permit().await;
                         let (plain, key) = (self.read_chunk(chunks, copy.1, index).await?, key.clone());
                         let position = ChunkPosition { item, upload_epoch: epoch, index };
                         off_the_runtime(plain.len(), move || seal::seal(&key, position, plain.into())).await
                     }
-                    Source::Archive(_, archive) => archive.chunk(&chunk).await?,
+                    Source::Archive(_, archive) => match archive.chunk(&chunk).await {
+                        // The chunks behind it may be good.
+                        Err(refusal) if refusal.reason == Reason::Corrupt => {
+                            damaged = Some(refusal);
+                            continue;
+                        }
+                        other => other?,
+                    },
                 };
                 if sealed.name != chunk.entry.name {
                     let message = msg!("recovered-chunks-differ", item);
                     return Err(Refusal::new(Reason::Corrupt, "G1", message, msg!("hint-operator-must-investigate")));
                 }
+                let _permit = self.chunk_permit().await;
                 let placed = self.place(ChunkId { item, epoch, index }, &sealed).await?;
                 runs.push(run_of(epoch, index, chunk.entry, &placed));
                 bytes += chunk.plain_bytes as u64;
             }
+            if runs.is_empty() {
+                continue;
+            }
             let step = RecoverChunks { item, upload, step: ManifestStep { runs }, bytes, archive };
             self.catalog.submit(Actor::Node(self.node), Command::from(step).into(), None).await?;
         }
+        damaged.map_or(Ok(()), Err)?;
         info!(item_id = %item, "a lost item is recovered from a copy");
         Ok(())
     }

@@ -192,6 +192,7 @@ pub fn told(text: &str) -> Vec<Message> {
             reason(&mut tell);
         }
         "archive.approve" => tell(match one("address") {
+            "" if one("archive").contains('@') => msg!("sign-archive-destroyed", archive = one("archive")),
             "" => msg!("sign-archive-remove", archive = one("archive")),
             address => {
                 let lock = crate::units::length_text(one("key-lock-ms").parse().unwrap_or_default());

@@ -7,6 +7,8 @@ use crate::{NodeId, Refusal, limits, msg};
 const DAY_MS: i64 = 24 * 3600 * 1000;
 const NAME_BYTES_MAX: usize = 32;
 const PLACE_BYTES_MAX: usize = 512;
+/// Each head brings about ten objects, and all of them are listed before any is deleted.
+const HEADS_MAX: i64 = 30_000;
 const RATE_MIN: u64 = 1 << 20;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -74,7 +76,7 @@ impl ArchiveSettings {
         }
         let (lock_min, every_min) = if is_trial { (1000, 1000) } else { (DAY_MS, 60_000) };
         let are_times = (lock_min..=366 * DAY_MS).contains(&self.key_lock_ms)
-            && (every_min..=self.key_lock_ms / 8).contains(&self.every_ms);
+            && (every_min.max(self.key_lock_ms / HEADS_MAX)..=self.key_lock_ms / 8).contains(&self.every_ms);
         require(are_times, msg!("archive-times-invalid"))?;
         require(self.bytes_per_second == 0 || self.bytes_per_second >= RATE_MIN, msg!("archive-rate-too-low"))?;
         require(self.nodes.len() <= limits::PAGE_ROWS_MAX, msg!("archive-note-invalid"))

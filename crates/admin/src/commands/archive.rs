@@ -205,6 +205,7 @@ async fn status(globals: &Globals, queue_of: String) -> Result<(), Failure> {
                 .for_each(|concern| page.tell(concern));
             page.line("");
         }
+        typed::read_all(&listed.concerns, &listed.concerns_typed).into_iter().for_each(|concern| page.tell(concern));
         if !listed.proposals.is_empty() {
             page.things(
                 &json["proposals"],

@@ -147,20 +147,17 @@ impl Target for Bucket {
     }
 
     async fn delete(&self, object: &Object) -> Result<bool, Refusal> {
-        match self.locked_until(object).await? {
-            None => return Ok(true),
-            Some(until) if until >= self.0.clock.wall() => return Ok(false),
-            Some(_) => {}
+        let Some(until) = self.locked_until(object).await? else { return Ok(true) };
+        let over_ms = self.0.clock.wall().since_ms(until);
+        if over_ms <= 0 {
+            return Ok(false);
         }
         let answer = self.0.ask(Request::of(Method::Delete, object)).await?;
-        // Its clock is behind, somebody has put a legal hold on it, or the credentials may not delete.
-        if [400, 403].contains(&answer.status) {
-            tracing::warn!(
-                object = object.name,
-                code = answer.code(),
-                "an archive does not delete an object whose lock has ended"
-            );
-            return Ok(false);
+        match answer.status {
+            // Its clock may be behind.
+            400 | 403 if over_ms.unsigned_abs() <= 1000 * request::SKEW_SECONDS_MAX => return Ok(false),
+            400 | 403 => return Err(trouble(msg!("archive-delete-refused"), msg!("hint-archive-check-rights"))),
+            _ => {}
         }
         answer.done()?;
         Ok(self.locked_until(object).await?.is_none())

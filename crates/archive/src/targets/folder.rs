@@ -88,7 +88,10 @@ impl Target for Folder {
         let inner = folder.clone();
         let listing = self.at(&inner, move |path| {
             let mut found = Vec::new();
-            for entry in unless_missing(fs::read_dir(path))?.into_iter().flatten().take(LISTED_MAX) {
+            for entry in unless_missing(fs::read_dir(path))?.into_iter().flatten() {
+                if found.len() == LISTED_MAX {
+                    break;
+                }
                 let entry = entry?;
                 let Some(name) = entry.file_name().into_string().ok().filter(|name| name.starts_with(&start)) else {
                     continue;

@@ -50,13 +50,16 @@ pub struct CopyRow {
     pub extents: Vec<Extent>,
     #[n(4)]
     pub state: CopyState,
+    /// Of a copy that was found damaged. They stay locked and readable until the next is complete: they may be all there is.
+    #[n(5)]
+    pub suspect: Vec<Extent>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum CopyState {
     #[n(0)]
     Queued,
-    /// It was lost before it was copied.
+    /// It was lost before it had a good copy.
     #[n(1)]
     Lost,
     /// With the number of the copy.
@@ -96,6 +99,14 @@ impl CopyRow {
     #[must_use]
     pub fn chunks(&self) -> u64 {
         self.extents.last().map_or(0, |last| last.first + last.chunks)
+    }
+
+    /// Every place of a chunk, the suspect ones last.
+    pub fn places(&self, chunk: u64) -> impl Iterator<Item = &Extent> {
+        self.extents
+            .iter()
+            .chain(&self.suspect)
+            .filter(move |extent| (extent.first..extent.first + extent.chunks).contains(&chunk))
     }
 
     pub(super) const fn chunks_needed(&self) -> u64 {
@@ -204,7 +215,7 @@ fn align(rows: &mut dyn Rows, archive: &mut ArchiveRow, id: ItemId, wall: UnixMi
     let row = known.unwrap_or_else(|| {
         archive.counts.last_number += 1;
         let (number, size_bytes) = (archive.counts.last_number, item.original.size_bytes);
-        CopyRow { number, since: wall, size_bytes, extents: Vec::new(), state: CopyState::Queued }
+        CopyRow { number, since: wall, size_bytes, extents: Vec::new(), state: CopyState::Queued, suspect: Vec::new() }
     });
     put(rows, archive, id, Some(row), wall)?;
     Ok(true)
@@ -229,6 +240,7 @@ pub(super) fn put(
             CopyState::Copied(copy) => CopyState::Copied(copy),
             CopyState::Queued | CopyState::Lost => {
                 archive.counts.last_copy += 1;
+                row.suspect.clear();
                 CopyState::Copied(archive.counts.last_copy)
             }
         };
@@ -240,8 +252,10 @@ pub(super) fn put(
         archive.counts.change(old, -1);
         QUEUE.remove(rows, &(id, old.number));
         regroup(rows, id, old, None)?;
-        let is_left = |extent: &&Extent| new.as_ref().is_none_or(|new| !new.extents.contains(extent));
-        for extent in old.extents.iter().filter(is_left) {
+        let is_left = |extent: &&Extent| {
+            new.as_ref().is_none_or(|new| !new.extents.contains(extent) && !new.suspect.contains(extent))
+        };
+        for extent in old.extents.iter().chain(&old.suspect).filter(is_left) {
             let Some(mut pack) = PACKS.read(rows, &(id, extent.pack))? else { continue };
             pack.items.retain(|other| *other != item);
             PACKS.write(rows, &(id, pack.id), &pack);

@@ -15,7 +15,6 @@ use crate::{
         record::{Fact, Value},
         step::Stop,
     },
-    item::loss::LOSSES,
     registers::decision::Decision,
 };
 
@@ -198,13 +197,10 @@ fn damaged(
     let mut found = Vec::new();
     for item in items {
         let known = COPIES.read(&*decision.rows, &(archive.id, *item))?;
-        let Some(row) = known.filter(|row| row.extents.iter().any(|extent| extent.pack == pack)) else { continue };
+        let Some(mut row) = known.filter(|row| row.extents.iter().any(|extent| extent.pack == pack)) else { continue };
         found.push(*item);
-        // What is left of a lost item may be all there is of it.
-        if LOSSES.read(&*decision.rows, item)?.is_none() {
-            let row = CopyRow { extents: Vec::new(), since: decision.wall, ..row };
-            copies::put(decision.rows, archive, *item, Some(row), decision.wall)?;
-        }
+        row.suspect.append(&mut row.extents);
+        copies::put(decision.rows, archive, *item, Some(CopyRow { since: decision.wall, ..row }), decision.wall)?;
     }
     Ok((!found.is_empty()).then(|| (found, Vec::new())))
 }

@@ -155,7 +155,7 @@ fn g1_an_item_is_archived_only_with_its_chunks_and_a_later_head() {
 }
 
 #[test]
-fn g1_damage_queues_an_item_again_unless_the_archive_has_all_that_is_left() {
+fn g1_damage_queues_an_item_again_and_what_is_left_stays_until_it_is_copied() {
     let mut cluster = Cluster::with_archive();
     cluster.tell(packed(1, &[(1, 0, 1), (2, 0, 1)]));
     cluster.tell_head();
@@ -167,9 +167,15 @@ fn g1_damage_queues_an_item_again_unless_the_archive_has_all_that_is_left() {
         (cluster.last_record().act, &cluster.last_record().items),
         (Act::ArchiveDamage, &vec![item(1), item(2)])
     );
-    assert_eq!(cluster.counted(), [1, 3, 1]);
-    cluster.by_node(NoteLoss { lost: Vec::new(), readable: vec![first(3)] }.into()).expect("unmarks");
-    assert_eq!(cluster.counted(), [1, 4, 0]);
+    assert_eq!(cluster.counted(), [0, 3, 2]);
+    let kept = |cluster: &Cluster| {
+        PACKS.read(&cluster.rows, &(cluster.archive().id, (1, 1))).expect("reads").expect("a pack").items
+    };
+    assert_eq!(kept(&cluster), [item(1), item(2)]);
+    cluster.tell(packed(2, &[(1, 0, 1)]));
+    assert_eq!(kept(&cluster), [item(2)]);
+    cluster.by_node(NoteLoss { lost: Vec::new(), readable: vec![first(2)] }.into()).expect("unmarks");
+    assert_eq!(cluster.counted(), [0, 4, 1]);
 }
 
 #[test]
@@ -201,7 +207,11 @@ fn c4_the_signatures_of_a_disposal_say_whether_each_archive_has_the_keys() {
     assert_eq!(sign(&mut cluster, "inspector"), [None, Some(format!("offsite ({})", erasure.until))]);
     cluster.tell(Note::Erased(RecordSeq(erasure.first.0 + 1)));
     assert_eq!(cluster.last_record().number(Fact::Order), Some(erasure.first.0));
-    assert_eq!(sign(&mut cluster, "unit-head"), [Some("offsite".to_owned()), None]);
+    // A place that was left keeps its keys, whatever the archive does at the next.
+    cluster.decide_archive(proposal("offsite", "/mnt/next"));
+    let left = cluster.archives().abandoned.into_keys().next();
+    assert!(left.is_some());
+    assert_eq!(sign(&mut cluster, "unit-head"), [Some("offsite".to_owned()), left]);
 }
 
 #[test]
@@ -209,6 +219,9 @@ fn a_removed_archive_leaves_no_rows() {
     let mut cluster = Cluster::with_archive();
     cluster.decide_archive(proposed("offsite", None));
     cluster.pass(1000);
+    let (left, place) = cluster.archives().abandoned.pop_first().expect("it holds keys");
+    assert_eq!(place, "/mnt/nas");
+    cluster.decide_archive(proposed(&left, None));
     assert_eq!(cluster.archives(), Register::default());
     assert!(COPIES.scan(&cluster.rows, &(), None, 1).expect("reads").is_empty());
     assert!(QUEUE.scan(&cluster.rows, &(), None, 1).expect("reads").is_empty());

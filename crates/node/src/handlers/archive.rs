@@ -62,7 +62,7 @@ async fn checked(caller: &Caller, asked: ProposeArchiveRequest) -> Result<Propos
         if settings.is_for(node.id) {
             let target = targets::open(settings, Arc::clone(&node.system.clock)).await?;
             let late =
-                |_| Refusal::new(Reason::WrongState, "G1", msg!("archive-silent"), msg!("hint-archive-check-address"));
+                |_| Refusal::new(Reason::WrongState, "", msg!("archive-silent"), msg!("hint-archive-check-address"));
             let checked = tokio::time::timeout(CHECK_TIMEOUT, target.check()).await.map_err(late).flatten();
             checked.map_err(|refusal| Refusal {
                 message: Joint::Colon.of([Message::text(node.id), refusal.message]),
@@ -86,7 +86,10 @@ fn list(look: &ReadContext<'_>, asked: ListArchivesRequest) -> Result<ListArchiv
         reason: said.reason,
         proposed_by: by.to_string(),
     };
+    let concerns = abandoned(&register);
     Ok(ListArchivesResponse {
+        concerns: typed::english(&concerns),
+        concerns_typed: typed::all(&concerns),
         archives: register.archives.into_iter().map(|row| shown(look.node, row, now)).collect(),
         proposals: register.proposals.into_iter().map(proposal).collect(),
         queued_item_ids,
@@ -120,8 +123,12 @@ fn shown(node: &Node, row: ArchiveRow, now: UnixMillis) -> Archive {
 
 /// What `cluster status` has to say of archives.
 pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
-    let now = look.now()?;
-    Ok(Register::read(look.rows)?.archives.iter().flat_map(|row| concerns_of(look.node, row, now)).collect())
+    let (register, now) = (Register::read(look.rows)?, look.now()?);
+    Ok(register.archives.iter().flat_map(|row| concerns_of(look.node, row, now)).chain(abandoned(&register)).collect())
+}
+
+fn abandoned(register: &Register) -> Vec<Message> {
+    register.abandoned.iter().map(|(archive, place)| msg!("archive-abandoned", archive, place)).collect()
 }
 
 pub(crate) fn concerns_of(node: &Node, row: &ArchiveRow, now: UnixMillis) -> Vec<Message> {

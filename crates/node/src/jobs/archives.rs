@@ -14,6 +14,7 @@ pub(super) async fn run(node: Arc<Node>) {
         client_ca: String::from_utf8_lossy(&node.renewing.clients_pem).into_owned(),
         engine: node.engine.clone(),
         catalog: Arc::clone(&node.catalog),
+        metastore: Arc::clone(&node.metastore),
         system: node.system.clone(),
         members: Box::new(move || if node.settled.is_known() { members(&node) } else { Vec::new() }),
     };

@@ -5,6 +5,8 @@ mod place;
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::{Value, json};
 use strongroom_testkit::{Cluster, Shape, wait_for};
@@ -120,6 +122,13 @@ fn g1_a_folder_keeps_what_is_sealed_and_forgets_what_is_disposed_of() {
     fs::remove_dir_all(&place.address).expect("deletes");
     fs::rename(&away, &place.address).expect("renames");
     wait_until_archived(&cluster, 4);
+
+    // Somebody adds an object where the newest head would be.
+    let head =
+        fs::read_dir(Path::new(&place.address).join("heads")).expect("reads").flatten().next().expect("a head").path();
+    let foreign =
+        fs::File::create(format!("{}z", text(&head).replace("-000000000000-", "-999999999999-"))).expect("a file");
+    foreign.set_modified(UNIX_EPOCH + Duration::from_secs(1 << 32)).expect("locks");
 
     // One pack is changed and the others are gone.
     let packs = std::process::Command::new("find")

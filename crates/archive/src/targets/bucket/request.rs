@@ -22,7 +22,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const PAUSES: [Duration; 3] = [Duration::from_millis(200), Duration::from_secs(1), Duration::from_secs(4)];
 const SIGNED_SECONDS: u64 = 900;
 /// Locks are times, so the two clocks have to agree.
-const SKEW_SECONDS_MAX: u64 = 300;
+pub(super) const SKEW_SECONDS_MAX: u64 = 300;
 /// A listing of 1,000 long names.
 const ANSWER_BYTES_MAX: usize = 4 << 20;
 
