@@ -81,6 +81,8 @@ pub(crate) fn images(cluster: &Cluster, nodes: &[&str], back: bool) {
     }
     cluster.on("start", nodes);
     wait_for("all nodes", || !concerns(cluster).contains("does not answer"));
+    // Until then a chunk goes to a narrower volume, which these disks have no part in.
+    wait_for("the widest scheme", || back || cluster.status()["risks"][0]["new_scheme"] == "4+2");
 }
 
 pub(crate) fn burn(cluster: &Cluster, nodes: &[&str]) {
