@@ -16,6 +16,7 @@ export class Film {
     /** @type {number | null} A position that is not loaded yet. */
     this.wanted = at;
     this.timer = 0;
+    this.hasRetried = false;
     video.addEventListener("loadedmetadata", () => {
       // A browser without a decoder for the picture plays the sound alone, and reports no error.
       if (!this.isConverted && video.videoWidth === 0 && "picture" in video.dataset) return this.convert();
@@ -25,6 +26,11 @@ export class Film {
     video.addEventListener("error", () => {
       // A conversion that was paused for long has lost its connection.
       if (this.isConverted && video.currentTime > 1) return this.load(this.time);
+      // A browser reports a request that broke off as a format that it does not know.
+      if (video.error?.code === MediaError.MEDIA_ERR_SRC_NOT_SUPPORTED && !this.hasRetried) {
+        this.hasRetried = true;
+        return this.load(this.time);
+      }
       const isUndecodable = video.error?.code === MediaError.MEDIA_ERR_DECODE;
       return !this.isConverted && isUndecodable ? this.convert() : onFailure();
     });
