@@ -33,7 +33,8 @@ async fn health(v: &Visit) -> Answer {
     let repair = v.ask(ShowRepairRequest {}).await?;
     let day = v.ask(ListSamplesRequest { span_ms: DAY_MS }).await?.samples;
     let year = v.ask(ListSamplesRequest { span_ms: 365 * DAY_MS }).await?.samples;
-    let archives = v.ask(ListArchivesRequest::default()).await?.archives;
+    // A node of an earlier release does not know this call.
+    let listed = v.ask(ListArchivesRequest::default()).await.ok();
     let verdict = verdict(v, &status).await?;
     let now = day.last().copied().unwrap_or_default();
     let age = html! { span.small.dim {
@@ -55,7 +56,7 @@ async fn health(v: &Visit) -> Answer {
             (trends::checkpoint(v, &day, status.ledger_size.saturating_sub(status.checkpoint_size)))
         }
         .split {
-            .stack { .box { (nodes(v, &status, &repair)) } (moves(v, &repair)) (off_site(v, &archives)) }
+            .stack { .box { (nodes(v, &status, &repair)) } (moves(v, &repair)) (off_site(v, listed.as_ref().map(|listed| &listed.archives[..]))) }
             (capacity(v, &status, &now))
         }
     })
@@ -143,8 +144,8 @@ fn moves(v: &Visit, repair: &ShowRepairResponse) -> Markup {
     html! { @if !repair.moves.is_empty() { (parts::section(v.t("正在迁移", "On their way"), table.numbers(&[3]).rows(rows).show(""))) } }
 }
 
-fn off_site(v: &Visit, archives: &[Archive]) -> Markup {
-    let rows = archives.iter().map(|one| {
+fn off_site(v: &Visit, archives: Option<&[Archive]>) -> Markup {
+    let rows = archives.unwrap_or_default().iter().map(|one| {
         let read_back = match one.verification {
             None => html! { (v.t("从未", "never")) },
             Some(running) if running.finished_at_unix_ms == 0 => {
@@ -170,10 +171,13 @@ fn off_site(v: &Visit, archives: &[Archive]) -> Markup {
         v.t("元数据时间", "Metadata of"),
         v.t("回读", "Read back"),
     ]);
-    let none = v.t(
-        "没有异地归档：所有机房同时损毁时，资料无法找回。",
-        "There is none: if all districts are destroyed, the footage is gone.",
-    );
+    let none = match archives {
+        Some(_) => v.t(
+            "没有异地归档：所有机房同时损毁时，资料无法找回。",
+            "There is none: if all districts are destroyed, the footage is gone.",
+        ),
+        None => v.t("未知：节点没有给出异地归档的情况。", "Unknown: the node did not list its archives."),
+    };
     parts::section(v.t("异地归档", "Off-site archives"), table.numbers(&[1, 2, 3]).rows(rows).show(none))
 }
 
