@@ -4,7 +4,7 @@
 //! differently for a while, something is written twice, and nothing is lost.
 
 use std::{
-    sync::{Arc, Mutex, PoisonError, Weak},
+    sync::{Arc, Weak},
     time::Duration,
 };
 
@@ -13,8 +13,12 @@ use strongroom_codec::seal::SealedChunk;
 use strongroom_custody::archive::{ArchiveRow, Register, Work};
 use strongroom_engine::{Catalog, Engine, Genesis, StoredChunk, System, last_source::LastSource};
 use strongroom_metastore::{Metastore, catalog::RaftCatalog};
-use strongroom_types::{Message, NodeId, Reason, Refusal, limits};
-use tokio::{sync::Semaphore, task::JoinSet, time::Instant};
+use strongroom_types::{ArchiveSettings, Message, NodeId, Reason, RecordSeq, Refusal, limits};
+use tokio::{
+    sync::{Mutex, Semaphore},
+    task::JoinSet,
+    time::{Instant, timeout},
+};
 
 use crate::{
     copy::Copier,
@@ -34,6 +38,8 @@ const BACKOFF_MAX: Duration = Duration::from_secs(60);
 const NO_LEADER_MAX: Duration = Duration::from_secs(180);
 /// A read waits so long for each archive.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
+/// A read waits so long for its turn behind other reads.
+const TURN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The node that does the work.
 pub struct Host {
@@ -55,7 +61,17 @@ pub struct Member {
     pub votes: bool,
 }
 
-type Sites = Mutex<Vec<Arc<Site>>>;
+/// The archives that this node works for. Whoever asks first opens them, so a read never waits for the jobs to start.
+struct Sites {
+    host: Arc<Host>,
+    opened: Mutex<Arc<Opened>>,
+}
+
+#[derive(Default)]
+struct Opened {
+    wanted: Vec<(RecordSeq, ArchiveSettings)>,
+    sites: Vec<Arc<Site>>,
+}
 
 /// Any archive, for reads. It does not keep the engine alive that holds it.
 struct Any {
@@ -66,40 +82,50 @@ struct Any {
 
 /// Works until it is dropped.
 pub async fn run(host: Host) {
-    let (host, sites) = (Arc::new(host), Arc::new(Sites::default()));
-    host.engine.fall_back_on(Arc::new(Any {
+    let sites = Arc::new(Sites { host: Arc::new(host), opened: Mutex::default() });
+    sites.host.engine.fall_back_on(Arc::new(Any {
         sites: Arc::downgrade(&sites),
         reads: Semaphore::new(limits::GATEWAY_CHUNKS_IN_FLIGHT / 2),
     }));
-    let (mut running, mut jobs) = (Vec::new(), JoinSet::new());
+    let (mut running, mut jobs) = (Arc::default(), JoinSet::new());
     loop {
+        let opened = sites.current().await;
+        if !Arc::ptr_eq(&opened, &running) {
+            jobs.shutdown().await;
+            for site in &opened.sites {
+                jobs.spawn(work(Arc::clone(site), Work::Copy, Box::<Copier>::default()));
+                jobs.spawn(work(Arc::clone(site), Work::Metadata, Box::<Writer>::default()));
+                jobs.spawn(work(Arc::clone(site), Work::Lock, Box::<Locker>::default()));
+                jobs.spawn(work(Arc::clone(site), Work::Verify, Box::new(Verifier)));
+                jobs.spawn(work(Arc::clone(site), Work::Recover, Box::<Recoverer>::default()));
+            }
+            running = opened;
+        }
         tokio::time::sleep(IDLE).await;
+    }
+}
+
+impl Sites {
+    /// As this node's rows have them now.
+    async fn current(&self) -> Arc<Opened> {
+        let (host, mut opened) = (&self.host, self.opened.lock().await);
         let Some(register) = host.catalog.read_here().ok().and_then(|rows| Register::read(&*rows).ok()) else {
-            continue;
+            return Arc::clone(&opened);
         };
         let ours = register.archives.into_iter().filter(|row| row.settings.is_for(host.node));
         let wanted: Vec<_> = ours.map(|row| (row.id, row.settings)).collect();
-        if wanted == running {
-            continue;
-        }
-        jobs.shutdown().await;
-        let mut opened = Vec::new();
-        for (id, settings) in wanted.clone() {
-            let names = Names::new(host.genesis.create.cluster.cluster, id);
-            match targets::open(&settings, Arc::clone(&host.system.clock)).await {
-                Ok(target) => opened.push(Arc::new(Site { host: Arc::clone(&host), id, settings, names, target })),
-                Err(refusal) => tracing::error!(error = %refusal, "an archive cannot be opened"),
+        if wanted != opened.wanted {
+            let mut sites = Vec::new();
+            for (id, settings) in wanted.clone() {
+                let names = Names::new(host.genesis.create.cluster.cluster, id);
+                match targets::open(&settings, Arc::clone(&host.system.clock)).await {
+                    Ok(target) => sites.push(Arc::new(Site { host: Arc::clone(host), id, settings, names, target })),
+                    Err(refusal) => tracing::error!(error = %refusal, "an archive cannot be opened"),
+                }
             }
+            *opened = Arc::new(Opened { wanted, sites });
         }
-        for site in &opened {
-            jobs.spawn(work(Arc::clone(site), Work::Copy, Box::<Copier>::default()));
-            jobs.spawn(work(Arc::clone(site), Work::Metadata, Box::<Writer>::default()));
-            jobs.spawn(work(Arc::clone(site), Work::Lock, Box::<Locker>::default()));
-            jobs.spawn(work(Arc::clone(site), Work::Verify, Box::new(Verifier)));
-            jobs.spawn(work(Arc::clone(site), Work::Recover, Box::<Recoverer>::default()));
-        }
-        *sites.lock().unwrap_or_else(PoisonError::into_inner) = opened;
-        running = wanted;
+        Arc::clone(&opened)
     }
 }
 
@@ -154,15 +180,11 @@ fn share(row: &ArchiveRow, work: Work, own: NodeId, members: &[Member]) -> Optio
 #[async_trait]
 impl LastSource for Any {
     async fn chunk(&self, chunk: &StoredChunk) -> Result<SealedChunk, Refusal> {
-        let permit = self.reads.try_acquire();
-        let sites = self
-            .sites
-            .upgrade()
-            .filter(|_| permit.is_ok())
-            .map(|sites| sites.lock().unwrap_or_else(PoisonError::into_inner).clone());
-        for site in sites.unwrap_or_default() {
-            if let Ok(Ok(sealed)) = tokio::time::timeout(READ_TIMEOUT, site.chunk(chunk)).await {
-                return Ok(sealed);
+        if let (Ok(_turn), Some(sites)) = (timeout(TURN_TIMEOUT, self.reads.acquire()).await, self.sites.upgrade()) {
+            for site in &sites.current().await.sites {
+                if let Ok(Ok(sealed)) = timeout(READ_TIMEOUT, site.chunk(chunk)).await {
+                    return Ok(sealed);
+                }
             }
         }
         Err(Refusal::not_found(Message::term("archive")))
