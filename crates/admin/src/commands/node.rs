@@ -66,7 +66,7 @@ pub(crate) enum Node {
         /// This machine's admission file
         admission: PathBuf,
         /// Folder that `strongroom node init` wrote to
-        #[arg(long, value_name = "DIR", env = "STRONGROOM_HOME", default_value = HOME)]
+        #[arg(long, value_name = "DIR", default_value = HOME)]
         to: PathBuf,
         /// Install the files, but do not start the node
         #[arg(long)]
@@ -230,7 +230,7 @@ pub(crate) struct Init {
     #[arg(long, value_name = "IP")]
     listen: Option<IpAddr>,
     /// Folder for the node's keys, configuration and metadata
-    #[arg(long, value_name = "DIR", env = "STRONGROOM_HOME", default_value = HOME)]
+    #[arg(long, value_name = "DIR", default_value = HOME)]
     to: PathBuf,
 }
 

@@ -106,6 +106,7 @@ fn g1_after_all_nodes_burn_the_archive_and_two_shares_give_the_cluster_back() {
             }
             "3." => ["ops", "security"].iter().for_each(|person| machines.at_desk(person, &commands)),
             "4." => {
+                let commands = commands.replace("node join", "node join --to \"$STRONGROOM_HOME\"");
                 for number in 7..=12 {
                     machines.done(
                         &format!("n{number}"),
@@ -159,7 +160,9 @@ impl<'a> NewMachines<'a> {
             let copy = format!("cp \"$STRONGROOM_HOME/node.request\" \"$STICK/m{number:02}.request\"");
             machines.done(
                 &format!("n{number}"),
-                &format!("strongroom node init {place} --disk \"$STRONGROOM_HOME/disk0\"\n{copy}"),
+                &format!(
+                    "strongroom node init {place} --to \"$STRONGROOM_HOME\" --disk \"$STRONGROOM_HOME/disk0\"\n{copy}"
+                ),
             );
             format!("{address}:{port}")
         };
