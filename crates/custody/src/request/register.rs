@@ -306,6 +306,9 @@ pub(crate) fn keep_copy(
 ) -> Result<(), Stop> {
     let said = |name: &str| [&session.registered, &request.fields].into_iter().find_map(|form| form.get(name)).cloned();
     let receivers = ["receiving_org", "viewer_org", "viewer_dept", "applicant_unit", RECIPIENT_KIND];
+    let approved = ["receiving_org", "recipient"].into_iter().find_map(|name| request.fields.get(name));
+    let approved = approved.filter(|_| decision.rules.holds_for_approved_receiver());
+    let authority = approved.cloned().or_else(|| receivers.into_iter().find_map(said));
     // One hold for each request. If its release was asked for already, later footage gets a new hold: that release was not about it.
     for number in 1_u32.. {
         let name = if number == 1 { request.id.to_string() } else { format!("{}.{number}", request.id) };
@@ -315,7 +318,7 @@ pub(crate) fn keep_copy(
         }
         let command = PlaceHold {
             hold,
-            authority: receivers.into_iter().find_map(said).unwrap_or_else(|| request.requester.to_string()),
+            authority: authority.unwrap_or_else(|| request.requester.to_string()),
             document: said(LETTER_NO).unwrap_or_default(),
             reason: format!("复制留存 {}", request.id),
             scope: HoldScope { items: session.items.clone(), ..HoldScope::default() },
