@@ -5,6 +5,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::channel::oneshot;
 use futures::{StreamExt, stream};
+use strongroom_client::{Client, Context};
+use strongroom_proto::convert;
 use strongroom_proto::ingest::{IngestOriginalRequest, UploadReceived, UploadRequest, upload_response};
 use strongroom_testkit::{Cluster, bytes};
 use strongroom_types::{Reason, limits};
@@ -30,6 +32,23 @@ fn original(cluster: &Cluster, length: usize) -> (Vec<u8>, String, Bytes) {
 
 async fn within<T>(patience: Duration, what: &str, work: impl Future<Output = T>) -> T {
     tokio::time::timeout(patience, work).await.unwrap_or_else(|_| panic!("{what}: not within {patience:?}"))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn paused_reads_hold_up_no_other_read_of_the_same_client() {
+    let (cluster, _shim) = up();
+    let (content, item, id) = original(&cluster, 12 * MIB);
+    let session = begin_view(&connect(&cluster, "legal", 0), &id).await;
+    let (session, item) = (convert::fixed("session", &session).expect("an id"), item.parse().expect("an id"));
+    let client = Client::connect(&Context::load(&cluster.file("context.toml")).expect("reads"), Some("legal"));
+    let (client, mut paused) = (client.expect("a client"), Vec::new());
+    for _ in 0..6 {
+        let mut reading = client.read(session, item, 0..content.len() as u64);
+        assert!(content.starts_with(&reading.next().await.expect("reads").expect("a piece")));
+        paused.push(reading);
+    }
+    let log = std::fs::read_to_string(cluster.file("nodes/n1/node.log")).expect("a log");
+    assert!(!log.contains("its client took nothing"), "a read began only when the node had ended others");
 }
 
 #[tokio::test(flavor = "multi_thread")]
