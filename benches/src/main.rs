@@ -105,6 +105,7 @@ impl Scale {
 fn main() -> ExitCode {
     memory::copy_fast();
     memory::keep_freed();
+    memory::use_small_pages();
     let arguments = Arguments::parse();
     let done = match arguments.role {
         Some(Role::Client(job)) => client::run(job),

@@ -16,6 +16,7 @@ use std::process::ExitCode;
 use arguments::Arguments;
 
 fn main() -> ExitCode {
+    memory::use_small_pages();
     memory::copy_fast();
     memory::keep_freed();
     forbid_core_dumps();

@@ -2,7 +2,7 @@
 //!
 //! A node that works frees and takes buffers of megabytes all the time. By default mimalloc gives them back to the
 //! kernel within milliseconds, and each new chunk then costs a page fault and the clearing of every page.
-#![allow(unsafe_code)] // one call of the allocator that is linked in
+#![allow(unsafe_code)] // one call of the allocator that is linked in, and one of the kernel
 
 use std::ffi::{c_int, c_long};
 use std::os::unix::process::CommandExt;
@@ -57,6 +57,15 @@ const KEPT_MS: c_long = 5_000;
 
 unsafe extern "C" {
     fn mi_option_set(option: c_int, value: c_long);
+    fn prctl(option: c_int, ...) -> c_int;
+}
+
+/// Turns transparent huge pages off. mimalloc 3 asks for them whatever its features say. Each thread then clears 2 MiB for its
+/// first byte, which cost a short command a third of its time.
+pub(crate) fn use_small_pages() {
+    const PR_SET_THP_DISABLE: c_int = 41;
+    // SAFETY: sets one flag of this process, and takes no pointer. A kernel that lacks it answers with an error, which changes nothing.
+    unsafe { prctl(PR_SET_THP_DISABLE, 1 as c_long, 0 as c_long, 0 as c_long, 0 as c_long) };
 }
 
 /// Keeps freed memory for [`KEPT_MS`].
