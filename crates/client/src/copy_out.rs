@@ -18,9 +18,11 @@ use std::collections::BTreeMap;
 use std::fs::{File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures::{FutureExt, StreamExt};
 use serde::{Deserialize, Serialize};
 use strongroom_proto::access::{BeginCopyOutRequest, BeginCopyOutResponse, EndSessionRequest, GrantedItem};
 use strongroom_proto::convert::fixed;
@@ -41,6 +43,9 @@ pub(crate) use paper::act_name;
 const STATE_FILE: &str = ".strongroom-copy-out";
 /// Pieces that came and are not yet written.
 const PIECES_AHEAD: usize = 4;
+/// Items up to this size are fetched so many at once.
+const SMALL_BYTES_MAX: u64 = 1 << 20;
+const SMALL_AT_ONCE: usize = 8;
 
 /// How far it is.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -308,38 +313,74 @@ impl Client {
         progress: &mut (impl FnMut(CopyOutProgress) + Send),
     ) -> Result<(SessionId, Vec<CopiedItem>), CopyOutError> {
         let session = fixed("session_id", &begun.session_id).map_err(wrong_answer)?;
-        let mut items = Vec::with_capacity(begun.items.len());
-        let (mut receipts, mut unreadable) = (Vec::new().into_iter(), None);
-        for (index, (granted, name)) in begun.items.iter().zip(names).enumerate() {
+        let (count, mut unreadable) = (begun.items.len(), None);
+        let (mut items, mut receipts) = (Vec::with_capacity(count), Vec::new().into_iter());
+        let mut first = 0;
+        while first < count {
             if begun.receipts_left_out && receipts.len() == 0 {
-                receipts = self.receipts(&begun.session_id, &begun.items[index..]).await?.into_iter();
+                receipts = self.receipts(&begun.session_id, &begun.items[first..]).await?.into_iter();
             }
-            let wanted = wanted(granted)?;
-            let path = folder.join(name);
-            let fetch = Fetch { client: self, session, wanted, path: &path };
-            let count = begun.items.len();
-            let mut tell = |done_bytes| {
-                let (item, total_bytes) = (wanted.item, wanted.size_bytes);
-                progress(CopyOutProgress { item, name: name.clone(), index, count, done_bytes, total_bytes });
+            // Small items wait for round trips and syncs, so they go side by side. A large one keeps the medium busy alone.
+            let most = if begun.receipts_left_out { receipts.len() } else { count };
+            let small =
+                begun.items[first..].iter().take(most).take_while(|one| one.size_bytes <= SMALL_BYTES_MAX).count();
+            let (run, progress) = (first..first + small.max(1), Mutex::new(&mut *progress));
+            let tell = |index: usize, wanted: Wanted, done_bytes| {
+                let (item, name, total_bytes) = (wanted.item, names[index].clone(), wanted.size_bytes);
+                (progress.lock().unwrap_or_else(PoisonError::into_inner))(CopyOutProgress {
+                    item,
+                    name,
+                    index,
+                    count,
+                    done_bytes,
+                    total_bytes,
+                });
             };
-            let receipt = receipts.next().unwrap_or_else(|| granted.receipt.clone());
-            match fetch.run(&mut tell).await {
-                // A lost item does not keep the others back.
-                Err(CopyOutError::Client(error)) if error.is(Reason::ShardsMissing) => {
-                    unreadable.get_or_insert(error);
-                    continue;
-                }
-                fetched => fetched?,
+            let mut fetches = Vec::new();
+            for index in run.clone() {
+                let (wanted, path, tell) = (wanted(&begun.items[index])?, folder.join(&names[index]), &tell);
+                let receipt = receipts.next().unwrap_or_else(|| begun.items[index].receipt.clone());
+                fetches.push(
+                    async move {
+                        let mut on_the_way = |done_bytes| {
+                            if small <= 1 {
+                                tell(index, wanted, done_bytes)
+                            }
+                        };
+                        Fetch { client: self, session, wanted, path: &path }.run(&mut on_the_way).await?;
+                        let Wanted { item, size_bytes, blake3, sha256 } = wanted;
+                        let copied = move || {
+                            Ok(CopiedItem {
+                                item,
+                                receipt: keep_receipt(&path, &receipt)?,
+                                path,
+                                size_bytes,
+                                blake3,
+                                sha256,
+                            })
+                        };
+                        blocking(copied).await?.map(|copied| (index, wanted, copied))
+                    }
+                    .boxed(),
+                );
             }
-            let receipt = keep_receipt(&path, &receipt)?;
-            items.push(CopiedItem {
-                item: wanted.item,
-                path,
-                size_bytes: wanted.size_bytes,
-                blake3: wanted.blake3,
-                sha256: wanted.sha256,
-                receipt,
-            });
+            let mut fetched = futures::stream::iter(fetches).buffered(SMALL_AT_ONCE);
+            while let Some(outcome) = fetched.next().await {
+                match outcome {
+                    // A lost item does not keep the others back.
+                    Err(CopyOutError::Client(error)) if error.is(Reason::ShardsMissing) => {
+                        unreadable = unreadable.or(Some(error))
+                    }
+                    outcome => {
+                        let (index, wanted, copied) = outcome?;
+                        if small > 1 {
+                            tell(index, wanted, wanted.size_bytes);
+                        }
+                        items.push(copied);
+                    }
+                }
+            }
+            first = run.end;
         }
         unreadable.map_or(Ok((session, items)), |error| Err(error.into()))
     }
