@@ -285,8 +285,8 @@ impl Engine {
     }
 
     /// Stores a small original under a new id, and makes the command that seals it.
-    async fn small_seal(&self, offered: Offered, data: Bytes) -> Result<SealOriginal, Refusal> {
-        let _permit = self.chunk_permit().await;
+    async fn small_seal(&self, actor: &Actor, offered: Offered, data: Bytes) -> Result<SealOriginal, Refusal> {
+        let _permit = self.chunks.take(caller_of(actor)).await;
         let (key, open) = self.new_item(offered).await?;
         let (step, end) = self.place_small(open.item, key, data).await?;
         Ok(SealOriginal { open, step, end })
@@ -371,9 +371,18 @@ impl Engine {
         ))
     }
 
-    /// Waits for room to hold one more chunk: this is where a fast client is slowed down.
-    pub(crate) async fn chunk_permit(&self) -> OwnedSemaphorePermit {
-        Arc::clone(&self.chunks).acquire_owned().await.expect("the semaphore is never closed")
+    /// The time by which this node's rows count days.
+    fn now_in(&self, rows: &dyn strongroom_types::rows::Rows) -> Result<UnixMillis, Stop> {
+        Ok(custody::base::clock::read(rows)?.bounded_wall(self.system.clock.wall()))
+    }
+
+    /// Refuses what `apply` would refuse for a quota, before bytes reach the disks that no manifest would name.
+    fn check_quota(&self, actor: &Actor, offered: &Offered) -> Result<(), Refusal> {
+        let (Actor::Client(key), None) = (actor, offered.recovers) else { return Ok(()) };
+        let rows = self.catalog.read_here()?;
+        let Ok(sender) = custody::registers::access::identify(&*rows, key) else { return Ok(()) };
+        let check = |now| custody::item::quota::check(&*rows, (&sender.id, &offered.description), 0, now);
+        self.now_in(&*rows).and_then(check).map_err(refusal_of)
     }
 }
 
@@ -602,7 +611,8 @@ impl UploadStream {
         while self.puts.len() >= limits::UPLOAD_CHUNKS_IN_FLIGHT {
             self.put_done().await?;
         }
-        let permit = self.engine.chunk_permit().await;
+        // This is where a fast client is slowed down.
+        let permit = self.engine.chunks.take(self.caller).await;
         let (index, bytes) = (plain.index, plain.bytes.len());
         self.taken = ChunkIndex(index.0 + 1);
         let (ready, waiting) = oneshot::channel();

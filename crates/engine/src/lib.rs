@@ -29,6 +29,7 @@ pub mod moves;
 pub mod node_request;
 mod orphans;
 pub mod packages;
+mod permits;
 pub mod place;
 pub mod policies;
 mod puts;

@@ -170,7 +170,7 @@ impl Engine {
         };
         let marked = &marked;
         let probes = stream::iter(chunks).map(|chunk| async move {
-            let _permit = self.chunk_permit().await;
+            let _permit = self.chunks.take(None).await;
             // Nearly always the first k shards are good.
             let is_read = !marked.contains(chunk.index) && self.verify(&chunk).await;
             Ok((if is_read { Probe::Readable(Vec::new()) } else { self.probe(&chunk).await? }, chunk))
@@ -367,7 +367,7 @@ impl Engine {
                 let (index, epoch) = (chunk.index, chunk.upload_epoch);
                 let sealed = match source {
                     Source::Upload { copy, chunks, key } => {
-                        let _permit = self.chunk_permit().await;
+                        let _permit = self.chunks.take(None).await;
                         let (plain, key) = (self.read_chunk(chunks, copy.1, index).await?, key.clone());
                         let position = ChunkPosition { item, upload_epoch: epoch, index };
                         off_the_runtime(plain.len(), move || seal::seal(&key, position, plain.into())).await
@@ -385,7 +385,7 @@ impl Engine {
                     let message = msg!("recovered-chunks-differ", item);
                     return Err(Refusal::new(Reason::Corrupt, "G1", message, msg!("hint-operator-must-investigate")));
                 }
-                let _permit = self.chunk_permit().await;
+                let _permit = self.chunks.take(None).await;
                 let placed = self.place(ChunkId { item, epoch, index }, &sealed).await?;
                 runs.push(run_of(epoch, index, chunk.entry, &placed));
                 bytes += chunk.plain_bytes as u64;

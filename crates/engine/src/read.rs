@@ -225,7 +225,7 @@ impl Engine {
         }
         let chunk = limits::CHUNK_BYTES as u64;
         let indices = if offset_bytes == end { 0..0 } else { offset_bytes / chunk..end.div_ceil(chunk) };
-        let engine = self.clone();
+        let (engine, reader) = (self.clone(), Some(ticket.reader));
         let newest = Arc::new(Mutex::new(ticket));
         let pieces = stream::iter(indices).map(move |index| {
             let (engine, newest) = (engine.clone(), Arc::clone(&newest));
@@ -233,7 +233,7 @@ impl Engine {
             // way would keep its permit and run into its deadlines, for which other nodes would be blamed.
             let mut reading = JoinSet::new();
             reading.spawn(async move {
-                let _permit = engine.chunk_permit().await;
+                let _permit = engine.chunks.take(reader).await;
                 let ticket = engine.good_ticket(&newest).await?;
                 engine.read_chunk(&ticket.original, &ticket.key, ChunkIndex(index)).await
             });
@@ -257,7 +257,7 @@ impl Engine {
         let original = Original::of(&*self.catalog.read_here()?, item)?;
         let mut hasher = Sm3::new();
         for index in 0..original.size_bytes.div_ceil(limits::CHUNK_BYTES as u64) {
-            let _permit = self.chunk_permit().await;
+            let _permit = self.chunks.take(None).await;
             let plain = self.read_chunk(&original, &key, ChunkIndex(index)).await?;
             hasher = off_the_runtime(plain.len(), move || hasher.chain_update(plain)).await;
         }

@@ -6,8 +6,8 @@ use strongroom_types::{Clock, NodeId, limits};
 use tokio::sync::Semaphore;
 
 use crate::{
-    cache::Volumes, catalog::Catalog, faults::Faults, first_streams::FirstStreams, health::Health, shards::Shards,
-    turns::Turns,
+    cache::Volumes, catalog::Catalog, faults::Faults, first_streams::FirstStreams, health::Health, permits::Permits,
+    shards::Shards, turns::Turns,
 };
 
 /// Fills a buffer with random bytes fit for keys.
@@ -59,7 +59,7 @@ pub struct Engine {
     pub(crate) first_streams: Arc<FirstStreams>,
     pub(crate) last_source: Arc<std::sync::OnceLock<Arc<dyn crate::last_source::LastSource>>>,
     /// One permit for each chunk that this node holds in memory, whatever for.
-    pub(crate) chunks: Arc<Semaphore>,
+    pub(crate) chunks: Arc<Permits>,
     /// One permit for each chunk that counts and is held for shards that come late.
     pub(crate) late_chunks: Arc<Semaphore>,
 }
@@ -86,7 +86,7 @@ impl Engine {
             checks: Arc::default(),
             first_streams: Arc::default(),
             last_source: Arc::default(),
-            chunks: Arc::new(Semaphore::new(limits::GATEWAY_CHUNKS_IN_FLIGHT)),
+            chunks: Permits::new(limits::GATEWAY_CHUNKS_IN_FLIGHT),
             late_chunks: Arc::new(Semaphore::new(limits::GATEWAY_LATE_CHUNKS)),
         }
     }
@@ -106,7 +106,7 @@ impl Engine {
     /// Whether footage comes in or goes out through this node now.
     #[must_use]
     pub fn is_busy(&self) -> bool {
-        self.chunks.available_permits() < limits::GATEWAY_CHUNKS_IN_FLIGHT
+        self.chunks.is_busy()
     }
 
     /// Which peers answer.

@@ -81,7 +81,9 @@ impl Slots {
     pub(crate) fn take(self: &Arc<Self>, caller: KeyHash) -> Result<Slot, Refusal> {
         let mut open = self.lock();
         let (all, own) = (open.values().sum::<usize>(), open.get(&caller).copied().unwrap_or(0));
-        if all >= self.max || own >= self.per_caller_max {
+        // The second half is for those below an equal share.
+        let is_greedy = 2 * all >= self.max && own * open.len() >= self.max;
+        if all >= self.max || own >= self.per_caller_max || is_greedy {
             let message = msg!(
                 "stream-limit-reached",
                 count = all,
@@ -206,6 +208,14 @@ mod tests {
         drop(first);
         drop((take(3).expect("room again"), second));
         assert!(slots.lock().is_empty(), "nothing is remembered of callers that have gone");
+    }
+
+    #[test]
+    fn the_second_half_is_for_callers_below_an_equal_share() {
+        let slots = Arc::new(Slots { kind: "upload", max: 12, per_caller_max: 8, open: Mutex::default() });
+        let most = |number| std::iter::from_fn(|| slots.take(key(number)).ok()).collect::<Vec<_>>();
+        let few = [slots.take(key(1)), slots.take(key(2))];
+        assert_eq!((few.iter().flatten().count(), most(3).len()), (2, 4));
     }
 
     /// Answers, and something that they hold on to.
