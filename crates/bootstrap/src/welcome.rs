@@ -103,6 +103,7 @@ impl Cluster {
             (name.to_owned(), files)
         };
         let context = ContextFile {
+            district: None,
             cluster: self.cluster.to_string(),
             endpoints: self.endpoints.clone(),
             ca: AUTHORITY.into(),

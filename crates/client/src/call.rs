@@ -1,8 +1,9 @@
 //! Makes one call: chooses the node, sets deadlines, and tries again.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -11,8 +12,8 @@ use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
 use strongroom_net::tuning::NetTuning;
 use strongroom_proto::cluster::{ShowStatusRequest, ShowStatusResponse};
 use strongroom_proto::rpc::{self, Call, Paged};
-use strongroom_proto::{DECISION_HEADER, LOGIN_HEADER, NODES_HEADER, TRIAL_HEADER, convert, status};
-use strongroom_types::{ClusterId, DecisionText, IdempotencyKey, Message, Refusal, UnixMillis, limits, msg};
+use strongroom_proto::{DECISION_HEADER, GATEWAYS_HEADER, LOGIN_HEADER, NODES_HEADER, TRIAL_HEADER, convert, status};
+use strongroom_types::{ClusterId, DecisionText, IdempotencyKey, Message, Reason, Refusal, UnixMillis, limits, msg};
 use tokio::time::Instant;
 use tonic::codegen::BoxFuture;
 use tonic::metadata::{Binary, MetadataMap, MetadataValue};
@@ -23,6 +24,7 @@ use crate::broken;
 use crate::context::Context;
 use crate::decision::Decision;
 use crate::error::ClientError;
+use crate::gateways::Gateways;
 use crate::login::LoginToken;
 
 /// How a client calls.
@@ -47,6 +49,8 @@ pub struct ClientSettings {
     pub nodes: Option<Arc<Mutex<MetNodes>>>,
     /// Is shown what is about to be signed, and may refuse it.
     pub confirm: Option<Confirm>,
+    /// Where commands leave word for each other of nodes that do not answer.
+    pub state_folder: Option<PathBuf>,
 }
 
 /// What a client has learned of where nodes are.
@@ -73,12 +77,15 @@ impl Default for ClientSettings {
             has_succeeded: Arc::default(),
             nodes: None,
             confirm: None,
+            state_folder: None,
         }
     }
 }
 
 /// One attempt at a node.
 type Sending<'a, A> = dyn Fn(Channel) -> BoxFuture<Response<A>, Status> + Send + Sync + 'a;
+
+const HEALTH_PATH: &str = "/grpc.health.v1.Health/Check";
 
 /// Rows that one call of a list asks for.
 const PAGE_ROWS: usize = 100;
@@ -96,6 +103,8 @@ pub struct Client {
     login: Option<LoginToken>,
     /// Index of the one endpoint to ask, where it matters which node answers.
     only: Option<usize>,
+    /// Index of the endpoint that answered last. Clones share it, and an upload has its own.
+    preferred: Arc<AtomicUsize>,
 }
 
 struct Inner {
@@ -103,8 +112,7 @@ struct Inner {
     /// Those of the context, then those that the cluster named. It only grows.
     endpoints: RwLock<Vec<String>>,
     server_name: Option<String>,
-    /// Index of the endpoint that answered last.
-    preferred: AtomicUsize,
+    gateways: Mutex<Gateways>,
     channels: Channels,
     /// Connections of their own for the streams of uploads: small calls do not wait behind footage.
     upload_channels: Channels,
@@ -134,7 +142,10 @@ impl Client {
         let certificate = CertificateFiles::open(&files.certificate, &files.key)?;
         let authority = TrustedAuthority::from_file(&context.authority)?;
         let tls = tls::client(Arc::clone(&certificate), &authority, settings.time.clone())?;
+        let file = settings.state_folder.as_ref().map(|folder| folder.join(format!("silent/{}.json", context.cluster)));
+        let gateways = Gateways::new(context.endpoints.len(), context.district.as_deref(), file);
         let client = Self {
+            preferred: Arc::new(gateways.first_heard(&context.endpoints, 0, settings.time.now()).into()),
             inner: Arc::new(Inner {
                 cluster: context.cluster,
                 endpoints: RwLock::new(context.endpoints.clone()),
@@ -187,8 +198,24 @@ impl Client {
     /// For each known node a client that asks no other, and tries for `patience`. The node that answered last is first.
     #[must_use]
     pub fn each_node(&self, patience: Duration) -> Vec<Self> {
-        let (first, count) = (self.inner.preferred.load(Ordering::Relaxed), self.endpoint_count());
+        let (first, count) = (self.preferred.load(Ordering::Relaxed), self.endpoint_count());
         (0..count).map(|at| Self { only: Some((first + at) % count), patience_max: patience, ..self.clone() }).collect()
+    }
+
+    /// This client for one upload, which stays with the node whose turn it is.
+    pub(crate) async fn for_upload(&self) -> Self {
+        if self.gateways().has_to_ask() {
+            // Every answer names the nodes. Without one, the upload goes where other calls go.
+            let send = |channel| rpc::ask_encoded(channel, HEALTH_PATH, Request::new(Bytes::new()));
+            let _ = Self { patience_max: Duration::ZERO, ..self.clone() }.attempt(Duration::ZERO, &send).await;
+        }
+        let endpoints = self.inner.endpoints.read().unwrap_or_else(PoisonError::into_inner);
+        let next = self.gateways().next_upload(&endpoints, self.now());
+        next.map_or_else(|| self.clone(), |index| Self { preferred: Arc::new(index.into()), ..self.clone() })
+    }
+
+    fn gateways(&self) -> MutexGuard<'_, Gateways> {
+        self.inner.gateways.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// A message as it is sent: with the login, where there is one.
@@ -204,27 +231,27 @@ impl Client {
 
     /// The node to ask now.
     pub(crate) fn endpoint(&self) -> Result<Endpoint, ClientError> {
-        self.endpoint_at(self.only.unwrap_or_else(|| self.inner.preferred.load(Ordering::Relaxed)))
+        self.endpoint_at(self.only.unwrap_or_else(|| self.preferred.load(Ordering::Relaxed)))
     }
 
     /// Turns to the next node, unless somebody has already turned away from this one.
     pub(crate) fn turn_from(&self, endpoint: &Endpoint) {
         let next = (endpoint.index + 1) % self.endpoint_count();
-        let preferred = &self.inner.preferred;
+        let preferred = &self.preferred;
         // Where it fails, another call has moved on already.
         let _ = preferred.compare_exchange(endpoint.index, next, Ordering::Relaxed, Ordering::Relaxed);
     }
 
     /// Turns back to a node that has something for the next call.
     pub(crate) fn turn_to(&self, endpoint: &Endpoint) {
-        self.inner.preferred.store(endpoint.index, Ordering::Relaxed);
+        self.preferred.store(endpoint.index, Ordering::Relaxed);
     }
 
     /// Asks the node at this address first, where it is known.
     pub(crate) fn prefer(&self, address: &str) {
         let endpoints = self.inner.endpoints.read().unwrap_or_else(PoisonError::into_inner);
         if let Some(index) = endpoints.iter().position(|known| known == address) {
-            self.inner.preferred.store(index, Ordering::Relaxed);
+            self.preferred.store(index, Ordering::Relaxed);
         }
     }
 
@@ -366,6 +393,7 @@ impl Client {
             let status = match tokio::time::timeout(deadline, send(endpoint.channel.clone())).await {
                 Ok(Ok(response)) => {
                     self.notice(response.metadata());
+                    self.gateways().note_answer(&endpoint.address);
                     if let Some(met) = &self.inner.settings.nodes {
                         met.lock().unwrap_or_else(PoisonError::into_inner).answered = Some(endpoint.address.clone());
                     }
@@ -388,6 +416,9 @@ impl Client {
     fn notice(&self, headers: &MetadataMap) {
         if headers.contains_key(TRIAL_HEADER) {
             self.inner.settings.met_trial.store(true, Ordering::Relaxed);
+        }
+        if let Some(told) = headers.get(GATEWAYS_HEADER).and_then(|told| told.to_str().ok()) {
+            self.gateways().note_told(told);
         }
         let told = headers.get(NODES_HEADER).and_then(|told| told.to_str().ok());
         if let (Some(met), Some(told)) = (&self.inner.settings.nodes, told.filter(|told| !told.is_empty())) {
@@ -428,7 +459,8 @@ impl Client {
             Verdict::NotTrusted(detail) if !attempts.distrusted.insert(endpoint.address.clone()) => {
                 return Err(ClientError::NotTrusted { endpoint: endpoint.address.clone(), detail });
             }
-            Verdict::NotTrusted(_) | Verdict::Elsewhere | Verdict::Later => {}
+            Verdict::Elsewhere => self.gateways().note_silence(&endpoint.address, self.now()),
+            Verdict::NotTrusted(_) | Verdict::Later => {}
         }
         self.turn_from(endpoint);
         if attempts.pause(verdict != Verdict::Later).await {
@@ -493,7 +525,7 @@ impl Verdict {
         let local = std::error::Error::source(status).is_some() || status.details().is_empty();
         if status.code() == Code::DeadlineExceeded || (local && is_connection_failure(status)) {
             Self::Elsewhere
-        } else if status::may_retry(status) {
+        } else if status::may_retry(status) && status::to_refusal(status).reason != Reason::QuotaExceeded {
             Self::Later
         } else {
             Self::Final
@@ -585,7 +617,6 @@ pub(crate) fn new_key() -> IdempotencyKey {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use strongroom_types::{Reason, Refusal};
 
     #[test]
     fn an_answer_is_told_from_a_failed_connection() {
@@ -594,6 +625,7 @@ mod tests {
             (refused(Reason::HoldActive), Verdict::Final),
             (refused(Reason::NotFound), Verdict::Final),
             (refused(Reason::Internal), Verdict::Final),
+            (refused(Reason::QuotaExceeded), Verdict::Final),
             (refused(Reason::NoLeader), Verdict::Later),
             (refused(Reason::PromiseUnmet), Verdict::Later),
             (refused(Reason::Overloaded), Verdict::Later),

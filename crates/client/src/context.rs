@@ -75,6 +75,9 @@ pub struct ContextFile {
     /// The name that nodes' certificates carry, where it is not the endpoint's host.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub server_name: Option<String>,
+    /// The district of this machine. Uploads go to its nodes while any of them answers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub district: Option<String>,
     /// Certificates and keys by name.
     #[serde(default)]
     pub identities: BTreeMap<String, IdentityFiles>,
@@ -123,6 +126,8 @@ pub struct Context {
     pub policy: Option<PathBuf>,
     /// The name that nodes' certificates carry, where it is not the endpoint's host.
     pub server_name: Option<String>,
+    /// The district whose nodes uploads prefer.
+    pub district: Option<String>,
     default_identity: Option<String>,
     identities: BTreeMap<String, IdentityFiles>,
 }
@@ -216,6 +221,7 @@ impl Context {
             authority: folder.join(file.ca),
             policy: file.policy.map(|policy| folder.join(policy)),
             server_name: file.server_name,
+            district: file.district,
             default_identity: file.default_identity,
             identities: identities.collect(),
         })

@@ -372,8 +372,10 @@ impl Client {
         mut progress: impl FnMut(IngestProgress) + Send,
     ) -> Result<IngestedItem, IngestError> {
         let reader = Reader::open(path, options.sha256, options.expected).map_err(IngestError::file("read", path))?;
+        // A small original costs its node less than the calls that another node would add.
+        let is_small = reader.size_bytes() <= limits::SMALL_ORIGINAL_BYTES_MAX as u64;
         let job = Ingest {
-            client: self,
+            client: &if is_small { self.clone() } else { self.for_upload().await },
             path,
             original,
             options,

@@ -16,6 +16,8 @@ mod broken;
 mod call;
 mod case;
 mod decision;
+mod disposal;
+mod gateways;
 mod login;
 
 pub mod card;

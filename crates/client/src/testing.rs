@@ -587,6 +587,7 @@ impl Running {
         tokio::spawn(async move { server.serve_with_incoming(connections).await.expect("serves") });
 
         let context = ContextFile {
+            district: None,
             cluster: CLUSTER.to_string(),
             endpoints: vec![address],
             ca,

@@ -184,6 +184,7 @@ fn write_context(
         (name.to_owned(), IdentityFiles { certificate, key: folder.join(format!("{name}.key")) })
     };
     let context = ContextFile {
+        district: None,
         cluster: founder.cluster.to_string(),
         endpoints,
         ca: PathBuf::from("pki/client-ca.pem"),

@@ -44,7 +44,7 @@ use strongroom_proto::archive::archive_service_server::ArchiveServiceServer;
 use strongroom_proto::identity::identity_service_server::IdentityServiceServer;
 use strongroom_proto::package::package_service_server::PackageServiceServer;
 use strongroom_proto::{
-    DESCRIPTORS, NODES_HEADER, TRIAL_HEADER, access::access_service_server::AccessServiceServer,
+    DESCRIPTORS, GATEWAYS_HEADER, NODES_HEADER, TRIAL_HEADER, access::access_service_server::AccessServiceServer,
     activity::activity_service_server::ActivityServiceServer, admin::admin_service_server::AdminServiceServer,
     backup::backup_service_server::BackupServiceServer, case::case_service_server::CaseServiceServer,
     catalog::catalog_service_server::CatalogServiceServer, cluster::cluster_service_server::ClusterServiceServer,
@@ -125,6 +125,12 @@ fn marked(node: &Node, mut response: Response) -> Response {
     let addresses: Vec<_> = serving.map(|row| row.client_address.as_str()).collect();
     if let Ok(addresses) = HeaderValue::from_str(&addresses.join(",")) {
         headers.insert(NODES_HEADER, addresses);
+    }
+    let answers = |row: &&NodeRow| row.state == NodeState::InService && node.beats.answers(row.id, node.boottime_ms());
+    let gateway = |row: &NodeRow| format!("{} {}", row.client_address, hex::encode(row.district.as_str()));
+    let gateways: Vec<_> = nodes.iter().filter(answers).take(limits::NODES_TOLD_MAX).map(gateway).collect();
+    if let Ok(gateways) = HeaderValue::from_str(&gateways.join(",")) {
+        headers.insert(GATEWAYS_HEADER, gateways);
     }
     response
 }

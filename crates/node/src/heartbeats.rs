@@ -53,6 +53,11 @@ impl Heartbeats {
         (boottime_ms - beat.answered_at_ms <= REACHABLE_MS).then(|| beat.answer.clone())
     }
 
+    /// Whether a node has answered lately.
+    pub(crate) fn answers(&self, node: NodeId, boottime_ms: i64) -> bool {
+        self.answered_at_ms(node).is_some_and(|at_ms| boottime_ms - at_ms <= REACHABLE_MS)
+    }
+
     /// How far a node had applied the log when it answered last, however long ago.
     pub(crate) fn applied_index(&self, node: NodeId) -> Option<u64> {
         self.lock().get(&node).map(|beat| beat.answer.applied_index)

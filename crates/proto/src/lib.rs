@@ -72,6 +72,8 @@ pub const TRIAL_HEADER: &str = "strongroom-trial";
 
 /// Header of every answer: where clients reach the nodes, as `HOST:PORT` with commas between. So one address leads to all.
 pub const NODES_HEADER: &str = "strongroom-nodes";
+/// Metadata of every answer: the nodes that take uploads now, each as its address, a space and its district in hexadecimal, joined by commas.
+pub const GATEWAYS_HEADER: &str = "strongroom-gateways";
 
 /// Metadata of a call that decides something: the caller's time (milliseconds since 1970, eight bytes, big-endian), then their
 /// signature over the [`strongroom_types::DecisionText`] of that time by the key of their certificate.

@@ -204,6 +204,9 @@ impl Globals {
             changed,
             confirm,
             nodes,
+            state_folder: std::env::var_os("STRONGROOM_STATE")
+                .map(PathBuf::from)
+                .or_else(|| strongroom_client::Station::usual_folder(|name| std::env::var_os(name))),
             ..settings
         };
         let client = Client::connect_with(&context, identity, settings)?;

@@ -82,7 +82,14 @@ pub(crate) fn images(cluster: &Cluster, nodes: &[&str], back: bool) {
     cluster.on("start", nodes);
     wait_for("all nodes", || !concerns(cluster).contains("does not answer"));
     // Until then a chunk goes to a narrower volume, which these disks have no part in.
-    wait_for("the widest scheme", || back || cluster.status()["risks"][0]["new_scheme"] == "4+2");
+    // Each gateway judges that by itself.
+    for node in cluster.names().iter().filter(|_| !back) {
+        let context = cluster.context_of(&[node]);
+        wait_for("the widest scheme", || {
+            let status = cluster.run_in(&context, &["cluster", "status", "--output", "json"]).stdout;
+            serde_json::from_slice::<Value>(&status).is_ok_and(|status| status["risks"][0]["new_scheme"] == "4+2")
+        });
+    }
 }
 
 pub(crate) fn burn(cluster: &Cluster, nodes: &[&str]) {

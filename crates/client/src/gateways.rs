@@ -1,0 +1,116 @@
+//! Which node to ask: one that has not just been silent, and for an upload the next in turn, in the client's own district if it has one.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use strongroom_types::{UnixMillis, limits};
+
+/// A node that gave no answer is asked last for this long.
+const SILENT_MS: i64 = 10 * 60 * 1000;
+
+pub(crate) struct Gateways {
+    /// Only the context's own endpoints share uploads: other nodes may be behind a firewall.
+    own_count: usize,
+    /// In hexadecimal, as nodes tell it.
+    district: Option<String>,
+    /// The value of the header that named the nodes which take uploads; none before the first answer.
+    told: Option<String>,
+    turn: usize,
+    /// Since when.
+    silent: BTreeMap<String, i64>,
+    /// Lets the next command know of silent nodes. It only saves time, so it is not synced, and its errors do not count.
+    file: Option<PathBuf>,
+}
+
+impl Gateways {
+    pub(crate) fn new(own_count: usize, district: Option<&str>, file: Option<PathBuf>) -> Self {
+        let stored = file.as_ref().and_then(|file| strongroom_i18n::text_file::read_bytes(file).ok());
+        let silent = stored.and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default();
+        Self {
+            own_count,
+            district: district.map(hex::encode),
+            told: None,
+            turn: rand::random_range(0..1 << 16),
+            silent,
+            file,
+        }
+    }
+
+    /// The first endpoint from `from` on that has not been silent; `from` where all have.
+    pub(crate) fn first_heard(&self, endpoints: &[String], from: usize, now: UnixMillis) -> usize {
+        let mut round = (from..).take(endpoints.len()).map(|index| index % endpoints.len());
+        round.find(|index| !self.is_silent(&endpoints[*index], now)).unwrap_or(from % endpoints.len())
+    }
+
+    /// Whether an upload has a choice, and no node has said yet which take uploads.
+    pub(crate) const fn has_to_ask(&self) -> bool {
+        self.own_count > 1 && self.told.is_none()
+    }
+
+    /// The endpoint for the next upload; none where no node has named one.
+    pub(crate) fn next_upload(&mut self, endpoints: &[String], now: UnixMillis) -> Option<usize> {
+        let told = self.told.as_deref()?.split(',').take(limits::NODES_TOLD_MAX).filter_map(|one| one.split_once(' '));
+        let known =
+            |(address, district)| Some((endpoints[..self.own_count].iter().position(|own| own == address)?, district));
+        let able: Vec<_> = told.filter(|(address, _)| !self.is_silent(address, now)).filter_map(known).collect();
+        let near: Vec<_> =
+            able.iter().copied().filter(|(_, district)| Some(*district) == self.district.as_deref()).collect();
+        let choice = if near.is_empty() { able } else { near };
+        self.turn = self.turn.wrapping_add(1);
+        Some(choice[self.turn.checked_rem(choice.len())?].0)
+    }
+
+    pub(crate) fn note_told(&mut self, told: &str) {
+        if self.told.as_deref() != Some(told) {
+            self.told = Some(told.to_owned());
+        }
+    }
+
+    pub(crate) fn note_answer(&mut self, address: &str) {
+        if self.silent.remove(address).is_some() {
+            self.store();
+        }
+    }
+
+    pub(crate) fn note_silence(&mut self, address: &str, now: UnixMillis) {
+        if !self.is_silent(address, now) {
+            self.silent.retain(|_, since| now.0.saturating_sub(*since) < SILENT_MS);
+            self.silent.insert(address.to_owned(), now.0);
+            self.store();
+        }
+    }
+
+    fn is_silent(&self, address: &str, now: UnixMillis) -> bool {
+        self.silent.get(address).is_some_and(|since| (0..SILENT_MS).contains(&now.0.saturating_sub(*since)))
+    }
+
+    fn store(&self) {
+        let Some(file) = &self.file else { return };
+        let _ = file.parent().map(std::fs::create_dir_all);
+        let _ = std::fs::write(file, serde_json::to_vec(&self.silent).unwrap_or_default());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    const NOW: UnixMillis = UnixMillis(0);
+
+    #[test]
+    fn uploads_take_turns_in_the_own_district_and_leave_it_for_silent_nodes() {
+        let endpoints = ["a:1", "b:1", "c:1", "d:1", "learnt:1"].map(str::to_owned);
+        let mut gateways = Gateways::new(4, Some("2"), None);
+        let chosen = |gateways: &mut Gateways| {
+            (0..8).filter_map(|_| gateways.next_upload(&endpoints, NOW)).collect::<BTreeSet<_>>()
+        };
+        assert!(gateways.has_to_ask() && chosen(&mut gateways).is_empty());
+        gateways.note_told("a:1 31,b:1 32,c:1 32,learnt:1 32");
+        assert_eq!(chosen(&mut gateways), [1, 2].into());
+        ["b:1", "c:1"].iter().for_each(|address| gateways.note_silence(address, NOW));
+        assert_eq!(chosen(&mut gateways), [0].into(), "no node has named d");
+        assert_eq!([NOW, NOW.plus_ms(SILENT_MS)].map(|now| gateways.first_heard(&endpoints, 1, now)), [3, 1]);
+    }
+}
