@@ -5,6 +5,13 @@
 ## Heads of tables, and names of facts. `head-volume--state` is for the table `volume` only.
 
 head-spellings = 各种写法
+head-stored = 已存储
+head-may__store = 存储配额
+head-sent__today = 今日上传
+head-may__send__a__day = 每日配额
+head-days__until__full = 距写满天数
+head-stored__bytes__max = 存储配额
+head-daily__bytes__max = 每日配额
 head-about = 涉及
 head-end = 止
 head-start = 起
@@ -1372,6 +1379,7 @@ values-act = act, request act, call
     .stray--show = 查看无主分片
     .stray--adopt = 接收无主分片
     .stray--dispose = 销毁无主分片
+    .quota--set = 设定配额
     .scrub--steer = 安排磁盘巡检
     .connect = 连接
     .no-such-call = 调用不存在的操作
@@ -1577,6 +1585,7 @@ reason-UPLOAD_EXPIRED = 该上传长时间没有进展，已失效，请重新�
 reason-OUT_OF_ORDER = 数据与已提交的部分不衔接，请从已提交处继续
 reason-PROMISE_UNMET = 可用的节点不足，暂不能按承诺保存，请稍后重试
 reason-DISK_UNAVAILABLE = 磁盘已满或者故障，可读不可写
+reason-QUOTA_EXCEEDED = 已达到配额上限
 reason-OVERLOADED = 同时的请求过多，请稍后重试
 reason-NO_LEADER = 集群暂无主节点，请稍后重试
 reason-SHARDS_MISSING = 完好的分片不足，无法还原

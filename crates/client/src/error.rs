@@ -72,6 +72,7 @@ impl ExitKind {
 
     pub(crate) const fn of_reason(reason: Reason) -> Self {
         match reason.kind() {
+            _ if matches!(reason, Reason::QuotaExceeded) => Self::Refused,
             ErrorKind::RefusedByPolicy => Self::Refused,
             // Only what a better command line would have mended: a missing item is a failure like any other.
             ErrorKind::FixYourRequest if matches!(reason, Reason::InvalidArgument | Reason::FieldMissing) => {
@@ -112,10 +113,11 @@ impl ClientError {
         Self::Protocol { detail }
     }
 
-    /// Whether the cluster may still answer: no node could be reached, or it asks to try again.
+    /// Whether the cluster may still answer: no node could be reached, or it asks to try again. A quota needs somebody to be told.
     #[must_use]
     pub fn is_outage(&self) -> bool {
-        let asks_again = |refusal: &Refusal| refusal.reason.kind() == ErrorKind::TryAgain;
+        let asks_again =
+            |refusal: &Refusal| refusal.reason.kind() == ErrorKind::TryAgain && refusal.reason != Reason::QuotaExceeded;
         matches!(self, Self::Unreachable { .. }) || self.refusal().is_some_and(asks_again)
     }
 

@@ -54,6 +54,7 @@ use crate::{
     },
     item::{
         query,
+        quota::{self, NoteRoom, SetQuota},
         sm3::{self, NoteSm3},
     },
     keeping::{
@@ -343,6 +344,12 @@ commands! {
     442 WithdrawArchive(WithdrawArchive) ArchiveWithdraw [Proposal proposal], archive::withdraw => Recorded;
     443 VerifyArchive(VerifyArchive) ArchiveVerify [], archive::verify => Recorded;
     444 NoteArchive(Box<NoteArchive>) {told => told.note.act()} [], archive::notes::note => Changed;
+    450 ProposeSeries(ProposeSeries) DisposalPropose
+        {propose => propose.batch.items.iter().take(limits::DISPOSAL_ITEMS_MAX).map(|proposed| proposed.item);},
+        series::propose => disposal;
+    451 CarryOutSeries(Box<CarryOutSeries>) DisposalCarryOut [Batch series], series::carry_out => Changed;
+    452 SetQuota(SetQuota) QuotaSet [], quota::set => Recorded;
+    453 NoteRoom(NoteRoom) RoomNote [], quota::note_room => Changed;
     410 NoteLoss(NoteLoss) ItemLose [], loss::note => Changed;
     411 RecoverChunks(RecoverChunks) ItemRecover [item], loss::recover => Changed;
     413 WriteOff(WriteOff) LossWriteOff [items ..PAGE_ROWS_MAX], loss::write_off => Recorded;

@@ -38,7 +38,7 @@ use crate::{
     item::{
         ITEM_KEYS, ITEMS, ITEMS_BY_UNIT, ItemRow,
         derived::DERIVED_ITEMS,
-        index,
+        index, quota,
         recording::{self, RECORDINGS, recording},
         refuse_quarantined, sealed, sm3,
         tombstone::{self, Tombstone},
@@ -688,6 +688,7 @@ pub(crate) fn take_out(
     loss::remove(decision.rows, id)?;
     ITEMS_BY_UNIT.remove(decision.rows, &(item.description.unit.clone(), newest_first(item.seq.0)));
     index::remove(decision.rows, id, item);
+    quota::note_gone(decision.rows, id, item)?;
     if let Some(derived) = &item.description.derived {
         DERIVED_ITEMS.remove(decision.rows, &(derived.from, id));
     }

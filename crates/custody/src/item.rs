@@ -5,6 +5,7 @@ pub mod index;
 pub mod loss;
 pub mod manifest;
 pub mod query;
+pub mod quota;
 pub mod recording;
 pub mod sm3;
 pub mod tombstone;

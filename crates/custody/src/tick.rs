@@ -18,7 +18,7 @@ use crate::{
     },
     field::activity::ACTIVITIES,
     inspection::{self, draw},
-    item::index,
+    item::{index, quota},
     keeping::{case::CASES, hold::HOLDS, outage},
     organisation::{lapsed, leave, proposal, unit_change},
     registers::{access::PRINCIPALS, decision::Decision, equipment::DEVICES, unit::UNITS},
@@ -67,6 +67,7 @@ pub(crate) fn tick(decision: &mut Decision<'_>, command: &Tick) -> Result<UnixMi
     draw::pass(decision)?;
     inspection::come_due(decision)?;
     index::catch_up(decision.rows)?;
+    quota::catch_up(decision.rows)?;
     filing::catch_up(decision.rows)?;
     file_names(decision.rows)?;
     crate::archive::copies::catch_up(decision)?;

@@ -32,7 +32,7 @@ use strongroom_types::{
     UnixMillis, UploadEpoch, limits, msg, rows::encode,
 };
 use tokio::{
-    sync::{OwnedSemaphorePermit, oneshot},
+    sync::oneshot,
     task::{JoinError, JoinSet},
 };
 
@@ -40,6 +40,7 @@ use crate::{
     catalog::{Asked, Snapshot, broken, refusal_of},
     loss,
     machine::{Answer, Command, Idempotency, Outcome, remembered},
+    permits::Caller,
     place::{ChunkId, Placed},
     system::{Engine, off_the_runtime},
     turns::Turn,
@@ -135,13 +136,14 @@ impl Engine {
     /// # Errors
     /// What `custody` refuses, `PROMISE_UNMET` or `NO_LEADER`.
     pub async fn resume_upload(&self, actor: Actor, item: ItemId) -> Result<UploadStream, Refusal> {
+        let caller = caller_of(&actor);
         if let Some(key) = self.first_streams.begin(item, &actor, self.system.clock.boottime_ms())
             && self.had_no_stream(item)?
         {
             self.volumes.open_volume(limits::CHUNK_BYTES, 0, self.system.clock.boottime_ms()).await?;
             let id = StreamId { item, epoch: UploadEpoch(0) };
             let stage = Stage { key, at: id, sha256: Sha256Stream::new() };
-            return Ok(UploadStream::new(self, self.turns.take(item).await, stage));
+            return Ok(UploadStream::new(self, caller, self.turns.take(item).await, stage));
         }
         let upload = resumable(&*self.catalog.read().await?, &actor, item).ok();
         // Each stream is a record for good, and a client comes back every few seconds: while nothing can be stored, none begins.
@@ -174,7 +176,7 @@ impl Engine {
         let rest = turn.take_rest().filter(|rest| rest.index == row.chunks && row.end.is_none());
         // A chunk that is full although it was left is the first one: see `UploadStream::first`.
         let first = rest.and_then(|rest| chunker.push(rest.bytes.freeze()).next());
-        let mut stream = UploadStream::new(self, turn, Stage { key, at: StreamId { item, epoch }, sha256 });
+        let mut stream = UploadStream::new(self, caller, turn, Stage { key, at: StreamId { item, epoch }, sha256 });
         (stream.chunker, stream.first, stream.values, stream.end) = (chunker, first, values, row.end);
         (stream.taken, stream.committed, stream.committed_bytes) = (row.chunks, row.chunks, row.committed_bytes);
         Ok(stream)
@@ -185,7 +187,10 @@ impl Engine {
     fn had_no_stream(&self, item: ItemId) -> Result<bool, Refusal> {
         let rows = self.catalog.read_here()?;
         let row = upload::UPLOADS.read(&*rows, &item).map_err(|error| broken(&error))?;
-        Ok(row.is_none_or(|row| row.epoch == UploadEpoch(0)))
+        // A first stream passes no `apply` before its bytes, so one beyond a quota takes the other way.
+        let is_within =
+            |row: &UploadRow| self.now_in(&*rows).and_then(|now| upload::check_quota(&*rows, row, now)).is_ok();
+        Ok(row.is_none_or(|row| row.epoch == UploadEpoch(0) && is_within(&row)))
     }
 
     /// Seals a received upload.
@@ -271,7 +276,8 @@ impl Engine {
             // A caller who may not open an upload is refused before any byte is stored.
             refuse_early(&*rows, &actor)?;
         }
-        let seal = self.small_seal(offered.clone(), data.clone()).await?;
+        self.check_quota(&actor, &offered)?;
+        let seal = self.small_seal(&actor, offered.clone(), data.clone()).await?;
         let (new, end) = (seal.open.item, seal.end);
         check_announced(&end, announced)?;
         let sealed =
@@ -298,7 +304,7 @@ impl Engine {
             return Ok(());
         }
         // Also where an earlier copy waits: that one may be lost too.
-        let seal = self.small_seal(Offered { recovers: Some(item), ..offered }, data).await?;
+        let seal = self.small_seal(&actor, Offered { recovers: Some(item), ..offered }, data).await?;
         match self.catalog.submit(actor, custody::Command::from(seal).into(), None).await {
             // It has been recovered meanwhile.
             Err(refusal) if refusal.reason == Reason::WrongState => {}
@@ -389,6 +395,7 @@ impl Engine {
 /// A stream that owns an upload.
 pub struct UploadStream {
     engine: Engine,
+    caller: Caller,
     turn: Turn,
     id: StreamId,
     chunker: Chunker,
@@ -438,12 +445,13 @@ struct DurableChunk {
 
 impl UploadStream {
     /// A stream of an upload of which nothing is committed.
-    fn new(engine: &Engine, turn: Turn, stage: Stage) -> Self {
+    fn new(engine: &Engine, caller: Caller, turn: Turn, stage: Stage) -> Self {
         let (ready, waiting) = oneshot::channel();
         let id = stage.at;
         let _ = ready.send(stage);
         Self {
             engine: engine.clone(),
+            caller,
             turn,
             id,
             chunker: Chunker::new(),
@@ -811,6 +819,13 @@ fn check_announced(end: &UploadEnd, announced: Announced) -> Result<(), Refusal>
 
 fn remembered_in(rows: &Snapshot, actor: &Actor, idempotency: &Idempotency) -> Result<Option<Outcome>, Refusal> {
     remembered(&**rows, actor, idempotency).map_err(|error| broken(&error))
+}
+
+const fn caller_of(actor: &Actor) -> Caller {
+    match actor {
+        Actor::Client(key) => Some(*key),
+        Actor::Node(_) => None,
+    }
 }
 
 fn refuse_early(rows: &dyn strongroom_types::rows::Rows, actor: &Actor) -> Result<(), Refusal> {

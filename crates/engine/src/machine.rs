@@ -135,7 +135,11 @@ impl Command {
                 | Of::ApproveArchive(_)
                 | Of::WithdrawArchive(_)
                 | Of::VerifyArchive(_)
-                | Of::NoteArchive(_),
+                | Of::NoteArchive(_)
+                | Of::ProposeSeries(_)
+                | Of::CarryOutSeries(_)
+                | Of::SetQuota(_)
+                | Of::NoteRoom(_),
             ) => 4,
             Self::Custody(Of::RecoverChunks(recover)) if recover.archive.is_some() => 4,
             Self::Custody(Of::OpenUpload(open) | Of::SealOriginal(SealOriginal { open, .. }))

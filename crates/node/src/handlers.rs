@@ -26,6 +26,7 @@ mod organisation;
 mod package;
 mod page;
 mod profile;
+mod quota;
 mod record;
 mod report;
 mod request;

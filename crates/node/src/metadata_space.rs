@@ -171,6 +171,8 @@ fn needed(actor: &Actor, command: &Command) -> u64 {
     let always = matches!(
         act,
         Act::ProposeDisposal(_)
+            | Act::ProposeSeries(_)
+            | Act::SetQuota(_)
             | Act::ApproveDisposal(_)
             | Act::ExecuteDisposal(_)
             | Act::SignDisposal(_)

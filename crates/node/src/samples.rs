@@ -13,11 +13,12 @@ use std::{
     io,
     os::unix::fs::FileExt as _,
     path::PathBuf,
+    sync::{Mutex, PoisonError},
 };
 
 use prost::Message as _;
 use sha2::{Digest as _, Sha256};
-use strongroom_proto::cluster::Sample;
+use strongroom_proto::{cluster::Sample, growth};
 use strongroom_types::UnixMillis;
 
 /// Samples in one answer. Of more, evenly spaced ones are given.
@@ -30,11 +31,24 @@ const HOURS: Ring = Ring { first_slot: MINUTES.slots, slots: 2 * 365 * 24, step_
 /// The file of samples. All of it blocks.
 pub(crate) struct Samples {
     path: PathBuf,
+    days_until_full: Mutex<Option<u64>>,
 }
 
 impl Samples {
     pub(crate) const fn at(path: PathBuf) -> Self {
-        Self { path }
+        Self { path, days_until_full: Mutex::new(None) }
+    }
+
+    /// As [`Self::forecast`] found it last.
+    pub(crate) fn days_until_full(&self) -> Option<u64> {
+        *self.days_until_full.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Reckons anew when the disks are full.
+    pub(crate) fn forecast(&self, now: Sample) {
+        let mut samples = self.before(UnixMillis(now.at_unix_ms), i64::MAX);
+        samples.push(now);
+        *self.days_until_full.lock().unwrap_or_else(PoisonError::into_inner) = growth::days_until_full(&samples);
     }
 
     /// Notes a sample as that of its minute and of its hour.

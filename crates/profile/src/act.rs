@@ -480,6 +480,12 @@ acts! {
     445 ArchiveErase "archive.erase" [];
     /// Something in an archive is missing or changed.
     446 ArchiveDamage "archive.damage" [];
+    /// The cluster takes the next batch of a series that was executed or withdrawn.
+    451 DisposalCarryOut "disposal.carry-out" [];
+    /// Sets how much a principal or a unit may send and store.
+    452 QuotaSet "quota.set" [Ops];
+    /// A node says how much room the disks have.
+    453 RoomNote "room.note" [];
     /// An original got its SM3 digest.
     404 ItemSm3 "item.sm3" [];
     /// A node says what a disk holds that restored metadata does not know.

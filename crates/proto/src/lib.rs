@@ -3,6 +3,7 @@
 //! Wire types stay at the edge: a handler turns them into `types` once, through [`convert`], and hands those on.
 
 pub mod convert;
+pub mod growth;
 pub mod media_facts;
 pub mod rpc;
 pub mod status;

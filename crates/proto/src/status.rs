@@ -135,7 +135,7 @@ pub const fn code(reason: Reason) -> Code {
         Reason::NotFound => Code::NotFound,
         Reason::DigestMismatch | Reason::ShardsMissing | Reason::Corrupt => Code::DataLoss,
         Reason::UploadSuperseded | Reason::OutOfOrder => Code::Aborted,
-        Reason::Overloaded | Reason::DiskUnavailable => Code::ResourceExhausted,
+        Reason::Overloaded | Reason::DiskUnavailable | Reason::QuotaExceeded => Code::ResourceExhausted,
         Reason::PromiseUnmet | Reason::NoLeader | Reason::ReceiptPending => Code::Unavailable,
         Reason::Internal => Code::Internal,
     }

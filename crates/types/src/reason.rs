@@ -165,6 +165,8 @@ reasons! {
     181 PasskeyRefused "PASSKEY_REFUSED" RefusedByPolicy;
     /// This decision has to be signed at another console, or with a certificate.
     182 SignElsewhere "SIGN_ELSEWHERE" RefusedByPolicy;
+    /// The sender or its unit has used up a quota. No other node takes the upload either.
+    183 QuotaExceeded "QUOTA_EXCEEDED" TryAgain;
 }
 
 impl fmt::Display for Reason {

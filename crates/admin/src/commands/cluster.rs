@@ -7,6 +7,7 @@ mod machines;
 mod orphans;
 mod outsiders;
 mod plans;
+mod quota;
 mod restore;
 mod risks;
 mod transfer;
@@ -67,6 +68,11 @@ pub(crate) enum Cluster {
         /// Time span to show, such as 8h
         #[arg(long = "for", value_name = "LENGTH", value_parser = length, default_value = "1h")]
         span_ms: i64,
+    },
+    /// Shows what each sender and unit has stored and sent today, and their quotas
+    Quota {
+        #[command(subcommand)]
+        step: Option<quota::Quota>,
     },
     /// Shows each disk's scrub progress and findings
     ///
@@ -224,6 +230,7 @@ impl Cluster {
             Self::Admission(admission) => admission.run(globals, &client).await,
             Self::Voter(voter) => voter.run(globals, &client).await,
             Self::Machine(machine) => machine.run(globals, &client).await,
+            Self::Quota { step } => quota::run(globals, &client, step).await,
             Self::Status => show_status(globals, &client).await,
             Self::Clock => show_clock(globals, &client.ask(ShowClockRequest {}).await?),
             Self::Samples { span_ms } => {
@@ -380,6 +387,7 @@ async fn show_status(globals: &Globals, client: &Client) -> Result<(), Failure> 
                 "rules version",
                 "rules held back by",
                 "items",
+                "days until full",
                 "ledger=ledger_size",
                 "checkpoint=checkpoint_size",
                 "compliance clock=clock",

@@ -357,6 +357,18 @@ async fn certificate(v: &Visit) -> Answer {
 
 /// The items of a batch with what came of each. Of one that is gone, only the id is left.
 async fn listed(v: &Visit, shown: &ShowDisposalResponse) -> Markup {
+    if !shown.batches.is_empty() {
+        let rows = shown.batches.iter().map(|batch| {
+            let disposed = batch.execution.as_ref().map_or(0, |done| done.disposed_count);
+            cells![
+                named(v, "disposals", &batch.disposal_id),
+                batch.item_count,
+                disposed,
+                matter::state(v, "state", batch.state().as_str_name())
+            ]
+        });
+        return table(v, "批次|件数|已销毁|状态", "Batch|Items|Disposed of|State").numbers(&[1, 2]).rows(rows).show("");
+    }
     let ids: Vec<_> = shown.items.iter().filter(|one| one.fate != "disposed").map(|one| one.item_id.clone()).collect();
     let items = v.items(&ids).await;
     let common = shown.disposal.as_ref().map(|batch| &batch.basis);

@@ -357,6 +357,12 @@ named! {
         441 ArchivesErased = "archives_erased",
         /// Those that do, each with the time until which the keys are locked at least.
         442 ArchivesHolding = "archives_holding",
+        /// The series that a batch of disposal belongs to.
+        450 Series = "series",
+        /// Bytes that a principal or a unit may store.
+        451 StoredBytesMax = "stored_bytes_max",
+        /// Bytes that it may send in a day.
+        452 DailyBytesMax = "daily_bytes_max",
         /// Records that are known to have been, and that a cluster which began anew does not have.
         260 RecordsMissing = "records_missing",
         /// The order by which a cluster began anew, as people signed it.

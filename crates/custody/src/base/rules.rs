@@ -5,7 +5,7 @@
 //! | 1 | Records hold English sentences. |
 //! | 2 | Records hold message ids with arguments, so that wording is no part of the rules. |
 //! | 3 | Losses are marked, recovered or written off. A restore voids approvals and freezes disposal. Disks can change nodes. Items have media facts and corrections. |
-//! | 4 | Stations report, clear devices and bring important marks. Dockings count by their own time, also when entered late. Names and labels that look alike are the same. More forms of passkey signatures, time-stamps and addresses count. People may view what they must label, approve or attest. Items are copied to off-site archives. |
+//! | 4 | Stations report, clear devices and bring important marks. Dockings count by their own time, also when entered late. Names and labels that look alike are the same. More forms of passkey signatures, time-stamps and addresses count. People may view what they must label, approve or attest. Items are copied to off-site archives. Senders and units have quotas. Batches of disposal form series. |
 
 use strongroom_types::{
     Message, Refusal, msg,
@@ -64,6 +64,18 @@ impl Rules {
     /// Whether people may view what they must label, approve or attest.
     #[must_use]
     pub const fn knows_duty_views(self) -> bool {
+        self.0 >= 4
+    }
+
+    /// Whether these rules count what each sender and unit sends, and hold it to a quota.
+    #[must_use]
+    pub const fn knows_quotas(self) -> bool {
+        self.0 >= 4
+    }
+
+    /// Whether the hold on a copy names the receiver of the approved request, before what its executor typed.
+    #[must_use]
+    pub const fn holds_for_approved_receiver(self) -> bool {
         self.0 >= 4
     }
 

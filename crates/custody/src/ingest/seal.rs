@@ -20,7 +20,7 @@ use crate::{
     field::{activity, long_term, mark, naming},
     ingest::{derivation, upload::count},
     item::{
-        DEVICE_TIME_MIN, Description, ITEMS, ITEMS_BY_UNIT, ItemRow, LabelValue, UploadEnd, index,
+        DEVICE_TIME_MIN, Description, ITEMS, ITEMS_BY_UNIT, ItemRow, LabelValue, UploadEnd, index, quota,
         recording::{self, RECORDINGS, recording},
         sm3,
     },
@@ -84,6 +84,7 @@ pub(super) fn seal_item(
     naming::number(decision.rows, item, &row, &profile.profile)?;
     ITEMS_BY_UNIT.write(decision.rows, &(row.description.unit.clone(), newest_first(seq.0)), &item);
     index::add(decision.rows, item, &row);
+    quota::note_sealed(decision.rows, item, &row)?;
     if let Some(source) = &profile.profile.sm3 {
         sm3::queue(decision.rows, item, &source.rule);
     }

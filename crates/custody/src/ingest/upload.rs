@@ -30,6 +30,7 @@ use crate::{
     item::{
         Description, ITEM_KEYS, ITEMS, ItemRow, UploadEnd,
         manifest::{self, MANIFEST, ManifestRun, ManifestStep},
+        quota,
         recording::{RECORDINGS, recording},
         sealed,
         tombstone::{self, Tombstone},
@@ -216,6 +217,7 @@ pub(crate) fn resume(decision: &mut Decision<'_>, command: &ResumeUpload) -> Res
     let station = decision.authorize(Act::UploadResume)?;
     let mut row = read_upload(decision.rows, command.item)?;
     check_goes_on(&station, &row)?;
+    check_quota(&*decision.rows, &row, decision.wall)?;
     let debris = superseded_debris(command.item, &row);
     row.epoch = UploadEpoch(row.epoch.0.checked_add(1).ok_or_else(|| Refusal::invalid(msg!("upload-resume-limit")))?);
     row.gateway = command.gateway;
@@ -241,6 +243,13 @@ pub(crate) fn commit_progress(decision: &mut Decision<'_>, command: &CommitProgr
         return Err(out_of_order(command, &row).into());
     }
     check_step(command, &row)?;
+    // The last step is on the disks already, and nothing follows it.
+    if command.end.is_none() {
+        check_quota(&*decision.rows, &row, decision.wall)?;
+    }
+    if row.recovers.is_none() {
+        quota::note_sent(decision, (&row.opened_by, &row.description), command.bytes)?;
+    }
     remove_upload_index(decision.rows, command.item, &row);
     row.chunks = ChunkIndex(row.chunks.0 + command.step.chunk_count());
     row.committed_bytes += command.bytes;
@@ -323,6 +332,9 @@ pub(crate) fn seal_original(
         return Err(Refusal::invalid(msg!("upload-single-call-too-large")).into());
     }
     check_runs(&command.step, ChunkIndex(0), UploadEpoch(0))?;
+    if command.open.recovers.is_none() {
+        quota::note_sent(decision, (&station.id, &command.open.description), command.end.size_bytes)?;
+    }
     if let Some(before) =
         sealed_before(&*decision.rows, (&command.open.description, command.open.recovers), &command.end)?
     {
@@ -507,7 +519,23 @@ fn check_open(decision: &Decision<'_>, station: &PrincipalRow, command: &OpenUpl
         }
         None => derivation::check(&*decision.rows, station, description)?,
     }
-    check_description(description).map_err(Stop::from)
+    check_description(description)?;
+    if command.recovers.is_some() {
+        Ok(())
+    } else {
+        quota::check(&*decision.rows, (&station.id, description), 0, decision.wall)
+    }
+}
+
+/// Refuses more bytes of an upload whose sender has used up a quota. The copy of a lost item is always taken.
+///
+/// # Errors
+/// [`Stop`] with `QUOTA_EXCEEDED`.
+pub fn check_quota(rows: &dyn Rows, row: &UploadRow, now: UnixMillis) -> Result<(), Stop> {
+    if row.recovers.is_some() || row.end.is_some() {
+        return Ok(());
+    }
+    quota::check(rows, (&row.opened_by, &row.description), row.committed_bytes, now)
 }
 
 /// A station may go on with any upload of its unit. People go on only with their own, so that nobody adds bytes to an

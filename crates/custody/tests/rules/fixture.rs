@@ -487,7 +487,18 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
         // Progress is recorded by the seal or the expiry, T in every leaf.
         (Command::CommitProgress(_), _) => 0,
         // A report is no act, and comes every five minutes.
-        (Command::ReportStation(_), _) => 0,
+        (Command::ReportStation(_) | Command::NoteRoom(_), _) => 0,
+        // The records are those of the next batch's execution or withdrawal.
+        (Command::CarryOutSeries(_), _) => {
+            return records
+                .iter()
+                .for_each(|record| assert_eq!(record.stamp.node.is_some(), matches!(actor, Actor::Node(_))));
+        }
+        // A step of a series is recorded of the series and of the batches that take it.
+        (_, Answer::Disposal(row)) if row.list.is_some() => {
+            assert!(!records.is_empty() && records.iter().all(|record| record.act == act_of(command)));
+            return records.iter().for_each(|record| check_stamp(actor, record));
+        }
         // Most of what nodes do for an archive is housekeeping.
         (Command::NoteArchive(_), _) => records.len().min(1),
         (Command::Tick(_), _) => records.len(),
@@ -597,7 +608,10 @@ fn act_of(command: &Command) -> Act {
         Command::Tick(_) => Act::ClockTick,
         Command::NoteRefusal(note) => note.act,
         Command::ExpireUploads(_) => Act::UploadExpire,
-        Command::ProposeDisposal(_) => Act::DisposalPropose,
+        Command::ProposeDisposal(_) | Command::ProposeSeries(_) => Act::DisposalPropose,
+        Command::CarryOutSeries(_) => Act::DisposalCarryOut,
+        Command::SetQuota(_) => Act::QuotaSet,
+        Command::NoteRoom(_) => Act::RoomNote,
         Command::ApproveDisposal(_) => Act::DisposalApprove,
         Command::WithdrawDisposal(_) => Act::DisposalWithdraw,
         Command::ExecuteDisposal(_) => Act::DisposalExecute,
@@ -826,6 +840,9 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         | Command::ApproveArchive(_)
         | Command::WithdrawArchive(_)
         | Command::VerifyArchive(_)
+        | Command::CarryOutSeries(_)
+        | Command::SetQuota(_)
+        | Command::NoteRoom(_)
         | Command::NoteArchive(_)
         | Command::NoteWitness(_)
         | Command::SetTimeAuthority(_)

@@ -28,6 +28,7 @@ mod oversight;
 mod papers;
 mod profiles;
 mod proposals;
+mod quotas;
 mod registers;
 mod removals;
 mod requests;

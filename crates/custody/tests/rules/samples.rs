@@ -41,6 +41,7 @@ use strongroom_custody::{
         draw::{CommitDraw, RecordDraw, RevealDraw, TargetInspection},
     },
     item::manifest::ManifestStep,
+    item::quota::NoteRoom,
     item::sm3::NoteSm3,
     item::{manifest::AbsentShard, query::HoldQuery},
     keeping::{
@@ -300,6 +301,8 @@ pub(crate) fn of_clients() -> Vec<Command> {
             ],
             basis: "到期".to_owned(),
         }),
+        crate::series::add(None, &[7, 8]),
+        crate::quotas::of_station(Some(1 << 40), Some(1 << 30)),
         Command::ApproveDisposal(ApproveDisposal { batch: NO_BATCH }),
         Command::WithdrawDisposal(WithdrawDisposal { batch: NO_BATCH, reason: "objection".to_owned() }),
         Command::ExecuteDisposal(Box::new(ExecuteDisposal {
@@ -727,6 +730,12 @@ pub(crate) fn of_nodes() -> Vec<Command> {
             item: Some(item(8)),
         }),
         Command::ExpireUploads(ExpireUploads { limit: 10 }),
+        Command::NoteRoom(NoteRoom { free_bytes: 1 << 40 }),
+        Command::CarryOutSeries(Box::new(CarryOutSeries {
+            series: NO_BATCH,
+            disks: Vec::new(),
+            replicas: vec![NodeId(1)],
+        })),
         Command::CreateCluster(Box::new(created())),
         Command::NoteErasure(Box::new(NoteErasure {
             disk: DiskId::new([0xd1; 16]),
@@ -943,6 +952,10 @@ pub(crate) const fn number(command: &Command) -> u16 {
         Command::WithdrawArchive(_) => 442,
         Command::VerifyArchive(_) => 443,
         Command::NoteArchive(_) => 444,
+        Command::ProposeSeries(_) => 450,
+        Command::CarryOutSeries(_) => 451,
+        Command::SetQuota(_) => 452,
+        Command::NoteRoom(_) => 453,
         Command::NoteWitness(_) => 401,
         Command::SetTimeAuthority(_) => 402,
         Command::StampCheckpoint(_) => 403,

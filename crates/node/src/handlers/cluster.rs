@@ -37,7 +37,8 @@ use strongroom_proto::cluster::{
     VolumeStatus, VoterChange, WithdrawNodeRequest, WithdrawVoterRequest, cluster_service_server::ClusterService,
 };
 use strongroom_proto::cluster::{
-    ApproveKeysRequest, ListSamplesRequest, ProposeKeysRequest, ShowKeysRequest, WithdrawKeysRequest,
+    ApproveKeysRequest, ListQuotasRequest, ListSamplesRequest, ProposeKeysRequest, SetQuotaRequest, ShowKeysRequest,
+    WithdrawKeysRequest,
 };
 use strongroom_proto::typed;
 use strongroom_topology::{
@@ -49,7 +50,7 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
-use super::{keys, machines, samples, service::service, wire::text};
+use super::{keys, machines, quota, samples, service::service, wire::text};
 use crate::{
     edge::{Caller, ReadContext},
     jobs,
@@ -100,6 +101,8 @@ service! { ClusterService, caller, asked;
         caller.look(Act::ClusterStatus, asked, |look, _| machines::repair(look.node, look.rows)).await?
     };
     list_samples(ListSamplesRequest) => caller.look(Act::ClusterStatus, asked, samples::list).await?;
+    set_quota(SetQuotaRequest) records quota::asked(asked)?;
+    list_quotas(ListQuotasRequest) => caller.look(Act::ClusterStatus, asked, quota::list).await?;
     list_voter_changes(ListVoterChangesRequest) => caller.look(Act::ClusterStatus, asked, voter_changes).await?;
     list_scrubs(ListScrubsRequest) => caller.look(Act::ClusterStatus, asked, shown_scrubs).await?;
     steer_scrub(SteerScrubRequest) records SteerScrub { rest_ms: asked.rest_ms, reason: asked.reason };
@@ -227,6 +230,7 @@ pub(super) fn status(look: &ReadContext<'_>, _: ShowStatusRequest) -> Result<Sho
         concerns: typed::english(&concerns),
         concerns_typed: typed::all(&concerns),
         fingerprint: node.fingerprint.clone(),
+        days_until_full: node.samples.days_until_full(),
         risks,
     })
 }

@@ -552,6 +552,7 @@ pub(super) fn concerns(
         let message = msg!("bad-shards-await-repair", count = bad_shards);
         concerns.push(message);
     }
+    concerns.extend(super::quota::concerns(look)?);
     concerns.extend(super::archive::concerns(look)?);
     concerns.extend(super::backup::concerns(look)?);
     concerns.extend(super::witnesses::concerns(look)?);

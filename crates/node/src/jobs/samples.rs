@@ -1,27 +1,49 @@
-//! Notes the cluster's figures once a minute.
+//! Notes the cluster's figures once a minute. The leader also commits the free room, from which daily quotas follow.
 
 use std::{sync::Arc, time::Duration};
+
+use strongroom_custody::{
+    Actor, Command,
+    item::quota::{DEFAULTS, NoteRoom},
+};
+use strongroom_engine::Catalog;
+use strongroom_proto::cluster::Sample;
 
 use crate::{handlers, node::Node};
 
 /// By then the other nodes have answered, if they run.
 const FIRST: Duration = Duration::from_secs(15);
 const INTERVAL: Duration = Duration::from_secs(60);
+/// The room is committed again when it has changed by one part in so many.
+const CHANGE_PARTS: u64 = 20;
 
 pub(super) async fn run(node: Arc<Node>) {
     tokio::time::sleep(node.timing.of(FIRST)).await;
     loop {
-        if node.settled.is_known() {
-            tokio::task::block_in_place(|| note(&node));
+        if node.settled.is_known()
+            && let Some(sample) = tokio::task::block_in_place(|| note(&node))
+            && node.leads()
+        {
+            note_room(&node, &sample).await;
         }
         tokio::time::sleep(node.timing.of(INTERVAL)).await;
     }
 }
 
 /// A sample that fails is a gap in a plot. Other jobs raise the alarm about rows that cannot be read and disks that are full.
-fn note(node: &Node) {
-    let Ok(sample) = handlers::sample(node, &*node.metastore.view().rows()) else { return };
+fn note(node: &Node) -> Option<Sample> {
+    let sample = handlers::sample(node, &*node.metastore.view().rows()).ok()?;
     if let Err(error) = node.samples.note(&sample) {
         tracing::debug!(%error, "a sample was not kept");
+    }
+    node.samples.forecast(sample);
+    Some(sample)
+}
+
+async fn note_room(node: &Node, &Sample { free_bytes, .. }: &Sample) {
+    let known = DEFAULTS.read(&*node.metastore.view().rows(), &()).ok().flatten().and_then(|row| row.free_bytes);
+    if known.is_none_or(|known| known.abs_diff(free_bytes) > known / CHANGE_PARTS) {
+        // The next sample says it again. Earlier rules refuse it.
+        let _ = node.catalog.submit(Actor::Node(node.id), Command::from(NoteRoom { free_bytes }).into(), None).await;
     }
 }

@@ -42,6 +42,7 @@ mod regulations;
 mod releases;
 mod repairing;
 mod rotation;
+mod sharing;
 mod station;
 mod upgrades;
 mod versions;

@@ -3,6 +3,7 @@
 
 use maud::Markup;
 use strongroom_proto::cluster::{Sample, ShowRepairResponse};
+use strongroom_proto::growth;
 
 use super::plot::{Plot, Point};
 use crate::parts::{count, size};
@@ -12,8 +13,6 @@ use crate::words::t;
 
 /// By then more disks should be there.
 const FULL_PERCENT: f64 = 85.0;
-/// Growth is measured over the last quarter, and over a week at least.
-const GROWTH_DAYS: std::ops::RangeInclusive<i64> = 7..=90;
 
 pub(super) fn disks(v: &Visit, year: &[Sample], day: &[Sample]) -> Markup {
     let samples = if year.len() > 24 { year } else { day };
@@ -29,7 +28,12 @@ pub(super) fn disks(v: &Visit, year: &[Sample], day: &[Sample]) -> Markup {
             "After a week it says when {FULL_PERCENT} % will be reached"
         ),
         Some(days @ 0.0..3650.0) => {
-            t!(v, "照此速度，{} 到 {FULL_PERCENT} %", "At this rate {FULL_PERCENT} % on {}", time::date(after(days)))
+            let (day, left) = (time::date(after(days)), growth::days_until_full(samples).unwrap_or_default());
+            t!(
+                v,
+                "照此速度，{day} 到 {FULL_PERCENT} %，{left} 天后写满",
+                "At this rate {FULL_PERCENT} % on {day}, and full in {left} days"
+            )
         }
         Some(_) => {
             t!(v, "照此速度，十年内到不了 {FULL_PERCENT} %", "At this rate below {FULL_PERCENT} % for ten years")
@@ -104,32 +108,8 @@ fn points(samples: &[Sample], value: fn(&Sample) -> f64) -> Vec<Point> {
     samples.iter().map(|sample| (sample.at_unix_ms, value(sample))).collect()
 }
 
-/// Percent of today's room that are taken in a day. Neither new disks nor nodes that were away count as shrinking.
+/// Percent of today's room that are taken in a day.
 fn daily_growth(samples: &[Sample]) -> Option<f64> {
-    let mut whole = samples.iter().filter(|sample| sample.silent_nodes == 0);
-    let last = whole.next_back()?;
-    let age_ms = |sample: &Sample| last.at_unix_ms.saturating_sub(sample.at_unix_ms);
-    let first = whole.find(|sample| GROWTH_DAYS.contains(&(age_ms(sample) / DAY_MS)))?;
-    let room = last.used_bytes.saturating_add(last.free_bytes).max(1) as f64;
-    Some(100.0 * (last.used_bytes as f64 - first.used_bytes as f64) / room * DAY_MS as f64 / age_ms(first) as f64)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn growth_is_of_the_last_quarter_and_of_the_room_of_today() {
-        let samples = [(0, 0, 500, 0), (200, 100, 400, 0), (210, 300, 700, 0), (211, 150, 350, 3)].map(
-            |(day, used_bytes, free_bytes, silent_nodes)| Sample {
-                at_unix_ms: day * DAY_MS,
-                used_bytes,
-                free_bytes,
-                silent_nodes,
-                ..Sample::default()
-            },
-        );
-        assert_eq!(daily_growth(&samples), Some(2.0));
-        assert_eq!(daily_growth(&samples[2..]), None);
-    }
+    growth::daily(samples)
+        .map(|(last, bytes)| 100.0 * bytes / last.used_bytes.saturating_add(last.free_bytes).max(1) as f64)
 }

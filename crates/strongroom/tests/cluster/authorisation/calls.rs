@@ -852,6 +852,13 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         row("/strongroom.archive.v1.ArchiveService/VerifyArchive", Act::ArchiveVerify, |key| {
             strongroom_proto::archive::VerifyArchiveRequest { idempotency_key: key, ..Default::default() }
         }),
+        row("/strongroom.cluster.v1.ClusterService/SetQuota", Act::QuotaSet, |key| {
+            use strongroom_proto::cluster::{SetQuotaRequest, set_quota_request::Holder};
+            SetQuotaRequest { idempotency_key: key, holder: Some(Holder::UnitId("*".to_owned())), ..Default::default() }
+        }),
+        row("/strongroom.cluster.v1.ClusterService/ListQuotas", Act::ClusterStatus, |_| {
+            strongroom_proto::cluster::ListQuotasRequest {}
+        }),
         row("/strongroom.archive.v1.ArchiveService/ListArchives", Act::ClusterStatus, |_| {
             strongroom_proto::archive::ListArchivesRequest::default()
         }),

@@ -1,0 +1,56 @@
+//! `strongroom cluster quota`: what senders and units use, and how much they may.
+
+use clap::Subcommand;
+use serde_json::json;
+use strongroom_client::{Client, Failure};
+use strongroom_i18n::json;
+use strongroom_proto::cluster::{ListQuotasRequest, SetQuotaRequest, set_quota_request::Holder};
+use strongroom_terminal::session::Globals;
+use strongroom_types::{msg, quantity::ByteSize};
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum Quota {
+    /// Replaces the quota of a principal or a unit; a limit that is left out follows the default (role: ops)
+    ///
+    /// Example: strongroom cluster quota set --principal station-7 --daily 500GB --stored 50TB --reason 年度计划
+    Set {
+        /// Person or station; '*' for each one without a quota of their own
+        #[arg(long, value_name = "NAME", required_unless_present = "unit", conflicts_with = "unit")]
+        principal: Option<String>,
+        /// Unit; '*' for each one without a quota of its own
+        #[arg(long, value_name = "UNIT")]
+        unit: Option<String>,
+        /// Most that it may store, such as 50TB
+        #[arg(long, value_name = "SIZE")]
+        stored: Option<ByteSize>,
+        /// Most that it may send in a day, such as 500GB
+        #[arg(long, value_name = "SIZE")]
+        daily: Option<ByteSize>,
+        /// Reason
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+    },
+}
+
+pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Quota>) -> Result<(), Failure> {
+    let output = globals.output();
+    let Some(Quota::Set { principal, unit, stored, daily, reason }) = step else {
+        let listed = client.ask(ListQuotasRequest {}).await?;
+        if listed.counting {
+            output.talk(output.say(&msg!("quota-still-counting")));
+        }
+        let columns = [
+            "kind",
+            "name",
+            "stored=stored_bytes",
+            "may store=stored_max_bytes",
+            "sent today=today_bytes",
+            "may send a day=daily_max_bytes",
+        ];
+        return output.things(&listed.quotas.iter().map(json::of).collect::<Vec<_>>(), &columns);
+    };
+    let holder = principal.map(Holder::PrincipalId).or_else(|| unit.map(Holder::UnitId));
+    let [stored_max_bytes, daily_max_bytes] = [stored, daily].map(|size| size.map(|size| size.0));
+    let request = SetQuotaRequest { holder, stored_max_bytes, daily_max_bytes, reason, ..Default::default() };
+    output.thing(&json!({ "record": client.ask(request).await?.record_seq }), &["record"])
+}

@@ -1,0 +1,327 @@
+//! Quotas 配额: what each sender and each unit has sent today and has stored, and how much it may.
+//!
+//! Footage cannot go for months, so one sender must not fill the disks of all. A sender without a daily quota gets a twentieth of
+//! the free room a day, and the rest is the reserve of the others. A quota delays an upload, and never touches what is stored.
+
+use std::collections::BTreeMap;
+
+use strongroom_profile::act::Act;
+use strongroom_types::{
+    ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, ToMessage, UnitId, UnixMillis, msg,
+    rows::{Key, RowError, Rows, Table},
+};
+
+use crate::{
+    base::{
+        check::check_reason,
+        record::{Fact, Value},
+        rules::Rules,
+        step::Stop,
+    },
+    item::{
+        Description, ItemRow,
+        index::{self, Indexed},
+    },
+    registers::{access, decision::Decision, unit},
+};
+
+pub const ACCOUNTS: Table<Holder, AccountRow> = Table::new(154, "quota_accounts");
+
+/// What holds for those without a quota of their own.
+pub const DEFAULTS: Table<(), DefaultsRow> = Table::new(155, "quota_defaults");
+
+/// The items that the accounts count as stored.
+pub const COUNTED: Table<(), Indexed> = Table::new(156, "quota_counted");
+
+/// A sender may take one of so many parts of the free room in a day.
+const ROOM_PARTS: u64 = 20;
+/// And this much in any case: a full day of a large station.
+const DAILY_BYTES_MIN: u64 = 100 << 30;
+/// From this share of a quota on, its holder is a concern.
+const WARN_PERCENT: u128 = 80;
+const DAY_MS: i64 = 24 * 3600 * 1000;
+const BEIJING_MS: i64 = 8 * 3600 * 1000;
+
+/// Whose quota it is. Without a name, it is that of each one who has none.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub enum Holder {
+    #[n(0)]
+    Principal(#[n(0)] Option<PrincipalId>),
+    #[n(1)]
+    Unit(#[n(0)] Option<UnitId>),
+}
+
+/// Bytes of originals, without their redundancy. What is absent follows the default.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct Quota {
+    #[n(0)]
+    pub stored_bytes: Option<u64>,
+    /// Between two midnights in Beijing.
+    #[n(1)]
+    pub daily_bytes: Option<u64>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct AccountRow {
+    #[n(0)]
+    pub holder: Holder,
+    #[n(1)]
+    pub own: Quota,
+    /// Of sealed items.
+    #[n(2)]
+    pub stored_bytes: u64,
+    /// The last day on which it sent anything, counted from 1970.
+    #[n(3)]
+    day: i64,
+    /// What it sent on that day, sealed or not.
+    #[n(4)]
+    day_bytes: u64,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct DefaultsRow {
+    #[n(0)]
+    pub principals: Quota,
+    #[n(1)]
+    pub units: Quota,
+    /// Of all disks, as a node said last.
+    #[n(2)]
+    pub free_bytes: Option<u64>,
+}
+
+/// Replaces a quota.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct SetQuota {
+    #[n(0)]
+    pub holder: Holder,
+    #[n(1)]
+    pub quota: Quota,
+    #[n(2)]
+    pub reason: String,
+}
+
+/// Proposed by the leader when the free room has changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct NoteRoom {
+    #[n(0)]
+    pub free_bytes: u64,
+}
+
+/// An account at one instant, with the quota that holds for it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Standing {
+    pub account: AccountRow,
+    pub today_bytes: u64,
+    pub quota: Quota,
+}
+
+impl Key for Holder {
+    fn write_to(&self, bytes: &mut Vec<u8>) {
+        let (kind, name) = self.kind_and_name();
+        bytes.extend([kind.as_bytes(), &[0], name.as_bytes(), &[0]].concat());
+    }
+}
+
+impl ToMessage for Holder {
+    fn to_message(&self) -> Message {
+        match self {
+            Self::Principal(_) => Message::text(self.kind_and_name().1),
+            Self::Unit(_) => msg!("the-unit", unit = self.kind_and_name().1),
+        }
+    }
+}
+
+impl Holder {
+    /// `principal` or `unit`, and the name or `*`.
+    #[must_use]
+    pub fn kind_and_name(&self) -> (&'static str, &str) {
+        match self {
+            Self::Principal(name) => ("principal", name.as_ref().map_or("*", PrincipalId::as_str)),
+            Self::Unit(name) => ("unit", name.as_ref().map_or("*", UnitId::as_str)),
+        }
+    }
+}
+
+impl DefaultsRow {
+    /// The quota of a holder whose own is `own`.
+    #[must_use]
+    pub fn quota(&self, holder: &Holder, own: Quota) -> Quota {
+        let (usual, share) = match holder {
+            Holder::Principal(_) => {
+                (self.principals, self.free_bytes.map(|free| DAILY_BYTES_MIN.max(free / ROOM_PARTS)))
+            }
+            Holder::Unit(_) => (self.units, None),
+        };
+        Quota {
+            stored_bytes: own.stored_bytes.or(usual.stored_bytes),
+            daily_bytes: own.daily_bytes.or(usual.daily_bytes).or(share),
+        }
+    }
+}
+
+impl AccountRow {
+    fn standing(self, defaults: &DefaultsRow, now: UnixMillis) -> Standing {
+        let today_bytes = if self.day == day_of(now) { self.day_bytes } else { 0 };
+        Standing { quota: defaults.quota(&self.holder, self.own), today_bytes, account: self }
+    }
+}
+
+impl Standing {
+    /// Says so where most of a quota is used.
+    #[must_use]
+    pub fn concern(&self) -> Option<Message> {
+        self.beyond(WARN_PERCENT, 0)
+    }
+
+    fn beyond(&self, percent_max: u128, unsealed_bytes: u64) -> Option<Message> {
+        let reached = |used: u64, max: Option<u64>| {
+            let percent = (100 * u128::from(used)).checked_div(u128::from(max?)).unwrap_or(100);
+            (percent >= percent_max).then(|| u64::try_from(percent).unwrap_or(u64::MAX))
+        };
+        let holder = self.account.holder.to_message();
+        match reached(self.account.stored_bytes.saturating_add(unsealed_bytes), self.quota.stored_bytes) {
+            Some(percent) => Some(msg!("quota-stored-used", holder, percent)),
+            None => reached(self.today_bytes, self.quota.daily_bytes)
+                .map(|percent| msg!("quota-daily-used", holder, percent)),
+        }
+    }
+}
+
+/// Every account: principals by name, then units.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn standings(rows: &dyn Rows, now: UnixMillis) -> Result<Vec<Standing>, RowError> {
+    let defaults = DEFAULTS.read(rows, &())?.unwrap_or_default();
+    Ok(ACCOUNTS
+        .scan(rows, &(), None, usize::MAX)?
+        .into_iter()
+        .map(|(_, account)| account.standing(&defaults, now))
+        .collect())
+}
+
+/// Refuses more bytes from a sender who, or whose unit, has used up a quota. `unsealed_bytes` have come of this upload so far.
+///
+/// # Errors
+/// [`Stop`] with `QUOTA_EXCEEDED`.
+pub fn check(
+    rows: &dyn Rows,
+    (sender, about): (&PrincipalId, &Description),
+    unsealed_bytes: u64,
+    now: UnixMillis,
+) -> Result<(), Stop> {
+    let defaults = DEFAULTS.read(rows, &())?.unwrap_or_default();
+    // A unit whose cameras are over its quota can still file its papers.
+    for holder in holders(sender, about).into_iter().take(if about.device.is_desk() { 1 } else { 2 }) {
+        if let Some(message) = account(rows, holder)?.standing(&defaults, now).beyond(100, unsealed_bytes) {
+            return Err(Refusal::new(Reason::QuotaExceeded, "", message, msg!("hint-quota-raise")).into());
+        }
+    }
+    Ok(())
+}
+
+pub(crate) fn set(decision: &mut Decision<'_>, command: &SetQuota) -> Result<RecordSeq, Stop> {
+    let by = decision.authorize(Act::QuotaSet)?;
+    access::whole_agency(&by)?;
+    check_reason(&command.reason)?;
+    let SetQuota { holder, quota, reason } = command;
+    let defaults = DEFAULTS.read(&*decision.rows, &())?.unwrap_or_default();
+    match holder {
+        Holder::Principal(None) => DEFAULTS.write(decision.rows, &(), &DefaultsRow { principals: *quota, ..defaults }),
+        Holder::Unit(None) => DEFAULTS.write(decision.rows, &(), &DefaultsRow { units: *quota, ..defaults }),
+        Holder::Principal(Some(name)) => {
+            access::principal(&*decision.rows, name)?
+                .ok_or_else(|| Refusal::not_found(msg!("the-principal", principal = name)))?;
+            change(decision.rows, [holder.clone()], |account| account.own = *quota)?;
+        }
+        Holder::Unit(Some(name)) => {
+            unit::known(&*decision.rows, name)?;
+            change(decision.rows, [holder.clone()], |account| account.own = *quota)?;
+        }
+    }
+    let whose = if matches!(holder, Holder::Unit(_)) { Fact::Unit } else { Fact::Principal };
+    let mut facts =
+        BTreeMap::from([(whose, Value::from(holder.kind_and_name().1)), (Fact::ReasonGiven, reason.as_str().into())]);
+    facts.extend(quota.stored_bytes.map(|bytes| (Fact::StoredBytesMax, bytes.into())));
+    facts.extend(quota.daily_bytes.map(|bytes| (Fact::DailyBytesMax, bytes.into())));
+    Ok(decision.record(Act::QuotaSet, "C5", Vec::new(), facts))
+}
+
+/// It leaves no record: the room is no act.
+pub(crate) fn note_room(decision: &mut Decision<'_>, command: &NoteRoom) -> Result<u32, Stop> {
+    decision.node()?;
+    let defaults = DEFAULTS.read(&*decision.rows, &())?.unwrap_or_default();
+    DEFAULTS.write(decision.rows, &(), &DefaultsRow { free_bytes: Some(command.free_bytes), ..defaults });
+    Ok(0)
+}
+
+/// Counts bytes that have reached the disks.
+pub(crate) fn note_sent(
+    decision: &mut Decision<'_>,
+    (sender, about): (&PrincipalId, &Description),
+    bytes: u64,
+) -> Result<(), RowError> {
+    if !decision.rules.knows_quotas() {
+        return Ok(());
+    }
+    let day = day_of(decision.wall);
+    change(decision.rows, holders(sender, about), |account| {
+        let before = if account.day == day { account.day_bytes } else { 0 };
+        (account.day, account.day_bytes) = (day, before.saturating_add(bytes));
+    })
+}
+
+pub(crate) fn note_sealed(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
+    if is_counted(rows, id)? { count(rows, item, u64::saturating_add) } else { Ok(()) }
+}
+
+pub(crate) fn note_gone(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
+    if is_counted(rows, id)? { count(rows, item, u64::saturating_sub) } else { Ok(()) }
+}
+
+/// Counts the next page of the items that were sealed under earlier rules. Every tick does.
+pub(crate) fn catch_up(rows: &mut dyn Rows) -> Result<(), RowError> {
+    if !Rules::read(rows)?.knows_quotas() {
+        return Ok(());
+    }
+    index::next_page(rows, &COUNTED)?.iter().try_for_each(|(_, item)| count(rows, item, u64::saturating_add))
+}
+
+/// An item that [`catch_up`] has yet to reach is left to it.
+fn is_counted(rows: &dyn Rows, id: ItemId) -> Result<bool, RowError> {
+    Ok(COUNTED.read(rows, &())?.is_some_and(|counted| match counted {
+        Indexed::All => true,
+        Indexed::Through(last) => id.as_bytes()[..] <= last[..],
+    }))
+}
+
+fn count(rows: &mut dyn Rows, item: &ItemRow, with: fn(u64, u64) -> u64) -> Result<(), RowError> {
+    let whose = holders(&item.sent_by, &item.description);
+    change(rows, whose, |account| account.stored_bytes = with(account.stored_bytes, item.original.size_bytes))
+}
+
+fn holders(sender: &PrincipalId, about: &Description) -> [Holder; 2] {
+    [Holder::Principal(Some(sender.clone())), Holder::Unit(Some(about.unit.clone()))]
+}
+
+fn account(rows: &dyn Rows, holder: Holder) -> Result<AccountRow, RowError> {
+    let stored = ACCOUNTS.read(rows, &holder)?;
+    Ok(stored.unwrap_or_else(|| AccountRow { holder, own: Quota::default(), stored_bytes: 0, day: 0, day_bytes: 0 }))
+}
+
+fn change(
+    rows: &mut dyn Rows,
+    holders: impl IntoIterator<Item = Holder>,
+    how: impl Fn(&mut AccountRow),
+) -> Result<(), RowError> {
+    for holder in holders {
+        let mut row = account(rows, holder)?;
+        how(&mut row);
+        ACCOUNTS.write(rows, &row.holder, &row);
+    }
+    Ok(())
+}
+
+const fn day_of(at: UnixMillis) -> i64 {
+    at.plus_ms(BEIJING_MS).0.div_euclid(DAY_MS)
+}

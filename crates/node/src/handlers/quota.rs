@@ -1,0 +1,72 @@
+//! Quotas and room: what is decided stands in `custody::item::quota`.
+
+use strongroom_custody::{
+    base::{clock, step::Stop},
+    item::{
+        index::Indexed,
+        quota::{self, COUNTED, DEFAULTS, Holder, Quota, SetQuota, Standing},
+    },
+};
+use strongroom_proto::{
+    cluster::{ListQuotasRequest, ListQuotasResponse, QuotaUse, SetQuotaRequest, set_quota_request},
+    convert,
+};
+use strongroom_types::{Message, Refusal, msg, rows::RowError};
+
+use crate::edge::ReadContext;
+
+/// Holders near their quota that a status names.
+const NAMED_MAX: usize = 5;
+/// Disks that are full sooner than new ones can be bought are a concern.
+const FULL_DAYS_MIN: u64 = 90;
+
+pub(super) fn asked(asked: SetQuotaRequest) -> Result<SetQuota, Refusal> {
+    let holder = match asked.holder.ok_or_else(|| Refusal::invalid(msg!("quota-holder-missing")))? {
+        set_quota_request::Holder::PrincipalId(name) => {
+            Holder::Principal((name != "*").then(|| convert::parsed("principal_id", &name)).transpose()?)
+        }
+        set_quota_request::Holder::UnitId(name) => {
+            Holder::Unit((name != "*").then(|| convert::parsed("unit_id", &name)).transpose()?)
+        }
+    };
+    let quota = Quota { stored_bytes: asked.stored_max_bytes, daily_bytes: asked.daily_max_bytes };
+    Ok(SetQuota { holder, quota, reason: asked.reason })
+}
+
+pub(super) fn list(look: &ReadContext<'_>, _: ListQuotasRequest) -> Result<ListQuotasResponse, Stop> {
+    let told = |holder: &Holder, quota: Quota| {
+        let (kind, name) = holder.kind_and_name();
+        let (stored_max_bytes, daily_max_bytes) = (quota.stored_bytes, quota.daily_bytes);
+        QuotaUse {
+            kind: kind.to_owned(),
+            name: name.to_owned(),
+            stored_max_bytes,
+            daily_max_bytes,
+            ..QuotaUse::default()
+        }
+    };
+    let defaults = DEFAULTS.read(look.rows, &())?.unwrap_or_default();
+    let usual = [Holder::Principal(None), Holder::Unit(None)]
+        .map(|holder| told(&holder, defaults.quota(&holder, Quota::default())));
+    let used = standings(look)?.into_iter().map(|Standing { account, today_bytes, quota }| QuotaUse {
+        stored_bytes: account.stored_bytes,
+        today_bytes,
+        ..told(&account.holder, quota)
+    });
+    let counting = COUNTED.read(look.rows, &())? != Some(Indexed::All);
+    Ok(ListQuotasResponse { quotas: usual.into_iter().chain(used).collect(), counting })
+}
+
+pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
+    let mut concerns: Vec<_> = standings(look)?.iter().filter_map(Standing::concern).collect();
+    if let count @ 1.. = concerns.len().saturating_sub(NAMED_MAX) {
+        concerns.splice(NAMED_MAX.., [msg!("quota-more-holders", count)]);
+    }
+    let soon = look.node.samples.days_until_full().filter(|days| *days < FULL_DAYS_MIN);
+    concerns.extend(soon.map(|days| msg!("disks-full-soon", days)));
+    Ok(concerns)
+}
+
+fn standings(look: &ReadContext<'_>) -> Result<Vec<Standing>, RowError> {
+    quota::standings(look.rows, clock::read(look.rows)?.bounded_wall(look.node.system.clock.wall()))
+}

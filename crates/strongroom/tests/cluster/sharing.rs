@@ -1,0 +1,88 @@
+//! Many senders on one cluster: quotas, and which node takes an upload.
+
+use std::fs;
+
+use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
+
+use crate::BINARY;
+use crate::console::visitor::Visitor;
+
+fn up() -> Cluster {
+    Cluster::up(BINARY, Shape { nodes: 3, scheme: "2+1", ..Shape::default() })
+}
+
+fn words(line: &str) -> Vec<&str> {
+    line.split(' ').collect()
+}
+
+const FACTS: &str = "--device D1 --unit U1 --recorded-start 2026-03-01T09:00:00";
+
+#[test]
+fn a_quota_warns_then_refuses_and_the_file_goes_in_once_it_is_raised() {
+    let cluster = up();
+    let set = words("cluster quota set --principal station --stored 2MiB --reason 计划");
+    wait_for("the newest rules", || cluster.run(&set).status.success());
+    let _ = cluster.ingest_bytes("first", &bytes(1800 << 10, 1));
+    wait_for("a warning", || cluster.status().to_string().contains("87"));
+    let _ = cluster.ingest_bytes("second", &bytes(300 << 10, 2));
+    for size in [100, 5 << 20] {
+        let file = cluster.path("third.mp4");
+        fs::write(&file, bytes(size, 3)).expect("writes");
+        let said = cluster.refused(3, &words(&format!("ingest {} {FACTS}", file.display())));
+        assert!(said.contains("cluster quota"), "{said}");
+    }
+    cluster.done(&words("cluster quota set --principal station --reason 追加"));
+    cluster.done(&words(&format!("ingest {} {FACTS}", cluster.path("third.mp4").display())));
+    let quotas = cluster.json(&words("cluster quota"));
+    let station = quotas.as_array().expect("a list").iter().find(|one| one["name"] == "station").expect("is listed");
+    assert_eq!(station["stored_bytes"], (2100 << 10) + (5 << 20));
+}
+
+#[test]
+fn uploads_take_turns_and_the_next_command_knows_of_a_silent_node() {
+    let cluster = up();
+    let card = cluster.path("card");
+    fs::create_dir(&card).expect("a folder");
+    (0..3).for_each(|number| fs::write(card.join(format!("{number}.mp4")), bytes(2 << 20, number)).expect("writes"));
+    let nodes = cluster.json(&["dev", "status", "--dir", &cluster.dir()])["nodes"].clone();
+    let has_taken = |node: usize| {
+        let page = Visitor::new(&format!("http://{}", nodes[node]["metrics"].as_str().expect("an address")), None);
+        let metrics = String::from_utf8_lossy(&page.get("/metrics").body).into_owned();
+        metrics.lines().any(|line| line.starts_with("strongroom_original_bytes_in_total") && !line.ends_with(" 0"))
+    };
+    cluster.done(&words(&format!("ingest {} {FACTS}", card.display())));
+    assert!((0..3).filter(|node| has_taken(*node)).count() > 1);
+
+    cluster.on("kill", &["n1"]);
+    wait_for("an answer", || cluster.run(&["item", "list"]).status.success());
+    let remembered = fs::read_dir(cluster.path("station-state/silent")).expect("is there").flatten().next();
+    let remembered = fs::read_to_string(remembered.expect("a file").path()).expect("reads");
+    assert!(remembered.contains(nodes[0]["client"].as_str().expect("an address")), "{remembered}");
+}
+
+#[test]
+fn an_inventory_with_a_mistake_is_refused_before_any_machine_is_asked() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let manual = include_str!("../../../../docs/operate/install.md");
+    let example = manual.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next()).expect("an example");
+    for (right, wrong, cause) in [
+        ("n2.example.org", "n1.example.org", "n1.example.org"),
+        ("district", "distrikt", "distrikt"),
+        ("\"bwc\"", "\"drone\"", "bwc"),
+        ("\"/srv/a/", "\"srv/a/", "n1.example.org"),
+        (", local = true", "", "chen"),
+        ("example:8443", "example:443", "console-a"),
+    ] {
+        fs::write(folder.path().join("inventory.toml"), example.replacen(right, wrong, 1)).expect("writes");
+        // Without a path there is no `ssh`, so a mistake that is overlooked reaches no machine.
+        let mut command = std::process::Command::new(BINARY);
+        command
+            .args(words("cluster deploy inventory.toml"))
+            .current_dir(&folder)
+            .env_clear()
+            .env("PATH", folder.path());
+        let ran = command.output().expect("runs");
+        let said = String::from_utf8_lossy(&ran.stderr);
+        assert!(ran.status.code() == Some(2) && said.contains(cause), "{wrong}: {said}");
+    }
+}
