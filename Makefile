@@ -95,6 +95,7 @@ installed: deb ## the package on a minimal Debian 12: demo, form, disc and clip 
 
 machines: deb ## the life of a cluster, from the package to a restore, on machines that are namespaces; as root
 	tests/machines/founding.sh "$(CARGO_TARGET_DIR)"/deb/*.deb
+	tests/machines/deploy.sh "$(CARGO_TARGET_DIR)"/deb/*.deb
 
 station: deb ## an ingest station in QEMU, from the package to cleared FAT32 and exFAT cards at real USB ports; as root
 	@scripts/bootstrap.sh --soak

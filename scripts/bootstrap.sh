@@ -127,6 +127,7 @@ fi
 if needs soak; then
     if ! has qemu-system-x86_64; then missing+=(qemu-system-x86); fi
     if ! has radosgw; then missing+=(ceph-mon ceph-osd ceph-common radosgw); fi
+    if [ ! -x /usr/sbin/sshd ]; then missing+=(openssh-server); fi
     if ! has espeak-ng; then missing+=(espeak-ng); fi
     if [ ! -x /usr/sbin/debootstrap ]; then missing+=(debootstrap e2fsprogs); fi
 fi

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# A town for founding.sh: three districts with long lines between them, and machines in them. A machine is a set of namespaces with its
+# A town for founding.sh and deploy.sh: three districts with long lines between them, and machines in them. A machine is a set of namespaces with its
 # own name, addresses, processes and disks, and its own layer over /etc, /usr and /var: what is installed there is installed nowhere else.
 #
 #   n1 n4 office ─ d1 ─┐
@@ -61,7 +61,9 @@ lines() {
 hosts() {
     local number
     echo "127.0.0.1 localhost $1"
+    echo "10.77.0.100 office.example.org"
     for number in 1 2 3 4 5 7 8; do echo "10.77.0.$number n$number.example.org"; done
+    echo "10.77.0.9 a.jlzx.example"
     if [ -e /proc/net/if_inet6 ]; then echo "fd77::6 n6.example.org"; else echo "10.77.0.6 n6.example.org"; fi
 }
 
@@ -82,7 +84,7 @@ machine() {
     # Neither a node of the host nor its index of manual pages.
     at "$1" rm -rf /var/lib/strongroom /var/lib/man-db/auto-update
     if getent passwd strongroom; then at "$1" sh -c "dpkg --purge strongroom && userdel strongroom"; fi
-    at "$1" install "$town/systemctl" /usr/local/sbin/
+    at "$1" install "$town/systemctl" /usr/local/bin/
     at "$1" hostname "$1"
     hosts "$1" | at "$1" tee /etc/hosts > /dev/null
     ip link add "$1" master "$2" up type veth peer name cable netns "${first_process[$1]}"
@@ -96,7 +98,7 @@ machine() {
 at() {
     mkdir -p "$town/$1"
     nsenter --target "${first_process[$1]:-${first_process[office]}}" --mount --net --uts --pid env -i -C "$town/$1" HOME="$town/$1" \
-        PATH=/usr/local/sbin:/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 STICK="$town/stick" "${@:2}"
+        PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 STICK="$town/stick" "${@:2}"
 }
 
 # typed WHO TEXT: the same at a terminal, where questions are answered.
@@ -108,10 +110,10 @@ typed() {
 # carry FROM FILE TO
 carry() { install -D -m 644 -t "$town/$3" "$town/$1/$2"; }
 
-# block PAGE HEADING NUMBER: the commands of that block below a heading.
+# block PAGE HEADING NUMBER [LANGUAGE]: the commands of that block below a heading.
 block() {
-    awk -v heading="$2" -v wanted="$3" '$0 == heading { below = 1 } /^```$/ { inside = 0 } inside && count == wanted
-        below && /^```sh$/ { inside = 1; count++ }' "$here/../../$1"
+    awk -v heading="$2" -v wanted="$3" -v language="${4:-sh}" '$0 == heading { below = 1 } /^```$/ { inside = 0 } inside && count == wanted
+        below && $0 == "```" language { inside = 1; count++ }' "$here/../../$1"
 }
 
 # await WHAT COMMAND...

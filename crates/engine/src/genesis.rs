@@ -101,6 +101,19 @@ impl Genesis {
         minicbor::decode::<Extension>(self.extension.as_ref()?).ok().map(|extension| extension.kek)
     }
 
+    /// Creates the cluster's people, units and devices in memory. Nodes could not start with a file that the rules refuse.
+    ///
+    /// # Errors
+    /// That refusal.
+    pub fn rehearse(&self) -> Result<(), strongroom_types::Refusal> {
+        let (command, _) = self.commands().swap_remove(0);
+        let actor = strongroom_custody::Actor::Node(NodeId(1));
+        let envelope =
+            crate::Envelope { command, actor, wall: self.create.cluster.created_at, seed: [0; 32], idempotency: None };
+        let outcome = crate::Machine.apply(&mut strongroom_types::rows::MemoryRows::default(), &envelope);
+        outcome.map_err(|error| crate::catalog::broken(&error))?.into_result().map(drop)
+    }
+
     /// The commands that create the cluster, in order, each with its own idempotency key.
     #[must_use]
     pub fn commands(&self) -> Vec<(Command, Idempotency)> {

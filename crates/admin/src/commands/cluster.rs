@@ -2,6 +2,7 @@
 
 mod admission;
 pub(super) mod create;
+mod deploy;
 mod keys;
 mod machines;
 mod orphans;
@@ -44,6 +45,16 @@ pub(crate) enum Cluster {
     ///
     /// Example: strongroom cluster create --profile city.toml --security wang.request --security li.request --ops chen.request n1.request n2.request n3.request
     Create(Box<create::Create>),
+    /// Sets up a cluster from an inventory file, over your own SSH; run it again to finish or to add machines and people
+    ///
+    /// It checks every machine and shows a plan first. Private keys are generated on each machine and stay there.
+    ///
+    /// Example: strongroom cluster deploy inventory.toml
+    Deploy(deploy::Deploy),
+    /// Installs a package on the nodes and consoles of an inventory, one at a time, while stations keep uploading
+    ///
+    /// Example: strongroom cluster upgrade inventory.toml strongroom_0.2.0_amd64.deb
+    Upgrade(deploy::upgrade::Upgrade),
     /// Proposes a machine as a new node (role: ops); security approves it
     ///
     /// Example: strongroom cluster admit n7.request
@@ -204,6 +215,8 @@ impl Cluster {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let this = match self {
             Self::Create(create) => return create.run(globals),
+            Self::Deploy(deploy) => return Box::pin(deploy.run(globals)).await,
+            Self::Upgrade(upgrade) => return Box::pin(upgrade.run(globals)).await,
             Self::Keys(keys) => return keys.run(globals).await,
             Self::Witness(witness) => return witness.run(globals).await,
             Self::TimeAuthority(authority) => return authority.run(globals).await,
@@ -220,6 +233,8 @@ impl Cluster {
         let client = globals.client(if approves { Usual::Security } else { Usual::Ops })?;
         match this {
             Self::Create(_)
+            | Self::Deploy(_)
+            | Self::Upgrade(_)
             | Self::Keys(_)
             | Self::Witness(_)
             | Self::TimeAuthority(_)

@@ -14,7 +14,7 @@ use strongroom_bootstrap::shares::share_page;
 use strongroom_bootstrap::welcome::{self, Welcome};
 use strongroom_bootstrap::{clock, plan};
 use strongroom_client::Failure;
-use strongroom_custody::organisation::register::RegisterPrincipal;
+use strongroom_custody::organisation::register::{AddDevice, RegisterPrincipal};
 use strongroom_custody::registers::signature;
 use strongroom_engine::{NodeRequest, System};
 use strongroom_i18n::text_file;
@@ -24,7 +24,7 @@ use strongroom_terminal::output::Output;
 use strongroom_terminal::profile_file;
 use strongroom_terminal::session::Globals;
 use strongroom_topology::DurabilityPolicy;
-use strongroom_types::{ErasureScheme, Joint, Message, NodeId, PrincipalId, Role, argument, msg, with_causes};
+use strongroom_types::{ErasureScheme, Joint, Message, NodeId, PrincipalId, Role, UnitId, argument, msg, with_causes};
 
 use crate::passphrase::Passphrase;
 
@@ -59,17 +59,29 @@ pub(crate) struct Create {
     passphrase: Passphrase,
 }
 
+/// What a cluster is made of, from the command line or from an inventory.
+pub(super) struct Founding<'a> {
+    pub(super) requests: Vec<PathBuf>,
+    pub(super) profiles: &'a [PathBuf],
+    pub(super) people: Vec<Person>,
+    pub(super) devices: Vec<AddDevice>,
+    pub(super) scheme: ErasureScheme,
+    pub(super) voters: Option<usize>,
+    pub(super) name: &'a str,
+}
+
 /// Somebody whom the cluster begins with.
-struct Person {
-    id: PrincipalId,
-    role: Role,
-    key: Vec<u8>,
+pub(super) struct Person {
+    pub(super) id: PrincipalId,
+    pub(super) roles: Vec<Role>,
+    pub(super) unit: Option<UnitId>,
+    pub(super) key: Vec<u8>,
 }
 
 /// What was read and found good.
-struct Plan {
+struct Plan<'a> {
     requests: Vec<NodeRequest>,
-    people: Vec<Person>,
+    people: &'a [Person],
     profiles: Vec<(Profile, String)>,
     promise: DurabilityPolicy,
     voters: Vec<usize>,
@@ -78,43 +90,54 @@ struct Plan {
 
 impl Create {
     pub(crate) fn run(self, globals: &Globals) -> Result<(), Failure> {
-        let output = globals.output();
         if self.to.exists() {
             return Err(Failure::failed(msg!("path-already-exists", path = self.to.display()))
                 .hint(msg!("hint-cluster-created-once")));
         }
-        let plan = self.plan()?;
-        plan.tell(output);
-        globals.agree(&output.say(&msg!("confirm-cluster-creation")))?;
-        let passphrase = self.passphrase.choose(output)?;
-        let system = clock::system()?;
-        let founder = FirstNode::draw(&self.name, &system)?;
-        let terms = Terms {
-            trial: false,
-            scheme: self.scheme,
-            promise: plan.promise,
-            profiles: plan.profiles,
-            devices: Vec::new(),
-            people: plan.people.iter().map(Person::registration).collect(),
-            voters: plan.voters,
-        };
-        let founded = founder.found(terms, &plan.requests)?;
-        let made = Made { founder: &founder, founded: &founded, requests: &plan.requests, people: &plan.people };
-        made.write_whole(&self.to, passphrase, &system, output)?;
-        let json = json!({
-            "cluster": founder.cluster.to_string(),
-            "fingerprint": founder.fingerprint(&founded.genesis)?,
-            "folder": self.to.display().to_string(),
-            "policy_fingerprint": hex::encode(founded.policy.fingerprint().as_bytes()),
-        });
-        output.show(&json, |page| {
+        let security = self.security.iter().map(|file| read_person(file, vec![Role::Security]));
+        let people =
+            security.chain(self.ops.iter().map(|file| read_person(file, vec![Role::Ops]))).collect::<Result<_, _>>()?;
+        let Self { requests, profiles, scheme, voters, name, to, passphrase, .. } = self;
+        let founding =
+            Founding { requests, profiles: &profiles, people, devices: Vec::new(), scheme, voters, name: &name };
+        let json = founding.make(globals, &to, &passphrase)?;
+        globals.output().show(&json, |page| {
             page.thing(&json, &["cluster", "cluster fingerprint=fingerprint", "policy fingerprint", "data=folder"]);
             page.line("");
             next_steps().into_iter().for_each(|step| page.tell(step));
         })
     }
+}
 
-    fn plan(&self) -> Result<Plan, Failure> {
+impl Founding<'_> {
+    /// Shows the plan, asks, and writes the folder `to`.
+    pub(super) fn make(&self, globals: &Globals, to: &Path, passphrase: &Passphrase) -> Result<Value, Failure> {
+        let (output, plan, system) = (globals.output(), self.plan()?, clock::system()?);
+        let founder = FirstNode::draw(self.name, &system)?;
+        let terms = Terms {
+            trial: false,
+            scheme: self.scheme,
+            promise: plan.promise,
+            profiles: plan.profiles.clone(),
+            devices: self.devices.clone(),
+            people: plan.people.iter().map(Person::registration).collect(),
+            voters: plan.voters.clone(),
+        };
+        let founded = founder.found(terms, &plan.requests)?;
+        founded.genesis.rehearse()?;
+        plan.tell(output);
+        globals.agree(&output.say(&msg!("confirm-cluster-creation")))?;
+        let made = Made { founder: &founder, founded: &founded, requests: &plan.requests, people: plan.people };
+        made.write_whole(to, passphrase.choose(output)?, &system, output)?;
+        Ok(json!({
+            "cluster": founder.cluster.to_string(),
+            "fingerprint": founder.fingerprint(&founded.genesis)?,
+            "folder": to.display().to_string(),
+            "policy_fingerprint": hex::encode(founded.policy.fingerprint().as_bytes()),
+        }))
+    }
+
+    fn plan(&self) -> Result<Plan<'_>, Failure> {
         let requests = self.requests.iter().map(|path| read_request(path)).collect::<Result<Vec<_>, _>>()?;
         refuse_alike(&self.requests, &requests)?;
         refuse_other_versions(&requests)?;
@@ -131,7 +154,7 @@ impl Create {
             return Err(Failure::usage(msg!("cluster-voter-count-invalid", voters = count, nodes = requests.len())));
         }
         let mut profiles = Vec::<(Profile, String)>::new();
-        for file in &self.profiles {
+        for file in self.profiles {
             let (text, profile) = profile_file::checked(file)?;
             if profiles.iter().any(|(known, _)| known.name == profile.name) {
                 return Err(Failure::usage(msg!("profile-given-twice", profile = profile.name)));
@@ -146,40 +169,44 @@ impl Create {
         if count == 1 {
             warnings.push(msg!("cluster-single-voter"));
         }
-        if self.security.len() == 1 {
+        if self.people.iter().filter(|person| person.roles.contains(&Role::Security)).count() == 1 {
             warnings.push(msg!("cluster-single-security-officer"));
         }
-        Ok(Plan { people: self.people()?, requests, profiles, promise, voters, warnings })
-    }
-
-    fn people(&self) -> Result<Vec<Person>, Failure> {
-        let files = self.security.iter().map(|file| (file, Role::Security));
-        let mut people = Vec::<Person>::new();
-        for (file, role) in files.chain(self.ops.iter().map(|file| (file, Role::Ops))) {
-            let person = read_person(file, role)?;
-            if let Some(known) = people.iter().find(|known| known.key == person.key || known.id == person.id) {
-                return Err(Failure::usage(msg!(
-                    "cluster-person-duplicate",
-                    first_person = known.id,
-                    second_person = person.id
-                ))
-                .hint(msg!("hint-separate-security-and-ops")));
+        for (at, person) in self.people.iter().enumerate() {
+            if let Some(known) = self.people[..at].iter().find(|known| known.key == person.key || known.id == person.id)
+            {
+                let message = msg!("cluster-person-duplicate", first_person = known.id, second_person = person.id);
+                return Err(Failure::usage(message).hint(msg!("hint-separate-security-and-ops")));
             }
-            people.push(person);
         }
-        Ok(people)
+        Ok(Plan { people: &self.people, requests, profiles, promise, voters, warnings })
     }
 }
 
 impl Person {
+    /// Writes `NAME.welcome` into `folder`, and answers with the certificate in it.
+    pub(super) fn welcome(
+        &self,
+        clients: &Authority,
+        place: &welcome::Cluster,
+        folder: &Path,
+    ) -> Result<String, Failure> {
+        let name = self.id.to_string();
+        let certificate =
+            clients.certify(&self.key, CertificateUse::Client, &name, &[], clients.whole_life(clock::now()?))?;
+        let welcome = Welcome { name: name.clone(), certificate, place: place.clone() };
+        welcome.write(&folder.join(format!("{name}.welcome")), &[name])?;
+        Ok(welcome.certificate)
+    }
+
     fn registration(&self) -> RegisterPrincipal {
         let key = pki::key_hash(&self.key);
-        RegisterPrincipal { principal: self.id.clone(), key, roles: vec![self.role], unit: None }
+        RegisterPrincipal { principal: self.id.clone(), key, roles: self.roles.clone(), unit: self.unit.clone() }
     }
 }
 
 /// Somebody's request; one without a name is called after its file.
-fn read_person(file: &Path, role: Role) -> Result<Person, Failure> {
+pub(super) fn read_person(file: &Path, roles: Vec<Role>) -> Result<Person, Failure> {
     let pem = text_file::read_pem(file).map_err(Failure::file("read", file))?;
     let asked = pki::asked(&pem).map_err(|error| {
         Failure::caused_by(msg!("file-unusable", path = file.display()), with_causes!(error))
@@ -193,7 +220,7 @@ fn read_person(file: &Path, role: Role) -> Result<Person, Failure> {
     let name = asked.name.unwrap_or_else(stem);
     let id = name.parse::<PrincipalId>();
     let id = id.map_err(|error| Failure::usage(Joint::Colon.of([argument!(file.display()), argument!(error)])))?;
-    Ok(Person { id, role, key: asked.key })
+    Ok(Person { id, roles, unit: None, key: asked.key })
 }
 
 /// A machine that was copied with its keys would be two nodes with one name, and so would a request that is named twice.
@@ -247,7 +274,7 @@ fn unresolved(requests: &[NodeRequest]) -> Vec<Message> {
     unknown.map(|(request, _)| msg!("node-address-unresolvable", address = request.client_address)).collect()
 }
 
-impl Plan {
+impl Plan<'_> {
     fn tell(&self, output: Output) {
         let node = |(position, request): (usize, &NodeRequest)| {
             json!({
@@ -260,7 +287,10 @@ impl Plan {
                 "fingerprint": request.fingerprint(),
             })
         };
-        let person = |person: &Person| json!({ "name": person.id.as_str(), "role": person.role.name(), "fingerprint": welcome::fingerprint(&person.key) });
+        let person = |person: &Person| {
+            let roles: Vec<_> = person.roles.iter().map(|role| role.name()).collect();
+            json!({ "name": person.id.as_str(), "roles": roles, "fingerprint": welcome::fingerprint(&person.key) })
+        };
         let nodes: Vec<Value> = self.requests.iter().enumerate().map(node).collect();
         let people: Vec<Value> = self.people.iter().map(person).collect();
         let promise = json!({
@@ -275,7 +305,7 @@ impl Plan {
                 &nodes.into(),
                 &["node", "district", "address", "further names=names", "disks", "votes", "fingerprint"],
             );
-            page.things(&people.into(), &["person=name", "role", "fingerprint"]);
+            page.things(&people.into(), &["person=name", "role=roles", "fingerprint"]);
             page.line("");
             page.thing(&promise, &["survives", "profile=profiles"]);
             for warning in &self.warnings {
@@ -338,15 +368,7 @@ impl Made<'_> {
         let people = folder.join("people");
         make_folder(&people)?;
         for person in self.people {
-            let certificate = founder.clients.certify(
-                &person.key,
-                CertificateUse::Client,
-                person.id.as_str(),
-                &[],
-                founder.clients.whole_life(founder.now),
-            )?;
-            let welcome = Welcome { name: person.id.to_string(), certificate, place: place.clone() };
-            welcome.write(&people.join(format!("{}.welcome", person.id)), &[person.id.to_string()])?;
+            person.welcome(&founder.clients, &place, &people)?;
         }
         Ok(())
     }

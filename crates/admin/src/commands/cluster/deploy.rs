@@ -1,0 +1,397 @@
+//! `strongroom cluster deploy`: the steps of the manual bootstrap, on the machines of an inventory.
+//!
+//! It keeps no state of its own. Each run asks the machines how far they are, so it can be repeated after any interruption. It signs
+//! nothing in anybody's name: where an officer must decide, it prints the command.
+
+mod host;
+mod inventory;
+mod survey;
+pub(super) mod upgrade;
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use serde_json::{Value, json};
+use strongroom_bootstrap::admission::Admitting;
+use strongroom_bootstrap::authority::{file_stem, load_authority};
+use strongroom_bootstrap::home::{make_folder, read_request, write_over};
+use strongroom_bootstrap::{clock, welcome};
+use strongroom_client::{Client, Context, Failure};
+use strongroom_custody::organisation::register::AddDevice;
+use strongroom_engine::{Genesis, NodeRequest};
+use strongroom_i18n::text_file;
+use strongroom_net::pki::{self, Authority, AuthorityKind};
+use strongroom_proto::cluster::{ListAdmissionsRequest, ProposeNodeRequest};
+use strongroom_terminal::output::Output;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_types::{Message, NodeId, Role, msg};
+use tokio::time::Instant;
+
+use super::create::{Founding, Person, read_person};
+use crate::passphrase::Passphrase;
+use host::on_each;
+use inventory::Inventory;
+use survey::{Found, Part};
+
+/// Nodes that were started are in service within this.
+const START_TIMEOUT: Duration = Duration::from_secs(180);
+
+/// With district, address and disks. Prints the request. A folder that exists is left to `node init`, which checks it.
+const INIT: &str = r#"district=$1 address=$2; shift 2
+for disk; do
+    sudo -n test -e "$disk" || sudo -n install -d -o strongroom -g strongroom -m 700 "$disk"
+    set -- "$@" --disk "$disk"; shift
+done
+cd / && sudo -n -u strongroom "$0" node init --district="$district" --address="$address" "$@" > /dev/null
+sudo -n cat /var/lib/strongroom/node.request"#;
+/// With the cluster's fingerprint, and the admission as its input.
+const JOIN: &str = r#"cd / && sudo -n -u strongroom sh -ec 'umask 077; file=/var/lib/strongroom/deploy.admission; cat > $file
+"$0" node join $file --no-start --fingerprint "$1"; rm $file' "$0" "$1""#;
+const IDENTITY: &str =
+    r#""$0" identity new -- "$1" > /dev/null; cat "${XDG_CONFIG_HOME:-$HOME/.config}/strongroom/$1.request""#;
+/// With the cluster's fingerprint, and the welcome as its input.
+const ACCEPT: &str = r#"file=$(mktemp); cat > "$file"; "$0" identity accept "$file" --fingerprint "$1"; rm "$file""#;
+/// Runs the script of its first argument as the console's user.
+const AS_CONSOLE: &str = r#"script=$1; shift; cd / && sudo -n -H -u strongroom-console sh -ec "$script" "$0" "$@""#;
+const CONSOLE_SETTINGS: &str = r#"printf 'ORIGIN=%s\nLISTEN=0.0.0.0:%s\n' "$1" "$2" > "$HOME/console.env""#;
+const ENABLE: &str = r#"sudo -n systemctl enable --now "$1""#;
+
+#[derive(Debug, Args)]
+pub(crate) struct Deploy {
+    /// Inventory file
+    inventory: PathBuf,
+    /// Folder with the generated files, new for a new cluster
+    #[arg(long, value_name = "DIR", default_value = "cluster")]
+    to: PathBuf,
+    /// Only show the effect; change nothing
+    #[arg(long)]
+    dry_run: bool,
+    #[command(flatten)]
+    passphrase: Passphrase,
+}
+
+/// One run, once the cluster's folder exists.
+struct Run<'a> {
+    deploy: &'a Deploy,
+    globals: &'a Globals,
+    genesis: Genesis,
+    place: welcome::Cluster,
+    fingerprint: String,
+    /// What people have to do now.
+    next_steps: Vec<Message>,
+}
+
+impl Deploy {
+    pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
+        let (output, inventory) = (globals.output(), Inventory::read(&self.inventory)?);
+        let found = survey::survey(&inventory, output)?;
+        let is_new = !self.to.exists();
+        if let Some(old) = found.iter().find(|one| is_new && (one.is_done || one.has_joined)) {
+            let message = msg!("deploy-folder-missing", name = old.part.name(), path = self.to.display());
+            return Err(Failure::failed(message).hint(msg!("hint-deploy-name-folder")));
+        }
+        let is_welcomed = |one: &Found<'_>| one.host.is_none() && self.welcome_of(one.part.name()).exists();
+        let open: Vec<_> = found.iter().filter(|one| !one.is_done && !is_welcomed(one)).collect();
+        tell_plan(output, &open);
+        if self.dry_run {
+            return output.show(&open.iter().map(|one| planned(output, one)).collect(), |_| {});
+        }
+        if !open.is_empty() {
+            globals.agree(&output.say(&msg!("confirm-deploy")))?;
+        }
+        let requests = tempfile::tempdir().map_err(Failure::file("create", &std::env::temp_dir()))?;
+        let asked =
+            on_each(&open, |one| request_of(one, requests.path())).into_iter().collect::<Result<Vec<_>, _>>()?;
+        let open: Vec<_> = open.into_iter().zip(asked).collect();
+        if is_new {
+            self.found(globals, &inventory, &open)?;
+        }
+        let mut run = Run::open(&self, globals)?;
+        if let Err(failure) = run.set_up(&inventory, &found, &open).await {
+            // The next run finds these parts done, and would not say it.
+            output.talk_page(|page| run.next_steps.into_iter().for_each(|step| page.tell(step)));
+            return Err(failure);
+        }
+        run.next_steps.extend((!is_new).then(|| msg!("deploy-only-adds")));
+        if self.to.join("recovery-shares").exists() {
+            run.next_steps.extend([msg!("hint-after-create-shares"), msg!("hint-after-create-folder")]);
+        }
+        run.finish(&inventory)
+    }
+
+    fn found(&self, globals: &Globals, inventory: &Inventory, open: &[(&Found<'_>, PathBuf)]) -> Result<(), Failure> {
+        let (nodes, people): (Vec<_>, Vec<_>) = open.iter().partition(|(one, _)| matches!(one.part, Part::Node(_)));
+        let device = |device: &inventory::Device| AddDevice {
+            device: device.name.0.clone(),
+            unit: device.unit.0.clone(),
+            device_type: device.kind,
+            brand_model: String::new(),
+            asset: None,
+        };
+        let founding = Founding {
+            requests: nodes.into_iter().map(|(_, request)| request.clone()).collect(),
+            profiles: &inventory.profiles,
+            people: people.into_iter().map(|(one, request)| person(one, request)).collect::<Result<_, _>>()?,
+            devices: inventory.devices.iter().map(device).collect(),
+            scheme: inventory.scheme.as_ref().map_or_else(|| "4+2".parse().expect("a scheme"), |scheme| scheme.0),
+            voters: inventory.voters,
+            name: &inventory.name,
+        };
+        founding.make(globals, &self.to, &self.passphrase).map(drop)
+    }
+
+    fn welcome_of(&self, name: &str) -> PathBuf {
+        self.to.join(format!("people/{name}.welcome"))
+    }
+}
+
+impl<'a> Run<'a> {
+    fn open(deploy: &'a Deploy, globals: &'a Globals) -> Result<Self, Failure> {
+        let [genesis, peers] = ["genesis.cbor", &format!("authorities/{}.pem", file_stem(AuthorityKind::Peer))]
+            .map(|name| deploy.to.join(name));
+        let genesis = Genesis::from_bytes(&text_file::read_bytes(&genesis).map_err(Failure::file("read", &genesis))?)
+            .map_err(Failure::failed)?;
+        let peers = text_file::read(&peers).map_err(Failure::file("read", &peers))?;
+        let place = welcome::Cluster::of(&Context::load(&deploy.to.join("context.toml"))?, &genesis, &peers)?;
+        Ok(Self { deploy, globals, genesis, fingerprint: place.fingerprint()?, place, next_steps: Vec::new() })
+    }
+
+    async fn set_up(
+        &mut self,
+        inventory: &Inventory,
+        found: &[Found<'_>],
+        open: &[(&Found<'_>, PathBuf)],
+    ) -> Result<(), Failure> {
+        // The operator's own identity comes first: a new node is proposed with it.
+        for (one, request) in open.iter().filter(|(one, _)| matches!(one.part, Part::Person(_))) {
+            self.welcome(one, request)?;
+        }
+        let client = self.globals.clone().or_own_context().client(Usual::Ops)?;
+        if client.cluster() != self.place.cluster {
+            return Err(Failure::usage(msg!("node-cluster-differs-from-context")).hint(msg!("hint-deploy-name-folder")));
+        }
+        let mut started: Vec<_> =
+            inventory.nodes.iter().zip(found).filter(|(_, one)| one.is_done).map(|(node, _)| node).collect();
+        for (one, request) in open {
+            match one.part {
+                Part::Node(node) => started.extend(self.join(&client, (one, node), request).await?.then_some(node)),
+                Part::Console(_) => self.welcome(one, request)?,
+                Part::Person(_) => {}
+            }
+        }
+        self.start_consoles(inventory, open)?;
+        for node in started {
+            await_node(&client, node).await?;
+        }
+        Ok(())
+    }
+
+    fn authority(&self, kind: AuthorityKind) -> Result<Authority, Failure> {
+        load_authority(
+            &self.deploy.to.join("authorities"),
+            kind,
+            &self.deploy.passphrase.on_demand(self.globals.output()),
+        )
+    }
+
+    fn tell(&self, one: &Found<'_>, done: &Message) {
+        let output = self.globals.output();
+        output.talk(output.lang.pair(one.part.name(), output.say(done)));
+    }
+
+    /// Gives a person or a console its certificate. One that the cluster did not begin with is left to a security officer to register.
+    fn welcome(&mut self, one: &Found<'_>, request: &Path) -> Result<(), Failure> {
+        let (person, folder) = (person(one, request)?, self.deploy.to.join("people"));
+        let file = self.deploy.welcome_of(one.part.name());
+        let is_first = self.genesis.create.principals.iter().any(|first| first.key == pki::key_hash(&person.key));
+        if !is_first || !file.exists() {
+            make_folder(&folder)?;
+            let certificate = person.welcome(&self.authority(AuthorityKind::Client)?, &self.place, &folder)?;
+            pki::write_public(&folder.join(format!("{}.pem", person.id)), &certificate)?;
+        }
+        if !is_first {
+            let (name, pem) = (person.id.as_str(), format!("{}.pem", person.id));
+            let roles = person.roles.iter().flat_map(|role| ["--role", role.name()]);
+            let unit = person.unit.iter().flat_map(|unit| ["--unit", unit.as_str()]);
+            let command =
+                typed(["principal", "register", name, "--certificate", &pem].into_iter().chain(roles).chain(unit));
+            self.next_steps.push(msg!("hint-deploy-register", path = folder.join(&pem).display(), command));
+        }
+        match (&one.host, one.part) {
+            (Some(host), Part::Console(_)) => drop(host.run(AS_CONSOLE, &[ACCEPT, &self.fingerprint], Some(&file))?),
+            (Some(host), _) => drop(host.run(ACCEPT, &[&self.fingerprint], Some(&file))?),
+            (None, _) => {
+                self.next_steps.push(msg!("hint-deploy-send-welcome", path = file.display(), person = person.id))
+            }
+        }
+        self.tell(one, &msg!("deploy-has-certificate"));
+        Ok(())
+    }
+
+    /// Lets a node join, and starts it. False where it waits for a security officer.
+    async fn join(
+        &mut self,
+        client: &Client,
+        (one, node): (&Found<'_>, &inventory::Node),
+        file: &Path,
+    ) -> Result<bool, Failure> {
+        if !one.has_joined {
+            let request = read_request(file)?;
+            let admission =
+                match self.genesis.nodes.iter().find(|first| first.peer_key == pki::key_hash(&request.peer_key)) {
+                    Some(first) => self.deploy.to.join(format!("admissions/{}.admission", first.id)),
+                    None => {
+                        let Some(id) = self.admitted(client, &request).await? else { return Ok(false) };
+                        let (clients, peers) =
+                            (self.authority(AuthorityKind::Client)?, self.authority(AuthorityKind::Peer)?);
+                        let admitting =
+                            Admitting { clients: &clients, peers: &peers, genesis: &self.genesis, now: clock::now()? };
+                        let path = file.with_extension("admission");
+                        admitting.admit(&request, id, None)?.write(&path, &request, &[id.to_string()])?;
+                        path
+                    }
+                };
+            node.host().run(JOIN, &[&self.fingerprint], Some(&admission))?;
+        }
+        node.host().run(ENABLE, &["strongroom"], None)?;
+        self.tell(one, &msg!("node-started-awaiting-service"));
+        Ok(true)
+    }
+
+    /// The number of a later node, once security has approved it. It is proposed where it is not yet.
+    async fn admitted(&mut self, client: &Client, request: &NodeRequest) -> Result<Option<NodeId>, Failure> {
+        let (bytes, listed) = (request.to_bytes(), client.ask(ListAdmissionsRequest {}).await?.admissions);
+        let record = match listed.into_iter().find(|one| one.request == bytes && one.state != "withdrawn") {
+            Some(one) if one.state == "approved" => {
+                return Ok(Some(strongroom_proto::convert::parsed("node", &one.node)?));
+            }
+            Some(one) => one.record_seq,
+            None => client.ask(ProposeNodeRequest { request: bytes.into(), ..Default::default() }).await?.record_seq,
+        };
+        self.next_steps.push(msg!(
+            "hint-deploy-approve-node",
+            address = request.client_address,
+            fingerprint = request.fingerprint(),
+            record
+        ));
+        Ok(None)
+    }
+
+    fn start_consoles(&mut self, inventory: &Inventory, open: &[(&Found<'_>, PathBuf)]) -> Result<(), Failure> {
+        let (domain, mut is_changed) = (inventory.console_domain.as_deref().unwrap_or_default(), false);
+        for (one, _) in open {
+            let Part::Console(console) = one.part else { continue };
+            let port = console.port(domain).unwrap_or_default().to_string();
+            console.host().run(AS_CONSOLE, &[CONSOLE_SETTINGS, &console.origin, &port], None)?;
+            console.host().run(ENABLE, &["strongroom-console"], None)?;
+            is_changed = true;
+        }
+        if is_changed {
+            let listed: Vec<_> =
+                inventory.consoles.iter().map(|console| format!("{}={}", console.name.0, console.origin)).collect();
+            let listed = listed.iter().flat_map(|console| ["--console", console]);
+            let command = typed(["passkey", "set-consoles", "--rp-id", domain].into_iter().chain(listed));
+            self.next_steps.push(msg!("hint-deploy-list-consoles", command));
+        }
+        Ok(())
+    }
+
+    fn finish(self, inventory: &Inventory) -> Result<(), Failure> {
+        let json = json!({
+            "cluster": self.place.cluster.to_string(),
+            "fingerprint": self.fingerprint,
+            "folder": self.deploy.to.display().to_string(),
+            "consoles": inventory.consoles.iter().map(|console| console.origin.as_str()).collect::<Vec<_>>(),
+            "next_steps": self.next_steps.iter().map(Message::english).collect::<Vec<_>>(),
+        });
+        self.globals.output().show(&json, |page| {
+            page.thing(&json, &["cluster", "cluster fingerprint=fingerprint", "data=folder", "console=consoles"]);
+            page.line("");
+            self.next_steps.into_iter().for_each(|step| page.tell(step));
+        })
+    }
+}
+
+fn planned(output: Output, one: &Found<'_>) -> Value {
+    let step = match (one.part, &one.host) {
+        (Part::Node(_), _) => msg!("deploy-step-node"),
+        (Part::Console(_), _) => msg!("deploy-step-console"),
+        (Part::Person(_), Some(_)) => msg!("deploy-step-person"),
+        (Part::Person(_), None) => msg!("deploy-step-request"),
+    };
+    json!({ "name": one.part.name(), "machine": one.host.as_ref().map(host::Host::name), "step": output.data_lang().say(&step) })
+}
+
+fn tell_plan(output: Output, open: &[&Found<'_>]) {
+    let is_shared = |one: &&Found<'_>| matches!((one.part, &one.host), (Part::Person(person), Some(host::Host::Ssh(_))) if person.roles.iter().any(|role| role.0 != Role::Station));
+    output.talk_page(|page| {
+        page.things(&open.iter().map(|one| planned(output, one)).collect(), &["name", "machine", "next step=step"]);
+        for warning in open.iter().flat_map(|one| one.warnings.clone()) {
+            page.tell(msg!("cluster-create-warning", warning));
+        }
+        if open.is_empty() {
+            page.tell(msg!("deploy-nothing-to-do"));
+        } else if open.iter().any(is_shared) {
+            page.tell(msg!("cluster-create-warning", warning = msg!("deploy-accounts-shared")));
+        }
+    });
+}
+
+/// Has the machine generate its keys, and answers with the file of its request.
+fn request_of(one: &Found<'_>, folder: &Path) -> Result<PathBuf, Failure> {
+    let name = one.part.name();
+    let request = match (one.part, &one.host) {
+        (Part::Person(person), None) => return Ok(person.request.clone().unwrap_or_default()),
+        (Part::Person(_), Some(host)) => host.run(IDENTITY, &[name], None)?,
+        (Part::Console(console), _) => console.host().run(AS_CONSOLE, &[IDENTITY, name], None)?,
+        (Part::Node(_), _) if one.has_joined => String::new(),
+        (Part::Node(node), _) => {
+            let words = [node.district.0.as_str(), name].into_iter().chain(node.disks.iter().map(String::as_str));
+            node.host().run(INIT, &words.collect::<Vec<_>>(), None)?
+        }
+    };
+    let path = folder.join(format!("{name}.request"));
+    write_over(&path, request.as_bytes()).map(|()| path)
+}
+
+fn person(one: &Found<'_>, request: &Path) -> Result<Person, Failure> {
+    let (roles, unit) = match one.part {
+        Part::Person(person) => {
+            (person.roles.iter().map(|role| role.0).collect(), person.unit.as_ref().map(|unit| unit.0.clone()))
+        }
+        Part::Console(_) | Part::Node(_) => (vec![Role::Console], None),
+    };
+    let person = Person { unit, ..read_person(request, roles)? };
+    if person.id.as_str() == one.part.name() {
+        return Ok(person);
+    }
+    Err(Failure::usage(msg!(
+        "deploy-request-of-other",
+        path = request.display(),
+        person = one.part.name(),
+        other = person.id
+    )))
+}
+
+/// A command as somebody can paste it.
+fn typed<'a>(words: impl Iterator<Item = &'a str>) -> String {
+    shlex::try_join(["strongroom"].into_iter().chain(words)).unwrap_or_default()
+}
+
+/// Waits until the cluster counts a node as reachable.
+async fn await_node(client: &Client, node: &inventory::Node) -> Result<(), Failure> {
+    let deadline = Instant::now() + START_TIMEOUT;
+    loop {
+        let nodes = client.show_status().await.map(|status| status.nodes);
+        if nodes.iter().flatten().any(|known| node.is_at(&known.address) && known.state != "unreachable") {
+            return Ok(());
+        }
+        if Instant::now() >= deadline {
+            nodes?;
+            return Err(Failure::failed(msg!("deploy-node-not-in-service", address = node.address))
+                .hint(msg!("hint-deploy-node-log")));
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    }
+}

@@ -1,0 +1,88 @@
+//! Runs shell scripts on the machines of an inventory, through the operator's own `ssh`.
+//!
+//! `ssh` asks nothing: it fails for a host whose key it does not know. That known key takes the place of the fingerprints that
+//! people compare when files are carried.
+
+use std::fs::File;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use strongroom_client::Failure;
+use strongroom_types::{Message, msg};
+
+/// Characters of what a failed script has said that are shown, from its end.
+const SAID_CHARS_MAX: usize = 1500;
+
+#[derive(Clone)]
+pub(super) enum Host {
+    /// The operator's own account.
+    Here,
+    Ssh(String),
+}
+
+impl Host {
+    pub(super) fn name(&self) -> &str {
+        match self {
+            Self::Here => "localhost",
+            Self::Ssh(destination) => destination,
+        }
+    }
+
+    /// Runs a script with `words` as its arguments and a file as its input, and answers what it prints. Values are never part of the script.
+    pub(super) fn run(&self, script: &str, words: &[&str], input: Option<&Path>) -> Result<String, Failure> {
+        let failed = |said| Failure::failed(msg!("deploy-machine-failed", machine = self.name(), said));
+        // Scripts call this very program here, and the installed one elsewhere.
+        let own = std::env::current_exe().map_err(|error| failed(Message::prose(error)))?.display().to_string();
+        let shell = |program| [&["sh", "-ec", script, program], words].concat();
+        let mut command = match self {
+            Self::Here => {
+                let mut command = Command::new("sh");
+                command.args(&shell(&own)[1..]).env_remove("STRONGROOM_CONTEXT");
+                command
+            }
+            Self::Ssh(destination) => {
+                let mut command = Command::new("ssh");
+                command.args([
+                    "-T",
+                    "-o",
+                    "BatchMode=yes",
+                    "-o",
+                    "ConnectTimeout=15",
+                    "-o",
+                    "ServerAliveInterval=15",
+                    "--",
+                    destination,
+                ]);
+                command.arg(shlex::try_join(shell("strongroom")).map_err(|error| failed(Message::prose(error)))?);
+                command
+            }
+        };
+        let input = input.map(|path| File::open(path).map_err(Failure::file("read", path))).transpose()?;
+        let ran = command.stdin(input.map_or_else(Stdio::null, Stdio::from)).output();
+        let ran = ran.map_err(|error| failed(Message::prose(error)).hint(msg!("hint-deploy-ssh")))?;
+        if ran.status.success() {
+            return Ok(String::from_utf8_lossy(&ran.stdout).into_owned());
+        }
+        let said: Vec<char> = String::from_utf8_lossy(&ran.stderr).trim().chars().collect();
+        let said = Message::text(said[said.len().saturating_sub(SAID_CHARS_MAX)..].iter().collect::<String>());
+        // With this code `ssh` says that the failure is its own.
+        Err(failed(said).hint(if ran.status.code() == Some(255) {
+            msg!("hint-deploy-ssh")
+        } else {
+            msg!("hint-deploy-again")
+        }))
+    }
+}
+
+/// Works on several machines at once, and answers in their order.
+pub(super) fn on_each<T: Sync, A: Send>(things: &[T], work: impl Fn(&T) -> A + Sync) -> Vec<A> {
+    /// An sshd refuses some connections beyond ten that have not logged in.
+    const AT_ONCE: usize = 8;
+    let some = |some: &[T]| {
+        std::thread::scope(|scope| {
+            let running: Vec<_> = some.iter().map(|thing| scope.spawn(|| work(thing))).collect();
+            running.into_iter().map(|one| one.join().expect("a panic ends the process")).collect::<Vec<_>>()
+        })
+    };
+    things.chunks(AT_ONCE).flat_map(some).collect()
+}

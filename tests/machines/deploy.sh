@@ -1,0 +1,97 @@
+#!/bin/bash
+# From installed packages to a film that is copied out, with one inventory over a real sshd, as docs/operate/install.md says. Then the
+# same file adds a node and upgrades all. The machines are those of town.sh.
+#
+# sudo tests/machines/deploy.sh PACKAGE.deb
+#
+# It needs what founding.sh needs, and openssh-server.
+set -euo pipefail
+
+if [ $$ != 1 ]; then exec unshare --net --pid --mount-proc --kill-child "$0" "$@"; fi
+package=$(realpath "$1")
+# shellcheck source=tests/machines/town.sh
+source "$(dirname "$0")/town.sh"
+
+manual() { block docs/operate/install.md "## With an inventory" "$@"; }
+
+# In the person's own account.
+own() { typed "$1" "setpriv --reuid $1 --regid $1 --clear-groups bash -ec $(printf %q "$2")"; }
+
+# set_up NAME DISTRICT NUMBER ACCOUNT...
+set_up() {
+    local account
+    machine "$1" "$2" "$3"
+    at "$1" dpkg --install "$town/strongroom.deb"
+    for account in "${@:4}"; do
+        mkdir -p "$town/$account"
+        at "$1" useradd --password '*' --home-dir "$town/$account" "$account"
+        if [ "$1" = office ]; then at office chown "$account" "$town/$account"; fi
+    done
+    if [ "$1" != office ]; then
+        at "$1" mkdir /srv/a /srv/b
+        echo 'chen ALL=(ALL) NOPASSWD: ALL' | at "$1" tee /etc/sudoers.d/chen
+        at "$1" usermod --home "$town/$1" chen
+    fi
+    at "$1" mkdir /run/sshd
+    at "$1" /usr/sbin/sshd -f /dev/null -h "$town/host-key" -o "AuthorizedKeysFile=$town/chen/.ssh/id_ed25519.pub" -o StrictModes=no
+}
+
+# refused PATTERN
+refused() {
+    if at chen setpriv --reuid chen --regid chen --clear-groups strongroom cluster deploy inventory.toml --yes 2> "$town/said"; then
+        fail "the inventory was taken"
+    fi
+    cat "$town/said"
+    for pattern in "$@"; do grep -q "$pattern" "$town/said" || fail "nothing was said of $pattern"; done
+}
+
+healthy_nodes() { [ "$(at chen strongroom cluster status | grep -c '^n[0-9] .* healthy')" = "$1" ]; }
+
+lay_lines
+lines 10 1
+install -m 644 "$package" "$town/strongroom.deb"
+mkdir -p "$town/chen/.ssh"
+ssh-keygen -q -N '' -t ed25519 -f "$town/host-key"
+ssh-keygen -q -N '' -t ed25519 -f "$town/chen/.ssh/id_ed25519"
+echo "*.example.org,*.jlzx.example $(cat "$town/host-key.pub")" > "$town/chen/.ssh/known_hosts"
+set_up office d1 100 chen wang li legal approver archivist station
+at office chown -R chen "$town/chen"
+for number in 1 2 3 4 5 6 7; do set_up "n$number" "d$(((number - 1) % 3 + 1))" "$number" chen; done
+set_up console d1 9 chen
+manual 1 toml > "$town/chen/inventory.toml"
+[ "$(manual 1 toml)" = "$(block docs/operate/install.zh-CN.md "## 用清单文件创建" 1 toml)" ] || fail "the two languages differ"
+
+at n3 rmdir /srv/b
+refused 'n3.example.org.*/srv/b' 'a.jlzx.example.*web.pem'
+if at n1 test -e /var/lib/strongroom/node.toml; then fail "a machine was changed before all were checked"; fi
+say "all that is missing is told at once, and nothing is changed"
+at n3 mkdir /srv/b
+at console setpriv --reuid strongroom-console env -C /var/lib/strongroom-console \
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=a.jlzx.example -keyout web.key -out web.pem
+
+# The last node cannot start its service, so the first run breaks off.
+at n6 chmod -x /usr/local/bin/systemctl
+echo "$passphrase" > "$town/passphrase"
+if at chen env STRONGROOM_PASSPHRASE_FILE="$town/passphrase" setpriv --reuid chen --regid chen --clear-groups \
+    strongroom cluster deploy inventory.toml --yes; then fail "n6 was overlooked"; fi
+at n6 chmod +x /usr/local/bin/systemctl
+own chen "$(manual 1)"
+head -c 5M /dev/urandom > "$town/station/clip.mp4"
+while read -r line; do own "${line##*# }" "$line"; done < <(manual 2)
+cmp "$town/station/clip.mp4" "$(find "$town/archivist" -name '*clip.mp4')" || fail "the film came out different"
+say "a film came out identical after $({ manual 1 && manual 2; } | wc -l) commands, of which the first had broken off once"
+await "the console" at office curl --fail --silent --insecure --noproxy '*' --output /dev/null https://a.jlzx.example:8443/login
+if grep -rl 'PRIVATE KEY' "$town/chen/cluster"/{people,admissions}; then fail "a private key has travelled"; fi
+
+sed -i '/n6.example.org/a { address = "n7.example.org", district = "d1" },' "$town/chen/inventory.toml"
+own chen "$(manual 1)"
+own wang "$(grep -o 'strongroom cluster admission approve [0-9]*' "$town/told" | tail -n 1)"
+own chen "$(manual 1)"
+await "seven healthy nodes" healthy_nodes 7
+say "a seventh node has joined"
+
+before=$(at n7 cat /run/strongroom.pid)
+own chen "strongroom cluster upgrade inventory.toml $town/strongroom.deb"
+[ "$(at n7 cat /run/strongroom.pid)" != "$before" ] || fail "n7 was not restarted"
+await "seven healthy nodes" healthy_nodes 7
+say "every machine is upgraded; all of it works"
