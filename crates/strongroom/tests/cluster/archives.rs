@@ -9,7 +9,7 @@ use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::{Value, json};
-use strongroom_testkit::{Cluster, Shape, wait_for};
+use strongroom_testkit::{Cluster, Loss, Random, Shape, Shim, wait_for};
 
 use crate::BINARY;
 use crate::losses::{self, Film, concerns, text};
@@ -182,4 +182,49 @@ fn g1_a_bucket_outlasts_a_thief_of_its_credentials_and_forgets_what_is_disposed_
     assert!([&large, &small].iter().all(|film| is_recovered_by_script(&cluster, &place, film)));
     a_disposal_reaches(&cluster, &place, &due);
     lost_shards_come_back(&cluster, &large);
+}
+
+#[test]
+fn g1_held_items_go_first_what_is_archived_outlasts_a_power_cut_and_a_removed_secret_does_not() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let shim = Shim::new(&folder.path().join("shim"), &folder.path().join("cluster/nodes"));
+    let shape = Shape { nodes: 3, scheme: "2+1", ..Shape::default() };
+    let cluster = Cluster::up_in(folder, BINARY, shape, shim.environment(Some("node run")));
+    // The archive loses its power together with the one node that writes it.
+    let mut place = Place::folder(&cluster);
+    place.address = text(&cluster.file("nodes/n2/nas"));
+    fs::create_dir(&place.address).expect("a folder");
+    let [first, secret, held] = [("first", 32 << 20), ("secret", 70_000), ("held", 33 << 20)]
+        .map(|(name, size)| Film::ingest(&cluster, name, size));
+    losses::hold(&cluster, &held);
+    add(&cluster, &place, &["--node", "n2"]);
+    wait_until_archived(&cluster, 3);
+    let find = [&place.address, "-path", "*/packs/*", "-type", "f", "-printf", "%C@ %s\n"];
+    let packs = String::from_utf8(std::process::Command::new("find").args(find).output().expect("runs").stdout);
+    let oldest = packs.expect("text").lines().min().and_then(|line| line.split_once(' ')?.1.parse::<u64>().ok());
+    assert!(oldest > Some(33 << 20), "{oldest:?}");
+
+    cluster.on("kill", &["n2"]);
+    let _ = shim.cut("n2", Loss::All, &mut Random::new(1));
+    assert!([&first, &secret, &held].iter().all(|film| is_recovered_by_script(&cluster, &place, film)));
+    cluster.on("start", &["n2"]);
+
+    let (item, at) = (&secret.item, text(&cluster.path("")));
+    let form = "--organ 保密局 --receiver 李四 --carrier JM-1 --executor archivist --basis 审查意见";
+    for line in [
+        &format!("item restrict {item} --kind suspected-secret --reason 涉密"),
+        &format!("secret key li --to {at}/keys"),
+        &format!("--as legal secret propose --item {item} --receiver-key {at}/keys/li.pub {form}"),
+        "--as secrecy secret approve RMV-1",
+        "--as head secret approve RMV-1",
+        &format!("secret hand-over RMV-1 --to {at}/carrier"),
+        &format!("secret sign {at}/carrier --key {at}/keys/li.key --to {at}/signature"),
+        &format!("secret file-signature RMV-1 --signature {at}/signature"),
+        "--as archivist secret execute RMV-1 --supervisor inspector --supervisor unit-head",
+    ] {
+        cluster.done(&line.split(' ').collect::<Vec<_>>());
+    }
+    wait_for("the erasure in the archive", || status(&cluster)["erasures_pending"] == 0);
+    assert_eq!(place.ask_of("keys", item), json!([]));
+    assert!(!is_recovered_by_script(&cluster, &place, &secret) && is_recovered_by_script(&cluster, &place, &held));
 }

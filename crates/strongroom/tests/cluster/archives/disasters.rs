@@ -66,8 +66,18 @@ fn g1_after_two_districts_burn_under_load_every_archived_item_is_read_and_stored
 
 #[test]
 fn g1_after_all_nodes_burn_the_archive_and_two_shares_give_the_cluster_back() {
+    all_nodes_burn(Place::folder);
+}
+
+#[test]
+#[allow(clippy::print_stderr, reason = "the run says what it could not try")]
+fn g1_after_all_nodes_burn_a_bucket_and_two_shares_give_the_cluster_back() {
+    if Place::can_be_bucket() { all_nodes_burn(Place::bucket) } else { eprintln!("SKIPPED: there is no MinIO") }
+}
+
+fn all_nodes_burn(place: fn(&Cluster) -> Place) {
     let cluster = Cluster::up(BINARY, Shape::default());
-    let (machines, place) = (Machines::of(&cluster), Place::folder(&cluster));
+    let (machines, place) = (Machines::of(&cluster), place(&cluster));
     add(&cluster, &place, &["--node", "n2", "--node", "n5"]);
     let [held, other] = [("held", 9_000_000), ("other", 2000)].map(|(name, size)| Film::ingest(&cluster, name, size));
     hold(&cluster, &held);
@@ -90,9 +100,9 @@ fn g1_after_all_nodes_burn_the_archive_and_two_shares_give_the_cluster_back() {
         match &step[..2] {
             "2." => {
                 let set = format!(
-                    "export STRONGROOM_PASSPHRASE_FILE={} ARCHIVE={}",
+                    "export STRONGROOM_PASSPHRASE_FILE={} ARCHIVE='{}'",
                     text(&cluster.path("passphrase")),
-                    place.address
+                    place.words().join(" ")
                 );
                 machines.done("desk", &format!("{set}\n{commands} --output json >\"$STICK/plan.json\""));
                 let plan: Value =
@@ -129,7 +139,9 @@ fn g1_after_all_nodes_burn_the_archive_and_two_shares_give_the_cluster_back() {
     let after = Film::ingest(&cluster, "after", 9);
     wait_for("the archive of the new cluster", || is_archived(&cluster, &after.item));
     cluster.done(&["verify", &text(&held.file), &text(&late.file), &text(&after.file)]);
-    fs::rename(&place.address, cluster.path("away")).expect("renames");
+    // A bucket's server ends with its place.
+    fs::rename(cluster.path("nas"), cluster.path("away")).expect("renames");
+    drop(place);
     assert!(held.is_readable(&cluster) && other.is_readable(&cluster) && !late.is_readable(&cluster));
     for person in ["legal", "head"] {
         cluster.done(&["--as", person, "loss", "write-off", "--all", "--reason", "burnt before it was archived"]);
