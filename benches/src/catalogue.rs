@@ -4,6 +4,7 @@
 //! database at work: with rows in memory and in young tables, and a log to apply again after a crash.
 
 mod agency;
+pub(crate) mod disposal;
 mod make;
 mod pages;
 mod searches;

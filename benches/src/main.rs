@@ -49,7 +49,7 @@ struct Arguments {
     /// For `repair`: what the lost node holds; 8192 without. Six times as much is written to the temporary folder
     #[arg(long, value_name = "MIB")]
     node_mib: Option<u32>,
-    /// For `catalogue`: how many items; ten million without
+    /// For `catalogue` and `disposal`: how many items; ten million without
     #[arg(long, value_name = "COUNT")]
     items: Option<u64>,
     /// For `catalogue`: a folder in which the items are made and stay, so that the next run only measures
@@ -71,6 +71,8 @@ enum Part {
     Repair,
     /// Restarts, snapshots, memory and lists with ten million items. Only where it is named.
     Catalogue,
+    /// One series disposes of a tenth of that catalogue, while seals go on. Only where it is named.
+    Disposal,
     /// A package against a plain read, and its verification against hashing. Only where it is named.
     Package,
     /// Reading the facts of a large film, against its ingest. It needs ffmpeg. Only where it is named.
@@ -146,8 +148,11 @@ fn measure(arguments: &Arguments) -> Result<()> {
             measured.figures.extend(repair::measure(&binary, scale, node_mib)?.named(stages));
         }
     }
+    let count = arguments.items.unwrap_or_else(|| scale.pick(10_000_000, 20_000));
+    if arguments.only.contains(&Part::Disposal) {
+        measured.figures.extend(catalogue::disposal::measure(&binary, scale, count)?);
+    }
     if arguments.only.contains(&Part::Catalogue) {
-        let count = arguments.items.unwrap_or_else(|| scale.pick(10_000_000, 20_000));
         measured.figures.extend(catalogue::measure(&binary, scale, count, arguments.keep.as_deref())?);
     }
     if arguments.only.contains(&Part::Package) {
