@@ -5,6 +5,9 @@
 ## Heads of tables, and names of facts. `head-volume--state` is for the table `volume` only.
 
 head-spellings = 各种写法
+head-series = 销毁清册
+head-batches = 批次数
+head-batches__waiting = 待办批次
 head-stored = 已存储
 head-may__store = 存储配额
 head-sent__today = 今日上传
@@ -1381,7 +1384,9 @@ values-act = act, request act, call
     .stray--show = 查看无主分片
     .stray--adopt = 接收无主分片
     .stray--dispose = 销毁无主分片
+    .disposal--carry-out = 逐批办理销毁清册
     .quota--set = 设定配额
+    .room--note = 报告剩余空间
     .scrub--steer = 安排磁盘巡检
     .connect = 连接
     .no-such-call = 调用不存在的操作

@@ -61,9 +61,14 @@ looked_up! {
     };
     disposal::ApproveDisposalRequest: |asked, client| {
         let batch = parsed("disposal_id", &asked.disposal_id).map_err(ClientError::Refused)?;
-        let shown = client.ask(disposal::ShowDisposalRequest { disposal_id: asked.disposal_id.clone() }).await?.items;
-        let listed = items(shown.iter().map(|item| &item.item_id))?;
-        DecisionText::approve_disposal(batch, listed.into_iter().zip(shown.iter().map(|item| item.basis.as_str())))
+        let shown = client.ask(disposal::ShowDisposalRequest { disposal_id: asked.disposal_id.clone() }).await?;
+        if let Some(series) = shown.disposal.filter(|series| series.batch_count > 0) {
+            let list = fixed("list_sha256", &series.list_sha256).map_err(ClientError::Refused)?;
+            DecisionText::approve_series(batch, (shown.batches.len(), series.item_count), &series.units, &series.basis, list)
+        } else {
+            let listed = items(shown.items.iter().map(|item| &item.item_id))?;
+            DecisionText::approve_disposal(batch, listed.into_iter().zip(shown.items.iter().map(|item| item.basis.as_str())))
+        }
     };
     secret::ApproveRemovalRequest: |asked, client| {
         let removal = parsed("removal_id", &asked.removal_id).map_err(ClientError::Refused)?;

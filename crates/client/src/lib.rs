@@ -42,6 +42,7 @@ pub use call::{Client, ClientSettings, Confirm, Listed, MetNodes};
 pub use context::{Context, ContextError, ContextFile, IdentityFiles};
 pub use copy_out::{CopiedItem, CopiedOut, CopyOutError, CopyOutProgress, HandedOver};
 pub use decision::{Decision, Signable};
+pub use disposal::disposable;
 pub use error::{ClientError, ExitKind};
 pub use failure::Failure;
 pub use ingest::{

@@ -16,6 +16,7 @@ use crate::{
         self, ApproveDisposal, BatchRow, ExecuteDisposal, ProposeDisposal, SignDisposal, WithdrawDisposal,
         erasure::{self, AttestKeys, CloseLost, NoteErasure, ReleaseSlots, SweepDisposed},
         removal::{self, ExecuteRemoval, ProposeRemoval, RemovalRow, StepRemoval},
+        series::{self, CarryOutSeries, ProposeSeries},
     },
     field::{
         activity::{

@@ -9,10 +9,11 @@
 //! [`refuse_kept`] alone decides which items may go: at the proposal, and again for each item at the execution. The
 //! execution is the point of no return. In one entry it removes the items, their keys and their index rows, and writes
 //! tombstones. Its record commits to the list of what goes: it is the permit that each disk verifies for itself
-//! ([`crate::disposal::erasure`]).
+//! ([`crate::disposal::erasure`]). More items than a batch holds make a [`series`], which takes the same steps.
 
 pub mod erasure;
 pub mod removal;
+pub mod series;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -170,6 +171,15 @@ pub struct BatchRow {
     pub seq: RecordSeq,
     #[n(10)]
     pub execution: Option<Box<ExecutionRow>>,
+    /// The series that it is a batch of.
+    #[n(11)]
+    pub series: Option<BatchId>,
+    /// Present where this row is a series. It has no items of its own then, and counts those of its batches.
+    #[n(12)]
+    pub list: Option<Box<series::SeriesRow>>,
+    /// Why the cluster could not execute this batch of a series. No person has withdrawn it then.
+    #[n(13)]
+    pub spared: Option<Reason>,
 }
 
 /// Where a batch stands.
@@ -321,42 +331,63 @@ pub(crate) fn refuse_in_batch(rows: &(impl Rows + ?Sized), id: ItemId) -> Result
 /// Proposes a batch, where every item in it may go.
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeDisposal) -> Result<BatchRow, Stop> {
     let proposer = decision.authorize(Act::DisposalPropose)?;
+    propose_in(decision, &proposer, command, None)
+}
+
+fn propose_in(
+    decision: &mut Decision<'_>,
+    proposer: &PrincipalRow,
+    command: &ProposeDisposal,
+    series: Option<BatchId>,
+) -> Result<BatchRow, Stop> {
     check_form(command)?;
-    let now = now(&*decision.rows)?;
-    let id = BatchId(erasure::next_number(&*decision.rows)?);
-    let mut units = BTreeSet::new();
+    let (now, mut units) = (now(&*decision.rows)?, BTreeSet::new());
+    let mut row = BatchRow { series, ..empty(decision, proposer, &command.basis)? };
     for proposed in &command.items {
-        let item = check_proposed(&*decision.rows, &proposer, proposed.item, now)?;
+        let item = check_proposed(&*decision.rows, proposer, proposed.item, now)?;
         let basis = if proposed.basis.trim().is_empty() { &command.basis } else { &proposed.basis };
         let unit = item.description.unit;
         units.insert(unit.clone());
-        let row = BatchItemRow { basis: basis.clone(), unit, fate: ItemFate::Listed };
-        DISPOSAL_ITEMS.write(decision.rows, &(id, proposed.item), &row);
-        DISPOSAL_BY_ITEM.write(decision.rows, &proposed.item, &id);
+        let listed = BatchItemRow { basis: basis.clone(), unit, fate: ItemFate::Listed };
+        DISPOSAL_ITEMS.write(decision.rows, &(row.id, proposed.item), &listed);
+        DISPOSAL_BY_ITEM.write(decision.rows, &proposed.item, &row.id);
     }
-    let row = BatchRow {
-        id,
-        proposer: proposer.id,
-        basis: command.basis.clone(),
+    row.units = units.into_iter().collect();
+    row.items = u32::try_from(command.items.len()).expect("at most DISPOSAL_ITEMS_MAX");
+    record_proposal(decision, &row, command.items.iter().map(|proposed| proposed.item).collect())?;
+    Ok(row)
+}
+
+/// A proposal under the next number, without items yet.
+fn empty(decision: &Decision<'_>, proposer: &PrincipalRow, basis: &str) -> Result<BatchRow, Stop> {
+    Ok(BatchRow {
+        id: BatchId(erasure::next_number(&*decision.rows)?),
+        proposer: proposer.id.clone(),
+        basis: basis.to_owned(),
         proposed_at: decision.wall,
-        not_before: now.plus_ms(limits::DISPOSAL_COOLING_MS),
-        units: units.into_iter().collect(),
-        items: u32::try_from(command.items.len()).expect("at most DISPOSAL_ITEMS_MAX"),
+        not_before: now(&*decision.rows)?.plus_ms(limits::DISPOSAL_COOLING_MS),
+        units: Vec::new(),
+        items: 0,
         state: BatchState::Proposed,
         approvals: Vec::new(),
         seq: decision.next_seq(),
         execution: None,
-    };
-    write(decision.rows, &row);
-    let mut facts = facts(&row);
+        series: None,
+        list: None,
+        spared: None,
+    })
+}
+
+fn record_proposal(decision: &mut Decision<'_>, row: &BatchRow, items: Vec<ItemId>) -> Result<(), Stop> {
+    write(decision.rows, row);
+    let mut facts = facts(row);
     facts.insert(Fact::ReasonGiven, row.basis.as_str().into());
-    facts.insert(Fact::BasisList, basis_list(&*decision.rows, id)?.into());
+    facts.insert(Fact::BasisList, basis_list(&*decision.rows, row.id)?.into());
     facts.insert(Fact::NotBefore, row.not_before.into());
     // This record is the notice to the heads of these units, and their lists show the batch from here on.
     facts.insert(Fact::Unit, row.units.iter().map(UnitId::as_str).collect::<Vec<_>>().join(" ").into());
-    let items = command.items.iter().map(|proposed| proposed.item).collect();
     decision.record(Act::DisposalPropose, "C4", items, facts);
-    Ok(row)
+    Ok(())
 }
 
 /// Approves a batch: first the legal office, then the head, after the time for objections.
@@ -364,6 +395,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveDisposal) ->
     let approver = decision.authorize(Act::DisposalApprove)?;
     let mut row = read(&*decision.rows, command.batch)?;
     let items = about_items(decision, &row)?;
+    series::refuse_member(&row)?;
     let (role, next) = match &row.state {
         BatchState::Proposed => (Role::Legal, BatchState::LegalApproved),
         BatchState::LegalApproved => (Role::Head, BatchState::Approved),
@@ -387,32 +419,46 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveDisposal) ->
         )
         .into());
     }
-    row.approvals.push(DisposalStepRow { by: approver.id, at: decision.wall, seq: decision.next_seq() });
-    row.state = next;
-    write(decision.rows, &row);
-    let mut facts = facts(&row);
-    facts.insert(Fact::Role, role.name().into());
-    decision.record(Act::DisposalApprove, "C4", items, facts);
+    let members = series::members_in(&*decision.rows, &row, &row.state)?;
+    let mut approve = |row: &mut BatchRow, items| {
+        row.approvals.push(DisposalStepRow { by: approver.id.clone(), at: decision.wall, seq: decision.next_seq() });
+        row.state = next.clone();
+        write(decision.rows, row);
+        let mut facts = facts(row);
+        facts.insert(Fact::Role, role.name().into());
+        decision.record(Act::DisposalApprove, "C4", items, facts);
+    };
+    approve(&mut row, items);
+    members.into_iter().for_each(|mut member| approve(&mut member, Vec::new()));
     Ok(row)
 }
 
-/// Withdraws a batch, at any time before its execution.
+/// Withdraws a batch, at any time before its execution. A series loses the batches that are not executed yet.
 pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawDisposal) -> Result<BatchRow, Stop> {
     let by = decision.authorize(Act::DisposalWithdraw)?;
     check_reason(&command.reason)?;
     let mut row = read(&*decision.rows, command.batch)?;
-    let items = about_items(decision, &row)?;
-    if !row.is_open() {
+    about_items(decision, &row)?;
+    if !row.is_open() && !series::can_stop(&row) {
         return Err(wrong_state(&row, msg!("hint-execution-irreversible")).into());
     }
     within_units(&by, &row)?;
-    row.state = BatchState::Withdrawn(by.id, command.reason.clone());
-    items.iter().for_each(|item| DISPOSAL_BY_ITEM.remove(decision.rows, item));
-    write(decision.rows, &row);
-    let mut facts = facts(&row);
-    facts.insert(Fact::ReasonGiven, command.reason.as_str().into());
-    decision.record(Act::DisposalWithdraw, "C4", items, facts);
+    series::stop(decision.rows, &mut row, &by.id, &command.reason);
+    withdraw_now(decision, &mut row, by.id, &command.reason)?;
     Ok(row)
+}
+
+fn withdraw_now(decision: &mut Decision<'_>, row: &mut BatchRow, by: PrincipalId, reason: &str) -> Result<(), Stop> {
+    let items = about_items(decision, row)?;
+    if row.is_open() {
+        row.state = BatchState::Withdrawn(by, reason.to_owned());
+    }
+    items.iter().for_each(|item| DISPOSAL_BY_ITEM.remove(decision.rows, item));
+    write(decision.rows, row);
+    let mut facts = facts(row);
+    facts.insert(Fact::ReasonGiven, reason.into());
+    decision.record(Act::DisposalWithdraw, "C4", items, facts);
+    Ok(())
 }
 
 /// Executes an approved batch. Each item is checked again; what has to be kept by now drops out.
@@ -420,6 +466,7 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteDisposal) ->
     let executor = decision.authorize(Act::DisposalExecute)?;
     let mut row = read(&*decision.rows, command.batch)?;
     about_items(decision, &row)?;
+    series::refuse_member(&row)?;
     freeze::refuse_frozen(&*decision.rows)?;
     if row.state != BatchState::Approved {
         return Err(wrong_state(&row, msg!("hint-batch-must-be-approved")).into());
@@ -427,14 +474,29 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteDisposal) ->
     check_person(&executor, &row)?;
     check_supervisors(decision, (&row.units, &row.proposer), &executor, &command.supervisors)?;
     let now = now(&*decision.rows)?;
-    let judged = judge(decision, row.id, now)?;
+    if row.list.is_some() {
+        series::order(decision, &mut row, executor.id, &command.supervisors);
+    } else {
+        let judged = judge(decision, row.id, now)?;
+        execute_now(decision, &mut row, judged, executor.id, command)?;
+    }
+    Ok(row)
+}
+
+fn execute_now(
+    decision: &mut Decision<'_>,
+    row: &mut BatchRow,
+    judged: Judged,
+    executor: PrincipalId,
+    command: &ExecuteDisposal,
+) -> Result<(), Stop> {
     let targets = judged.going.iter().map(|(id, ..)| EraseTarget::Item(*id));
     let Ok(list) = EraseList::new(targets) else {
-        return Err(nothing_left(&row, judged.dropped.first()).into());
+        return Err(nothing_left(row, judged.dropped.first()).into());
     };
 
     let seq = decision.next_seq();
-    let step = DisposalStepRow { by: executor.id, at: decision.wall, seq };
+    let step = DisposalStepRow { by: executor, at: decision.wall, seq };
     for (id, item, listed) in &judged.going {
         take_out(decision, *id, item, &Tombstone::disposed(item, row.id, &step))?;
         let gone = BatchItemRow { fate: ItemFate::Disposed, ..listed.clone() };
@@ -457,9 +519,9 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteDisposal) ->
         replicas_pending: pending.replicas,
         signatures: Vec::new(),
     }));
-    write(decision.rows, &row);
+    write(decision.rows, row);
 
-    let mut facts = facts(&row);
+    let mut facts = facts(row);
     facts.extend(erasure::permit_facts(decision, Fact::EraseRoot, &list)?);
     facts.insert(Fact::DiskCount, (command.disks.len() as u64).into());
     facts.insert(Fact::ReplicaCount, (command.replicas.len() as u64).into());
@@ -473,45 +535,52 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteDisposal) ->
         let facts = BTreeMap::from([(Fact::Batch, row.id.into())]);
         decision.record_left_out(Act::DisposalExecute, &refusal, id, facts);
     }
-    Ok(row)
+    Ok(())
 }
 
 /// A supervisor signs that nothing is left; the second one closes the batch.
 pub(crate) fn sign(decision: &mut Decision<'_>, command: &SignDisposal) -> Result<BatchRow, Stop> {
     let supervisor = decision.authorize(Act::DisposalSign)?;
     let mut row = read(&*decision.rows, command.batch)?;
+    series::refuse_member(&row)?;
+    let mut members = series::members_in(&*decision.rows, &row, &BatchState::Executed)?;
+    for batch in [&mut row].into_iter().chain(&mut members) {
+        sign_now(decision, batch, &supervisor)?;
+    }
+    Ok(row)
+}
+
+fn sign_now(decision: &mut Decision<'_>, row: &mut BatchRow, supervisor: &PrincipalRow) -> Result<(), Stop> {
     let (BatchState::Executed, Some(mut execution)) = (row.state.clone(), row.execution.take()) else {
-        return Err(wrong_state(&row, msg!("hint-supervisors-sign-after-execution")).into());
+        return Err(wrong_state(row, msg!("hint-supervisors-sign-after-execution")).into());
     };
-    check_signing(msg!("the-batch", batch = row.id), &execution, &supervisor)?;
-    if execution.disks_pending > 0 || execution.replicas_pending > 0 {
-        return Err(Refusal::new(
-            Reason::DisposalIncomplete,
-            "C4",
-            msg!(
-                "batch-erasure-incomplete",
-                batch = row.id,
-                disks = execution.disks_pending,
-                replicas = execution.replicas_pending
-            ),
-            msg!("hint-show-pending-erasures", batch = row.id),
-        )
-        .into());
+    check_signing(msg!("the-batch", batch = row.id), &execution, supervisor)?;
+    let incomplete = match (series::waiting(row), execution.disks_pending, execution.replicas_pending) {
+        (0, 0, 0) => None,
+        (0, disks, replicas) => Some(msg!("batch-erasure-incomplete", batch = row.id, disks, replicas)),
+        (count, ..) => Some(msg!("series-batches-waiting", series = row.id, count)),
+    };
+    if let Some(message) = incomplete {
+        let remedy = msg!("hint-show-pending-erasures", batch = row.id);
+        return Err(Refusal::new(Reason::DisposalIncomplete, "C4", message, remedy).into());
     }
     let seq = decision.next_seq();
-    execution.signatures.push(DisposalStepRow { by: supervisor.id, at: decision.wall, seq });
+    execution.signatures.push(DisposalStepRow { by: supervisor.id.clone(), at: decision.wall, seq });
     if execution.signatures.len() == SUPERVISORS_COUNT {
         row.state = BatchState::Closed;
     }
-    let mut facts = facts(&row);
+    let mut facts = facts(row);
     facts.insert(Fact::Supervisors, names(&execution.supervisors).into());
     facts.insert(Fact::EraseCount, u64::from(execution.disposed).into());
     facts.insert(Fact::Order, execution.step.seq.0.into());
-    facts.extend(crate::archive::told(&*decision.rows, execution.step.seq)?);
+    // Archives erase by the orders of batches, and a series has none.
+    if row.list.is_none() {
+        facts.extend(crate::archive::told(&*decision.rows, execution.step.seq)?);
+    }
     row.execution = Some(execution);
-    write(decision.rows, &row);
+    write(decision.rows, row);
     decision.record(Act::DisposalSign, "C4", Vec::new(), facts);
-    Ok(row)
+    Ok(())
 }
 
 /// Refuses a signature of somebody who does not supervise it, or has signed already.
@@ -585,7 +654,8 @@ pub(crate) fn write(rows: &mut dyn Rows, row: &BatchRow) {
 }
 
 fn facts(row: &BatchRow) -> BTreeMap<Fact, Value> {
-    BTreeMap::from([(Fact::Batch, row.id.into()), (Fact::State, row.state.name().into())])
+    let own = [(Fact::Batch, row.id.into()), (Fact::State, row.state.name().into())];
+    own.into_iter().chain(row.series.map(|series| (Fact::Series, series.into()))).collect()
 }
 
 fn check_form(command: &ProposeDisposal) -> Result<(), Refusal> {

@@ -47,6 +47,10 @@ pub fn asked(rows: &(impl Rows + ?Sized), command: &Command) -> Result<Option<De
         }
         Command::ApproveCorrection(approve) => DecisionText::approve_correction(approve.correction),
         Command::ApproveDisposal(approve) => {
+            let row = disposal::DISPOSALS.read(rows, &newest_first(approve.batch.0))?;
+            if let Some(assent) = row.as_ref().and_then(disposal::series::assent) {
+                return Ok(Some(assent));
+            }
             let items = disposal::items(rows, approve.batch)?;
             DecisionText::approve_disposal(approve.batch, items.iter().map(|(item, row)| (*item, row.basis.as_str())))
         }

@@ -93,6 +93,13 @@ pub fn told(text: &str) -> Vec<Message> {
             tell(msg!("sign-approve-correction", correction = one("correction")));
             tell(msg!("sign-correction-waiting-period"));
         }
+        "disposal.approve" if !one("batches").is_empty() => {
+            let (batches, count, units) = (one("batches"), one("items"), lines.all("unit").join(" "));
+            tell(msg!("sign-approve-series", series = one("batch"), batches, count, units));
+            tell(msg!("sign-reason", reason = one("basis")));
+            tell(msg!("sign-series-list", sha256 = one("sha256")));
+            tell(msg!("sign-approved-disposal-irreversible"));
+        }
         "disposal.approve" => {
             tell(msg!("sign-approve-disposal", batch = one("batch"), items = lines.items()));
             tell(msg!("sign-approved-disposal-irreversible"));

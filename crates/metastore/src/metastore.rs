@@ -670,7 +670,10 @@ impl Metastore {
             }
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
+        let began = Instant::now();
         let old_keys = blocking(move || view.live.compact_keys()).await?;
+        // A large catalogue needs longer for what follows too, and starting over would only repeat this work.
+        let deadline = deadline + began.elapsed() * 10;
         // Before the snapshot is written, which links every table that is in use.
         await_removal(old_keys.into_iter().chain(self.core().state.replaced()).collect(), deadline).await?;
         let first = self.new_snapshot(deadline).await?;

@@ -61,7 +61,7 @@ use strongroom_proto::{
     inbox::inbox_service_server::InboxServiceServer, loss::loss_service_server::LossServiceServer,
     search::search_service_server::SearchServiceServer, station::station_service_server::StationServiceServer,
 };
-use strongroom_topology::NodeState;
+use strongroom_topology::{NodeRow, NodeState};
 use strongroom_types::limits;
 use tonic::service::Routes;
 use tonic_health::pb::health_server::{Health, HealthServer};

@@ -27,6 +27,7 @@ mod rollback;
 mod rotation;
 mod samples;
 mod scrub;
+mod series;
 mod serving;
 mod sm3;
 mod time_stamps;
@@ -120,6 +121,7 @@ pub(crate) fn start(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: Heal
     jobs.spawn("losses", losses::run(Arc::clone(node)));
     jobs.spawn("archives", archives::run(Arc::clone(node)));
     jobs.spawn("orphans", orphans::run(Arc::clone(node)));
+    jobs.spawn("series", series::run(Arc::clone(node)));
     jobs.spawn("erasure", erasure::run(Arc::clone(node)));
     jobs.spawn("incoming moves", incoming_moves::run(Arc::clone(node)));
     jobs.spawn("placement", placement::run(Arc::clone(node)));

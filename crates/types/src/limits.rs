@@ -56,6 +56,8 @@ pub const CLOCK_GAP_MS_MAX: i64 = 60 * 1000;
 pub const CLOCK_ADVANCE_MS_MAX: i64 = 100 * 366 * 24 * 3600 * 1000;
 /// Most items in one batch of a disposal.
 pub const DISPOSAL_ITEMS_MAX: usize = 1000;
+/// Most batches in one series: one entry approves them all.
+pub const SERIES_BATCHES_MAX: usize = 2000;
 /// Most things that one committed decision lets disks erase.
 pub const ERASE_TARGETS_MAX: usize = 1000;
 /// Largest basis of one item in a batch in bytes.
@@ -117,7 +119,7 @@ pub const LIST_FILE_BYTES_MAX: usize = 64 << 20;
 /// Chunks of one upload that a gateway holds at once.
 pub const UPLOAD_CHUNKS_IN_FLIGHT: usize = 4;
 /// Chunks that one gateway holds at once for all uploads and reads.
-pub const GATEWAY_CHUNKS_IN_FLIGHT: usize = 24;
+pub const GATEWAY_CHUNKS_IN_FLIGHT: usize = 16;
 /// Chunks that count already and that one gateway holds for shards which come late.
 pub const GATEWAY_LATE_CHUNKS: usize = 8;
 /// Bytes of calls that came to one node in part.

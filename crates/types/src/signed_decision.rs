@@ -170,6 +170,36 @@ impl DecisionText {
         Self::of("disposal.approve").about("batch", batch).about_all("item", items)
     }
 
+    /// Approves the disposal of every item of a series. `list` is the last [`Self::series_digest`].
+    #[must_use]
+    pub fn approve_series(
+        series: BatchId,
+        (batches, items): (usize, u32),
+        units: &[impl Display],
+        basis: &str,
+        list: Sha256Digest,
+    ) -> Self {
+        let counted =
+            Self::of("disposal.approve").about("batch", series).about("batches", batches).about("items", items);
+        counted.about_all("unit", units).about("basis", basis).about("sha256", list)
+    }
+
+    /// The lines that list a batch of a series, in the order of the items' ids.
+    #[must_use]
+    pub fn series_lines<'a>(batch: BatchId, items: impl IntoIterator<Item = (ItemId, &'a str)>) -> String {
+        items
+            .into_iter()
+            .map(|(item, basis)| format!("{batch} {item} {}\n", basis.replace(['\r', '\n'], " ")))
+            .collect()
+    }
+
+    /// The digest of a series after one more batch: SHA-256 of the digest before it, if there is one, and the batch's lines.
+    #[must_use]
+    pub fn series_digest(before: Option<Sha256Digest>, lines: &str) -> Sha256Digest {
+        let before = before.as_ref().map_or(&[][..], |digest| digest.as_bytes());
+        Sha256Digest::new(Sha256::new().chain_update(before).chain_update(lines).finalize().into())
+    }
+
     /// Executes a disposal under these supervisors.
     #[must_use]
     pub fn execute_disposal(batch: BatchId, supervisors: &[PrincipalId]) -> Self {

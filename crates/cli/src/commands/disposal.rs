@@ -1,5 +1,7 @@
 //! `strongroom disposal`: the only delete, from the proposal to the certificate.
 
+mod series;
+
 use std::path::PathBuf;
 
 use bytes::Bytes;
@@ -11,13 +13,15 @@ use strongroom_i18n::table::Page;
 use strongroom_proto::catalog::ListItemsRequest;
 use strongroom_proto::disposal::close_lost_request::Lost;
 use strongroom_proto::disposal::{
-    CloseLostRequest, ExecuteDisposalRequest, FetchCertificateRequest, ListDisposalsRequest, PlanDisposalRequest,
-    ProposeDisposalRequest, ProposedItem, ShowDisposalRequest, SignDisposalRequest, WithdrawDisposalRequest,
+    self, CloseLostRequest, DueItems, ExecuteDisposalRequest, FetchCertificateRequest, ListDisposalsRequest,
+    PlanDisposalRequest, PlannedItem, ProposeDisposalRequest, ProposedItem, ShowDisposalRequest, SignDisposalRequest,
+    WithdrawDisposalRequest,
 };
 use strongroom_proto::loss::{ResumeDisposalRequest, ShowFreezeRequest};
+use strongroom_terminal::parse;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_terminal::shown::{self, or_empty, tell_of_more};
-use strongroom_types::{BatchId, DiskId, ItemId, NodeId, PrincipalId, id::IdError, limits, msg};
+use strongroom_types::{BatchId, DiskId, ItemId, NodeId, PrincipalId, UnitId, UnixMillis, id::IdError, limits, msg};
 
 use crate::items;
 
@@ -26,7 +30,9 @@ use crate::items;
 pub(crate) enum Disposal {
     /// Proposes a disposal batch; --dry-run only shows the result for each item
     ///
-    /// Example: strongroom disposal propose --item 5f0c… --basis "到期鉴定"
+    /// More than 1,000 items become a series of batches, which is approved, executed and signed as one.
+    ///
+    /// Example: strongroom disposal propose --due --unit U1 --month 2026-03 --basis "到期鉴定"
     Propose(Propose),
     /// Approves a batch, 7 days or more after its proposal: the legal office first, then the head
     ///
@@ -69,6 +75,16 @@ pub(crate) enum Disposal {
         /// Such as DSP-1
         batch: BatchId,
     },
+    /// Writes the list of all items of a series, and checks it against the digest that its approvers sign
+    ///
+    /// Example: strongroom disposal items DSP-1 --to DSP-1.txt
+    Items {
+        /// Such as DSP-1
+        batch: BatchId,
+        /// File to write
+        #[arg(long, value_name = "FILE")]
+        to: PathBuf,
+    },
     /// Batches, newest first
     ///
     /// Example: strongroom disposal list --open
@@ -86,7 +102,7 @@ pub(crate) enum Disposal {
     Certificate {
         /// Such as DSP-1
         batch: BatchId,
-        /// File to write (default: the batch's name plus .certificate)
+        /// File to write (default: the batch's name plus .certificate); for a series, a folder
         #[arg(long, value_name = "FILE")]
         to: Option<PathBuf>,
     },
@@ -108,14 +124,26 @@ pub(crate) enum Disposal {
 #[derive(Debug, Args)]
 pub(crate) struct Propose {
     /// Item, or ITEM=BASIS to give it its own basis (repeatable). With --dry-run, the default is all items that are due
-    #[arg(long = "item", required_unless_present_any = ["items_from", "dry_run"], value_parser = item_with_basis,
+    #[arg(long = "item", required_unless_present_any = ["items_from", "dry_run", "due"], value_parser = item_with_basis,
         value_name = "ITEM[=BASIS]")]
     items: Vec<(ItemId, String)>,
     /// File with one ITEM or ITEM=BASIS per line; `-` reads standard input
     #[arg(long, value_name = "FILE")]
     items_from: Option<PathBuf>,
+    /// Every item that is due and that nothing keeps
+    #[arg(long, conflicts_with_all = ["items", "items_from"])]
+    due: bool,
+    /// With --due, only items of this unit
+    #[arg(long, requires = "due", value_name = "UNIT")]
+    unit: Option<UnitId>,
+    /// With --due, only items that were sealed in this month, such as 2026-03
+    #[arg(long, requires = "due", value_parser = parse::month, value_name = "MONTH")]
+    month: Option<(UnixMillis, UnixMillis)>,
+    /// Add the items to your series, before its first approval
+    #[arg(long, value_name = "SERIES")]
+    add_to: Option<BatchId>,
     /// Basis for the disposal
-    #[arg(long, required_unless_present = "dry_run", value_name = "TEXT")]
+    #[arg(long, required_unless_present_any = ["dry_run", "add_to"], value_name = "TEXT")]
     basis: Option<String>,
     /// Only show how the rules apply to each item
     #[arg(long)]
@@ -143,8 +171,57 @@ impl Propose {
         Ok(items)
     }
 
+    /// The selected items that are due, with what the rules say to each.
+    async fn due(&self, globals: &Globals, client: &Client) -> Result<Vec<PlannedItem>, Failure> {
+        let (from_unix_ms, to_unix_ms) = self.month.map(|(from, to)| (from.0, to.0)).unzip();
+        let due = DueItems { unit_id: or_empty(self.unit.as_ref()), from_unix_ms, to_unix_ms };
+        let bar = globals.output().counter("items", 0);
+        let planned = client
+            .plan_due(due, |count| {
+                bar.set_length(count as u64);
+                bar.set_position(count as u64);
+            })
+            .await;
+        bar.finish_and_clear();
+        Ok(planned?)
+    }
+
+    async fn propose(mut self, globals: &Globals, client: &Client) -> Result<disposal::Disposal, Failure> {
+        let output = globals.output();
+        let items = if self.due {
+            let planned = self.due(globals, client).await?;
+            let items = strongroom_client::disposable(&planned)?;
+            output.talk(output.say(&msg!(
+                "disposal-due-found",
+                count = items.len(),
+                kept = planned.len() - items.len()
+            )));
+            items
+        } else {
+            self.named()?.into_iter().map(|(item, basis)| ProposedItem { item_id: item.into(), basis }).collect()
+        };
+        let bar = output.counter("proposed", items.len() as u64);
+        let request = ProposeDisposalRequest {
+            items,
+            basis: or_empty(self.basis),
+            series_id: or_empty(self.add_to),
+            ..Default::default()
+        };
+        let proposed = client.propose_disposal(request, |count| bar.set_position(count as u64)).await;
+        bar.finish_and_clear();
+        Ok(proposed?)
+    }
+
     /// What the rules say to each item; to everything that is due where none is named.
     async fn plan(mut self, globals: &Globals, client: &Client) -> Result<(), Failure> {
+        if self.due {
+            let planned = self.due(globals, client).await?;
+            let output = globals.output();
+            let count = strongroom_client::disposable(&planned).map_or(0, |items| items.len());
+            output.talk(output.say(&msg!("disposal-due-found", count, kept = planned.len() - count)));
+            tell_of_more(globals, planned.len() > self.limit);
+            return output.things(&shown::planned(&planned[..planned.len().min(self.limit)]), &shown::PLANNED);
+        }
         let mut items: Vec<Bytes> = self.named()?.into_iter().map(|(item, _)| item.into()).collect();
         if items.is_empty() {
             let due = client.list(ListItemsRequest { due: true, ..Default::default() }, self.limit).await?;
@@ -153,7 +230,8 @@ impl Propose {
         }
         let mut planned = Vec::new();
         for part in items.chunks(limits::DISPOSAL_ITEMS_MAX) {
-            planned.extend(client.ask(PlanDisposalRequest { item_ids: part.to_vec() }).await?.items);
+            planned
+                .extend(client.ask(PlanDisposalRequest { item_ids: part.to_vec(), ..Default::default() }).await?.items);
         }
         globals.output().things(&shown::planned(&planned), &shown::PLANNED)
     }
@@ -187,12 +265,8 @@ impl Disposal {
         let client = globals.client(usual)?;
         let batch = match self {
             Self::Propose(propose) if propose.dry_run => return propose.plan(globals, &client).await,
-            Self::Propose(mut propose) => {
-                let items = propose.named()?.into_iter();
-                let items = items.map(|(item, basis)| ProposedItem { item_id: item.into(), basis }).collect();
-                let request = ProposeDisposalRequest { items, basis: or_empty(propose.basis), ..Default::default() };
-                client.ask(request).await?.disposal
-            }
+            Self::Propose(propose) => Some(propose.propose(globals, &client).await?),
+            Self::Items { batch, to } => return series::write_items(globals, &client, batch, &to).await,
             Self::Approve { batch } => client.approve_disposal(batch).await?.disposal,
             Self::Withdraw { batch, reason } => {
                 let disposal_id = batch.to_string();
@@ -216,6 +290,11 @@ impl Disposal {
                 return shown::list(globals, &client, request, limit, &columns).await;
             }
             Self::Certificate { batch, to } => {
+                let batches = client.ask(ShowDisposalRequest { disposal_id: batch.to_string() }).await?.batches;
+                if !batches.is_empty() {
+                    let folder = to.unwrap_or_else(|| format!("{batch}.certificates").into());
+                    return series::write_certificates(globals, &client, (batch, &batches), &folder).await;
+                }
                 let request = FetchCertificateRequest { disposal_id: batch.to_string() };
                 let certificate = client.ask(request).await?.certificate;
                 let path = to.unwrap_or_else(|| PathBuf::from(format!("{batch}.certificate")));
@@ -249,6 +328,9 @@ async fn show(globals: &Globals, client: &Client, batch: BatchId) -> Result<(), 
     globals.output().show(&batch, |page| {
         batch_page(page, &batch);
         page.things(&batch["items"], &["item", "unit", "fate", "disposal.basis", "verdict.why=dropped.message"]);
+        let columns =
+            ["batch", "state", "items=item_count", "disposed=execution.disposed", "withdrawn=withdrawn_reason"];
+        page.things(&batch["batches"], &columns);
         shown::parts(page, &batch["parts"]);
     })
 }
@@ -261,6 +343,7 @@ fn batch_page(page: &mut Page, batch: &Value) {
             "state",
             "disposal.basis",
             "items=item_count",
+            "series",
             "units",
             "proposed=proposal",
             "not before",
@@ -276,6 +359,9 @@ fn batch_page(page: &mut Page, batch: &Value) {
             "signed=execution.signatures",
         ],
     );
+    if batch["batch_count"] != 0 {
+        page.thing(batch, &["batches=batch_count", "batches waiting", "sha256=list_sha256"]);
+    }
 }
 
 async fn resume(globals: &Globals, client: &Client, reason: String) -> Result<(), Failure> {

@@ -3,13 +3,14 @@
 use maud::{Markup, html};
 use strongroom_profile::act::Act;
 use strongroom_proto::disposal::{
-    ApproveDisposalRequest, CloseLostRequest, Disposal, DisposalPart, DisposalState, ExecuteDisposalRequest, Execution,
-    FetchCertificateRequest, ListDisposalsRequest, PlanDisposalRequest, ProposeDisposalRequest, ProposedItem,
-    ShowDisposalRequest, ShowDisposalResponse, SignDisposalRequest, Step, WithdrawDisposalRequest, close_lost_request,
+    ApproveDisposalRequest, CloseLostRequest, Disposal, DisposalPart, DisposalState, DueItems, ExecuteDisposalRequest,
+    Execution, FetchCertificateRequest, ListDisposalsRequest, PlanDisposalRequest, ProposeDisposalRequest,
+    ProposedItem, ShowDisposalRequest, ShowDisposalResponse, SignDisposalRequest, Step, WithdrawDisposalRequest,
+    close_lost_request,
 };
 use strongroom_proto::search::ListDueRequest;
 use strongroom_proto::typed;
-use strongroom_types::{DiskId, Role};
+use strongroom_types::{DiskId, Role, UnixMillis};
 
 use crate::form::{self, Choices, Field, Form};
 use crate::handler::routes;
@@ -26,6 +27,7 @@ routes! {
     Page "/due" [DisposalList] due;
     Page "/disposals" [DisposalList] list;
     Form "/disposals/new" [DisposalPropose] propose;
+    Form "/disposals/month" [DisposalPropose] propose_month;
     Page "/disposals/{id}" [DisposalShow] show;
     Form "/disposals/{id}/approve" [DisposalApprove] approve;
     Form "/disposals/{id}/withdraw" [DisposalWithdraw] withdraw;
@@ -90,6 +92,7 @@ async fn due(v: &Visit) -> Answer {
             @if proposes { .buttons {
                 a.btn href=(all) { (v.t("全选本页", "Tick this page")) }
                 button.btn.go { (v.t("提请销毁所选资料", "Propose to dispose of these")) }
+                (parts::button(v, "/disposals/month", v.t("按单位和月份提请", "Propose a month of a unit")))
             } }
         }
     })
@@ -122,7 +125,10 @@ async fn show(v: &Visit) -> Answer {
     let items = listed(v, &shown).await;
     let batch = shown.disposal.unwrap_or_default();
     let done = batch.execution.clone().unwrap_or_default();
-    let is_erased = done.step.is_some() && done.disks_pending + done.replicas_pending == 0;
+    // Which disks were closed as lost differs from batch to batch.
+    let by_batch = html! { (v.t("详见各批次", "see each batch")) };
+    let is_withdrawn = batch.state() == DisposalState::Withdrawn;
+    let is_erased = done.step.is_some() && !is_erasing(&batch);
     let objections = time::written(batch.not_before_unix_ms, "%m-%d %H:%M");
     let signatures =
         html! { @for one in &done.signatures { (taken(v, &one.principal, one.at_unix_ms, one.record_seq)) } };
@@ -137,7 +143,10 @@ async fn show(v: &Visit) -> Answer {
         .step(v.t("执行", "Executed"), step(v, done.step.as_ref()), v.t("此后不能恢复", "no way back from here"))
         .step(
             v.t("清除", "Erased"),
-            is_erased.then(|| erased(v, shown.parts.iter().filter(|part| part.state == "lost").count())),
+            is_erased.then(|| match shown.parts.iter().filter(|part| part.state == "lost").count() {
+                0 if batch.batch_count > 0 => by_batch,
+                lost_count => erased(v, lost_count),
+            }),
             v.t("由系统完成", "by the cluster"),
         )
         .step(
@@ -145,10 +154,28 @@ async fn show(v: &Visit) -> Answer {
             (batch.state() == DisposalState::Closed).then(|| signatures.clone()),
             v.t("两名监销人", "two supervisors"),
         )
-        .withdrawn(v, &batch.withdrawn_by, &batch.withdrawn_reason);
+        .withdrawn(v, if is_withdrawn { &batch.withdrawn_by } else { "" }, &batch.withdrawn_reason);
+    let cut_short = match (batch.withdrawn_by.as_str(), &batch.withdrawn_reason) {
+        ("", reason) if is_withdrawn => {
+            t!(v, "系统核对后未予销毁：{}", "The cluster checked it and kept it: {}", reason)
+        }
+        (by, reason) if !by.is_empty() && !is_withdrawn => {
+            t!(v, "{} 撤回了其余批次：{}", "{} withdrew the remaining batches: {}", by, reason)
+        }
+        _ => String::new(),
+    };
     let facts = Facts::new()
+        .fact(v.t("未销毁的部分", "Not disposed of"), &cut_short)
         .fact(v.t("依据", "Basis"), &batch.basis)
         .fact(v.t("单位", "Units"), v.join(batch.units.iter().map(|unit| v.unit(unit))))
+        .fact(
+            v.t("所属清册", "Series"),
+            html! { @if !batch.series_id.is_empty() { (named(v, "disposals", &batch.series_id)) } },
+        )
+        .fact(
+            v.t("清单摘要", "Digest of the list"),
+            html! { @if batch.batch_count > 0 { span.mono { (hex::encode(&batch.list_sha256)) } } },
+        )
         .fact(v.t("监销人", "Supervisors"), v.join(done.supervisors.clone()))
         .fact(v.t("已签字", "Signed"), signatures);
     let (pending, next) = (pending(v, &shown.parts), next_step(v, &batch));
@@ -181,6 +208,16 @@ async fn show(v: &Visit) -> Answer {
 fn next_step(v: &Visit, batch: &Disposal) -> String {
     let done = batch.execution.clone().unwrap_or_default();
     match batch.state() {
+        _ if batch.batches_waiting > 0 => t!(
+            v,
+            "系统正在逐批办理，还有 {} 批。",
+            "The cluster takes one batch after another; {} are left.",
+            batch.batches_waiting
+        ),
+        DisposalState::Closed | DisposalState::Withdrawn | DisposalState::Unspecified => String::new(),
+        _ if !batch.series_id.is_empty() => {
+            t!(v, "随销毁清册 {} 一并办理。", "It takes its steps with the series {}.", batch.series_id)
+        }
         DisposalState::Proposed if v.now().0 < batch.not_before_unix_ms => t!(
             v,
             "异议期内。{} 起由{}审核；提出人不能审核。",
@@ -199,14 +236,17 @@ fn next_step(v: &Visit, batch: &Disposal) -> String {
             v.role("custodian"),
             v.role("archivist")
         ),
-        DisposalState::Executed if done.disks_pending + done.replicas_pending > 0 => {
+        DisposalState::Executed if is_erasing(batch) => {
             v.t("各节点正在清除；完成后由监销人签字。", "The nodes are erasing; then the supervisors sign.").to_owned()
         }
         DisposalState::Executed => {
             t!(v, "等待监销人 {} 签字。", "Waits for the signature of {}.", v.join(unsigned(&done)))
         }
-        DisposalState::Closed | DisposalState::Withdrawn | DisposalState::Unspecified => String::new(),
     }
+}
+
+fn is_erasing(batch: &Disposal) -> bool {
+    batch.execution.as_ref().is_some_and(|done| batch.batches_waiting + done.disks_pending + done.replicas_pending > 0)
 }
 
 fn unsigned(done: &Execution) -> Vec<String> {
@@ -224,8 +264,15 @@ fn actions(v: &Visit, batch: &Disposal) -> Markup {
         }
     };
     let signs =
-        |done: &Execution| done.disks_pending + done.replicas_pending == 0 && unsigned(done).contains(&v.me.name);
+        |done: &Execution| !is_erasing(batch) && batch.series_id.is_empty() && unsigned(done).contains(&v.me.name);
     match batch.state() {
+        DisposalState::Proposed | DisposalState::LegalApproved | DisposalState::Approved
+            if !batch.series_id.is_empty() =>
+        {
+            withdraw
+        }
+        DisposalState::Executed if batch.batches_waiting > 0 && batch.withdrawn_by.is_empty() => withdraw,
+        DisposalState::Closed if batch.batch_count > 0 => html! {},
         DisposalState::Proposed if v.now().0 < batch.not_before_unix_ms => withdraw,
         DisposalState::Proposed => approve(Role::Legal),
         DisposalState::LegalApproved => approve(Role::Head),
@@ -247,7 +294,7 @@ async fn propose(v: &Visit) -> Answer {
     let items = pick::items(v, title).await?;
     let mut form = Form::new(title, "/due").about(parts::items(v, &items));
     if !v.is_sent() {
-        let planned = v.ask(PlanDisposalRequest { item_ids: v.item_ids()? }).await?.items;
+        let planned = v.ask(PlanDisposalRequest { item_ids: v.item_ids()?, ..Default::default() }).await?.items;
         for (item, verdict) in items.iter().zip(planned).filter_map(|(item, one)| Some((item, one.verdict?))) {
             if !verdict.reason.is_empty() {
                 let why = v
@@ -267,15 +314,33 @@ async fn propose(v: &Visit) -> Answer {
             }
         }
     }
+    with_basis(v, form)?;
+    let items = items.into_iter().map(|item| ProposedItem { item_id: item.item_id, basis: String::new() }).collect();
+    let batch = v.ask(ProposeDisposalRequest { items, basis: v.text("basis"), ..Default::default() }).await?.disposal;
+    v.done(&address_of("disposals", &batch.unwrap_or_default().disposal_id))
+}
+
+/// Everything of a unit that was sealed in one month and may go.
+async fn propose_month(v: &Visit) -> Answer {
+    let month = Field::text("month", v.t("入库月份", "Month of sealing")).hint(v.t("如 2026-03", "such as 2026-03"));
+    let form = Form::new(v.t("按单位和月份提请销毁", "Propose to dispose of a month of a unit"), "/due");
+    with_basis(v, form.field(pick::unit(v)).field(month))?;
+    let from = format!("{}-01", v.get("month").trim()).parse::<UnixMillis>();
+    let from = from.map_err(|_| v.mistake(v.t("月份应写作 2026-12", "A month is written like 2026-12")))?;
+    let (from_unix_ms, to_unix_ms) = (Some(from.0), Some(from.plus_months_rounded_up(1).0));
+    let due = DueItems { unit_id: v.text("unit"), from_unix_ms, to_unix_ms };
+    let items = strongroom_client::disposable(&Box::pin(v.client.plan_due(due, drop)).await?)?;
+    let request = ProposeDisposalRequest { items, basis: v.text("basis"), ..Default::default() };
+    v.done(&address_of("disposals", &Box::pin(v.client.propose_disposal(request, drop)).await?.disposal_id))
+}
+
+fn with_basis(v: &Visit, form: Form) -> Result<(), Stop> {
     form.about(v.t(
         "提出后有 7 天异议期，再经法制部门和局主要负责人批准才能执行。提出人不能再审核、执行或监销；执行前随时可以撤回。",
         "Seven days for objections follow, then legal and the head approve. Whoever proposes takes no further step. It can be withdrawn until it is executed.",
     ))
     .field(Field::area("basis", v.t("鉴定意见和依据", "Why they may go")))
-    .filled(v)?;
-    let items = items.into_iter().map(|item| ProposedItem { item_id: item.item_id, basis: String::new() }).collect();
-    let batch = v.ask(ProposeDisposalRequest { items, basis: v.text("basis"), ..Default::default() }).await?.disposal;
-    v.done(&address_of("disposals", &batch.unwrap_or_default().disposal_id))
+    .filled(v)
 }
 
 async fn approve(v: &Visit) -> Answer {

@@ -830,6 +830,12 @@ fn propose_disposal(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message>
         approvals: Vec::new(),
         executed: None,
     };
+    if said.record.facts.contains_key(&Fact::Series) {
+        let id: BatchId = said.name(Fact::Series)?;
+        let series = replay.known(&DISPOSALS, &newest_first(id.0), msg!("the-batch", batch = id))?;
+        let grown = KeptBatch { items: series.items.saturating_add(row.items), not_before: row.not_before, ..series };
+        replay.put(&DISPOSALS, &newest_first(id.0), &grown)?;
+    }
     replay.put(&DISPOSALS, &newest_first(batch.0), &row)
 }
 

@@ -172,6 +172,7 @@ pub(super) fn disposals(desk: &mut Desk<'_>) -> Result<(), Stop> {
     desk.each(&DISPOSALS, &(), |desk, _, row| {
         let (batch, (supervisors, disks, replicas)) = (row.id, Default::default());
         let (kind, roles, step) = match row.state {
+            _ if row.series.is_some() => return Ok(()),
             BatchState::Proposed => (Kind::ApproveDisposal, vec![Role::Legal], ApproveDisposal { batch }.into()),
             BatchState::LegalApproved => (Kind::ApproveDisposal, vec![Role::Head], ApproveDisposal { batch }.into()),
             BatchState::Approved => (

@@ -82,6 +82,7 @@ fn withdraw(decision: &mut Decision<'_>, row: &SignedRow, reason: String) -> Res
         Act::DisposalApprove => {
             disposal::withdraw(decision, &WithdrawDisposal { batch: subject(row)?, reason }).map(drop)
         }
+        Act::DisposalExecute => disposal::series::disown(decision, &row.by, (subject(row)?, &reason)),
         Act::SecretApprove => {
             removal::step(decision, &StepRemoval { removal: subject(row)?, step: RemovalStep::Withdraw(reason) })
                 .map(drop)

@@ -396,7 +396,7 @@ pub fn tasks(rows: &(impl Rows + ?Sized), person: &PrincipalRow) -> Result<Tasks
     each(&DISPOSALS, rows, |batch| {
         if let (BatchState::Executed, Some(execution)) = (&batch.state, &batch.execution) {
             let signed = execution.signatures.iter().any(|step| step.by == *id);
-            if execution.supervisors.contains(id) && !signed {
+            if execution.supervisors.contains(id) && !signed && batch.series.is_none() {
                 tasks.batches.push(batch.id);
             }
         }

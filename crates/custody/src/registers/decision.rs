@@ -210,6 +210,11 @@ impl Decision<'_> {
         }
     }
 
+    /// Has the records of a node's command also name the person whose earlier decision it carries out.
+    pub(crate) fn on_behalf_of(&mut self, person: PrincipalId) {
+        self.stamp.principal = Some(person);
+    }
+
     /// Notes an item that the command turns out to be about, so that a refusal names it too.
     pub(crate) fn about(&mut self, item: ItemId) {
         if !self.items.contains(&item) {

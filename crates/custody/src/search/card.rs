@@ -154,7 +154,8 @@ impl Position {
     }
 
     /// The first position of an instant.
-    pub(super) fn first_of(at: UnixMillis) -> Self {
+    #[must_use]
+    pub fn first_of(at: UnixMillis) -> Self {
         Self(u128::from((at.0 ^ i64::MAX).cast_unsigned()) << 64)
     }
 

@@ -44,8 +44,8 @@ use crate::{
 
 const BATCH: BatchId = BatchId(1);
 const SUPERVISORS: [&str; 2] = ["inspector", "unit-head"];
-const DISKS: [DiskOfNode; 2] = [on(1, 1), on(2, 2)];
-const REPLICAS: [NodeId; 2] = [NodeId(1), NodeId(2)];
+pub(crate) const DISKS: [DiskOfNode; 2] = [on(1, 1), on(2, 2)];
+pub(crate) const REPLICAS: [NodeId; 2] = [NodeId(1), NodeId(2)];
 
 const fn on(disk: u8, node: u64) -> DiskOfNode {
     DiskOfNode { disk: DiskId::new([disk; 16]), node: NodeId(node) }
@@ -60,7 +60,7 @@ pub(crate) fn approve() -> Command {
     Command::ApproveDisposal(ApproveDisposal { batch: BATCH })
 }
 
-fn withdraw(reason: &str) -> Command {
+pub(crate) fn withdraw(reason: &str) -> Command {
     Command::WithdrawDisposal(WithdrawDisposal { batch: BATCH, reason: reason.to_owned() })
 }
 
@@ -77,11 +77,11 @@ pub(crate) fn execute() -> Command {
     execute_under(&SUPERVISORS)
 }
 
-fn sign() -> Command {
+pub(crate) fn sign() -> Command {
     Command::SignDisposal(SignDisposal { batch: BATCH })
 }
 
-fn erased(disk: u8, order: RecordSeq) -> Command {
+pub(crate) fn erased(disk: u8, order: RecordSeq) -> Command {
     Command::NoteErasure(Box::new(NoteErasure {
         disk: on(disk, 1).disk,
         order,
@@ -102,7 +102,7 @@ fn lost(keeper: Keeper) -> Command {
 }
 
 /// Items 1 and 2 (six months) have run out, 3 and 4 (twelve months) and 5 (no floor) have not.
-fn expired() -> Cluster {
+pub(crate) fn expired() -> Cluster {
     let mut cluster = Cluster::with_items();
     cluster.pass(200 * DAY);
     cluster
@@ -132,7 +132,7 @@ fn order(cluster: &Cluster) -> RecordSeq {
     batch(cluster).execution.expect("is executed").step.seq
 }
 
-fn keeps(cluster: &Cluster, number: u8) -> bool {
+pub(crate) fn keeps(cluster: &Cluster, number: u8) -> bool {
     ITEMS.read(&cluster.rows, &item(number)).expect("reads").is_some()
         && ITEM_KEYS.read(&cluster.rows, &item(number)).expect("reads").is_some()
 }

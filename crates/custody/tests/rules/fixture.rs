@@ -13,6 +13,7 @@ use strongroom_custody::{
         step::Stop,
     },
     disposal::removal::RemovalStep,
+    disposal::series::ProposeSeries,
     field::device::row::Way,
     ingest::upload::{CommitProgress, OpenUpload, SealOriginal, UPLOADS, UploadRow},
     inspection::consequence::About,
@@ -786,7 +787,7 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         Command::WriteOff(loss) => loss.items.iter().take(limits::PAGE_ROWS_MAX).copied().collect(),
         Command::DisposeOrphans(dispose) => dispose.items.iter().take(limits::ERASE_TARGETS_MAX).copied().collect(),
         Command::NoteSm3(note) => vec![note.item],
-        Command::ProposeDisposal(propose) => {
+        Command::ProposeDisposal(propose) | Command::ProposeSeries(ProposeSeries { batch: propose, .. }) => {
             propose.items.iter().take(limits::DISPOSAL_ITEMS_MAX).map(|proposed| proposed.item).collect()
         }
         Command::ApproveDisposal(_)

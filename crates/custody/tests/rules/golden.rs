@@ -543,6 +543,9 @@ fn batch(state: BatchState, execution: Option<Box<ExecutionRow>>) -> BatchRow {
         approvals: vec![step_by("legal"), step_by("head")],
         seq: RecordSeq(10),
         execution,
+        series: None,
+        list: None,
+        spared: None,
     }
 }
 

@@ -36,6 +36,7 @@ mod retained;
 mod roles;
 mod samples;
 mod searches;
+mod series;
 mod sessions;
 mod stations;
 mod uploads;

@@ -7,6 +7,7 @@ use strongroom_custody::{
     Command, archive,
     base::clock::Reading,
     disposal::erasure::NoteErasedAgain,
+    disposal::series::CarryOutSeries,
     disposal::{
         ApproveDisposal, DiskOfNode, ExecuteDisposal, ProposeDisposal, ProposedItem, SignDisposal, WithdrawDisposal,
         erasure::{AttestKeys, CloseLost, Keeper, NoteErasure, ReleaseSlots, SweepDisposed},
@@ -1033,6 +1034,7 @@ fn there_is_a_sample_of_every_command() {
             .chain([410, 411, 413, 415, 416, 417, 420])
             .chain(430..=433)
             .chain(440..=444)
+            .chain(450..=453)
             .collect::<Vec<_>>()
     );
 }

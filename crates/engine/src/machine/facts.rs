@@ -11,6 +11,7 @@ use strongroom_custody::{
         DiskOfNode, ExecuteDisposal,
         erasure::{self, AttestKeys, NoteErasure, ReleaseSlots},
         removal::ExecuteRemoval,
+        series::CarryOutSeries,
     },
     ingest::upload::{CommitProgress, SealOriginal},
     inspection::draw::{self, CommitDraw, RecordDraw},
@@ -52,6 +53,10 @@ pub(super) fn filled_in(
         let (disks, replicas) = keepers(rows)?;
         let filled = ExecuteDisposal { disks, replicas, ..(**told).clone() };
         return Ok(Ok(Some(Of::ExecuteDisposal(Box::new(filled)))));
+    }
+    if let Of::CarryOutSeries(told) = command {
+        let (disks, replicas) = keepers(rows)?;
+        return Ok(Ok(Some(Box::new(CarryOutSeries { series: told.series, disks, replicas }).into())));
     }
     if let Of::ExecuteRemoval(told) = command {
         let (disks, replicas) = keepers(rows)?;

@@ -22,6 +22,30 @@ pub(super) async fn of_disposal(reader: &mut Reader<'_>, id: &str) -> Result<Fac
     let batch = convert::required("disposal", shown.disposal)?;
     let mut facts = reader.begin(batch.units.first().map_or("", String::as_str), &batch.disposal_id).await?;
     facts.values = of_batch(&batch, &shown.parts);
+    if batch.batch_count > 0 {
+        let amount = format!(
+            "资料 {} 件，分列下列 {} 个批次；清单摘要 {}",
+            batch.item_count,
+            batch.batch_count,
+            hex::encode(&batch.list_sha256)
+        );
+        facts.values.extend(values! { amount: amount });
+        if batch.state() == DisposalState::Closed {
+            facts.values.extend(
+                values! { erased: "见各批次的销毁证明", certificate: "每个批次一份，可用 strongroom verify 离线核验" },
+            );
+        }
+    }
+    for member in &shown.batches {
+        let mut row = values! {
+            item: format!("批次 {}，{} 件", member.disposal_id, member.item_count),
+            department: member.units.iter().map(|unit| reader.unit_name(unit)).collect::<Vec<_>>().join("、"),
+            basis: member.basis,
+        };
+        let told = of_batch(member, &[]);
+        row.extend(told.get("result").or_else(|| told.get("state")).map(|fate| ("fate".to_owned(), fate.clone())));
+        facts.rows.push(row);
+    }
     for listed in shown.items {
         let mut row = values! {
             item: hex::encode(&listed.item_id),

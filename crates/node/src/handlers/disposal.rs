@@ -8,9 +8,11 @@ use strongroom_custody::{
         self, ApproveDisposal, BatchItemRow, BatchRow, BatchState, DISPOSALS, ExecuteDisposal, ExecutionRow, ItemFate,
         ProposeDisposal, ProposedItem, SignDisposal, WithdrawDisposal,
         erasure::{self, CloseLost, Keeper, PartRow, PartState},
+        series::{self, ProposeSeries},
     },
     item::tombstone::{self, Tombstone},
     registers::access::{PrincipalRow, within_unit},
+    search::{card::Position, due},
 };
 use strongroom_engine::disposal::certificate;
 use strongroom_profile::act::Act;
@@ -18,19 +20,20 @@ use strongroom_proto::typed;
 use strongroom_proto::{
     convert,
     disposal::{
-        ApproveDisposalRequest, CloseLostRequest, Disposal, DisposalItem, DisposalPart, DisposalState,
+        ApproveDisposalRequest, CloseLostRequest, Disposal, DisposalItem, DisposalPart, DisposalState, DueItems,
         ExecuteDisposalRequest, Execution, FetchCertificateRequest, FetchCertificateResponse, ListDisposalsRequest,
         ListDisposalsResponse, PlanDisposalRequest, PlanDisposalResponse, PlannedItem, ProposeDisposalRequest,
         ShowDisposalRequest, ShowDisposalResponse, SignDisposalRequest, Step, Verdict, WithdrawDisposalRequest,
         close_lost_request::Lost, disposal_service_server::DisposalService,
     },
 };
-use strongroom_types::{BatchId, ItemId, NodeId, PrincipalId, Refusal, UnitId, limits, msg};
+use strongroom_types::{BatchId, ItemId, NodeId, PrincipalId, Refusal, UnitId, UnixMillis, limits, msg};
 
 use super::{
     page::Page,
+    search,
     service::service,
-    wire::{items, texts},
+    wire::{items, text, texts},
 };
 use crate::edge::{Caller, ReadContext, unexpected};
 
@@ -41,7 +44,9 @@ service! { DisposalService, caller, asked;
             Ok(ProposedItem { item: convert::fixed("items", &item.item_id)?, basis: item.basis })
         };
         let items = asked.items.into_iter().map(item).collect::<Result<_, Refusal>>()?;
-        Response { disposal: decide(&caller, ProposeDisposal { items, basis: asked.basis }).await? }
+        let (batch, series) = (ProposeDisposal { items, basis: asked.basis }, convert::optional_parsed("series_id", &asked.series_id)?);
+        let command: Command = if asked.opens_series || series.is_some() { ProposeSeries { series, batch }.into() } else { batch.into() };
+        Response { disposal: decide(&caller, command).await? }
     };
     approve_disposal(ApproveDisposalRequest) => {
         let command = ApproveDisposal { batch: batch_id(&asked.disposal_id)? };
@@ -111,7 +116,29 @@ fn plan(look: &ReadContext<'_>, asked: PlanDisposalRequest) -> Result<PlanDispos
         };
         Ok(PlannedItem { item_id: (*id).into(), verdict: Some(verdict) })
     };
-    Ok(PlanDisposalResponse { items: items(&asked.item_ids)?.iter().map(planned).collect::<Result<_, _>>()? })
+    let (ids, next) = match &asked.due {
+        Some(due) => due_page(look, due, search::page_of(asked.page_size, &asked.page_token)?, now)?,
+        None => (items(&asked.item_ids)?, None),
+    };
+    Ok(PlanDisposalResponse {
+        items: ids.iter().map(planned).collect::<Result<_, _>>()?,
+        next_page_token: search::token(next),
+    })
+}
+
+/// The list begins with the youngest, so the period says where it starts and ends.
+fn due_page(
+    look: &ReadContext<'_>,
+    asked: &DueItems,
+    mut page: strongroom_custody::search::Page,
+    now: UnixMillis,
+) -> Result<(Vec<ItemId>, Option<Position>), Stop> {
+    if let Some(to) = asked.to_unix_ms {
+        page.from = page.from.max(Position::first_of(UnixMillis(to).plus_ms(-1)));
+    }
+    let (found, next) = due::list(look.rows, &search::units(look, &asked.unit_id)?, now, page)?;
+    let is_within = |position: &Position| asked.from_unix_ms.is_none_or(|from| position.instant().0 >= from);
+    Ok((found.iter().filter(|one| is_within(&one.position)).map(|one| one.id).collect(), next.filter(is_within)))
 }
 
 fn show(look: &ReadContext<'_>, id: BatchId) -> Result<ShowDisposalResponse, Stop> {
@@ -119,16 +146,26 @@ fn show(look: &ReadContext<'_>, id: BatchId) -> Result<ShowDisposalResponse, Sto
     let row = disposal::read(rows, id)?;
     visible(&look.principal, &row.units)?;
     let items = disposal::items(rows, id)?;
-    let parts = erasure::all_parts(rows, id)?;
+    let members = series::members(rows, &row)?;
+    // A series shows the disks and replicas of the batch that most of them have yet to answer for.
+    let slowest = members
+        .iter()
+        .max_by_key(|member| member.execution.as_ref().map(|done| done.disks_pending + done.replicas_pending));
+    let parts = erasure::all_parts(rows, slowest.map_or(id, |member| member.id))?;
     Ok(ShowDisposalResponse {
-        disposal: Some(message(&row)),
+        disposal: Some(with_members(&row, &members)),
+        batches: members.iter().map(message).collect(),
         items: items.iter().map(|(id, row)| item_message(look, *id, row)).collect::<Result<_, _>>()?,
         parts: parts.iter().map(|(keeper, row)| part_message(*keeper, row)).collect(),
     })
 }
 
 fn certified(look: &ReadContext<'_>, id: BatchId) -> Result<FetchCertificateResponse, Stop> {
-    visible(&look.principal, &disposal::read(look.rows, id)?.units)?;
+    let row = disposal::read(look.rows, id)?;
+    visible(&look.principal, &row.units)?;
+    if row.list.is_some() {
+        return Err(Refusal::invalid(msg!("series-has-no-certificate", series = id)).into());
+    }
     Ok(FetchCertificateResponse { certificate: certificate(look.rows, id)?.into() })
 }
 
@@ -148,20 +185,40 @@ fn list(look: &ReadContext<'_>, asked: ListDisposalsRequest) -> Result<ListDispo
     let page = Page::of(asked.page_size, &asked.page_token);
     let (disposals, next_page_token) = page.fill(look.rows, &DISPOSALS, &(), |_, row| {
         let wanted = !asked.open_only || row.is_open() || row.state == BatchState::Executed;
-        Ok((wanted && visible(&look.principal, &row.units).is_ok()).then(|| message(&row)))
+        if !wanted || row.series.is_some() || visible(&look.principal, &row.units).is_err() {
+            return Ok(None);
+        }
+        let members = if row.state == BatchState::Executed { series::members(look.rows, &row)? } else { Vec::new() };
+        Ok(Some(with_members(&row, &members)))
     })?;
     Ok(ListDisposalsResponse { disposals, next_page_token })
 }
 
+/// A series waits for as many disks and replicas as its slowest batch.
+fn with_members(row: &BatchRow, members: &[BatchRow]) -> Disposal {
+    let mut told = message(row);
+    if let Some(all) = &mut told.execution {
+        for one in members.iter().filter_map(|member| member.execution.as_ref()) {
+            all.disks_pending = all.disks_pending.max(one.disks_pending);
+            all.replicas_pending = all.replicas_pending.max(one.replicas_pending);
+        }
+    }
+    told
+}
+
 fn message(row: &BatchRow) -> Disposal {
     let (withdrawn_by, withdrawn_reason) = match &row.state {
-        BatchState::Withdrawn(by, why) => (by.to_string(), why.clone()),
+        BatchState::Withdrawn(by, why) => (text(row.spared.is_none().then_some(by)), why.clone()),
         BatchState::Proposed
         | BatchState::LegalApproved
         | BatchState::Approved
         | BatchState::Executed
-        | BatchState::Closed => (String::new(), String::new()),
+        | BatchState::Closed => {
+            let stopped = row.list.as_ref().and_then(|list| list.stopped.as_ref());
+            stopped.map(|(by, why)| (by.to_string(), why.clone())).unwrap_or_default()
+        }
     };
+    let count = |count: usize| u32::try_from(count).expect("at most SERIES_BATCHES_MAX");
     let proposal = DisposalStepRow { by: row.proposer.clone(), at: row.proposed_at, seq: row.seq };
     Disposal {
         disposal_id: row.id.to_string(),
@@ -175,6 +232,10 @@ fn message(row: &BatchRow) -> Disposal {
         execution: row.execution.as_deref().map(execution),
         withdrawn_by,
         withdrawn_reason,
+        series_id: text(row.series),
+        batch_count: count(row.list.as_ref().map_or(0, |list| list.batches.len())),
+        batches_waiting: count(series::waiting(row)),
+        list_sha256: row.list.as_ref().and_then(|list| list.digest).map(Into::into).unwrap_or_default(),
     }
 }
 

@@ -165,12 +165,12 @@ fn at_their_end(look: &ReadContext<'_>, asked: ListDueRequest) -> Result<ListDue
     Ok(ListDueResponse { items, next_page_token: token(next) })
 }
 
-fn units(look: &ReadContext<'_>, unit_id: &str) -> Result<Vec<UnitId>, Stop> {
+pub(super) fn units(look: &ReadContext<'_>, unit_id: &str) -> Result<Vec<UnitId>, Stop> {
     search::units(look.rows, &look.principal, convert::optional_parsed("unit_id", unit_id)?.as_ref())
 }
 
 /// A token is a position in time and names no unit, so no token widens what its caller sees.
-fn page_of(size: u32, token: &[u8]) -> Result<Page, Refusal> {
+pub(super) fn page_of(size: u32, token: &[u8]) -> Result<Page, Refusal> {
     let from = Position::ending(token).unwrap_or_default();
     if !token.is_empty() && from.to_bytes() != token {
         return Err(Refusal::invalid(msg!("page-token-wrong-list")));
@@ -178,6 +178,6 @@ fn page_of(size: u32, token: &[u8]) -> Result<Page, Refusal> {
     Ok(Page::new(from, page::size(size)))
 }
 
-fn token(next: Option<Position>) -> Bytes {
+pub(super) fn token(next: Option<Position>) -> Bytes {
     next.map(|next| next.to_bytes().into()).unwrap_or_default()
 }

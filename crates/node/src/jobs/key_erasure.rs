@@ -2,6 +2,7 @@
 //!
 //! The word is given only after the log is purged past the execution, older snapshots are deleted and the column of keys
 //! is compacted to its bottom level (`Metastore::forget_through`). One look covers all batches that wait by then.
+//! That rewrites all keys, so a series waits for its last batch. It also sends absent nodes a snapshot, so a series waits a day for those.
 //! After a rotation of keys it forgets in the same way how item keys were wrapped before.
 
 use std::{
@@ -12,15 +13,20 @@ use std::{
 
 use strongroom_custody::{
     Actor,
-    disposal::erasure::{self, AttestKeys, Keeper},
+    base::{clock, step::Stop},
+    disposal::{
+        self,
+        erasure::{self, AttestKeys, Keeper},
+        series,
+    },
     organisation::{
         restore,
         rotation::{self, RotationState},
     },
 };
-use strongroom_engine::{Catalog, catalog::broken};
+use strongroom_engine::{Catalog, catalog::refusal_of};
 use strongroom_net::pki;
-use strongroom_types::{BatchId, Refusal, limits};
+use strongroom_types::{BatchId, limits, rows::Rows};
 
 use crate::node::Node;
 
@@ -29,6 +35,9 @@ const INTERVAL: Duration = Duration::from_secs(2);
 const WITHIN: Duration = Duration::from_secs(120);
 /// After a try that failed.
 const TIMEOUT: Duration = Duration::from_secs(20);
+
+/// A series cannot close without the word of an absent node anyway.
+const ABSENT_MS: i64 = 24 * 3600 * 1000;
 
 /// The file `rotated` names the key in force, once this replica holds nothing that an earlier one opens.
 pub(super) async fn run(node: Arc<Node>, rotated: PathBuf) {
@@ -65,7 +74,7 @@ async fn forget_old_wrapping(node: &Node, rotated: &Path) -> anyhow::Result<()> 
 }
 
 async fn forget(node: &Node) -> Result<(), String> {
-    let (batches, applied) = waiting(node).map_err(|refusal| refusal.to_string())?;
+    let (batches, applied) = waiting(node).map_err(|stop| refusal_of(stop).to_string())?;
     if batches.is_empty() {
         return Ok(());
     }
@@ -87,12 +96,30 @@ async fn forget(node: &Node) -> Result<(), String> {
     Ok(())
 }
 
-/// The batches whose keys this replica may still hold, and the entry after which the rows say so.
-fn waiting(node: &Node) -> Result<(Vec<BatchId>, u64), Refusal> {
+/// The batches whose keys this replica may still hold, unless all of them can wait; and the entry after which the rows say so.
+fn waiting(node: &Node) -> Result<(Vec<BatchId>, u64), Stop> {
     let view = node.metastore.view();
     let rows = view.rows();
-    let waiting = erasure::pending(&*rows, Keeper::Replica(node.id), limits::PAGE_ROWS_MAX);
-    let waiting = waiting.map_err(|error| broken(&error))?;
-    let applied = rows.applied_index().map_err(|error| broken(&error))?;
-    Ok((waiting.into_iter().map(|(_, batch)| batch).collect(), applied))
+    let waiting = erasure::pending(&*rows, Keeper::Replica(node.id), 2 * limits::SERIES_BATCHES_MAX)?;
+    let batches: Vec<_> = waiting.into_iter().map(|(_, batch)| batch).collect();
+    let mut patient = None;
+    for batch in &batches {
+        // A removal has no such row.
+        let of = disposal::read(&*rows, *batch).ok().and_then(|row| row.series);
+        match of {
+            Some(series) if patient == of || can_wait(node, &*rows, series)? => patient = of,
+            Some(_) | None => return Ok((batches, rows.applied_index()?)),
+        }
+    }
+    Ok((Vec::new(), 0))
+}
+
+fn can_wait(node: &Node, rows: &dyn Rows, series: BatchId) -> Result<bool, Stop> {
+    let (row, now) = (disposal::read(rows, series)?, clock::read(rows)?.wall);
+    let mut is_awaited = series::waiting(&row) > 0;
+    for other in node.directory.others(node.id) {
+        is_awaited |= !node.beats.answers(other.id, node.boottime_ms())
+            && !erasure::pending(rows, Keeper::Replica(other.id), 1)?.is_empty();
+    }
+    Ok(is_awaited && row.execution.is_some_and(|execution| now.since_ms(execution.step.at) < ABSENT_MS))
 }

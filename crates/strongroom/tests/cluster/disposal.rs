@@ -136,3 +136,38 @@ fn a_disk_that_hangs_keeps_no_other_disk_of_its_node_from_erasing() {
     cluster.on("start", &["n2"]);
     wait_for("the erasure on the disk that hung", || pending(&cluster) == 0);
 }
+
+#[test]
+fn a_series_of_more_than_a_batch_takes_six_acts_and_spares_what_is_held_meanwhile() {
+    let profile = profile();
+    let shape = Shape { nodes: 3, scheme: "2+1", profile: Some(profile.path().to_owned()), ..Shape::default() };
+    let cluster = Cluster::up(BINARY, shape);
+    let say = |line: &str| cluster.json(&line.split(' ').collect::<Vec<_>>());
+    let [photos, list, certificates] =
+        ["photos", "list", "certificates"].map(|name| cluster.path(name).display().to_string());
+    fs::create_dir(&photos).expect("a folder");
+    (0..1001).for_each(|number| fs::write(format!("{photos}/{number}.jpg"), bytes(100, number)).expect("writes"));
+    let sealed = say(&format!("ingest {photos} --device D1 --unit U1 --recorded-start 2026-03-01T09:00:00"));
+    let_pass(&cluster, "34");
+    let series = say("--as archivist disposal propose --due --unit U1 --basis 到期");
+    assert_eq!((series["item_count"].as_u64(), series["batch_count"].as_u64()), (Some(1001), Some(2)), "{series:#}");
+    let written = say(&format!("--as legal disposal items DSP-1 --to {list}"));
+    assert_eq!((&written["sha256"], written["items"].as_u64()), (&series["list_sha256"], Some(1001)));
+    let_pass(&cluster, "8");
+    say("--as legal disposal approve DSP-1");
+    say("--as head disposal approve DSP-1");
+    let first = &fs::read_to_string(&list).expect("reads")[..200];
+    let held = sealed.as_array().expect("items").iter().map(|one| text(one, "item")).find(|item| first.contains(item));
+    let held = held.expect("the list names items");
+    say(&format!("--as legal hold place H1 --item {held} --authority 市司法局 --document 15号 --reason 复议"));
+    say("--as custodian disposal execute DSP-1 --supervisor inspector --supervisor unit-head");
+    wait_for("the erasure", || cluster.run(&["--as", "inspector", "disposal", "sign", "DSP-1"]).status.success());
+    let closed = say("--as unit-head disposal sign DSP-1");
+    assert_eq!((text(&closed, "state"), closed["execution"]["disposed"].as_u64()), ("closed", Some(1000)));
+    wait_for("the certificates", || {
+        cluster.run(&["disposal", "certificate", "DSP-1", "--to", &certificates]).status.success()
+    });
+    let verified = say(&format!("verify {certificates}/DSP-2.certificate {certificates}/DSP-3.certificate"));
+    assert_eq!([0, 1].map(|index| verified[index]["disposed"].as_u64()), [Some(999), Some(1)]);
+    assert_eq!(fs::read(cluster.copy_out(held, "out")).expect("reads").len(), 100);
+}

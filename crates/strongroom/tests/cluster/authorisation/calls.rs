@@ -292,12 +292,14 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         }),
         row("/strongroom.disposal.v1.DisposalService/PlanDisposal", Act::DisposalPlan, |_| PlanDisposalRequest {
             item_ids: vec![NOTHING],
+            ..Default::default()
         }),
         row("/strongroom.disposal.v1.DisposalService/ProposeDisposal", Act::DisposalPropose, |key| {
             ProposeDisposalRequest {
                 idempotency_key: key,
                 items: vec![ProposedItem { item_id: NOTHING, basis: String::new() }],
                 basis: "a test".to_owned(),
+                ..Default::default()
             }
         }),
         row("/strongroom.disposal.v1.DisposalService/ApproveDisposal", Act::DisposalApprove, |key| {

@@ -19,12 +19,13 @@ fn what_ends_the_keeping_of_an_item_is_done_by_forms_and_passkeys() {
     archivist.open("/disposals/new").choose(&gone).says("不少于6个月").refused("basis=太早", "太早");
 
     world.let_pass(200);
-    let propose = || {
-        let all = archivist.open("/due").click("全选本页");
-        all.press("提请销毁所选资料", "").fill("basis=保存期限已满，未作为证据使用")
-    };
-    propose().says("资料 2 件").click("撤回").fill("reason=再核对一次").says("已撤回");
-    let batch = propose().page.path;
+    let sealed = world.cluster.json(&["item", "show", &gone])["sealed_at"].as_str().expect("a time").to_owned();
+    let month = |month: &str| format!("unit=U1|month={month}|basis=期满");
+    archivist.open("/disposals/month").refused(&month("三月"), "月份应写作");
+    let of_month = archivist.open("/disposals/month").fill(&month(&sealed[..7]));
+    of_month.says("资料 2 件").click("撤回").fill("reason=再核对一次").says("已撤回");
+    let all = archivist.open("/due").click("全选本页");
+    let batch = all.press("提请销毁所选资料", "").fill("basis=保存期限已满，未作为证据使用").page.path;
     legal.open(&batch).says("异议期内").lacks("/approve");
     world.let_pass(8);
     head.open(&batch).lacks("/approve");

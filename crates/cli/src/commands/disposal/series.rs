@@ -1,0 +1,68 @@
+//! The files of a series: the list of its items, and the certificates of its batches.
+
+use std::path::Path;
+
+use serde_json::json;
+use strongroom_client::{Client, Failure, file};
+use strongroom_proto::convert;
+use strongroom_proto::disposal::{Disposal, DisposalState, FetchCertificateRequest, ShowDisposalRequest};
+use strongroom_terminal::session::Globals;
+use strongroom_types::{BatchId, DecisionText, msg};
+
+/// Writes a line for each item: its batch, its id and its basis.
+pub(super) async fn write_items(globals: &Globals, client: &Client, id: BatchId, to: &Path) -> Result<(), Failure> {
+    if to.exists() {
+        return Err(Failure::failed(msg!("path-already-exists", path = to.display()))
+            .hint(msg!("hint-choose-another-output-file")));
+    }
+    let shown = client.ask(ShowDisposalRequest { disposal_id: id.to_string() }).await?;
+    let whole = shown.disposal.unwrap_or_default();
+    let batches = if shown.batches.is_empty() { std::slice::from_ref(&whole) } else { &shown.batches };
+    let (bar, mut text, mut digest) = (globals.output().counter("batches", batches.len() as u64), String::new(), None);
+    for batch in bar.wrap_iter(batches.iter()) {
+        let listed = client.ask(ShowDisposalRequest { disposal_id: batch.disposal_id.clone() }).await?.items;
+        let items =
+            listed.iter().map(|one| convert::fixed("item_id", &one.item_id).map(|item| (item, one.basis.as_str())));
+        let items = items.collect::<Result<Vec<_>, _>>()?;
+        let lines = DecisionText::series_lines(convert::parsed("disposal_id", &batch.disposal_id)?, items);
+        digest = Some(DecisionText::series_digest(digest, &lines));
+        text += &lines;
+    }
+    bar.finish_and_clear();
+    let digest = digest.filter(|_| whole.batch_count > 0);
+    if digest.is_some_and(|digest| digest.as_bytes()[..] != whole.list_sha256) {
+        return Err(
+            Failure::failed(msg!("series-list-differs", series = id)).hint(msg!("hint-operator-must-investigate"))
+        );
+    }
+    file::replace(to, text.as_bytes()).map_err(Failure::file("write", to))?;
+    let digest = digest.map(|digest| digest.to_string());
+    let json = json!({ "batch": id.to_string(), "items": text.lines().count(), "sha256": digest, "file": to.display().to_string() });
+    globals.output().thing(&json, &["batch", "items", "sha256", "file"])
+}
+
+/// Writes the certificate of each batch that was not withdrawn. Running it again goes on.
+pub(super) async fn write_certificates(
+    globals: &Globals,
+    client: &Client,
+    (id, batches): (BatchId, &[Disposal]),
+    folder: &Path,
+) -> Result<(), Failure> {
+    let batches: Vec<_> = batches.iter().filter(|batch| batch.state() != DisposalState::Withdrawn).collect();
+    let (bar, mut paths) = (globals.output().counter("batches", batches.len() as u64), Vec::new());
+    for batch in bar.wrap_iter(batches.into_iter()) {
+        let name: BatchId = convert::parsed("disposal_id", &batch.disposal_id)?;
+        let path = folder.join(format!("{name}.certificate"));
+        if !path.exists() {
+            let certificate = client.ask(FetchCertificateRequest { disposal_id: name.to_string() }).await?.certificate;
+            file::create_folder(folder)
+                .and_then(|()| file::replace(&path, &certificate))
+                .map_err(Failure::file("write", &path))?;
+        }
+        paths.push(path.display().to_string());
+    }
+    bar.finish_and_clear();
+    globals.output().show(&json!({ "batch": id.to_string(), "certificates": paths }), |page| {
+        page.tell(msg!("series-certificates-written", count = paths.len(), path = folder.display()));
+    })
+}

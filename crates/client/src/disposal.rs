@@ -1,0 +1,90 @@
+//! Proposes a disposal of any size: what one batch does not hold becomes a series.
+
+use strongroom_proto::disposal::{
+    Disposal, DueItems, PlanDisposalRequest, PlannedItem, ProposeDisposalRequest, ProposedItem,
+};
+use strongroom_types::{Joint, Refusal, limits, msg};
+
+use crate::{Client, ClientError};
+
+impl Client {
+    /// Every item of the selection whose retention has ended, with what the rules say to its disposal. `found` is told their number so far.
+    ///
+    /// # Errors
+    /// [`ClientError`].
+    pub async fn plan_due(&self, due: DueItems, found: impl Fn(usize) + Send) -> Result<Vec<PlannedItem>, ClientError> {
+        let page_size = u32::try_from(limits::DISPOSAL_ITEMS_MAX).expect("small");
+        let (mut planned, mut request) =
+            (Vec::new(), PlanDisposalRequest { due: Some(due), page_size, ..Default::default() });
+        loop {
+            let page = self.ask(request.clone()).await?;
+            planned.extend(page.items);
+            found(planned.len());
+            if page.next_page_token.is_empty() {
+                return Ok(planned);
+            }
+            request.page_token = page.next_page_token;
+        }
+    }
+
+    /// Proposes the items of `asked`, in as many calls as they need. `proposed` is told their number so far.
+    ///
+    /// # Errors
+    /// [`ClientError`]. A refusal says which series the batches before it are in.
+    pub async fn propose_disposal(
+        &self,
+        asked: ProposeDisposalRequest,
+        proposed: impl Fn(usize) + Send,
+    ) -> Result<Disposal, ClientError> {
+        const BATCH: usize = limits::DISPOSAL_ITEMS_MAX;
+        let (count, max) = (asked.items.len(), BATCH * limits::SERIES_BATCHES_MAX);
+        if count > max {
+            return Err(ClientError::Refused(Refusal::invalid(msg!("batch-item-count-invalid", max, count))));
+        }
+        if count <= BATCH {
+            let is_added = !asked.series_id.is_empty();
+            let answer = self.ask(asked).await?.disposal.unwrap_or_default();
+            return if is_added { as_series(answer) } else { Ok(answer) };
+        }
+        let mut series = Disposal { disposal_id: asked.series_id, ..Disposal::default() };
+        for (index, items) in asked.items.chunks(BATCH).enumerate() {
+            let (items, basis, series_id) = (items.to_vec(), asked.basis.clone(), series.disposal_id.clone());
+            let request = ProposeDisposalRequest {
+                items,
+                basis,
+                opens_series: series_id.is_empty(),
+                series_id,
+                ..Default::default()
+            };
+            series = match self.ask(request).await {
+                Err(ClientError::Refused(refusal)) if index > 0 => {
+                    let remedy = Joint::Space
+                        .of([refusal.remedy.clone(), msg!("hint-series-add-rest", series = series.disposal_id)]);
+                    return Err(ClientError::Refused(Refusal { remedy, ..refusal }));
+                }
+                answer => as_series(answer?.disposal.unwrap_or_default())?,
+            };
+            proposed(count.min((index + 1) * BATCH));
+        }
+        Ok(series)
+    }
+}
+
+/// A node of an earlier release overlooks the fields of a series, and makes a batch of its own.
+fn as_series(answer: Disposal) -> Result<Disposal, ClientError> {
+    if answer.batch_count > 0 {
+        return Ok(answer);
+    }
+    let message = msg!("series-unknown-to-node", batch = answer.disposal_id);
+    Err(ClientError::Refused(Refusal { remedy: msg!("hint-upgrade-every-node"), ..Refusal::invalid(message) }))
+}
+
+/// The planned items that may go.
+///
+/// # Errors
+/// Where there is none.
+pub fn disposable(planned: &[PlannedItem]) -> Result<Vec<ProposedItem>, ClientError> {
+    let free = planned.iter().filter(|one| one.verdict.as_ref().is_some_and(|verdict| verdict.reason.is_empty()));
+    let items: Vec<_> = free.map(|one| ProposedItem { item_id: one.item_id.clone(), basis: String::new() }).collect();
+    if items.is_empty() { Err(ClientError::Refused(Refusal::invalid(msg!("disposal-nothing-due")))) } else { Ok(items) }
+}

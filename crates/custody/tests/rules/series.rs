@@ -1,0 +1,154 @@
+//! A series: many batches under one set of decisions, each item judged when its batch is executed.
+
+use strongroom_custody::{
+    Answer, Command, Fact,
+    disposal::{
+        self, ApproveDisposal, BatchRow, BatchState, WithdrawDisposal,
+        erasure::AttestKeys,
+        series::{self, CarryOutSeries, ProposeSeries},
+    },
+    organisation::disown::DisownDecision,
+};
+use strongroom_profile::act::Act;
+use strongroom_types::{BatchId, Reason};
+
+use crate::{
+    disposals::{DISKS, REPLICAS, approve, erased, execute, expired, keeps, propose, sign, withdraw},
+    fixture::{Cluster, DAY, id},
+    holds::on_items,
+};
+
+const SERIES: BatchId = BatchId(1);
+
+pub(crate) fn add(series: Option<BatchId>, items: &[u8]) -> Command {
+    let Command::ProposeDisposal(batch) = propose(items) else { unreachable!() };
+    Command::ProposeSeries(ProposeSeries { series, batch })
+}
+
+fn row(cluster: &Cluster, number: u64) -> BatchRow {
+    disposal::read(&cluster.rows, BatchId(number)).expect("is there")
+}
+
+/// How many batches wait after the next one.
+fn carry_out(cluster: &mut Cluster) -> u32 {
+    let next = CarryOutSeries { series: SERIES, disks: DISKS.to_vec(), replicas: REPLICAS.to_vec() };
+    match cluster.by_node(Command::CarryOutSeries(Box::new(next))) {
+        Ok(Answer::Changed(waiting)) => waiting,
+        other => panic!("{other:?}"),
+    }
+}
+
+/// DSP-1, with item 1 in DSP-2 and item 2 in DSP-3.
+fn proposed() -> Cluster {
+    let mut cluster = expired();
+    cluster.done("archivist", add(None, &[1]));
+    cluster.done("archivist", add(Some(SERIES), &[2]));
+    cluster
+}
+
+fn approved() -> Cluster {
+    let mut cluster = proposed();
+    cluster.pass(7 * DAY);
+    cluster.done("legal", approve());
+    cluster.done("head", approve());
+    cluster
+}
+
+#[test]
+fn six_acts_close_every_batch_and_nobody_signs_before_all_is_erased() {
+    let mut cluster = approved();
+    assert_eq!(carry_out(&mut cluster), 0);
+    assert!(keeps(&cluster, 1), "a node executes nothing that no person has");
+    cluster.done("custodian", execute());
+    assert_eq!(carry_out(&mut cluster), 1);
+    assert_eq!((keeps(&cluster, 1), keeps(&cluster, 2)), (false, true));
+    let record = cluster.last_record();
+    assert_eq!((record.act, &record.stamp.principal), (Act::DisposalExecute, &Some(id("custodian"))));
+    assert!(record.facts.contains_key(&Fact::Series));
+    cluster.refused("inspector", sign(), Reason::DisposalIncomplete);
+    assert_eq!(carry_out(&mut cluster), 0);
+    for number in [2, 3] {
+        cluster.refused("inspector", sign(), Reason::DisposalIncomplete);
+        let order = row(&cluster, number).execution.expect("is executed").step.seq;
+        for (disk, node) in (1..).zip(REPLICAS) {
+            let word = AttestKeys {
+                batch: BatchId(number),
+                purged_to: 500,
+                signature: vec![8; 64].into(),
+                vkey: "n1+key".to_owned(),
+            };
+            for command in [erased(disk, order), Command::AttestKeys(Box::new(word))] {
+                cluster.apply(&strongroom_custody::Actor::Node(node), &command).expect("is noted");
+            }
+        }
+    }
+    cluster.done("inspector", sign());
+    cluster.done("unit-head", sign());
+    assert!((1..=3).all(|number| row(&cluster, number).state == BatchState::Closed));
+    assert_eq!(row(&cluster, 1).execution.expect("is executed").disposed, 2);
+}
+
+#[test]
+fn a_hold_that_comes_after_the_execution_keeps_what_the_cluster_has_not_reached() {
+    let mut cluster = approved();
+    cluster.done("custodian", execute());
+    cluster.done("legal", on_items("H1", &[1]));
+    assert_eq!((carry_out(&mut cluster), carry_out(&mut cluster)), (1, 0));
+    assert_eq!((keeps(&cluster, 1), keeps(&cluster, 2)), (true, false));
+    assert!(
+        row(&cluster, 2).spared.is_some() && !row(&cluster, 2).is_open(),
+        "a batch with nothing left holds up no other"
+    );
+    let sums = row(&cluster, 1).execution.expect("is executed");
+    assert_eq!((sums.disposed, sums.dropped), (1, 1));
+}
+
+#[test]
+fn a_withdrawal_in_the_middle_saves_the_rest_and_frees_it_for_another_proposal() {
+    let mut cluster = approved();
+    cluster.done("custodian", execute());
+    carry_out(&mut cluster);
+    cluster.done("legal", withdraw("an appeal"));
+    assert_eq!(carry_out(&mut cluster), 0);
+    assert_eq!(row(&cluster, 3).state, BatchState::Withdrawn(id("legal"), "an appeal".to_owned()));
+    cluster.refused("legal", withdraw("again"), Reason::WrongState);
+    cluster.done("archivist", propose(&[2]));
+}
+
+#[test]
+fn a_batch_of_a_series_can_be_withdrawn_alone_and_takes_no_other_step_alone() {
+    let mut cluster = proposed();
+    cluster.pass(7 * DAY);
+    cluster.refused("legal", Command::ApproveDisposal(ApproveDisposal { batch: BatchId(2) }), Reason::WrongState);
+    cluster.done("legal", Command::WithdrawDisposal(WithdrawDisposal { batch: BatchId(2), reason: "no".to_owned() }));
+    cluster.done("legal", approve());
+    cluster.done("head", approve());
+    cluster.done("custodian", execute());
+    while carry_out(&mut cluster) > 0 {}
+    assert_eq!((keeps(&cluster, 1), keeps(&cluster, 2)), (true, false));
+}
+
+#[test]
+fn a_later_batch_changes_what_is_signed_and_starts_the_wait_again_and_none_follows_an_approval() {
+    let mut cluster = expired();
+    cluster.done("archivist", add(None, &[1]));
+    let signed = series::assent(&row(&cluster, 1));
+    cluster.pass(6 * DAY);
+    cluster.done("archivist", add(Some(SERIES), &[2]));
+    assert_ne!(series::assent(&row(&cluster, 1)), signed);
+    assert_eq!(row(&cluster, 1).not_before, cluster.wall.plus_ms(7 * DAY));
+    cluster.pass(200 * DAY);
+    cluster.done("legal", approve());
+    cluster.refused("archivist", add(Some(SERIES), &[3]), Reason::WrongState);
+}
+
+#[test]
+fn an_executor_who_disowns_the_execution_stops_the_series() {
+    let mut cluster = approved();
+    cluster.done("custodian", execute());
+    carry_out(&mut cluster);
+    let assent = row(&cluster, 1).execution.expect("is executed").step.seq;
+    cluster.done("custodian", Command::DisownDecision(DisownDecision { assent, reason: "not I".to_owned() }));
+    assert_eq!(carry_out(&mut cluster), 0);
+    assert!(keeps(&cluster, 2));
+}
