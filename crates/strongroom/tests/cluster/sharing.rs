@@ -23,7 +23,7 @@ fn a_quota_warns_then_refuses_and_the_file_goes_in_once_it_is_raised() {
     let set = words("cluster quota set --principal station --stored 2MiB --reason 计划");
     wait_for("the newest rules", || cluster.run(&set).status.success());
     let _ = cluster.ingest_bytes("first", &bytes(1800 << 10, 1));
-    wait_for("a warning", || cluster.status().to_string().contains("87"));
+    wait_for("a warning", || cluster.status().to_string().contains("stored 87 %"));
     let _ = cluster.ingest_bytes("second", &bytes(300 << 10, 2));
     for size in [100, 5 << 20] {
         let file = cluster.path("third.mp4");
