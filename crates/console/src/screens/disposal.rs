@@ -10,7 +10,7 @@ use strongroom_proto::disposal::{
 };
 use strongroom_proto::search::ListDueRequest;
 use strongroom_proto::typed;
-use strongroom_types::{DiskId, Role, UnixMillis};
+use strongroom_types::{DiskId, Reason, Role, UnixMillis};
 
 use crate::form::{self, Choices, Field, Form};
 use crate::handler::routes;
@@ -156,8 +156,11 @@ async fn show(v: &Visit) -> Answer {
         )
         .withdrawn(v, if is_withdrawn { &batch.withdrawn_by } else { "" }, &batch.withdrawn_reason);
     let cut_short = match (batch.withdrawn_by.as_str(), &batch.withdrawn_reason) {
-        ("", reason) if is_withdrawn => {
-            t!(v, "系统核对后未予销毁：{}", "The cluster checked it and kept it: {}", reason)
+        ("", reason) if reason == Reason::ApprovalMissing.name() => {
+            v.t("批准已失效，系统未予销毁。", "Its approvals were void, so the cluster kept it.").to_owned()
+        }
+        ("", _) if is_withdrawn => {
+            v.t("资料仍须保存，系统未予销毁。", "Its items must still be kept, so the cluster kept it.").to_owned()
         }
         (by, reason) if !by.is_empty() && !is_withdrawn => {
             t!(v, "{} 撤回了其余批次：{}", "{} withdrew the remaining batches: {}", by, reason)
