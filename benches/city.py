@@ -25,7 +25,8 @@ def command(words: str) -> list[str]:
 
 
 def run(words: str) -> Any:
-    return json.loads(subprocess.run(command(words), check=True, stdout=subprocess.PIPE).stdout or "null")
+    done = subprocess.run(command(words), check=False, capture_output=True)
+    return json.loads(done.stdout or "null") if done.returncode == 0 else sys.exit(done.stderr.decode())
 
 
 def card() -> str:
@@ -53,7 +54,8 @@ def measure(seconds: int) -> None:
     facts = "--device D1 --unit U1 --recorded-start 2026-03-01T09:00:00"
     lines = [f"--as {name} ingest {card()} {facts}" for name in [GREEDY] * (GREEDY_PROGRAMS - 1) + STATIONS]
     quiet = subprocess.DEVNULL
-    senders = [subprocess.Popen(command(line), stdout=quiet, stderr=quiet) for line in lines]
+    # Real stations have processors of their own, and leave the nodes theirs.
+    senders = [subprocess.Popen(["nice", "-n", "19", *command(line)], stdout=quiet, stderr=quiet) for line in lines]
     try:
         time.sleep(WARM_UP_SECONDS)
         before, began = sent_mib(), time.monotonic()
