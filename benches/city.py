@@ -50,7 +50,8 @@ def measure(seconds: int) -> None:
         run(f"pki issue-client {name} --authorities cluster/pki --to cluster/identities")
         run(f"principal register {name} --certificate cluster/identities/{name}.pem --role station")
         with Path("cluster/context.toml").open("a") as context:
-            context.write(f'[identities.{name}]\ncertificate = "identities/{name}.pem"\nkey = "identities/{name}.key"\n')
+            context.write(f'[identities.{name}]\ncertificate = "identities/{name}.pem"\n')
+            context.write(f'key = "identities/{name}.key"\n')
     facts = "--device D1 --unit U1 --recorded-start 2026-03-01T09:00:00"
     lines = [f"--as {name} ingest {card()} {facts}" for name in [GREEDY] * (GREEDY_PROGRAMS - 1) + STATIONS]
     quiet = subprocess.DEVNULL
