@@ -465,6 +465,7 @@ fn configuration(place: &Place) -> RawConfig {
         genesis: "genesis.cbor".into(),
         registration: None,
         upload_window: None,
+        memory_budget: None,
         listen: place.listen.clone(),
         tls: RawTls {
             client_ca: "tls/client-ca.pem".into(),

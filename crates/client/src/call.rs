@@ -151,7 +151,7 @@ impl Client {
                 endpoints: RwLock::new(context.endpoints.clone()),
                 server_name: context.server_name.clone(),
                 gateways: Mutex::new(gateways),
-                channels: Channels::new(Arc::clone(&tls), settings.tuning.for_paused(limits::READ_STREAMS_MAX)),
+                channels: Channels::new(Arc::clone(&tls), settings.tuning.for_paused()),
                 upload_channels: Channels::new(tls, settings.tuning),
                 certificate,
                 settings,

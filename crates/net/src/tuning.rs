@@ -70,10 +70,10 @@ impl NetTuning {
         Self { stream_window_bytes: stream, connection_window_bytes: stream * 2, ..self }
     }
 
-    /// The same for a receiver that may leave so many streams unread. Each keeps its window full, and the rest must still arrive.
+    /// The same for a receiver that may leave streams unread. Each keeps its window full, and the rest must still arrive.
     #[must_use]
-    pub fn for_paused(self, streams: usize) -> Self {
-        let unread = self.stream_window_bytes.saturating_mul(u32::try_from(streams).unwrap_or(u32::MAX));
+    pub fn for_paused(self) -> Self {
+        let unread = self.stream_window_bytes.saturating_mul(self.streams_max);
         Self {
             connection_window_bytes: self.connection_window_bytes.saturating_add(unread).min(WINDOW_BYTES_MAX),
             ..self

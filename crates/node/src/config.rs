@@ -17,6 +17,8 @@ use strongroom_net::tuning::NetTuning;
 use strongroom_shardstore::DiskConfig;
 use strongroom_types::{DiskId, Message, NodeId, ToMessage, argument, msg};
 
+use crate::budget;
+
 pub use strongroom_types::quantity::{ByteSize, QuantityError, Span};
 
 /// `node.toml`, as it stands in the file.
@@ -35,6 +37,9 @@ pub struct RawConfig {
     /// What one upload may have on its way to this node, such as `8MiB` for stations that are far away.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub upload_window: Option<String>,
+    /// The memory that this node may use, such as `4GiB`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub memory_budget: Option<String>,
     /// Where it listens.
     pub listen: RawListen,
     /// Certificates.
@@ -189,6 +194,7 @@ pub struct Config {
     pub registration: Option<PathBuf>,
     /// What one upload may have on its way to this node.
     pub upload_window_bytes: u32,
+    pub memory_budget_bytes: u64,
     /// Where it listens.
     pub listen: Listen,
     /// Certificates.
@@ -284,6 +290,7 @@ impl RawConfig {
             genesis: check.path(&self.genesis),
             registration: self.registration.as_deref().map(|path| check.path(path)),
             upload_window_bytes: check.upload_window(self.upload_window.as_ref())?,
+            memory_budget_bytes: check.memory_budget(self.memory_budget.as_ref())?,
             listen: check.listen(&self.listen)?,
             tls: check.tls(&self.tls),
             keys: check.keys(&self.keys)?,
@@ -352,6 +359,12 @@ impl Check<'_> {
         // More than a gateway passes on at once would only wait in its memory.
         let bytes = u32::try_from(bytes).ok().filter(|bytes| (least..=16 << 20).contains(bytes));
         bytes.ok_or_else(|| self.wrong("upload-window", msg!("hint-config-size-range")))
+    }
+
+    fn memory_budget(&self, raw: Option<&String>) -> Result<u64, ConfigError> {
+        let bytes = self.size("memory-budget", raw)?.unwrap_or(budget::DEFAULT_BYTES);
+        let too_small = || msg!("hint-config-size-least", least_mib = budget::LEAST_BYTES >> 20);
+        self.that(bytes >= budget::LEAST_BYTES, "memory-budget", too_small).map(|()| bytes)
     }
 
     fn tls(&self, raw: &RawTls) -> RawTls {

@@ -36,7 +36,7 @@ use strongroom_types::{
 use tonic::{Request, Response, Status, metadata::MetadataMap};
 
 use crate::{
-    bodies::Bodies,
+    budget::Budget,
     metrics,
     node::Node,
     refusals::{AtEdge, Refusals},
@@ -52,7 +52,7 @@ pub(crate) struct Edge {
     pub(crate) node: Arc<Node>,
     pub(crate) refusals: Arc<Refusals>,
     pub(crate) streams: Arc<Streams>,
-    pub(crate) bodies: Arc<Bodies>,
+    pub(crate) budget: Arc<Budget>,
 }
 
 /// A caller, known by the key that the handshake proved, or by that of their login at a console. The rows say which
@@ -102,8 +102,8 @@ impl From<Act> for Reading {
 }
 
 impl Edge {
-    pub(crate) fn new(node: Arc<Node>, refusals: Arc<Refusals>) -> Self {
-        Self { node, refusals, streams: Arc::default(), bodies: Arc::default() }
+    pub(crate) fn new(node: Arc<Node>, refusals: Arc<Refusals>, budget: Arc<Budget>) -> Self {
+        Self { node, refusals, streams: Arc::default(), budget }
     }
 
     fn catalog(&self) -> &Arc<dyn Catalog> {

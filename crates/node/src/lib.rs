@@ -31,6 +31,7 @@ mod jobs;
 mod node;
 
 mod bodies;
+mod budget;
 mod directory;
 mod draw_shares;
 mod heartbeats;

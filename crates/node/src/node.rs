@@ -26,7 +26,7 @@ use strongroom_types::{DiskId, NodeId, msg, rows::RowError};
 use tonic::Status;
 
 use crate::{
-    bodies::Bodies,
+    budget::Budget,
     directory::Directory,
     draw_shares::DrawShares,
     heartbeats::Heartbeats,
@@ -75,7 +75,7 @@ pub(crate) struct Node {
     pub(crate) room: MetadataSpace,
     pub(crate) voters_room: VotersSpace,
     /// Calls of nodes that are not registered yet.
-    pub(crate) joining: Arc<Bodies>,
+    pub(crate) joining: Arc<Budget>,
     /// Slots that come here.
     pub(crate) arrivals: IncomingMoves,
     pub(crate) ready: Arc<Ready>,

@@ -20,6 +20,7 @@ use tonic::{Request, Status, service::Routes};
 use tracing::Instrument;
 
 use crate::{
+    bodies,
     node::Node,
     refusals::{PeerFault, Refusals},
 };
@@ -82,7 +83,7 @@ async fn who_is_it(
     let identity = request.extensions().get::<PeerIdentity>();
     let shown = identity.map(|identity| (identity.key, identity.address.ip()));
     let caller = identity.and_then(|identity| node_of(&node, identity));
-    let held = shown.map(|(key, _)| node.joining.hold(key));
+    let held = shown.map(|(key, _)| node.joining.call(key));
     match caller {
         Some(caller) => {
             request.extensions_mut().insert(CallingNode(caller));
@@ -90,7 +91,7 @@ async fn who_is_it(
         None if BY_STRANGERS.contains(&request.uri().path()) => {
             // The caller is not a registered node yet, so its message has stricter bounds.
             if let Some(held) = &held {
-                request = request.map(|body| held.bounded(body));
+                request = request.map(|body| bodies::bounded(held, body));
             }
         }
         None => {

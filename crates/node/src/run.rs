@@ -35,6 +35,7 @@ use tokio_util::task::TaskTracker;
 use tonic::{service::Routes, transport::Server};
 
 use crate::{
+    budget::{self, Budget},
     clock,
     config::{Config, VoterKeyPaths},
     directory::{Directory, RaftChannels, row_of},
@@ -149,7 +150,8 @@ async fn run_until(config: Config, listeners: Listeners, shutdown: BoxFuture<'_,
         jobs.once("metrics", metrics::serve(listener, handle, Arc::clone(&node.ready), stopped.clone()));
     }
 
-    let edge = Edge::new(Arc::clone(&node), Arc::clone(&refusals));
+    let budget = Budget::new(config.memory_budget_bytes, config.upload_window_bytes);
+    let edge = Edge::new(Arc::clone(&node), Arc::clone(&refusals), budget);
     let [server_files, peer_files] = node.certificates.clone();
     let streams = Arc::clone(&edge.streams);
     // Clients stop first, while jobs still run and peers can still take what is under way.
@@ -343,7 +345,7 @@ async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
         draw_shares: DrawShares::open(&config.draws_dir)?,
         room,
         voters_room,
-        joining: Arc::default(),
+        joining: Budget::new(budget::LEAST_BYTES, 0),
         arrivals: IncomingMoves::default(),
         ready: Arc::default(),
     });

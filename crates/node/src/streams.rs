@@ -1,29 +1,22 @@
-//! Streams of clients: how many a node has open, and for how long one may stand still.
+//! How streams of clients end: when the node stops, and when a reader stands still.
 //!
-//! Each open stream can hold footage in memory: an upload the beginning of a chunk, a read the chunks that its reader
-//! has not taken yet. So their number is bounded: for a node, and for each caller, so that one caller cannot use up the
-//! streams of all. A reader who takes nothing for too long loses the stream and what was read for it; reading on spends
-//! no second use.
+//! A reader who takes nothing for too long loses the stream and what was read for it; reading on spends no second use.
 
 use std::{
-    collections::HashMap,
     pin::Pin,
-    sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
+    sync::{Arc, Mutex, PoisonError, Weak},
     task::{Context, Poll},
     time::Duration,
 };
 
 use futures::{Stream, StreamExt};
-use strongroom_types::{KeyHash, Reason, Refusal, limits, msg};
+use strongroom_types::msg;
 use tokio::{sync::watch, time::Instant};
 use tonic::Status;
 
-use crate::metrics;
-
 /// What one node has open for its clients.
+#[derive(Default)]
 pub(crate) struct Streams {
-    pub(crate) uploads: Arc<Slots>,
-    pub(crate) reads: Arc<Slots>,
     stopping: watch::Sender<bool>,
 }
 
@@ -36,84 +29,6 @@ impl Streams {
     /// Returns when the node stops.
     pub(crate) async fn stopped(&self) {
         let _ = self.stopping.subscribe().wait_for(|stopping| *stopping).await;
-    }
-}
-
-impl Default for Streams {
-    fn default() -> Self {
-        let uploads = Slots {
-            kind: "upload",
-            max: limits::UPLOAD_STREAMS_MAX,
-            per_caller_max: limits::UPLOAD_STREAMS_PER_CALLER_MAX,
-            open: Mutex::default(),
-        };
-        let reads = Slots {
-            kind: "read",
-            max: limits::READ_STREAMS_MAX,
-            per_caller_max: limits::READ_STREAMS_PER_CALLER_MAX,
-            open: Mutex::default(),
-        };
-        Self { uploads: Arc::new(uploads), reads: Arc::new(reads), stopping: watch::Sender::new(false) }
-    }
-}
-
-/// Room for streams of one kind.
-pub(crate) struct Slots {
-    kind: &'static str,
-    max: usize,
-    per_caller_max: usize,
-    /// How many each caller has open; callers with none are not in it.
-    open: Mutex<HashMap<KeyHash, usize>>,
-}
-
-/// The right to have one stream open, given back when it is dropped.
-pub(crate) struct Slot {
-    of: Arc<Slots>,
-    caller: KeyHash,
-    _counted: metrics::OpenStream,
-}
-
-impl Slots {
-    /// Room for one more stream of a caller.
-    ///
-    /// # Errors
-    /// `OVERLOADED`.
-    pub(crate) fn take(self: &Arc<Self>, caller: KeyHash) -> Result<Slot, Refusal> {
-        let mut open = self.lock();
-        let (all, own) = (open.values().sum::<usize>(), open.get(&caller).copied().unwrap_or(0));
-        // The second half is for those below an equal share.
-        let is_greedy = 2 * all >= self.max && own * open.len() >= self.max;
-        if all >= self.max || own >= self.per_caller_max || is_greedy {
-            let message = msg!(
-                "stream-limit-reached",
-                count = all,
-                kind = self.kind,
-                key_count = own,
-                max = self.max,
-                per_key_max = self.per_caller_max
-            );
-            return Err(Refusal::new(Reason::Overloaded, "", message, msg!("hint-another-node-or-wait")));
-        }
-        open.insert(caller, own + 1);
-        drop(open);
-        Ok(Slot { of: Arc::clone(self), caller, _counted: metrics::OpenStream::begin(self.kind) })
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HashMap<KeyHash, usize>> {
-        // Whole after every step.
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Drop for Slot {
-    fn drop(&mut self) {
-        let mut open = self.of.lock();
-        if let Some(own) = open.get_mut(&self.caller) {
-            *own -= 1;
-            if *own == 0 {
-                open.remove(&self.caller);
-            }
-        }
     }
 }
 
@@ -192,31 +107,6 @@ mod tests {
     use super::*;
 
     const TIMEOUT: Duration = Duration::from_secs(60);
-
-    fn key(number: u8) -> KeyHash {
-        KeyHash::new([number; 32])
-    }
-
-    #[test]
-    fn a_caller_cannot_take_what_is_there_for_all_and_what_ends_is_given_back() {
-        let slots = Arc::new(Slots { kind: "read", max: 3, per_caller_max: 2, open: Mutex::default() });
-        let take = |number| slots.take(key(number));
-        let first = [take(1).expect("room"), take(1).expect("room")];
-        assert_eq!(take(1).err().expect("too many of one").reason, Reason::Overloaded);
-        let second = take(2).expect("room for others");
-        assert_eq!(take(3).err().expect("too many in all").reason, Reason::Overloaded);
-        drop(first);
-        drop((take(3).expect("room again"), second));
-        assert!(slots.lock().is_empty(), "nothing is remembered of callers that have gone");
-    }
-
-    #[test]
-    fn the_second_half_is_for_callers_below_an_equal_share() {
-        let slots = Arc::new(Slots { kind: "upload", max: 12, per_caller_max: 8, open: Mutex::default() });
-        let most = |number| std::iter::from_fn(|| slots.take(key(number)).ok()).collect::<Vec<_>>();
-        let few = [slots.take(key(1)), slots.take(key(2))];
-        assert_eq!((few.iter().flatten().count(), most(3).len()), (2, 4));
-    }
 
     /// Answers, and something that they hold on to.
     fn counted(numbers: usize) -> (Arc<()>, impl Stream<Item = Result<usize, Status>> + Send + 'static) {

@@ -18,7 +18,7 @@ use strongroom_proto::{DESCRIPTORS, status};
 use strongroom_types::{Reason, Refusal, msg};
 use tracing::Instrument;
 
-use crate::{edge::Edge, metrics, refusals::AtEdge};
+use crate::{bodies, edge::Edge, metrics, refusals::AtEdge};
 
 /// Packages of ours begin with this.
 const OURS: &str = "/strongroom.";
@@ -44,10 +44,10 @@ pub(crate) async fn guard(State(edge): State<Edge>, request: Request, next: Next
         {
             return refused.into_http();
         }
-        let held = edge.bodies.hold(caller.key);
+        let held = edge.budget.call(caller.key);
         let request = match sends {
             Some(Sends::Stream) => request,
-            Some(Sends::Message) | None => request.map(|body| held.bounded(body)),
+            Some(Sends::Message) | None => request.map(|body| bodies::bounded(&held, body)),
         };
         return next.run(request).instrument(span).await;
     }

@@ -122,29 +122,17 @@ pub const UPLOAD_CHUNKS_IN_FLIGHT: usize = 4;
 pub const GATEWAY_CHUNKS_IN_FLIGHT: usize = 16;
 /// Chunks that count already and that one gateway holds for shards which come late.
 pub const GATEWAY_LATE_CHUNKS: usize = 8;
-/// Bytes of calls that came to one node in part.
-pub const UNFINISHED_BYTES_MAX: usize = 192 << 20;
-/// Those of one caller.
-pub const UNFINISHED_BYTES_PER_CALLER_MAX: usize = 64 << 20;
 /// Receipts that one call gives.
 pub const RECEIPTS_PER_CALL_MAX: usize = 100;
 /// A call that is one message arrives within this, and what its bytes take at [`CALL_BYTES_PER_SECOND_MIN`].
 pub const CALL_RECEIVED_MS: u64 = 60 * 1000;
 /// The bytes of a call come no slower: an eighth of 256 kbit/s, for a station sends several originals at once.
 pub const CALL_BYTES_PER_SECOND_MIN: u64 = 4 << 10;
-/// Uploads that one node has open at once. Each may hold the beginning of a chunk.
-pub const UPLOAD_STREAMS_MAX: usize = 48;
-/// Those of one caller.
-pub const UPLOAD_STREAMS_PER_CALLER_MAX: usize = 32;
-/// Uploads whose streams ended within a chunk, and of which one node holds the beginning of it in memory: all that were
-/// open, where a link broke that carried them.
-pub const UPLOAD_RESTS_MAX: usize = UPLOAD_STREAMS_MAX;
+/// Uploads whose streams ended within a chunk, and of which one node holds the beginning of it in memory: all that the
+/// default budget has open, where a link broke that carried them.
+pub const UPLOAD_RESTS_MAX: usize = 48;
 /// It is held for this long.
 pub const UPLOAD_REST_MS: i64 = 15 * 60 * 1000;
-/// Reads of footage that one node has open at once. Each may hold three chunks that its reader has not taken yet.
-pub const READ_STREAMS_MAX: usize = 24;
-/// Those of one caller.
-pub const READ_STREAMS_PER_CALLER_MAX: usize = 12;
 /// A read ends when its reader takes nothing for this long.
 pub const READ_STALL_MS: u64 = 60 * 1000;
 /// An upload without progress for this long is expired.
@@ -229,11 +217,7 @@ const _: () = assert!(CHUNK_BYTES as u64 * PROGRESS_CHUNKS as u64 == PROGRESS_BY
 const _: () = assert!(SMALL_ORIGINAL_BYTES_MAX <= CHUNK_BYTES);
 const _: () = assert!(MESSAGE_DATA_BYTES < MESSAGE_BYTES_MAX);
 const _: () = assert!(CHUNK_BYTES + 65536 < MESSAGE_BYTES_MAX, "a 1+m shard is a whole chunk");
-const _: () = assert!(MESSAGE_BYTES_MAX < UNFINISHED_BYTES_PER_CALLER_MAX);
-const _: () = assert!(UNFINISHED_BYTES_PER_CALLER_MAX < UNFINISHED_BYTES_MAX);
 const _: () = assert!(UPLOAD_CHUNKS_IN_FLIGHT <= GATEWAY_CHUNKS_IN_FLIGHT);
-const _: () =
-    assert!(UPLOAD_STREAMS_PER_CALLER_MAX < UPLOAD_STREAMS_MAX && READ_STREAMS_PER_CALLER_MAX < READ_STREAMS_MAX);
 const _: () = assert!(DISPOSAL_ITEMS_MAX <= ERASE_TARGETS_MAX && REMOVAL_ITEMS_MAX <= ERASE_TARGETS_MAX);
 const _: () = assert!(DISPOSAL_ITEMS_MAX * (BASIS_BYTES_MAX + 32) < BATCH_BYTES_MAX, "a proposal fits one entry");
 const _: () = assert!(TICKET_RECHECK_MS < TICKET_MS);

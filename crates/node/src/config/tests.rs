@@ -78,6 +78,7 @@ fn each_mistake_is_refused_by_the_name_of_its_key() {
         ("node-id = 2", "node-id = 0", "node-id"),
         ("node-id = 2", "node-id = \"two\"", "node-id"),
         ("node-id = 2", "node-id = 2\nnodeid = 3", "nodeid"),
+        ("node-id = 2", "node-id = 2\nmemory-budget = \"1GiB\"", "memory-budget"),
         ("node-id = 2", "node-id = 2\nupload-window = \"17MiB\"", "upload-window"),
         ("data-dir = \"data\"", "", "data-dir"),
         ("client = \"127.0.0.1:41001\"", "client = \"localhost\"", "listen.client"),

@@ -139,7 +139,7 @@ async fn read(caller: Caller, asked: ReadRequest) -> Result<Answers<ReadResponse
     let session = convert::fixed("session_id", &asked.session_id)?;
     let item = convert::fixed("item_id", &asked.item_id)?;
     let reading = Reading::of_item(Act::SessionRead, item);
-    let slot = caller.edge.streams.reads.take(caller.key)?;
+    let slot = caller.edge.budget.read(caller.key)?;
     let ticket = match caller.engine().open_item(caller.key, session, item).await {
         Ok(ticket) => Arc::new(ticket),
         Err(refusal) => return Err(caller.refuse(reading, refusal).await),

@@ -79,7 +79,7 @@ async fn take(caller: Caller, asked: TakeBackupRequest) -> Result<Answers<TakeBa
     caller.look(Act::BackupBegin, (), |_, ()| Ok(())).await?;
     let folder: IdempotencyKey = convert::parsed("folder_id", &asked.folder_id)?;
     // A node without the key is refused before the record.
-    let (_, slot) = (node.catalog.backup_key()?, caller.edge.streams.reads.take(caller.key)?);
+    let (_, slot) = (node.catalog.backup_key()?, caller.edge.budget.read(caller.key)?);
     // Without an idempotency key: a repeated call takes another copy, and so is another record.
     let begin = BeginBackup { folder: folder.clone(), place: asked.place, keep_ms: asked.keep_ms };
     node.catalog.submit(caller.actor(), Command::from(begin).into(), None).await?;

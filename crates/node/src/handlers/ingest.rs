@@ -89,7 +89,7 @@ async fn upload(caller: Caller, mut messages: Streaming<UploadRequest>) -> Resul
             return Err(refused(Refusal::invalid(msg!("upload-header-not-first"))));
         }
     };
-    let slot = caller.edge.streams.uploads.take(caller.key).map_err(refused)?;
+    let slot = caller.edge.budget.upload(caller.key).map_err(refused)?;
     let stream = caller.engine().resume_upload(caller.actor(), item).await.map_err(refused)?;
     let (answers, queue) = mpsc::channel(ANSWERS);
     tokio::spawn(async move {

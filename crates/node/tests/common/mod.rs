@@ -328,6 +328,7 @@ impl Cluster {
             genesis: "../../genesis.cbor".into(),
             registration: None,
             upload_window: None,
+            memory_budget: None,
             listen: RawListen {
                 client: self.addresses[position].client.to_string(),
                 peer: self.addresses[position].peer.to_string(),

@@ -21,6 +21,10 @@ use crate::overload::{MIB, comes_back, memory_is_bounded, pids_of, up};
 /// Twice as long as a node waits for a reader.
 const STALL_TIMEOUT: Duration = Duration::from_millis(2 * limits::READ_STALL_MS);
 
+/// What the default budget has for one caller.
+const READS_MAX: usize = 16;
+const UPLOADS_MAX: usize = 32;
+
 /// An original with its item, as the command line names it and as the wire does.
 fn original(cluster: &Cluster, length: usize) -> (Vec<u8>, String, Bytes) {
     let content = bytes(length, 40);
@@ -63,7 +67,7 @@ async fn readers_who_stand_still_hold_little_take_nothing_from_others_and_are_en
 
     // Each takes its first piece, over a connection of its own, and then nothing.
     let mut still = Vec::new();
-    for _ in 0..limits::READ_STREAMS_PER_CALLER_MAX {
+    for _ in 0..READS_MAX {
         let channel = connect(&cluster, "archivist", 0);
         let mut messages = read(&channel, &session, &id, 0).await.expect("a stream");
         let first = messages.message().await.expect("goes on").expect("a piece");
@@ -188,7 +192,7 @@ async fn more_uploads_than_a_node_takes_are_sent_elsewhere_and_what_ends_makes_r
     // Each sends almost a chunk and then nothing: this is what a node must hold in memory for it.
     let almost = Bytes::from(vec![1; limits::CHUNK_BYTES - 1]);
     let mut open = Vec::new();
-    for number in 0..limits::UPLOAD_STREAMS_PER_CALLER_MAX {
+    for number in 0..UPLOADS_MAX {
         let channel = connect(&cluster, "station", 0);
         let item = open_upload(&channel, &format!("open-{number}")).await;
         let (end, ended) = oneshot::channel::<UploadRequest>();
@@ -219,4 +223,21 @@ async fn more_uploads_than_a_node_takes_are_sent_elsewhere_and_what_ends_makes_r
         }
     };
     assert_eq!(within(STALL_TIMEOUT, "room", makes_room).await.size_bytes, 7);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_smaller_memory_budget_takes_fewer_reads() {
+    let (cluster, _shim) = up();
+    let config = cluster.file("nodes/n1/node.toml");
+    cluster.on("stop", &["n1"]);
+    let rest = std::fs::read_to_string(&config).expect("reads");
+    std::fs::write(&config, format!("memory-budget = \"1152MiB\"\n{rest}")).expect("writes");
+    cluster.on("start", &["n1"]);
+    let (_, _, id) = original(&cluster, 24 * MIB);
+    let session = begin_view(&connect(&cluster, "legal", 0), &id).await;
+    let mut open = Vec::new();
+    for _ in 0..READS_MAX / 4 {
+        open.push(read(&connect(&cluster, "legal", 0), &session, &id, 0).await.expect("a stream"));
+    }
+    assert_eq!(refused(read(&connect(&cluster, "legal", 0), &session, &id, 0).await), Reason::Overloaded);
 }

@@ -1,0 +1,168 @@
+//! The memory that a node lets its clients hold. Uploads, reads and calls all draw on it, each at the most that it can cost.
+//!
+//! No kind takes more than three quarters, no caller more than half, and streams leave an eighth to calls. So stations that catch up
+//! stop neither a viewing nor an approval. What does not fit is refused, and the client turns to another node.
+
+use std::{
+    collections::HashMap,
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
+};
+
+use strongroom_types::{KeyHash, Reason, Refusal, limits, msg};
+
+use crate::metrics::OpenStream;
+
+/// The part of `memory-budget` that clients cannot draw on: the program and the metadata's caches (550 MiB at ten million items),
+/// the chunks and shards that are being worked on (208), and the unfinished chunks of broken uploads (192).
+const OWN_BYTES: u64 = 1 << 30;
+pub(crate) const DEFAULT_BYTES: u64 = OWN_BYTES + (512 << 20);
+/// With less, the largest call or the widest window would not fit.
+pub(crate) const LEAST_BYTES: u64 = OWN_BYTES + (128 << 20);
+
+const CHUNK_BYTES: u64 = limits::CHUNK_BYTES as u64;
+/// The chunk that fills, and messages that are being decoded. The window comes on top.
+const UPLOAD_BYTES: u64 = CHUNK_BYTES + (3 << 20);
+/// Three chunks that the reader has not taken, and one on its way out.
+const READ_BYTES: u64 = 4 * CHUNK_BYTES;
+/// A call is received, decoded, made into a command and encoded for the log.
+const CALL_COPIES: u64 = 4;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+enum Kind {
+    Upload,
+    Read,
+    Call,
+}
+
+pub(crate) struct Budget {
+    shared_bytes: u64,
+    upload_bytes: u64,
+    /// Whoever holds nothing of a kind is not in it.
+    held: Mutex<HashMap<(KeyHash, Kind), u64>>,
+}
+
+/// A part of the budget, given back when it is dropped.
+pub(crate) struct Claim {
+    of: Arc<Budget>,
+    holder: (KeyHash, Kind),
+    bytes: AtomicU64,
+}
+
+impl Budget {
+    pub(crate) fn new(budget_bytes: u64, upload_window_bytes: u32) -> Arc<Self> {
+        let upload_bytes = UPLOAD_BYTES + u64::from(upload_window_bytes);
+        Arc::new(Self { shared_bytes: budget_bytes - OWN_BYTES, upload_bytes, held: Mutex::default() })
+    }
+
+    pub(crate) fn upload(self: &Arc<Self>, caller: KeyHash) -> Result<(Claim, OpenStream), Refusal> {
+        let claim = self.claim(caller, Kind::Upload);
+        claim.add(self.upload_bytes).map(|()| (claim, OpenStream::begin("upload")))
+    }
+
+    pub(crate) fn read(self: &Arc<Self>, caller: KeyHash) -> Result<(Claim, OpenStream), Refusal> {
+        let claim = self.claim(caller, Kind::Read);
+        claim.add(READ_BYTES).map(|()| (claim, OpenStream::begin("read")))
+    }
+
+    /// It grows with what is [received](Claim::received), and is to be kept until the call is answered.
+    pub(crate) fn call(self: &Arc<Self>, caller: KeyHash) -> Arc<Claim> {
+        Arc::new(self.claim(caller, Kind::Call))
+    }
+
+    fn claim(self: &Arc<Self>, caller: KeyHash, kind: Kind) -> Claim {
+        Claim { of: Arc::clone(self), holder: (caller, kind), bytes: AtomicU64::new(0) }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, HashMap<(KeyHash, Kind), u64>> {
+        // Whole after every step.
+        self.held.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Claim {
+    pub(crate) fn received(&self, bytes: usize) -> Result<(), Refusal> {
+        self.add(CALL_COPIES * bytes as u64)
+    }
+
+    fn add(&self, more: u64) -> Result<(), Refusal> {
+        let (mut held, kind, eighth) = (self.of.lock(), self.holder.1, self.of.shared_bytes / 8);
+        let of_kind = || held.iter().filter(|((_, other), _)| *other == kind).map(|(_, bytes)| *bytes);
+        let (all, alike, own) =
+            (held.values().sum::<u64>(), of_kind().sum::<u64>(), held.get(&self.holder).copied().unwrap_or(0));
+        let (all_max, alike_max) = (eighth * if kind == Kind::Call { 8 } else { 7 }, 6 * eighth);
+        // The second half of a kind's room is for callers below an equal share.
+        let is_greedy = 2 * alike >= alike_max && own * of_kind().count() as u64 >= alike_max;
+        if all + more > all_max || alike + more > alike_max || own + more > 4 * eighth || is_greedy {
+            let message = msg!(
+                "memory-budget-exhausted",
+                held_mib = all >> 20,
+                max_mib = self.of.shared_bytes >> 20,
+                key_mib = own >> 20
+            );
+            return Err(Refusal::new(Reason::Overloaded, "", message, msg!("hint-another-node-or-wait")));
+        }
+        if more > 0 {
+            held.insert(self.holder, own + more);
+            self.bytes.fetch_add(more, Ordering::Relaxed);
+        }
+        Ok(())
+    }
+}
+
+impl Drop for Claim {
+    fn drop(&mut self) {
+        let mut held = self.of.lock();
+        if let Some(left @ 1..) = held.remove(&self.holder).map(|own| own - *self.bytes.get_mut()) {
+            held.insert(self.holder, left);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::iter;
+
+    use super::*;
+
+    fn key(number: u8) -> KeyHash {
+        KeyHash::new([number; 32])
+    }
+
+    fn uploads(budget: &Arc<Budget>, caller: u8) -> Vec<(Claim, OpenStream)> {
+        iter::from_fn(|| budget.upload(key(caller)).ok()).collect()
+    }
+
+    fn reads(budget: &Arc<Budget>, caller: u8) -> Vec<(Claim, OpenStream)> {
+        iter::from_fn(|| budget.read(key(caller)).ok()).collect()
+    }
+
+    #[test]
+    fn full_uploads_leave_room_for_reads_and_full_streams_for_calls() {
+        let budget = Budget::new(DEFAULT_BYTES, 1 << 20);
+        let held = [uploads(&budget, 1), uploads(&budget, 2), uploads(&budget, 3), reads(&budget, 4)];
+        assert_eq!(held.each_ref().map(Vec::len), [32, 16, 0, 4]);
+        let call = budget.call(key(1));
+        assert!(call.received(16 << 20).is_ok());
+        assert_eq!(call.received(1).expect_err("all is taken").reason, Reason::Overloaded);
+        drop((held, call));
+        assert!(budget.lock().is_empty(), "nothing is remembered of callers that have gone");
+        assert_eq!([reads(&budget, 1), reads(&budget, 2)].each_ref().map(Vec::len), [16, 8]);
+    }
+
+    #[test]
+    fn the_second_half_is_for_callers_below_an_equal_share() {
+        let budget = Budget::new(DEFAULT_BYTES, 1 << 20);
+        let others: Vec<_> = (1..=23).flat_map(|caller| budget.upload(key(caller))).collect();
+        assert_eq!((others.len(), uploads(&budget, 24).len()), (23, 2));
+    }
+
+    #[test]
+    fn the_least_budget_takes_the_widest_window_and_the_largest_call() {
+        let budget = Budget::new(LEAST_BYTES, 16 << 20);
+        assert_eq!(uploads(&budget, 1).len(), 2);
+        assert!(budget.call(key(1)).received(limits::MESSAGE_BYTES_MAX).is_ok());
+    }
+}
