@@ -1862,6 +1862,8 @@ trust-after-voter-changes = trusted under the given policy { $policy }, after { 
 
 call-body-interrupted = the call broke off: { $error }
 call-body-timeout = the call did not arrive in time: call again
+call-memory-exhausted = unanswered calls hold all of the { $max_mib } MiB that this node has for them, or of the { $per_key_max_mib } MiB for one key
+hint-retry-with-fewer-calls = try again in a moment, with fewer calls at once
 machine-clocks-unreadable = could not read this machine's clocks: { $error }
 node-metadata-only = there is no disk: this node only holds metadata
 certificate-usage-mismatch = { $name }: it is good for { $found }, not for { $expected }
@@ -2032,6 +2034,7 @@ hint-ask-voter-for-renewal = ask a voter
 metadata-disks-nearly-full = the metadata disks of { $nodes } are nearly full: { $free_mib } MiB are free on a majority of the voters, and this needs { $needed_mib } MiB
 hint-free-metadata-space = an operator makes room there or enlarges the file system; nothing is lost, and what was begun goes on then
 rotated-key-transfer-refused = a key is given only once it is approved, and only to a voter that holds an earlier one
+stream-limit-reached = this node has { $count } { $kind } streams open, { $key_count } of them with this key: it takes { $max } and { $per_key_max } of one key
 hint-another-node-or-wait = ask another node, or try again in a moment
 read-stream-idle-timeout = nothing was taken for too long; read on from where it stopped
 original-mutation-call-unsupported = there is no call { $call }: originals are never deleted or changed by a call; disposal is a reviewed batch

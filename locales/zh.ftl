@@ -1842,6 +1842,8 @@ trust-after-voter-changes = 可信：符合所给信任策略 { $policy }，其�
 
 call-body-interrupted = 调用中断：{ $error }
 call-body-timeout = 调用未按时到达，请重新调用
+call-memory-exhausted = 未应答的调用已占满本节点的 { $max_mib } MiB，或同一密钥的 { $per_key_max_mib } MiB
+hint-retry-with-fewer-calls = 请稍后重试，并减少同时调用
 machine-clocks-unreadable = 无法读取本机时钟：{ $error }
 node-metadata-only = 没有磁盘：该节点只保存元数据
 certificate-usage-mismatch = { $name }：其用途为{ $found }，不是{ $expected }
@@ -2009,6 +2011,7 @@ hint-ask-voter-for-renewal = 请向表决节点申请
 metadata-disks-nearly-full = { $nodes } 的元数据磁盘将满：多数表决节点剩余 { $free_mib } MiB，此事需要 { $needed_mib } MiB
 hint-free-metadata-space = 请系统管理员腾出空间或扩容；内容没有丢失，已开始的事项随后继续
 rotated-key-transfer-refused = 密钥须经批准，且只提供给持有先前密钥的表决节点
+stream-limit-reached = 该节点已打开 { $count } 个{ $kind }数据流，其中 { $key_count } 个使用此密钥：总数最多 { $max } 个，同一密钥最多 { $per_key_max } 个
 hint-another-node-or-wait = 请改用其他节点，或稍后重试
 read-stream-idle-timeout = 过久没有读取数据；请从中断处继续
 original-mutation-call-unsupported = 没有调用 { $call }：任何调用都不能删除或改动原件；销毁须按批次审批
