@@ -4,6 +4,7 @@
 //! (`docs/dev/design/consensus.md`).
 
 mod arguments;
+mod exit;
 mod lang;
 mod memory;
 mod pages;
@@ -11,11 +12,10 @@ mod pages;
 mod tests;
 
 use std::io::Write as _;
-use std::process::ExitCode;
 
 use arguments::Arguments;
 
-fn main() -> ExitCode {
+fn main() {
     memory::use_small_pages();
     memory::copy_fast();
     memory::keep_freed();
@@ -35,14 +35,12 @@ fn main() -> ExitCode {
     globals.tell_who_acted();
     globals.tell_of_trial();
     globals.remember_nodes();
-    match done {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(failure) => {
-            let told = failure.told(globals.output().lang);
-            // If stderr is closed, the message is lost.
-            let _ = std::io::stderr().lock().write_all(told.as_bytes());
-            ExitCode::from(failure.exit_code())
-        }
+    if let Err(failure) = done {
+        let told = failure.told(globals.output().lang);
+        // If stderr is closed, the message is lost.
+        let _ = std::io::stderr().lock().write_all(told.as_bytes());
+        drop(globals);
+        exit::at_once(failure.exit_code());
     }
 }
 

@@ -82,6 +82,22 @@ struct Bound {
     peer: TcpListener,
 }
 
+impl Drop for Cluster {
+    /// Waits for the nodes to end. One that closed its stores while the process exits would find RocksDB's globals
+    /// destroyed, and abort.
+    fn drop(&mut self) {
+        self.channels.clear();
+        let threads: Vec<_> = self.nodes.drain(..).flatten().map(|running| running.thread).collect();
+        let deadline = std::time::Instant::now() + TIMEOUT;
+        while !threads.iter().all(JoinHandle::is_finished) {
+            if std::time::Instant::now() > deadline {
+                return assert!(std::thread::panicking(), "a node does not end");
+            }
+            std::thread::sleep(Duration::from_millis(10));
+        }
+    }
+}
+
 fn now() -> UnixMillis {
     SystemClock::new().expect("a clock").wall()
 }
