@@ -321,6 +321,7 @@ head-log__position = 日志位置
 head-long-term__keeping = 长期保存情形
 head-loss--state = 情况
 head-lost__items = 灭失的资料
+head-list__digest = 清单摘要
 head-lost__size = 灭失大小
 head-written__off = 已核销
 head-cases = 案件
@@ -349,6 +350,7 @@ head-move--moved = 已迁移
 head-move--state = 进度
 head-moved = 转移数量
 head-must__destroy__it = 销毁责任人
+head-must__stay = 不得销毁的原因
 head-name = 名称
 head-names__for__clients = 客户端所用名称
 head-new__node = 新节点
@@ -632,6 +634,8 @@ pair-found_by = 发现人
 ## is not here has names, numbers or what people typed. A code in a message gets the first word that it has here.
 
 values-term = term
+    .size = 容量
+    .duration = 时长
     .node--toml__does__not__name__it = node.toml 中没有该磁盘
     .read__the__certificate = 读取证书
     .read__the__policy = 读取信任策略
@@ -1450,6 +1454,10 @@ values-figure = figure, finding
     .draws = 抽样
     .met = 抽查符合
     .not-met = 抽查不符合
+
+values-quota--kind = quota.kind
+    .principal = 上传方
+    .unit = 单位
 
 values-detail = detail
     .view = 查阅

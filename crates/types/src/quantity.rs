@@ -1,14 +1,14 @@
-//! Durations and sizes as people write them: a whole number and a unit, without a space.
+//! Durations and sizes as people write them: a number and a unit.
 
 use std::{str::FromStr, time::Duration};
 
-use crate::{Message, ToMessage, msg};
+use crate::{Message, ToMessage, msg, text::narrow};
 
 /// A duration such as `250ms`, `2s`, `5m` or `1h`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Span(pub Duration);
 
-/// A size such as `64MiB` or `200GiB`; always in powers of 1024.
+/// A size such as `64MiB` in powers of 1024, or `1.5 TB` in powers of 1000. `10G` could be either, and is refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ByteSize(pub u64);
 
@@ -44,16 +44,26 @@ impl FromStr for ByteSize {
 
     fn from_str(text: &str) -> Result<Self, QuantityError> {
         let wrong = || QuantityError { text: text.to_owned(), what: "size", example: msg!("the-size-examples") };
-        let (number, unit) = split(text).ok_or_else(wrong)?;
-        let bytes_per_unit = match unit {
-            "KiB" => 1 << 10,
-            "MiB" => 1 << 20,
-            "GiB" => 1 << 30,
-            "TiB" => 1 << 40,
-            _ => return Err(wrong()),
-        };
-        number.checked_mul(bytes_per_unit).map(Self).ok_or_else(wrong)
+        bytes(text).map(Self).ok_or_else(wrong)
     }
+}
+
+fn bytes(text: &str) -> Option<u64> {
+    let text = text.chars().map(narrow).collect::<String>().to_ascii_lowercase();
+    let (number, unit) = text.split_at(text.find(|c: char| c.is_ascii_alphabetic()).unwrap_or(text.len()));
+    let (whole, fraction) = number.trim().split_once('.').unwrap_or((number.trim(), "0"));
+    if ![whole, fraction].iter().all(|digits| !digits.is_empty() && digits.bytes().all(|c| c.is_ascii_digit())) {
+        return None;
+    }
+    let scaled: u128 = format!("{whole}{fraction}").parse().ok()?;
+    let power = |units: [&str; 5], base: u128| {
+        units.into_iter().zip(1..).find(|(name, _)| *name == unit.trim()).map(|(_, power)| base.pow(power))
+    };
+    let bytes_per_unit = power(["kib", "mib", "gib", "tib", "pib"], 1024)
+        .or_else(|| power(["kb", "mb", "gb", "tb", "pb"], 1000))
+        .or_else(|| (unit.is_empty() && scaled == 0).then_some(0))?;
+    let scale = 10_u128.checked_pow(fraction.len().try_into().ok()?)?;
+    (scaled.checked_mul(bytes_per_unit)? / scale).try_into().ok()
 }
 
 fn split(text: &str) -> Option<(u64, &str)> {
@@ -66,14 +76,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_quantity_is_a_whole_number_and_a_known_unit() {
+    fn a_quantity_is_a_number_and_a_known_unit() {
         assert_eq!("250ms".parse(), Ok(Span(Duration::from_millis(250))));
         assert_eq!("2h".parse(), Ok(Span(Duration::from_secs(7200))));
-        assert_eq!("200GiB".parse(), Ok(ByteSize(200 << 30)));
+        for (text, bytes) in [
+            ("200GiB", 200 << 30),
+            ("500GB", 500_000_000_000),
+            (" 1.5 tb ", 1_500_000_000_000),
+            ("０．５ＰｉＢ", 1 << 49),
+            ("0", 0),
+        ] {
+            assert_eq!(text.parse(), Ok(ByteSize(bytes)), "{text}");
+        }
         for bad in ["", "s", "5", "1.5s", "5 s", "-1s", "5d", "99999999999999999999s", "18446744073709551615h"] {
             assert!(bad.parse::<Span>().is_err(), "{bad:?} was taken");
         }
-        for bad in ["64MB", "64", "GiB", "1e3MiB", "18446744073709551615TiB"] {
+        for bad in ["10G", "1,5TB", "1.TB", "+1TB", "-1TB", "64", "GiB", "1e3MiB", "18446744073709551615TiB"] {
             assert!(bad.parse::<ByteSize>().is_err(), "{bad:?} was taken");
         }
     }

@@ -40,7 +40,7 @@ pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Quota>)
             output.talk(output.say(&msg!("quota-still-counting")));
         }
         let columns = [
-            "kind",
+            "quota.kind",
             "name",
             "stored=stored_bytes",
             "may store=stored_max_bytes",
