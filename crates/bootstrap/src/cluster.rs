@@ -7,10 +7,10 @@ use strongroom_custody::base::cluster::ClusterRow;
 use strongroom_custody::organisation::genesis::CreateCluster;
 use strongroom_custody::organisation::register::{AddDevice, AddUnit, RegisterPrincipal};
 use strongroom_engine::{Genesis, NodeRequest, System, genesis};
-use strongroom_ledger::{KeyName, LogKey, OutsideRule, Policy, VerifierKey};
+use strongroom_ledger::{KeyName, LogKey, OutsideRule, Policy, VerifierKey, key::KeyKind};
 use strongroom_net::pki::{self, Authority, AuthorityKind, Renewal};
 use strongroom_profile::Profile;
-use strongroom_topology::{ClassRow, DurabilityPolicy};
+use strongroom_topology::{ClassRow, DurabilityPolicy, Registration};
 use strongroom_types::rows::encode;
 use strongroom_types::{ClusterId, ErasureScheme, NodeId, UnixMillis, msg, with_causes};
 use zeroize::Zeroizing;
@@ -72,11 +72,31 @@ impl FirstNode {
 
     /// Makes the genesis file, and the admission of each machine that asks. Nodes are counted in this order.
     pub fn found(&self, terms: Terms, requests: &[NodeRequest]) -> Result<Bootstrapped, Failure> {
-        let id = |position: usize| NodeId(u64::try_from(position + 1).expect("a count of nodes"));
         let nodes =
             requests.iter().enumerate().map(|(position, request)| request.registration(id(position), &self.origin));
         let nodes = nodes.collect::<Result<Vec<_>, _>>().map_err(key_failure)?;
         let policy = self.policy(terms.voters.iter().map(|voter| nodes[*voter].cosigner_vkey.as_str()))?;
+        let voters = terms.voters.clone();
+        let genesis = self.genesis(terms, nodes, &policy);
+        let admitting = Admitting { clients: &self.clients, peers: &self.peers, genesis: &genesis, now: self.now };
+        let admissions = requests.iter().enumerate().map(|(position, request)| {
+            let keys = voters.contains(&position).then(|| self.keys.clone());
+            admitting.admit(request, id(position), keys)
+        });
+        let admissions = admissions.collect::<Result<_, Failure>>()?;
+        Ok(Bootstrapped { genesis, policy, admissions })
+    }
+
+    /// Refuses the profiles, people and devices that a new cluster would refuse, before any node has keys.
+    pub fn rehearse(&self, terms: Terms) -> Result<(), Failure> {
+        // A policy needs a voter. Ed25519's base point stands in for its key.
+        let key = std::array::from_fn(|index| if index == 0 { 0x58 } else { 0x66 });
+        let voter = VerifierKey::new(self.origin.of_voter(id(0)).map_err(key_failure)?, KeyKind::Cosigner, key);
+        let policy = self.policy([voter.to_string().as_str()].into_iter())?;
+        Ok(self.genesis(terms, Vec::new(), &policy).rehearse()?)
+    }
+
+    fn genesis(&self, terms: Terms, nodes: Vec<Registration>, policy: &Policy) -> Genesis {
         let class =
             ClassRow { name: "evidence".parse().expect("a name"), promise: terms.promise, widest: terms.scheme };
         let create = CreateCluster {
@@ -97,14 +117,7 @@ impl FirstNode {
         };
         let voters = terms.voters.iter().map(|voter| id(*voter)).collect();
         let extension = genesis::Extension { kek: self.key_encryption_key().id() };
-        let genesis = Genesis { create, class, nodes, voters, extension: Some(encode(&extension).into()) };
-        let admitting = Admitting { clients: &self.clients, peers: &self.peers, genesis: &genesis, now: self.now };
-        let admissions = requests.iter().enumerate().map(|(position, request)| {
-            let keys = terms.voters.contains(&position).then(|| self.keys.clone());
-            admitting.admit(request, id(position), keys)
-        });
-        let admissions = admissions.collect::<Result<_, Failure>>()?;
-        Ok(Bootstrapped { genesis, policy, admissions })
+        Genesis { create, class, nodes, voters, extension: Some(encode(&extension).into()) }
     }
 
     /// The key-encryption key in parts: [`SHARES_NEEDED`] of them give it back.
@@ -131,6 +144,10 @@ impl FirstNode {
         Policy::new(log.verifier().clone(), voters, Vec::new(), OutsideRule::Optional)
             .map_err(|error| Failure::caused_by(msg!("trust-policy-creation-failed"), with_causes!(error)))
     }
+}
+
+fn id(position: usize) -> NodeId {
+    NodeId(u64::try_from(position + 1).expect("a count of nodes"))
 }
 
 /// The unit that a profile's agency begins with.

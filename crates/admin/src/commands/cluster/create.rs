@@ -24,7 +24,9 @@ use strongroom_terminal::output::Output;
 use strongroom_terminal::profile_file;
 use strongroom_terminal::session::Globals;
 use strongroom_topology::DurabilityPolicy;
-use strongroom_types::{ErasureScheme, Joint, Message, NodeId, PrincipalId, Role, UnitId, argument, msg, with_causes};
+use strongroom_types::{
+    DistrictName, ErasureScheme, Joint, Message, NodeId, PrincipalId, Role, UnitId, argument, msg, with_causes,
+};
 
 use crate::passphrase::Passphrase;
 
@@ -114,16 +116,7 @@ impl Founding<'_> {
     pub(super) fn make(&self, globals: &Globals, to: &Path, passphrase: &Passphrase) -> Result<Value, Failure> {
         let (output, plan, system) = (globals.output(), self.plan()?, clock::system()?);
         let founder = FirstNode::draw(self.name, &system)?;
-        let terms = Terms {
-            trial: false,
-            scheme: self.scheme,
-            promise: plan.promise,
-            profiles: plan.profiles.clone(),
-            devices: self.devices.clone(),
-            people: plan.people.iter().map(Person::registration).collect(),
-            voters: plan.voters.clone(),
-        };
-        let founded = founder.found(terms, &plan.requests)?;
+        let founded = founder.found(self.terms(&plan), &plan.requests)?;
         founded.genesis.rehearse()?;
         plan.tell(output);
         globals.agree(&output.say(&msg!("confirm-cluster-creation")))?;
@@ -137,21 +130,44 @@ impl Founding<'_> {
         }))
     }
 
+    /// Refuses what `make` would refuse of nodes in these districts, whatever their keys, and answers with its warnings.
+    pub(super) fn rehearse(&self, districts: &[DistrictName]) -> Result<Vec<Message>, Failure> {
+        let plan = self.plan_for(districts, Vec::new())?;
+        FirstNode::draw(self.name, &clock::system()?)?.rehearse(self.terms(&plan))?;
+        Ok(plan.warnings)
+    }
+
+    fn terms(&self, plan: &Plan<'_>) -> Terms {
+        Terms {
+            trial: false,
+            scheme: self.scheme,
+            promise: plan.promise,
+            profiles: plan.profiles.clone(),
+            devices: self.devices.clone(),
+            people: plan.people.iter().map(Person::registration).collect(),
+            voters: plan.voters.clone(),
+        }
+    }
+
     fn plan(&self) -> Result<Plan<'_>, Failure> {
         let requests = self.requests.iter().map(|path| read_request(path)).collect::<Result<Vec<_>, _>>()?;
         refuse_alike(&self.requests, &requests)?;
         refuse_other_versions(&requests)?;
         let districts: Vec<_> = requests.iter().map(|request| request.district.clone()).collect();
-        let promise = plan::promise(&districts, self.scheme).ok_or_else(|| {
-            Failure::usage(msg!("scheme-too-few-nodes", count = requests.len(), scheme = self.scheme)).hint(msg!(
+        self.plan_for(&districts, requests)
+    }
+
+    fn plan_for(&self, districts: &[DistrictName], requests: Vec<NodeRequest>) -> Result<Plan<'_>, Failure> {
+        let promise = plan::promise(districts, self.scheme).ok_or_else(|| {
+            Failure::usage(msg!("scheme-too-few-nodes", count = districts.len(), scheme = self.scheme)).hint(msg!(
                 "hint-scheme-minimum-nodes",
                 scheme = self.scheme,
                 min = self.scheme.parity() + 1
             ))
         })?;
-        let count = self.voters.unwrap_or_else(|| plan::usual_voters(requests.len()));
-        if ![1, 3, 5].contains(&count) || count > requests.len() {
-            return Err(Failure::usage(msg!("cluster-voter-count-invalid", voters = count, nodes = requests.len())));
+        let count = self.voters.unwrap_or_else(|| plan::usual_voters(districts.len()));
+        if ![1, 3, 5].contains(&count) || count > districts.len() {
+            return Err(Failure::usage(msg!("cluster-voter-count-invalid", voters = count, nodes = districts.len())));
         }
         let mut profiles = Vec::<(Profile, String)>::new();
         for file in self.profiles {
@@ -161,9 +177,9 @@ impl Founding<'_> {
             }
             profiles.push((profile, text));
         }
-        let voters = plan::voters(&districts, count);
+        let voters = plan::voters(districts, count);
         let mut warnings = unresolved(&requests);
-        if let Some(district) = plan::decisive_district(&districts, &voters) {
+        if let Some(district) = plan::decisive_district(districts, &voters) {
             warnings.push(msg!("voters-concentrated-in-district", district));
         }
         if count == 1 {

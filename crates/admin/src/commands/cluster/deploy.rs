@@ -18,7 +18,6 @@ use strongroom_bootstrap::authority::{file_stem, load_authority};
 use strongroom_bootstrap::home::{make_folder, read_request, write_over};
 use strongroom_bootstrap::{clock, welcome};
 use strongroom_client::{Client, Context, Failure};
-use strongroom_custody::organisation::register::AddDevice;
 use strongroom_engine::{Genesis, NodeRequest};
 use strongroom_i18n::text_file;
 use strongroom_net::pki::{self, Authority, AuthorityKind};
@@ -28,7 +27,7 @@ use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::{Message, NodeId, Role, msg};
 use tokio::time::Instant;
 
-use super::create::{Founding, Person, read_person};
+use super::create::{Person, read_person};
 use crate::passphrase::Passphrase;
 use host::on_each;
 use inventory::Inventory;
@@ -85,15 +84,16 @@ struct Run<'a> {
 impl Deploy {
     pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         let (output, inventory) = (globals.output(), Inventory::read(&self.inventory)?);
-        let found = survey::survey(&inventory, output)?;
         let is_new = !self.to.exists();
+        let warnings = if is_new { inventory.rehearse()? } else { Vec::new() };
+        let found = survey::survey(&inventory, output)?;
         if let Some(old) = found.iter().find(|one| is_new && (one.is_done || one.has_joined)) {
             let message = msg!("deploy-folder-missing", name = old.part.name(), path = self.to.display());
             return Err(Failure::failed(message).hint(msg!("hint-deploy-name-folder")));
         }
         let is_welcomed = |one: &Found<'_>| one.host.is_none() && self.welcome_of(one.part.name()).exists();
         let open: Vec<_> = found.iter().filter(|one| !one.is_done && !is_welcomed(one)).collect();
-        tell_plan(output, &open);
+        tell_plan(output, &open, warnings);
         if self.dry_run {
             return output.show(&open.iter().map(|one| planned(output, one)).collect(), |_| {});
         }
@@ -122,22 +122,10 @@ impl Deploy {
 
     fn found(&self, globals: &Globals, inventory: &Inventory, open: &[(&Found<'_>, PathBuf)]) -> Result<(), Failure> {
         let (nodes, people): (Vec<_>, Vec<_>) = open.iter().partition(|(one, _)| matches!(one.part, Part::Node(_)));
-        let device = |device: &inventory::Device| AddDevice {
-            device: device.name.0.clone(),
-            unit: device.unit.0.clone(),
-            device_type: device.kind,
-            brand_model: String::new(),
-            asset: None,
-        };
-        let founding = Founding {
-            requests: nodes.into_iter().map(|(_, request)| request.clone()).collect(),
-            profiles: &inventory.profiles,
-            people: people.into_iter().map(|(one, request)| person(one, request)).collect::<Result<_, _>>()?,
-            devices: inventory.devices.iter().map(device).collect(),
-            scheme: inventory.scheme.as_ref().map_or_else(|| "4+2".parse().expect("a scheme"), |scheme| scheme.0),
-            voters: inventory.voters,
-            name: &inventory.name,
-        };
+        let founding = inventory.founding(
+            nodes.into_iter().map(|(_, request)| request.clone()).collect(),
+            people.into_iter().map(|(one, request)| person(one, request)).collect::<Result<_, _>>()?,
+        );
         founding.make(globals, &self.to, &self.passphrase).map(drop)
     }
 
@@ -320,14 +308,24 @@ fn planned(output: Output, one: &Found<'_>) -> Value {
         (Part::Person(_), Some(_)) => msg!("deploy-step-person"),
         (Part::Person(_), None) => msg!("deploy-step-request"),
     };
-    json!({ "name": one.part.name(), "machine": one.host.as_ref().map(host::Host::name), "step": output.data_lang().say(&step) })
+    let node = if let Part::Node(node) = one.part { Some(node) } else { None };
+    json!({
+        "name": one.part.name(),
+        "machine": one.host.as_ref().map(host::Host::name),
+        "district": node.map(|node| node.district.0.as_str()),
+        "disks": node.map(|node| &node.disks),
+        "step": output.data_lang().say(&step),
+    })
 }
 
-fn tell_plan(output: Output, open: &[&Found<'_>]) {
+fn tell_plan(output: Output, open: &[&Found<'_>], warnings: Vec<Message>) {
     let is_shared = |one: &&Found<'_>| matches!((one.part, &one.host), (Part::Person(person), Some(host::Host::Ssh(_))) if person.roles.iter().any(|role| role.0 != Role::Station));
     output.talk_page(|page| {
-        page.things(&open.iter().map(|one| planned(output, one)).collect(), &["name", "machine", "next step=step"]);
-        for warning in open.iter().flat_map(|one| one.warnings.clone()) {
+        page.things(
+            &open.iter().map(|one| planned(output, one)).collect(),
+            &["name", "machine", "district", "disks", "next step=step"],
+        );
+        for warning in open.iter().flat_map(|one| one.warnings.clone()).chain(warnings) {
             page.tell(msg!("cluster-create-warning", warning));
         }
         if open.is_empty() {
@@ -357,9 +355,7 @@ fn request_of(one: &Found<'_>, folder: &Path) -> Result<PathBuf, Failure> {
 
 fn person(one: &Found<'_>, request: &Path) -> Result<Person, Failure> {
     let (roles, unit) = match one.part {
-        Part::Person(person) => {
-            (person.roles.iter().map(|role| role.0).collect(), person.unit.as_ref().map(|unit| unit.0.clone()))
-        }
+        Part::Person(person) => person.rights(),
         Part::Console(_) | Part::Node(_) => (vec![Role::Console], None),
     };
     let person = Person { unit, ..read_person(request, roles)? };

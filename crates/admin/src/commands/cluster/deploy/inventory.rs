@@ -8,12 +8,14 @@ use std::str::FromStr;
 use serde::{Deserialize, Deserializer, de::Error as _};
 use strongroom_client::Failure;
 use strongroom_client::file_name::check_name;
+use strongroom_custody::organisation::register::AddDevice;
 use strongroom_i18n::text_file;
 use strongroom_net::pki;
 use strongroom_profile::equipment::DeviceType;
 use strongroom_types::{DeviceId, DistrictName, ErasureScheme, Message, PrincipalId, Role, UnitId, msg};
 
 use super::host::Host;
+use crate::commands::cluster::create::{self, Founding};
 
 /// Machines, people and cameras of one inventory. Longer lists of cameras are for `strongroom import`.
 const ENTRIES_MAX: usize = 500;
@@ -101,7 +103,7 @@ impl Inventory {
             Failure::usage(msg!("inventory-invalid", path = path.display(), detail))
                 .hint(msg!("hint-inventory-example"))
         };
-        let mut inventory: Self = toml::from_str(&text).map_err(|error| wrong(Message::prose(error)))?;
+        let mut inventory: Self = toml::from_str(&text).map_err(|error| wrong(Message::text(error.to_string())))?;
         let folder = path.parent().unwrap_or_else(|| Path::new(""));
         let requests = inventory.people.iter_mut().filter_map(|person| person.request.as_mut());
         inventory.profiles.iter_mut().chain(requests).for_each(|path| *path = folder.join(&path));
@@ -111,6 +113,39 @@ impl Inventory {
         inventory.mistake().map_or(Ok(()), |detail| Err(wrong(detail)))?;
         inventory.names().try_for_each(check_name)?;
         Ok(inventory)
+    }
+
+    /// Refuses an inventory that no cluster can begin with, and answers with warnings. Names stand in for the keys.
+    pub(super) fn rehearse(&self) -> Result<Vec<Message>, Failure> {
+        let people = self.people.iter().map(|person| (&person.name.0, person.rights()));
+        let consoles = self.consoles.iter().map(|console| (&console.name.0, (vec![Role::Console], None)));
+        let people = people.chain(consoles).map(|(id, (roles, unit))| create::Person {
+            id: id.clone(),
+            roles,
+            unit,
+            key: id.as_str().into(),
+        });
+        let districts: Vec<_> = self.nodes.iter().map(|node| node.district.0.clone()).collect();
+        self.founding(Vec::new(), people.collect()).rehearse(&districts)
+    }
+
+    pub(super) fn founding(&self, requests: Vec<PathBuf>, people: Vec<create::Person>) -> Founding<'_> {
+        let device = |device: &Device| AddDevice {
+            device: device.name.0.clone(),
+            unit: device.unit.0.clone(),
+            device_type: device.kind,
+            brand_model: String::new(),
+            asset: None,
+        };
+        Founding {
+            requests,
+            profiles: &self.profiles,
+            people,
+            devices: self.devices.iter().map(device).collect(),
+            scheme: self.scheme.as_ref().map_or_else(|| "4+2".parse().expect("a scheme"), |scheme| scheme.0),
+            voters: self.voters,
+            name: &self.name,
+        }
     }
 
     fn names(&self) -> impl Iterator<Item = &str> {
@@ -169,6 +204,10 @@ impl Node {
 }
 
 impl Person {
+    pub(super) fn rights(&self) -> (Vec<Role>, Option<UnitId>) {
+        (self.roles.iter().map(|role| role.0).collect(), self.unit.as_ref().map(|unit| unit.0.clone()))
+    }
+
     /// None for somebody who sends a request.
     pub(super) fn host(&self) -> Option<Host> {
         self.ssh.clone().map(Host::Ssh).or_else(|| self.local.then_some(Host::Here))
