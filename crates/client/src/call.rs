@@ -82,6 +82,18 @@ impl Default for ClientSettings {
     }
 }
 
+impl ClientSettings {
+    /// For a command, which shares with the commands before and after it which nodes do not answer.
+    #[must_use]
+    pub fn of_command() -> Self {
+        let named = std::env::var_os("STRONGROOM_STATE").map(PathBuf::from);
+        Self {
+            state_folder: named.or_else(|| crate::Station::usual_folder(|name| std::env::var_os(name))),
+            ..Self::default()
+        }
+    }
+}
+
 /// One attempt at a node.
 type Sending<'a, A> = dyn Fn(Channel) -> BoxFuture<Response<A>, Status> + Send + Sync + 'a;
 

@@ -204,9 +204,7 @@ impl Globals {
             changed,
             confirm,
             nodes,
-            state_folder: std::env::var_os("STRONGROOM_STATE")
-                .map(PathBuf::from)
-                .or_else(|| strongroom_client::Station::usual_folder(|name| std::env::var_os(name))),
+            state_folder: ClientSettings::of_command().state_folder,
             ..settings
         };
         let client = Client::connect_with(&context, identity, settings)?;
@@ -323,7 +321,8 @@ pub(crate) fn apart<T: Send>(
     identity: Option<&str>,
     ask: impl AsyncFnOnce(Client) -> Option<T> + Send,
 ) -> Option<T> {
-    let settings = ClientSettings { patience: WORDS_TIMEOUT, call_deadline: WORDS_TIMEOUT, ..Default::default() };
+    let settings =
+        ClientSettings { patience: WORDS_TIMEOUT, call_deadline: WORDS_TIMEOUT, ..ClientSettings::of_command() };
     std::thread::scope(|scope| {
         let ask = || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;

@@ -1,6 +1,6 @@
 //! Reads the ledger of a running cluster, and verifies checkpoints, proofs and records before it believes them.
 
-use strongroom_client::{Client, Context, Failure};
+use strongroom_client::{Client, ClientSettings, Context, Failure};
 use strongroom_ledger::{ConsistencyProof, Leaf, Policy, Salt, TlogProof, TreeHead, VerifiedCheckpoint, commitment};
 use strongroom_proto::ledger::{
     FetchCheckpointRequest, FetchPolicyRequest, LedgerRecord, ProveConsistencyRequest, ProveInclusionRequest,
@@ -24,7 +24,7 @@ impl Auditor {
             .map(|text| Policy::parse_history(&text).map(|mut history| history.remove(history.len() - 1)))
             .transpose()
             .map_err(|error| Failure::caused_by(msg!("context-policy-unreadable"), with_causes!(error)))?;
-        let client = Client::connect(context, identity)?;
+        let client = Client::connect_with(context, identity, ClientSettings::of_command())?;
         Ok(Self { client, policy })
     }
 

@@ -16,8 +16,8 @@ use futures::StreamExt as _;
 use indicatif::ProgressBar;
 use strongroom_client::card::{self, Found, FoundFile};
 use strongroom_client::{
-    Client, Failure, IngestError, IngestOptions, IngestProgress, IngestedItem, Original, ReceiptPlace, VerifyReceipt,
-    file_name,
+    Client, ClientSettings, Failure, IngestError, IngestOptions, IngestProgress, IngestedItem, Original, ReceiptPlace,
+    VerifyReceipt, file_name,
 };
 use strongroom_engine::receipt::CustodyRecords;
 use strongroom_i18n::text_file;
@@ -76,7 +76,11 @@ impl Ingest {
             ..usual
         };
         let verify = receipts::verifier(CustodyRecords, policy);
-        let client = Client::connect(&context, globals.identity_in(&context, Usual::Station))?;
+        let client = Client::connect_with(
+            &context,
+            globals.identity_in(&context, Usual::Station),
+            ClientSettings::of_command(),
+        )?;
         let bar = output.bar(&summary::title(output, &found.files), found.size_bytes);
         let waiting_told_at = Mutex::default();
         let waited_in_vain = AtomicBool::new(false);

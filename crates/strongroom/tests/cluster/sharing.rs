@@ -57,7 +57,21 @@ fn uploads_take_turns_and_the_next_command_knows_of_a_silent_node() {
     wait_for("an answer", || cluster.run(&["item", "list"]).status.success());
     let remembered = fs::read_dir(cluster.path("station-state/silent")).expect("is there").flatten().next();
     let remembered = fs::read_to_string(remembered.expect("a file").path()).expect("reads");
-    assert!(remembered.contains(nodes[0]["client"].as_str().expect("an address")), "{remembered}");
+    let address = nodes[0]["client"].as_str().expect("an address");
+    assert!(remembered.contains(address), "{remembered}");
+
+    // A command turns to n1 only while the others ask it to wait, as during the election.
+    let in_its_place = std::net::TcpListener::bind(address).expect("binds");
+    in_its_place.set_nonblocking(true).expect("sets");
+    let mut seeds = 3..;
+    wait_for("commands that leave n1 alone", || {
+        let seed = seeds.next().expect("endless");
+        fs::write(card.join(format!("{seed}.mp4")), bytes(1000, seed)).expect("writes");
+        cluster.done(&words(&format!("ingest {}/{seed}.mp4 {FACTS}", card.display())));
+        cluster.done(&words("item show 0.mp4"));
+        cluster.done(&words("--as auditor ledger checkpoint"));
+        in_its_place.incoming().map_while(Result::ok).count() == 0
+    });
 }
 
 #[test]
@@ -65,6 +79,7 @@ fn an_inventory_with_a_mistake_is_refused_before_any_machine_is_asked() {
     let folder = tempfile::tempdir().expect("a folder");
     let manual = include_str!("../../../../docs/operate/install.md");
     let example = manual.split("```toml\n").nth(1).and_then(|rest| rest.split("```").next()).expect("an example");
+    let example = example.replace("/usr/share/strongroom", concat!(env!("CARGO_MANIFEST_DIR"), "/../.."));
     for (right, wrong, cause) in [
         ("n2.example.org", "n1.example.org", "n1.example.org"),
         ("district", "distrikt", "distrikt"),
@@ -72,6 +87,11 @@ fn an_inventory_with_a_mistake_is_refused_before_any_machine_is_asked() {
         ("\"/srv/a/", "\"srv/a/", "n1.example.org"),
         (", local = true", "", "chen"),
         ("example:8443", "example:443", "console-a"),
+        ("disks = ", "voters = 2\ndisks = ", "2 of 6"),
+        ("disks = ", "scheme = \"4+6\"\ndisks = ", "4+6"),
+        ("dev.toml", "none.toml", "none.toml"),
+        ("[\"ops\"]", "[\"ops\", \"legal\"]", "chen cannot be both"),
+        ("unit = \"U1\", type", "unit = \"U9\", type", "U9"),
     ] {
         fs::write(folder.path().join("inventory.toml"), example.replacen(right, wrong, 1)).expect("writes");
         // Without a path there is no `ssh`, so a mistake that is overlooked reaches no machine.
@@ -83,6 +103,6 @@ fn an_inventory_with_a_mistake_is_refused_before_any_machine_is_asked() {
             .env("PATH", folder.path());
         let ran = command.output().expect("runs");
         let said = String::from_utf8_lossy(&ran.stderr);
-        assert!(ran.status.code() == Some(2) && said.contains(cause), "{wrong}: {said}");
+        assert!(!ran.status.success() && said.contains(cause) && !said.contains("ssh MACHINE"), "{wrong}: {said}");
     }
 }
