@@ -294,7 +294,7 @@ fn check_certificate(records: &impl Reader, path: &Path, policy: Option<&str>) -
     Ok(Found::Certificate(Box::new(Certified { verdict, trust })))
 }
 
-/// Every receipt in the folder with its file, and the lists of digests that lie there.
+/// Every receipt in the folder with its file, and the certificates and lists of digests that lie there.
 fn check_folder(
     records: &impl Reader,
     folder: &Path,
@@ -308,6 +308,9 @@ fn check_folder(
     paths.sort();
     let before = all.len();
     for receipt in paths.iter().filter(|path| path.is_file()) {
+        if receipt.extension().is_some_and(|end| end == CERTIFICATE) && !receipts::path_of(receipt).exists() {
+            all.push(Checked { path: receipt.clone(), outcome: check_certificate(records, receipt, policy) });
+        }
         let Some(original) = original_of(receipt) else { continue };
         if ingest::is_kept_apart(receipt) {
             let verdict = receipts::verify_files(records, receipt, None, policy);

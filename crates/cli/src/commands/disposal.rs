@@ -328,8 +328,16 @@ async fn show(globals: &Globals, client: &Client, batch: BatchId) -> Result<(), 
     globals.output().show(&batch, |page| {
         batch_page(page, &batch);
         page.things(&batch["items"], &["item", "unit", "fate", "disposal.basis", "verdict.why=dropped.message"]);
-        let columns =
-            ["batch", "state", "items=item_count", "disposed=execution.disposed", "withdrawn=withdrawn_reason"];
+        let kept = batch["items"].as_array().into_iter().flatten().filter(|item| !item["kept"].is_null());
+        page.things(&kept.cloned().collect(), &["item", "must stay=kept.message"]);
+        let columns = [
+            "batch",
+            "state",
+            "items=item_count",
+            "disposed=execution.disposed",
+            "dropped out=execution.dropped",
+            "withdrawn=withdrawn_reason",
+        ];
         page.things(&batch["batches"], &columns);
         shown::parts(page, &batch["parts"]);
     })
@@ -360,7 +368,7 @@ fn batch_page(page: &mut Page, batch: &Value) {
         ],
     );
     if batch["batch_count"] != 0 {
-        page.thing(batch, &["batches=batch_count", "batches waiting", "sha256=list_sha256"]);
+        page.thing(batch, &["batches=batch_count", "batches waiting", "list digest=list_sha256"]);
     }
 }
 

@@ -427,15 +427,20 @@ async fn certificate(v: &Visit) -> Answer {
 async fn listed(v: &Visit, shown: &ShowDisposalResponse) -> Markup {
     if !shown.batches.is_empty() {
         let rows = shown.batches.iter().map(|batch| {
-            let disposed = batch.execution.as_ref().map_or(0, |done| done.disposed_count);
+            let (disposed, dropped) =
+                batch.execution.as_ref().map_or((0, 0), |done| (done.disposed_count, done.dropped_count));
             cells![
                 named(v, "disposals", &batch.disposal_id),
                 batch.item_count,
                 disposed,
+                dropped,
                 matter::state(v, "state", batch.state().as_str_name())
             ]
         });
-        return table(v, "批次|件数|已销毁|状态", "Batch|Items|Disposed of|State").numbers(&[1, 2]).rows(rows).show("");
+        return table(v, "批次|件数|已销毁|已移出|状态", "Batch|Items|Disposed of|Dropped|State")
+            .numbers(&[1, 2, 3])
+            .rows(rows)
+            .show("");
     }
     let ids: Vec<_> = shown.items.iter().filter(|one| one.fate != "disposed").map(|one| one.item_id.clone()).collect();
     let items = v.items(&ids).await;
@@ -448,6 +453,7 @@ async fn listed(v: &Visit, shown: &ShowDisposalResponse) -> Markup {
         let why = one
             .dropped
             .as_ref()
+            .or(one.kept.as_ref())
             .map(|verdict| v.tell(&verdict.message, verdict.message_typed.as_ref()))
             .unwrap_or_default();
         cells![

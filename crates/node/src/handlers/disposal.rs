@@ -10,7 +10,10 @@ use strongroom_custody::{
         erasure::{self, CloseLost, Keeper, PartRow, PartState},
         series::{self, ProposeSeries},
     },
-    item::tombstone::{self, Tombstone},
+    item::{
+        sealed,
+        tombstone::{self, Tombstone},
+    },
     registers::access::{PrincipalRow, within_unit},
     search::{card::Position, due},
 };
@@ -147,15 +150,22 @@ fn show(look: &ReadContext<'_>, id: BatchId) -> Result<ShowDisposalResponse, Sto
     visible(&look.principal, &row.units)?;
     let items = disposal::items(rows, id)?;
     let members = series::members(rows, &row)?;
-    // A series shows the disks and replicas of the batch that most of them have yet to answer for.
-    let slowest = members
-        .iter()
-        .max_by_key(|member| member.execution.as_ref().map(|done| done.disks_pending + done.replicas_pending));
-    let parts = erasure::all_parts(rows, slowest.map_or(id, |member| member.id))?;
+    let mut parts = if members.is_empty() { erasure::all_parts(rows, id)? } else { Vec::new() };
+    // What a disk has erased is a fact of one batch. A series names each that is waited for, or was lost, in any.
+    for member in &members {
+        for (keeper, part) in erasure::all_parts(rows, member.id)? {
+            let is_unerased = matches!(part.state, PartState::Pending | PartState::Lost { .. });
+            if is_unerased && !parts.iter().any(|(known, _)| *known == keeper) {
+                parts.push((keeper, part));
+            }
+        }
+    }
+    // With a clock that is not trusted, nothing is executed and nothing can be foretold.
+    let judged_at = disposal::now(rows).ok().filter(|_| !matches!(row.state, BatchState::Withdrawn(..)));
     Ok(ShowDisposalResponse {
         disposal: Some(with_members(&row, &members)),
         batches: members.iter().map(message).collect(),
-        items: items.iter().map(|(id, row)| item_message(look, *id, row)).collect::<Result<_, _>>()?,
+        items: items.iter().map(|(id, row)| item_message(look, *id, row, judged_at)).collect::<Result<_, _>>()?,
         parts: parts.iter().map(|(keeper, row)| part_message(*keeper, row)).collect(),
     })
 }
@@ -278,7 +288,12 @@ fn verdict(refusal: &Refusal) -> Verdict {
     }
 }
 
-fn item_message(look: &ReadContext<'_>, id: ItemId, row: &BatchItemRow) -> Result<DisposalItem, Stop> {
+fn item_message(
+    look: &ReadContext<'_>,
+    id: ItemId,
+    row: &BatchItemRow,
+    judged_at: Option<UnixMillis>,
+) -> Result<DisposalItem, Stop> {
     let (fate, dropped) = match &row.fate {
         ItemFate::Listed => ("listed", None),
         ItemFate::Disposed => ("disposed", None),
@@ -292,6 +307,13 @@ fn item_message(look: &ReadContext<'_>, id: ItemId, row: &BatchItemRow) -> Resul
         dropped,
         ..DisposalItem::default()
     };
+    if let (ItemFate::Listed, Some(now)) = (&row.fate, judged_at) {
+        item.kept = match sealed(look.rows, id).and_then(|item| disposal::refuse_kept(look.rows, id, &item, now)) {
+            Ok(()) => None,
+            Err(Stop::Refused(refusal)) => Some(verdict(&refusal)),
+            Err(stop @ Stop::Rows(_)) => return Err(stop),
+        };
+    }
     if let Some(Tombstone::Disposed(was)) = tombstone::tombstone(look.rows, id)? {
         (item.device_id, item.sha256) = (was.device.to_string(), was.original.sha256.into());
         item.floor_until_unix_ms = was.retention.floor_until.map(|until| until.0);

@@ -160,14 +160,18 @@ fn a_series_of_more_than_a_batch_takes_six_acts_and_spares_what_is_held_meanwhil
     let held = sealed.as_array().expect("items").iter().map(|one| text(one, "item")).find(|item| first.contains(item));
     let held = held.expect("the list names items");
     say(&format!("--as legal hold place H1 --item {held} --authority 市司法局 --document 15号 --reason 复议"));
+    let before = say("--as custodian disposal show DSP-2");
+    let kept: Vec<_> = before["items"].as_array().expect("items").iter().filter(|one| !one["kept"].is_null()).collect();
+    assert!(matches!(kept[..], [one] if one["item"] == held && one["kept"]["reason"] == "HOLD_ACTIVE"), "{kept:?}");
     say("--as custodian disposal execute DSP-1 --supervisor inspector --supervisor unit-head");
     wait_for("the erasure", || cluster.run(&["--as", "inspector", "disposal", "sign", "DSP-1"]).status.success());
     let closed = say("--as unit-head disposal sign DSP-1");
     assert_eq!((text(&closed, "state"), closed["execution"]["disposed"].as_u64()), ("closed", Some(1000)));
+    assert_eq!(say("disposal show DSP-1")["parts"], serde_json::json!([]), "one batch's shards are not the series'");
     wait_for("the certificates", || {
         cluster.run(&["disposal", "certificate", "DSP-1", "--to", &certificates]).status.success()
     });
-    let verified = say(&format!("verify {certificates}/DSP-2.certificate {certificates}/DSP-3.certificate"));
+    let verified = say(&format!("verify {certificates}"));
     assert_eq!([0, 1].map(|index| verified[index]["disposed"].as_u64()), [Some(999), Some(1)]);
     assert_eq!(fs::read(cluster.copy_out(held, "out")).expect("reads").len(), 100);
 }

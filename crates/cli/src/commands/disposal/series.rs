@@ -38,7 +38,7 @@ pub(super) async fn write_items(globals: &Globals, client: &Client, id: BatchId,
     file::replace(to, text.as_bytes()).map_err(Failure::file("write", to))?;
     let digest = digest.map(|digest| digest.to_string());
     let json = json!({ "batch": id.to_string(), "items": text.lines().count(), "sha256": digest, "file": to.display().to_string() });
-    globals.output().thing(&json, &["batch", "items", "sha256", "file"])
+    globals.output().thing(&json, &["batch", "items", "list digest=sha256", "file"])
 }
 
 /// Writes the certificate of each batch that was not withdrawn. Running it again goes on.
