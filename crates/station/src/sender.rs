@@ -1,21 +1,21 @@
 //! Sends what the spool holds, and asks daily what has become of it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use strongroom_client::{Failure, IngestError, IngestOptions, IngestProgress, Original, ReceiptPlace, Station};
 use strongroom_types::media_facts::Finding;
 use strongroom_types::station::Trouble;
-use strongroom_types::{ItemId, Message, UnitId};
+use strongroom_types::{ItemId, Message, Reason, UnitId};
 use tokio::task::{JoinSet, block_in_place};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use crate::journal::{Entry, Reads};
 use crate::link::{Confirmed, Missed, logged};
-use crate::reading;
 use crate::service::Service;
+use crate::{lock, reading};
 
 /// Uploads at once, of all bays together.
 const AT_ONCE: usize = 8;
@@ -24,6 +24,8 @@ const SOON: Duration = Duration::from_secs(1);
 const PATIENCE: Duration = Duration::from_secs(30);
 /// Each refusal is a record, so what was refused is tried seldom.
 const AFTER_REFUSAL: Duration = Duration::from_secs(3600);
+/// But one of the entries that a quota holds back finds out so often whether it was raised.
+const QUOTA_PROBE: Duration = Duration::from_secs(300);
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// The label of a file that changed after it was taken: the BLAKE3 of what it was before.
 const EARLIER: &str = "此前版本";
@@ -31,17 +33,38 @@ const EARLIER: &str = "此前版本";
 /// Why an entry is not sent now, and when it is tried again.
 type Later = (Duration, Option<(Trouble, Message)>);
 
+/// The entries that a quota has refused.
+#[derive(Default)]
+struct OverQuota(Mutex<BTreeSet<String>>);
+
+impl OverQuota {
+    /// Lets so many be sent before their time. One that was sealed meanwhile does not count.
+    fn release(&self, service: &Service, count: usize) {
+        let is_unsealed = |id: &String| service.spool.look(|slots| slots.get(id).is_some_and(|slot| !slot.is_sealed()));
+        let next = || lock(&self.0).pop_first();
+        std::iter::from_fn(next).filter(is_unsealed).take(count).for_each(|id| service.spool.release(&id));
+    }
+}
+
 pub(crate) async fn send_all(service: Arc<Service>) {
-    let mut running = JoinSet::new();
+    let (mut running, over_quota, mut probed) = (JoinSet::new(), Arc::new(OverQuota::default()), Instant::now());
     loop {
+        if probed.elapsed() >= QUOTA_PROBE {
+            probed = Instant::now();
+            over_quota.release(&service, 1);
+        }
         while running.len() < AT_ONCE
             && service.link.is_online()
             && let Some((entry, source)) = service.spool.next()
         {
-            let service = Arc::clone(&service);
+            let (service, over_quota) = (Arc::clone(&service), Arc::clone(&over_quota));
             running.spawn(async move {
-                match Box::pin(send(&service, &entry, source)).await {
-                    Ok(item) => logged(block_in_place(|| service.spool.note_sealed(&entry.id, item))),
+                match Box::pin(send(&service, &entry, source, &over_quota)).await {
+                    Ok(item) => {
+                        logged(block_in_place(|| service.spool.note_sealed(&entry.id, item)));
+                        // There is room again. Two for one soon fill all places, and risk few refusals.
+                        over_quota.release(&service, 2);
+                    }
                     Err((wait, trouble)) => service.spool.defer(&entry.id, wait, trouble),
                 }
             });
@@ -54,7 +77,12 @@ pub(crate) async fn send_all(service: Arc<Service>) {
     }
 }
 
-async fn send(service: &Service, entry: &Entry, source: Option<PathBuf>) -> Result<ItemId, Later> {
+async fn send(
+    service: &Service,
+    entry: &Entry,
+    source: Option<PathBuf>,
+    over_quota: &OverQuota,
+) -> Result<ItemId, Later> {
     let Service { link, spool, config, .. } = service;
     let outage = || {
         link.doubt();
@@ -79,6 +107,9 @@ async fn send(service: &Service, entry: &Entry, source: Option<PathBuf>) -> Resu
         Err(error) => error,
     };
     tracing::warn!(bay = entry.bay, entry = entry.id, %error, "a file was not sent");
+    if matches!(&error, IngestError::Client(error) if error.is(Reason::QuotaExceeded)) {
+        lock(&over_quota.0).insert(entry.id.clone());
+    }
     let (trouble, why) = match error {
         IngestError::Client(error) => match Missed::from(error) {
             Missed::Outage => return Err(outage()),
@@ -157,7 +188,7 @@ fn original(service: &Service, entry: &Entry) -> Result<Original, Later> {
 pub(crate) async fn review_daily(service: Arc<Service>) {
     let Service { link, spool, config, .. } = &*service;
     loop {
-        let (began, return_count) = (tokio::time::Instant::now(), link.contact().return_count.max(1));
+        let (began, return_count) = (Instant::now(), link.contact().return_count.max(1));
         let sealed = |entry: &Entry| Some((entry.id.clone(), entry.known.item?, entry.taken_at));
         for (id, item, taken_at) in
             spool.look(|slots| slots.values().filter_map(|slot| sealed(&slot.entry)).collect::<Vec<_>>())

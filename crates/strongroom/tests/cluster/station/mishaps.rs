@@ -54,6 +54,24 @@ fn an_outage_with_a_full_or_failing_spool_hides_no_recording() {
 }
 
 #[test]
+fn what_a_quota_held_back_follows_the_first_upload_that_is_accepted() {
+    let cluster = cluster();
+    wait_for("the quota", || {
+        cluster.run(&["cluster", "quota", "set", "--unit", "U1", "--daily", "0", "--reason", "排查"]).status.success()
+    });
+    let mut dock = Dock::new(&cluster, "s", 2, "");
+    let [first, second] = ["a", "b"].map(|card| cluster.path(card));
+    put(&first.join(name(1)), &sound(1, 1));
+    put(&second.join(name(2)), &sound(1, 2));
+    dock.start();
+    dock.plug(1, &first);
+    wait_for("the refusal", || dock.status()["bays"][0]["troubles"][0]["trouble"] == "refused");
+    say(&cluster, "cluster quota set --unit U1 --daily 1.5GB --reason 恢复");
+    dock.plug(2, &second);
+    dock.wait(1, "sealed 1/1 -1");
+}
+
+#[test]
 fn a_share_that_goes_while_it_is_read_is_taken_when_it_returns() {
     let cluster = cluster();
     let mut dock = Dock::new(
