@@ -61,7 +61,8 @@ async fn bucket(answer: impl Fn(usize, &Request) -> Response + Send + Sync + 'st
 }
 
 fn xml(status: u16, elements: &str) -> Response {
-    (StatusCode::from_u16(status).unwrap(), format!("<?xml version=\"1.0\"?><A>{elements}</A>")).into_response()
+    (StatusCode::from_u16(status).unwrap(), format!("<?xml version=\"1.0\"?><Result>{elements}</Result>"))
+        .into_response()
 }
 
 fn cause<T: std::fmt::Debug>(outcome: Result<T, Refusal>) -> String {
@@ -106,15 +107,25 @@ async fn a_listing_is_followed_through_throttling_pages_and_delete_markers() {
     assert_eq!(names, ["meta/a", "meta/b", "meta/c"]);
 }
 
+/// So answers MinIO once its own client has set a default retention.
+#[tokio::test]
+async fn an_answer_needs_neither_a_declaration_nor_a_namespace() {
+    let lock = "<ObjectLockConfiguration><ObjectLockEnabled>Enabled</ObjectLockEnabled><Rule><DefaultRetention>\
+        <Mode>GOVERNANCE</Mode><Days>30</Days></DefaultRetention></Rule></ObjectLockConfiguration>";
+    let (target, _keys) = bucket(move |_, _| lock.into_response()).await;
+    assert_eq!(target.check().await, Ok(()));
+}
+
 #[tokio::test]
 async fn faults_of_a_bucket_are_named() {
     type Answer = fn() -> Response;
-    let cases: [(Answer, &str); 6] = [
+    let cases: [(Answer, &str); 7] = [
         (|| xml(507, "<Code>XMinioStorageFull</Code>"), "is full"),
         (|| xml(403, "<Code>QuotaExceeded</Code>"), "is full"),
         (|| xml(503, "<Code>SlowDown</Code>"), "slow down"),
         (|| ([("date", "Fri, 15 Jan 2027 09:00:00 GMT")], xml(403, "")).into_response(), "differ by 3600 seconds"),
         (|| "<html><body>Please log in</body></html>".into_response(), "not that of an S3 bucket"),
+        (|| "<?xml version=\"1.0\"?><html><body/></html>".into_response(), "not that of an S3 bucket"),
         (|| xml(200, "<IsTruncated>true</IsTruncated>"), "not that of an S3 bucket"),
     ];
     for (answer, words) in cases {

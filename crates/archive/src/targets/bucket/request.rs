@@ -7,6 +7,7 @@ use std::{sync::Arc, time::Duration};
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use bytes::{Bytes, BytesMut};
 use md5::{Digest, Md5};
+use quick_xml::events::Event;
 use reqwest::{Client, Url, header::HeaderMap};
 use rusty_s3::Method;
 use strongroom_i18n::text_file;
@@ -210,10 +211,7 @@ impl Answer {
 
     pub(super) fn elements(&self) -> Result<Elements, Refusal> {
         let text = str::from_utf8(&self.body).map_err(|_| unexpected())?;
-        // A proxy's page would otherwise pass for an empty listing.
-        let is_xml =
-            text.trim_start().starts_with("<?xml") || text.contains("<Code>") || text.contains("s3.amazonaws.com");
-        quick_xml::de::from_str(text.trim_start()).ok().filter(|_| is_xml).ok_or_else(unexpected)
+        quick_xml::de::from_str(text.trim_start()).ok().filter(|_| has_root_of_s3(text)).ok_or_else(unexpected)
     }
 
     /// Of an error; empty where it has none.
@@ -244,6 +242,21 @@ impl Answer {
             _ => (msg!("archive-request-refused"), msg!("hint-archive-check-address")),
         };
         Err(trouble(cause.because(said), remedy))
+    }
+}
+
+/// A proxy's page would otherwise pass for an empty listing. Servers may leave out the declaration and the namespace.
+fn has_root_of_s3(text: &str) -> bool {
+    let mut reader = quick_xml::Reader::from_str(text);
+    loop {
+        match reader.read_event() {
+            Ok(Event::Start(root) | Event::Empty(root)) => {
+                let endings = ["Result", "Output", "Error", "ObjectLockConfiguration"];
+                return endings.iter().any(|ending| root.local_name().as_ref().ends_with(ending));
+            }
+            Ok(Event::Eof) | Err(_) => return false,
+            Ok(_) => {}
+        }
     }
 }
 
