@@ -5,7 +5,8 @@
     recover.py PLACE SHARE SHARE              lists the items
     recover.py PLACE SHARE SHARE ITEM FILE    writes FILE and FILE.receipt
 
-PLACE is a folder or https://HOST/BUCKET/PREFIX. Needs blake3 and cryptography, and for a bucket boto3.
+PLACE is a folder or https://HOST/BUCKET/PREFIX. Needs blake3 and cryptography, and for a bucket boto3,
+with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment.
 """
 
 import hashlib
@@ -85,7 +86,7 @@ def entries(archive: Archive, kek: bytes) -> Iterator[dict[str, Any]]:
         try:
             head = json.loads(open_piece(kek, archive.read(name, version)))
         except Exception as error:  # Anybody with the credentials can add objects.
-            print(f"{name} does not open: {error!r}", file=sys.stderr)
+            print(f"{name} does not open: {error!r}. An older head may lack items; try newer shares", file=sys.stderr)
             continue
         if head["name"] == name:
             for index in head["indexes"]:

@@ -76,6 +76,18 @@ pub fn count(rows: &(impl Rows + ?Sized)) -> Result<usize, RowError> {
     Ok(changes(rows)?.iter().filter(|change| change.counts()).count())
 }
 
+/// The record that put the keys of the last rotation in force.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn last_rotation(rows: &(impl Rows + ?Sized)) -> Result<Option<RecordSeq>, RowError> {
+    fn log(policy: &str) -> Option<&str> {
+        policy.lines().find(|line| line.starts_with("log "))
+    }
+    let rotates = |change: &PolicyChangeRow| change.restored != Some(true) && log(&change.before) != log(&change.after);
+    Ok(changes(rows)?.into_iter().rfind(rotates).map(|change| change.seq))
+}
+
 /// Text of the policy by which the next checkpoint is judged; none before there is a cluster.
 ///
 /// # Errors

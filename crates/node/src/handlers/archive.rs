@@ -11,6 +11,7 @@ use strongroom_custody::{
     base::step::Stop,
     registers::access,
 };
+use strongroom_engine::policies;
 use strongroom_profile::act::Act;
 use strongroom_proto::{
     archive::{
@@ -86,18 +87,18 @@ fn list(look: &ReadContext<'_>, asked: ListArchivesRequest) -> Result<ListArchiv
         reason: said.reason,
         proposed_by: by.to_string(),
     };
-    let concerns = abandoned(&register);
+    let (concerns, rotated) = (abandoned(&register), policies::last_rotation(look.rows)?);
     Ok(ListArchivesResponse {
         concerns: typed::english(&concerns),
         concerns_typed: typed::all(&concerns),
-        archives: register.archives.into_iter().map(|row| shown(look.node, row, now)).collect(),
+        archives: register.archives.into_iter().map(|row| shown(look.node, row, now, rotated)).collect(),
         proposals: register.proposals.into_iter().map(proposal).collect(),
         queued_item_ids,
     })
 }
 
-fn shown(node: &Node, row: ArchiveRow, now: UnixMillis) -> Archive {
-    let concerns = concerns_of(node, &row, now);
+fn shown(node: &Node, row: ArchiveRow, now: UnixMillis, rotated: Option<RecordSeq>) -> Archive {
+    let concerns = concerns_of(node, &row, now, rotated);
     Archive {
         archived: row.archived(),
         waiting: row.waiting(),
@@ -123,15 +124,20 @@ fn shown(node: &Node, row: ArchiveRow, now: UnixMillis) -> Archive {
 
 /// What `cluster status` has to say of archives.
 pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
-    let (register, now) = (Register::read(look.rows)?, look.now()?);
-    Ok(register.archives.iter().flat_map(|row| concerns_of(look.node, row, now)).chain(abandoned(&register)).collect())
+    let (register, now, rotated) = (Register::read(look.rows)?, look.now()?, policies::last_rotation(look.rows)?);
+    Ok(register
+        .archives
+        .iter()
+        .flat_map(|row| concerns_of(look.node, row, now, rotated))
+        .chain(abandoned(&register))
+        .collect())
 }
 
 fn abandoned(register: &Register) -> Vec<Message> {
     register.abandoned.iter().map(|(archive, place)| msg!("archive-abandoned", archive, place)).collect()
 }
 
-pub(crate) fn concerns_of(node: &Node, row: &ArchiveRow, now: UnixMillis) -> Vec<Message> {
+pub(crate) fn concerns_of(node: &Node, row: &ArchiveRow, now: UnixMillis, rotated: Option<RecordSeq>) -> Vec<Message> {
     let (archive, members, wall) = (&row.name, crate::jobs::archive_members(node), node.system.clock.wall());
     let mut troubles = BTreeMap::<String, (&Message, Vec<_>)>::new();
     for ((id, _), why) in row.troubles.iter().filter(|((id, _), _)| members.iter().any(|member| member.node == *id)) {
@@ -147,6 +153,9 @@ pub(crate) fn concerns_of(node: &Node, row: &ArchiveRow, now: UnixMillis) -> Vec
     }
     if !row.is_listed() {
         concerns.push(msg!("archive-still-listing", archive));
+    }
+    if row.head.zip(rotated).is_some_and(|(head, rotated)| head.records <= rotated.0) {
+        concerns.push(msg!("archive-needs-old-shares", archive));
     }
     let late_ms = LATE_MS + 2 * row.settings.every_ms;
     if row.lag_ms(now) > late_ms {

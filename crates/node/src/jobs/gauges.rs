@@ -96,12 +96,13 @@ fn archives(node: &Node, named: &mut Vec<String>) -> Result<(), Stop> {
     for gone in named.iter().filter(|name| register.archives.iter().all(|row| row.name != **name)) {
         metrics::archive(gone, [0; 4]);
     }
+    let rotated = strongroom_engine::policies::last_rotation(&*rows)?;
     for row in &register.archives {
         let age_ms = now.since_ms(row.head.map_or(row.waiting_since, |head| head.at)).max(0);
         let [lag, age] = [row.lag_ms(now), age_ms].map(|ms| ms.unsigned_abs() / 1000);
         metrics::archive(
             &row.name,
-            [row.waiting(), lag, age, crate::handlers::archive::concerns_of(node, row, now).len() as u64],
+            [row.waiting(), lag, age, crate::handlers::archive::concerns_of(node, row, now, rotated).len() as u64],
         );
     }
     *named = register.archives.into_iter().map(|row| row.name).collect();

@@ -151,6 +151,24 @@ fn g1_a_folder_keeps_what_is_sealed_and_forgets_what_is_disposed_of() {
 }
 
 #[test]
+fn g1_the_old_shares_are_asked_for_until_the_new_ones_open_the_archive() {
+    let cluster = Cluster::up(BINARY, Shape::default());
+    let (mut place, away) = (Place::folder(&cluster), cluster.path("away"));
+    add(&cluster, &place, &[]);
+    let film = Film::ingest(&cluster, "recording", 9);
+    wait_until_archived(&cluster, 1);
+    let needs_old_shares = || concerns(&cluster).contains("keep the old recovery shares");
+    assert!(!needs_old_shares());
+    fs::rename(&place.address, &away).expect("renames");
+    crate::rotation::rotate(&cluster, "next", "n1");
+    wait_for("the concern", needs_old_shares);
+    fs::rename(&away, &place.address).expect("renames");
+    wait_for("metadata under the new key", || !needs_old_shares());
+    place.shares = [1, 3].map(|number| text(&cluster.file(&format!("next/share-{number}.txt"))));
+    assert!(is_recovered_by_script(&cluster, &place, &film));
+}
+
+#[test]
 #[allow(clippy::print_stderr, reason = "the run says what it could not try")]
 fn g1_a_bucket_outlasts_a_thief_of_its_credentials_and_forgets_what_is_disposed_of() {
     if !Place::can_be_bucket() {

@@ -39,7 +39,7 @@ fn text(value: &Value) -> &str {
 }
 
 /// Rotates to keys whose shares are in the folder `name`, and which one voter is given. Answers the name of the key.
-fn rotate(cluster: &Cluster, name: &str, voter: &str) -> String {
+pub(crate) fn rotate(cluster: &Cluster, name: &str, voter: &str) -> String {
     let drawn = say(cluster, &format!("cluster keys draw --to D/{name}"));
     fails(cluster, &format!("cluster keys draw --to D/{name}"), "never overwritten");
     let request = fs::read_to_string(cluster.file(&format!("nodes/{voter}/node.request"))).expect("reads");

@@ -20,7 +20,7 @@ pub(super) struct Place {
     pub(super) address: String,
     /// Of a bucket.
     pub(super) credentials: Option<String>,
-    shares: [String; 2],
+    pub(super) shares: [String; 2],
     server: Option<Child>,
 }
 
