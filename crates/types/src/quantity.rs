@@ -51,7 +51,7 @@ impl FromStr for ByteSize {
 fn bytes(text: &str) -> Option<u64> {
     let text = text.chars().map(narrow).collect::<String>().to_ascii_lowercase();
     let (number, unit) = text.split_at(text.find(|c: char| c.is_ascii_alphabetic()).unwrap_or(text.len()));
-    let (whole, fraction) = number.trim().split_once('.').unwrap_or((number.trim(), "0"));
+    let (whole, fraction) = number.trim().split_once('.').unwrap_or_else(|| (number.trim(), "0"));
     if ![whole, fraction].iter().all(|digits| !digits.is_empty() && digits.bytes().all(|c| c.is_ascii_digit())) {
         return None;
     }
