@@ -86,7 +86,7 @@ fn each_mistake_is_refused_by_the_name_of_its_key() {
         ("metrics = \"127.0.0.1:41003\"", "metrics = \"9100\"", "listen.metrics"),
         ("log = \"keys/log.seed\"", "", "keys.log"),
         ("key-encryption-key = \"keys/kek\"", "", "keys.key-encryption-key"),
-        ("capacity = \"200GiB\"", "capacity = \"200GB\"", "disk[0].capacity"),
+        ("capacity = \"200GiB\"", "capacity = \"200GX\"", "disk[0].capacity"),
         ("path = \"disk1\"", "path = \"disk0\"", "disk[1].path"),
         ("path = \"disk1\"", "path = \"disk1\"\nsize = 5", "size"),
         ("heartbeat = \"100ms\"", "heartbeat = \"100\"", "raft.heartbeat"),
