@@ -12,7 +12,7 @@
 //! back from [`erasure::decode_verified`] has the name that was asked for, what comes back from [`seal::open`]
 //! is authentic for its position, and neither ever returns bytes that are not.
 
-#![forbid(unsafe_code)]
+#![deny(unsafe_code)]
 
 pub mod backup;
 pub mod chunker;

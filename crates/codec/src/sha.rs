@@ -1,10 +1,9 @@
 //! SHA-256 of a whole original, the digest that courts ask for, as a stream that can be broken off and resumed.
 //!
 //! The state after a whole number of 64-byte blocks (a midstate) is committed with each step of progress, so that
-//! another node goes on hashing where the first stopped. The compression function is that of `sha2`, which uses the
-//! processor's SHA instructions where it has them.
+//! another node goes on hashing where the first stopped. The compression function is that of aws-lc: on processors
+//! without SHA instructions, its assembly is nearly twice as fast as the portable code of `sha2`.
 
-use sha2::block_api::compress256;
 use strongroom_types::Sha256Digest;
 
 /// Bytes that one compression takes.
@@ -126,6 +125,18 @@ impl Sha256Stream {
         // Below 64, so nothing is cut off.
         self.bytes.to_le_bytes()[0] as usize % BLOCK_BYTES
     }
+}
+
+#[allow(unsafe_code)] // aws-lc-rs does not open the midstate
+fn compress256(state: &mut [u32; 8], blocks: &[[u8; BLOCK_BYTES]]) {
+    // The assembly takes a block before it looks at the count.
+    if blocks.is_empty() {
+        return;
+    }
+    // Finds out, once, which instructions the processor has.
+    aws_lc_rs::init();
+    // SAFETY: the function reads `blocks.len()` whole blocks, writes the eight words, and keeps neither pointer.
+    unsafe { aws_lc_sys::SHA256_TransformBlocks(state.as_mut_ptr(), blocks.as_ptr().cast(), blocks.len()) };
 }
 
 fn to_bytes(state: &[u32; 8]) -> [u8; 32] {

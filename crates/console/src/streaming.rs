@@ -3,10 +3,10 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use aws_lc_rs::digest::{Context, SHA256};
 use axum::body::Body;
 use futures::{StreamExt as _, stream};
 use http::{StatusCode, header};
-use sha2::{Digest as _, Sha256};
 use strongroom_client::ClientError;
 use strongroom_proto::convert;
 use strongroom_types::{SessionId, msg};
@@ -48,14 +48,14 @@ pub(crate) async fn read(v: &Visit, viewing: Arc<Viewing>, index: usize, range: 
     let rest = stream::try_unfold(reading, |mut reading| async move {
         Ok::<_, ClientError>(reading.next().await?.map(|piece| (piece, reading)))
     });
-    let mut digest = (range == (0..viewing.items[index].size_bytes)).then(Sha256::new);
+    let mut digest = (range == (0..viewing.items[index].size_bytes)).then(|| Context::new(&SHA256));
     let mut at = range.start;
     let mut checked = move |piece: bytes::Bytes| {
         let granted = &viewing.items[index];
         at += piece.len() as u64;
         digest.iter_mut().for_each(|digest| digest.update(&piece));
         if at == granted.size_bytes {
-            if digest.take().is_some_and(|digest| digest.finalize()[..] != granted.sha256[..]) {
+            if digest.take().is_some_and(|digest| digest.finish().as_ref() != granted.sha256) {
                 tracing::error!(item_id = %item, "a node sent other bytes than were sealed");
                 return Err(ClientError::Protocol { detail: msg!("stream-digest-mismatch") });
             }

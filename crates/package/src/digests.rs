@@ -2,7 +2,7 @@
 
 use std::io::{self, Read};
 
-use sha2::{Digest, Sha256};
+use aws_lc_rs::digest;
 use strongroom_types::{ItemDigest, Sha256Digest};
 
 /// Bytes read at once: enough for BLAKE3's widest vectors, little enough to stay in the cache.
@@ -27,7 +27,7 @@ impl FileDigests {
     pub fn of(file: &mut dyn Read) -> io::Result<Self> {
         let mut piece = vec![0; PIECE_BYTES];
         let mut blake3 = blake3::Hasher::new();
-        let mut sha256 = Sha256::new();
+        let mut sha256 = digest::Context::new(&digest::SHA256);
         let mut size_bytes = 0;
         loop {
             let count = match file.read(&mut piece) {
@@ -44,7 +44,7 @@ impl FileDigests {
         Ok(Self {
             size_bytes,
             blake3: ItemDigest::new(*blake3.finalize().as_bytes()),
-            sha256: Sha256Digest::new(sha256.finalize().into()),
+            sha256: Sha256Digest::try_from(sha256.finish().as_ref()).expect("SHA-256 has 32 bytes"),
         })
     }
 }

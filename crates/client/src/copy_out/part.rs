@@ -4,9 +4,9 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
+use aws_lc_rs::digest;
 use bytes::Bytes;
 use rustix::fs::Advice;
-use sha2::{Digest, Sha256};
 use strongroom_types::{ItemDigest, ItemId, Message, Sha256Digest, msg};
 use tokio::sync::mpsc;
 
@@ -99,12 +99,12 @@ pub(super) fn compare_file(path: &Path, wanted: &Wanted) -> io::Result<Option<Me
 struct Sums {
     bytes: u64,
     blake3: blake3::Hasher,
-    sha256: Sha256,
+    sha256: digest::Context,
 }
 
 impl Sums {
     fn of(file: &mut File) -> io::Result<Self> {
-        let mut sums = Self { bytes: 0, blake3: blake3::Hasher::new(), sha256: Sha256::new() };
+        let mut sums = Self { bytes: 0, blake3: blake3::Hasher::new(), sha256: digest::Context::new(&digest::SHA256) };
         let mut buffer = vec![0; READ_BYTES];
         file.seek(SeekFrom::Start(0))?;
         loop {
@@ -123,7 +123,7 @@ impl Sums {
 
     fn difference(&self, wanted: &Wanted) -> Option<Message> {
         let blake3 = ItemDigest::new(self.blake3.finalize().into());
-        let sha256 = Sha256Digest::new(self.sha256.clone().finalize().into());
+        let sha256 = Sha256Digest::try_from(self.sha256.clone().finish().as_ref()).expect("SHA-256 has 32 bytes");
         if self.bytes != wanted.size_bytes {
             Some(msg!("copy-out-size-mismatch", size = self.bytes, expected_size = wanted.size_bytes))
         } else if blake3 != wanted.blake3 {

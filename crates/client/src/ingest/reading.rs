@@ -6,8 +6,8 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use aws_lc_rs::digest;
 use bytes::Bytes;
-use sha2::{Digest, Sha256};
 use strongroom_proto::ingest::upload_request::Part;
 use strongroom_proto::ingest::{SealRequest, UploadData, UploadRequest};
 use strongroom_types::{ItemDigest, Message, Sha256Digest, ToMessage, limits, msg};
@@ -91,7 +91,7 @@ struct Core {
     expected: Option<ItemDigest>,
     hashed_bytes: u64,
     blake3: blake3::Hasher,
-    sha256: Option<Sha256>,
+    sha256: Option<digest::Context>,
 }
 
 impl Reader {
@@ -116,7 +116,7 @@ impl Reader {
             expected,
             hashed_bytes: 0,
             blake3: blake3::Hasher::new(),
-            sha256: sha256.then(Sha256::new),
+            sha256: sha256.then(|| digest::Context::new(&digest::SHA256)),
         };
         Ok(Self { look, is_on_card: file::is_on_card(&metadata), core: Arc::new(Mutex::new(core)) })
     }
@@ -222,7 +222,10 @@ impl Core {
         Ok(Digests {
             size_bytes,
             blake3,
-            sha256: self.sha256.as_ref().map(|hash| Sha256Digest::new(hash.clone().finalize().into())),
+            sha256: self
+                .sha256
+                .clone()
+                .map(|hash| Sha256Digest::try_from(hash.finish().as_ref()).expect("SHA-256 has 32 bytes")),
         })
     }
 
