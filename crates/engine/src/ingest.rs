@@ -620,7 +620,7 @@ impl UploadStream {
             self.put_done().await?;
         }
         // This is where a fast client is slowed down.
-        let permit = self.engine.chunks.take(self.caller).await;
+        let permits = [self.engine.streamed_chunks.take(self.caller).await, self.engine.chunks.take(self.caller).await];
         let (index, bytes) = (plain.index, plain.bytes.len());
         self.taken = ChunkIndex(index.0 + 1);
         let (ready, waiting) = oneshot::channel();
@@ -637,7 +637,7 @@ impl UploadStream {
             // If the stream has ended, nobody needs it.
             let _ = ready.send(stage);
             let placed = engine.place(chunk, &sealed).await?;
-            drop(permit);
+            drop(permits);
             Ok(DurableChunk { index, name: sealed.name, value, bytes: bytes as u64, midstate, placed })
         });
         Ok(())

@@ -1,27 +1,44 @@
-//! The chunks that a node holds in memory at once, shared out among those who send and read.
+//! The chunks that a node works on at once, shared out among those who send and read.
 //!
-//! A permit that comes free goes to whoever holds the fewest. So a caller with many streams gets what the others leave, and no more.
+//! A permit that comes free goes to whoever has had the fewest lately: start-time fair queuing, in which a caller who was away
+//! keeps a little credit. Stations go round the nodes, so a caller who waits at all nodes at once gets no more than they do.
+//!
+//! Shares are decided only where chunks wait for a permit. So [paced](Permits::paced) permits become fewer while most nodes take long.
+//! That also keeps puts within their deadline, after which a busy node counts as failed and chunks get less protection.
 
 use std::{
     collections::HashMap,
+    ops::RangeInclusive,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
 };
 
-use strongroom_types::KeyHash;
+use strongroom_types::{KeyHash, limits};
 use tokio::sync::oneshot;
+
+/// A caller who comes may take so many permits before one who has been here all along gets the next.
+const CREDIT: u64 = 4;
+/// A chunk whose middle put takes less than this, while others wait, adds a permit.
+const QUICK: Duration = Duration::from_millis(500);
+/// One whose middle put takes longer than this, a quarter of the deadline, takes one away.
+const SLOW: Duration = Duration::from_secs(1);
 
 /// A client's key; none for the cluster's own work.
 pub(crate) type Caller = Option<KeyHash>;
 
 pub(crate) struct Permits {
-    count: usize,
+    counts: RangeInclusive<usize>,
     state: Mutex<State>,
 }
 
 #[derive(Default)]
 struct State {
-    /// Callers that hold none are not in it.
-    held: HashMap<Caller, usize>,
+    count: usize,
+    held: usize,
+    /// The round of each caller's next permit. A caller has one permit in a round.
+    rounds: HashMap<Caller, u64>,
+    /// The round of callers that are not in `rounds`: [`CREDIT`] before the latest.
+    earliest: u64,
     /// Oldest first.
     waiting: Vec<(Caller, oneshot::Sender<Permit>)>,
 }
@@ -29,36 +46,49 @@ struct State {
 /// Room for one chunk, given back when it is dropped.
 pub(crate) struct Permit {
     of: Arc<Permits>,
-    caller: Caller,
 }
 
 impl Permits {
-    pub(crate) fn new(count: usize) -> Arc<Self> {
-        Arc::new(Self { count, state: Mutex::default() })
+    pub(crate) fn fixed(count: usize) -> Arc<Self> {
+        Self::new(count, count..=count)
+    }
+
+    /// For upload streams. They begin with what one upload needs.
+    pub(crate) fn paced(count_max: usize) -> Arc<Self> {
+        Self::new(limits::UPLOAD_CHUNKS_IN_FLIGHT, 1..=count_max)
+    }
+
+    fn new(count: usize, counts: RangeInclusive<usize>) -> Arc<Self> {
+        Arc::new(Self { counts, state: Mutex::new(State { count, ..State::default() }) })
     }
 
     pub(crate) async fn take(self: &Arc<Self>, caller: Caller) -> Permit {
         let (give, given) = oneshot::channel();
         self.lock().waiting.push((caller, give));
-        self.give_next();
+        self.give();
         given.await.expect("a caller that waits stays in the list")
     }
 
-    pub(crate) fn is_busy(&self) -> bool {
-        !self.lock().held.is_empty()
+    /// Takes note of how long the middle put of a chunk took. One slow node does not change that, and load does.
+    pub(crate) fn pace(self: &Arc<Self>, took: Duration) {
+        let mut state = self.lock();
+        let is_too_few = took < QUICK && !state.waiting.is_empty();
+        let count = state.count + usize::from(is_too_few) - usize::from(took > SLOW);
+        state.count = count.clamp(*self.counts.start(), *self.counts.end());
+        drop(state);
+        self.give();
     }
 
-    fn give_next(self: &Arc<Self>) {
-        let mut state = self.lock();
-        state.waiting.retain(|(_, give)| !give.is_closed());
-        let held = |position: &usize| state.held.get(&state.waiting[*position].0);
-        let next = (0..state.waiting.len()).min_by_key(held);
-        let Some(next) = next.filter(|_| state.held.values().sum::<usize>() < self.count) else { return };
-        let (caller, give) = state.waiting.remove(next);
-        *state.held.entry(caller).or_default() += 1;
-        drop(state);
-        // Where the caller has just gone, the permit is dropped here and goes to the next.
-        let _ = give.send(Permit { of: Arc::clone(self), caller });
+    pub(crate) fn is_busy(&self) -> bool {
+        self.lock().held > 0
+    }
+
+    fn give(self: &Arc<Self>) {
+        // Unlocked again: where the caller has just gone, the permit is dropped here and goes to the next.
+        let next = || self.lock().next();
+        while let Some(give) = next() {
+            let _ = give.send(Permit { of: Arc::clone(self) });
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -67,26 +97,51 @@ impl Permits {
     }
 }
 
+impl State {
+    /// Counts a free permit as given, and says to whom.
+    fn next(&mut self) -> Option<oneshot::Sender<Permit>> {
+        if self.held >= self.count {
+            return None;
+        }
+        self.waiting.retain(|(_, give)| !give.is_closed());
+        let rounds = self.waiting.iter().map(|(caller, _)| self.rounds.get(caller).copied().unwrap_or(self.earliest));
+        let (round, position) = rounds.zip(0..).min()?;
+        let (caller, give) = self.waiting.remove(position);
+        self.held += 1;
+        self.rounds.insert(caller, round + 1);
+        self.earliest = self.earliest.max((round + 1).saturating_sub(CREDIT));
+        self.rounds.retain(|_, round| *round > self.earliest);
+        Some(give)
+    }
+}
+
 impl Drop for Permit {
     fn drop(&mut self) {
-        let mut state = self.of.lock();
-        if let Some(left @ 1..) = state.held.remove(&self.caller).map(|held| held - 1) {
-            state.held.insert(self.caller, left);
-        }
-        drop(state);
-        self.of.give_next();
+        self.of.lock().held -= 1;
+        self.of.give();
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::sync::atomic::{AtomicU32, Ordering};
+
     use futures::FutureExt;
+    use tokio::{
+        sync::Semaphore,
+        task::JoinSet,
+        time::{Instant, sleep},
+    };
 
     use super::*;
 
+    fn caller(number: usize) -> Caller {
+        Some(KeyHash::new([u8::try_from(number).expect("few"); 32]))
+    }
+
     #[tokio::test]
-    async fn a_free_permit_goes_to_whoever_holds_the_fewest_and_none_is_lost() {
-        let (permits, [greedy, other]) = (Permits::new(2), [1, 2].map(|number| Some(KeyHash::new([number; 32]))));
+    async fn a_free_permit_goes_to_whoever_has_had_the_fewest_and_none_is_lost() {
+        let (permits, [greedy, other]) = (Permits::fixed(2), [1, 2].map(caller));
         let [first, second] = [permits.take(greedy).await, permits.take(greedy).await];
         let mut waiting = [greedy, None, other].map(|caller| Box::pin(permits.take(caller)));
         assert!(waiting.iter_mut().all(|one| one.now_or_never().is_none()));
@@ -97,5 +152,42 @@ mod tests {
         drop(second);
         drop((again.await, late));
         assert!(!permits.is_busy());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn slow_chunks_leave_one_permit_and_quick_ones_bring_all_back() {
+        let permits = Permits::paced(16);
+        for (took, count) in [(QUICK / 2, 16), (SLOW * 2, 1), (SLOW, 1), (QUICK / 2, 16)] {
+            let store = async || {
+                let _permit = permits.take(None).await;
+                sleep(took).await;
+                permits.pace(took);
+            };
+            futures::future::join_all((0..40).map(|_| store())).await;
+            assert_eq!(permits.lock().count, count, "after chunks of {took:?}");
+        }
+    }
+
+    /// The nodes share disks that store ten chunks in a second. Each upload goes to the next node.
+    #[tokio::test(start_paused = true)]
+    async fn a_station_with_sixteen_times_the_uploads_gets_one_share_of_twelve_nodes() {
+        let nodes: Arc<[_]> = (0..12).map(|_| Permits::paced(16)).collect();
+        let stored: Arc<[_]> = (0..100).map(|_| AtomicU32::new(0)).collect();
+        let (disks, mut uploads) = (Arc::new(Semaphore::new(1)), JoinSet::new());
+        for (first, station) in [0; 15].into_iter().chain(0..100).flat_map(|station| [station; 4]).enumerate() {
+            let (nodes, stored, disks) = (Arc::clone(&nodes), Arc::clone(&stored), Arc::clone(&disks));
+            uploads.spawn(async move {
+                for node in nodes.iter().cycle().skip(first) {
+                    let (_permit, began) = (node.take(caller(station)).await, Instant::now());
+                    let _disks = disks.acquire().await;
+                    sleep(Duration::from_millis(100)).await;
+                    node.pace(began.elapsed());
+                    stored[station].fetch_add(1, Ordering::Relaxed);
+                }
+            });
+        }
+        sleep(Duration::from_secs(1000)).await;
+        let stored: Vec<_> = stored.iter().map(|count| count.load(Ordering::Relaxed)).collect();
+        assert!(stored.iter().all(|count| (75..=150).contains(count)), "an equal share is 100: {stored:?}");
     }
 }

@@ -24,7 +24,7 @@ use strongroom_codec::seal::SealedChunk;
 use strongroom_custody::item::manifest::AbsentShard;
 use strongroom_shardstore::{PutError, PutShard, ShardAddress};
 use strongroom_topology::Slot;
-use strongroom_types::{ChunkIndex, NodeId, ShardIndex};
+use strongroom_types::{ChunkIndex, NodeId, ShardIndex, limits};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     time::{Instant, timeout_at},
@@ -116,6 +116,11 @@ impl Engine {
             .collect();
         self.follow(&mut race, &mut puts, Race::waits_until).await;
         self.note_unanswered(&race);
+        if sealed.bytes.len() > limits::SMALL_ORIGINAL_BYTES_MAX
+            && let Some(took) = race.pace()
+        {
+            self.streamed_chunks.pace(took);
+        }
         // Late puts of a chunk that does not count are debris either way, and end here.
         if race.may_finish_late() && !puts.is_empty() {
             tokio::spawn(self.clone().finish_late(race, puts));
@@ -326,7 +331,17 @@ impl Race {
     /// How long a put of this chunk takes that is slow. Unknown before more than half of them are durable: if most take
     /// long, it is not their nodes that are slow.
     fn slow_after(&self) -> Option<Duration> {
-        self.took.get(self.answered.len() / 2).map(|middle| *middle * SLOW_FACTOR + SLOW_BY)
+        self.middle().map(|middle| middle * SLOW_FACTOR + SLOW_BY)
+    }
+
+    fn middle(&self) -> Option<Duration> {
+        self.took.get(self.answered.len() / 2).copied()
+    }
+
+    /// How long the middle put took at least. Puts that were refused say nothing of the load.
+    fn pace(&self) -> Option<Duration> {
+        let are_late = 2 * self.unanswered().count() >= self.answered.len();
+        self.middle().or_else(|| are_late.then(|| self.began.elapsed()))
     }
 
     fn unanswered(&self) -> impl Iterator<Item = NodeId> {

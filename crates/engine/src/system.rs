@@ -60,6 +60,8 @@ pub struct Engine {
     pub(crate) last_source: Arc<std::sync::OnceLock<Arc<dyn crate::last_source::LastSource>>>,
     /// One permit for each chunk that this node holds in memory, whatever for.
     pub(crate) chunks: Arc<Permits>,
+    /// One more for each chunk of an upload stream. Reads and small originals have deadlines, and do not wait for these.
+    pub(crate) streamed_chunks: Arc<Permits>,
     /// One permit for each chunk that counts and is held for shards that come late.
     pub(crate) late_chunks: Arc<Semaphore>,
 }
@@ -86,7 +88,8 @@ impl Engine {
             checks: Arc::default(),
             first_streams: Arc::default(),
             last_source: Arc::default(),
-            chunks: Permits::new(limits::GATEWAY_CHUNKS_IN_FLIGHT),
+            chunks: Permits::fixed(limits::GATEWAY_CHUNKS_IN_FLIGHT),
+            streamed_chunks: Permits::paced(limits::GATEWAY_CHUNKS_IN_FLIGHT),
             late_chunks: Arc::new(Semaphore::new(limits::GATEWAY_LATE_CHUNKS)),
         }
     }

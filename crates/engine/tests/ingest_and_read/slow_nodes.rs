@@ -4,15 +4,15 @@
 use std::time::Duration;
 
 use strongroom_custody::{ingest::upload, item::manifest::ManifestRun};
-use strongroom_engine::Catalog;
+use strongroom_engine::{Catalog, ingest::Announced};
 use strongroom_shardstore::{MemoryFault, ShardAddress};
 use strongroom_topology::{DurabilityPolicy, VolumeRow, read};
 use strongroom_types::{
-    ChunkIndex, ItemId, NodeId, ShardIndex,
+    ChunkIndex, ItemId, NodeId, Role, ShardIndex,
     limits::{self, CHUNK_BYTES},
 };
 
-use crate::cluster::{Cluster, disk};
+use crate::cluster::{Cluster, client, description, disk};
 use crate::footage;
 
 /// Large enough to be cut into shards.
@@ -100,6 +100,25 @@ async fn a_slow_node_that_the_promise_needs_is_waited_for() {
     let (item, ..) = cluster.ingest(&engine, &bytes).await.expect("ingests");
     assert_eq!(placed(&cluster, item, 3).await, (vec!["1+2".to_owned()], true));
     assert_eq!(cluster.copy_out(&engine, item).await.expect("reads"), bytes);
+}
+
+#[tokio::test(start_paused = true)]
+async fn uploads_go_one_at_a_time_while_all_nodes_take_long_and_small_originals_pass_them() {
+    let cluster = Cluster::new().await;
+    let engine = cluster.engine();
+    (1..=6).for_each(|node| set_fault(&cluster, node, MemoryFault::Slow(SLOW)));
+    cluster.ingest(&engine, &footage(4 * CHUNK_BYTES)).await.expect("ingests");
+    let (began, film) = (tokio::time::Instant::now(), footage(3 * CHUNK_BYTES));
+    let small = async {
+        tokio::time::sleep(SLOW / 2).await;
+        let (station, photo) = (client(Role::Station), footage(CUT).into());
+        let sent = engine.ingest_original(station, description(), photo, Announced::default(), cluster.once());
+        sent.await.expect("ingests");
+        began.elapsed()
+    };
+    let (large, small_after) = tokio::join!(cluster.ingest(&engine, &film), small);
+    large.expect("ingests");
+    assert!(small_after < 2 * SLOW && began.elapsed() >= 3 * SLOW, "{small_after:?}, {:?}", began.elapsed());
 }
 
 /// Whether a shard is on its disk.
