@@ -714,7 +714,7 @@ impl Ingest<'_> {
         progress: &mut (impl FnMut(IngestProgress) + Send),
     ) -> Result<Uploaded, IngestError> {
         let mut course = Course::new(self.options.patience);
-        let mut known = state.item;
+        let (mut known, mut was_gone) = (state.item, false);
         loop {
             // Asked anew for each stream: only the cluster knows what is committed, and whether it is sealed.
             let open = match self.open(&self.client.within(&course.attempts), &state.key).await {
@@ -749,6 +749,10 @@ impl Ingest<'_> {
                         Err(IngestError::Client(error)) if error.is(Reason::NotFound) => known = None,
                         Err(error) => return Err(error),
                     }
+                }
+                // A stream that was given up may have sealed it since it was opened: opening it again tells.
+                StreamEnd::Broken(status) if !was_gone && to_refusal(&status).reason == Reason::NotFound => {
+                    was_gone = true;
                 }
                 StreamEnd::Broken(status) => {
                     if course.attempts.waited() >= QUIET_MAX {

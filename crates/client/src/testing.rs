@@ -77,6 +77,8 @@ pub(crate) struct State {
     pub(crate) uploads_broken_off: usize,
     /// Each upload stream is cut after so many bytes.
     pub(crate) cut_uploads: VecDeque<u64>,
+    /// When the next stream begins, an older one seals these bytes.
+    pub(crate) sealed_meanwhile: Option<Vec<u8>>,
     /// Keys that are refused as expired.
     pub(crate) expired: Vec<String>,
     /// Receipts are answered as pending so often.
@@ -311,8 +313,11 @@ impl Fake {
         };
         let (mut bytes, cut) = {
             let mut state = self.state();
-            let cut = state.cut_uploads.pop_front();
+            let (cut, sealed) = (state.cut_uploads.pop_front(), state.sealed_meanwhile.take());
             let upload = upload_of(&mut state, &header.item_id)?;
+            if let Some(bytes) = sealed {
+                (upload.bytes, upload.sealed) = (bytes, true);
+            }
             if upload.sealed {
                 return Err(refuse(Reason::NotFound));
             }

@@ -76,6 +76,17 @@ async fn a_cut_stream_goes_on_from_what_is_committed_and_never_before() {
 }
 
 #[tokio::test]
+async fn an_upload_that_an_older_stream_seals_as_the_next_begins_gets_its_receipt() {
+    let running = Running::start().await;
+    let bytes = footage(3 * MIB);
+    running.fake.state().sealed_meanwhile = Some(bytes.clone());
+    let path = write(&running, &bytes);
+    let done = ingest(&running.client(), &path, &options(&running)).await.expect("ingested");
+    check(&running, &path, &bytes, &done);
+    assert_eq!(running.fake.state().uploads.len(), 1);
+}
+
+#[tokio::test]
 async fn a_killed_client_goes_on_with_the_same_upload() {
     let running = Running::start().await;
     let bytes = footage(16 * MIB);
