@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """What each of 100 stations gets of 12 nodes while one of them sends with 16 programs at once, and the nodes' memory.
 
-Usage: city.py STRONGROOM [SECONDS]. It writes up to 300 MiB a second to the temporary folder.
+Usage: city.py STRONGROOM [SECONDS]. Shares even out once every station has sent a few films to every node.
+It writes up to 300 MiB a second to the temporary folder.
 """
 
 import json
@@ -17,7 +18,7 @@ from typing import Any
 
 STATIONS = [f"station-{number}" for number in range(100)]
 GREEDY, GREEDY_PROGRAMS = STATIONS[0], 16
-FILES, FILE_MIB, WARM_UP_SECONDS = 100, 4, 15
+FILES, FILE_MIB, WARM_UP_SECONDS = 100, 4, 60
 
 
 def command(words: str) -> list[str]:
@@ -55,8 +56,8 @@ def measure(seconds: int) -> None:
     facts = "--device D1 --unit U1 --recorded-start 2026-03-01T09:00:00"
     lines = [f"--as {name} ingest {card()} {facts}" for name in [GREEDY] * (GREEDY_PROGRAMS - 1) + STATIONS]
     quiet = subprocess.DEVNULL
-    # Real stations have processors of their own, and leave the nodes theirs.
-    senders = [subprocess.Popen(["nice", "-n", "19", *command(line)], stdout=quiet, stderr=quiet) for line in lines]
+    # Linux shares processors out by session. In one session, the stations would wait for each other and never for a node.
+    senders = [subprocess.Popen(command(line), stdout=quiet, stderr=quiet, start_new_session=True) for line in lines]
     try:
         time.sleep(WARM_UP_SECONDS)
         before, began = sent_mib(), time.monotonic()
@@ -82,6 +83,6 @@ if __name__ == "__main__":
         os.chdir(folder)
         os.environ["XDG_STATE_HOME"] = folder
         try:
-            measure(int(sys.argv[2]) if len(sys.argv) > 2 else 60)
+            measure(int(sys.argv[2]) if len(sys.argv) > 2 else 600)
         finally:
             subprocess.run([binary, "dev", "down", "--dir", "cluster"], check=True)
