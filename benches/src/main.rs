@@ -52,7 +52,7 @@ struct Arguments {
     /// For `catalogue` and `disposal`: how many items; ten million without
     #[arg(long, value_name = "COUNT")]
     items: Option<u64>,
-    /// For `catalogue`: a folder in which the items are made and stay, so that the next run only measures
+    /// For `catalogue`: a folder in which the items are made and stay, so that the next run only measures. `disposal` uses them up
     #[arg(long, value_name = "DIR")]
     keep: Option<PathBuf>,
     #[command(subcommand)]
@@ -150,7 +150,7 @@ fn measure(arguments: &Arguments) -> Result<()> {
     }
     let count = arguments.items.unwrap_or_else(|| scale.pick(10_000_000, 20_000));
     if arguments.only.contains(&Part::Disposal) {
-        measured.figures.extend(catalogue::disposal::measure(&binary, scale, count)?);
+        measured.figures.extend(catalogue::disposal::measure(&binary, scale, count, arguments.keep.as_deref())?);
     }
     if arguments.only.contains(&Part::Catalogue) {
         measured.figures.extend(catalogue::measure(&binary, scale, count, arguments.keep.as_deref())?);

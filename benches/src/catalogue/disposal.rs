@@ -4,18 +4,22 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
+use strongroom_client::{Client, Context};
 use strongroom_testkit::Cluster;
 
-use super::{Figures, Sealer, agency, up};
+use super::{Figures, MADE_FILE, Sealer, agency, up};
 use crate::{Scale, one_worker, say};
 
 /// Seals in one entry, as when a few stations send at once.
 const SEALS_AT_ONCE: usize = 8;
 const TIMEOUT: Duration = Duration::from_secs(4 * 3600);
 
-pub(crate) fn measure(binary: &Path, scale: Scale, count: u64) -> Result<Figures> {
-    let (folder, count) = (tempfile::tempdir()?, count.max(1).next_multiple_of(agency::ITEMS_PER_CASE));
-    let cluster = up(binary, scale, count, folder.path())?;
+/// Uses up the catalogue in `kept`.
+pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Path>) -> Result<Figures> {
+    let (passing, count) = (tempfile::tempdir()?, count.max(1).next_multiple_of(agency::ITEMS_PER_CASE));
+    let folder = kept.unwrap_or_else(|| passing.path());
+    let cluster = up(binary, scale, count, folder)?;
+    std::fs::remove_file(folder.join(MADE_FILE))?;
     let run = |line: &str| cluster.json(&line.split(' ').collect::<Vec<_>>());
     run("cluster advance-clock --days 400 --reason bench");
     let start = Instant::now();
@@ -24,12 +28,16 @@ pub(crate) fn measure(binary: &Path, scale: Scale, count: u64) -> Result<Figures
         run(&format!("--as archivist disposal propose --due --unit {} {series}", agency::unit(unit)));
     }
     let proposing = start.elapsed();
+    let first = one_worker()?.block_on(async {
+        let ops = Client::connect(&Context::load(&cluster.file("context.toml"))?, Some("ops"))?;
+        anyhow::Ok(ops.show_status().await?.items)
+    })?;
     run("cluster advance-clock --days 8 --reason bench");
     run("--as legal disposal approve DSP-1");
     run("--as head disposal approve DSP-1");
-    let (_, alone) = while_sealing(&cluster, count, || std::thread::sleep(Duration::from_secs(scale.pick(20, 2))))?;
+    let (_, alone) = while_sealing(&cluster, first, || std::thread::sleep(Duration::from_secs(scale.pick(20, 2))))?;
     say("disposal: the series is executed");
-    let (took, beside) = while_sealing(&cluster, 2 * count, || {
+    let (took, beside) = while_sealing(&cluster, first + count, || {
         let start = Instant::now();
         run("--as custodian disposal execute DSP-1 --supervisor inspector --supervisor approver");
         let sign = ["--as", "inspector", "disposal", "sign", "DSP-1"];
