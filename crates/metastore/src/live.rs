@@ -495,6 +495,8 @@ fn column_families() -> [(&'static str, Options); 4] {
         // The upper levels are rewritten often. Small tables there keep each sync and each unlink short, and the log waits for both.
         options.set_target_file_size_base(16 << 20);
         options.set_target_file_size_multiplier(2);
+        // A busy state is flushed every few seconds, and every fourth flush rewrites the first level whole.
+        options.set_max_bytes_for_level_base(32 << 20);
         options
     };
     [("default", Options::default()), (ROWS, table()), (KEYS, table()), (META, buffered())]
