@@ -17,7 +17,10 @@ use std::{
 
 use bytes::Bytes;
 use openraft::{OptionalSend, RaftSnapshotBuilder, Snapshot, storage::RaftStateMachine};
-use strongroom_types::{NodeId, rows::Overlay};
+use strongroom_types::{
+    NodeId,
+    rows::{Overlay, Rows},
+};
 use tokio::sync::watch;
 
 use crate::{
@@ -28,6 +31,7 @@ use crate::{
     raft::{
         Entry, LogId, Opaque, Outcomes, Payload, SnapshotData, SnapshotMeta, StorageError, StoredMembership, TypeConfig,
     },
+    read_cache::ReadCache,
     signing::{Collected, Signing},
     snapshot::{SnapshotFolder, Snapshots},
     store_error::{StoreError, blocking, writing_snapshot, writing_state},
@@ -231,8 +235,9 @@ impl State {
         let mut applied = self.applied();
         let index = entry.log_id.index;
         let at = EntryPosition { term: entry.log_id.leader_id.term, index };
-        let rows = view.rows();
-        let mut overlay = Overlay::new(&*rows);
+        let stored = view.rows();
+        let rows = ReadCache::new(&*stored);
+        let mut overlay = Overlay::new(&rows);
         let failed = |source| StoreError::Apply { index, source };
         let outcomes = match entry.payload {
             Payload::Blank => Vec::new(),

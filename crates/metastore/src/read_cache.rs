@@ -1,0 +1,97 @@
+//! Remembers what one entry has read. A command about a thousand items asks for the same profile, clock and holds for each, and
+//! every row that it changes is read once more for the digest.
+
+use std::{cell::RefCell, collections::HashMap, ops::Bound};
+
+use strongroom_types::rows::{RowError, Rows, StoredRow, TableId};
+
+/// Beyond this, rows are read and not remembered.
+const BYTES_MAX: usize = 16 << 20;
+/// What a place in a map costs besides its bytes.
+const PLACE_BYTES: usize = 128;
+
+/// Rows that do not change while this lives. To write, put an overlay on top.
+pub(crate) struct ReadCache<'a> {
+    base: &'a dyn Rows,
+    known: RefCell<Known>,
+}
+
+#[derive(Default)]
+struct Known {
+    rows: HashMap<(u8, Vec<u8>), Option<Vec<u8>>>,
+    scans: HashMap<Scan, Vec<StoredRow>>,
+    bytes: usize,
+}
+
+type Scan = (u8, Vec<u8>, Bound<Vec<u8>>, usize);
+
+impl<'a> ReadCache<'a> {
+    pub(crate) fn new(base: &'a dyn Rows) -> Self {
+        Self { base, known: RefCell::default() }
+    }
+}
+
+impl Known {
+    fn has_room_for(&mut self, bytes: usize) -> bool {
+        self.bytes = self.bytes.saturating_add(PLACE_BYTES + bytes);
+        self.bytes <= BYTES_MAX
+    }
+}
+
+impl Rows for ReadCache<'_> {
+    fn read(&self, table: TableId, key: &[u8]) -> Result<Option<Vec<u8>>, RowError> {
+        let (mut known, asked) = (self.known.borrow_mut(), (table.0, key.to_vec()));
+        if let Some(value) = known.rows.get(&asked) {
+            return Ok(value.clone());
+        }
+        let value = self.base.read(table, key)?;
+        if known.has_room_for(key.len() + value.as_ref().map_or(0, Vec::len)) {
+            known.rows.insert(asked, value.clone());
+        }
+        Ok(value)
+    }
+
+    fn scan(&self, table: TableId, from: &[u8], to: Bound<&[u8]>, limit: usize) -> Result<Vec<StoredRow>, RowError> {
+        let (mut known, asked) = (self.known.borrow_mut(), (table.0, from.to_vec(), to.map(<[u8]>::to_vec), limit));
+        if let Some(rows) = known.scans.get(&asked) {
+            return Ok(rows.clone());
+        }
+        let rows = self.base.scan(table, from, to, limit)?;
+        let bytes: usize = rows.iter().map(|(key, value)| PLACE_BYTES + key.len() + value.len()).sum();
+        if known.has_room_for(2 * from.len() + bytes) {
+            known.scans.insert(asked, rows.clone());
+        }
+        Ok(rows)
+    }
+
+    // An overlay holds its base behind a shared reference, so these cannot be reached.
+    fn write(&mut self, _: TableId, _: &[u8], _: Vec<u8>) {}
+    fn remove(&mut self, _: TableId, _: &[u8]) {}
+}
+
+#[cfg(test)]
+mod tests {
+    use strongroom_types::rows::MemoryRows;
+
+    use super::*;
+
+    #[test]
+    fn every_question_is_answered_as_by_the_rows_the_first_time_and_the_second() {
+        let mut rows = MemoryRows::default();
+        for (table, key) in [(1, 1), (1, 2), (1, 3), (2, 1)] {
+            rows.write(TableId(table), &[key], vec![table, key]);
+        }
+        rows.write(TableId(3), &[1], vec![0; BYTES_MAX]);
+        let cache = ReadCache::new(&rows);
+        for table in [1, 2, 1, 2, 3, 3, 1].map(TableId) {
+            for key in [&[0_u8][..], &[1], &[2]] {
+                assert_eq!(cache.read(table, key).expect("reads"), rows.read(table, key).expect("reads"));
+                for to in [Bound::Unbounded, Bound::Included(&[2_u8][..]), Bound::Excluded(&[2_u8][..])] {
+                    let scans = |rows: &dyn Rows| [1, 9].map(|limit| rows.scan(table, key, to, limit).expect("scans"));
+                    assert!(scans(&cache) == scans(&rows), "{table:?} from {key:?} to {to:?}");
+                }
+            }
+        }
+        assert_eq!(cache.known.borrow().rows.len(), 7, "nothing is remembered from the large row on");
+    }
+}
