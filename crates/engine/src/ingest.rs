@@ -34,6 +34,7 @@ use strongroom_types::{
 use tokio::{
     sync::oneshot,
     task::{JoinError, JoinSet},
+    time::Instant,
 };
 
 use crate::{
@@ -625,7 +626,7 @@ impl UploadStream {
         self.taken = ChunkIndex(index.0 + 1);
         let (ready, waiting) = oneshot::channel();
         let stage = mem::replace(&mut self.stage, waiting);
-        let engine = self.engine.clone();
+        let (engine, began) = (self.engine.clone(), Instant::now());
         self.puts.spawn(async move {
             let mut stage = stage.await.map_err(|error| broken(&error))?;
             let (stage, Done { sealed, value }) = off_the_runtime(bytes, move || {
@@ -637,6 +638,9 @@ impl UploadStream {
             // If the stream has ended, nobody needs it.
             let _ = ready.send(stage);
             let placed = engine.place(chunk, &sealed).await?;
+            if !placed.has_slow_node {
+                engine.streamed_chunks.pace(began.elapsed());
+            }
             drop(permits);
             Ok(DurableChunk { index, name: sealed.name, value, bytes: bytes as u64, midstate, placed })
         });

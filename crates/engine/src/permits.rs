@@ -3,7 +3,7 @@
 //! A permit that comes free goes to whoever has had the fewest lately: start-time fair queuing, in which a caller who was away
 //! keeps a little credit. Stations go round the nodes, so a caller who waits at all nodes at once gets no more than they do.
 //!
-//! Shares are decided only where chunks wait for a permit. So [paced](Permits::paced) permits become fewer while most nodes take long.
+//! Shares are decided only where chunks wait for a permit. So [paced](Permits::paced) permits become fewer while chunks take long.
 //! That also keeps puts within their deadline, after which a busy node counts as failed and chunks get less protection.
 
 use std::{
@@ -18,10 +18,10 @@ use tokio::sync::oneshot;
 
 /// A caller who comes may take so many permits before one who has been here all along gets the next.
 const CREDIT: u64 = 4;
-/// A chunk whose middle put takes less than this, while others wait, adds a permit.
-const QUICK: Duration = Duration::from_millis(500);
-/// One whose middle put takes longer than this, a quarter of the deadline, takes one away.
-const SLOW: Duration = Duration::from_secs(1);
+/// A chunk that is stored within this, while others wait, adds a permit.
+const QUICK: Duration = Duration::from_secs(1);
+/// One that takes longer than this, half of a put's deadline, takes one away.
+const SLOW: Duration = Duration::from_secs(2);
 
 /// A client's key; none for the cluster's own work.
 pub(crate) type Caller = Option<KeyHash>;
@@ -69,7 +69,7 @@ impl Permits {
         given.await.expect("a caller that waits stays in the list")
     }
 
-    /// Takes note of how long the middle put of a chunk took. One slow node does not change that, and load does.
+    /// Takes note of how long a chunk took from its permit until it was stored.
     pub(crate) fn pace(self: &Arc<Self>, took: Duration) {
         let mut state = self.lock();
         let is_too_few = took < QUICK && !state.waiting.is_empty();

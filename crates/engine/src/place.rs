@@ -32,6 +32,8 @@ pub(crate) struct Placed {
     pub(crate) volume: VolumeId,
     pub(crate) placement_epoch: PlacementEpoch,
     pub(crate) shards: DurableShards,
+    /// Then the time that it took says nothing of the load.
+    pub(crate) has_slow_node: bool,
 }
 
 impl Engine {
@@ -80,7 +82,8 @@ impl Engine {
         let durable = shards.flags();
         // A small chunk that lacks a copy goes to other nodes first: that costs less than a repair.
         if volume.settles(&durable) || (volume.counts(&durable) && (again || !volume.row.scheme.keeps_whole_chunks())) {
-            return Ok(Placed { volume: volume.row.id, placement_epoch: volume.row.placement_epoch, shards });
+            let (row, has_slow_node) = (&volume.row, self.has_slow_node(volume));
+            return Ok(Placed { volume: row.id, placement_epoch: row.placement_epoch, shards, has_slow_node });
         }
         // The shards that did become durable are debris of this volume: the manifest will name another, and a
         // committed permit erases them after the upload is sealed or expired.

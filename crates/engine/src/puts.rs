@@ -24,7 +24,7 @@ use strongroom_codec::seal::SealedChunk;
 use strongroom_custody::item::manifest::AbsentShard;
 use strongroom_shardstore::{PutError, PutShard, ShardAddress};
 use strongroom_topology::Slot;
-use strongroom_types::{ChunkIndex, NodeId, ShardIndex, limits};
+use strongroom_types::{ChunkIndex, NodeId, ShardIndex};
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     time::{Instant, timeout_at},
@@ -116,11 +116,6 @@ impl Engine {
             .collect();
         self.follow(&mut race, &mut puts, Race::waits_until).await;
         self.note_unanswered(&race);
-        if sealed.bytes.len() > limits::SMALL_ORIGINAL_BYTES_MAX
-            && let Some(took) = race.pace()
-        {
-            self.streamed_chunks.pace(took);
-        }
         // Late puts of a chunk that does not count are debris either way, and end here.
         if race.may_finish_late() && !puts.is_empty() {
             tokio::spawn(self.clone().finish_late(race, puts));
@@ -146,12 +141,12 @@ impl Engine {
     }
 
     fn patience(&self, volume: &OpenVolume) -> Deadline {
+        if self.has_slow_node(volume) { Deadline::Long } else { Deadline::Short }
+    }
+
+    pub(crate) fn has_slow_node(&self, volume: &OpenVolume) -> bool {
         let now = self.system.clock.boottime_ms();
-        if volume.row.slots.iter().any(|slot| self.health.is_slow(slot.node, now)) {
-            Deadline::Long
-        } else {
-            Deadline::Short
-        }
+        volume.row.slots.iter().any(|slot| self.health.is_slow(slot.node, now))
     }
 
     async fn put_one(self, slot: Slot, shard: PutShard, durable: DurableShards) -> Ended {
@@ -331,17 +326,7 @@ impl Race {
     /// How long a put of this chunk takes that is slow. Unknown before more than half of them are durable: if most take
     /// long, it is not their nodes that are slow.
     fn slow_after(&self) -> Option<Duration> {
-        self.middle().map(|middle| middle * SLOW_FACTOR + SLOW_BY)
-    }
-
-    fn middle(&self) -> Option<Duration> {
-        self.took.get(self.answered.len() / 2).copied()
-    }
-
-    /// How long the middle put took at least. Puts that were refused say nothing of the load.
-    fn pace(&self) -> Option<Duration> {
-        let are_late = 2 * self.unanswered().count() >= self.answered.len();
-        self.middle().or_else(|| are_late.then(|| self.began.elapsed()))
+        self.took.get(self.answered.len() / 2).map(|middle| *middle * SLOW_FACTOR + SLOW_BY)
     }
 
     fn unanswered(&self) -> impl Iterator<Item = NodeId> {

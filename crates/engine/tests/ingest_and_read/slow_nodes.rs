@@ -121,6 +121,18 @@ async fn uploads_go_one_at_a_time_while_all_nodes_take_long_and_small_originals_
     assert!(small_after < 2 * SLOW && began.elapsed() >= 3 * SLOW, "{small_after:?}, {:?}", began.elapsed());
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_slow_node_that_the_promise_needs_does_not_make_chunks_go_one_at_a_time() {
+    let cluster = Cluster::new().await;
+    let (engine, slow) = (cluster.engine(), Duration::from_secs(6));
+    [1, 4, 6].into_iter().for_each(|node| set_fault(&cluster, node, MemoryFault::Unreachable));
+    set_fault(&cluster, 3, MemoryFault::Slow(slow));
+    cluster.ingest(&engine, &footage(4 * CHUNK_BYTES)).await.expect("ingests");
+    let began = tokio::time::Instant::now();
+    cluster.ingest(&engine, &footage(3 * CHUNK_BYTES)).await.expect("ingests");
+    assert!(began.elapsed() < 2 * slow, "{:?}", began.elapsed());
+}
+
 /// Whether a shard is on its disk.
 fn is_there(cluster: &Cluster, item: ItemId, run: &ManifestRun, volume: &VolumeRow, chunk: u64, slot: u8) -> bool {
     let address = ShardAddress {
