@@ -56,7 +56,7 @@ def measure(seconds: int) -> None:
     facts = "--device D1 --unit U1 --recorded-start 2026-03-01T09:00:00"
     lines = [f"--as {name} ingest {card()} {facts}" for name in [GREEDY] * (GREEDY_PROGRAMS - 1) + STATIONS]
     quiet = subprocess.DEVNULL
-    # Linux shares processors out by session. In one session, the stations would wait for each other and never for a node.
+    # Linux shares processors out by session. In one, the stations would wait for each other and never for a node.
     senders = [subprocess.Popen(command(line), stdout=quiet, stderr=quiet, start_new_session=True) for line in lines]
     try:
         time.sleep(WARM_UP_SECONDS)
