@@ -2,7 +2,7 @@
 """What each of 100 stations gets of 12 nodes while one of them sends with 16 programs at once, and the nodes' memory.
 
 Usage: city.py STRONGROOM [SECONDS]. Shares even out once every station has sent a few films to every node.
-It writes up to 300 MiB a second to the temporary folder.
+Give a slow machine 600 seconds. It writes up to 300 MiB a second, and 70 GiB in all, to the temporary folder.
 """
 
 import json
@@ -83,6 +83,6 @@ if __name__ == "__main__":
         os.chdir(folder)
         os.environ["XDG_STATE_HOME"] = folder
         try:
-            measure(int(sys.argv[2]) if len(sys.argv) > 2 else 600)
+            measure(int(sys.argv[2]) if len(sys.argv) > 2 else 180)
         finally:
             subprocess.run([binary, "dev", "down", "--dir", "cluster"], check=True)
