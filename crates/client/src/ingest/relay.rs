@@ -15,9 +15,9 @@ use tokio::sync::mpsc;
 use tokio_stream::{Stream, StreamExt as _};
 use tonic::{Status, Streaming};
 
+use super::stream::PIECES_AHEAD;
 use super::wire::{self, Outgoing};
-use super::{PIECES_AHEAD, ended_early};
-use crate::broken;
+use crate::broken::{self, ended_early};
 use crate::call::{Attempts, Client};
 use crate::error::ClientError;
 

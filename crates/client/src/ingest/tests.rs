@@ -1,5 +1,8 @@
 use std::fs;
 
+use tokio::{sync::mpsc, time::Instant};
+
+use super::stream::ACCEPT_MAX;
 use super::*;
 use crate::file;
 use crate::testing::{CLUSTER, MIB, NOW, Running, Silent, TIMEOUT, footage, verify};
