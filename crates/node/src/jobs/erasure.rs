@@ -37,16 +37,17 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// After the cluster asked to try again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+/// A look for rows to sweep passes all that were swept and are not compacted yet, a million after a large disposal. So a rest
+/// of so many times its length follows.
+const REST_TIMES: u32 = 50;
 /// Orders that one look takes.
 const ORDERS_PER_LOOK: usize = 64;
 
 pub(super) async fn run(node: Arc<Node>) {
     let sweeping = async {
         loop {
-            tokio::time::sleep(INTERVAL).await;
-            if node.leads() {
-                sweep(&node).await;
-            }
+            let looked = if node.leads() { sweep(&node).await } else { Duration::ZERO };
+            tokio::time::sleep(INTERVAL.max(looked * REST_TIMES)).await;
         }
     };
     tokio::join!(each_disk::run(&node, |disk| keep_following(&node, disk)), sweeping);
@@ -316,15 +317,18 @@ async fn record_refused_permit(node: &Node, disk: DiskId, order: RecordSeq, erro
     }
 }
 
-/// Has rows swept that disposed items left, a bounded number at a time.
-async fn sweep(node: &Node) {
+/// Has rows swept that disposed items left, a bounded number at a time. Answers how long it took to look for them.
+async fn sweep(node: &Node) -> Duration {
+    let began = tokio::time::Instant::now();
     let waits = UNSWEPT.scan(&*node.metastore.view().rows(), &(), None, 1).is_ok_and(|rows| !rows.is_empty());
+    let looked = began.elapsed();
     if !waits {
-        return;
+        return looked;
     }
     let limit = u32::try_from(limits::SWEEP_ROWS_MAX).expect("small");
     let command = strongroom_custody::Command::SweepDisposed(SweepDisposed { limit });
     if let Err(refusal) = node.catalog.submit(Actor::Node(node.id), command.into(), None).await {
         tracing::warn!(error = %refusal, "rows of disposed items were not swept");
     }
+    looked
 }
