@@ -220,7 +220,7 @@ fn of_activity(rows: &dyn Rows, activity: &ActivityId) -> Result<Option<Profile>
 
 fn of_item(rows: &dyn Rows, item: ItemId) -> Result<Option<Profile>, Stop> {
     let row = ITEMS.read(rows, &item)?;
-    row.map_or(Ok(None), |row| there(newest_profile(rows, &row.retention.profile).map(|(_, row)| row.profile)))
+    row.map_or(Ok(None), |row| there(newest_profile(rows, &row.retention.profile).map(|(_, row)| row.profile.clone())))
 }
 
 /// Treats a missing profile as none: the rule that needs it refuses the command later.

@@ -98,7 +98,7 @@ impl Names {
     pub fn of(&mut self, rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Named, Stop> {
         let name = &item.retention.profile;
         if !self.profiles.contains_key(name) {
-            self.profiles.insert(name.clone(), newest_profile(rows, name)?.1.profile);
+            self.profiles.insert(name.clone(), newest_profile(rows, name)?.1.profile.clone());
         }
         let Some(profile) = self.profiles.get(name) else { return Ok(Named::default()) };
         let rules = deadline::of_profile(profile);

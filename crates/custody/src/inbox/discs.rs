@@ -44,7 +44,8 @@ pub(super) fn to_burn(desk: &mut Desk<'_>) -> Result<(), Stop> {
 fn task(desk: &mut Desk<'_>, id: ItemId, set: &TriggerRow) -> Result<(), Stop> {
     let Some(item) = ITEMS.read(desk.rows, &id)?.filter(|item| !item.labels.contains_key(DISC)) else { return Ok(()) };
     let (_, row) = newest_profile(desk.rows, &item.retention.profile)?;
-    let Some(long_term) = row.profile.long_term.filter(|stated| stated.media.contains(&Medium::OpticalDisc)) else {
+    let Some(long_term) = row.profile.long_term.as_ref().filter(|stated| stated.media.contains(&Medium::OpticalDisc))
+    else {
         return Ok(());
     };
     match within_item(desk.rows, desk.who, id, &item) {
@@ -52,7 +53,7 @@ fn task(desk: &mut Desk<'_>, id: ItemId, set: &TriggerRow) -> Result<(), Stop> {
         within => within?,
     }
     let entry = Entry { from: Some(set.by.clone()), seq: Some(set.seq), ..Entry::new(Kind::BurnDisc, &id) };
-    let (rule, roles) = (long_term.source.rule, vec![Role::Custodian]);
+    let (rule, roles) = (long_term.source.rule.clone(), vec![Role::Custodian]);
     desk.add(Entry { item: Some(id), items: 1, rule, roles, ..entry }, Act::ItemLabel);
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! The seal: an item, its retention and its record in one entry.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
@@ -98,7 +98,7 @@ pub(super) fn seal_item(
     Ok((item, seq, sealed_at))
 }
 
-fn profile_of(rows: &dyn Rows, description: &Description) -> Result<(u64, ProfileRow), Stop> {
+fn profile_of(rows: &dyn Rows, description: &Description) -> Result<(u64, Arc<ProfileRow>), Stop> {
     // A station may name a unit that has ended since: its successor's profile governs what it sends.
     newest_profile(rows, &unit::current(rows, &description.unit)?.profile)
 }

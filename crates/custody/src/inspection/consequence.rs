@@ -102,7 +102,7 @@ pub(crate) fn enter(decision: &mut Decision<'_>, command: &EnterConsequence) -> 
         About::Item(id) => {
             let item = sealed(&*decision.rows, *id)?;
             within_item(&*decision.rows, &by, *id, &item)?;
-            newest_profile(&*decision.rows, &item.retention.profile)?.1.profile
+            newest_profile(&*decision.rows, &item.retention.profile)?.1.profile.clone()
         }
         About::Activity(id) => {
             let unit = activity::read(&*decision.rows, id)?.unit;

@@ -591,8 +591,8 @@ fn only(profiles: BTreeMap<ProfileName, UnitId>) -> Result<ProfileName, Refusal>
 
 pub(crate) fn inspection_of(rows: &(impl Rows + ?Sized), profile: &ProfileName) -> Result<Inspection, Stop> {
     let (_, row) = newest_profile(rows, profile)?;
-    if let Some(inspection) = row.profile.inspection {
-        return Ok(inspection);
+    if let Some(inspection) = &row.profile.inspection {
+        return Ok(inspection.clone());
     }
     let open = row.profile.open.get("inspection");
     Err(Refusal::new(

@@ -83,7 +83,7 @@ pub(super) fn refuse_forbidden(decision: &Decision<'_>, id: ItemId, item: &ItemR
         return Err(Refusal::new(Reason::ApprovalMissing, "C5", message, remedy).into());
     }
     let (_, row) = newest_profile(&*decision.rows, &item.retention.profile)?;
-    match row.profile.duty_views.filter(|views| views.forbidden.contains(&duty)) {
+    match row.profile.duty_views.as_ref().filter(|views| views.forbidden.contains(&duty)) {
         None => Ok(()),
         Some(views) => {
             let message = msg!("duty-view-forbidden", profile = row.profile.name, duty = Message::term(duty.name()));

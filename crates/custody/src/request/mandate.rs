@@ -500,7 +500,7 @@ fn check_scope(
 /// nothing.
 fn refuse_unlendable(rows: &(impl Rows + ?Sized), holder: &PrincipalRow, command: &GiveMandate) -> Result<(), Stop> {
     let profiles = match (&command.scope.profile, &command.scope.unit) {
-        (Some(profile), _) => vec![newest_profile(rows, profile)?.1.profile],
+        (Some(profile), _) => vec![newest_profile(rows, profile)?.1.profile.clone()],
         (None, Some(unit)) => vec![profile_of(rows, unit)?],
         (None, None) => {
             let own = every(&UNITS, rows)?.into_iter().filter(|unit| holder.covers(&unit.id));

@@ -1,11 +1,11 @@
 //! The profiles that are in force.
 
-use std::collections::BTreeSet;
+use std::{cell::RefCell, collections::BTreeSet, sync::Arc};
 
 use strongroom_profile::{Profile, Source, topic::Topic};
 use strongroom_types::{
     Joint, ProfileName, RecordSeq, Refusal, UnitId, msg,
-    rows::{RowError, Rows, Table},
+    rows::{Key as _, RowError, Rows, Table},
 };
 
 use crate::{
@@ -38,7 +38,7 @@ pub struct ProfileRow {
 pub fn newest_profile(
     rows: &(impl Rows + ?Sized),
     name: &strongroom_types::ProfileName,
-) -> Result<(u64, ProfileRow), Stop> {
+) -> Result<(u64, Arc<ProfileRow>), Stop> {
     let versions = PROFILE_VERSIONS.read(rows, name)?.unwrap_or_default();
     let Some(version) = versions.newest().map(|newest| newest.version) else {
         let known: BTreeSet<_> = every(&PROFILES, rows)?.into_iter().map(|row| row.profile.name).collect();
@@ -46,10 +46,26 @@ pub fn newest_profile(
         let remedy = msg!("hint-choose-one-of", choices = Joint::Semicolon.terms(known));
         return Err(Refusal { remedy, ..Refusal::not_found(msg!("the-profile", profile = name)) }.into());
     };
-    let row = PROFILES
-        .read(rows, &(name.clone(), version))?
+    let stored = rows
+        .read(PROFILES.id, &(name.clone(), version).to_bytes())?
         .ok_or_else(|| RowError::Corrupt { table: PROFILES.name, detail: format!("there is no {name}@{version}") })?;
-    Ok((version, row))
+    Ok((version, decoded(stored)?))
+}
+
+/// A seal asks for its profile three times, and decoding it is a quarter of the seal's work. The stored bytes are compared,
+/// so the answer depends on nothing else.
+fn decoded(stored: Vec<u8>) -> Result<Arc<ProfileRow>, RowError> {
+    thread_local! {
+        static LAST: RefCell<Option<(Vec<u8>, Arc<ProfileRow>)>> = const { RefCell::new(None) };
+    }
+    LAST.with_borrow_mut(|last| match last {
+        Some((bytes, row)) if *bytes == stored => Ok(Arc::clone(row)),
+        _ => {
+            let row = Arc::new(PROFILES.decode(&stored)?);
+            *last = Some((stored, Arc::clone(&row)));
+            Ok(row)
+        }
+    })
 }
 
 /// The profile that governs a unit now.
@@ -58,7 +74,7 @@ pub fn newest_profile(
 /// [`Stop`] with `NOT_FOUND`.
 pub fn profile_of(rows: &(impl Rows + ?Sized), unit: &UnitId) -> Result<Profile, Stop> {
     let (_, profile) = newest_profile(rows, &unit::current(rows, unit)?.profile)?;
-    Ok(profile.profile)
+    Ok(profile.profile.clone())
 }
 
 /// The rule by which a unit's own text speaks of a topic, or the general one.

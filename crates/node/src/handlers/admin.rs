@@ -84,7 +84,7 @@ fn devices(look: &ReadContext<'_>, _: ListDevicesRequest) -> Result<ListDevicesR
 
 fn shown_profile(look: &ReadContext<'_>, name: ProfileName) -> Result<ShowProfileResponse, Stop> {
     let (version, row) = newest_profile(look.rows, &name)?;
-    Ok(ShowProfileResponse { name: name.to_string(), version: small(version), toml: row.toml })
+    Ok(ShowProfileResponse { name: name.to_string(), version: small(version), toml: row.toml.clone() })
 }
 
 /// Names of all profiles.
@@ -121,7 +121,7 @@ fn profiles(look: &ReadContext<'_>, _: ListProfilesRequest) -> Result<ListProfil
             regulation: text.map(|text| text.title.clone()).unwrap_or_default(),
             regulation_number: text.and_then(|text| text.number.clone()).unwrap_or_default(),
             effective_on: text.and_then(|text| text.effective).map(|day| day.to_string()).unwrap_or_default(),
-            agency: row.profile.agency,
+            agency: row.profile.agency.clone(),
         })
     };
     Ok(ListProfilesResponse { profiles: names(look.rows)?.iter().map(summary).collect::<Result<_, Stop>>()? })
@@ -211,7 +211,7 @@ fn unit_message(rows: &dyn Rows, row: &UnitRow) -> Result<Unit, Stop> {
         unit_id: row.id.to_string(),
         full_name: row.full_name.clone(),
         profile: row.profile.to_string(),
-        agency: newest_profile(rows, &row.profile)?.1.profile.agency,
+        agency: newest_profile(rows, &row.profile)?.1.profile.agency.clone(),
         from_unix_ms: row.from.map(|from| from.0),
         ended_unix_ms: end.map(|end| end.at.0),
         successor_ids: end.map_or_else(Vec::new, |end| texts(&end.successors)),

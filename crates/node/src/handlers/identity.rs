@@ -109,7 +109,7 @@ fn who(look: &ReadContext<'_>, key: &KeyHash) -> Result<WhoAmIResponse, Stop> {
     Ok(WhoAmIResponse {
         person: Some(person_message(me)),
         unit_name: text(unit.as_ref().filter(|_| me.unit.is_some()).map(|unit| &unit.full_name)),
-        agency: text(profile.map(|(_, row)| row.profile.agency)),
+        agency: text(profile.map(|(_, row)| row.profile.agency.clone())),
         profile: text(unit.map(|unit| unit.profile)),
         acts: texts(allowed.map(|act| act.name())),
         now_unix_ms: look.now()?.0,

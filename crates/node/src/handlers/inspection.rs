@@ -197,7 +197,7 @@ fn sheet(look: &ReadContext<'_>, of: InspectionOf) -> Result<ShowSheetResponse, 
         // The heads of an item that is gone stand in its entries.
         let Ok(sealed) = item::sealed(rows, *id) else { continue };
         let (_, row) = newest_profile(rows, &sealed.retention.profile)?;
-        let Some(stated) = row.profile.inspection else { continue };
+        let Some(stated) = row.profile.inspection.clone() else { continue };
         let is_judged =
             |code: &String| sheet.lines.iter().flat_map(|(_, rows)| rows).any(|row| row.heads.contains_key(code));
         let points = stated.points.into_iter().filter(|point| is_judged(&point.code));
