@@ -18,7 +18,7 @@ use crate::{
 };
 
 /// What figures are meant to be at full size, by a part of their keys. The first that fits counts.
-const AIMS: [(&str, Aim); 11] = [
+const AIMS: [(&str, Aim); 12] = [
     ("percent_of_plain", Aim::AtLeast(80.0)),
     ("percent_of_ceiling", Aim::AtLeast(70.0)),
     ("ingest_kept_percent", Aim::AtLeast(95.0)),
@@ -26,6 +26,7 @@ const AIMS: [(&str, Aim); 11] = [
     ("restart_s", Aim::AtMost(10.0)),
     ("restart_after_kill_s", Aim::AtMost(10.0)),
     ("snapshot_pause_ms", Aim::AtMost(200.0)),
+    ("disposal_seals_kept_percent", Aim::AtLeast(50.0)),
     ("voter_resident_mib", Aim::AtMost(1024.0)),
     ("page_", Aim::AtMost(300.0)),
     ("_search_", Aim::AtMost(300.0)),

@@ -17,6 +17,8 @@ pub(super) const DEVICES: u64 = 5000;
 pub(super) const RARE_DEVICES: u64 = 100;
 /// A case is opened after so many items, and a tenth of them are bound to it.
 pub(super) const ITEMS_PER_CASE: u64 = 1000;
+/// How much earlier than the others the [`old_items`] are sealed.
+pub(super) const OLDER_BY_DAYS: i64 = 150;
 /// From 2024 on; ten million take two years.
 const FIRST_START: UnixMillis = UnixMillis(1_704_067_200_000);
 const GAP_MS: i64 = 6300;
@@ -31,6 +33,11 @@ const SYLLABLES: &str = "安an 宝bao 长chang 达da 恩en 福fu 广guang 禾he 
 
 /// A name, and the pinyin of the characters that tell it from others.
 pub(super) type Name = (String, Vec<&'static str>);
+
+/// The first ninth. Without those that a case keeps, they are a tenth of the catalogue.
+pub(super) const fn old_items(of: u64) -> u64 {
+    (of / 9).next_multiple_of(ITEMS_PER_CASE)
+}
 
 pub(super) fn officer(of_device: u64) -> Name {
     name(of_device, 3, "")

@@ -1,18 +1,23 @@
-//! A tenth of a large catalogue is disposed of in one series, with the commands that people type, while seals go on.
+//! The oldest tenth of a large catalogue is disposed of by six commands that people type, while seals go on.
 
 use std::path::Path;
+use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, ensure};
+use anyhow::{Context as _, Result, ensure};
 use strongroom_client::{Client, Context};
+use strongroom_proto::disposal::ShowDisposalRequest;
 use strongroom_testkit::Cluster;
 
-use super::{Figures, MADE_FILE, Sealer, agency, up};
-use crate::{Scale, one_worker, say};
+use super::{Figures, MADE_FILE, Sealer, agency, percentile_ms, up};
+use crate::{Scale, cluster::resident_max_mib, one_worker, say};
 
 /// Seals in one entry, as when a few stations send at once.
 const SEALS_AT_ONCE: usize = 8;
-const TIMEOUT: Duration = Duration::from_secs(4 * 3600);
+/// A series that comes no further for this long is stuck.
+const TIMEOUT: Duration = Duration::from_secs(3600);
+/// Past the six months for which the trial profile keeps an item.
+const DUE_AFTER_DAYS: i64 = 190;
 
 /// Uses up the catalogue in `kept`.
 pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Path>) -> Result<Figures> {
@@ -20,54 +25,88 @@ pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Pat
     let folder = kept.unwrap_or_else(|| passing.path());
     let cluster = up(binary, scale, count, folder)?;
     std::fs::remove_file(folder.join(MADE_FILE))?;
+    let mut figures = Figures::new();
+    let mut note = |key, value: f64| {
+        say(&format!("{key} {value:.1}"));
+        figures.push((key, value));
+    };
     let run = |line: &str| cluster.json(&line.split(' ').collect::<Vec<_>>());
-    run("cluster advance-clock --days 400 --reason bench");
+    run(&format!("cluster advance-clock --days {} --reason bench", DUE_AFTER_DAYS - agency::OLDER_BY_DAYS));
     let start = Instant::now();
-    for unit in 0..agency::UNITS / 10 {
-        let series = if unit == 0 { "--basis due" } else { "--add-to DSP-1" };
-        run(&format!("--as archivist disposal propose --due --unit {} {series}", agency::unit(unit)));
-    }
-    let proposing = start.elapsed();
-    let first = one_worker()?.block_on(async {
-        let ops = Client::connect(&Context::load(&cluster.file("context.toml"))?, Some("ops"))?;
-        anyhow::Ok(ops.show_status().await?.items)
-    })?;
+    run("--as archivist disposal propose --due --basis due");
+    note("disposal_proposing_s", start.elapsed().as_secs_f64());
     run("cluster advance-clock --days 8 --reason bench");
     run("--as legal disposal approve DSP-1");
     run("--as head disposal approve DSP-1");
-    let (_, alone) = while_sealing(&cluster, first, || std::thread::sleep(Duration::from_secs(scale.pick(20, 2))))?;
-    say("disposal: the series is executed");
-    let (took, beside) = while_sealing(&cluster, first + count, || {
-        let start = Instant::now();
+    let mut next = one_worker()?.block_on(async { anyhow::Ok(client(&cluster, "ops")?.show_status().await?.items) })?;
+    let idle = || {
+        sleep(Duration::from_secs(scale.pick(60, 2)));
+        Ok(())
+    };
+    let (before, _) = while_sealing(&cluster, &mut next, idle)?;
+    note("disposal_seals_before_per_s", before);
+    let start = Instant::now();
+    let (beside, waits) = while_sealing(&cluster, &mut next, || {
         run("--as custodian disposal execute DSP-1 --supervisor inspector --supervisor approver");
-        let sign = ["--as", "inspector", "disposal", "sign", "DSP-1"];
-        while !cluster.run(&sign).status.success() && start.elapsed() < TIMEOUT {
-            std::thread::sleep(Duration::from_secs(2));
-        }
+        one_worker()?.block_on(until_erased(&cluster, Duration::from_secs(scale.pick(10, 1))))
     })?;
+    note("disposal_executing_s", start.elapsed().as_secs_f64());
+    note("disposal_seals_beside_per_s", beside);
+    note("disposal_seals_kept_percent", 100.0 * beside / before);
+    note("disposal_seal_longest_ms", percentile_ms(&waits, 100));
+    run("--as inspector disposal sign DSP-1");
     let closed = run("--as approver disposal sign DSP-1");
     ensure!(closed["state"] == "closed", "{closed}");
-    let figures = vec![
-        ("disposal_items", closed["execution"]["disposed"].as_f64().unwrap_or_default()),
-        ("disposal_proposing_s", proposing.as_secs_f64()),
-        ("disposal_executing_s", took.as_secs_f64()),
-        ("disposal_seals_alone_per_s", alone),
-        ("disposal_seals_beside_per_s", beside),
-    ];
-    figures.iter().for_each(|(key, value)| say(&format!("{key} {value:.1}")));
+    note("disposal_items", closed["execution"]["disposed"].as_f64().unwrap_or_default());
+    note("disposal_seals_after_per_s", while_sealing(&cluster, &mut next, idle)?.0);
+    note("disposal_voter_resident_mib", resident_max_mib(&cluster)?);
     Ok(figures)
 }
 
-/// How long the work took, and the seals in a second meanwhile.
-fn while_sealing(cluster: &Cluster, first: u64, work: impl FnOnce() + Send) -> Result<(Duration, f64)> {
+fn client(cluster: &Cluster, name: &str) -> Result<Client> {
+    Ok(Client::connect(&Context::load(&cluster.file("context.toml"))?, Some(name))?)
+}
+
+/// Waits until every batch is executed, and every disk and replica has given its word.
+async fn until_erased(cluster: &Cluster, interval: Duration) -> Result<()> {
+    let legal = client(cluster, "legal")?;
+    let (mut before, mut moved) = (None, Instant::now());
+    loop {
+        let shown = legal.ask(ShowDisposalRequest { disposal_id: "DSP-1".to_owned() }).await?;
+        let series = shown.disposal.context("no series")?;
+        let execution = series.execution.context("no execution")?;
+        let left = (series.batches_waiting, execution.disks_pending, execution.replicas_pending);
+        if left == (0, 0, 0) {
+            return Ok(());
+        }
+        if before.replace(left) != Some(left) {
+            moved = Instant::now();
+            say(&format!("disposal: {} batches, {} disks and {} replicas are left", left.0, left.1, left.2));
+        }
+        ensure!(moved.elapsed() < TIMEOUT, "the series comes no further");
+        tokio::time::sleep(interval).await;
+    }
+}
+
+/// The seals in a second while the work is done, and how long each entry took.
+fn while_sealing(
+    cluster: &Cluster,
+    next: &mut u64,
+    work: impl FnOnce() -> Result<()> + Send,
+) -> Result<(f64, Vec<Duration>)> {
     std::thread::scope(|scope| {
-        let (start, working) = (Instant::now(), scope.spawn(work));
+        let (start, working, mut waits) = (Instant::now(), scope.spawn(work), Vec::new());
         one_worker()?.block_on(async {
-            let mut sealer = Sealer::new(cluster, first)?;
+            let mut sealer = Sealer::new(cluster, *next)?;
             while !working.is_finished() {
+                let asked = Instant::now();
                 sealer.seal(SEALS_AT_ONCE).await?;
+                waits.push(asked.elapsed());
             }
-            Ok((start.elapsed(), (sealer.next - first) as f64 / start.elapsed().as_secs_f64()))
-        })
+            *next = sealer.next;
+            anyhow::Ok(())
+        })?;
+        working.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
+        Ok(((waits.len() * SEALS_AT_ONCE) as f64 / start.elapsed().as_secs_f64(), waits))
     })
 }

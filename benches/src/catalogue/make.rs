@@ -15,6 +15,7 @@ use strongroom_custody::{
     Actor, Command,
     keeping::case::{BindCase, OpenCase},
     organisation::register::{AddDevice, AddUnit},
+    tick::AdvanceClock,
 };
 use strongroom_engine::{Envelope, Machine};
 use strongroom_metastore::load::Load;
@@ -25,7 +26,10 @@ use strongroom_types::{
     rows::{MemoryRows, RowError, Rows, StoredRow, TableId},
 };
 
-use super::agency::{self, ITEMS_PER_CASE, STATION};
+use super::{
+    DAY_MS,
+    agency::{self, ITEMS_PER_CASE, STATION},
+};
 use crate::{
     custody::{key_of, now},
     say,
@@ -54,6 +58,10 @@ pub(super) fn items(cluster: &Cluster, count: u64) -> Result<()> {
     let (made, to_write) = sync_channel::<MemoryRows>(16);
     let writer = thread::spawn(move || to_write.iter().try_for_each(|rows| load.add(&rows)).map(|()| load));
     for first in (0..count / ITEMS_PER_CASE).map(|case| case * ITEMS_PER_CASE) {
+        if first == agency::old_items(count) {
+            let pass = AdvanceClock { by_ms: agency::OLDER_BY_DAYS * DAY_MS, reason: "bench".to_owned() };
+            maker.apply(key_of(cluster, "ops")?, pass.into())?;
+        }
         maker.case(cluster, first)?;
         if made.send(std::mem::take(&mut maker.rows.new)).is_err() {
             break;
