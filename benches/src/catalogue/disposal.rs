@@ -14,51 +14,58 @@ use crate::{Scale, cluster::resident_max_mib, one_worker, say};
 
 /// Seals in one entry, as when a few stations send at once.
 const SEALS_AT_ONCE: usize = 8;
+const ENTRIES_PER_REPORT: usize = 1000;
 /// A series that comes no further for this long is stuck.
 const TIMEOUT: Duration = Duration::from_secs(3600);
 /// Past the six months for which the trial profile keeps an item.
 const DUE_AFTER_DAYS: i64 = 190;
 
-/// Uses up the catalogue in `kept`.
+/// Uses up the catalogue in `kept`. An execution that was broken off there goes on, and the figures are of its rest.
 pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Path>) -> Result<Figures> {
     let (passing, count) = (tempfile::tempdir()?, count.max(1).next_multiple_of(agency::ITEMS_PER_CASE));
     let folder = kept.unwrap_or_else(|| passing.path());
     let cluster = up(binary, scale, count, folder)?;
-    std::fs::remove_file(folder.join(MADE_FILE))?;
     let mut figures = Figures::new();
     let mut note = |key, value: f64| {
         say(&format!("{key} {value:.1}"));
         figures.push((key, value));
     };
     let run = |line: &str| cluster.json(&line.split(' ').collect::<Vec<_>>());
-    run(&format!("cluster advance-clock --days {} --reason bench", DUE_AFTER_DAYS - agency::OLDER_BY_DAYS));
-    let start = Instant::now();
-    run("--as archivist disposal propose --due --basis due");
-    note("disposal_proposing_s", start.elapsed().as_secs_f64());
-    run("cluster advance-clock --days 8 --reason bench");
-    run("--as legal disposal approve DSP-1");
-    run("--as head disposal approve DSP-1");
-    let mut next = one_worker()?.block_on(async { anyhow::Ok(client(&cluster, "ops")?.show_status().await?.items) })?;
     let idle = || {
         sleep(Duration::from_secs(scale.pick(60, 2)));
         Ok(())
     };
-    let (before, _) = while_sealing(&cluster, &mut next, idle)?;
-    note("disposal_seals_before_per_s", before);
+    let items = one_worker()?.block_on(async { anyhow::Ok(client(&cluster, "ops")?.show_status().await?.items) })?;
+    // Past every item that was ever sealed, also those that are gone.
+    let (mut next, mut before) = (items + agency::old_items(count), 0.0);
+    let is_new = !cluster.run(&["--as", "legal", "disposal", "show", "DSP-1"]).status.success();
+    if is_new {
+        run(&format!("cluster advance-clock --days {} --reason bench", DUE_AFTER_DAYS - agency::OLDER_BY_DAYS));
+        let start = Instant::now();
+        run("--as archivist disposal propose --due --basis due");
+        note("disposal_proposing_s", start.elapsed().as_secs_f64());
+        run("cluster advance-clock --days 8 --reason bench");
+        run("--as legal disposal approve DSP-1");
+        run("--as head disposal approve DSP-1");
+        before = while_sealing(&cluster, &mut next, idle)?.0;
+        note("disposal_seals_before_per_s", before);
+        run("--as custodian disposal execute DSP-1 --supervisor inspector --supervisor approver");
+    }
     let start = Instant::now();
     let (beside, waits) = while_sealing(&cluster, &mut next, || {
-        run("--as custodian disposal execute DSP-1 --supervisor inspector --supervisor approver");
         one_worker()?.block_on(until_erased(&cluster, Duration::from_secs(scale.pick(10, 1))))
     })?;
     note("disposal_executing_s", start.elapsed().as_secs_f64());
     note("disposal_seals_beside_per_s", beside);
-    note("disposal_seals_kept_percent", 100.0 * beside / before);
     note("disposal_seal_longest_ms", percentile_ms(&waits, 100));
+    std::fs::remove_file(folder.join(MADE_FILE))?;
     run("--as inspector disposal sign DSP-1");
     let closed = run("--as approver disposal sign DSP-1");
     ensure!(closed["state"] == "closed", "{closed}");
     note("disposal_items", closed["execution"]["disposed"].as_f64().unwrap_or_default());
-    note("disposal_seals_after_per_s", while_sealing(&cluster, &mut next, idle)?.0);
+    let (after, _) = while_sealing(&cluster, &mut next, idle)?;
+    note("disposal_seals_after_per_s", after);
+    note("disposal_seals_kept_percent", 100.0 * beside / after.max(before));
     note("disposal_voter_resident_mib", resident_max_mib(&cluster)?);
     Ok(figures)
 }
@@ -98,10 +105,13 @@ fn while_sealing(
         let (start, working, mut waits) = (Instant::now(), scope.spawn(work), Vec::new());
         one_worker()?.block_on(async {
             let mut sealer = Sealer::new(cluster, *next)?;
-            while !working.is_finished() {
+            while waits.is_empty() || !working.is_finished() {
                 let asked = Instant::now();
                 sealer.seal(SEALS_AT_ONCE).await?;
                 waits.push(asked.elapsed());
+                if waits.len().is_multiple_of(ENTRIES_PER_REPORT) {
+                    say(&format!("disposal: {} seals, {:.0?}", waits.len() * SEALS_AT_ONCE, start.elapsed()));
+                }
             }
             *next = sealer.next;
             anyhow::Ok(())
