@@ -14,7 +14,9 @@ use crate::{Scale, cluster::resident_max_mib, one_worker, say};
 
 /// Seals in one entry, as when a few stations send at once.
 const SEALS_AT_ONCE: usize = 8;
-const ENTRIES_PER_REPORT: usize = 1000;
+/// Seals come as fast as they can at the start of each round. Without a break, the series would take seven hours on two slow cores.
+const SEALING_SECONDS: u64 = 120;
+const ROUND_SECONDS: u64 = 600;
 /// A series that comes no further for this long is stuck.
 const TIMEOUT: Duration = Duration::from_secs(3600);
 /// Past the six months for which the trial profile keeps an item.
@@ -95,28 +97,33 @@ async fn until_erased(cluster: &Cluster, interval: Duration) -> Result<()> {
     }
 }
 
-/// The seals in a second while the work is done, and how long each entry took.
+/// The seals in a second of sealing while the work is done, and how long each entry took.
 fn while_sealing(
     cluster: &Cluster,
     next: &mut u64,
     work: impl FnOnce() -> Result<()> + Send,
 ) -> Result<(f64, Vec<Duration>)> {
+    let rate = |waits: &[Duration]| (waits.len() * SEALS_AT_ONCE) as f64 / waits.iter().sum::<Duration>().as_secs_f64();
     std::thread::scope(|scope| {
-        let (start, working, mut waits) = (Instant::now(), scope.spawn(work), Vec::new());
+        let (start, working, mut waits, mut told) = (Instant::now(), scope.spawn(work), Vec::new(), 0);
         one_worker()?.block_on(async {
             let mut sealer = Sealer::new(cluster, *next)?;
             while waits.is_empty() || !working.is_finished() {
                 let asked = Instant::now();
-                sealer.seal(SEALS_AT_ONCE).await?;
-                waits.push(asked.elapsed());
-                if waits.len().is_multiple_of(ENTRIES_PER_REPORT) {
-                    say(&format!("disposal: {} seals, {:.0?}", waits.len() * SEALS_AT_ONCE, start.elapsed()));
+                if start.elapsed().as_secs() % ROUND_SECONDS < SEALING_SECONDS {
+                    sealer.seal(SEALS_AT_ONCE).await?;
+                    waits.push(asked.elapsed());
+                } else if told < waits.len() {
+                    say(&format!("disposal: {:.0} seals a second in this round", rate(&waits[told..])));
+                    told = waits.len();
+                } else {
+                    tokio::time::sleep(Duration::from_secs(1)).await;
                 }
             }
             *next = sealer.next;
             anyhow::Ok(())
         })?;
         working.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
-        Ok(((waits.len() * SEALS_AT_ONCE) as f64 / start.elapsed().as_secs_f64(), waits))
+        Ok((rate(&waits), waits))
     })
 }
