@@ -107,6 +107,7 @@ impl Scale {
 fn main() -> ExitCode {
     memory::copy_fast();
     memory::keep_freed();
+    memory::use_few_arenas();
     memory::use_small_pages();
     let arguments = Arguments::parse();
     let done = match arguments.role {

@@ -19,6 +19,7 @@ fn main() {
     memory::use_small_pages();
     memory::copy_fast();
     memory::keep_freed();
+    memory::use_few_arenas();
     forbid_core_dumps();
     abort_on_panic();
     strongroom_node::version::set_commit(env!("STRONGROOM_COMMIT"));

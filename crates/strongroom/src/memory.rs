@@ -1,8 +1,8 @@
-//! The process's memory: mimalloc, told to keep what is freed for a while, and glibc, told how to copy.
+//! The process's memory: mimalloc, told to keep what is freed for a while, and glibc, told how to copy and to use few arenas.
 //!
 //! A node that works frees and takes buffers of megabytes all the time. By default mimalloc gives them back to the
 //! kernel within milliseconds, and each new chunk then costs a page fault and the clearing of every page.
-#![allow(unsafe_code)] // one call of the allocator that is linked in, and one of the kernel
+#![allow(unsafe_code)] // one call of each allocator, and one of the kernel
 
 use std::ffi::{c_int, c_long};
 use std::os::unix::process::CommandExt;
@@ -75,12 +75,44 @@ pub(crate) fn keep_freed() {
     unsafe { mi_option_set(PURGE_DELAY, KEPT_MS) };
 }
 
+/// RocksDB allocates through glibc, which gives each thread an arena and reuses freed memory only within it. Entries are applied on
+/// changing threads, so every arena grows to hold much of the block cache.
+pub(crate) fn use_few_arenas() {
+    #[cfg(target_env = "gnu")]
+    {
+        const M_ARENA_MAX: c_int = -8;
+        unsafe extern "C" {
+            fn mallopt(option: c_int, value: c_int) -> c_int;
+        }
+        // SAFETY: sets one integer of the allocator under its own lock, and takes no pointer.
+        unsafe { mallopt(M_ARENA_MAX, 2) };
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     unsafe extern "C" {
         fn mi_option_get(option: c_int) -> c_long;
+    }
+
+    #[test]
+    #[cfg(target_env = "gnu")]
+    fn twelve_threads_share_few_arenas() {
+        use std::{alloc, collections::BTreeSet, sync::Barrier, thread};
+        use_few_arenas();
+        let all_alive = Barrier::new(12);
+        // An arena's heap is aligned to 64 MiB.
+        let heap = || {
+            // SAFETY: the size is not zero, and the block is never touched.
+            let block = unsafe { alloc::GlobalAlloc::alloc(&alloc::System, alloc::Layout::new::<[u8; 4096]>()) };
+            all_alive.wait();
+            block.addr() >> 26
+        };
+        let heaps: BTreeSet<_> =
+            thread::scope(|scope| [(); 12].map(|()| scope.spawn(heap)).map(|one| one.join().expect("ends"))).into();
+        assert!(heaps.len() <= 4, "{heaps:?}");
     }
 
     #[test]
