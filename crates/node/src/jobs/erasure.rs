@@ -40,6 +40,8 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// A look for rows to sweep passes all that were swept and are not compacted yet, a million after a large disposal. So a rest
 /// of so many times its length follows.
 const REST_TIMES: u32 = 50;
+/// A look may also be slow because the disk stalled once.
+const REST_MAX: Duration = Duration::from_secs(60);
 /// Orders that one look takes.
 const ORDERS_PER_LOOK: usize = 64;
 
@@ -47,7 +49,7 @@ pub(super) async fn run(node: Arc<Node>) {
     let sweeping = async {
         loop {
             let looked = if node.leads() { sweep(&node).await } else { Duration::ZERO };
-            tokio::time::sleep(INTERVAL.max(looked * REST_TIMES)).await;
+            tokio::time::sleep((looked * REST_TIMES).clamp(INTERVAL, REST_MAX)).await;
         }
     };
     tokio::join!(each_disk::run(&node, |disk| keep_following(&node, disk)), sweeping);
