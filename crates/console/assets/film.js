@@ -1,6 +1,8 @@
 // A recording in a video element: the original, or a conversion that the console begins anew at each position that is sought.
 
 const SEEK_DELAY_MS = 250;
+/** How often a film is loaded again at one position. */
+const RETRIES = 2;
 
 export class Film {
   /**
@@ -16,7 +18,11 @@ export class Film {
     /** @type {number | null} A position that is not loaded yet. */
     this.wanted = at;
     this.timer = 0;
-    this.hasRetried = false;
+    this.retries = 0;
+    /** What the viewer wants: a browser also pauses at an error. */
+    this.plays = false;
+    video.addEventListener("play", () => { this.plays = true; });
+    video.addEventListener("pause", () => { if (!video.error) this.plays = false; });
     video.addEventListener("loadedmetadata", () => {
       // A browser without a decoder for the picture plays the sound alone, and reports no error.
       if (!this.isConverted && video.videoWidth === 0 && "picture" in video.dataset) return this.convert();
@@ -24,15 +30,13 @@ export class Film {
       this.wanted = null;
     });
     video.addEventListener("error", () => {
-      // A conversion that was paused for long has lost its connection.
-      if (this.isConverted && video.currentTime > 1) return this.load(this.time);
-      // A browser reports a request that broke off as a format that it does not know.
-      if (video.error?.code === MediaError.MEDIA_ERR_SRC_NOT_SUPPORTED && !this.hasRetried) {
-        this.hasRetried = true;
-        return this.load(this.time);
-      }
-      const isUndecodable = video.error?.code === MediaError.MEDIA_ERR_DECODE;
-      return !this.isConverted && isUndecodable ? this.convert() : onFailure();
+      const code = video.error?.code;
+      if (!this.isConverted && code === MediaError.MEDIA_ERR_DECODE) return this.convert();
+      // A conversion has no ranges, so the browser cannot resume one whose connection is lost, as after a long pause.
+      // It reports a request that broke off early as a format that it does not know.
+      const mayResume = this.isConverted || code === MediaError.MEDIA_ERR_SRC_NOT_SUPPORTED;
+      if (video.currentTime > 1) this.retries = 0;
+      return mayResume && this.retries++ < RETRIES ? this.load(this.time) : onFailure();
     });
     this.load(at);
   }
@@ -45,6 +49,11 @@ export class Film {
     return this.isConverted ? Number(this.video.dataset.length ?? this.offset + this.video.duration) : this.video.duration;
   }
 
+  toggle() {
+    this.plays = this.video.paused;
+    if (this.plays) this.video.play().catch(() => {}); else this.video.pause();
+  }
+
   /** @param {number} seconds */
   seek(seconds) {
     const at = Math.max(0, Math.min(seconds, (this.length || Infinity) - 0.05));
@@ -52,7 +61,7 @@ export class Film {
       this.video.currentTime = at;
       return;
     }
-    this.wanted = at;
+    [this.wanted, this.retries] = [at, 0];
     clearTimeout(this.timer);
     this.timer = setTimeout(() => this.load(at), SEEK_DELAY_MS);
     this.video.dispatchEvent(new Event("timeupdate"));
@@ -82,10 +91,11 @@ export class Film {
 
   /** @param {number} at */
   load(at) {
-    const { video } = this, { address } = video.dataset, plays = !video.paused;
+    const { video } = this, { address } = video.dataset;
+    if (!video.error) this.plays = !video.paused;
     video.defaultPlaybackRate = video.playbackRate;
     [this.wanted, this.offset] = [at, this.isConverted ? at : 0];
     video.src = this.isConverted ? `${address}/converted?at=${at.toFixed(3)}` : `${address}/footage`;
-    if (plays) video.play().catch(() => {});
+    if (this.plays) video.play().catch(() => {});
   }
 }

@@ -57,7 +57,7 @@ if (footage instanceof HTMLVideoElement) {
     setInterval(() => other.follow(film, Number(second.dataset.laterMs) / 1000), 250);
   }
   const length = seconds => new Date((isFinite(seconds) ? seconds : 0) * 1000).toISOString().slice(11, 19).replace(/^00:/, "");
-  const toggle = () => footage.paused ? footage.play().catch(() => {}) : footage.pause();
+  const toggle = () => film.toggle();
   const skip = seconds => film.seek(film.time + seconds);
   const show = () => {
     used = Date.now();

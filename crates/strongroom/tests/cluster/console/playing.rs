@@ -1,8 +1,12 @@
 //! What browsers do not play is converted for the viewing, in Chromium.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 use std::process::Command;
 
+use strongroom_testkit::{Cluster, Shape};
+
+use crate::BINARY;
 use crate::console::chromium::Chromium;
 use crate::console::stories::GO;
 use crate::console::world::World;
@@ -55,6 +59,48 @@ fn what_cameras_and_scanners_write_is_shown_with_its_sound_and_marked_as_convert
     view("scan.pdf");
     chromium.until("footage.naturalHeight === 2000");
     chromium.look("story-scan");
+    chromium.close();
+}
+
+/// An ffmpeg that ends a conversion after as many bytes as the first line of `cuts` says, and takes that line away.
+const CUTTING_FFMPEG: &str = r#"#!/bin/sh
+cd "${0%/*}" && PATH=${PATH#*:}
+case "$*" in *frag_duration*) read -r bytes < cuts ;; esac
+[ -n "$bytes" ] || exec ffmpeg "$@"
+sed -i 1d cuts
+ffmpeg "$@" | head -c "$bytes"
+exit 1
+"#;
+
+#[test]
+fn a_conversion_that_breaks_off_goes_on_playing_and_one_that_always_does_is_given_up() {
+    let cluster = Cluster::up(BINARY, Shape { nodes: 3, scheme: "1+2", ..Shape::default() });
+    let (programs, film) = (cluster.path("programs"), cluster.path("a.avi"));
+    fs::create_dir(&programs).expect("a folder");
+    fs::write(programs.join("ffmpeg"), CUTTING_FFMPEG).expect("writes");
+    fs::set_permissions(programs.join("ffmpeg"), PermissionsExt::from_mode(0o755)).expect("permits");
+    let path = format!("{}:{}", programs.display(), std::env::var("PATH").expect("a path"));
+    let mut up = cluster.command(&["dev", "up", "--dir", &cluster.dir(), "--output", "json"]);
+    let places = serde_json::from_slice(&up.env("PATH", path).output().expect("runs").stdout).expect("JSON");
+    let (world, chromium) = (World::of(cluster, &places), Chromium::start());
+    assert!(Command::new("ffmpeg").args(SCENE.split(' ')).arg(&film).output().expect("runs").status.success());
+    let item = world.cluster.ingest(&film)["item"].as_str().expect("an item").to_owned();
+    chromium.take_over(&world.visitor("legal"));
+    let play = |cuts: &str| {
+        fs::write(programs.join("cuts"), cuts).expect("writes");
+        chromium.open(&world.origins[0], &format!("/view/{item}?reason=案审"));
+        chromium.follow(GO);
+        chromium.click("#play");
+    };
+
+    // Before the browser has a picture, after its first, and seconds into the film.
+    play("10000\n34000\n160000\n");
+    chromium.until("!broken.hidden || !undecodable.hidden || seek.value > 11");
+    assert_eq!(chromium.value("broken.hidden && undecodable.hidden"), true);
+    assert_eq!(fs::read_to_string(programs.join("cuts")).expect("reads"), "");
+
+    play(&"34000\n".repeat(9));
+    chromium.until("!broken.hidden");
     chromium.close();
 }
 
@@ -118,7 +164,7 @@ fn a_draft_stays_marked_until_a_person_confirms_it_and_only_viewers_search_it() 
     assert!(Command::new("ffmpeg").args(SCENE.split(' ')).arg(&path).output().expect("runs").status.success());
     let script = "#!/bin/sh\nprintf 'WEBVTT\\n\\n00:01.000 --> 00:02.000\\n%s 秒\\n' $(($(wc -c < \"$1\") / 32000))\n";
     fs::write(&program, script).expect("writes");
-    fs::set_permissions(&program, std::os::unix::fs::PermissionsExt::from_mode(0o755)).expect("permits");
+    fs::set_permissions(&program, PermissionsExt::from_mode(0o755)).expect("permits");
     let item = world.cluster.ingest(&path)["item"].as_str().expect("an item").to_owned();
     let request = world.cluster.submit(&item);
     world.cluster.done(&["--as", "head", "request", "approve", &request]);

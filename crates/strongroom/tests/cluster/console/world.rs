@@ -31,6 +31,11 @@ impl World {
     pub(crate) fn up_with(profile: Option<PathBuf>, options: &[&str]) -> Self {
         let cluster = Cluster::up(BINARY, Shape { nodes: 3, scheme: "1+2", profile, ..Shape::default() });
         let places = cluster.json(&[&["dev", "up", "--dir", &cluster.dir()], options].concat());
+        Self::of(cluster, &places)
+    }
+
+    /// `places` is the answer of the `dev up` that started the consoles.
+    pub(crate) fn of(cluster: Cluster, places: &serde_json::Value) -> Self {
         let origins = [0, 1].map(|index| places["consoles"][index].as_str().expect("an address").to_owned());
         Self { cluster, origins }
     }
