@@ -103,10 +103,13 @@ impl Cluster {
     /// Prints the end of each node's log, because the folder goes with the test.
     #[expect(clippy::print_stderr, reason = "the test runner shows it beside the failure")]
     fn print_logs(&self) {
-        for node in std::fs::read_dir(self.file("nodes")).into_iter().flatten().flatten() {
-            let log = std::fs::read_to_string(node.path().join("node.log")).unwrap_or_default();
-            let lines: Vec<_> = log.lines().collect();
-            eprintln!("{}:\n{}", node.file_name().display(), lines[lines.len().saturating_sub(LOG_LINES)..].join("\n"));
+        for (folder, file) in [("consoles", "console.log"), ("nodes", "node.log")] {
+            for process in std::fs::read_dir(self.file(folder)).into_iter().flatten().flatten() {
+                let log = std::fs::read_to_string(process.path().join(file)).unwrap_or_default();
+                let lines: Vec<_> = log.lines().collect();
+                let last = lines[lines.len().saturating_sub(LOG_LINES)..].join("\n");
+                eprintln!("{}:\n{last}", process.file_name().display());
+            }
         }
     }
 

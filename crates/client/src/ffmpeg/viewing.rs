@@ -184,7 +184,11 @@ impl Source<'_> {
 impl Running {
     /// ffmpeg takes a read that fails for the end of the file.
     async fn has_succeeded(&mut self) -> io::Result<bool> {
-        Ok(self.child.wait().await?.success() && !self.log.has_notes.load(Ordering::SeqCst))
+        let status = self.child.wait().await?;
+        if !status.success() {
+            tracing::warn!(%status, "a conversion has failed");
+        }
+        Ok(status.success() && !self.log.has_notes.load(Ordering::SeqCst))
     }
 }
 

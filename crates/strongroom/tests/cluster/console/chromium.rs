@@ -124,7 +124,8 @@ impl Chromium {
     pub(crate) fn until(&self, expression: &str) {
         let script = format!("return document.readyState === 'complete' && !!({expression})");
         let is_so = comes_about(|| block_on(self.client.execute(&script, Vec::new())).is_ok_and(|is_so| is_so == true));
-        assert!(is_so, "never {expression}: {} {:?}", self.value("location + document.body.innerText"), self.errors());
+        let page = "[location.href, document.querySelector('video')?.error?.message, document.body.innerText]";
+        assert!(is_so, "never {expression}: {} {}", self.value(page), self.log());
     }
 
     /// Leaves a screenshot, and notes what breaks WCAG 2.2 AA or the content policy, and errors of scripts.
@@ -198,9 +199,14 @@ impl Chromium {
 
     /// Since it was asked last. The status of a refusal is none.
     pub(crate) fn errors(&self) -> Vec<String> {
-        let log = self.command("POST", "/se/log", &json!({ "type": "browser" }));
+        let log = self.log();
         let errors = log.as_array().expect("entries").iter().filter(|entry| entry["source"] != "network");
         errors.map(|entry| entry["message"].to_string()).collect()
+    }
+
+    /// The errors since the last call, with those of requests.
+    fn log(&self) -> Value {
+        self.command("POST", "/se/log", &json!({ "type": "browser" }))
     }
 
     fn command(&self, method: &str, path: &str, body: &Value) -> Value {
