@@ -43,6 +43,7 @@ pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Pat
     let count = count.max(1).next_multiple_of(agency::ITEMS_PER_CASE);
     let passing = tempfile::tempdir()?;
     let cluster = up(binary, scale, count, kept.unwrap_or_else(|| passing.path()))?;
+    ensure!(!disposal::has_begun(&cluster), "a disposal has used this catalogue: name an empty folder");
     let mut figures = Figures::new();
     let mut note = |key, value: f64| {
         say(&format!("{key} {value:.1}"));

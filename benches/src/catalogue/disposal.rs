@@ -40,8 +40,7 @@ pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Pat
     let items = one_worker()?.block_on(async { anyhow::Ok(client(&cluster, "ops")?.show_status().await?.items) })?;
     // Past every item that was ever sealed, also those that are gone.
     let (mut next, mut before) = (items + agency::old_items(count), 0.0);
-    let is_new = !cluster.run(&["--as", "legal", "disposal", "show", "DSP-1"]).status.success();
-    if is_new {
+    if !has_begun(&cluster) {
         run(&format!("cluster advance-clock --days {} --reason bench", DUE_AFTER_DAYS - agency::OLDER_BY_DAYS));
         let start = Instant::now();
         run("--as archivist disposal propose --due --basis due");
@@ -70,6 +69,10 @@ pub(crate) fn measure(binary: &Path, scale: Scale, count: u64, kept: Option<&Pat
     note("disposal_seals_kept_percent", 100.0 * beside / after.max(before));
     note("disposal_voter_resident_mib", resident_max_mib(&cluster)?);
     Ok(figures)
+}
+
+pub(super) fn has_begun(cluster: &Cluster) -> bool {
+    cluster.run(&["--as", "legal", "disposal", "show", "DSP-1"]).status.success()
 }
 
 fn client(cluster: &Cluster, name: &str) -> Result<Client> {
