@@ -2,7 +2,7 @@
 """What each of 100 stations gets of 12 nodes while one of them sends with 16 programs at once, and the nodes' memory.
 
 Usage: city.py STRONGROOM [SECONDS]. Shares even out once every station has sent a few films to every node.
-Give a slow machine 600 seconds. It writes up to 300 MiB a second, and 70 GiB in all, to the temporary folder.
+Give a slow machine 1500 seconds. It writes up to 300 MiB a second, and 70 GiB in all, to the temporary folder.
 """
 
 import json
