@@ -222,6 +222,20 @@ impl Engine {
         read().map_err(|error| broken(&error))
     }
 
+    /// A stream may wait for its permits longer than its client does. It would then put shards that nobody can commit, and
+    /// hold the permits for one volume after another. Rows that are behind refuse nothing: epochs only grow.
+    fn refuse_superseded(&self, StreamId { item, epoch }: StreamId) -> Result<(), Refusal> {
+        let (rows, unread) = (self.catalog.read_here()?, |error: RowError| broken(&error));
+        let is_over = match upload::UPLOADS.read(&*rows, &item).map_err(unread)? {
+            Some(row) => row.epoch > epoch,
+            None => ITEMS.read(&*rows, &item).map_err(unread)?.is_some(),
+        };
+        if is_over {
+            upload::check_owner(&*rows, item, epoch, self.node).map_err(refusal_of)?;
+        }
+        Ok(())
+    }
+
     /// The seal of an upload, once its item is known to be readable. On this answer a camera's card is cleared.
     async fn confirmed(
         &self,
@@ -622,6 +636,7 @@ impl UploadStream {
         }
         // This is where a fast client is slowed down.
         let permits = [self.engine.streamed_chunks.take(self.caller).await, self.engine.chunks.take(self.caller).await];
+        self.engine.refuse_superseded(self.id)?;
         let (index, bytes) = (plain.index, plain.bytes.len());
         self.taken = ChunkIndex(index.0 + 1);
         let (ready, waiting) = oneshot::channel();

@@ -196,6 +196,28 @@ async fn a_first_stream_that_comes_after_another_nodes_commits_nothing() {
 }
 
 #[tokio::test]
+async fn a_stream_whose_upload_was_taken_over_or_sealed_meanwhile_puts_no_more_shards() {
+    for is_sealed in [false, true] {
+        let cluster = Cluster::new().await;
+        let (engine, other, station) = (cluster.engine(), cluster.engine(), client(Role::Station));
+        let item = engine.open_upload(station.clone(), description(), cluster.once()).await.expect("opens").item;
+        let mut first = engine.resume_upload(station.clone(), item).await.expect("begins");
+        first.push(0, Bytes::from_static(b"old")).await.expect("takes");
+        let mut second = other.resume_upload(station.clone(), item).await.expect("takes over");
+        if is_sealed {
+            second.push(0, Bytes::from_static(b"new")).await.expect("takes");
+            second.finish().await.expect("finishes");
+            other.seal(station, item, 3, Announced::default(), cluster.once()).await.expect("seals");
+        }
+        let calls = || (1..).zip(&cluster.disks).map(|(node, store)| store.calls(disk(node))).collect::<Vec<_>>();
+        let before = calls();
+        let refusal = first.finish().await.expect_err("it is over");
+        assert_eq!(refusal.reason, if is_sealed { Reason::NotFound } else { Reason::UploadSuperseded });
+        assert_eq!(calls(), before);
+    }
+}
+
+#[tokio::test]
 async fn a_newer_stream_takes_over_and_sends_nothing_committed_again() {
     let cluster = Cluster::new().await;
     let engine = cluster.engine();
