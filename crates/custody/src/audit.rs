@@ -6,6 +6,5 @@ pub mod passkeys;
 pub mod provision;
 pub mod replay;
 pub mod retained;
-pub mod set_hash;
 pub mod trail;
 pub mod version_1;

@@ -1,6 +1,6 @@
 //! Digest of the whole state, so that replicas can be compared at the same entry, and voters can sign what a snapshot holds.
 //!
-//! The sum of all rows is kept up to date (`custody::audit::set_hash`, 2 KiB). The digest is BLAKE3 of what the state
+//! The sum of all rows is kept up to date (`types::set_hash`, 2 KiB). The digest is BLAKE3 of what the state
 //! knows of itself: that sum, the last entry, and the voters. It is a commitment: it is not feasible to find other
 //! rows, or other voters, with the same digest (`docs/dev/design/consensus.md`).
 

@@ -26,8 +26,10 @@ use rocksdb::{
     BlockBasedIndexType, BlockBasedOptions, Cache, ColumnFamily, DB, DBCompressionType, FlushOptions, Options,
     ReadOptions, SnapshotWithThreadMode, WriteBatch, WriteOptions, checkpoint::Checkpoint,
 };
-use strongroom_custody::audit::set_hash::SetHash;
-use strongroom_types::rows::{RowError, Rows, TableId};
+use strongroom_types::{
+    rows::{RowError, Rows, TableId},
+    set_hash::SetHash,
+};
 
 use crate::{
     digest::{self, StateDigest},

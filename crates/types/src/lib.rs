@@ -26,6 +26,7 @@ pub mod role;
 pub mod rows;
 pub mod rule;
 pub mod scheme;
+pub mod set_hash;
 pub mod signed_decision;
 pub mod spoken;
 pub mod station;

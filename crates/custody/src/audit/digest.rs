@@ -11,10 +11,11 @@ use strongroom_profile::act::Act;
 use strongroom_types::{
     RecordSeq, UnixMillis,
     rows::{RowError, Rows, Table, TableId},
+    set_hash::SetHash,
 };
 
 use crate::{
-    audit::{retained, set_hash::SetHash},
+    audit::retained,
     base::{
         clock,
         record::{Fact, Value},

@@ -6,7 +6,7 @@
 //! an attacker has to solve a short-integer-solution problem of that size, which is out of reach. A sum of 512 bits, or
 //! XOR, would be too weak.
 
-use strongroom_types::rows::TableId;
+use crate::{ItemDigest, rows::TableId};
 
 /// Lanes of the sum.
 const LANES: usize = 1024;
@@ -27,7 +27,7 @@ impl Default for SetHash {
 
 impl std::fmt::Debug for SetHash {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "SetHash({})", strongroom_types::ItemDigest::new(self.digest()))
+        write!(f, "SetHash({})", ItemDigest::new(self.digest()))
     }
 }
 
