@@ -26,8 +26,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     files.sort();
     println!("cargo:rerun-if-changed={}", root.display());
     let descriptors = protox::compile(&files, [&root])?;
-    let descriptor_path = PathBuf::from(env::var("OUT_DIR")?).join("strongroom.bin");
-    fs::write(&descriptor_path, prost::Message::encode_to_vec(&descriptors))?;
+    let out = PathBuf::from(env::var("OUT_DIR")?);
+    fs::write(out.join("commented.bin"), prost::Message::encode_to_vec(&descriptors))?;
+    let mut bare = descriptors.clone();
+    bare.file.iter_mut().for_each(|file| file.source_code_info = None);
+    fs::write(out.join("bare.bin"), prost::Message::encode_to_vec(&bare))?;
     let keyed = descriptors.file.iter().flat_map(|file| {
         let has_key = |message: &&DescriptorProto| message.field.iter().any(|field| field.name() == "idempotency_key");
         file.message_type.iter().filter(has_key).map(|message| format!(".{}.{}", file.package(), message.name()))

@@ -45,10 +45,11 @@ use strongroom_proto::archive::archive_service_server::ArchiveServiceServer;
 use strongroom_proto::identity::identity_service_server::IdentityServiceServer;
 use strongroom_proto::package::package_service_server::PackageServiceServer;
 use strongroom_proto::{
-    DESCRIPTORS, GATEWAYS_HEADER, NODES_HEADER, TRIAL_HEADER, access::access_service_server::AccessServiceServer,
-    activity::activity_service_server::ActivityServiceServer, admin::admin_service_server::AdminServiceServer,
-    backup::backup_service_server::BackupServiceServer, case::case_service_server::CaseServiceServer,
-    catalog::catalog_service_server::CatalogServiceServer, cluster::cluster_service_server::ClusterServiceServer,
+    COMMENTED_DESCRIPTORS, GATEWAYS_HEADER, NODES_HEADER, TRIAL_HEADER,
+    access::access_service_server::AccessServiceServer, activity::activity_service_server::ActivityServiceServer,
+    admin::admin_service_server::AdminServiceServer, backup::backup_service_server::BackupServiceServer,
+    case::case_service_server::CaseServiceServer, catalog::catalog_service_server::CatalogServiceServer,
+    cluster::cluster_service_server::ClusterServiceServer,
     correction::correction_service_server::CorrectionServiceServer, device::device_service_server::DeviceServiceServer,
     disposal::disposal_service_server::DisposalServiceServer, hold::hold_service_server::HoldServiceServer,
     ingest::ingest_service_server::IngestServiceServer, inspection::inspection_service_server::InspectionServiceServer,
@@ -73,7 +74,7 @@ use crate::{edge::Edge, node::Node, unknown};
 /// Everything that the client port answers.
 pub(crate) fn routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::Result<Routes> {
     let reflection = tonic_reflection::server::Builder::configure()
-        .register_encoded_file_descriptor_set(DESCRIPTORS)
+        .register_encoded_file_descriptor_set(COMMENTED_DESCRIPTORS)
         .register_encoded_file_descriptor_set(tonic_health::pb::FILE_DESCRIPTOR_SET)
         .build_v1()?;
     let router: Router = Routes::new(health)

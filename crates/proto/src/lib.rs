@@ -86,5 +86,8 @@ pub const PASSKEY_HEADER: &str = "strongroom-passkey-bin";
 /// Metadata of a call that a console makes for a person: the 32 bytes of their login's token.
 pub const LOGIN_HEADER: &str = "strongroom-login-bin";
 
-/// The descriptors of every service, for reflection.
-pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/strongroom.bin"));
+/// The descriptors of every service. Most commands decode them, so they lack the comments and their positions.
+pub const DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/bare.bin"));
+
+/// [`DESCRIPTORS`] with the comments, for reflection.
+pub const COMMENTED_DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/commented.bin"));
