@@ -52,9 +52,10 @@ impl Command {
 /// The parsed arguments. A usage error ends the process here with exit code 2, help and version with 0.
 pub(crate) fn parse(mut words: Vec<OsString>) -> Arguments {
     let lang = Lang::of_words(&words, |name| std::env::var(name).ok());
-    let parse = |words: &[OsString]| match lang {
-        Lang::En => Arguments::try_parse_from(words),
-        Lang::Zh => arguments_in_chinese(words),
+    // Translating all help takes longer than most commands do, so it waits until there is help or a mistake to show.
+    let parse = |words: &[OsString]| match Arguments::try_parse_from(words) {
+        Err(_) if lang == Lang::Zh => arguments_in_chinese(words),
+        parsed => parsed,
     };
     // Each time one more word gives way to its code, or to the number of the item that it names.
     let error = loop {
