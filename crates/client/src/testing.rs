@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use sha2::{Digest, Sha256};
-use strongroom_net::listen::{AcceptLimits, incoming};
+use strongroom_net::listen::{AcceptLimits, incoming, serve};
 use strongroom_net::pki::{Authority, AuthorityKind, Issued, Validity, write_private, write_public};
 use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
-use strongroom_net::tuning::{NetTuning, tune_server};
+use strongroom_net::tuning::NetTuning;
 use strongroom_proto::access::access_service_server::{AccessService, AccessServiceServer};
 use strongroom_proto::access::{
     BeginCopyOutRequest, BeginCopyOutResponse, BeginViewRequest, BeginViewResponse, EndSessionRequest,
@@ -38,7 +38,7 @@ use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 use tokio_stream::Stream;
 use tokio_stream::wrappers::ReceiverStream;
-use tonic::transport::Server;
+use tonic::service::Routes;
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::{Client, ClientSettings, Context, ContextFile, IdentityFiles, ReceiptFacts, SealedAs};
@@ -585,11 +585,11 @@ impl Running {
         let connections = incoming(listener, tls, AcceptLimits::default(), |_| {});
         let fake = Fake::default();
         let ingest = IngestServiceServer::new(fake.clone());
-        let server = tune_server(Server::builder(), &NetTuning::LAN)
-            .add_service(ingest)
+        let routes = Routes::new(ingest)
             .add_service(AccessServiceServer::new(fake.clone()))
             .add_service(RequestServiceServer::new(fake.clone()));
-        tokio::spawn(async move { server.serve_with_incoming(connections).await.expect("serves") });
+        let served = serve(routes, &NetTuning::LAN, Box::pin(connections), Box::pin(std::future::pending()));
+        tokio::spawn(async move { served.await.expect("serves") });
 
         let context = ContextFile {
             district: None,

@@ -8,7 +8,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use futures::Stream;
+use futures::{Stream, future::BoxFuture};
 use openraft::{
     ChangeMembers, ServerState, Snapshot,
     error::{ChangeMembershipError, ClientWriteError, Fatal, InitializeError, RaftError},
@@ -332,7 +332,17 @@ impl Metastore {
     ///
     /// # Errors
     /// [`OpenError`]; above all, where the rollback guard finds the databases behind what this node has promised.
-    pub async fn open(
+    pub fn open(
+        config: MetastoreConfig,
+        applier: Arc<dyn Applier>,
+        signers: Arc<dyn StateSigners>,
+        channels: Arc<dyn PeerChannels>,
+    ) -> BoxFuture<'static, Result<Self, OpenError>> {
+        // Boxed, so that Raft is compiled in this crate and not in the one that awaits it.
+        Box::pin(Self::start(config, applier, signers, channels))
+    }
+
+    async fn start(
         config: MetastoreConfig,
         applier: Arc<dyn Applier>,
         signers: Arc<dyn StateSigners>,

@@ -13,7 +13,7 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures::Stream;
+use futures::{Stream, future::BoxFuture, stream::BoxStream};
 use rustls::{CertificateError, ServerConfig, ServerConnection};
 use strongroom_proto::status;
 use strongroom_types::{KeyHash, Reason, Refusal, UnixMillis, msg};
@@ -22,12 +22,12 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::{Id, JoinError, JoinSet};
 use tokio_rustls::{TlsAcceptor, server::TlsStream};
-use tonic::Status;
-use tonic::transport::server::Connected;
+use tonic::transport::{Server, server::Connected};
+use tonic::{Extensions, Status, service::Routes};
 
 use crate::pki::{PkiError, inspect, public_key_of_certificate};
 use crate::shard_link::ALPN_SHARDS;
-use crate::tuning::tune_socket;
+use crate::tuning::{NetTuning, tune_server, tune_socket};
 
 /// Read ahead under TLS. rustls asks for 4 to 16 KiB at a time; this cuts the receive calls tenfold.
 pub(crate) const READ_AHEAD_BYTES: usize = 256 << 10;
@@ -129,8 +129,8 @@ pub struct PeerIdentity {
 ///
 /// # Errors
 /// `UNAUTHENTICATED` where the request did not come through [`incoming`].
-pub fn identity_of<T>(request: &tonic::Request<T>) -> Result<PeerIdentity, Status> {
-    request.extensions().get::<PeerIdentity>().cloned().ok_or_else(|| {
+pub fn identity_of(request: &Extensions) -> Result<PeerIdentity, Status> {
+    request.get::<PeerIdentity>().cloned().ok_or_else(|| {
         status::from_refusal(&Refusal::new(
             Reason::Unauthenticated,
             "",
@@ -140,7 +140,18 @@ pub fn identity_of<T>(request: &tonic::Request<T>) -> Result<PeerIdentity, Statu
     })
 }
 
-/// The verified connections of a listener, for `serve_with_incoming_shutdown`. Ends only by being dropped, which
+/// Answers the calls on `connections` until `stop` comes, and then those under way. Nothing here is generic, so HTTP/2 is
+/// compiled in this crate, which every profile optimises.
+pub fn serve(
+    routes: Routes,
+    tuning: &NetTuning,
+    connections: BoxStream<'static, io::Result<TlsConnection>>,
+    stop: BoxFuture<'static, ()>,
+) -> BoxFuture<'static, Result<(), tonic::transport::Error>> {
+    Box::pin(tune_server(Server::builder(), tuning).add_routes(routes).serve_with_incoming_shutdown(connections, stop))
+}
+
+/// The verified connections of a listener, for [`serve`]. Ends only by being dropped, which
 /// closes the listener and aborts handshakes under way. `refused` is called for each caller who did not get in, on
 /// the acceptor's task: it must not block.
 pub fn incoming(

@@ -95,7 +95,7 @@ impl Default for NetTuning {
 
 /// A tonic server with these settings. Message sizes are set in `proto::rpc`, deadlines by each handler.
 #[must_use]
-pub fn tune_server(server: Server, tuning: &NetTuning) -> Server {
+pub(crate) fn tune_server(server: Server, tuning: &NetTuning) -> Server {
     server
         .initial_stream_window_size(tuning.stream_window_bytes)
         .initial_connection_window_size(tuning.connection_window_bytes)

@@ -33,7 +33,7 @@ use strongroom_types::{
     CommandDigest, ItemId, KeyHash, Reason, RecordSeq, Refusal, Role, Sha256Digest, UnixMillis, msg,
     rows::{Overlay, RowError, Rows},
 };
-use tonic::{Request, Response, Status, metadata::MetadataMap};
+use tonic::{Extensions, Request, Response, Status, metadata::MetadataMap};
 
 use crate::{
     budget::Budget,
@@ -82,6 +82,8 @@ impl ReadContext<'_> {
     }
 }
 
+type Look<'a> = Box<dyn FnOnce(&ReadContext<'_>) -> Result<(), Stop> + Send + 'a>;
+
 /// What a call reads: its act, and the item that the act is about.
 #[derive(Clone, Copy)]
 pub(crate) struct Reading {
@@ -118,22 +120,26 @@ impl Edge {
     ) -> Result<Response<T>, Status> {
         let (mut caller, mut asked) = self.called(request).await?;
         caller.idempotency = idempotency_of(&mut asked).map_err(|refusal| status_of(&refusal))?;
-        handler(caller, asked).await.map(Response::new).map_err(|stop| match self.catalog().read_here() {
+        handler(caller, asked).await.map(Response::new).map_err(|stop| self.refused_with_spelling(stop))
+    }
+
+    fn refused_with_spelling(&self, stop: Stop) -> Status {
+        match self.catalog().read_here() {
             Ok(rows) => status_of(&names::with_spelling(&*rows, refusal_of(stop))),
             Err(_) => refused(stop),
-        })
+        }
     }
 
     /// The caller and the message of a request.
     pub(crate) async fn called<Q>(&self, request: Request<Q>) -> Result<(Caller, Q), Status> {
-        let identity = identity_of(&request)?;
-        let (metadata, _, asked) = request.into_parts();
-        Ok((self.caller(identity, metadata).await?, asked))
+        let (metadata, extensions, asked) = request.into_parts();
+        Ok((self.caller(extensions, metadata).await?, asked))
     }
 
     /// Boxed, so that it is compiled once and not for each call.
-    fn caller(&self, identity: PeerIdentity, metadata: MetadataMap) -> BoxFuture<'_, Result<Caller, Status>> {
+    fn caller(&self, extensions: Extensions, metadata: MetadataMap) -> BoxFuture<'_, Result<Caller, Status>> {
         Box::pin(async move {
+            let identity = identity_of(&extensions)?;
             self.admit(&identity).await?;
             let sent = |name: &str| metadata.get_bin(name).map(|value| value.to_bytes().unwrap_or_default());
             let key = match sent(LOGIN_HEADER) {
@@ -256,23 +262,30 @@ impl Caller {
     }
 
     /// Looks at the rows for what they ask, where their role allows `reading`. A refusal by the rules becomes a record.
-    pub(crate) async fn look<A, T>(
+    pub(crate) async fn look<A: Send, T: Send>(
         &self,
         reading: impl Into<Reading>,
         asked: A,
-        look: impl FnOnce(&ReadContext<'_>, A) -> Result<T, Stop>,
+        look: impl FnOnce(&ReadContext<'_>, A) -> Result<T, Stop> + Send,
     ) -> Result<T, Stop> {
-        let reading = reading.into();
-        let seen = {
+        let mut seen = None;
+        let keep = |context: &ReadContext<'_>| look(context, asked).map(|found| seen = Some(found));
+        self.look_with(reading.into(), Box::new(keep)).await?;
+        Ok(seen.expect("a look that was not refused has seen"))
+    }
+
+    /// Not generic: tokio compiles two kinds of task for each closure that `block_in_place` is given.
+    async fn look_with(&self, reading: Reading, look: Look<'_>) -> Result<(), Stop> {
+        let looked = {
             let rows = self.rows().await?;
             // A search may go through thousands of rows. Raft's tasks are not to wait behind it: another thread takes them.
             tokio::task::block_in_place(|| {
                 let principal = access::authorize(&*rows, &self.key, reading.act)?;
-                look(&ReadContext { rows: &*rows, principal, node: &self.edge.node }, asked)
+                look(&ReadContext { rows: &*rows, principal, node: &self.edge.node })
             })
         };
-        match seen {
-            Ok(seen) => Ok(seen),
+        match looked {
+            Ok(()) => Ok(()),
             Err(stop) => Err(self.refuse(reading, refusal_of(stop)).await),
         }
     }
@@ -286,13 +299,19 @@ impl Caller {
     }
 
     /// Commits the command that their call is. Its refusal is a record already.
-    pub(crate) async fn submit(&self, command: impl Into<custody::Command>) -> Result<custody::Answer, Stop> {
-        let command: custody::Command = command.into();
-        let idempotency = Idempotency { assent: self.assent.clone(), ..self.idempotency()? };
-        match self.edge.catalog().submit(self.actor(), command.into(), Some(idempotency)).await? {
-            Answer::Custody(given) => Ok(given),
-            other => Err(unexpected(&other)),
-        }
+    pub(crate) fn submit(&self, command: impl Into<custody::Command>) -> BoxFuture<'_, Result<custody::Answer, Stop>> {
+        self.commit(command.into())
+    }
+
+    /// Boxed, so that it is compiled once and not for each command.
+    fn commit(&self, command: custody::Command) -> BoxFuture<'_, Result<custody::Answer, Stop>> {
+        Box::pin(async move {
+            let idempotency = Idempotency { assent: self.assent.clone(), ..self.idempotency()? };
+            match self.edge.catalog().submit(self.actor(), command.into(), Some(idempotency)).await? {
+                Answer::Custody(given) => Ok(given),
+                other => Err(unexpected(&other)),
+            }
+        })
     }
 
     /// Commits a command whose answer is its record, and gives the record's position.
@@ -395,7 +414,6 @@ pub(crate) fn unexpected(found: &impl std::fmt::Debug) -> Stop {
     .into()
 }
 
-/// The caller's idempotency key, bound to the rest of the request.
 /// By what a call is known when it comes again; none where it changes nothing. The key is taken out of it.
 pub(crate) fn idempotency_of<Q: Call>(asked: &mut Q) -> Result<Option<Idempotency>, Refusal> {
     let key = asked.idempotency_key().map(std::mem::take);
@@ -422,11 +440,15 @@ fn following(before: Idempotency) -> Idempotency {
 /// Digest of a request whose idempotency key was taken out, and of its call's name. Its maps are ordered, so that equal
 /// requests are equal bytes.
 fn digest<Q: Call>(request: &Q) -> CommandDigest {
-    let name = Q::PATH.rsplit('/').next().unwrap_or(Q::PATH);
+    digest_of(Q::PATH, &request.encode_to_vec())
+}
+
+fn digest_of(path: &str, request: &[u8]) -> CommandDigest {
+    let name = path.rsplit('/').next().unwrap_or(path);
     let mut hash = Sha256::new();
     hash.update((name.len() as u64).to_be_bytes());
     hash.update(name.as_bytes());
-    hash.update(request.encode_to_vec());
+    hash.update(request);
     CommandDigest::new(hash.finalize().into())
 }
 

@@ -36,6 +36,7 @@ mod witnesses;
 
 use std::{future::Future, sync::Arc};
 
+use futures::future::BoxFuture;
 use strongroom_metastore::FatalHook;
 use tokio::sync::watch;
 use tonic_health::server::HealthReporter;
@@ -68,15 +69,15 @@ impl Jobs {
 
     /// Runs a job that never ends by itself; it is dropped where it stands when the node stops.
     pub(crate) fn spawn(&self, name: &'static str, job: impl Future<Output = ()> + Send + 'static) {
-        self.start(name, false, job);
+        self.start(name, false, Box::pin(job));
     }
 
     /// Runs a job that may come to its end.
     pub(crate) fn once(&self, name: &'static str, job: impl Future<Output = ()> + Send + 'static) {
-        self.start(name, true, job);
+        self.start(name, true, Box::pin(job));
     }
 
-    fn start(&self, name: &'static str, may_end: bool, job: impl Future<Output = ()> + Send + 'static) {
+    fn start(&self, name: &'static str, may_end: bool, job: BoxFuture<'static, ()>) {
         let mut stop = self.stop.clone();
         let running = tokio::spawn(
             async move {

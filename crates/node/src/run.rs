@@ -22,17 +22,17 @@ use strongroom_metastore::{
 };
 use strongroom_net::{
     channel::Channels,
-    listen::{AcceptLimits, incoming},
+    listen::{self, AcceptLimits, incoming},
     pki,
     tls::{self, CertificateFiles, RegisteredKeys, TlsTime, TrustedAuthority},
-    tuning::{NetTuning, tune_server},
+    tuning::NetTuning,
 };
 use strongroom_shardstore::{ExpectedMarker, LocalShards, StoreSettings, space};
 use strongroom_topology::{NodeRow, Registration};
 use strongroom_types::{DiskId, Timing, ToMessage, msg, rows::Rows};
 use tokio::{net::TcpListener, sync::watch};
 use tokio_util::task::TaskTracker;
-use tonic::{service::Routes, transport::Server};
+use tonic::service::Routes;
 
 use crate::{
     budget::{self, Budget},
@@ -237,8 +237,7 @@ impl Port {
         let stopped = async move {
             let _ = stop.wait_for(|stop| *stop).await;
         };
-        let server = tune_server(Server::builder(), &self.tuning).add_routes(self.routes);
-        let served = Box::pin(server.serve_with_incoming_shutdown(with_calls, stopped)).await;
+        let served = listen::serve(self.routes, &self.tuning, with_calls.boxed(), Box::pin(stopped)).await;
         // Shards under way are answered first, as calls are.
         carrying.close();
         carrying.wait().await;

@@ -13,13 +13,13 @@ use strongroom_net::listen::{
 };
 use strongroom_net::pki::{Authority, AuthorityKind, Issued, Validity, write_private, write_public};
 use strongroom_net::tls::{self, CertificateFiles, TlsTime, TrustedAuthority};
-use strongroom_net::tuning::{NetTuning, tune_server};
+use strongroom_net::tuning::NetTuning;
 use strongroom_types::{Clock, ClusterId, NodeId, UnixMillis};
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
-use tonic::transport::{Channel, Server};
 use tonic::{Request, Status};
+use tonic::{service::Routes, transport::Channel};
 use tonic_health::pb::{HealthCheckRequest, health_client::HealthClient, health_server::HealthServer};
 use tonic_health::server::{HealthReporter, HealthService};
 
@@ -154,11 +154,12 @@ pub(crate) async fn serve(callers: Callers, tls: Arc<rustls::ServerConfig>, limi
     let (running, connections) = listen(ANYWHERE, tls, limits).await;
     let health = HealthService::from_health_reporter(HealthReporter::new());
     let service = HealthServer::with_interceptor(health, move |request: Request<()>| {
-        callers.0.lock().expect("unpoisoned").push(identity_of(&request)?);
+        callers.0.lock().expect("unpoisoned").push(identity_of(request.extensions())?);
         Ok(request)
     });
-    let server = tune_server(Server::builder(), &NetTuning::LAN).add_service(service);
-    tokio::spawn(async move { server.serve_with_incoming(connections).await.expect("serves") });
+    let (connections, never) = (Box::pin(connections), Box::pin(std::future::pending()));
+    let served = strongroom_net::listen::serve(Routes::new(service), &NetTuning::LAN, connections, never);
+    tokio::spawn(async move { served.await.expect("serves") });
     running
 }
 

@@ -133,7 +133,7 @@ impl MetaService for Meta {
     }
 
     async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinResponse>, Status> {
-        let identity = identity_of(&request)?;
+        let identity = identity_of(request.extensions())?;
         let registration: Registration = minicbor::decode(&request.get_ref().node_row_cbor)
             .map_err(|error| status::from_refusal(&Refusal::invalid(msg!("join-registration-undecodable", error))))?;
         if registration.peer_key != identity.key {
@@ -157,7 +157,7 @@ impl MetaService for Meta {
     }
 
     async fn introduce(&self, request: Request<IntroduceRequest>) -> Result<Response<IntroduceResponse>, Status> {
-        let key = identity_of(&request)?.key;
+        let key = identity_of(request.extensions())?.key;
         let view = self.node.metastore.view();
         let rows = view.rows();
         let shown = introduction::verify(&self.node.genesis, &*rows, &key, request.into_inner());
