@@ -47,7 +47,7 @@ impl Output {
         }
     }
 
-    /// Prints a thing: as JSON, or the named of its fields as [`json::shown`] reads them.
+    /// Prints a thing: as JSON, or the named of its fields as [`strongroom_i18n::json::shown`] reads them.
     pub fn thing(self, thing: &Value, facts: &[&'static str]) -> Result<(), Failure> {
         self.show(thing, |page| page.thing(thing, facts))
     }

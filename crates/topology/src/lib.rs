@@ -9,7 +9,7 @@
 //! - **Determinism.** The same rows and the same command give the same rows, answer and events, byte for byte. No
 //!   clock, randomness, thread or file is used.
 //! - **All or nothing.** A refused command has written no row.
-//! - **One truth about "safe enough".** [`promise::meets`] is the predicate that placement aims at and that the
+//! - **One truth about "safe enough".** [`meets`] is the predicate that placement aims at and that the
 //!   engine asks of the shards that became durable.
 //!
 //! It never erases anything: a closed volume keeps its row for good, as does a removed node, whose id is not reused.

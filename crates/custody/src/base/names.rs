@@ -1,4 +1,4 @@
-//! The names in the registers, by their normal form: 城罚[2026]17号 is the case 城罚〔2026〕17号, and no second one.
+//! The names in the registers, by their normal form: `城罚[2026]17号` is the case `城罚〔2026〕17号`, and no second one.
 //!
 //! A name keeps the spelling that it was registered in. Look-alikes from before rules version 4 all stay valid, and are listed.
 
