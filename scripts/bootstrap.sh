@@ -137,12 +137,11 @@ if [ "${#missing[@]}" -gt 0 ]; then require "${missing[@]}"; fi
 # Plain cargo builds where make does.
 if [ -n "${CARGO_TARGET_DIR:-}" ] && [ ! -e target ] && [ ! -L target ]; then
     mkdir -p "$CARGO_TARGET_DIR"
-    ln -s "$CARGO_TARGET_DIR" target
+    if [ ! target -ef "$CARGO_TARGET_DIR" ] && { [ -L target ] || [ ! -e target ]; }; then ln -sfn "$CARGO_TARGET_DIR" target; fi
 fi
 
 # Cargo judges our crates by the times of their files, so it would take what another checkout has built for this one's.
 if [ -n "${CARGO_TARGET_DIR:-}" ] && [ "$(cat "$CARGO_TARGET_DIR/checkout" 2>/dev/null)" != "$(pwd -P)" ]; then
-    mkdir -p "$CARGO_TARGET_DIR"
     rm -rf "$CARGO_TARGET_DIR"/{debug,release}/.fingerprint/{strongroom,xtask}-*
     pwd -P >"$CARGO_TARGET_DIR/checkout"
 fi
