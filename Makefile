@@ -15,7 +15,8 @@ RELEASE := $(CARGO_TARGET_DIR)/release
 NEXTEST := STRONGROOM_TRIAL_SPEED=3 cargo nextest run $(ALL)
 
 .DEFAULT_GOAL := help
-.PHONY: help demo dev check test soak only crate console lives flips faults crashes disasters upgrade build deb installed machines station whisper ceph bench \
+.NOTPARALLEL:
+.PHONY: help demo dev check test soak long only crate console lives flips faults crashes disasters upgrade build deb installed machines station whisper ceph bench \
 	verify lint doc tidy fmt fix bootstrap
 
 help: ## this menu
@@ -29,9 +30,7 @@ dev: ## the binary for work, in target/debug/strongroom
 	@scripts/bootstrap.sh --demo
 	cargo build $(ALL) --bin strongroom --examples
 
-check: ## lints and the tests that start no cluster
-	@scripts/bootstrap.sh --check
-	$(MAKE) --no-print-directory lint
+check: lint ## lints and the tests that start no cluster
 	$(NEXTEST) --profile check
 
 test: ## lints and every test: what a change must pass
@@ -41,12 +40,23 @@ test: ## lints and every test: what a change must pass
 	$(NEXTEST)
 	cargo test $(ALL) --doc
 
-soak: ## before a release, and after a change to the data path: release build, production timers, long seeds, cargo deny
+# The tests' build and the one that we ship differ in features, and each replaces the other's binary. So each has one half.
+soak: ## before a release, and after a change to the data path: release build, production timers, long seeds, cargo deny; as root
+	@[ "$$(id -u)" = 0 ] || { echo "soak: the station's test needs root: run make soak as root" >&2; exit 1; }
+	@command -v micromamba >/dev/null || { echo "soak: MinIO and Whisper come from conda-forge: install micromamba" >&2; exit 1; }
 	@scripts/bootstrap.sh --soak
-	$(MAKE) --no-print-directory doc
+	cargo deny check bans licenses sources
+	$(MAKE) --no-print-directory doc long ceph upgrade disasters
+	$(MAKE) --no-print-directory whisper station faults
+	$(MAKE) --no-print-directory faults ARGS="--of repairs" ROUNDS=10
+	$(MAKE) --no-print-directory faults ARGS="--of healing"
+	$(MAKE) --no-print-directory crashes ARGS="--count 50"
+	$(MAKE) --no-print-directory crashes ARGS="--of stations --count 50"
+	cargo deny check advisories
+
+long: bootstrap ## every test in the release build, with production timers and long seeds
+	@scripts/bootstrap.sh --test
 	$(SHIPPED) LIVES=0..1000 ASKING=0..1000 LOSSES=0..300 FLIPS=1000 MIGRATION_CUTS=100000 STATION_CUTS=all cargo nextest run $(ALL) --release --profile soak
-	$(MAKE) --no-print-directory faults crashes disasters upgrade station whisper ceph
-	cargo deny check
 
 only: ## the tests that a nextest filter names: make only TESTS='test(voters::)'
 	@scripts/bootstrap.sh --test
@@ -88,12 +98,15 @@ build: bootstrap ## the binary that we ship, in target/release/strongroom
 
 deb: build ## a Debian package, in target/deb
 	@scripts/bootstrap.sh --forms
+	rm -f "$(CARGO_TARGET_DIR)"/deb/*.deb
 	deploy/deb.sh "$(RELEASE)/strongroom" "$(CARGO_TARGET_DIR)/deb"
 
 installed: deb ## the package on a minimal Debian 12: demo, form, disc and clip as an unprivileged user; as root
+	@scripts/bootstrap.sh --machines
 	tests/machines/installed.sh "$(CARGO_TARGET_DIR)"/deb/*.deb
 
 machines: deb ## the life of a cluster, from the package to a restore, on machines that are namespaces; as root
+	@scripts/bootstrap.sh --machines
 	tests/machines/founding.sh "$(CARGO_TARGET_DIR)"/deb/*.deb
 	tests/machines/deploy.sh "$(CARGO_TARGET_DIR)"/deb/*.deb
 
@@ -113,19 +126,22 @@ bench: build ## what the path costs, stage by stage and end to end: make bench A
 	$(SHIPPED) cargo build $(ALL) --release --bin strongroom-benches
 	"$(RELEASE)/strongroom-benches" $(ARGS)
 	$(if $(ARGS),,benches/console.py "$(RELEASE)/strongroom")
-	$(if $(ARGS),,benches/archive.py "$(RELEASE)/strongroom" "$$(scripts/tools.sh minio-server)/bin/minio")
+	$(if $(ARGS),,minio=$$(scripts/tools.sh minio-server) && benches/archive.py "$(RELEASE)/strongroom" "$$minio/bin/minio")
 
-verify: lint doc tidy ## lints, documentation and tidiness; writes nothing to the checkout
+verify: lint doc tidy ## lints, documentation and tidiness; changes no source
 
 lint: ## rustfmt, clippy and the linters of scripts; a warning is an error
+	@scripts/bootstrap.sh --check
 	cargo fmt --all --check
 	scripts/lint.sh
 	cargo clippy $(ALL) --all-targets -- -D warnings
 
 doc: ## the crates' documentation, where a broken link is an error
+	@scripts/bootstrap.sh --dev
 	RUSTDOCFLAGS="-D warnings" cargo doc $(ALL) --no-deps
 
 tidy: ## layers, module openings, links, leftovers, wire style
+	@scripts/bootstrap.sh --dev
 	cargo build $(ALL) --quiet --bin xtask --examples
 	"$(CARGO_TARGET_DIR)/debug/xtask" tidy
 
@@ -133,6 +149,7 @@ fmt: ## formats the code
 	cargo fmt --all
 
 fix: fmt ## formats, and applies clippy's own fixes
+	@scripts/bootstrap.sh --dev
 	cargo clippy $(ALL) --all-targets --fix --allow-dirty --allow-staged
 
 bootstrap: ## installs what a bare Debian lacks; quiet where nothing does

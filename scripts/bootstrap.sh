@@ -4,13 +4,15 @@
 # only where RocksDB is compiled from source.
 #
 #   scripts/bootstrap.sh           for building, also what we ship
+#   scripts/bootstrap.sh --dev     for building in the dev profile alone
 #   scripts/bootstrap.sh --demo    at a terminal, where the demo ends in the console, also tries to install ffmpeg for
 #                                  footage that plays and, if it need not be compiled, Typst with its font
 #   scripts/bootstrap.sh --forms   also Typst and a Chinese font, which print forms as PDF
 #   scripts/bootstrap.sh --check   as --forms, and the linters, cargo-nextest and poppler, for lints and in-process tests
 #   scripts/bootstrap.sh --test    as --check, and what the tests of clusters run: Chromium, axe-core, ffmpeg, Go and more;
 #                                  tries to install libfaketime, for the test of clocks, which is skipped without it
-#   scripts/bootstrap.sh --soak    as --test, cargo-deny, clang for the release build, and QEMU for the station
+#   scripts/bootstrap.sh --machines  for building, and debootstrap, iproute2 and poppler for the tests of the package
+#   scripts/bootstrap.sh --soak    as --test and --machines, and cargo-deny, Ceph, and QEMU for the station
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -70,13 +72,15 @@ require() {
 
 case "${1:-}" in
     '') needs=(release) ;;
+    --dev) needs=(dev) ;;
     --demo) needs=(demo) ;;
     --forms) needs=(forms) ;;
     --check) needs=(forms check) ;;
     --test) needs=(forms check test) ;;
-    --soak) needs=(forms check test soak release) ;;
+    --machines) needs=(machines release) ;;
+    --soak) needs=(forms check test machines soak release) ;;
     *)
-        say "usage: scripts/bootstrap.sh [--demo | --forms | --check | --test | --soak]"
+        say "usage: scripts/bootstrap.sh [--dev | --demo | --forms | --check | --test | --machines | --soak]"
         exit 2
         ;;
 esac
@@ -122,20 +126,25 @@ if needs test; then
     if [ -z "$(fc-list :lang=zh-cn 2>/dev/null)" ]; then missing+=(fontconfig fonts-noto-cjk); fi
     if ! has ffmpeg; then missing+=(ffmpeg); fi
     if ! has firefox-esr && ! has firefox; then missing+=(firefox-esr); fi
-    if ! has promtool; then missing+=(prometheus); fi
+fi
+if needs machines; then
+    if [ ! -x /usr/sbin/debootstrap ]; then missing+=(debootstrap e2fsprogs); fi
+    if ! has ip; then missing+=(iproute2); fi
+    if ! has sudo; then missing+=(sudo); fi
+    if ! has python3; then missing+=(python3); fi
+    if ! has pdftotext; then missing+=(poppler-utils); fi
 fi
 if needs soak; then
     if ! has qemu-system-x86_64; then missing+=(qemu-system-x86); fi
     if ! has radosgw; then missing+=(ceph-mon ceph-osd ceph-common radosgw); fi
-    if [ ! -x /usr/sbin/sshd ]; then missing+=(openssh-server); fi
+    if ! has jq; then missing+=(jq); fi
     if ! has espeak-ng; then missing+=(espeak-ng); fi
-    if [ ! -x /usr/sbin/debootstrap ]; then missing+=(debootstrap e2fsprogs); fi
 fi
 
 if [ "${#missing[@]}" -gt 0 ]; then require "${missing[@]}"; fi
 
 # Plain cargo builds where make does.
-if [ -n "${CARGO_TARGET_DIR:-}" ] && [ ! -e target ] && [ ! -L target ]; then
+if [ -n "${CARGO_TARGET_DIR:-}" ]; then
     mkdir -p "$CARGO_TARGET_DIR"
     if [ ! target -ef "$CARGO_TARGET_DIR" ] && { [ -L target ] || [ ! -e target ]; }; then ln -sfn "$CARGO_TARGET_DIR" target; fi
 fi
@@ -211,6 +220,11 @@ if needs check; then
     cargo_subcommand nextest
 fi
 if needs soak; then cargo_subcommand deny; fi
+
+if needs test && ! scripts/tools.sh promtool >/dev/null 2>&1; then
+    if can_install; then update; fi
+    scripts/tools.sh promtool >/dev/null
+fi
 
 if needs test && ! has faketime; then
     say "installing faketime for the test of clocks"

@@ -6,13 +6,15 @@
 #   scripts/tools.sh --no-compile NAME                    the same, but fails where it would have to compile
 #   scripts/tools.sh typst-licences                       the licences of Typst and of what is linked into it
 #   scripts/tools.sh minio-server                         conda-forge's build; fails without micromamba
+#   scripts/tools.sh promtool                             the one on PATH, else Debian's, whose package would start a server
 #   scripts/tools.sh linters                              shellcheck, and what scripts/lint/ pins from PyPI and npm
 set -euo pipefail
 shopt -s inherit_errexit nullglob
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
 # crates/forms/src/printer.rs names Typst's folder too.
-declare -A versions=([typst]=0.15.1 [cargo-nextest]=0.9.132 [cargo-deny]=0.19.0 [shellcheck]=0.9.0 [minio-server]=2025.01.20.14.49.07)
+declare -A versions=([typst]=0.15.1 [cargo-nextest]=0.9.132 [cargo-deny]=0.19.0 [shellcheck]=0.9.0 [minio-server]=2025.01.20.14.49.07
+    [prometheus]=2.42.0)
 cache=$HOME/.cache/strongroom
 
 say() { printf '%s\n' "tools: $*" >&2; }
@@ -35,6 +37,16 @@ from_conda() {
     micromamba create --yes --quiet --prefix "$1" --override-channels -c conda-forge "$2=${versions[$2]}" >&2
 }
 
+# from_debian FOLDER NAME REMEDY: unpacks the package, and installs nothing.
+from_debian() {
+    rm -rf "$1"
+    mkdir -p "$1"
+    (cd "$1" && apt-get download -qq -o APT::Sandbox::User="$(id -un)" "$2=${versions[$2]}*" >&2) ||
+        fail "could not fetch $2 ${versions[$2]}: on Debian 12 run apt-get update, elsewhere $3"
+    dpkg-deb --extract "$1/$2"_*.deb "$1"
+    ln -s usr/bin "$1/bin"
+}
+
 # rust_program NAME CRATE
 rust_program() {
     local folder=$cache/$1-${versions[$1]}
@@ -52,7 +64,19 @@ rust_program() {
 minio_server() {
     local folder=$cache/minio-server-${versions[minio-server]}
     lock "$folder"
-    runs "$folder/bin/minio" || from_conda "$folder" minio-server
+    runs "$folder/bin/minio" || from_conda "$folder" minio-server || fail "MinIO comes from conda-forge, through micromamba"
+    echo "$folder"
+}
+
+# crates/strongroom/tests/cluster/input.rs names the folder too.
+promtool() {
+    local folder=$cache/prometheus
+    lock "$folder"
+    if has promtool; then
+        mkdir -p "$folder/bin"
+        [ "$(command -v promtool)" -ef "$folder/bin/promtool" ] || ln -sf "$(command -v promtool)" "$folder/bin/"
+    fi
+    runs "$folder/bin/promtool" || from_debian "$folder" prometheus "put promtool on PATH"
     echo "$folder"
 }
 
@@ -100,7 +124,7 @@ linters() {
         say "installing the linters"
         rm -rf "$folder"
         python3 -m venv "$folder"
-        from_conda "$folder/shellcheck" shellcheck || shellcheck_from_debian "$folder/shellcheck"
+        from_conda "$folder/shellcheck" shellcheck || from_debian "$folder/shellcheck" shellcheck "install micromamba"
         "$folder/bin/pip" install --quiet --disable-pip-version-check --requirement lint/requirements.txt >&2
         cp lint/package.json "$folder/"
         npm install --prefix "$folder" --loglevel=error --ignore-scripts --no-audit --no-fund --no-package-lock >&2
@@ -108,14 +132,6 @@ linters() {
         touch "$folder/complete"
     fi
     echo "$folder"
-}
-
-shellcheck_from_debian() {
-    mkdir -p "$1"
-    (cd "$1" && apt-get download -qq -o APT::Sandbox::User="$(id -un)" "shellcheck=${versions[shellcheck]}-*" >&2) ||
-        fail "could not fetch shellcheck ${versions[shellcheck]}: on Debian 12 run apt-get update, elsewhere install micromamba"
-    dpkg-deb --extract "$1"/shellcheck_*.deb "$1"
-    ln -s usr/bin "$1/bin"
 }
 
 may_compile=yes
@@ -128,9 +144,10 @@ case "${1:-}" in
     cargo-nextest | cargo-deny) rust_program "$1" "$1" ;;
     typst-licences) typst_licences ;;
     minio-server) minio_server ;;
+    promtool) promtool ;;
     linters) linters ;;
     *)
-        say "usage: scripts/tools.sh [--no-compile] typst | cargo-nextest | cargo-deny | typst-licences | minio-server | linters"
+        say "usage: scripts/tools.sh [--no-compile] typst | cargo-nextest | cargo-deny | typst-licences | minio-server | promtool | linters"
         exit 2
         ;;
 esac

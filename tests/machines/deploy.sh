@@ -7,6 +7,10 @@
 # It needs what founding.sh needs, and openssh-server.
 set -euo pipefail
 
+if [ ! -x /usr/sbin/sshd ]; then
+    echo "deploy: there is no sshd. Install openssh-server; make does not, because Debian would start it on this machine." >&2
+    exit 1
+fi
 if [ $$ != 1 ]; then exec unshare --net --pid --mount-proc --kill-child "$0" "$@"; fi
 package=$(realpath "$1")
 # shellcheck source=tests/machines/town.sh

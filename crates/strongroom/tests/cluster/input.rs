@@ -10,6 +10,8 @@ use strongroom_testkit::{Cluster, Shape, bytes};
 use crate::BINARY;
 
 const DEV_PROFILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../profiles/dev.toml");
+/// As `scripts/tools.sh` installs it.
+const PROMTOOL: &str = ".cache/strongroom/prometheus/bin/promtool";
 
 fn words(line: &str) -> Vec<&str> {
     line.split(' ').collect()
@@ -252,7 +254,7 @@ fn prometheus_finds_no_fault_in_the_metrics() {
     fs::write(cluster.path("metrics"), &page.get("/metrics").body).expect("writes");
     assert!(fs::read_to_string(cluster.path("metrics")).expect("reads").contains("# HELP strongroom_raft_term"));
     done(
-        Command::new("promtool")
+        Command::new(std::env::home_dir().expect("a home").join(PROMTOOL))
             .args(["check", "metrics"])
             .stdin(fs::File::open(cluster.path("metrics")).expect("opens")),
     );
