@@ -66,6 +66,7 @@ write old.js "$untyped_javascript"
 printf '%s\n' old.py old.js >>"$exempt"
 write new.py 'import old\n\nprint(old.__name__)'
 write new.js 'import { twice } from "./old.js";\ndocument.title = String(twice(1));'
+write new.mjs 'import { readFileSync } from "node:fs";\nreadFileSync(process.argv[2]);'
 write new.sh '#!/bin/sh\ncd folder || exit'
 expect "good files pass, also where they import exempt ones" ''
 forget

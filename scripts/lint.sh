@@ -12,7 +12,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 exempt_list=scripts/lint/exempt.txt
 declare -A exempt
-shell=() python=() python_source=() javascript=() javascript_source=() failed=()
+shell=() python=() python_source=() javascript=() browser_source=() node_source=() failed=()
 
 main() {
     local file linters
@@ -30,7 +30,8 @@ main() {
     lint ruff run_ruff "${python[@]}"
     lint mypy run_mypy "${python_source[@]}"
     lint biome run_biome "${javascript[@]}"
-    lint tsc run_tsc "${javascript_source[@]}"
+    lint tsc run_tsc "${browser_source[@]}"
+    types=node lint tsc run_tsc "${node_source[@]}"
     if [ "${#failed[@]}" -gt 0 ]; then
         echo "lint: mend what is reported above; failed: ${failed[*]}" >&2
         exit 1
@@ -67,7 +68,9 @@ sort_in() {
             ;;
         '#!'*[/\ ]node\ * | '#!'*[/\ ]nodejs\ *)
             javascript+=("$1")
-            is_test "$1" || javascript_source+=("$1")
+            if is_test "$1"; then return; fi
+            # Node's types contradict the browser's, so only a program that names Node gets them.
+            if grep -qE "^#!|[\"']node:" "$1"; then node_source+=("$1"); else browser_source+=("$1"); fi
             ;;
     esac
 }
@@ -99,7 +102,7 @@ run_biome() {
 run_tsc() {
     local report
     report=$(with_endings tsc --ignoreConfig --allowJs --checkJs --strict --noEmit --pretty false \
-        --target es2022 --module preserve --moduleDetection force -- "$@") && return
+        --target es2022 --module preserve --moduleDetection force ${types:+--types "$types"} --typeRoots "$linters/node_modules/@types" -- "$@") && return
     awk 'NR == FNR { exempt[$0]; next }
         !/^ / { file = $0; sub(/\([0-9]+,[0-9]+\): .*/, "", file); is_shown = !(file in exempt) }
         is_shown { print; status = 1 }
