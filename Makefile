@@ -3,6 +3,7 @@
 # The target folder is outside the checkout, so that a new clone reuses the compiled dependencies.
 
 CARGO_TARGET_DIR ?= $(HOME)/.cache/strongroom/target
+override CARGO_TARGET_DIR := $(patsubst ~/%,$(HOME)/%,$(CARGO_TARGET_DIR))
 export CARGO_TARGET_DIR
 
 # Cargo unifies features over the packages that it is asked for. Asking for all of them gives every target the same
@@ -10,6 +11,8 @@ export CARGO_TARGET_DIR
 ALL := --locked --workspace
 # What we ship has RocksDB from source and aws-lc as it comes, whatever .cargo/local.toml says.
 SHIPPED := rocksdb=$$(scripts/rocksdb.sh source) && ROCKSDB_LIB_DIR=$$rocksdb AWS_LC_SYS_NO_JITTER_ENTROPY=0
+OPEN := (
+CRATES := $(notdir $(wildcard crates/*)) benches xtask
 RELEASE := $(CARGO_TARGET_DIR)/release
 # Trial clusters run their long timers three times as fast.
 NEXTEST := STRONGROOM_TRIAL_SPEED=3 cargo nextest run $(ALL)
@@ -17,11 +20,12 @@ NEXTEST := STRONGROOM_TRIAL_SPEED=3 cargo nextest run $(ALL)
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
 .PHONY: help demo dev check test soak long only crate console lives flips faults crashes disasters upgrade build deb installed machines station whisper ceph bench \
-	verify lint doc tidy fmt fix bootstrap
+	verify lint doc tidy fmt fix bootstrap root
 
 help: ## this menu
-	@grep -hE '^[a-z]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z]+):.*## (.*)/  make \1\t\2/' | expand -t 18
+	@sed -nE 's/^([a-z]+):.*## (.*)/  make \1\t\2/p; s/^## /\n/p' $(MAKEFILE_LIST) | expand -t 18
 
+## Try and test
 demo: dev ## the whole story on this machine, told as it goes
 	"$(CARGO_TARGET_DIR)/debug/strongroom" demo
 
@@ -30,7 +34,9 @@ dev: ## the binary for work, in target/debug/strongroom
 	@scripts/bootstrap.sh --demo
 	cargo build $(ALL) --bin strongroom --examples
 
-check: lint ## lints and the tests that start no cluster
+check: ## lints and the tests that start no cluster
+	@scripts/bootstrap.sh --check
+	$(MAKE) --no-print-directory lint
 	$(NEXTEST) --profile check
 
 test: ## lints and every test: what a change must pass
@@ -41,9 +47,8 @@ test: ## lints and every test: what a change must pass
 	cargo test $(ALL) --doc
 
 # The tests' build and the one that we ship differ in features, and each replaces the other's binary. So each has one half.
-soak: ## before a release, and after a change to the data path: release build, production timers, long seeds, cargo deny; as root
-	@[ "$$(id -u)" = 0 ] || { echo "soak: the station's test needs root: run make soak as root" >&2; exit 1; }
-	@command -v micromamba >/dev/null || { echo "soak: MinIO and Whisper come from conda-forge: install micromamba" >&2; exit 1; }
+soak: root ## hours of tests of the release build, before a release; as root
+	@scripts/conda.sh || { echo "soak: MinIO and Whisper come from conda-forge: install micromamba" >&2; exit 1; }
 	@scripts/bootstrap.sh --soak
 	cargo deny check bans licenses sources
 	$(MAKE) --no-print-directory doc long ceph upgrade disasters
@@ -54,21 +59,24 @@ soak: ## before a release, and after a change to the data path: release build, p
 	$(MAKE) --no-print-directory crashes ARGS="--of stations --count 50"
 	cargo deny check advisories
 
-long: bootstrap ## every test in the release build, with production timers and long seeds
-	@scripts/bootstrap.sh --test
-	$(SHIPPED) LIVES=0..1000 ASKING=0..1000 LOSSES=0..300 FLIPS=1000 MIGRATION_CUTS=100000 STATION_CUTS=all cargo nextest run $(ALL) --release --profile soak
-
 only: ## the tests that a nextest filter names: make only TESTS='test(voters::)'
+	$(if $(findstring $(OPEN),$(TESTS)),,$(error give a nextest filter, as in: make only TESTS='test(voters::)'))
 	@scripts/bootstrap.sh --test
 	$(NEXTEST) --filterset '$(TESTS)'
 
 crate: ## the tests of one crate: make crate NAME=engine
-	$(MAKE) --no-print-directory only TESTS='package(strongroom-$(NAME))'
+	$(if $(filter $(CRATES),$(NAME)),,$(error NAME is one of: $(CRATES)))
+	$(MAKE) --no-print-directory only TESTS='package(=$(if $(filter strongroom xtask,$(NAME)),,strongroom-)$(NAME))'
 
 console: ## every screen of the console in Chromium, in both languages and at 200 %; pictures in target/tmp/console
 	@scripts/bootstrap.sh --test
 	CONSOLE_SCREENS=zh $(NEXTEST) --profile soak console::screens:: console::stories::
 	CONSOLE_SCREENS=en $(NEXTEST) --profile soak console::screens:: console::stories::
+
+## Long tests
+long: bootstrap ## every test in the release build, with production timers and long seeds
+	@scripts/bootstrap.sh --test
+	$(SHIPPED) LIVES=0..1000 ASKING=0..1000 LOSSES=0..300 FLIPS=1000 MIGRATION_CUTS=100000 STATION_CUTS=all cargo nextest run $(ALL) --release --profile soak
 
 lives: bootstrap ## random lives of a cluster against the reference model: make lives LIVES=0..500
 	$(SHIPPED) LIVES=$(or $(LIVES),0..10000) cargo test $(ALL) --release --test rules -- no_life_of
@@ -93,6 +101,7 @@ upgrade: bootstrap ## a cluster of the last release, built from the history, is 
 	tests/releases/build.sh 9df72f9
 	$(SHIPPED) cargo nextest run $(ALL) --release --profile soak --run-ignored only releases::rolling::
 
+## What we ship, and its tests
 build: bootstrap ## the binary that we ship, in target/release/strongroom
 	$(SHIPPED) cargo build $(ALL) --release --bin strongroom
 
@@ -101,16 +110,16 @@ deb: build ## a Debian package, in target/deb
 	rm -f "$(CARGO_TARGET_DIR)"/deb/*.deb
 	deploy/deb.sh "$(RELEASE)/strongroom" "$(CARGO_TARGET_DIR)/deb"
 
-installed: deb ## the package on a minimal Debian 12: demo, form, disc and clip as an unprivileged user; as root
+installed: root deb ## the package on a minimal Debian 12: demo, form, disc and clip as an unprivileged user; as root
 	@scripts/bootstrap.sh --machines
 	tests/machines/installed.sh "$(CARGO_TARGET_DIR)"/deb/*.deb
 
-machines: deb ## the life of a cluster, from the package to a restore, on machines that are namespaces; as root
+machines: root deb ## the life of a cluster, from the package to a restore, on machines that are namespaces; as root
 	@scripts/bootstrap.sh --machines
 	tests/machines/founding.sh "$(CARGO_TARGET_DIR)"/deb/*.deb
 	tests/machines/deploy.sh "$(CARGO_TARGET_DIR)"/deb/*.deb
 
-station: deb ## an ingest station in QEMU, from the package to cleared FAT32 and exFAT cards at real USB ports; as root
+station: root deb ## an ingest station in QEMU, from the package to cleared FAT32 and exFAT cards at real USB ports; as root
 	@scripts/bootstrap.sh --soak
 	tests/machines/station.py "$(RELEASE)/strongroom" "$(CARGO_TARGET_DIR)"/deb/*.deb
 
@@ -128,10 +137,11 @@ bench: build ## what the path costs, stage by stage and end to end: make bench A
 	$(if $(ARGS),,benches/console.py "$(RELEASE)/strongroom")
 	$(if $(ARGS),,minio=$$(scripts/tools.sh minio-server) && benches/archive.py "$(RELEASE)/strongroom" "$$minio/bin/minio")
 
+## Tidy up
 verify: lint doc tidy ## lints, documentation and tidiness; changes no source
 
 lint: ## rustfmt, clippy and the linters of scripts; a warning is an error
-	@scripts/bootstrap.sh --check
+	@scripts/bootstrap.sh --lint
 	cargo fmt --all --check
 	scripts/lint.sh
 	cargo clippy $(ALL) --all-targets -- -D warnings
@@ -154,3 +164,6 @@ fix: fmt ## formats, and applies clippy's own fixes
 
 bootstrap: ## installs what a bare Debian lacks; quiet where nothing does
 	@scripts/bootstrap.sh
+
+root:
+	@[ "$$(id -u)" = 0 ] || { echo "make $(MAKECMDGOALS) sets up whole systems, so run it as root" >&2; exit 1; }

@@ -8,12 +8,15 @@
 #   scripts/bootstrap.sh --demo    at a terminal, where the demo ends in the console, also tries to install ffmpeg for
 #                                  footage that plays and, if it need not be compiled, Typst with its font
 #   scripts/bootstrap.sh --forms   also Typst and a Chinese font, which print forms as PDF
-#   scripts/bootstrap.sh --check   as --forms, and the linters, cargo-nextest and poppler, for lints and in-process tests
+#   scripts/bootstrap.sh --lint    as --dev, and the linters of scripts
+#   scripts/bootstrap.sh --check   as --forms and --lint, and cargo-nextest and poppler, for in-process tests
 #   scripts/bootstrap.sh --test    as --check, and what the tests of clusters run: Chromium, axe-core, ffmpeg, Go and more;
 #                                  tries to install libfaketime, for the test of clocks, which is skipped without it
 #   scripts/bootstrap.sh --machines  for building, and debootstrap, iproute2 and poppler for the tests of the package
 #   scripts/bootstrap.sh --soak    as --test and --machines, and cargo-deny, Ceph, and QEMU for the station
 set -euo pipefail
+# Without this, Ctrl-C fails one step, and the next way is tried.
+trap 'exit 130' INT
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 say() { printf '%s\n' "bootstrap: $*" >&2; }
@@ -65,7 +68,11 @@ install() {
 require() {
     say "installing $*"
     install "$@" && return
-    say "could not install $*."
+    if can_install; then
+        say "apt could not install $*, for the reason above."
+    else
+        say "could not install $*: that needs apt, and root or sudo."
+    fi
     say "On Debian, as root: apt-get install $*. Elsewhere, install the same programs by your system's names."
     exit 1
 }
@@ -75,12 +82,13 @@ case "${1:-}" in
     --dev) needs=(dev) ;;
     --demo) needs=(demo) ;;
     --forms) needs=(forms) ;;
-    --check) needs=(forms check) ;;
-    --test) needs=(forms check test) ;;
+    --lint) needs=(lint) ;;
+    --check) needs=(lint forms check) ;;
+    --test) needs=(lint forms check test) ;;
     --machines) needs=(machines release) ;;
-    --soak) needs=(forms check test machines soak release) ;;
+    --soak) needs=(lint forms check test machines soak release) ;;
     *)
-        say "usage: scripts/bootstrap.sh [--dev | --demo | --forms | --check | --test | --machines | --soak]"
+        say "usage: scripts/bootstrap.sh [--dev | --demo | --forms | --lint | --check | --test | --machines | --soak]"
         exit 2
         ;;
 esac
@@ -96,17 +104,19 @@ has_rocksdb() { compgen -G "$HOME/.cache/strongroom/rocksdb-*/librocksdb.*" >/de
 
 missing=()
 if ! has cc || ! has c++ || ! has make; then missing+=(build-essential); fi
-if ! has clang++ && { needs release || { ! has micromamba && ! has_rocksdb; }; }; then
+if ! has clang++ && { needs release || { ! scripts/conda.sh && ! has_rocksdb; }; }; then
     # It brings libclang and the headers.
     missing+=(clang)
 elif ! has_libclang || ! has_clang_headers; then
     missing+=(libclang-dev)
 fi
 if needs forms && ! has_font; then missing+=(fonts-noto-cjk); fi
-if needs check; then
+if needs lint; then
     if ! has git; then missing+=(git); fi
     if ! has npm; then missing+=(npm); fi
     if ! python3 -c 'import ensurepip, venv' 2>/dev/null; then missing+=(python3-venv); fi
+fi
+if needs check; then
     if ! has pdftotext; then missing+=(poppler-utils); fi
     if [ -z "$(find /usr/share/fonts -name NotoSerifTibetan-Regular.ttf 2>/dev/null)" ]; then missing+=(fonts-noto-core); fi
 fi
@@ -147,6 +157,9 @@ if [ "${#missing[@]}" -gt 0 ]; then require "${missing[@]}"; fi
 if [ -n "${CARGO_TARGET_DIR:-}" ]; then
     mkdir -p "$CARGO_TARGET_DIR"
     if [ ! target -ef "$CARGO_TARGET_DIR" ] && { [ -L target ] || [ ! -e target ]; }; then ln -sfn "$CARGO_TARGET_DIR" target; fi
+    if [ ! target -ef "$CARGO_TARGET_DIR" ]; then
+        say "make builds in $CARGO_TARGET_DIR, and target is another folder. Delete target, and it becomes a link to the first."
+    fi
 fi
 
 # Cargo judges our crates by the times of their files, so it would take what another checkout has built for this one's.
@@ -213,12 +226,12 @@ cargo_subcommand() {
     ln -sf "$folder/bin/cargo-$1" "$bin/"
 }
 
-if needs check; then
+if needs lint; then
     # Without micromamba, shellcheck is taken out of Debian's package.
-    if ! has micromamba && can_install && ! apt-cache show shellcheck >/dev/null 2>&1; then update; fi
+    if ! scripts/conda.sh && can_install && ! apt-cache show shellcheck >/dev/null 2>&1; then update; fi
     scripts/tools.sh linters >/dev/null
-    cargo_subcommand nextest
 fi
+if needs check; then cargo_subcommand nextest; fi
 if needs soak; then cargo_subcommand deny; fi
 
 if needs test && ! scripts/tools.sh promtool >/dev/null 2>&1; then

@@ -10,10 +10,10 @@ cd "$repository"
 unset "${!GIT_@}"
 git init --quiet
 mkdir -p scripts
-cp -r "$scripts"/{lint,lint.sh,tools.sh} scripts/
+cp -r "$scripts"/{lint,lint.sh,tools.sh,conda.sh} scripts/
 exempt=scripts/lint/exempt.txt
-# Linting the two scripts again in every case would only cost time.
-printf '%s\n' scripts/lint.sh scripts/tools.sh >"$exempt"
+# Linting these scripts again in every case would only cost time.
+printf '%s\n' scripts/{lint,tools,conda}.sh >"$exempt"
 git add .
 
 # expect CLAIM FAILED [TEXT]: lint.sh fails by exactly the linters FAILED and says TEXT, or passes if FAILED is empty.

@@ -16,6 +16,10 @@ shell=() python=() python_source=() javascript=() browser_source=() node_source=
 
 main() {
     local file linters
+    if ! git rev-parse --git-dir >/dev/null; then
+        echo "lint: git lists the files to check, so work in a clone, or run git init here" >&2
+        exit 1
+    fi
     linters=$(scripts/tools.sh linters)
     PATH=$linters/bin:$PATH
     scratch=$(mktemp -d)

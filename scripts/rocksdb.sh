@@ -5,6 +5,8 @@
 #   scripts/rocksdb.sh source   a static library with hardware CRC, compiled from the crate's sources; what we ship
 #   scripts/rocksdb.sh dev      conda-forge's build of the same version where micromamba can install it, else `source`
 set -euo pipefail
+# Without this, Ctrl-C fails one step, and the next way is tried.
+trap 'exit 130' INT
 shopt -s inherit_errexit
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -67,10 +69,7 @@ compile() {
 # they find that library, and it finds its own libstdc++, without an rpath or a variable.
 install_from_conda() {
     local real=$conda_folder/env/lib/librocksdb.so.$version
-    say "installing RocksDB $version from conda-forge"
-    rm -rf "$conda_folder/env"
-    micromamba create --yes --quiet --prefix "$conda_folder/env" --override-channels -c conda-forge \
-        "rocksdb=$version=*_default" >&2 &&
+    scripts/conda.sh "$conda_folder/env" "rocksdb=$version=*_default" &&
         nm --dynamic --defined-only "$real" | awk '$3 ~ /^rocksdb_/ { print "void " $3 "(void) {}" }' |
         cc -shared -x c - -Xlinker "-soname=$real" -o "$conda_folder/stub" &&
         mv "$conda_folder/stub" "$conda_folder/librocksdb.so"
@@ -93,7 +92,7 @@ case "${1:-}" in
     source) from_source ;;
     dev)
         lock "$conda_folder"
-        if [ -e "$conda_folder/librocksdb.so" ] || { command -v micromamba >/dev/null && install_from_conda; }; then
+        if [ -e "$conda_folder/librocksdb.so" ] || install_from_conda; then
             echo "$conda_folder"
         else
             from_source

@@ -9,6 +9,8 @@
 #   scripts/tools.sh promtool                             the one on PATH, else Debian's, whose package would start a server
 #   scripts/tools.sh linters                              shellcheck, and what scripts/lint/ pins from PyPI and npm
 set -euo pipefail
+# Without this, Ctrl-C fails one step, and the next way is tried.
+trap 'exit 130' INT
 shopt -s inherit_errexit nullglob
 cd "$(dirname "${BASH_SOURCE[0]}")"
 
@@ -30,12 +32,7 @@ lock() {
 }
 
 # from_conda FOLDER NAME
-from_conda() {
-    has micromamba || return 1
-    say "installing $2 ${versions[$2]} from conda-forge"
-    rm -rf "$1"
-    micromamba create --yes --quiet --prefix "$1" --override-channels -c conda-forge "$2=${versions[$2]}" >&2
-}
+from_conda() { ./conda.sh "$1" "$2=${versions[$2]}"; }
 
 # from_debian FOLDER NAME REMEDY: unpacks the package, and installs nothing.
 from_debian() {
@@ -53,7 +50,7 @@ rust_program() {
     lock "$folder"
     if ! runs "$folder/bin/$1" && ! from_conda "$folder" "$1"; then
         [ "$may_compile" ] || exit 1
-        say "compiling $1 ${versions[$1]}, once; this takes many minutes, and seconds where micromamba exists"
+        say "compiling $1 ${versions[$1]}, once; this takes many minutes, which micromamba saves where it works"
         rm -rf "$folder"
         env -u CARGO_TARGET_DIR cargo install --locked --root "$folder" --version "${versions[$1]}" "$2" >&2
     fi

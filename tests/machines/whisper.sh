@@ -8,7 +8,7 @@ folder=$(mktemp -d)
 trap '"$strongroom" dev down --dir "$folder/cluster"; rm -r "$folder"' EXIT
 cd "$folder"
 if ! python3 -c 'import torch, transformers' 2>/dev/null; then
-    micromamba create --yes --quiet --prefix "$folder/python" --override-channels --channel conda-forge pytorch-cpu transformers
+    "$root/scripts/conda.sh" "$folder/python" pytorch-cpu transformers
     PATH=$folder/python/bin:$PATH
 fi
 export STRONGROOM_CONTEXT=$folder/cluster/context.toml STRONGROOM_RECOGNISER=$root/deploy/whisper.py
