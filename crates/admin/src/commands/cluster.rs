@@ -414,6 +414,10 @@ async fn show_status(globals: &Globals, client: &Client) -> Result<(), Failure> 
         );
         for (node, status) in json["nodes"].as_array_mut().into_iter().flatten().zip(&status.nodes) {
             node["disks"] = output.say(&disks(output, status)).into();
+            // A build from a source archive.
+            if status.commit == "unknown" {
+                node["commit"] = Value::Null;
+            }
         }
         let columns =
             ["node=name", "district", "state", "raft role", "applied=applied_index", "bad shards", "disks", "address"];
