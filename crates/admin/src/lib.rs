@@ -6,6 +6,7 @@ mod backups;
 mod compared;
 mod migration;
 mod passphrase;
+mod pasted;
 mod peer_authority;
 mod survey;
 

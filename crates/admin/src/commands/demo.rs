@@ -38,6 +38,7 @@ use strongroom_verify::receipts;
 use tokio::time::{Instant, sleep};
 
 use crate::passphrase::Passphrase;
+use crate::pasted;
 
 const NODES: u64 = 6;
 const DISTRICTS: u64 = 3;
@@ -397,11 +398,12 @@ impl<'a> Story<'a> {
     fn end(&self, took: Duration) -> Result<(), Failure> {
         head(self.output, self.step + 1, &msg!("demo-step-next"))?;
         if self.stage.keep {
-            self.print(&format!("   export STRONGROOM_CONTEXT={}\n", self.cluster.context_file().display()))?;
+            self.print(&format!("   {}\n", pasted::export_context(&self.cluster.context_file().to_string_lossy())))?;
             for line in ["strongroom item list", "strongroom cluster status", "strongroom ledger records"] {
                 self.print(&format!("   {line}\n"))?;
             }
-            self.print(&format!("   strongroom dev down --delete --dir {}\n", self.cluster.root().display()))?;
+            let down = pasted::command(["dev", "down", "--delete", "--dir", &self.cluster.root().to_string_lossy()]);
+            self.print(&format!("   {down}\n"))?;
         } else {
             self.say(&msg!("demo-how-to-keep"))?;
         }

@@ -21,8 +21,8 @@ use strongroom_terminal::profile_file;
 use strongroom_terminal::session::Globals;
 use strongroom_types::{ErasureScheme, msg};
 
-use crate::migration;
 use crate::passphrase::Passphrase;
+use crate::{migration, pasted};
 
 /// A node that was told to end gets this long.
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);
@@ -282,7 +282,7 @@ fn show_places(cluster: &DevFolder, output: Output) -> Result<(), Failure> {
             page.line(console::way_in(output.lang));
             page.line("");
         }
-        page.line(format!("export STRONGROOM_CONTEXT={context}"));
+        page.line(pasted::export_context(&context));
     })
 }
 

@@ -11,6 +11,7 @@ use strongroom_terminal::session::{Globals, own_folder};
 use strongroom_types::{PrincipalId, msg};
 
 use crate::compared::{Compared, same_cluster};
+use crate::pasted;
 
 /// What people do for their own access.
 #[derive(Debug, Subcommand)]
@@ -94,7 +95,7 @@ impl Identity {
                     if is_own {
                         page.line(output.say(&msg!("hint-try-cluster-status")));
                     } else {
-                        page.line(format!("export STRONGROOM_CONTEXT={context}"));
+                        page.line(pasted::export_context(&context));
                     }
                 })
             }

@@ -242,6 +242,15 @@ fn packages_grow_with_their_items_and_carry_any_name() {
 }
 
 #[test]
+fn the_export_line_can_be_pasted_whatever_the_folder_is_called() {
+    let folder = tempfile::Builder::new().prefix("试 用's $HOME").tempdir().expect("a folder");
+    let cluster = Cluster::up_in(folder, BINARY, Shape::default(), Vec::new());
+    let told = done(&mut cluster.command(&["dev", "up", "--dir", &cluster.dir(), "--no-console"]));
+    let export = told.lines().find(|line| line.starts_with("export ")).expect("a line to paste");
+    assert!(done(Command::new("sh").args(["-ec", &format!("{export}\n\"$0\" cluster status"), BINARY])).contains("n1"));
+}
+
+#[test]
 fn prometheus_finds_no_fault_in_the_metrics() {
     let cluster = Cluster::up(BINARY, Shape::default());
     let (_, item) = cluster.ingest_bytes("a.mp4", &bytes(99, 1));

@@ -29,6 +29,7 @@ use tokio::time::Instant;
 
 use super::create::{Person, read_person};
 use crate::passphrase::Passphrase;
+use crate::pasted;
 use host::on_each;
 use inventory::Inventory;
 use survey::{Found, Part};
@@ -202,8 +203,9 @@ impl<'a> Run<'a> {
             let (name, pem) = (person.id.as_str(), format!("{}.pem", person.id));
             let roles = person.roles.iter().flat_map(|role| ["--role", role.name()]);
             let unit = person.unit.iter().flat_map(|unit| ["--unit", unit.as_str()]);
-            let command =
-                typed(["principal", "register", name, "--certificate", &pem].into_iter().chain(roles).chain(unit));
+            let command = pasted::command(
+                ["principal", "register", name, "--certificate", &pem].into_iter().chain(roles).chain(unit),
+            );
             self.next_steps.push(msg!("hint-deploy-register", path = folder.join(&pem).display(), command));
         }
         match (&one.host, one.part) {
@@ -279,7 +281,7 @@ impl<'a> Run<'a> {
             let listed: Vec<_> =
                 inventory.consoles.iter().map(|console| format!("{}={}", console.name.0, console.origin)).collect();
             let listed = listed.iter().flat_map(|console| ["--console", console]);
-            let command = typed(["passkey", "set-consoles", "--rp-id", domain].into_iter().chain(listed));
+            let command = pasted::command(["passkey", "set-consoles", "--rp-id", domain].into_iter().chain(listed));
             self.next_steps.push(msg!("hint-deploy-list-consoles", command));
         }
         Ok(())
@@ -368,11 +370,6 @@ fn person(one: &Found<'_>, request: &Path) -> Result<Person, Failure> {
         person = one.part.name(),
         other = person.id
     )))
-}
-
-/// A command as somebody can paste it.
-fn typed<'a>(words: impl Iterator<Item = &'a str>) -> String {
-    shlex::try_join(["strongroom"].into_iter().chain(words)).unwrap_or_default()
 }
 
 /// Waits until the cluster counts a node as reachable.
