@@ -60,8 +60,8 @@ unsafe extern "C" {
     fn prctl(option: c_int, ...) -> c_int;
 }
 
-/// Turns transparent huge pages off. mimalloc 3 asks for them whatever its features say. Each thread then clears 2 MiB for its
-/// first byte, which cost a short command a third of its time.
+/// Turns transparent huge pages off. With `no_thp`, mimalloc does not ask for them, but a kernel set to `always` gives them
+/// anyway. Each thread then clears 2 MiB for its first byte, which cost a short command a third of its time.
 pub(crate) fn use_small_pages() {
     const PR_SET_THP_DISABLE: c_int = 41;
     // SAFETY: sets one flag of this process, and takes no pointer. A kernel that lacks it answers with an error, which changes nothing.
