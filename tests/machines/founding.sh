@@ -51,7 +51,7 @@ found() {
     head -c 5M /dev/urandom > "$town/station/clip.mp4"
     readme 9 station
     say "six machines are a cluster, by the words of the install page"
-    for who in legal approver archivist; do
+    for who in legal approver archivist head; do
         readme 3 "$who"
         carry "$who" "$who.request" founder
         typed founder "strongroom --context cluster/context.toml pki sign $who.request --authorities cluster/authorities"
@@ -140,6 +140,8 @@ restore() {
     runbook 2 n1
     for who in wang chen; do runbook 3 "$who"; done
     for who in "${nodes[@]}"; do runbook 4 "$who"; done
+    await "a cluster that has frozen disposal" status_has '^needs attention:.*disposal is frozen since the restore'
+    for who in legal head; do at "$who" strongroom disposal resume --reason "no hold is missing"; done
     await "a cluster that asks for a backup" status_has '^needs attention: no backup[^;]*$'
     runbook 5 chen
     at chen strongroom backup write backup
