@@ -43,7 +43,6 @@ use crate::{
     rules::Awaited,
     witnesses,
 };
-use strongroom_custody::ingest::upload::SealOriginal;
 use strongroom_custody::organisation::restore::RestoreCluster;
 
 use facts::filled_in;
@@ -124,55 +123,15 @@ pub enum Command {
 }
 
 impl Command {
-    /// The first version of the rules that knows it. Before that, a replica may be unable to read it.
+    /// The version of the rules that has to be in force before it is proposed. Before that, a replica may be unable to read it.
     #[must_use]
     pub fn rules_version(&self) -> u32 {
-        use strongroom_custody::Command as Of;
         match self {
-            Self::Custody(Of::NumberDevice(_) | Of::ClearDevice(_) | Of::FinishDocking(_) | Of::ReportStation(_)) => 4,
-            Self::Custody(
-                Of::ProposeArchive(_)
-                | Of::ApproveArchive(_)
-                | Of::WithdrawArchive(_)
-                | Of::VerifyArchive(_)
-                | Of::NoteArchive(_)
-                | Of::ProposeSeries(_)
-                | Of::CarryOutSeries(_)
-                | Of::SetQuota(_)
-                | Of::NoteRoom(_),
-            ) => 4,
-            Self::Custody(Of::RecoverChunks(recover)) if recover.archive.is_some() => 4,
-            Self::Custody(Of::OpenUpload(open) | Of::SealOriginal(SealOriginal { open, .. }))
-                if open.description.findings().any(|finding| finding.is_of_station()) =>
-            {
-                4
-            }
-            Self::Custody(Of::DockDevice(dock))
-                if dock.docking.at_station.as_ref().is_some_and(|at| at.via_folder.is_some()) =>
-            {
-                4
-            }
-            Self::Custody(
-                Of::NoteLoss(_)
-                | Of::RecoverChunks(_)
-                | Of::WriteOff(_)
-                | Of::CorrectItem(_)
-                | Of::ResumeDisposal(_)
-                | Of::NoteErasedAgain(_)
-                | Of::TransferDisk(_),
-            )
-            | Self::Topology(topology::Command::AbandonVolume(_) | topology::Command::ReviveVolume(_)) => 3,
-            Self::Custody(Of::OpenUpload(open) | Of::SealOriginal(SealOriginal { open, .. }))
-                if open.recovers.is_some() =>
-            {
-                3
-            }
-            Self::Custody(Of::DockDevice(dock))
-                if dock.docking.offset_ms.is_none() || dock.docking.at_station.is_some() =>
-            {
-                3
-            }
-            _ => 1,
+            Self::Custody(command) => command.first_rules().0,
+            Self::Topology(command) => command.first_rules(),
+            Self::PublishCheckpoint(_) | Self::KeepCheckpoint(_) | Self::Tick(_) | Self::NodeSays(_) => 1,
+            // These set the version themselves. Their proposers make sure that the replicas know it.
+            Self::RaiseRules | Self::Restore(..) => 1,
         }
     }
 }

@@ -35,6 +35,8 @@ const NEWEST: u32 = rules::Rules::NEWEST.0;
 struct Decided {
     digest: String,
     command: String,
+    /// The rules version that the command is declared to need.
+    needs: u32,
     refusal: Option<Refusal>,
     records: Vec<Record>,
     tables: BTreeSet<u8>,
@@ -65,7 +67,7 @@ fn decide(rows: &MemoryRows, step: &Step, version: u32) -> Decided {
         rules::VERSION.write(&mut before, &(), &version);
     }
     let mut after = Overlay::new(&before);
-    let (command, refusal, records, rest) = match step.rules {
+    let (command, needs, refusal, records, rest) = match step.rules {
         Rules::Machine => {
             let envelope: Envelope = minicbor::decode(&step.command).expect("a command of a release decodes");
             let refusal = Machine.apply(&mut after, &envelope).expect("is decided").into_result().err();
@@ -73,7 +75,8 @@ fn decide(rows: &MemoryRows, step: &Step, version: u32) -> Decided {
             let stored = new.map(|seq| tree::record(&after, RecordSeq(seq)).expect("reads").expect("is there"));
             let records = stored.map(|stored| Record::from_bytes(&stored.record).expect("a record")).collect();
             let is_nested = matches!(envelope.command, machine::Command::Custody(_) | machine::Command::Topology(_));
-            (name(&envelope.command, 1 + usize::from(is_nested)), refusal, records, Vec::new())
+            let needs = envelope.command.rules_version();
+            (name(&envelope.command, 1 + usize::from(is_nested)), needs, refusal, records, Vec::new())
         }
         Rules::Custody => {
             let (actor, wall, next_seq, signed, command): (_, _, _, Option<(_, _)>, _) =
@@ -82,7 +85,7 @@ fn decide(rows: &MemoryRows, step: &Step, version: u32) -> Decided {
             let applied = strongroom_custody::apply(&mut after, &Context { actor, wall, next_seq, signed }, &command);
             let strongroom_custody::Applied { outcome, records } = applied.expect("is decided");
             let rest = encode(&(&records, outcome.as_ref().ok()));
-            (format!("Custody.{}", name(&command, 1)), outcome.err(), records, rest)
+            (format!("Custody.{}", name(&command, 1)), command.first_rules().0, outcome.err(), records, rest)
         }
         Rules::Topology => {
             let command = minicbor::decode(&step.command).expect("a command of a release decodes");
@@ -94,7 +97,7 @@ fn decide(rows: &MemoryRows, step: &Step, version: u32) -> Decided {
                     typed => encode(&(refusal.reason, &refusal.rule, typed)),
                 },
             };
-            (format!("Topology.{}", name(&command, 1)), outcome.err(), Vec::new(), rest)
+            (format!("Topology.{}", name(&command, 1)), command.first_rules(), outcome.err(), Vec::new(), rest)
         }
     };
     assert_eq!(
@@ -104,7 +107,7 @@ fn decide(rows: &MemoryRows, step: &Step, version: u32) -> Decided {
     );
     let changes: Vec<_> = after.into_changes().into_iter().map(|((table, key), row)| (table.0, key, row)).collect();
     let digest = blake3::hash(&[encode(&changes), rest].concat()).to_hex()[..16].to_owned();
-    Decided { digest, command, refusal, records, tables: changes.iter().map(|(table, ..)| *table).collect() }
+    Decided { digest, command, needs, refusal, records, tables: changes.iter().map(|(table, ..)| *table).collect() }
 }
 
 /// Shows each step of a log with the rows that it meets.
@@ -182,6 +185,23 @@ fn the_logs_hold_every_command() {
     let names = custody.lines().filter_map(|line| line.split([' ', ':']).nth(1));
     let missing: BTreeSet<_> = names.filter(|name| !logged.contains(&format!("Custody.{name}"))).collect();
     assert!(missing.is_empty(), "no log has {missing:?}: a new command needs a new rules version and its log");
+}
+
+/// A command that claims too early a version is proposed to replicas that cannot decode it, and they stall.
+#[test]
+fn a_command_needs_a_later_version_than_every_log_that_lacks_it() {
+    let unlogged_in_version_1 = ["KeepCheckpoint", "Topology.NoteAbsentShards"];
+    let set_the_version = ["RaiseRules", "Restore"];
+    let mut known: BTreeSet<_> = unlogged_in_version_1.into_iter().chain(set_the_version).map(String::from).collect();
+    let mut earlier = 0;
+    for (recorded_at, log) in (1..=NEWEST).filter_map(|at| Some((at, replay(at, at)?))) {
+        for Decided { command, needs, .. } in &log {
+            assert!(*needs <= recorded_at, "version {recorded_at} knew {command}, which is declared to need {needs}");
+            assert!(*needs > earlier || known.contains(command), "version {earlier} did not know {command}");
+        }
+        known.extend(log.into_iter().map(|decided| decided.command));
+        earlier = recorded_at;
+    }
 }
 
 #[test]

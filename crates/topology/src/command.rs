@@ -172,6 +172,41 @@ pub enum Command {
     },
 }
 
+impl Command {
+    /// The first rules version that knows it. A replica with older rules cannot read it.
+    #[must_use]
+    pub const fn first_rules(&self) -> u32 {
+        match self {
+            Self::RegisterNode(_)
+            | Self::UpdateNode(_)
+            | Self::SetNodeState { .. }
+            | Self::SetVoters { .. }
+            | Self::DefineClass(_)
+            | Self::EnsureVolume { .. }
+            | Self::CloseVolume { .. }
+            | Self::AddVolumeBytes { .. }
+            | Self::MoveSlot(_)
+            | Self::NoteShardFault(_)
+            | Self::SettleRepairs(_)
+            | Self::NoteAbsentShards(_)
+            | Self::NoteScrub(_)
+            | Self::PlanMoves(_)
+            | Self::EndMove { .. }
+            | Self::NoteReachability(_)
+            | Self::SetDiskState { .. }
+            | Self::ForgetLeft { .. }
+            | Self::LeaveOldPlace(_)
+            | Self::NoteReturn(_)
+            | Self::SteerRebalance(_)
+            | Self::RebalanceSlots(_)
+            | Self::ReplaceKeys(_)
+            | Self::RestoreCluster
+            | Self::AdoptSlots(_) => 1,
+            Self::DropRepairs { .. } | Self::AbandonVolume(_) | Self::ReviveVolume(_) | Self::TransferDisk { .. } => 3,
+        }
+    }
+}
+
 /// Volumes whose slots are to go elsewhere, in the order in which they should.
 #[derive(Clone, Debug, Default, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct PlanMoves {
