@@ -1525,6 +1525,7 @@ hint-reinit-with-own-names = run `strongroom node init` there again, with names 
 to-report-own-state = speak for themselves, their disks and replicas
 node-report-signature-invalid = what { $node } says is not signed by its registered key
 to-change-topology = change the topology
+state-rules-first = rules { $version } from the start
 state-rules-raised = rules { $before } to { $now }
 hint-two-people-replace-voter = two people replace a voter: `strongroom cluster voter replace`
 node-cannot-set-voters = no node says who votes, once somebody does

@@ -1505,6 +1505,7 @@ hint-reinit-with-own-names = 请在该机器上重新执行 `strongroom node ini
 to-report-own-state = 报告其自身及其磁盘、副本的情况
 node-report-signature-invalid = { $node } 所报内容未以其登记的密钥签名
 to-change-topology = 变更集群拓扑
+state-rules-first = 初始规则版本为 { $version }
 state-rules-raised = 规则版本由 { $before } 升至 { $now }
 hint-two-people-replace-voter = 更换表决节点须由两人办理：`strongroom cluster voter replace`
 node-cannot-set-voters = 已有表决节点后，任何节点都不能自行指定表决节点

@@ -6,7 +6,7 @@ use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::base::cluster::ClusterRow;
 use strongroom_custody::organisation::genesis::CreateCluster;
 use strongroom_custody::organisation::register::{AddDevice, AddUnit, RegisterPrincipal};
-use strongroom_engine::{Genesis, NodeRequest, System, genesis};
+use strongroom_engine::{Genesis, NodeRequest, System, genesis, rules};
 use strongroom_ledger::{KeyName, LogKey, OutsideRule, Policy, VerifierKey, key::KeyKind};
 use strongroom_net::pki::{self, Authority, AuthorityKind, Renewal};
 use strongroom_profile::Profile;
@@ -116,7 +116,7 @@ impl FirstNode {
             genesis: [0; 32],
         };
         let voters = terms.voters.iter().map(|voter| id(*voter)).collect();
-        let extension = genesis::Extension { kek: self.key_encryption_key().id() };
+        let extension = genesis::Extension { kek: self.key_encryption_key().id(), rules: Some(rules::NEWEST) };
         Genesis { create, class, nodes, voters, extension: Some(encode(&extension).into()) }
     }
 

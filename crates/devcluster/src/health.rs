@@ -105,9 +105,10 @@ fn fault(status: &ShowStatusResponse, healthy: &[String]) -> Option<Message> {
     if let Some(node) = bad {
         return Some(msg!("dev-node-state", node = node.name, state = Message::term(&node.state)));
     }
-    // A new cluster starts under the oldest rules, until all nodes have said which they know.
+    // After an upgrade the rules rise when all nodes have said which they know.
     let is_this_build = |node: &NodeStatus| node.commit == strongroom_node::version::commit();
-    let (version, needed) = (status.rules_version?, strongroom_engine::rules::NEWEST);
+    let known = status.nodes.iter().filter_map(|node| node.rules_version);
+    let (version, needed) = (known.fold(status.rules_version?, u32::min), strongroom_engine::rules::NEWEST);
     (version < needed && status.nodes.iter().all(is_this_build))
         .then(|| msg!("command-needs-newer-rules", needed, version))
 }

@@ -40,6 +40,9 @@ pub struct Extension {
     /// Name of the key-encryption key that the cluster began with: recovery shares are compared with it.
     #[n(0)]
     pub kek: KekId,
+    /// The version of the rules that the cluster starts on. Absent: 1, until all nodes have said that they know a later one.
+    #[n(1)]
+    pub rules: Option<u32>,
 }
 
 /// What a machine or a person believes from then on that joins a cluster. People compare its fingerprint before, because whoever
@@ -98,7 +101,11 @@ impl Genesis {
     /// The key-encryption key that the cluster began with, where the file names it.
     #[must_use]
     pub fn kek(&self) -> Option<KekId> {
-        minicbor::decode::<Extension>(self.extension.as_ref()?).ok().map(|extension| extension.kek)
+        self.extension().map(|extension| extension.kek)
+    }
+
+    fn extension(&self) -> Option<Extension> {
+        minicbor::decode(self.extension.as_ref()?).ok()
     }
 
     /// Creates the cluster's people, units and devices in memory. Nodes could not start with a file that the rules refuse.
@@ -119,7 +126,10 @@ impl Genesis {
     pub fn commands(&self) -> Vec<(Command, Idempotency)> {
         let genesis = self.digest();
         let create = Box::new(CreateCluster { genesis, ..self.create.clone() });
-        let mut commands = vec![strongroom_custody::Command::CreateCluster(create).into()];
+        let mut commands = vec![match self.extension().and_then(|extension| extension.rules) {
+            Some(rules) => Command::Create(rules, create),
+            None => strongroom_custody::Command::CreateCluster(create).into(),
+        }];
         commands.push(topology::Command::DefineClass(self.class.clone()).into());
         commands.extend(self.nodes.iter().map(|node| topology::Command::RegisterNode(node.clone()).into()));
         commands.push(topology::Command::SetVoters { voters: self.voters.clone() }.into());

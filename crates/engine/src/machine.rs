@@ -43,7 +43,7 @@ use crate::{
     rules::Awaited,
     witnesses,
 };
-use strongroom_custody::organisation::restore::RestoreCluster;
+use strongroom_custody::organisation::{genesis::CreateCluster, restore::RestoreCluster};
 
 use facts::filled_in;
 pub use facts::voters_now;
@@ -120,6 +120,9 @@ pub enum Command {
     /// Restores the cluster under this version of the rules, whatever version the restored rows have.
     #[n(6)]
     Restore(#[n(0)] u32, #[n(1)] Box<RestoreCluster>),
+    /// Creates the cluster under this version of the rules.
+    #[n(7)]
+    Create(#[n(0)] u32, #[n(1)] Box<CreateCluster>),
 }
 
 impl Command {
@@ -131,7 +134,7 @@ impl Command {
             Self::Topology(command) => command.first_rules(),
             Self::PublishCheckpoint(_) | Self::KeepCheckpoint(_) | Self::Tick(_) | Self::NodeSays(_) => 1,
             // These set the version themselves. Their proposers make sure that the replicas know it.
-            Self::RaiseRules | Self::Restore(..) => 1,
+            Self::RaiseRules | Self::Restore(..) | Self::Create(..) => 1,
         }
     }
 }
@@ -268,6 +271,7 @@ fn give_up(rows: &mut dyn Rows, envelope: &Envelope, error: &str) -> Result<Outc
             Act::NodeChange
         }
         Command::Restore(..) => Act::ClusterRestore,
+        Command::Create(..) => Act::ClusterCreate,
         Command::Tick(_) => Act::ClockTick,
         Command::KeepCheckpoint(_) => Act::PackageRecord,
     };
@@ -345,12 +349,13 @@ fn decide(rows: &mut dyn Rows, envelope: &Envelope) -> Result<Outcome, RowError>
             }
             Actor::Client(_) => refuse(rows, envelope, only_nodes(msg!("to-change-topology"))),
         },
-        Command::Restore(version, restore) => {
-            let before = rules::version(rows)?;
-            rules::set(rows, before.max(*version))?;
-            let outcome = decide_custody(rows, envelope, &restore.clone().into())?;
-            if matches!(outcome, Outcome::Refused(_)) {
-                rules::set(rows, before)?;
+        Command::Restore(version, restore) => decide_under(rows, envelope, *version, &restore.clone().into()),
+        Command::Create(version, create) => {
+            // Only the genesis file chooses the version. A later creation is refused by the rules in force.
+            let version = if CLUSTER.read(rows, &())?.is_some() { 1 } else { *version };
+            let outcome = decide_under(rows, envelope, version, &create.clone().into())?;
+            if let Outcome::Done(_) = outcome {
+                nodes::record_first_rules(rows, envelope)?;
             }
             Ok(outcome)
         }
@@ -363,6 +368,22 @@ fn decide(rows: &mut dyn Rows, envelope: &Envelope) -> Result<Outcome, RowError>
             Actor::Client(_) => refuse(rows, envelope, only_nodes(msg!("to-publish-checkpoint"))),
         },
     }
+}
+
+/// Decides a command under at least this version of the rules, which stays in force unless the command is refused.
+fn decide_under(
+    rows: &mut dyn Rows,
+    envelope: &Envelope,
+    version: u32,
+    command: &strongroom_custody::Command,
+) -> Result<Outcome, RowError> {
+    let before = rules::version(rows)?;
+    rules::set(rows, before.max(version))?;
+    let outcome = decide_custody(rows, envelope, command)?;
+    if matches!(outcome, Outcome::Refused(_)) {
+        rules::set(rows, before)?;
+    }
+    Ok(outcome)
 }
 
 fn decide_custody(
@@ -395,6 +416,7 @@ fn refuse(rows: &mut dyn Rows, envelope: &Envelope, refusal: Refusal) -> Result<
         Command::NodeSays(_) | Command::RaiseRules | Command::Restore(..) => {
             strongroom_custody::apply::refused_act(rows, &context, Act::NodeChange, &refusal)?
         }
+        Command::Create(..) => strongroom_custody::apply::refused_act(rows, &context, Act::ClusterCreate, &refusal)?,
         Command::Topology(command) if is_recorded(command) => {
             strongroom_custody::apply::refused_act(rows, &context, Act::NodeChange, &refusal)?
         }

@@ -2,8 +2,7 @@
 //! entry of the log on: the tick at which every node that is not removed has said that its program knows it. Until then a newer
 //! program decides as the older ones do, and any of them can go back to its older release.
 //!
-//! Whoever changes what an entry comes to, or adds a command, raises [`Rules::NEWEST`], asks [`Rules`] where the rules part, and proposes
-//! the new command only from then on.
+//! A new cluster starts on the version in its genesis file. `docs/dev/releases.md` says how to change the rules.
 
 use strongroom_custody::base::rules::{Rules, VERSION};
 use strongroom_topology::{NodeState, Part, read, unreachable};

@@ -15,6 +15,7 @@ use std::{collections::BTreeMap, fmt::Debug, str::FromStr};
 use aws_lc_rs::signature::Ed25519KeyPair;
 use people::key;
 use proptest::prelude::*;
+use strongroom_codec::wrap::KeyEncryptionKey;
 use strongroom_custody::{
     Actor, Fact, Record,
     base::{
@@ -37,7 +38,7 @@ use strongroom_custody::{
         genesis::CreateCluster,
         machines::{ChangeMachine, MachineChange},
         plans::{ApplyPlan, PlannedChange, PlannedClass},
-        register::{AddUnit, RegisterPrincipal, RevokePrincipal},
+        register::{AddDevice, AddUnit, RegisterPrincipal, RevokePrincipal},
     },
     request::{
         ApproveRequest, SubmitRequest,
@@ -48,6 +49,7 @@ use strongroom_custody::{
 };
 use strongroom_engine::{
     Answer, Command, Envelope, Genesis, Idempotency, Machine, NodeRequest, Outcome,
+    genesis::Extension,
     machine::{CHECKPOINT, remembered},
     readings,
     receipt::{CustodyRecords, evidence},
@@ -213,7 +215,7 @@ impl Cluster {
     /// With D1 unregistered, items would be in quarantine; this one registers it first.
     fn with_items() -> Self {
         let mut cluster = Self::new();
-        let device = strongroom_custody::organisation::register::AddDevice {
+        let device = AddDevice {
             device: id("D1"),
             unit: id("U1"),
             device_type: strongroom_profile::equipment::DeviceType::Bwc,
@@ -376,6 +378,36 @@ fn genesis_said_again_after_its_keys_are_forgotten_changes_nothing_but_the_ledge
         assert_eq!(refused, step == 0, "only the creation is an act that cannot be said twice; step {step}");
     }
     assert_eq!(state(&cluster.rows), before);
+}
+
+#[test]
+fn a_new_cluster_decides_by_the_rules_of_its_genesis_from_its_first_command() {
+    let mut cluster = Cluster::empty();
+    let extension = Extension { kek: KeyEncryptionKey::from_bytes([1; 32]).id(), rules: Some(rules::NEWEST) };
+    let mut genesis = Genesis { extension: Some(encode(&extension).into()), ..genesis(&cluster.keys) };
+    let device = |number: &str| AddDevice {
+        device: id(number),
+        unit: id("U1"),
+        device_type: strongroom_profile::equipment::DeviceType::Bwc,
+        brand_model: "X1".to_owned(),
+        asset: None,
+    };
+    genesis.create.devices = vec![device("D1"), device("Ｄ1")];
+    genesis.rehearse().expect_err("the file itself has numbers that look alike");
+    genesis.create.devices.pop();
+
+    let (by, create) = (Actor::Node(NodeId(1)), genesis.commands().remove(0).0);
+    cluster.done(&by, create, None);
+    assert_eq!(rules::version(&cluster.rows).expect("reads"), rules::NEWEST);
+    let said = cluster.last_record().message(Fact::State).expect("a state").english();
+    assert_eq!(said, format!("rules {} from the start", rules::NEWEST));
+    let alike = strongroom_custody::Command::AddDevice(device("Ｄ1"));
+    cluster.refused(&client(Role::Custodian), alike.into(), None, Reason::AlreadyExists);
+
+    let mut older = Cluster::new();
+    let before = state(&older.rows);
+    older.refused(&by, genesis.commands().remove(0).0, None, Reason::AlreadyExists);
+    assert_eq!(state(&older.rows), before, "a second creation raises no rules");
 }
 
 #[test]

@@ -191,7 +191,7 @@ fn the_logs_hold_every_command() {
 #[test]
 fn a_command_needs_a_later_version_than_every_log_that_lacks_it() {
     let unlogged_in_version_1 = ["KeepCheckpoint", "Topology.NoteAbsentShards"];
-    let set_the_version = ["RaiseRules", "Restore"];
+    let set_the_version = ["RaiseRules", "Restore", "Create"];
     let mut known: BTreeSet<_> = unlogged_in_version_1.into_iter().chain(set_the_version).map(String::from).collect();
     let mut earlier = 0;
     for (recorded_at, log) in (1..=NEWEST).filter_map(|at| Some((at, replay(at, at)?))) {
@@ -230,21 +230,25 @@ fn record_the_newest_version() {
     }
 }
 
-/// One step for each command with each kind of result: the one that is smallest with its rows.
+/// A command with a kind of result: its refusal, the facts of its records, and the tables that it changes.
+fn kind(Decided { command, refusal, records, tables, .. }: Decided) -> impl Ord {
+    let ids = refusal.iter().flat_map(|refusal| refusal.message.parts()).filter_map(Message::id);
+    let facts: BTreeSet<_> = records.iter().flat_map(|it| it.facts.keys().map(|fact| (it.act, *fact))).collect();
+    (command, ids.map(str::to_owned).collect::<BTreeSet<_>>(), facts, tables)
+}
+
+/// One step for each kind that no earlier log has: the one that is smallest with its rows.
 fn chosen(notes: &Path) -> Vec<u8> {
     let mut files: Vec<_> = fs::read_dir(notes).expect("a folder").map(|file| file.expect("a file").path()).collect();
     files.sort();
+    let logged: BTreeSet<_> = (1..NEWEST).filter_map(|at| replay(at, NEWEST)).flatten().map(kind).collect();
     let (mut best, mut position) = (BTreeMap::<_, (usize, usize, MemoryRows, Step)>::new(), 0);
     for file in files {
         walk(&fs::read(file).expect("reads"), |rows, step| {
             position += 1;
-            let Decided { command, refusal, records, tables, .. } = decide(rows, step, NEWEST);
-            let ids = refusal.iter().flat_map(|refusal| refusal.message.parts()).filter_map(Message::id);
-            let facts: BTreeSet<_> =
-                records.iter().flat_map(|it| it.facts.keys().map(|fact| (it.act, *fact))).collect();
-            let kind = (command, ids.map(str::to_owned).collect::<BTreeSet<_>>(), facts, tables);
+            let kind = kind(decide(rows, step, NEWEST));
             let size = step.command.len() + rows.iter().map(|(_, _, row)| row.len()).sum::<usize>();
-            if best.get(&kind).is_none_or(|(smallest, ..)| size < *smallest) {
+            if !logged.contains(&kind) && best.get(&kind).is_none_or(|(smallest, ..)| size < *smallest) {
                 best.insert(kind, (size, position, rows.clone(), step.clone()));
             }
         });

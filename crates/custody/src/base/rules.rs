@@ -6,6 +6,9 @@
 //! | 2 | Records hold message ids with arguments, so that wording is no part of the rules. |
 //! | 3 | Losses are marked, recovered or written off. A restore voids approvals and freezes disposal. Disks can change nodes. Items have media facts and corrections. |
 //! | 4 | Stations report, clear devices and bring important marks. Dockings count by their own time, also when entered late. Names and labels that look alike are the same. More forms of passkey signatures, time-stamps and addresses count. People may view what they must label, approve or attest. Items are copied to off-site archives. Senders and units have quotas. Batches of disposal form series. |
+//! | 5 | A new cluster starts on the version that its genesis file names. |
+//!
+//! Versions 1 and 4 were released, and never change. The newest takes every change until the next release.
 
 use strongroom_types::{
     Message, Refusal, msg,
@@ -23,7 +26,7 @@ pub struct Rules(pub u32);
 
 impl Rules {
     /// The newest version that this program knows.
-    pub const NEWEST: Self = Self(4);
+    pub const NEWEST: Self = Self(5);
 
     /// Whether these rules know losses, the freeze after a restore, and their commands.
     #[must_use]

@@ -82,8 +82,18 @@ pub(super) fn node_says(
 pub(super) fn raise_rules(rows: &mut dyn Rows, envelope: &Envelope, awaited: rules::Awaited) -> Result<(), RowError> {
     let (before, Some(now)) = (rules::version(rows)?, rules::next(rows, awaited)?) else { return Ok(()) };
     rules::set(rows, now)?;
+    record_state(rows, envelope, Rules(before).fact(&msg!("state-rules-raised", before, now)))
+}
+
+/// Records the version of the rules that a new cluster starts on.
+pub(super) fn record_first_rules(rows: &mut dyn Rows, envelope: &Envelope) -> Result<(), RowError> {
+    let rules = Rules::read(rows)?;
+    record_state(rows, envelope, rules.fact(&msg!("state-rules-first", version = rules.0)))
+}
+
+fn record_state(rows: &mut dyn Rows, envelope: &Envelope, state: Value) -> Result<(), RowError> {
     let Actor::Node(by) = &envelope.actor else { return Ok(()) };
-    let facts = BTreeMap::from([(Fact::State, Rules(before).fact(&msg!("state-rules-raised", before, now)))]);
+    let facts = BTreeMap::from([(Fact::State, state)]);
     let record = node_change(*by, clock::read(rows)?.bounded_wall(envelope.wall), Act::NodeChange, Vec::new(), facts);
     append(rows, &envelope.seed, &[record])
 }

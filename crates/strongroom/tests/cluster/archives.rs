@@ -24,7 +24,6 @@ fn proposal<'a>(place: &[&'a str]) -> Vec<&'a str> {
 
 /// Has two people add the archive, or change it.
 fn add(cluster: &Cluster, place: &Place, further: &[&str]) {
-    wait_for("rules that know archives", || cluster.status()["rules_version"].as_u64() >= Some(4));
     let record = cluster.json(&[&proposal(&place.words())[..], further].concat())["record"].to_string();
     cluster.refused(3, &["--as", "ops", "archive", "approve", &record]);
     cluster.done(&["archive", "approve", &record]);
@@ -106,7 +105,6 @@ fn lost_shards_come_back(cluster: &Cluster, film: &Film) {
 fn g1_a_folder_keeps_what_is_sealed_and_forgets_what_is_disposed_of() {
     let cluster = Cluster::up(BINARY, Shape::default());
     let place = Place::folder(&cluster);
-    wait_for("rules that know archives", || cluster.status()["rules_version"].as_u64() >= Some(4));
     assert!(cluster.refused(3, &proposal(&[&text(&cluster.path("unmounted"))])).contains("mount the folder"));
     let [large, small, due] = filled(&cluster, &place);
     locks_follow_retention(&cluster, &place, &large);
@@ -178,7 +176,6 @@ fn g1_a_bucket_outlasts_a_thief_of_its_credentials_and_forgets_what_is_disposed_
     }
     let cluster = Cluster::up(BINARY, Shape::default());
     let place = Place::bucket(&cluster);
-    wait_for("rules that know archives", || cluster.status()["rules_version"].as_u64() >= Some(4));
     let (right, wrong) = (place.credentials.clone().expect("a file"), text(&cluster.path("wrong")));
     fs::write(&wrong, "aws_access_key_id=strongroom\naws_secret_access_key=guessed\n").expect("writes");
     for (bucket, credentials, cause) in [

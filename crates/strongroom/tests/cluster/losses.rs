@@ -24,8 +24,6 @@ pub(crate) struct Film {
 
 impl Film {
     pub(crate) fn ingest(cluster: &Cluster, name: &str, size: usize) -> Self {
-        // A new cluster takes the newest rules at a tick of its clock, some seconds after its start.
-        wait_for("rules that know losses", || cluster.status()["rules_version"].as_u64() >= Some(3));
         let content = bytes(size, name.bytes().map(u64::from).sum());
         let (file, told) = cluster.ingest_bytes(name, &content);
         Self { item: told["item"].as_str().expect("an id").to_owned(), file, content }

@@ -280,6 +280,11 @@ fn damaged_commands_and_rows_stop_a_replica_and_never_crash_it() {
         });
     }
 
+    // An unknown rules version stops the node with a sentence. Its catalogue is loaded once, whatever the input is.
+    let mut newer = rows.clone();
+    strongroom_custody::base::rules::VERSION.write(&mut newer, &(), &u32::MAX);
+    Machine.apply_bytes(&mut newer, &envelopes[0]).expect_err("these rules are unknown");
+
     let stored: Vec<_> = rows.iter().map(|(table, key, value)| (table, key.to_vec(), value.to_vec())).collect();
     for (table, key, value) in &stored {
         feed(&format!("row {} of table {}", hex::encode(key), table.0), rounds(20), value, |bytes| {

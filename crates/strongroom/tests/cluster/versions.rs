@@ -20,6 +20,8 @@ fn the_program_and_the_status_name_version_commit_data_version_and_rules_version
     wait_for("the newest rules, and a word from every node", || says_all(&cluster.status()));
     let status = cluster.status();
     assert_eq!(status["rules_held_back_by"], json!([]));
+    let records = cluster.json(&["ledger", "records", "--limit", "1000"]).to_string();
+    assert!(records.contains("state-rules-first") && !records.contains("state-rules-raised"), "{records}");
 
     let format = fs::read_to_string(cluster.file("nodes/n1/data/meta/state/FORMAT")).expect("reads");
     let data: u32 = format.split_whitespace().last().expect("a version").parse().expect("a number");

@@ -5,16 +5,14 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
 
 use serde_json::Value;
-use strongroom_engine::rules;
 use strongroom_testkit::{Cluster, Shape, bytes, wait_for};
 
 use super::{all, replicas_agree, say};
 use crate::BINARY;
 
-/// A cluster that decides by the newest rules, an item, and a request for it.
+/// A cluster, an item, and a request for it.
 fn asked() -> (Cluster, String, String) {
     let cluster = Cluster::up(BINARY, Shape { nodes: 3, scheme: "1+2", ..Shape::default() });
-    wait_for("the newest rules", || cluster.status()["rules_version"] == rules::NEWEST);
     let item = cluster.ingest_bytes("clip", &bytes(1000, 1)).1["item"].as_str().expect("an item").to_owned();
     let request = cluster.submit(&item);
     (cluster, item, request)
