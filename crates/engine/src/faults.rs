@@ -11,11 +11,11 @@ use std::{
 use strongroom_custody::Actor;
 use strongroom_shardstore::ShardAddress;
 use strongroom_topology::{Command, FaultKind, ShardFault, faults};
-use strongroom_types::{DiskId, NodeId, Reason, Refusal};
+use strongroom_types::{DiskId, NodeId, Reason, Refusal, ShardIndex};
 use tokio::sync::Notify;
 use tracing::warn;
 
-use crate::system::Engine;
+use crate::{gather::StoredChunk, system::Engine};
 
 /// Bad shards that are remembered, said or not. When all are said, the memory begins anew; the catalog knows what it
 /// was told.
@@ -30,6 +30,21 @@ pub struct BadShard {
     pub disk: DiskId,
     /// What is wrong.
     pub fault: FaultKind,
+    /// How many repairs had ended before its disk was asked.
+    pub repairs_before: u64,
+}
+
+impl BadShard {
+    pub(crate) fn of(chunk: &StoredChunk, slot: ShardIndex, fault: FaultKind) -> Self {
+        let place = chunk.volume.slots[usize::from(slot.0)];
+        Self {
+            address: chunk.address(slot),
+            node: place.node,
+            disk: place.disk,
+            fault,
+            repairs_before: chunk.repairs_before,
+        }
+    }
 }
 
 /// Bad shards by address.
@@ -155,6 +170,7 @@ impl Engine {
             kind: bad.fault,
             reporter: self.node,
             seen_at: self.system.clock.wall(),
+            repairs_before: Some(bad.repairs_before),
         }
     }
 }

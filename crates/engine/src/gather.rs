@@ -28,6 +28,7 @@ use tracing::warn;
 use crate::{
     faults::BadShard,
     read::Opening,
+    repaired,
     system::{Engine, off_the_runtime},
 };
 
@@ -38,8 +39,20 @@ const HEDGE_IN_REPAIR_AFTER: Duration = Duration::from_secs(1);
 /// A shard that has not come after this long does not come.
 pub(crate) const GET_DEADLINE: Duration = Duration::from_secs(5);
 
-/// Slots whose shards of an item wait for repair, by chunk.
-pub(crate) type BadSlots = BTreeMap<ChunkIndex, Vec<ShardIndex>>;
+/// A volume, and what was known of an item's shards there at one moment.
+pub(crate) struct InVolume {
+    pub(crate) volume: Arc<VolumeRow>,
+    /// Slots whose shards wait for repair, by chunk.
+    bad: BTreeMap<ChunkIndex, Vec<ShardIndex>>,
+    repairs_before: u64,
+}
+
+impl InVolume {
+    pub(crate) fn read(rows: &dyn Rows, volume: VolumeRow, item: ItemId) -> Result<Self, RowError> {
+        let bad = read::bad_slots_of(rows, volume.id, item)?;
+        Ok(Self { volume: Arc::new(volume), bad, repairs_before: repaired::count(rows)? })
+    }
+}
 
 /// A chunk as the manifest names it, and the volume that holds its shards.
 #[derive(Clone, Debug)]
@@ -58,6 +71,8 @@ pub struct StoredChunk {
     pub plain_bytes: usize,
     /// Slots whose shards wait for repair: not durable when it counted, or found bad since.
     pub bad: Vec<ShardIndex>,
+    /// How many repairs had ended in the cluster when this was read from the rows.
+    pub repairs_before: u64,
     /// The volume as it is now.
     pub volume: Arc<VolumeRow>,
 }
@@ -68,7 +83,7 @@ impl StoredChunk {
         item: ItemId,
         index: ChunkIndex,
         run: &ManifestRun,
-        (volume, bad): &(Arc<VolumeRow>, BadSlots),
+        InVolume { volume, bad, repairs_before }: &InVolume,
         size_bytes: u64,
     ) -> Option<Self> {
         let position = usize::try_from(index.0.checked_sub(run.first.0)?).ok()?;
@@ -80,6 +95,7 @@ impl StoredChunk {
             entry: *run.chunks.get(position)?,
             plain_bytes: chunk_bytes(size_bytes, index)?,
             bad: bad.get(&index).cloned().unwrap_or_default(),
+            repairs_before: *repairs_before,
             volume: Arc::clone(volume),
         })
     }
@@ -99,7 +115,8 @@ impl StoredChunk {
             return Ok(None);
         };
         let bad = BTreeMap::from([(index, faults::bad_slots(rows, volume, item, index)?)]);
-        Ok(Self::of(item, index, &run, &(Arc::clone(volume), bad), size_bytes))
+        let holder = InVolume { volume: Arc::clone(volume), bad, repairs_before: repaired::count(rows)? };
+        Ok(Self::of(item, index, &run, &holder, size_bytes))
     }
 
     /// Every chunk that an item, sealed or under way, has in a volume, in order; none where the item is gone.
@@ -108,7 +125,7 @@ impl StoredChunk {
     /// [`RowError`] where the rows cannot be read.
     pub fn all_of(rows: &dyn Rows, volume: &VolumeRow, item: ItemId) -> Result<Vec<Self>, RowError> {
         let Some(size_bytes) = upload::stored_bytes(rows, item)? else { return Ok(Vec::new()) };
-        let holder = (Arc::new(volume.clone()), read::bad_slots_of(rows, volume.id, item)?);
+        let holder = InVolume::read(rows, volume.clone(), item)?;
         let steps = upload::manifest(rows, item)?;
         let runs = steps.iter().flat_map(|step| &step.runs).filter(|run| run.volume == volume.id);
         let chunks = runs.flat_map(|run| {
@@ -351,10 +368,9 @@ impl Engine {
 
     /// Leaves a note of a bad shard, once. The reader does not wait: it is about the shard, not about the read.
     pub(crate) fn report(&self, chunk: &StoredChunk, slot: ShardIndex, fault: FaultKind) {
-        let place = chunk.volume.slots[usize::from(slot.0)];
-        let address = chunk.address(slot);
-        if self.faults.note(BadShard { address, node: place.node, disk: place.disk, fault }) {
-            warn!(node_id = %place.node, shard = %address, fault = fault.name(), "bad shard was read around");
+        let bad = BadShard::of(chunk, slot, fault);
+        if self.faults.note(bad) {
+            warn!(node_id = %bad.node, shard = %bad.address, fault = fault.name(), "bad shard was read around");
         }
     }
 }

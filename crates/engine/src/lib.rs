@@ -39,6 +39,7 @@ pub mod receipt;
 pub mod registrations;
 pub mod removal;
 pub mod repair;
+mod repaired;
 pub mod restore;
 pub mod rotation;
 pub mod rules;

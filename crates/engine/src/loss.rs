@@ -210,9 +210,7 @@ impl Engine {
             .await?;
         for (chunk, bad) in readable {
             for slot in bad {
-                let place = chunk.volume.slots[usize::from(slot.0)];
-                let fault = topology::FaultKind::Missing;
-                let bad = BadShard { address: chunk.address(*slot), node: place.node, disk: place.disk, fault };
+                let bad = BadShard::of(chunk, *slot, topology::FaultKind::Missing);
                 if let Err(refusal) = self.report_fault(&bad).await {
                     warn!(error = %refusal, shard = %bad.address, "bad shard was not queued for repair");
                 }

@@ -22,7 +22,7 @@ use strongroom_custody::{
     item::{ItemRow, manifest::ManifestStep},
     request::session::{self, BeginSession, EndSession, Under},
 };
-use strongroom_topology::{VolumeRow, read};
+use strongroom_topology::read;
 use strongroom_types::{
     ChunkIndex, ItemId, KeyHash, Message, Reason, RecordSeq, Refusal, SessionId, SubtreeValue, VolumeId, limits, msg,
     rows::Rows,
@@ -31,7 +31,7 @@ use tokio::task::JoinSet;
 
 use crate::{
     catalog::{broken, refusal_of},
-    gather::{BadSlots, Gathered, StoredChunk},
+    gather::{Gathered, InVolume, StoredChunk},
     ingest::unexpected,
     machine::{Answer, Idempotency},
     system::{Engine, off_the_runtime},
@@ -84,7 +84,7 @@ pub(crate) struct Original {
     item: ItemId,
     size_bytes: u64,
     steps: Vec<ManifestStep>,
-    volumes: Vec<(Arc<VolumeRow>, BadSlots)>,
+    volumes: Vec<InVolume>,
 }
 
 impl Original {
@@ -110,7 +110,7 @@ impl Original {
     }
 
     fn in_run(&self, run: &ManifestRun, index: ChunkIndex) -> Result<StoredChunk, Refusal> {
-        let volume = self.volumes.iter().find(|(volume, _)| volume.id == run.volume);
+        let volume = self.volumes.iter().find(|holder| holder.volume.id == run.volume);
         volume
             .and_then(|volume| StoredChunk::of(self.item, index, run, volume, self.size_bytes))
             .ok_or_else(|| self.lacks(index))
@@ -127,7 +127,7 @@ impl Original {
         let volume = |id: VolumeId| {
             let volume = read::volume(rows, id).map_err(|error| broken(&error))?;
             let volume = volume.ok_or_else(|| Refusal::not_found(msg!("the-volume", volume = id)))?;
-            Ok((Arc::new(volume), read::bad_slots_of(rows, id, item).map_err(|error| broken(&error))?))
+            InVolume::read(rows, volume, item).map_err(|error| broken(&error))
         };
         let volumes = ids.into_iter().map(volume).collect::<Result<_, Refusal>>()?;
         Ok(Self { item, size_bytes, steps, volumes })

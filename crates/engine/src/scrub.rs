@@ -153,13 +153,13 @@ impl Scrubber {
     /// Whether one of a few shards that have to be on the disk is not.
     async fn lacks_a_sample(&mut self, engine: &Engine) -> Result<bool, Refusal> {
         let sample = sample(&*engine.catalog.read_here()?, self.disk).map_err(|error| broken(&error))?;
-        for address in sample {
+        for (chunk, slot) in sample {
+            let address = chunk.address(slot);
             if let Err(GetError::NotFound { .. } | GetError::Corrupt { what: Corruption::SegmentMissing { .. }, .. }) =
                 self.keeper.scrub(self.disk, &address).await
             {
                 warn!(disk = %self.disk, shard = %address, "the disk lacks what it held: all of it is looked through now");
-                let bad = BadShard { address, node: engine.node, disk: self.disk, fault: FaultKind::Missing };
-                self.has_queued = engine.queue_for_repair(bad).await?;
+                self.has_queued = engine.queue_for_repair(BadShard::of(&chunk, slot, FaultKind::Missing)).await?;
                 return Ok(true);
             }
         }
@@ -383,7 +383,7 @@ fn next_named(
 }
 
 /// A few shards of each volume that has a slot on a disk.
-fn sample(rows: &dyn Rows, disk: DiskId) -> Result<Vec<ShardAddress>, RowError> {
+fn sample(rows: &dyn Rows, disk: DiskId) -> Result<Vec<(StoredChunk, ShardIndex)>, RowError> {
     let (mut sample, mut after) = (Vec::new(), None);
     // A slot that has just come is being completed by its move.
     let coming: Vec<_> = moves::coming(rows)?.iter().filter(|row| row.to.disk == disk).map(|row| row.volume).collect();
@@ -395,7 +395,7 @@ fn sample(rows: &dyn Rows, disk: DiskId) -> Result<Vec<ShardAddress>, RowError> 
             let Some(slot) = slot_on(volume, disk) else { continue };
             for item in manifest::in_volume(rows, volume.id, None, SAMPLED_ITEMS)? {
                 let chunks = StoredChunk::all_of(rows, volume, item)?;
-                sample.extend(chunks.iter().find(|chunk| !chunk.bad.contains(&slot)).map(|chunk| chunk.address(slot)));
+                sample.extend(chunks.into_iter().find(|chunk| !chunk.bad.contains(&slot)).map(|chunk| (chunk, slot)));
             }
         }
     }
@@ -469,7 +469,7 @@ impl Engine {
                 @ (GetError::UnknownDisk { .. } | GetError::DiskUnavailable { .. } | GetError::Unavailable { .. }),
             ) => return Err(Refusal::new(error.reason(), "", argument!(error), msg!("hint-inspect-disk"))),
         };
-        let is_queued = self.queue_for_repair(BadShard { address, node: self.node, disk, fault }).await?;
+        let is_queued = self.queue_for_repair(BadShard::of(chunk, slot, fault)).await?;
         if is_queued {
             warn!(%disk, shard = %address, fault = fault.name(), "scrub found a bad shard");
         }

@@ -21,6 +21,7 @@ use strongroom_custody::{
     base::{
         clock::{self, Reading},
         cluster::{CLUSTER, COUNTERS, ClusterRow, CountersRow},
+        rules::VERSION,
     },
     ingest::{
         label::LabelItem,
@@ -420,6 +421,44 @@ fn another_genesis_cannot_take_the_place_of_the_first() {
     cluster.refused(&Actor::Node(NodeId(1)), command.clone(), Some(idempotency), Reason::IdempotencyKeyReused);
     cluster.refused(&Actor::Node(NodeId(1)), command, None, Reason::AlreadyExists);
     assert_eq!(state(&cluster.rows), before);
+}
+
+/// Under the released rules every replica has to record it again, because older programs do.
+#[test]
+fn a_report_from_before_a_repair_is_dropped_from_version_5_on() {
+    for (version, expected) in [(4, [1, 1]), (5, [0, 1])] {
+        let (mut cluster, by) = (Cluster::new(), Actor::Node(NodeId(1)));
+        VERSION.write(&mut cluster.rows, &(), &version);
+        let (class, avoid, avoid_disks) = (id("standard"), Vec::new(), Vec::new());
+        cluster.done(&by, topology::Command::EnsureVolume { class, avoid, avoid_disks, whole: false }.into(), None);
+        cluster.done(&client(Role::Station), seal(1), None);
+        let volume = topology::read::volume(&cluster.rows, VolumeId(1)).expect("reads").expect("is open");
+        let (place, slot, chunk) = (volume.slots[0], ShardIndex(0), ChunkIndex(0));
+        let mut report_and_repair = |repairs_before| {
+            let fault = topology::ShardFault {
+                item: item(1),
+                chunk,
+                upload_epoch: UploadEpoch(0),
+                volume: volume.id,
+                placement_epoch: PlacementEpoch(0),
+                slot,
+                disk: place.disk,
+                kind: topology::FaultKind::Corrupt,
+                reporter: NodeId(1),
+                seen_at: START,
+                repairs_before: Some(repairs_before),
+            };
+            let size = cluster.size();
+            cluster.done(&by, topology::Command::NoteShardFault(fault).into(), None);
+            let (recorded, outcome) = (cluster.size() - size, topology::RepairOutcome::Repaired);
+            let shards = vec![topology::TriedShard { volume: volume.id, slot, item: item(1), chunk, outcome }];
+            let report = topology::RepairReport { node: place.node, disk: place.disk, shards };
+            cluster.done(&Actor::Node(place.node), topology::Command::SettleRepairs(report).into(), None);
+            recorded
+        };
+        assert_eq!(report_and_repair(0), 1);
+        assert_eq!([0, 1].map(report_and_repair), expected, "a late report, and new damage, under version {version}");
+    }
 }
 
 #[test]

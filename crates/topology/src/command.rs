@@ -397,6 +397,9 @@ pub struct ShardFault {
     /// When it was seen.
     #[n(9)]
     pub seen_at: UnixMillis,
+    /// How many repairs had ended before the disk was asked. Rules before version 5 ignore it.
+    #[n(10)]
+    pub repairs_before: Option<u64>,
 }
 
 /// What came of the repairs that a node tried on one of its disks.

@@ -6,7 +6,7 @@
 //! | 2 | Records hold message ids with arguments, so that wording is no part of the rules. |
 //! | 3 | Losses are marked, recovered or written off. A restore voids approvals and freezes disposal. Disks can change nodes. Items have media facts and corrections. |
 //! | 4 | Stations report, clear devices and bring important marks. Dockings count by their own time, also when entered late. Names and labels that look alike are the same. More forms of passkey signatures, time-stamps and addresses count. People may view what they must label, approve or attest. Items are copied to off-site archives. Senders and units have quotas. Batches of disposal form series. |
-//! | 5 | A new cluster starts on the version that its genesis file names. |
+//! | 5 | A new cluster starts on the version that its genesis file names. A report of a bad shard that arrives after its repair is dropped. |
 //!
 //! Versions 1 and 4 were released, and never change. The newest takes every change until the next release.
 
@@ -80,6 +80,12 @@ impl Rules {
     #[must_use]
     pub const fn holds_for_approved_receiver(self) -> bool {
         self.0 >= 4
+    }
+
+    /// Whether these rules remember the latest repairs, and drop reports that are older.
+    #[must_use]
+    pub const fn remembers_repairs(self) -> bool {
+        self.0 >= 5
     }
 
     /// The version by which the cluster decides now.

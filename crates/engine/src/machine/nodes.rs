@@ -20,7 +20,7 @@ use strongroom_types::{
 use super::{Answer, Envelope, Outcome, append, follow_up::machine_time, only_nodes, refuse};
 use crate::{
     registrations::{self, Said},
-    rules,
+    repaired, rules,
 };
 
 pub(super) fn decide_topology(
@@ -41,8 +41,9 @@ pub(super) fn decide_topology(
             if let Some(refusal) = fault_not_of_a_chunk(rows, told)? {
                 return refuse(rows, envelope, refusal);
             }
-            if strongroom_custody::item::loss::is_lost(rows, told.item, told.chunk)? {
-                // Nothing can be repaired of it.
+            if strongroom_custody::item::loss::is_lost(rows, told.item, told.chunk)? || repaired::is_stale(rows, told)?
+            {
+                // Nothing can be repaired of it, or it is good again.
                 return Ok(Outcome::Done(Answer::Topology(topology::Answer::Done)));
             }
             let seen_at = clock::read(rows)?.bounded_wall(envelope.wall);
@@ -52,6 +53,12 @@ pub(super) fn decide_topology(
         topology::Command::NoteReachability(told) => {
             filled = topology::Command::NoteReachability(ReachabilityNote { at: machine_time(rows)?, ..*told });
             &filled
+        }
+        topology::Command::SettleRepairs(report) => {
+            let ending = repaired::ending(rows, report)?;
+            let outcome = change_topology(rows, envelope, node, command)?;
+            repaired::note(rows, &ending)?;
+            return Ok(outcome);
         }
         other => other,
     };

@@ -34,12 +34,6 @@ use crate::{
     footage,
 };
 
-async fn cluster() -> Cluster {
-    let cluster = Cluster::new().await;
-    cluster.catalog.raise_rules();
-    cluster
-}
-
 fn store(cluster: &Cluster, node: u64) -> &Arc<strongroom_shardstore::MemoryShards> {
     &cluster.disks[usize::try_from(node - 1).expect("few")]
 }
@@ -139,7 +133,7 @@ fn open_losses(cluster: &Cluster) -> Vec<ItemId> {
 
 #[tokio::test(start_paused = true)]
 async fn g1_a_lost_item_is_not_called_stored_and_comes_back_from_a_copy() {
-    let cluster = cluster().await;
+    let cluster = Cluster::new().await;
     let (engine, bytes) = (cluster.engine(), footage(3 * CHUNK_BYTES + 99));
     let (item, _, sealed) = cluster.ingest(&engine, &bytes).await.expect("ingests");
     assert_eq!(engine.check_stored(item).await, Ok(Stored::Readable));
@@ -182,7 +176,7 @@ async fn g1_a_lost_item_is_not_called_stored_and_comes_back_from_a_copy() {
 
 #[tokio::test(start_paused = true)]
 async fn g1_nodes_that_are_only_silent_make_an_item_unknown_and_not_lost() {
-    let cluster = cluster().await;
+    let cluster = Cluster::new().await;
     let engine = cluster.engine();
     let (item, ..) = cluster.ingest(&engine, &footage(CHUNK_BYTES)).await.expect("ingests");
     (4..=6).for_each(|node| store(&cluster, node).set_fault(disk(node), MemoryFault::Unreachable));
@@ -192,7 +186,7 @@ async fn g1_nodes_that_are_only_silent_make_an_item_unknown_and_not_lost() {
 
 #[tokio::test(start_paused = true)]
 async fn g1_lost_chunks_do_not_keep_others_from_being_repaired() {
-    let cluster = cluster().await;
+    let cluster = Cluster::new().await;
     let mut items = Vec::new();
     for number in 0..320 {
         items.push(send(&cluster, number, &footage(20_000 + number)).await.expect("ingests"));
@@ -214,7 +208,7 @@ async fn g1_lost_chunks_do_not_keep_others_from_being_repaired() {
 
 #[tokio::test(start_paused = true)]
 async fn g1_a_write_off_takes_both_offices_erases_nothing_and_ends_when_the_disks_return() {
-    let cluster = cluster().await;
+    let cluster = Cluster::new().await;
     let (engine, bytes) = (cluster.engine(), footage(CHUNK_BYTES));
     let (item, ..) = cluster.ingest(&engine, &bytes).await.expect("ingests");
     assert_eq!(write_off(&cluster, Role::Legal, &[item]).await.expect_err("not lost").reason, Reason::WrongState);
@@ -272,7 +266,7 @@ async fn g1_after_any_damage_each_item_is_readable_or_marked_and_never_both() {
             random.fill(&mut bytes);
             u64::from_be_bytes(bytes) % end
         };
-        let (cluster, mut items) = (cluster().await, BTreeMap::new());
+        let (cluster, mut items) = (Cluster::new().await, BTreeMap::new());
         for number in 0..6 {
             let bytes = footage(usize::try_from(1 + below(2) * 20_000 + below(3000)).expect("small"));
             items.insert(send(&cluster, number, &bytes).await.expect("ingests"), (number, bytes));

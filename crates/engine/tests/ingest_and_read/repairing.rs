@@ -3,15 +3,18 @@
 use std::{sync::Arc, time::Duration};
 
 use strongroom_custody::{
-    Actor, Command as Custody, ingest::upload::ExpireUploads, organisation::scrub::SteerScrub, tick::AdvanceClock,
+    Actor, Command as Custody, Record, ingest::upload::ExpireUploads, organisation::scrub::SteerScrub,
+    tick::AdvanceClock,
 };
 use strongroom_engine::{StoredChunk, repair::Repairer, scrub::Scrubber};
+use strongroom_ledger::tree;
+use strongroom_profile::act::Act;
 use strongroom_shardstore::{DiskKeeper, MemoryFault, PutShard, ShardAddress, ShardStore};
 use strongroom_topology::{
     DurabilityPolicy, FaultKind, Hindrance, ScrubCounts, ScrubPlace, ScrubRow, faults, read, scrubs,
 };
 use strongroom_types::{
-    ItemId, NodeId, Reason, Role, ShardIndex,
+    ItemId, NodeId, Reason, RecordSeq, Role, ShardIndex,
     limits::{self, CHUNK_BYTES},
 };
 
@@ -121,6 +124,33 @@ async fn whatever_is_wrong_with_a_shard_its_node_makes_it_good_in_place() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_report_that_arrives_after_the_repair_is_dropped_and_new_damage_is_not() {
+    let cluster = Cluster::new().await;
+    let (item, ..) = cluster.ingest(&cluster.engine(), &footage(CHUNK_BYTES)).await.expect("ingests");
+    let chunk = chunks_of(&cluster, item).remove(0);
+    let (store, id) = (&cluster.disks[node_of(&chunk, 0)], chunk.volume.slots[0].disk);
+    let faults = || {
+        let rows = cluster.catalog.state();
+        let stored = (0..tree::size(&rows).expect("reads"))
+            .filter_map(|seq| tree::record(&rows, RecordSeq(seq)).expect("reads"));
+        stored.filter(|stored| Record::from_bytes(&stored.record).expect("a record").act == Act::ShardFault).count()
+    };
+    for damage in 1..=2 {
+        assert!(store.corrupt(id, &chunk.address(ShardIndex(0))));
+        let [first, late] = [1, 2].map(|node| cluster.engine_of(node));
+        for reader in [&first, &late] {
+            cluster.copy_out(reader, item).await.expect("reads around it");
+            assert_eq!(reader.faults().unsaid_count(), 1);
+        }
+        first.report_faults().await.expect("the catalog answers");
+        assert_eq!((faults(), waiting(&cluster).len()), (damage, 1));
+        while repair_all(&cluster).await > 0 {}
+        late.report_faults().await.expect("the catalog answers");
+        assert_eq!((faults(), waiting(&cluster).len()), (damage, 0));
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn what_cannot_be_mended_says_why_and_what_is_disposed_of_needs_no_repair() {
     let cluster = Cluster::new().await;
     let engine = cluster.engine();
@@ -130,11 +160,13 @@ async fn what_cannot_be_mended_says_why_and_what_is_disposed_of_needs_no_repair(
     stream.push(0, footage(CHUNK_BYTES).into()).await.expect("takes");
     stream.finish().await.expect("is committed, and not sealed");
     let chunk = chunks_of(&cluster, opened.item).remove(0);
-    for slot in 0..3 {
+    for slot in 0..2 {
         let address = chunk.address(ShardIndex(slot));
         let place = chunk.volume.slots[usize::from(slot)];
         assert!(cluster.disks[node_of(&chunk, slot)].remove(place.disk, &address));
     }
+    // This one may come back. If it were gone too, the chunk would be marked lost and leave the queue.
+    cluster.disks[node_of(&chunk, 2)].set_fault(chunk.volume.slots[2].disk, MemoryFault::Unreachable);
     let refused = engine.rebuild(&chunk, ShardIndex(0)).await.expect_err("three are left");
     assert_eq!(refused.reason, Reason::ShardsMissing);
     engine.report_faults().await.expect("the catalog answers");

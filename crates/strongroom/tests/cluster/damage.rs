@@ -87,7 +87,7 @@ fn bad_shards_on_two_nodes_are_read_around_named_and_mended_and_on_three_the_rea
             let records = records(&cluster, item, "shard.fault");
             let nodes = records.iter().map(|record| record["facts"]["node"].as_str().expect("a node").to_owned());
             let nodes: BTreeSet<_> = nodes.collect();
-            (crate::repairing::shards_named(&records), nodes)
+            (records.len(), nodes)
         };
         wait(&(2, nodes_of(&shards[..2])), what, blamed);
         wait(&0, what, || cluster.status()["repair_queue"].as_u64().expect("a count"));
@@ -95,7 +95,7 @@ fn bad_shards_on_two_nodes_are_read_around_named_and_mended_and_on_three_the_rea
         let mended = present_shards_of(&cluster, item);
         let payloads = |shards: &[StoredShard]| shards[2..].iter().map(StoredShard::payload).collect::<Vec<_>>();
         assert_eq!(payloads(&mended), payloads(&shards), "{what}: what was good stays where it was");
-        assert_eq!(blamed().0, 2, "{what}: the repair blames no other shard");
+        assert_eq!(blamed().0, 2, "{what}: one record for each bad shard, not for each read");
 
         for shard in &mended[..3] {
             harm(shard, &others);

@@ -2,7 +2,7 @@
 //! was away is completed, and a node that dies while it repairs goes on. The proof is always the same: two nodes that were never
 //! damaged are taken away, and everything is read without them.
 
-use std::{collections::BTreeSet, fs, path::PathBuf, thread};
+use std::{fs, path::PathBuf, thread};
 
 use serde_json::Value;
 use strongroom_testkit::{
@@ -82,15 +82,6 @@ fn records(cluster: &Cluster, act: &str) -> Vec<Value> {
     records.as_array().expect("records").iter().filter(|record| record["act"] == act).cloned().collect()
 }
 
-/// How many shards these records of faults name. A second finder's report may arrive after the repair, and is recorded again.
-pub(crate) fn shards_named(faults: &[Value]) -> usize {
-    faults
-        .iter()
-        .map(|fault| format!("{} {}", fault["facts"]["items"], fault["facts"]["state"]))
-        .collect::<BTreeSet<_>>()
-        .len()
-}
-
 fn read_without_the_sound(cluster: &Cluster, kept: &[Kept]) {
     cluster.on("kill", &SOUND);
     read_all(cluster, kept, "without");
@@ -121,13 +112,12 @@ fn one_scrub_finds_every_bad_shard_and_all_of_them_are_mended() {
     read_all(&cluster, &kept[..kept.len() / 2], "before");
     let passes = scrub(&cluster);
     let faults = records(&cluster, "shard.fault");
-    assert_eq!(shards_named(&faults), harmed.len(), "each was found, and nothing else");
+    assert_eq!(faults.len(), harmed.len(), "each was found once, and nothing else");
     let sum = |records: &[Value], fact: &str| {
         let number = |record: &Value| record["facts"][fact].as_str().map_or(0, |n| n.parse::<usize>().expect("n"));
         records.iter().map(number).sum::<usize>()
     };
-    let mended = sum(&records(&cluster, "shard.mend")[mends_before..], "shards");
-    assert!((harmed.len()..=records(&cluster, "shard.fault").len()).contains(&mended), "{mended} are good again");
+    assert_eq!(sum(&records(&cluster, "shard.mend")[mends_before..], "shards"), harmed.len(), "each is good again");
     // The node that came back without its shards has made one more by itself.
     assert!(records(&cluster, "scrub.finish").len() >= passes.len(), "every pass is on record");
     assert!(passes.iter().all(|pass| pass["misplaced"] == 0), "{passes:#?}");
@@ -170,7 +160,7 @@ fn every_flipped_bit_is_masked_on_read_and_one_scrub_finds_all_that_nobody_read(
     let found: u64 = passes.iter().map(|pass| pass["corrupt"].as_u64().expect("a count")).sum();
     // The repair of the first bad shard of a chunk may meet the second before the scrub of that disk does.
     assert!(for_scrub.len() > 10 && 2 * found >= for_scrub.len() as u64, "{passes:#?}");
-    assert_eq!(shards_named(&records(&cluster, "shard.fault")), for_scrub.len() + for_readers.len(), "and no other");
+    assert_eq!(records(&cluster, "shard.fault").len(), for_scrub.len() + for_readers.len(), "each once, and no other");
     assert!(payloads() == before, "every shard is as it was, bit for bit");
     let now = shards(&kept);
     assert!(!for_scrub.iter().chain(&for_readers).any(|old| now.contains(old)), "each was written anew");

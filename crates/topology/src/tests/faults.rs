@@ -20,6 +20,7 @@ fn fault(volume: &VolumeRow, chunk: u64, reporter: u64) -> ShardFault {
         kind: FaultKind::Lying,
         reporter: NodeId(reporter),
         seen_at: UnixMillis(1_000),
+        repairs_before: None,
     }
 }
 

@@ -1,0 +1,101 @@
+//! Remembers the latest repairs, so that a bad shard is recorded once.
+//!
+//! Two nodes can find the same bad shard, and the second report can arrive after the repair. So a reporter says how many
+//! repairs had ended before it asked for the shard. If that shard's repair has ended since, the report is stale.
+
+use minicbor::bytes::ByteVec;
+use strongroom_custody::base::rules::Rules;
+use strongroom_topology::{RepairOutcome, RepairReport, ShardFault, TriedShard, faults};
+use strongroom_types::{
+    ChunkIndex, ItemId, ShardIndex, VolumeId,
+    rows::{Key as _, RowError, Rows, Table},
+};
+
+type Shard = (VolumeId, u64, ItemId, ChunkIndex);
+
+/// How many repairs have ended. Absent: 0.
+const COUNT: Table<(), u64> = Table::new(175, "repairs_ended");
+/// The index of each shard's latest repair.
+const BY_SHARD: Table<Shard, u64> = Table::new(176, "repaired");
+/// The keys of [`BY_SHARD`], by index modulo [`REMEMBERED`].
+const RING: Table<u64, ByteVec> = Table::new(177, "repaired_ring");
+
+/// A report that is later than this many repairs is recorded again, and its shard is found to be good.
+const REMEMBERED: u64 = 65_536;
+
+/// How many repairs have ended.
+pub(crate) fn count(rows: &dyn Rows) -> Result<u64, RowError> {
+    Ok(COUNT.read(rows, &())?.unwrap_or(0))
+}
+
+/// Whether the shard was repaired after its reporter had asked for it.
+pub(crate) fn is_stale(rows: &dyn Rows, fault: &ShardFault) -> Result<bool, RowError> {
+    let Some(before) = fault.repairs_before else { return Ok(false) };
+    let latest = BY_SHARD.read(rows, &key(fault.volume, fault.slot, fault.item, fault.chunk))?;
+    Ok(latest.is_some_and(|index| index >= before))
+}
+
+/// The queued shards that a report calls good. Ask before it is applied, and pass them to [`note`] afterwards.
+pub(crate) fn ending(rows: &dyn Rows, report: &RepairReport) -> Result<Vec<TriedShard>, RowError> {
+    let mut ending = Vec::new();
+    if Rules::read(rows)?.remembers_repairs() {
+        for tried in &report.shards {
+            if !matches!(tried.outcome, RepairOutcome::Hindered(_)) && waits(rows, tried)? {
+                ending.push(*tried);
+            }
+        }
+    }
+    Ok(ending)
+}
+
+/// Remembers those of the shards that have left the queue.
+pub(crate) fn note(rows: &mut dyn Rows, shards: &[TriedShard]) -> Result<(), RowError> {
+    for tried in shards {
+        if !waits(rows, tried)? {
+            remember(rows, &key(tried.volume, tried.slot, tried.item, tried.chunk))?;
+        }
+    }
+    Ok(())
+}
+
+fn remember(rows: &mut dyn Rows, shard: &Shard) -> Result<(), RowError> {
+    let index = count(rows)?;
+    if let Some(oldest) = RING.read(rows, &(index % REMEMBERED))?
+        && let Some(latest) = rows.read(BY_SHARD.id, &oldest)?
+        && BY_SHARD.decode(&latest)? + REMEMBERED == index
+    {
+        rows.remove(BY_SHARD.id, &oldest);
+    }
+    RING.write(rows, &(index % REMEMBERED), &shard.to_bytes().into());
+    BY_SHARD.write(rows, shard, &index);
+    COUNT.write(rows, &(), &(index + 1));
+    Ok(())
+}
+
+fn waits(rows: &dyn Rows, tried: &TriedShard) -> Result<bool, RowError> {
+    faults::waits(rows, tried.volume, tried.slot, tried.item, tried.chunk)
+}
+
+fn key(volume: VolumeId, slot: ShardIndex, item: ItemId, chunk: ChunkIndex) -> Shard {
+    (volume, slot.0.into(), item, chunk)
+}
+
+#[cfg(test)]
+mod tests {
+    use strongroom_types::rows::MemoryRows;
+
+    use super::*;
+
+    #[test]
+    fn only_the_latest_repairs_are_remembered() {
+        let mut rows = MemoryRows::default();
+        let shard = |chunk| key(VolumeId(1), ShardIndex(0), ItemId::new([1; 16]), ChunkIndex(chunk));
+        // The second shard is repaired twice, and its first repair is forgotten.
+        for chunk in [0, 1, 1].into_iter().chain(2..=REMEMBERED) {
+            remember(&mut rows, &shard(chunk)).expect("reads");
+        }
+        let remembered = [0, 1, 2].map(|chunk| BY_SHARD.read(&rows, &shard(chunk)).expect("reads"));
+        assert_eq!(remembered, [None, Some(2), Some(3)]);
+        assert_eq!(rows.iter().count() as u64, 2 * REMEMBERED + 1);
+    }
+}
