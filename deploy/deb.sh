@@ -62,6 +62,7 @@ rm -r "$tree/debian"
 cat > "$tree/DEBIAN/control" <<CONTROL
 Package: strongroom
 Version: $version
+Strongroom-Version: $("$binary" --version)
 Architecture: $architecture
 Maintainer: The Strongroom authors <strongroom@localhost>
 Installed-Size: $(du -sk "$tree/usr" | cut -f 1)

@@ -25,6 +25,7 @@ mod growing;
 mod guide;
 mod input;
 mod interface;
+mod inventories;
 mod keys;
 mod language;
 mod leaving;

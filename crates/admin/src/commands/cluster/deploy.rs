@@ -5,6 +5,7 @@
 
 mod host;
 mod inventory;
+mod release;
 mod survey;
 pub(super) mod upgrade;
 

@@ -7,12 +7,13 @@ use strongroom_types::{Message, msg};
 
 use super::host::{Host, on_each};
 use super::inventory::{Console, Inventory, Node, Person};
+use super::release::INSTALLED;
 
 /// Certificates start an hour before they are made, and signatures are good for as long.
 const CLOCK_APART_SECONDS_MAX: u64 = 300;
 
 /// Each script prints lines of a name and a value.
-const ANY: &str = r#"echo "version $("$0" --version 2> /dev/null | cut -d' ' -f2)"; echo "time $(date +%s)"
+const ANY: &str = r#"echo "time $(date +%s)"
 "#;
 const SERVICE: &str = r#"sudo -n true 2> /dev/null || { echo no-sudo; exit; }
 if systemctl is-enabled --quiet "$1" 2> /dev/null; then echo done; fi
@@ -87,13 +88,15 @@ fn look<'a>(inventory: &Inventory, part: Part<'a>) -> Result<Found<'a>, Vec<Fail
                 (node.disks.iter().map(String::as_str), inventory.nodes.iter().map(|node| node.address.as_str()));
             (
                 node.host(),
-                [ANY, SERVICE, NODE].concat(),
+                [INSTALLED, ANY, SERVICE, NODE].concat(),
                 ["strongroom"].into_iter().chain(disks).chain(["--"]).chain(names).collect(),
             )
         }
-        Part::Console(console) => (console.host(), [ANY, SERVICE, CONSOLE].concat(), vec!["strongroom-console"]),
+        Part::Console(console) => {
+            (console.host(), [INSTALLED, ANY, SERVICE, CONSOLE].concat(), vec!["strongroom-console"])
+        }
         Part::Person(person) => match person.host() {
-            Some(host) => (host, [ANY, PERSON].concat(), vec![person.name.0.as_str()]),
+            Some(host) => (host, [INSTALLED, ANY, PERSON].concat(), vec![person.name.0.as_str()]),
             None => return Ok(Found { part, host: None, is_done: false, has_joined: false, warnings: Vec::new() }),
         },
     };
@@ -102,8 +105,9 @@ fn look<'a>(inventory: &Inventory, part: Part<'a>) -> Result<Found<'a>, Vec<Fail
     let [is_done, has_joined] = ["done", "joined"].map(|word| said.lines().any(|line| line == word));
     let problem = |line: &str| match line.split_once(' ').unwrap_or((line, "")) {
         ("version", "") => Some(msg!("deploy-not-installed")),
-        ("version", version) if version != env!("CARGO_PKG_VERSION") => {
-            Some(msg!("deploy-other-version", version, own_version = env!("CARGO_PKG_VERSION")))
+        ("version", said) => {
+            let (version, own_version) = (said.trim_start_matches("strongroom "), strongroom_node::version::line());
+            (version != own_version).then(|| msg!("deploy-other-version", version, own_version))
         }
         ("time", time) if time.parse::<i64>().is_ok_and(|time| time.abs_diff(now) > CLOCK_APART_SECONDS_MAX) => {
             Some(msg!("deploy-clock-apart"))

@@ -1,0 +1,123 @@
+//! `cluster deploy` and `cluster upgrade` compare whole versions. The machines are folders behind a stand-in for `ssh`,
+//! and the packages hold a script; `tests/machines/deploy.sh` has real ones.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+use std::process::{Command, Output};
+
+use serde_json::{Value, json};
+use strongroom_engine::rules;
+use strongroom_testkit::dock::put;
+use strongroom_testkit::{Cluster, Shape};
+
+use crate::BINARY;
+
+const MACHINES: [&str; 3] = ["127.0.0.1", "127.0.0.2", "127.0.0.3"];
+const EARLIER: [&str; 2] = ["0.1.0", "0.1.0 (commit f714812, data version 3, rules version 4)"];
+
+/// Three machines whose services are down.
+struct Town(Cluster);
+
+impl Town {
+    fn up() -> Self {
+        let town = Self(Cluster::up(BINARY, Shape { nodes: 3, scheme: "1+2", ..Shape::default() }));
+        for (name, text) in [
+            ("ssh", r#"while [ "$1" != -- ]; do shift; done; PATH=$PWD/$2:$PATH exec sh -c "$3""#),
+            ("sudo", r#"shift; for word; do shift; set -- "$@" "${word#/var/lib/}"; done; exec "$@""#),
+            ("systemctl", r#"[ "$1" = restart ]"#),
+            ("apt-get", "touch installed"),
+        ] {
+            script(&town.0.path(&format!("bin/{name}")), text);
+        }
+        let nodes = (1..).zip(MACHINES).map(|(number, at)| format!("{{ address = '{at}', district = 'd{number}' }}"));
+        let (root, nodes) = (env!("CARGO_MANIFEST_DIR"), nodes.collect::<Vec<_>>().join(", "));
+        let inventory = format!(
+            "name = 'city'\nprofiles = ['{root}/../../profiles/dev.toml']\ndisks = ['{}']\nnodes = [{nodes}]\n\
+             people = [{{ name = 'chen', roles = ['ops'], local = true }}, \
+             {{ name = 'wang', roles = ['security'], request = 'wang' }}, \
+             {{ name = 'li', roles = ['security'], request = 'li' }}]\n",
+            town.0.path("disk").display()
+        );
+        put(&town.0.path("inventory.toml"), inventory.as_bytes());
+        town
+    }
+
+    fn install(&self, machine: &str, version: &str) {
+        script(&self.0.path(&format!("{machine}/strongroom")), &format!("echo 'strongroom {version}'"));
+    }
+
+    /// Runs `cluster upgrade` with a package of this version.
+    fn upgrade(&self, version: &str, flags: &str) -> Output {
+        let mut control =
+            "Package: strongroom\nVersion: 1\nArchitecture: all\nMaintainer: none\nDescription: none\n".to_owned();
+        let mut program = format!("echo 'strongroom {version}'");
+        if !EARLIER.contains(&version) {
+            control += &format!("Strongroom-Version: strongroom {version}\n");
+            "exit 1".clone_into(&mut program);
+        }
+        script(&self.0.path("tree/usr/bin/strongroom"), &program);
+        put(&self.0.path("tree/DEBIAN/control"), control.as_bytes());
+        let built = Command::new("dpkg-deb").args(["--build", "tree", "s.deb"]).current_dir(self.0.path("")).output();
+        assert!(built.as_ref().is_ok_and(|built| built.status.success()), "{built:?}");
+        self.run(&format!("cluster upgrade inventory.toml s.deb {flags}"))
+    }
+
+    fn run(&self, line: &str) -> Output {
+        let path = format!("{}:{}", self.0.path("bin").display(), std::env::var("PATH").expect("a path"));
+        let mut command = self.0.command(&line.split(' ').collect::<Vec<_>>());
+        command.env("PATH", path).env("XDG_CONFIG_HOME", self.0.path("chen")).current_dir(self.0.path(""));
+        command.output().expect("runs")
+    }
+}
+
+fn script(path: &Path, text: &str) {
+    put(path, format!("#!/bin/sh\n{text}\n").as_bytes());
+    fs::set_permissions(path, fs::Permissions::from_mode(0o755)).expect("makes it a program");
+}
+
+#[track_caller]
+fn fails(output: &Output, words: &str) {
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.code() == Some(1) && said.contains(words), "{words}: {said}");
+}
+
+#[test]
+fn another_build_is_not_deployed_to_and_an_earlier_one_is_installed_only_on_request() {
+    let town = Town::up();
+    let build = |number, commit| format!("{number} (commit {commit}, data version 3, rules version {})", rules::NEWEST);
+    let (number, commit) = (env!("CARGO_PKG_VERSION"), env!("STRONGROOM_COMMIT"));
+    let (own, sibling, later) = (build(number, commit), build(number, "0000000"), build("99.0.0", "1111111"));
+    let deploy = "cluster deploy inventory.toml --to new --dry-run";
+    MACHINES.iter().for_each(|machine| town.install(machine, &own));
+    let planned = town.run(deploy);
+    assert!(planned.status.success(), "{planned:?}");
+    for other in EARLIER.into_iter().chain([&*sibling]) {
+        town.install(MACHINES[1], other);
+        fails(&town.run(deploy), &format!("it has version {other}, and this machine has {own}"));
+    }
+
+    for earlier in EARLIER {
+        MACHINES.iter().for_each(|machine| town.install(machine, earlier));
+        fails(&town.upgrade(earlier, "--yes --allow-downgrade"), "no node would start");
+    }
+    town.install(MACHINES[1], &sibling);
+    town.install(MACHINES[2], &later);
+    fails(&town.upgrade(&own, "--yes"), &format!("earlier than {later} on {}", MACHINES[2]));
+    fails(&town.upgrade("next", "--yes"), "names no version");
+    assert!(!town.0.path("installed").exists(), "a refused package is not installed");
+    let planned = town.upgrade(&own, "--allow-downgrade --dry-run --output json");
+    let plan: Value = serde_json::from_slice(&planned.stdout).unwrap_or_else(|_| panic!("{planned:?}"));
+    assert_eq!(plan["steps"][2], json!({ "machine": MACHINES[2], "from": later, "to": own }));
+    let chinese = String::from_utf8(town.upgrade(&later, "--dry-run --lang zh").stderr).expect("text");
+    assert!([&*sibling, &*later, "现有版本"].iter().all(|words| chinese.contains(words)), "{chinese}");
+
+    // This `apt-get` leaves the old program in place.
+    fails(&town.upgrade(&later, "--yes"), &format!("on {} does not print {later}", MACHINES[0]));
+    assert!(town.0.path("installed").exists());
+
+    town.0.on("kill", &["n1", "n2", "n3"]);
+    let planned = town.upgrade(EARLIER[1], "--allow-downgrade --dry-run");
+    let said = String::from_utf8_lossy(&planned.stderr);
+    assert!(planned.status.success() && said.contains("unknown whether"), "a cluster that is down can go back: {said}");
+}
