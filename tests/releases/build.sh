@@ -25,7 +25,7 @@ if [ ! -e "$binary" ]; then
     for crate in blake3 reed-solomon-erasure sha2 strongroom-codec; do
         fast+=(--config "profile.dev.package.$crate.opt-level=2")
     done
-    (cd "$source" && CARGO_TARGET_DIR=$cache/target CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false \
+    (cd "$source" && CARGO_TARGET_DIR=$cache/target STRONGROOM_COMMIT=$commit CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false \
         CARGO_PROFILE_DEV_DEBUG_ASSERTIONS=false ROCKSDB_LIB_DIR=$rocksdb AWS_LC_SYS_NO_JITTER_ENTROPY=1 \
         cargo build --locked --bin strongroom "${fast[@]}" >&2)
     cp "$cache/target/debug/strongroom" "$binary.new"

@@ -11,6 +11,8 @@ Run it once for each release. It overwrites no archive, because the tests have t
     items.json       the item of each original
     out/             a copy-out, a certificate of disposal, a checkpoint, a proof of a draw, a package
     backups/, passkey/, station-state/    where the release had them
+    nas/             an archive in a folder, which n1 writes through the link cluster/nodes/n1/nas
+    dock/            a station that was killed: it has cleared one card, and holds the only copy of another
 """
 
 import base64
@@ -28,6 +30,7 @@ import tempfile
 import time
 import urllib.parse
 import urllib.request
+import wave
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
@@ -49,12 +52,13 @@ def say(line):
     return json.loads(done.stdout or "null")
 
 
-def until(line):
+def until(line, is_so=lambda _: True):
     for _ in range(240):
-        if run(line).returncode == 0:
+        done = run(line)
+        if done.returncode == 0 and is_so(json.loads(done.stdout or "null")):
             return
         time.sleep(0.5)
-    say(line)
+    sys.exit(f"{line}: {done.stdout}{done.stderr}")
 
 
 def has(command):
@@ -192,10 +196,51 @@ def enrol(origin):
     browser.sign()
 
 
+def add_archive():
+    """A node runs in its own folder, so this address holds wherever the cluster is unpacked."""
+    Path("nas").mkdir()
+    Path("cluster/nodes/n1/nas").symlink_to("../../../nas")
+    proposal = say("archive add nas /proc/self/cwd/nas --node n1 --every 3s --key-lock 1d --reason 容灾")
+    say(f"archive approve {proposal['record']}")
+
+
+def await_archive():
+    until("archive status", lambda status: status["archives"][0]["archived"] == len(say("item list")))
+
+
+def dock(bay, name, state):
+    """Docks a card with one sound, which is also files/NAME, and pulls it when the bay has that state."""
+    with wave.open(f"files/{name}", "wb") as sound:
+        sound.setparams((1, 1, 8000, 0, "NONE", ""))
+        sound.writeframes(random.Random(name).randbytes(16_000))
+    start = time.strftime("%Y%m%d%H%M%S", time.gmtime(time.time() + 8 * 3600 - 60))
+    card = Path("cards", name)
+    Path(card, "DCIM").mkdir(parents=True)
+    Path(card, f"DCIM/D2_000001{start}_000{bay}.WAV").write_bytes(Path("files", name).read_bytes())
+    Path(f"dock/bays/{bay}").symlink_to(card.resolve())
+
+    def is_so(status):
+        tile = status["bays"][bay - 1]
+        return (tile["state"], tile["deleted"]) == state
+
+    until("station status --config dock/station.toml", is_so)
+    Path(f"dock/bays/{bay}").unlink()
+
+
+def start_station():
+    say("device add D2 --unit U1 --type bwc")
+    Path("dock/bays").mkdir(parents=True)
+    settings = "unit = 'U1'\nstate = 'state'\nmounts = 'bays'\nwall = '127.0.0.1:0'\nclear = ['dcim']\n"
+    Path("dock/station.toml").write_text(settings + "[[bay]]\nname = '1'\n[[bay]]\nname = '2'\n")
+    return subprocess.Popen([BINARY, "station", "run", "--as", "station", "--config", "dock/station.toml"])
+
+
 def stop_apart():
     say("ledger checkpoint --to out/checkpoint")
     say("dev kill n3 --dir cluster")
     ingest("late", 70_000)
+    if has("archive"):
+        await_archive()
     say("dev stop n4 --dir cluster")
     say("--as legal hold place H2 --authority 市检察院 --reason 监督 --case C1")
 
@@ -213,6 +258,7 @@ def main():
         subprocess.run(["tar", "x"], input=profiles, check=True)
         profile = Path("profiles/dev.toml").read_text()
         Path("profile.toml").write_text(profile.replace("[acts.copy]\n", "[acts.copy]\npaper = true\n"))
+        station = None
         try:
             places = say("dev up --dir cluster --nodes 4 --districts 4 --scheme 2+2 --profile profile.toml")
             keep()
@@ -222,11 +268,22 @@ def main():
                 enrol(places["consoles"][0])
             if has("backup"):
                 say("backup write backups")
+            if has("archive"):
+                add_archive()
+                station = start_station()
+                dock(1, "cleared", ("sealed", 1))
             stop_apart()
+            if station:
+                say("dev down --dir cluster")
+                dock(2, "spooled", ("spooled", 0))
         finally:
+            if station:
+                station.kill()
+                station.wait()
             run("dev down --dir cluster")
         Path("items.json").write_text(json.dumps(ITEMS, indent=2))
-        left_out = [f"--exclude={name}" for name in ["reserve", "node.log", "console.log", "LOG", "pid", "signed"]]
+        unwanted = ["reserve", "node.log", "console.log", "LOG", "pid", "signed", "cards"]
+        left_out = [f"--exclude={name}" for name in unwanted]
         owner = ["--owner=0", "--group=0", "--numeric-owner"]
         subprocess.run(["tar", "czf", archive, "--sparse", *owner, *left_out, *sorted(os.listdir())], check=True)
 

@@ -6,6 +6,7 @@
 It needs the history, and grpcio-tools for Python. docs/dev/releases.md explains the lists.
 """
 
+import hashlib
 import importlib
 import re
 import subprocess
@@ -137,6 +138,15 @@ def metrics(release: Release) -> Iterator[str]:
     return release.found(r'"(strongroom_\w+)"', "crates/node/src/metrics.rs")
 
 
+def version(release: Release) -> list[str]:
+    return output(release.binary, "--version").splitlines()
+
+
+def frozen(release: Release) -> Iterator[str]:
+    for file in release.sources.glob("crates/engine/tests/replay/*"):
+        yield f"{file.relative_to(release.sources)}: {hashlib.sha256(file.read_bytes()).hexdigest()}"
+
+
 def tour(release: Release) -> list[str]:
     return output(sys.executable, str(HERE / "tour.py"), release.binary).splitlines()
 
@@ -146,7 +156,7 @@ def output(*words: str) -> str:
 
 
 def main(commit: str, *names: str) -> None:
-    lists: list[Callable[[Release], Iterable[str]]] = [calls, commands, keys, metrics, routes, tour]
+    lists: list[Callable[[Release], Iterable[str]]] = [calls, commands, frozen, keys, metrics, routes, tour, version]
     binary = output(str(HERE / "build.sh"), commit).strip()
     folder = HERE / binary.rsplit("-", 1)[1]
     folder.mkdir(exist_ok=True)

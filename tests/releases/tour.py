@@ -16,6 +16,7 @@ import sys
 import tempfile
 import time
 import urllib.request
+import wave
 from collections.abc import Callable, Iterator
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
@@ -27,7 +28,7 @@ PATIENCE_SECONDS = 120
 MAPS = {"labels", "known_labels", "fields", "facts", "details"}
 KINDS = {str: "string", int: "number", float: "number", bool: "boolean", list: "array", dict: "object"}
 # Flags with which a command answers in another shape.
-SHAPES = {"--dry-run", "--check", "--proposed", "--statement", "--people", "--rows", "--since"}
+SHAPES = {"--dry-run", "--check", "--proposed", "--statement", "--people", "--rows", "--since", "--apply"}
 DAY = "2026-03-01T"
 
 seen: set[str] = set()
@@ -54,6 +55,10 @@ def main() -> None:
             if has("inbox"):
                 since_9df72f9(items[0])
             disposal(items[2])
+            if has("archive"):
+                since_f714812(items[0])
+                station()
+                archive(items[0])
             ledger()
             machines(items[0])
         finally:
@@ -310,6 +315,60 @@ def since_9df72f9(item: str) -> None:
         run(line)
 
 
+def since_f714812(item: str) -> None:
+    run("cluster quota set --unit U1 --daily 500GB --stored 50TB --reason x")
+    run(f"--as legal item correct {item} --recorded-start {DAY}09:01:00 --reason x")
+    for register, rows in [
+        ("device", "device,type,unit\nD3,bwc,U1"),
+        ("case", "case,title,unit\nC-4,x,U1"),
+        ("principal", "name,role,unit\ndave,recorder,U1"),
+    ]:
+        Path("rows.csv").write_text(rows)
+        run(f"{register} import rows.csv")
+        run(f"{register} import rows.csv --apply")
+    for line in [
+        *["cluster quota", "device numbers D3 A3", "register look-alikes", "--as recorder activity proposed"],
+        *["cluster rebalance", "cluster orphans", "cluster samples", "loss list"],
+    ]:
+        run(line)
+
+
+def station() -> None:
+    Path("card/DCIM").mkdir(parents=True)
+    with wave.open("card/DCIM/A3_00000120260301090000_0001.WAV", "wb") as sound:
+        sound.setparams((1, 1, 8000, 0, "NONE", ""))
+        sound.writeframes(os.urandom(8000))
+    run("station check card")
+    Path("bays").mkdir()
+    Path("card").rename("bays/1")
+    settings = "unit = 'U1'\nstate = 'state'\nmounts = 'bays'\nwall = '127.0.0.1:0'\n[[bay]]\nname = '1'\n"
+    Path("station.toml").write_text(settings)
+    words = ["setpriv", "--pdeathsig", "KILL", BINARY, "station", "run", "--as", "station", "--config", "station.toml"]
+    service = subprocess.Popen(words, env=environment(), stderr=subprocess.DEVNULL)
+    try:
+        run("station status --config station.toml", until=lambda status: status["bays"][0]["state"] == "sealed")
+        run("station list", until=bool)
+        run("station undocked")
+    finally:
+        service.kill()
+        service.wait()
+
+
+def archive(item: str) -> None:
+    Path("nas").mkdir()
+    add = f"archive add nas {os.getcwd()}/nas --every 3s --key-lock 1d --reason x"
+    run(f"--as ops archive withdraw {run(add)['record']}")
+    record = run(add)["record"]
+    run("archive status")
+    run(f"archive approve {record}")
+    run("archive status", until=lambda said: any(one["archived"] and not one["waiting"] for one in said["archives"]))
+    run("archive verify nas")
+    run(f"item show {item}", name="item show archived")
+    await_metrics(["strongroom_archive_"])
+    # With it, the damaged item further on would be read.
+    run(f"archive approve {run('archive remove nas --reason x')['record']}")
+
+
 def disposal(item: str) -> None:
     propose = f"--as archivist disposal propose --item {item} --basis x"
     run(f"{propose} --dry-run", name="disposal propose --dry-run early")
@@ -358,14 +417,17 @@ def machines(item: str) -> None:
     run("cluster status", until=lambda status: status["bad_shards"])
     run("dev start n3 --dir c")
     # These are the last to appear.
-    awaited = ["shard_faults_total", *["shards_mended_total", "scrub_age_seconds"] * has("cluster scrub")]
+    await_metrics(["shard_faults_total", *["shards_mended_total", "scrub_age_seconds"] * has("cluster scrub")])
+    run("dev kill n3 --dir c")
+
+
+def await_metrics(awaited: list[str]) -> None:
     deadline = time.monotonic() + PATIENCE_SECONDS
     while missing := [name for name in awaited if not any(name in line for line in seen)]:
         assert time.monotonic() < deadline, f"no node has the metrics {missing}"
         for node in run("dev status --dir c")["nodes"]:
             seen.update(metrics(node["metrics"]))
         time.sleep(0.3)
-    run("dev kill n3 --dir c")
 
 
 def damage(item: str) -> None:
@@ -401,11 +463,14 @@ def run(line: str, code: int = 0, until: Callable[[Any], Any] | None = None, nam
 
 
 def call(*words: str) -> subprocess.CompletedProcess[str]:
+    return subprocess.run([BINARY, *words], stdin=subprocess.DEVNULL, capture_output=True, text=True, env=environment())
+
+
+def environment() -> dict[str, str]:
     here = os.getcwd()
-    environment = {"HOME": here, "LANG": "C", "STRONGROOM_CONTEXT": f"{here}/c/context.toml"}
-    environment["STRONGROOM_PASSPHRASE_FILE"] = f"{here}/passphrase"
-    environment |= {name: os.environ[name] for name in ["PATH", "STRONGROOM_TRIAL_SPEED"] if name in os.environ}
-    return subprocess.run([BINARY, *words], stdin=subprocess.DEVNULL, capture_output=True, text=True, env=environment)
+    own = {"HOME": here, "LANG": "C", "STRONGROOM_CONTEXT": f"{here}/c/context.toml"}
+    own["STRONGROOM_PASSPHRASE_FILE"] = f"{here}/passphrase"
+    return own | {name: os.environ[name] for name in ["PATH", "STRONGROOM_TRIAL_SPEED"] if name in os.environ}
 
 
 def has(command: str) -> bool:

@@ -11,6 +11,7 @@ use clap::{Arg, ArgAction, Command, CommandFactory as _};
 use prost::Message as _;
 use prost_reflect::{DescriptorPool, FieldDescriptor, Kind};
 use prost_types::FileDescriptorSet;
+use sha2::{Digest as _, Sha256};
 use strongroom_console::route;
 use strongroom_i18n::json;
 
@@ -54,6 +55,25 @@ fn every_released_command_flag_and_value_is_taken() {
 #[test]
 fn every_released_route_of_the_console_is_served() {
     assert_kept("routes", lost_routes);
+}
+
+#[test]
+fn what_released_rules_decide_was_not_recorded_again() {
+    let is_changed = |line: &&String| {
+        let (path, digest) = parts(line);
+        fs::read(format!("{RELEASES}/../../{path}")).ok().is_none_or(|file| hex::encode(Sha256::digest(file)) != digest)
+    };
+    assert_kept("frozen", |files| files.iter().filter(is_changed).cloned().collect());
+}
+
+#[test]
+fn this_build_has_a_new_number_and_at_most_one_new_rules_version() {
+    let released: Vec<_> = releases().iter().flat_map(|release| list(release, "version")).collect();
+    let own = concat!("strongroom ", env!("CARGO_PKG_VERSION"), " ");
+    assert!(!released.iter().any(|line| line.starts_with(own)), "raise the version in Cargo.toml after a release");
+    let rules = |line: &String| line.split_once("rules version ")?.1.trim_end_matches(')').parse::<u32>().ok();
+    let last = released.iter().filter_map(rules).max().expect("a release names its rules");
+    assert!(strongroom_engine::rules::NEWEST <= last + 1, "version {} serves until the next release", last + 1);
 }
 
 #[test]
@@ -114,7 +134,11 @@ fn releases() -> Vec<String> {
 }
 
 fn list(release: &str, name: &str) -> Vec<String> {
-    let text = fs::read_to_string(format!("{RELEASES}/{release}/{name}.txt")).expect("reads");
+    let text = match fs::read_to_string(format!("{RELEASES}/{release}/{name}.txt")) {
+        // The first two releases name no rules version, and have no recorded log.
+        Err(_) if ["version", "frozen"].contains(&name) && ["ce1cbef", "9df72f9"].contains(&release) => String::new(),
+        read => read.expect("reads"),
+    };
     let counts = |line: &&str| !SUPERSEDED.iter().any(|(of, start)| *of == release && line.starts_with(start));
     text.lines().filter(counts).map(str::to_owned).collect()
 }

@@ -68,6 +68,12 @@ impl<'a> Dock<'a> {
         let text = (1..=bays).fold(head, |text, bay| format!("{text}[[bay]]\nname = '{bay}'\n"));
         put(&folder.join("station.toml"), text.as_bytes());
         fs::create_dir(folder.join("bays")).expect("a folder");
+        Self::in_folder(cluster, folder)
+    }
+
+    /// The station whose `station.toml` is in this folder.
+    #[must_use]
+    pub const fn in_folder(cluster: &'a Cluster, folder: PathBuf) -> Self {
         Self { cluster, folder, identity: "station", environment: Vec::new(), child: None }
     }
 

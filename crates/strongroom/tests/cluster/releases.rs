@@ -7,7 +7,7 @@ mod migration;
 mod rolling;
 mod wording;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::fs;
 use std::net::Ipv4Addr;
@@ -23,6 +23,7 @@ use strongroom_metastore::catalog::MachineApplier;
 use strongroom_metastore::offline::Replica;
 use strongroom_node::Config;
 use strongroom_profile::Profile;
+use strongroom_testkit::dock::Dock;
 use strongroom_testkit::passkey::{self, Algorithm, Passkey};
 use strongroom_testkit::{Cluster, Shape, boots, bytes, free_ports, wait_for};
 use strongroom_types::rows::{Rows, TableId};
@@ -66,6 +67,36 @@ fn a_cluster_of_9df72f9_goes_on() {
     stored.goes_on();
     assert_eq!(stored.recomputes()["passkey_signatures"], 3, "the offer, the login of then, and that of now");
     stored.is_whole();
+}
+
+#[test]
+fn a_cluster_of_f714812_goes_on_with_its_archive_and_its_station() {
+    let folder = unpack("f714812");
+    archive_gives_a_restore(folder.path());
+    let stored = Stored::up(folder);
+    stored.reads();
+    stored.say("verify out/package/REQ-4 --policy cluster/policy.tlog-policy");
+    stored.backup_loads();
+    stored.passkey_logs_in();
+    stored.station_goes_on();
+    stored.archive_goes_on();
+    stored.goes_on();
+    stored.is_whole();
+}
+
+/// Loads the archive's metadata as it was stored, and plans a cluster of new machines from it.
+fn archive_gives_a_restore(root: &Path) {
+    let say = |line: &str| say(BINARY.as_ref(), root, line);
+    let mut restore = "archive restore nas --reason 火灾 --to restore --passphrase-file passphrase".to_owned();
+    for number in 1..=4 {
+        let place = format!("--district new{number} --address 127.0.42.{number}");
+        say(&format!("node init {place} --to new{number} --disk new{number}/disk"));
+        restore += &format!(" --node new{number}/node.request");
+    }
+    fs::write(root.join("passphrase"), "five words that nobody guesses").expect("writes");
+    let shares = "--share cluster/recovery-shares/share-1.txt --share cluster/recovery-shares/share-2.txt";
+    let plan = say(&format!("{restore} {shares}").replace(" nas ", &format!(" {}/nas ", root.display())));
+    assert_eq!((&plan["items"], &plan["archives"][0]["items"]), (&json!(KEPT.len() + 1), &plan["items"]), "{plan:#}");
 }
 
 /// The cluster of an archive, run by today's binary.
@@ -148,6 +179,34 @@ impl Stored {
         // It records a digest, since days have passed.
         self.wait_for_tick();
         self.recomputes();
+    }
+
+    /// The spool has the only copy of one recording.
+    fn station_goes_on(&self) {
+        let digests =
+            || BTreeSet::from_iter(column(&self.say("item list --device D2"), "blake3").into_iter().map(str::to_owned));
+        let [cleared, spooled] =
+            ["cleared", "spooled"].map(|name| blake3::hash(&self.file(&format!("files/{name}"))).to_string());
+        assert_eq!(digests(), BTreeSet::from([cleared.clone()]));
+        let mut dock = Dock::in_folder(&self.cluster, self.cluster.path("dock"));
+        dock.start();
+        wait_for("an empty backlog", || dock.status()["backlog_files"] == 0 && digests().len() > 1);
+        assert_eq!(digests(), BTreeSet::from([cleared, spooled]));
+        assert_eq!(all(&self.say("item list --device D2")).len(), 2, "nothing is sent twice");
+        self.say("verify files/cleared files/spooled --receipts dock/state/receipts");
+    }
+
+    fn archive_goes_on(&self) {
+        wait_for("the spooled recording in the archive", || {
+            self.say("archive status")["archives"][0]["archived"] == KEPT.len() + 2
+        });
+        let verified = self.say("archive verify nas");
+        let names = KEPT.into_iter().chain(["cleared", "spooled"]);
+        let stored_bytes: usize = names.map(|name| self.file(&format!("files/{name}")).len()).sum();
+        assert!(
+            verified["damaged"] == 0 && verified["verified_bytes"].as_u64() >= Some(stored_bytes as u64),
+            "{verified:#}"
+        );
     }
 
     fn backup_loads(&self) {

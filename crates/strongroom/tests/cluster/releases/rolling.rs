@@ -16,9 +16,9 @@ use super::{RELEASES, all, command, open, replicas_agree, say};
 use crate::BINARY;
 use crate::upgrades::Ends;
 
-const RELEASE: &str = "9df72f9";
+const RELEASE: &str = "f714812";
 /// The rules that it knows.
-const ITS_RULES: u32 = 1;
+const ITS_RULES: u32 = 4;
 
 /// Each is refused however often it is said. `HELD` and `FREE` stand for items.
 const REFUSED: [&str; 14] = [
