@@ -16,6 +16,9 @@ CRATES := $(notdir $(wildcard crates/*)) benches xtask
 RELEASE := $(CARGO_TARGET_DIR)/release
 # Trial clusters run their long timers three times as fast.
 NEXTEST := STRONGROOM_TRIAL_SPEED=3 cargo nextest run $(ALL)
+# A test fails where its tool is missing. With WITHOUT=minio, nextest counts those of MinIO as skipped.
+$(if $(filter-out minio,$(WITHOUT)),$(error only WITHOUT=minio is known))
+WANTED := $(if $(WITHOUT),not test(/^archives::.*_a_bucket_/),all())
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
@@ -43,7 +46,7 @@ test: ## lints and every test: what a change must pass
 	@scripts/bootstrap.sh --test
 	$(MAKE) --no-print-directory lint
 	scripts/lint-test.sh
-	$(NEXTEST)
+	$(NEXTEST) --filterset '$(WANTED)'
 	cargo test $(ALL) --doc
 
 # The tests' build and the one that we ship differ in features, and each replaces the other's binary. So each has one half.
@@ -62,7 +65,7 @@ soak: root ## hours of tests of the release build, before a release; as root
 only: ## the tests that a nextest filter names: make only TESTS='test(voters::)'
 	$(if $(findstring $(OPEN),$(TESTS)),,$(error give a nextest filter, as in: make only TESTS='test(voters::)'))
 	@scripts/bootstrap.sh --test
-	$(NEXTEST) --filterset '$(TESTS)'
+	$(NEXTEST) --filterset '($(TESTS)) and $(WANTED)'
 
 crate: ## the tests of one crate: make crate NAME=engine
 	$(if $(filter $(CRATES),$(NAME)),,$(error NAME is one of: $(CRATES)))
@@ -98,7 +101,7 @@ disasters: bootstrap ## losses beyond the policy, restores and old disk images: 
 	$(SHIPPED) STRONGROOM_TRIAL_SPEED=3 DISASTERS=$(or $(DISASTERS),0..300) cargo test $(ALL) --release --test cluster -- --nocapture losses::rounds::
 
 upgrade: bootstrap ## a cluster of the last release, built from the history, is upgraded node by node under load
-	tests/releases/build.sh 9df72f9
+	tests/releases/build.sh f714812
 	$(SHIPPED) cargo nextest run $(ALL) --release --profile soak --run-ignored only releases::rolling::
 
 ## What we ship, and its tests

@@ -11,7 +11,7 @@
 #   scripts/bootstrap.sh --lint    as --dev, and the linters of scripts
 #   scripts/bootstrap.sh --check   as --forms and --lint, and cargo-nextest and poppler, for in-process tests
 #   scripts/bootstrap.sh --test    as --check, and what the tests of clusters run: Chromium, axe-core, ffmpeg, Go and more;
-#                                  tries to install libfaketime, for the test of clocks, which is skipped without it
+#                                  MinIO needs micromamba, unless WITHOUT=minio leaves its tests out
 #   scripts/bootstrap.sh --machines  for building, and debootstrap, iproute2 and poppler for the tests of the package
 #   scripts/bootstrap.sh --soak    as --test and --machines, and cargo-deny, Ceph, and QEMU for the station
 set -euo pipefail
@@ -130,6 +130,7 @@ if needs test; then
     if ! has genisoimage; then missing+=(genisoimage); fi
     if ! has qemu-x86_64; then missing+=(qemu-user); fi
     if ! has 7z; then missing+=(p7zip-full); fi
+    if ! has faketime; then missing+=(faketime); fi
     if ! has unzip; then missing+=(unzip); fi
     if ! has chromedriver; then missing+=(chromium chromium-driver); fi
     if ! has go || [ ! -d /usr/share/gocode/src/golang.org/x/mod ]; then missing+=(golang-go golang-golang-x-mod-dev); fi
@@ -239,13 +240,9 @@ if needs test && ! scripts/tools.sh promtool >/dev/null 2>&1; then
     scripts/tools.sh promtool >/dev/null
 fi
 
-if needs test && ! has faketime; then
-    say "installing faketime for the test of clocks"
-    install faketime || say "could not install faketime; the test of clocks is skipped"
-fi
-
-if needs test && ! scripts/tools.sh minio-server >/dev/null; then
-    say "could not install MinIO, which needs micromamba; the test of an archive in a real bucket is skipped"
+if needs test && [ "${WITHOUT:-}" != minio ] && ! scripts/tools.sh minio-server >/dev/null; then
+    say "two tests need MinIO. Install micromamba, or skip them: make test WITHOUT=minio"
+    exit 1
 fi
 
 if needs test && [ ! -e "$axe" ]; then

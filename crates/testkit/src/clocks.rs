@@ -8,18 +8,21 @@ use std::path::{Path, PathBuf};
 use crate::boots;
 use crate::cluster::Cluster;
 
-/// What nodes need in their environment, with a library for boot ids that is compiled into `own`. None where this machine has no
-/// libfaketime (`scripts/bootstrap.sh --test` tries to install it).
+/// What nodes need in their environment, with a library for boot ids that is compiled into `own`.
+///
+/// # Panics
+/// Where this machine has no libfaketime.
 #[must_use]
-pub fn environment(own: &Path) -> Option<Vec<(OsString, OsString)>> {
+pub fn environment(own: &Path) -> Vec<(OsString, OsString)> {
+    let faketime = faketime().expect("libfaketime is missing: scripts/bootstrap.sh --test installs it");
     let variables: [(&str, OsString); 4] = [
-        ("LD_PRELOAD", format!("{}:{}", faketime()?.display(), boots::library(own).display()).into()),
+        ("LD_PRELOAD", format!("{}:{}", faketime.display(), boots::library(own).display()).into()),
         // Looked for in the folder that a process runs in.
         ("FAKETIME_TIMESTAMP_FILE", "clock-offset".into()),
         ("FAKETIME_NO_CACHE", "1".into()),
         ("FAKETIME_DONT_FAKE_MONOTONIC", "1".into()),
     ];
-    Some(variables.into_iter().map(|(name, value)| (name.into(), value)).collect())
+    variables.into_iter().map(|(name, value)| (name.into(), value)).collect()
 }
 
 fn faketime() -> Option<PathBuf> {

@@ -209,12 +209,12 @@ impl Stage {
         let shim = (repair.meets == Meets::FullDisk)
             .then(|| Shim::new(&folder.path().join("shim"), &folder.path().join("cluster/nodes")));
         let environment = match &shim {
-            Some(shim) => Some(shim.environment(Some("node run"))),
+            Some(shim) => shim.environment(Some("node run")),
             None if repair.meets == Meets::ClockJump => clocks::environment(&folder.path().join("clocks")),
-            None => None,
+            None => Vec::new(),
         };
         let shape = Shape { nodes: NODES, scheme: "1+2", profile: Some(profile), ..Shape::default() };
-        let cluster = Cluster::up_in(folder, binary, shape, environment.unwrap_or_default());
+        let cluster = Cluster::up_in(folder, binary, shape, environment);
         if repair.meets == Meets::Snapshot {
             keep_short_logs(&cluster, &VOTERS);
         }

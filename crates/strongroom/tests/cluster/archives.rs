@@ -167,13 +167,7 @@ fn g1_the_old_shares_are_asked_for_until_the_new_ones_open_the_archive() {
 }
 
 #[test]
-#[allow(clippy::print_stderr, reason = "the run says what it could not try")]
 fn g1_a_bucket_outlasts_a_thief_of_its_credentials_and_forgets_what_is_disposed_of() {
-    if !Place::can_be_bucket() {
-        return eprintln!(
-            "SKIPPED: there is no MinIO; scripts/tools.sh minio-server installs it where micromamba exists"
-        );
-    }
     let cluster = Cluster::up(BINARY, Shape::default());
     let place = Place::bucket(&cluster);
     let (right, wrong) = (place.credentials.clone().expect("a file"), text(&cluster.path("wrong")));

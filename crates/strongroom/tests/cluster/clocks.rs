@@ -4,8 +4,7 @@
 //! and nothing else, and what was recorded by wrong clocks is corrected by two offices.
 //!
 //! Wall clocks are moved by libfaketime under running nodes, by a file in the node's own folder, and boot ids by a
-//! library of the testkit. Where libfaketime is not installed (`scripts/bootstrap.sh --test` tries to), the test says so
-//! and checks nothing. Certificates are issued anew for long enough that TLS has no part in it.
+//! library of the testkit. Certificates are issued anew for long enough that TLS has no part in it.
 
 use std::cell::Cell;
 use std::fs;
@@ -68,10 +67,9 @@ struct Lab {
 }
 
 impl Lab {
-    /// None where this machine has no libfaketime.
-    fn up() -> Option<Self> {
+    fn up() -> Self {
         let folder = tempfile::tempdir().expect("a folder");
-        let environment = clocks::environment(&folder.path().join("boot"))?;
+        let environment = clocks::environment(&folder.path().join("boot"));
         let profile = folder.path().join("month.toml");
         let short = include_str!("../../../../profiles/dev.toml").replace("months = 6", "months = 1");
         fs::write(&profile, short).expect("writes");
@@ -92,7 +90,7 @@ impl Lab {
         let left_ms = ms(text(&kept["retention"], "kept_until")) - lab.look().t;
         // A day before its end, and not so late that it ends while the test runs.
         lab.let_pass((left_ms - 2 * HOUR_MS) / DAY_MS);
-        Some(lab)
+        lab
     }
 
     /// Looks at the clock, and that it kept its promises since it was looked at last.
@@ -348,10 +346,7 @@ fn a_false_outage_is_corrected_by_two_offices(lab: &Lab) {
 /// C2, and G2: a period ends when it has passed. MinIO: the local clock of one node decides expiry.
 #[test]
 fn c2_no_clock_that_is_set_ends_a_period_early_or_turns_compliance_time_back() {
-    let Some(lab) = Lab::up() else {
-        eprintln!("SKIPPED: libfaketime is not installed (Debian: apt-get install faketime)");
-        return;
-    };
+    let lab = Lab::up();
     one_clock_moves_nothing(&lab);
     all_clocks_together_freeze_disposal_and_nothing_else(&lab);
     machines_that_start_again_and_again_gain_no_time(&lab);

@@ -70,9 +70,8 @@ fn g1_after_all_nodes_burn_the_archive_and_two_shares_give_the_cluster_back() {
 }
 
 #[test]
-#[allow(clippy::print_stderr, reason = "the run says what it could not try")]
 fn g1_after_all_nodes_burn_a_bucket_and_two_shares_give_the_cluster_back() {
-    if Place::can_be_bucket() { all_nodes_burn(Place::bucket) } else { eprintln!("SKIPPED: there is no MinIO") }
+    all_nodes_burn(Place::bucket);
 }
 
 fn all_nodes_burn(place: fn(&Cluster) -> Place) {

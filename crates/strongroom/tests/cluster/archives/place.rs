@@ -31,14 +31,14 @@ impl Place {
         Self { address: text(&cluster.path("nas")), credentials: None, shares, server: None }
     }
 
-    pub(super) fn can_be_bucket() -> bool {
-        std::env::var_os(SERVER).is_some() || minio().exists()
-    }
-
     /// A new bucket with Object Lock, and beside it the bucket `plain` without.
     pub(super) fn bucket(cluster: &Cluster) -> Self {
         let mut place = Self::folder(cluster);
         let server = std::env::var(SERVER).unwrap_or_else(|_| {
+            assert!(
+                minio().exists(),
+                "there is no MinIO: run scripts/tools.sh minio-server, or make test WITHOUT=minio"
+            );
             let address = format!("127.0.0.1:{}", free_ports(Ipv4Addr::LOCALHOST.into()));
             let mut server = Command::new("setpriv");
             server.args(["--pdeathsig", "KILL"]).arg(minio()).args(["server", &place.address, "--address", &address]);
