@@ -32,7 +32,7 @@ help: ## this menu
 demo: dev ## the whole story on this machine, told as it goes
 	"$(CARGO_TARGET_DIR)/debug/strongroom" demo
 
-# `--examples` builds nothing. It makes cargo choose the features that the tests need.
+# `--examples` builds nothing. It makes cargo choose the features that clippy needs, so that they share macros.
 dev: ## the binary for work, in target/debug/strongroom
 	@scripts/bootstrap.sh --demo
 	cargo build $(ALL) --bin strongroom --examples
@@ -155,7 +155,7 @@ doc: ## the crates' documentation, where a broken link is an error
 
 tidy: ## layers, module openings, links, leftovers, wire style
 	@scripts/bootstrap.sh --dev
-	cargo build $(ALL) --quiet --bin xtask --examples
+	cargo build $(ALL) --profile test --quiet --bin xtask --examples
 	"$(CARGO_TARGET_DIR)/debug/xtask" tidy
 
 fmt: ## formats the code
