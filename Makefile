@@ -15,7 +15,8 @@ OPEN := (
 CRATES := $(notdir $(wildcard crates/*)) benches xtask
 RELEASE := $(CARGO_TARGET_DIR)/release
 # Trial clusters run their long timers three times as fast.
-NEXTEST := STRONGROOM_TRIAL_SPEED=3 cargo nextest run $(ALL)
+# With glibc's setting in place, the binary need not start itself again on AMD (crates/strongroom/src/memory.rs).
+NEXTEST := STRONGROOM_TRIAL_SPEED=3 GLIBC_TUNABLES=glibc.cpu.x86_rep_movsb_threshold=0x10000000 cargo nextest run $(ALL)
 # A test fails where its tool is missing. With WITHOUT=minio, nextest counts those of MinIO as skipped.
 $(if $(filter-out minio,$(WITHOUT)),$(error only WITHOUT=minio is known))
 WANTED := $(if $(WITHOUT),not test(/^archives::.*_a_bucket_/),all())

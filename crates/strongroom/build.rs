@@ -14,6 +14,12 @@ fn main() {
     let given = env::var("STRONGROOM_COMMIT").ok().filter(|commit| !commit.is_empty());
     let commit = given.or_else(checked_out).unwrap_or_else(|| "unknown".to_owned());
     println!("cargo:rustc-env=STRONGROOM_COMMIT={commit}");
+    // An unoptimised binary has 400,000 relocations, and the tests start it thousands of times. What we ship stays relocatable.
+    if env::var("PROFILE").is_ok_and(|profile| profile == "debug")
+        && env::var("TARGET").is_ok_and(|target| target.ends_with("-linux-gnu"))
+    {
+        println!("cargo:rustc-link-arg-bins=-no-pie");
+    }
 }
 
 fn checked_out() -> Option<String> {

@@ -470,7 +470,8 @@ def environment() -> dict[str, str]:
     here = os.getcwd()
     own = {"HOME": here, "LANG": "C", "STRONGROOM_CONTEXT": f"{here}/c/context.toml"}
     own["STRONGROOM_PASSPHRASE_FILE"] = f"{here}/passphrase"
-    return own | {name: os.environ[name] for name in ["PATH", "STRONGROOM_TRIAL_SPEED"] if name in os.environ}
+    passed_on = ["PATH", "STRONGROOM_TRIAL_SPEED", "GLIBC_TUNABLES"]
+    return own | {name: os.environ[name] for name in passed_on if name in os.environ}
 
 
 def has(command: str) -> bool:
