@@ -44,6 +44,14 @@ impl Default for Shape {
     }
 }
 
+impl Shape {
+    /// Three voters with a whole copy each. Take more nodes only for a test that is about them: each replica applies every entry.
+    #[must_use]
+    pub fn three() -> Self {
+        Self { nodes: 3, scheme: "1+2", ..Self::default() }
+    }
+}
+
 /// A local cluster with one identity for each role, unit `U1` and device `D1`.
 #[derive(Debug)]
 pub struct Cluster {

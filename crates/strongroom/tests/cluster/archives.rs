@@ -103,7 +103,7 @@ fn lost_shards_come_back(cluster: &Cluster, film: &Film) {
 
 #[test]
 fn g1_a_folder_keeps_what_is_sealed_and_forgets_what_is_disposed_of() {
-    let cluster = Cluster::up(BINARY, Shape::default());
+    let cluster = Cluster::up(BINARY, Shape { scheme: "2+1", ..Shape::three() });
     let place = Place::folder(&cluster);
     assert!(cluster.refused(3, &proposal(&[&text(&cluster.path("unmounted"))])).contains("mount the folder"));
     let [large, small, due] = filled(&cluster, &place);
@@ -150,7 +150,7 @@ fn g1_a_folder_keeps_what_is_sealed_and_forgets_what_is_disposed_of() {
 
 #[test]
 fn g1_the_old_shares_are_asked_for_until_the_new_ones_open_the_archive() {
-    let cluster = Cluster::up(BINARY, Shape::default());
+    let cluster = Cluster::up(BINARY, Shape { scheme: "2+1", ..Shape::three() });
     let (mut place, away) = (Place::folder(&cluster), cluster.path("away"));
     add(&cluster, &place, &[]);
     let film = Film::ingest(&cluster, "recording", 9);

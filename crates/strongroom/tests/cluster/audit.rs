@@ -47,7 +47,7 @@ fn altered(from: &Path, to: &Path, line_with: &str, change: impl Fn(&str) -> Str
 /// C3.
 #[test]
 fn an_auditor_makes_anew_from_records_what_every_node_holds_and_finds_what_was_altered() {
-    let shape = Shape { nodes: 3, districts: 3, scheme: "1+2", ..Shape::default() };
+    let shape = Shape::three();
     let cluster = Cluster::up(BINARY, shape);
     let (_, first) = cluster.ingest_bytes("first", &bytes(20_000, 1));
     let (_, second) = cluster.ingest_bytes("second", &bytes(20_000, 2));
@@ -135,7 +135,7 @@ fn an_auditor_makes_anew_from_records_what_every_node_holds_and_finds_what_was_a
 /// R-000-27, R-003-6d: the sheet of a draw, entered item by item.
 #[test]
 fn an_inspection_is_complete_when_each_drawn_item_has_its_result() {
-    let shape = Shape { nodes: 3, districts: 3, scheme: "1+2", ..Shape::default() };
+    let shape = Shape::three();
     let cluster = Cluster::up(BINARY, shape);
     for number in 0..3_u64 {
         drop(cluster.ingest_bytes(&format!("original-{number}"), &bytes(20_000, number)));

@@ -138,7 +138,7 @@ fn the_ledger_proves_itself(cluster: &Cluster, item: &Value) {
 
 #[test]
 fn a_voter_that_lost_its_metadata_does_not_vote_as_if_it_had_never_voted() {
-    let shape = Shape { nodes: 3, scheme: "1+2", ..Shape::default() };
+    let shape = Shape::three();
     let cluster = Cluster::up(BINARY, shape);
     let _ = cluster.ingest_bytes("original.bin", &bytes(1000, 1));
     let dir = cluster.dir();

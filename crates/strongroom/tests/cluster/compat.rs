@@ -15,7 +15,7 @@ const KEPT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/compat");
 const SIZES: [usize; 2] = [4_000, 90_000];
 
 fn shape() -> Shape {
-    Shape { nodes: 3, scheme: "1+2", ..Shape::default() }
+    Shape::three()
 }
 
 fn tar(words: &[&OsStr]) {

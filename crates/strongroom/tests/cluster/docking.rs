@@ -24,7 +24,7 @@ fn text(path: &Path) -> &str {
 
 #[test]
 fn a_card_is_docked_whole_and_once() {
-    let cluster = Cluster::up(BINARY, Shape { nodes: 3, scheme: "1+2", ..Shape::default() });
+    let cluster = Cluster::up(BINARY, Shape::three());
     let card = cluster.path("card");
     fs::create_dir_all(card.join("DCIM/100")).expect("a folder");
     let gbk = OsStr::from_bytes(b"\xd6\xb4\xb7\xa8.jpg");
@@ -121,7 +121,7 @@ fn a_card_is_docked_whole_and_once() {
 
 #[test]
 fn what_was_docked_is_listed_by_device_activity_and_time() {
-    let cluster = Cluster::up(BINARY, Shape { nodes: 3, scheme: "1+2", ..Shape::default() });
+    let cluster = Cluster::up(BINARY, Shape::three());
     let at = |day_and_hour: &str| format!("2026-03-{day_and_hour}:00:00+08:00");
     for (name, device, activity, start, end) in [
         ("late", "D1", "A1", "20T09", "20T10"),

@@ -49,7 +49,7 @@ fn given(draw: &Value, what: &str) -> Vec<String> {
 /// R-000-27, R-003-6d, C7.
 #[test]
 fn a_draw_survives_its_leader_and_waits_for_every_share_that_was_committed_to() {
-    let shape = Shape { nodes: 3, districts: 3, scheme: "1+2", ..Shape::default() };
+    let shape = Shape::three();
     let cluster = Cluster::up(BINARY, shape);
     let items: Vec<_> = (0..5_u64)
         .map(|number| {

@@ -29,7 +29,7 @@ fn ffmpeg(line: &str, to: &Path) {
 
 #[test]
 fn a_card_is_sealed_with_true_facts_and_forms_print_them() {
-    let cluster = Cluster::up(BINARY, Shape { nodes: 3, scheme: "1+2", ..Shape::default() });
+    let cluster = Cluster::up(BINARY, Shape::three());
     let card = cluster.path("card");
     fs::create_dir_all(card.join("$RECYCLE.BIN")).expect("a folder");
     let ingest = format!("ingest {} --device D1 --unit U1", card.display());

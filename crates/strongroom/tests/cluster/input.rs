@@ -54,7 +54,7 @@ fn in_each_form(paths: &[&Path], mut work: impl FnMut(usize)) {
 
 #[test]
 fn typed_times_names_and_texts_mean_what_people_meant() {
-    let cluster = Cluster::up(BINARY, Shape::default());
+    let cluster = Cluster::up(BINARY, Shape::three());
     let run = |line: &str| done(&mut cluster.command(&words(line)));
     let remarks = || cluster.run(&["register", "look-alikes"]).stderr;
     let is_compared = || !String::from_utf8_lossy(&remarks()).contains("not complete");
@@ -103,7 +103,7 @@ fn typed_times_names_and_texts_mean_what_people_meant() {
 
 #[test]
 fn a_client_takes_its_files_in_every_saved_form() {
-    let cluster = Cluster::up(BINARY, Shape::default());
+    let cluster = Cluster::up(BINARY, Shape::three());
     let (film, item) = cluster.ingest_bytes("a.mp4", &bytes(99, 1));
     let [items, profile] = ["items.csv", "profile.toml"].map(|name| cluster.path(name));
     fs::write(&items, format!("{},\n", item["item"])).expect("writes");
@@ -201,7 +201,7 @@ fn a_cluster_is_created_from_files_in_every_saved_form_and_a_film_in_their_place
 
 #[test]
 fn packages_grow_with_their_items_and_carry_any_name() {
-    let cluster = Cluster::up(BINARY, Shape::default());
+    let cluster = Cluster::up(BINARY, Shape::three());
     let run = |line: &str| done(cluster.command(&words(line)).current_dir(cluster.path("")));
     let long = "某某街道东段沿街商铺占道经营及店外堆放杂物专项整治现场检查记录";
     let names = [format!("{long}一.jpg"), format!("{long}二.jpg"), "谢某.jpg".to_owned()];
@@ -244,7 +244,7 @@ fn packages_grow_with_their_items_and_carry_any_name() {
 #[test]
 fn the_export_line_can_be_pasted_whatever_the_folder_is_called() {
     let folder = tempfile::Builder::new().prefix("试 用's $HOME").tempdir().expect("a folder");
-    let cluster = Cluster::up_in(folder, BINARY, Shape::default(), Vec::new());
+    let cluster = Cluster::up_in(folder, BINARY, Shape::three(), Vec::new());
     let told = done(&mut cluster.command(&["dev", "up", "--dir", &cluster.dir(), "--no-console"]));
     let export = told.lines().find(|line| line.starts_with("export ")).expect("a line to paste");
     assert!(done(Command::new("sh").args(["-ec", &format!("{export}\n\"$0\" cluster status"), BINARY])).contains("n1"));
@@ -252,7 +252,7 @@ fn the_export_line_can_be_pasted_whatever_the_folder_is_called() {
 
 #[test]
 fn prometheus_finds_no_fault_in_the_metrics() {
-    let cluster = Cluster::up(BINARY, Shape::default());
+    let cluster = Cluster::up(BINARY, Shape::three());
     let (_, item) = cluster.ingest_bytes("a.mp4", &bytes(99, 1));
     assert!(cluster.copy_out(item["item"].as_str().expect("an id"), "copy").is_file());
     let status = cluster.json(&["dev", "status", "--dir", &cluster.dir()]);

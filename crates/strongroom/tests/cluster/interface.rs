@@ -15,7 +15,7 @@ use crate::BINARY;
 const RELEASES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/releases");
 
 fn small() -> Cluster {
-    Cluster::up(BINARY, Shape { nodes: 3, scheme: "1+2", ..Shape::default() })
+    Cluster::up(BINARY, Shape::three())
 }
 
 #[test]

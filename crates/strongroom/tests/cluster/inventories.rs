@@ -21,7 +21,7 @@ struct Town(Cluster);
 
 impl Town {
     fn up() -> Self {
-        let town = Self(Cluster::up(BINARY, Shape { nodes: 3, scheme: "1+2", ..Shape::default() }));
+        let town = Self(Cluster::up(BINARY, Shape::three()));
         for (name, text) in [
             ("ssh", r#"while [ "$1" != -- ]; do shift; done; PATH=$PWD/$2:$PATH exec sh -c "$3""#),
             ("sudo", r#"shift; for word; do shift; set -- "$@" "${word#/var/lib/}"; done; exec "$@""#),

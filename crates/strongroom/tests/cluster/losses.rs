@@ -298,40 +298,16 @@ fn c4_a_new_disk_follows_only_the_last_of_the_old_orders_to_erase() {
 }
 
 #[test]
-fn c3_the_disks_of_a_dead_voter_count_again_and_a_large_request_is_copied_out_after_the_change() {
+fn c3_the_disks_of_a_dead_voter_count_again() {
     let cluster = Cluster::up(BINARY, Shape::default());
     let film = Film::ingest(&cluster, "film", 6_000_000);
-    let card = cluster.path("card");
-    fs::create_dir_all(&card).expect("a folder");
-    (0..1000).for_each(|number| fs::write(card.join(format!("{number}.mp4")), format!("{number}")).expect("writes"));
-    let many = cluster.json(&["ingest", &text(&card), "--device", "D1", "--unit", "U1", "--activity", "A-1"]);
-    crate::facts::a_case_takes_every_item_of_an_activity_of_1001(&cluster);
     cluster.wait_until_repaired();
 
     cluster.on("kill", &["n3"]);
     system(&["rm", "-rf", &text(&cluster.file("nodes/n3/data"))]);
     system(&["find", &text(&cluster.file("nodes/n3")), "-name", "guard.cbor*", "-delete"]);
-    add_node(&cluster, "d3");
-    let replace = ["cluster", "voter", "replace", "n3", "n7", "--reason", "its system disk died"];
-    wait_for("a node that could vote", || cluster.json(&[&replace[..], &["--dry-run"]].concat())["possible"] == true);
-    let proposal = cluster.json(&replace)["proposal"].as_str().expect("a number").to_owned();
-    cluster.done(&["--as", "security", "cluster", "voter", "approve", &proposal]);
-    wait_for("the change", || cluster.json(&["cluster", "voter", "list"])[0]["state"] == "settled");
-    wait_for("its vote", || cluster.status()["nodes"][6]["raft_role"] != "learner");
+    give_vote_of_n3(&cluster, 7);
     cluster.on("start", &["n3"]);
-
-    let mut submit = vec!["request", "submit", "--act", "copy", "--reason", "a test"];
-    submit.extend(
-        many.as_array().expect("items").iter().flat_map(|one| ["--item", one["item"].as_str().expect("an id")]),
-    );
-    cluster.done(&submit);
-    cluster.done(&["--as", "approver", "request", "approve", "REQ-1"]);
-    let copied = text(&cluster.path("copied"));
-    cluster.done(&["--as", "archivist", "copy-out", "REQ-1", "--to", &copied]);
-    let files: Vec<_> = fs::read_dir(&copied).expect("a folder").flatten().map(|file| text(&file.path())).collect();
-    let originals: Vec<_> = files.iter().filter_map(|file| file.strip_suffix(".receipt")).collect();
-    assert_eq!(originals.len(), 1000);
-    cluster.done(&["verify", originals[0], originals[999]]);
 
     // Only the former voter's shards and those of a dead node's disk keep the film readable.
     cluster.on("kill", &["n6"]);
@@ -358,6 +334,44 @@ fn c3_the_disks_of_a_dead_voter_count_again_and_a_large_request_is_copied_out_af
     for node in cluster.names() {
         assert!(!logs(&cluster, &node).contains("refused a permit"), "{node}");
     }
+}
+
+#[test]
+fn c3_a_large_request_is_copied_out_after_a_change_of_voters() {
+    let cluster = Cluster::up(BINARY, Shape { scheme: "1+1", ..Shape::three() });
+    let card = cluster.path("card");
+    fs::create_dir_all(&card).expect("a folder");
+    (0..1000).for_each(|number| fs::write(card.join(format!("{number}.mp4")), format!("{number}")).expect("writes"));
+    let many = cluster.json(&["ingest", &text(&card), "--device", "D1", "--unit", "U1", "--activity", "A-1"]);
+    crate::facts::a_case_takes_every_item_of_an_activity_of_1001(&cluster);
+    give_vote_of_n3(&cluster, 4);
+
+    let mut submit = vec!["request", "submit", "--act", "copy", "--reason", "a test"];
+    submit.extend(
+        many.as_array().expect("items").iter().flat_map(|one| ["--item", one["item"].as_str().expect("an id")]),
+    );
+    cluster.done(&submit);
+    cluster.done(&["--as", "approver", "request", "approve", "REQ-1"]);
+    let copied = text(&cluster.path("copied"));
+    cluster.done(&["--as", "archivist", "copy-out", "REQ-1", "--to", &copied]);
+    let files: Vec<_> = fs::read_dir(&copied).expect("a folder").flatten().map(|file| text(&file.path())).collect();
+    let originals: Vec<_> = files.iter().filter_map(|file| file.strip_suffix(".receipt")).collect();
+    assert_eq!(originals.len(), 1000);
+    cluster.done(&["verify", originals[0], originals[999]]);
+    for node in cluster.names() {
+        assert!(!logs(&cluster, &node).contains("refused a permit"), "{node}");
+    }
+}
+
+/// Adds the node that gets this number, and has two people give it the vote.
+fn give_vote_of_n3(cluster: &Cluster, number: usize) {
+    add_node(cluster, "d3");
+    let replace = ["cluster", "voter", "replace", "n3", &format!("n{number}"), "--reason", "its system disk died"];
+    wait_for("a node that could vote", || cluster.json(&[&replace[..], &["--dry-run"]].concat())["possible"] == true);
+    let proposal = cluster.json(&replace)["proposal"].as_str().expect("a number").to_owned();
+    cluster.done(&["--as", "security", "cluster", "voter", "approve", &proposal]);
+    wait_for("the change", || cluster.json(&["cluster", "voter", "list"])[0]["state"] == "settled");
+    wait_for("its vote", || cluster.status()["nodes"][number - 1]["raft_role"] != "learner");
 }
 
 #[test]

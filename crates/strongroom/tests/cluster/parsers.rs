@@ -149,7 +149,7 @@ fn feed_file(name: &str, count: u64, path: &Path, mut takes: impl FnMut() -> boo
 
 /// A cluster that has run and is down, with an original and its receipt.
 fn cluster_with_files() -> (Cluster, PathBuf) {
-    let cluster = Cluster::up(BINARY, Shape { nodes: 3, districts: 3, scheme: "1+2", ..Shape::default() });
+    let cluster = Cluster::up(BINARY, Shape::three());
     let (original, item) = cluster.ingest_bytes("original.bin", &bytes(300_000, 5));
     let to = |name: &str| cluster.path(name).display().to_string();
     cluster.done(&["ledger", "checkpoint", "--to", &to("checkpoint")]);

@@ -32,7 +32,7 @@ const ENDED: &str = "2026-03-01T10:00:00";
 /// R-003-6a: the ledgers of devices and of recordings, as a person keeps and exports them.
 #[test]
 fn a_unit_keeps_its_devices_and_its_activities() {
-    let cluster = Cluster::up(BINARY, Shape::default());
+    let cluster = Cluster::up(BINARY, Shape { scheme: "2+1", ..Shape::three() });
     the_device_changes_hands_in_two_steps(&cluster);
     let items = the_activity_is_recorded_with_a_gap(&cluster);
     the_gap_is_explained(&cluster, &items);

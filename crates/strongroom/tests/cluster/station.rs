@@ -17,7 +17,7 @@ use strongroom_types::UnixMillis;
 use crate::BINARY;
 
 fn cluster() -> Cluster {
-    Cluster::up(BINARY, Shape { nodes: 3, scheme: "1+2", ..Shape::default() })
+    Cluster::up(BINARY, Shape::three())
 }
 
 /// The whole second that comes next, as a camera's names have it.

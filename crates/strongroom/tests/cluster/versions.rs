@@ -12,7 +12,7 @@ use crate::BINARY;
 
 #[test]
 fn the_program_and_the_status_name_version_commit_data_version_and_rules_version() {
-    let cluster = Cluster::up(BINARY, Shape { nodes: 3, scheme: "1+2", ..Shape::default() });
+    let cluster = Cluster::up(BINARY, Shape::three());
     let says_all = |status: &serde_json::Value| {
         let nodes = status["nodes"].as_array().expect("nodes");
         status["rules_version"] == rules::NEWEST && nodes.iter().all(|node| node["commit"].is_string())

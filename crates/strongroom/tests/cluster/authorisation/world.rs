@@ -53,7 +53,8 @@ pub(crate) struct World {
 impl World {
     /// Brings it up.
     pub(crate) fn up() -> Self {
-        let cluster = Cluster::up(BINARY, Shape::default());
+        // Three voters, and one node that does not vote.
+        let cluster = Cluster::up(BINARY, Shape { nodes: 4, districts: 4, scheme: "2+2", ..Shape::default() });
         let genesis = fs::read(cluster.file("genesis.cbor")).expect("a genesis file");
         let authority = |name: &str| {
             let read = |end: &str| fs::read_to_string(cluster.file(&format!("pki/{name}.{end}"))).expect("reads");

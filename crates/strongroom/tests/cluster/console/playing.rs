@@ -74,7 +74,7 @@ exit 1
 
 #[test]
 fn a_conversion_that_breaks_off_goes_on_playing_and_one_that_always_does_is_given_up() {
-    let cluster = Cluster::up(BINARY, Shape { nodes: 3, scheme: "1+2", ..Shape::default() });
+    let cluster = Cluster::up(BINARY, Shape::three());
     let (programs, film) = (cluster.path("programs"), cluster.path("a.avi"));
     fs::create_dir(&programs).expect("a folder");
     fs::write(programs.join("ffmpeg"), CUTTING_FFMPEG).expect("writes");

@@ -12,7 +12,7 @@ use crate::BINARY;
 
 /// A cluster, an item, and a request for it.
 fn asked() -> (Cluster, String, String) {
-    let cluster = Cluster::up(BINARY, Shape { nodes: 3, scheme: "1+2", ..Shape::default() });
+    let cluster = Cluster::up(BINARY, Shape::three());
     let item = cluster.ingest_bytes("clip", &bytes(1000, 1)).1["item"].as_str().expect("an item").to_owned();
     let request = cluster.submit(&item);
     (cluster, item, request)
