@@ -74,8 +74,8 @@ crate: ## the tests of one crate: make crate NAME=engine
 
 console: ## every screen of the console in Chromium, in both languages and at 200 %; pictures in target/tmp/console
 	@scripts/bootstrap.sh --test
-	CONSOLE_SCREENS=zh $(NEXTEST) --profile soak console::screens:: console::stories::
-	CONSOLE_SCREENS=en $(NEXTEST) --profile soak console::screens:: console::stories::
+	CONSOLE_SCREENS=zh $(NEXTEST) --profile soak console::
+	CONSOLE_SCREENS=en $(NEXTEST) --profile soak console::
 
 ## Long tests
 long: bootstrap ## every test in the release build, with production timers and long seeds

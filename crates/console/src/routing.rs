@@ -60,7 +60,7 @@ impl Route {
 
     fn fits(&self, path: &str) -> bool {
         let fits = |(ours, given): (&str, &str)| ours == given || (ours.starts_with('{') && !given.is_empty());
-        self.path.split('/').count() == path.split('/').count() && self.path.split('/').zip(path.split('/')).all(fits)
+        self.path.split('/').zip(path.split('/')).all(fits) && self.path.split('/').count() == path.split('/').count()
     }
 
     /// What `path` has in the places of the names.

@@ -51,7 +51,7 @@ pub fn small(system: &System) -> Vec<u8> {
     let filmed = || {
         let file = tempfile::NamedTempFile::new().ok()?;
         let words = format!(
-            "-nostdin -y -f lavfi -i testsrc=size=640x360:rate=10:duration={SMALL_SECONDS} -c:v libx264 -preset veryfast \
+            "-nostdin -y -f lavfi -i testsrc=size=640x360:rate=10:duration={SMALL_SECONDS} -c:v libx264 -preset superfast \
              -vf hue=s=0.2 -pix_fmt yuv420p -maxrate 200k -bufsize 400k -f mp4"
         );
         let done = Command::new("ffmpeg").args(words.split(' ')).arg(file.path()).output().ok()?;

@@ -1,6 +1,6 @@
 //! The web console through the real binary: clusters of processes with two consoles, a visitor without JavaScript, and Chromium.
 //!
-//! Screenshots are left in `target/tmp/console`. `make console` takes them of every screen, in both languages and at 200 %.
+//! `make console` leaves screenshots of every screen in `target/tmp/console`, in both languages and at 200 %.
 
 pub(crate) mod chromium;
 pub(crate) mod visitor;

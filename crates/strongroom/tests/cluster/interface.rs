@@ -6,7 +6,10 @@ use std::path::Path;
 use std::process::Command;
 
 use strongroom_client::{Client, ClientError, Context};
-use strongroom_proto::device::{ListDeviceStatesRequest, ListUncollectedRequest};
+use strongroom_proto::admin::{AddDeviceRequest, Device};
+use strongroom_proto::device::{
+    AnswerOfferRequest, IssueDeviceRequest, ListDeviceStatesRequest, ListUncollectedRequest,
+};
 use strongroom_testkit::{Cluster, Shape};
 use strongroom_types::Reason;
 
@@ -57,15 +60,20 @@ fn devices_that_are_not_collected_come_in_one_answer_however_many_pages_they_fil
     cluster.done(&["unit", "add", "U2", "--name", "二队", "--profile", "dev"]);
     // D1 stays in the store.
     let out: Vec<_> = (100..=200).map(|number| format!("D{number}")).collect();
-    for device in &out {
-        cluster.done(&["device", "add", device, "--unit", "U1", "--type", "bwc"]);
-        cluster.done(&["device", "issue", device, "--to", "recorder"]);
-        cluster.done(&["--as", "recorder", "device", "accept", device]);
-    }
     let context = Context::load(&cluster.file("context.toml")).expect("a context");
     tokio::runtime::Runtime::new().expect("a runtime").block_on(async {
         let client = |name| Client::connect(&context, Some(name)).expect("a client");
         let (custodian, ops) = (client("custodian"), client("ops"));
+        let recorder = client("recorder");
+        for device_id in &out {
+            let [unit_id, device_type, to] = ["U1", "bwc", "recorder"].map(str::to_owned);
+            let device = Some(Device { device_id: device_id.clone(), unit_id, device_type, ..Default::default() });
+            custodian.ask(AddDeviceRequest { device, ..Default::default() }).await.expect("is added");
+            let issue = IssueDeviceRequest { device_id: device_id.clone(), to, ..Default::default() };
+            custodian.ask(issue).await.expect("is issued");
+            let accept = AnswerOfferRequest { device_id: device_id.clone(), ..Default::default() };
+            recorder.ask(accept).await.expect("is accepted");
+        }
         let page = custodian.ask(ListDeviceStatesRequest { uncollected: true, ..Default::default() }).await;
         assert!(!page.expect("answers").next_page_token.is_empty(), "they fill more than a page");
 

@@ -128,7 +128,7 @@ impl Chromium {
         assert!(is_so, "never {expression}: {} {}", self.value(page), self.log());
     }
 
-    /// Leaves a screenshot, and notes what breaks WCAG 2.2 AA or the content policy, and errors of scripts.
+    /// Notes what breaks WCAG 2.2 AA or the content policy, and errors of scripts. In `make console` it also leaves a screenshot.
     pub(crate) fn look(&self, name: &str) {
         let axe = fs::read_to_string(std::env::home_dir().expect("a home").join(AXE));
         self.devtools(
@@ -137,10 +137,12 @@ impl Chromium {
         );
         for zoom in [2, 1].into_iter().filter(|zoom| *zoom == 1 || thorough().is_some()) {
             self.zoom(zoom);
-            let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("console/{}-{zoom}00", language()));
-            fs::create_dir_all(&folder).expect("a folder");
-            fs::write(folder.join(format!("{name}.png")), block_on(self.client.screenshot()).expect("a picture"))
-                .expect("writes");
+            if thorough().is_some() {
+                let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("console/{}-{zoom}00", language()));
+                fs::create_dir_all(&folder).expect("a folder");
+                let picture = block_on(self.client.screenshot()).expect("a picture");
+                fs::write(folder.join(format!("{name}.png")), picture).expect("writes");
+            }
             let faults: Vec<String> =
                 serde_json::from_value(self.value(&format!("(async () => {{ {CHECK} }})()"))).expect("texts");
             let faults = faults.into_iter().chain(self.errors());

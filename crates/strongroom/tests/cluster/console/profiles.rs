@@ -5,7 +5,7 @@ use std::process::Command;
 
 use strongroom_testkit::wait_for;
 
-use crate::console::chromium::Chromium;
+use crate::console::chromium::{Chromium, thorough};
 use crate::console::stories::GO;
 use crate::console::world::World;
 
@@ -51,7 +51,12 @@ fn play(profile: &str, cast: &str) {
     };
     let look = |step: &str| {
         assert_eq!(chromium.value(JARGON), "", "{step}");
-        chromium.look(&format!("profile-{profile}-{step}"));
+        // The screens are the same under each profile, but for their words. This one has all steps.
+        if profile == "renfang" || thorough().is_some() {
+            chromium.look(&format!("profile-{profile}-{step}"));
+        } else {
+            assert_eq!(chromium.errors(), [""; 0], "{step}");
+        }
     };
     let path = || chromium.value("location.pathname").as_str().expect("a path").to_owned();
     if profile == "renfang" {
