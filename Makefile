@@ -17,13 +17,16 @@ RELEASE := $(CARGO_TARGET_DIR)/release
 # Trial clusters run their long timers three times as fast.
 # With glibc's setting in place, the binary need not start itself again on AMD (crates/strongroom/src/memory.rs).
 NEXTEST := STRONGROOM_TRIAL_SPEED=3 GLIBC_TUNABLES=glibc.cpu.x86_rep_movsb_threshold=0x10000000 cargo nextest run $(ALL)
+# The tests of clusters only drive a binary, so their own build serves for the one that we ship too.
+WITH_SHIPPED := STRONGROOM_TEST_BINARY="$(RELEASE)/strongroom"
+LONG := $(WITH_SHIPPED) cargo nextest run $(ALL) --profile soak
 # A test fails where its tool is missing. With WITHOUT=minio, nextest counts those of MinIO as skipped.
 $(if $(filter-out minio,$(WITHOUT)),$(error only WITHOUT=minio is known))
 WANTED := $(if $(WITHOUT),not test(/^archives::.*_a_bucket_/),all())
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: help demo dev check test soak long only crate console lives flips faults crashes disasters upgrade build deb installed machines station whisper ceph bench \
+.PHONY: help demo dev check test soak slowest long stores only crate console lives flips faults crashes disasters upgrade build deb installed machines station whisper ceph bench \
 	verify lint doc tidy fmt fix bootstrap root
 
 help: ## this menu
@@ -43,25 +46,16 @@ check: ## lints and the tests that start no cluster
 	$(MAKE) --no-print-directory lint
 	$(NEXTEST) --profile check
 
-test: ## lints and every test: what a change must pass
+test: ## every test, with real processes, disks and browsers; durations in target/nextest/default/junit.xml
 	@scripts/bootstrap.sh --test
-	$(MAKE) --no-print-directory lint
-	scripts/lint-test.sh
+	scripts/soak-test.sh
 	$(NEXTEST) --filterset '$(WANTED)'
-	cargo test $(ALL) --doc
 
-# The tests' build and the one that we ship differ in features, and each replaces the other's binary. So each has one half.
-soak: root ## hours of tests of the release build, before a release; as root
-	@scripts/conda.sh || { echo "soak: MinIO and Whisper come from conda-forge: install micromamba" >&2; exit 1; }
-	@scripts/bootstrap.sh --soak
-	cargo deny check bans licenses sources
-	$(MAKE) --no-print-directory doc long ceph upgrade disasters
-	$(MAKE) --no-print-directory whisper station faults
-	$(MAKE) --no-print-directory faults ARGS="--of repairs" ROUNDS=10
-	$(MAKE) --no-print-directory faults ARGS="--of healing"
-	$(MAKE) --no-print-directory crashes ARGS="--count 50"
-	$(MAKE) --no-print-directory crashes ARGS="--of stations --count 50"
-	cargo deny check advisories
+soak: root ## before a release, as root: the parts that have not passed on this code; PARTS="docs flips", or PARTS=--list
+	@scripts/soak.sh $(PARTS)
+
+slowest: ## the longest tests of the last `make test` or `make only`, with their seconds
+	@sed -nE 's/.*<testcase name="([^"]*)".* time="([0-9.]*)".*/\2 \1/p' target/nextest/default/junit.xml | sort -nr | head -n 40
 
 only: ## the tests that a nextest filter names: make only TESTS='test(voters::)'
 	$(if $(findstring $(OPEN),$(TESTS)),,$(error give a nextest filter, as in: make only TESTS='test(voters::)'))
@@ -78,16 +72,19 @@ console: ## every screen of the console in Chromium, in both languages and at 20
 	CONSOLE_SCREENS=en $(NEXTEST) --profile soak console::
 
 ## Long tests
-long: bootstrap ## every test in the release build, with production timers and long seeds
+long: build ## tests of clusters with the binary that we ship and production timers: make long TESTS='test(voters::)'
 	@scripts/bootstrap.sh --test
-	$(SHIPPED) LIVES=0..1000 ASKING=0..1000 LOSSES=0..300 FLIPS=1000 MIGRATION_CUTS=100000 STATION_CUTS=all cargo nextest run $(ALL) --release --profile soak
+	$(LONG) --filterset 'binary_id(strongroom::cluster) and ($(or $(TESTS),all()))' $(ARGS)
+
+stores: bootstrap ## the tests of the metadata store, with the RocksDB that we ship
+	@scripts/bootstrap.sh --check
+	$(SHIPPED) CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/stores" cargo nextest run --locked --package strongroom-metastore --profile soak
 
 lives: bootstrap ## random lives of a cluster against the reference model: make lives LIVES=0..500
 	$(SHIPPED) LIVES=$(or $(LIVES),0..10000) cargo test $(ALL) --release --test rules -- no_life_of
 
-flips: bootstrap ## random bits of real packages, each named by `verify` and by the page: make flips FLIPS=500 SEED=7
-	@scripts/bootstrap.sh --test
-	$(SHIPPED) FLIPS=$(or $(FLIPS),10000) SEED=$(SEED) cargo test $(ALL) --release --test cluster -- any_flipped_bit
+flips: ## random bits of real packages, each named by `verify` and by the page: make flips FLIPS=500 SEED=7
+	FLIPS=$(or $(FLIPS),1000) SEED=$(SEED) $(MAKE) --no-print-directory long TESTS='test(any_flipped_bit)'
 
 SEED ?= 1
 faults: build ## kills and power cuts under load: make faults ROUNDS=100 SEED=7
@@ -98,12 +95,13 @@ crashes: build ## a voter or a station ends at every write and sync: make crashe
 	$(SHIPPED) cargo build $(ALL) --release --bin crash-points
 	"$(RELEASE)/crash-points" "$(RELEASE)/strongroom" --seed $(SEED) $(ARGS)
 
-disasters: bootstrap ## losses beyond the policy, restores and old disk images: make disasters DISASTERS=0..16
-	$(SHIPPED) STRONGROOM_TRIAL_SPEED=3 DISASTERS=$(or $(DISASTERS),0..300) cargo test $(ALL) --release --test cluster -- --nocapture losses::rounds::
+disasters: build ## losses beyond the policy, restores and old disk images: make disasters DISASTERS=0..16
+	$(WITH_SHIPPED) STRONGROOM_TRIAL_SPEED=3 DISASTERS=$(or $(DISASTERS),0..300) cargo test $(ALL) --test cluster -- --nocapture losses::rounds::
 
-upgrade: bootstrap ## a cluster of the last release, built from the history, is upgraded node by node under load
+upgrade: ## a cluster of the last release, built from the history, is upgraded node by node under load
+	@scripts/bootstrap.sh --dev
 	tests/releases/build.sh f714812
-	$(SHIPPED) cargo nextest run $(ALL) --release --profile soak --run-ignored only releases::rolling::
+	$(MAKE) --no-print-directory long TESTS='test(releases::rolling::)' ARGS='--run-ignored only'
 
 ## What we ship, and its tests
 build: bootstrap ## the binary that we ship, in target/release/strongroom
@@ -124,16 +122,16 @@ machines: root deb ## the life of a cluster, from the package to a restore, on m
 	tests/machines/deploy.sh "$(CARGO_TARGET_DIR)"/deb/*.deb
 
 station: root deb ## an ingest station in QEMU, from the package to cleared FAT32 and exFAT cards at real USB ports; as root
-	@scripts/bootstrap.sh --soak
+	@scripts/bootstrap.sh --station
 	tests/machines/station.py "$(RELEASE)/strongroom" "$(CARGO_TARGET_DIR)"/deb/*.deb
 
 whisper: build ## a transcript drafted by the smallest Whisper, from the model hub
-	@scripts/bootstrap.sh --soak
+	@scripts/bootstrap.sh --whisper
 	tests/machines/whisper.sh "$(RELEASE)/strongroom"
 
-ceph: ## the test of an archive in a bucket, against Ceph's gateway in place of MinIO
-	@scripts/bootstrap.sh --soak
-	$(SHIPPED) tests/machines/ceph.sh cargo nextest run $(ALL) --release --profile soak archives::g1_a_bucket
+ceph: build ## the test of an archive in a bucket, against Ceph's gateway in place of MinIO
+	@scripts/bootstrap.sh --ceph
+	tests/machines/ceph.sh env $(LONG) archives::g1_a_bucket
 
 bench: build ## what the path costs, stage by stage and end to end: make bench ARGS=--quick
 	$(SHIPPED) cargo build $(ALL) --release --bin strongroom-benches
@@ -150,9 +148,10 @@ lint: ## rustfmt, clippy and the linters of scripts; a warning is an error
 	scripts/lint.sh
 	cargo clippy $(ALL) --all-targets -- -D warnings
 
-doc: ## the crates' documentation, where a broken link is an error
+doc: ## the crates' documentation, where a broken link is an error, and its examples
 	@scripts/bootstrap.sh --dev
 	RUSTDOCFLAGS="-D warnings" cargo doc $(ALL) --no-deps
+	cargo test $(ALL) --doc
 
 tidy: ## layers, module openings, links, leftovers, wire style
 	@scripts/bootstrap.sh --dev

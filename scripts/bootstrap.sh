@@ -13,7 +13,8 @@
 #   scripts/bootstrap.sh --test    as --check, and what the tests of clusters run: Chromium, axe-core, ffmpeg, Go and more;
 #                                  MinIO needs micromamba, unless WITHOUT=minio leaves its tests out
 #   scripts/bootstrap.sh --machines  for building, and debootstrap, iproute2 and poppler for the tests of the package
-#   scripts/bootstrap.sh --soak    as --test and --machines, and cargo-deny, Ceph, and QEMU for the station
+#   scripts/bootstrap.sh --station | --ceph | --whisper | --deny   what these parts of the soak need, such as QEMU
+#   scripts/bootstrap.sh --soak    all of it
 set -euo pipefail
 # Without this, Ctrl-C fails one step, and the next way is tried.
 trap 'exit 130' INT
@@ -86,9 +87,13 @@ case "${1:-}" in
     --check) needs=(lint forms check) ;;
     --test) needs=(lint forms check test) ;;
     --machines) needs=(machines release) ;;
-    --soak) needs=(lint forms check test machines soak release) ;;
+    --station) needs=(machines station release) ;;
+    --ceph) needs=(lint forms check test ceph) ;;
+    --whisper) needs=(lint forms check test whisper) ;;
+    --deny) needs=(deny) ;;
+    --soak) needs=(lint forms check test machines station ceph whisper deny release) ;;
     *)
-        say "usage: scripts/bootstrap.sh [--dev | --demo | --forms | --lint | --check | --test | --machines | --soak]"
+        say "usage: scripts/bootstrap.sh [--dev | --demo | --forms | --lint | --check | --test | --machines | --station | --ceph | --whisper | --deny | --soak]"
         exit 2
         ;;
 esac
@@ -142,15 +147,15 @@ if needs machines; then
     if [ ! -x /usr/sbin/debootstrap ]; then missing+=(debootstrap e2fsprogs); fi
     if ! has ip; then missing+=(iproute2); fi
     if ! has sudo; then missing+=(sudo); fi
+    if ! has ssh; then missing+=(openssh-client); fi
+    if ! compgen -G '/usr/lib/*/libwrap.so.0' >/dev/null; then missing+=(libwrap0); fi
     if ! has python3; then missing+=(python3); fi
     if ! has pdftotext; then missing+=(poppler-utils); fi
 fi
-if needs soak; then
-    if ! has qemu-system-x86_64; then missing+=(qemu-system-x86); fi
-    if ! has radosgw; then missing+=(ceph-mon ceph-osd ceph-common radosgw); fi
-    if ! has jq; then missing+=(jq); fi
-    if ! has espeak-ng; then missing+=(espeak-ng); fi
-fi
+if needs station && ! has qemu-system-x86_64; then missing+=(qemu-system-x86); fi
+if needs ceph && ! has radosgw; then missing+=(ceph-mon ceph-osd ceph-common radosgw); fi
+if needs whisper && ! has jq; then missing+=(jq); fi
+if needs whisper && ! has espeak-ng; then missing+=(espeak-ng); fi
 
 if [ "${#missing[@]}" -gt 0 ]; then require "${missing[@]}"; fi
 
@@ -233,7 +238,7 @@ if needs lint; then
     scripts/tools.sh linters >/dev/null
 fi
 if needs check; then cargo_subcommand nextest; fi
-if needs soak; then cargo_subcommand deny; fi
+if needs deny; then cargo_subcommand deny; fi
 
 if needs test && ! scripts/tools.sh promtool >/dev/null 2>&1; then
     if can_install; then update; fi

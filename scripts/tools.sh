@@ -7,6 +7,7 @@
 #   scripts/tools.sh typst-licences                       the licences of Typst and of what is linked into it
 #   scripts/tools.sh minio-server                         conda-forge's build; fails without micromamba
 #   scripts/tools.sh promtool                             the one on PATH, else Debian's, whose package would start a server
+#   scripts/tools.sh sshd                                 Debian's, unpacked for the same reason
 #   scripts/tools.sh linters                              shellcheck, and what scripts/lint/ pins from PyPI and npm
 set -euo pipefail
 # Without this, Ctrl-C fails one step, and the next way is tried.
@@ -16,7 +17,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")"
 
 # crates/forms/src/printer.rs names Typst's folder too.
 declare -A versions=([typst]=0.15.1 [cargo-nextest]=0.9.132 [cargo-deny]=0.19.0 [shellcheck]=0.9.0 [minio-server]=2025.01.20.14.49.07
-    [prometheus]=2.42.0)
+    [prometheus]=2.42.0 [openssh-server]=1:9.2p1)
 cache=$HOME/.cache/strongroom
 
 say() { printf '%s\n' "tools: $*" >&2; }
@@ -74,6 +75,13 @@ promtool() {
         [ "$(command -v promtool)" -ef "$folder/bin/promtool" ] || ln -sf "$(command -v promtool)" "$folder/bin/"
     fi
     runs "$folder/bin/promtool" || from_debian "$folder" prometheus "put promtool on PATH"
+    echo "$folder"
+}
+
+sshd() {
+    local folder=$cache/openssh-server
+    lock "$folder"
+    [ -x "$folder/usr/sbin/sshd" ] || from_debian "$folder" openssh-server "run this on Debian 12"
     echo "$folder"
 }
 
@@ -142,9 +150,10 @@ case "${1:-}" in
     typst-licences) typst_licences ;;
     minio-server) minio_server ;;
     promtool) promtool ;;
+    sshd) sshd ;;
     linters) linters ;;
     *)
-        say "usage: scripts/tools.sh [--no-compile] typst | cargo-nextest | cargo-deny | typst-licences | minio-server | promtool | linters"
+        say "usage: scripts/tools.sh [--no-compile] typst | cargo-nextest | cargo-deny | typst-licences | minio-server | promtool | sshd | linters"
         exit 2
         ;;
 esac

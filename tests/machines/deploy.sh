@@ -4,13 +4,10 @@
 #
 # sudo tests/machines/deploy.sh PACKAGE.deb
 #
-# It needs what founding.sh needs, and openssh-server.
+# It needs what founding.sh needs, and ssh.
 set -euo pipefail
 
-if [ ! -x /usr/sbin/sshd ]; then
-    echo "deploy: there is no sshd. Install openssh-server; make does not, because Debian would start it on this machine." >&2
-    exit 1
-fi
+sshd=$("$(dirname "$0")/../../scripts/tools.sh" sshd)/usr/sbin/sshd
 if [ $$ != 1 ]; then exec unshare --net --pid --mount-proc --kill-child "$0" "$@"; fi
 package=$(realpath "$1")
 # shellcheck source=tests/machines/town.sh
@@ -37,7 +34,8 @@ set_up() {
         at "$1" usermod --home "$town/$1" chen
     fi
     at "$1" mkdir /run/sshd
-    at "$1" /usr/sbin/sshd -f /dev/null -h "$town/host-key" -o "AuthorizedKeysFile=$town/chen/.ssh/id_ed25519.pub" -o StrictModes=no
+    at "$1" sh -c 'getent passwd sshd || useradd --system sshd'
+    at "$1" "$sshd" -f /dev/null -h "$town/host-key" -o "AuthorizedKeysFile=$town/chen/.ssh/id_ed25519.pub" -o StrictModes=no
 }
 
 # refused PATTERN
@@ -93,6 +91,16 @@ own wang "$(grep -o 'strongroom cluster admission approve [0-9]*' "$town/told" |
 own chen "$(manual 1)"
 await "seven healthy nodes" healthy_nodes 7
 say "a seventh node has joined"
+
+# The program in this package only says that it is the first one that had a package.
+mkdir -p "$town/old/usr/bin"
+dpkg-deb --control "$package" "$town/old/DEBIAN"
+printf '#!/bin/sh\necho strongroom 0.1.0\n' | install /dev/stdin "$town/old/usr/bin/strongroom"
+dpkg-deb --build "$town/old" "$town/old.deb"
+if at chen setpriv --reuid chen --regid chen --clear-groups strongroom cluster upgrade inventory.toml "$town/old.deb" --yes 2> "$town/said"; then
+    fail "an earlier release was installed"
+fi
+grep 'no node would start' "$town/said" || fail "$(cat "$town/said")"
 
 before=$(at n7 cat /run/strongroom.pid)
 own chen "strongroom cluster upgrade inventory.toml $town/strongroom.deb"

@@ -49,4 +49,8 @@ mod upgrades;
 mod versions;
 mod voters;
 
-const BINARY: &str = env!("CARGO_BIN_EXE_strongroom");
+/// `make long` names the binary that we ship.
+const BINARY: &str = match option_env!("STRONGROOM_TEST_BINARY") {
+    Some(shipped) => shipped,
+    None => env!("CARGO_BIN_EXE_strongroom"),
+};

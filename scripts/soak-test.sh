@@ -1,0 +1,50 @@
+#!/usr/bin/env bash
+# Tests scripts/soak.sh in a repository of its own, with three parts that only note that they ran.
+set -euo pipefail
+
+script=$(realpath "$(dirname "${BASH_SOURCE[0]}")/soak.sh")
+folder=$(mktemp -d)
+trap 'rm -rf "$folder"' EXIT
+# In a hook, git's variables name the real repository.
+unset "${!GIT_@}"
+git init --quiet "$folder/repository"
+cd "$folder/repository"
+install -D "$script" scripts/soak.sh
+mkdir -p tests/soak docs/operate
+touch tests/soak/passed.txt
+for part in a b c; do echo "$part  printf $part >>../ran; . ../$part"; done >tests/soak/parts.txt
+touch ../{a,b,c}
+
+commit() { echo "$RANDOM" >>"$1" && git add . && git -c user.name=test -c user.email=test commit --quiet -m "$1"; }
+
+# expect CLAIM EXIT_CODE PARTS_RUN [ARGUMENT...]
+expect() {
+    local report status=0
+    : >../ran
+    report=$(scripts/soak.sh "${@:4}" 2>&1) || status=$?
+    [ "$status $(cat ../ran)" = "$2 $3" ] && return
+    printf '%s\n' "$report" "soak-test: it is not true that $1 (exit code $status, ran '$(cat ../ran)')" >&2
+    exit 1
+}
+
+commit code
+echo false >../b
+expect "a failure stops no other part" 1 abc
+: >../b
+expect "a second run goes on with what failed" 0 b
+commit STYLE.md
+expect "neither the passes nor the manual count as code" 0 ''
+commit code
+expect "a named part runs alone" 0 a a
+commit docs/operate/install.md
+expect "the parts that have waited longest go first" 0 bca
+echo '! printenv TESTS' >../a
+TESTS=few expect "a part is not narrowed from outside" 0 a a
+echo false >../c
+expect "a named part runs again" 1 c c
+echo 'touch new' >../c
+expect "a failure takes the earlier pass away, and a pass on changing code does not count" 1 c
+expect "uncommitted code is refused" 2 ''
+rm new
+expect "an unknown part is refused" 2 '' a d
+expect "the list runs nothing" 0 '' --list

@@ -1,0 +1,91 @@
+#!/usr/bin/env bash
+# Runs the parts in tests/soak/parts.txt, and notes each pass with its commit in tests/soak/passed.txt. Commit that file,
+# and a run on any machine goes on from there. A failed part does not stop the others.
+#
+#   scripts/soak.sh           the parts that have not passed on this code; those that have waited longest go first
+#   scripts/soak.sh PART...   these parts, also if they have passed
+#   scripts/soak.sh --list    where each part stands
+set -euo pipefail
+shopt -s inherit_errexit
+trap 'exit 130' INT
+cd "$(dirname "${BASH_SOURCE[0]}")/.."
+
+parts=tests/soak/parts.txt
+passed=tests/soak/passed.txt
+# A pass stays valid while only the list of passes and the manual change. But parts follow these pages word for word.
+code=(. ":!$passed" ':!*.md')
+followed=(README.md docs/operate docs/use docs/verify.md)
+# With one of these, a part would do less than its line says. Make exports what its command line sets.
+narrowing=(MAKEFLAGS TESTS ARGS ROUNDS SEED WITHOUT STRONGROOM_TRIAL_SPEED)
+
+say() { printf 'soak: %s\n' "$*" >&2; }
+names() { awk '/^[a-z]/ { print $1 }' "$parts"; }
+command_of() { awk -v part="$1" '$1 == part { sub(/^[^ ]+ +/, ""); print }' "$parts"; }
+commit_of() { awk -v part="$1" '$1 == part { print $2 }' "$passed"; }
+
+# is_this_code COMMIT
+is_this_code() {
+    git diff --quiet "$1" -- "${code[@]}" 2>/dev/null && git diff --quiet "$1" -- "${followed[@]}" &&
+        [ -z "$(git ls-files --others --exclude-standard -- "${code[@]}")" ]
+}
+
+# Prints the commits since a part passed, its name and its state.
+state_of() {
+    local commit age
+    commit=$(commit_of "$1")
+    if [ -z "$commit" ]; then
+        echo "999999 $1 has never passed"
+    elif is_this_code "$commit"; then
+        echo "0 $1 has passed on this code"
+    else
+        age=$(git rev-list --count "$commit..HEAD" 2>/dev/null || echo 999997)
+        echo "$((age + 1)) $1 passed at $commit, on other code"
+    fi
+}
+
+states() { for part in $(names); do state_of "$part"; done; }
+
+# note PART [LINE]: replaces the part's line.
+note() {
+    local lines
+    lines=$(awk -v part="$1" '$1 != part' "$passed" && echo "${2:-}")
+    sed '/^$/d' <<<"$lines" | LC_ALL=C sort >"$passed"
+}
+
+run() {
+    local commit began=$SECONDS
+    commit=$(git rev-parse --short=8 HEAD)
+    say "$1: $(command_of "$1")"
+    if ! env "${narrowing[@]/#/--unset=}" bash -ec "$(command_of "$1")" </dev/null; then
+        note "$1"
+        return 1
+    fi
+    if ! is_this_code "$commit"; then
+        say "the checkout changed while $1 ran, so its pass counts for no commit"
+        return 1
+    fi
+    note "$1" "$1 $commit $(((SECONDS - began + 59) / 60))"
+}
+
+if [ "${1:-}" = --list ]; then
+    states | cut -d' ' -f2-
+    exit
+fi
+for part; do
+    if [ -z "$(command_of "$part")" ]; then
+        say "there is no part $part. The parts are: $(names | xargs)"
+        exit 2
+    fi
+done
+if ! is_this_code HEAD; then
+    say "a pass is noted for a commit, so commit your changes first"
+    exit 2
+fi
+if [ $# -gt 0 ]; then wanted=$*; else wanted=$(states | sort --stable -k1,1nr | awk '$1 > 0 { print $2 }'); fi
+failed=()
+for part in $wanted; do run "$part" || failed+=("$part"); done
+states | cut -d' ' -f2-
+if [ "${#failed[@]}" -gt 0 ]; then
+    say "failed: ${failed[*]}"
+    exit 1
+fi
