@@ -26,6 +26,7 @@ impl Town {
             ("ssh", r#"while [ "$1" != -- ]; do shift; done; PATH=$PWD/$2:$PATH exec sh -c "$3""#),
             ("sudo", r#"shift; for word; do shift; set -- "$@" "${word#/var/lib/}"; done; exec "$@""#),
             ("systemctl", r#"[ "$1" = restart ]"#),
+            ("dpkg", "echo mock"),
             ("apt-get", "touch installed"),
         ] {
             script(&town.0.path(&format!("bin/{name}")), text);
@@ -50,7 +51,7 @@ impl Town {
     /// Runs `cluster upgrade` with a package of this version.
     fn upgrade(&self, version: &str, flags: &str) -> Output {
         let mut control =
-            "Package: strongroom\nVersion: 1\nArchitecture: all\nMaintainer: none\nDescription: none\n".to_owned();
+            "Package: strongroom\nVersion: 1\nArchitecture: mock\nMaintainer: none\nDescription: none\n".to_owned();
         let mut program = format!("echo 'strongroom {version}'");
         if !EARLIER.contains(&version) {
             control += &format!("Strongroom-Version: strongroom {version}\n");
@@ -104,7 +105,16 @@ fn another_build_is_not_deployed_to_and_an_earlier_one_is_installed_only_on_requ
     town.install(MACHINES[1], &sibling);
     town.install(MACHINES[2], &later);
     fails(&town.upgrade(&own, "--yes"), &format!("earlier than {later} on {}", MACHINES[2]));
-    fails(&town.upgrade("next", "--yes"), "names no version");
+    fails(&town.upgrade("next", "--yes"), "s.deb is not a complete package");
+    assert!(town.upgrade(&later, "--dry-run").status.success());
+    let whole = fs::read(town.0.path("s.deb")).expect("reads");
+    for cut in [&whole[..whole.len() - 40], b"no package"] {
+        put(&town.0.path("cut.deb"), cut);
+        fails(&town.run("cluster upgrade inventory.toml cut.deb --yes"), "cut.deb is not a complete package");
+    }
+    script(&town.0.path("bin/dpkg"), "echo another");
+    fails(&town.upgrade(&later, "--yes"), "that machine's processor");
+    script(&town.0.path("bin/dpkg"), "echo mock");
     assert!(!town.0.path("installed").exists(), "a refused package is not installed");
     let planned = town.upgrade(&own, "--allow-downgrade --dry-run --output json");
     let plan: Value = serde_json::from_slice(&planned.stdout).unwrap_or_else(|_| panic!("{planned:?}"));

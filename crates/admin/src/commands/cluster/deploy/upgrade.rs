@@ -23,9 +23,11 @@ const NOTICED_AFTER: Duration = Duration::from_secs(8);
 /// With the package's digest and the service.
 const IS_DONE: &str = r#"sudo -n true; if ! systemctl is-active "$2" > /dev/null; then echo down
 elif [ "$(cat "/var/lib/$2.package" 2> /dev/null)" = "$1" ]; then echo done; fi"#;
-/// With the package as its input. Packages of 0.1.0 lack the field, so their program is asked.
+/// With the package as its input. It prints nothing for a file that this machine could not install. Packages of 0.1.0 lack
+/// the field, so their program is asked.
 const IN_PACKAGE: &str = r#"folder=$(mktemp -d); trap 'rm -r "$folder"' EXIT; cd "$folder"; cat > strongroom.deb
-[ "$(dpkg-deb --field strongroom.deb Package)" = strongroom ] || { echo "not a package of strongroom" >&2; exit 1; }
+own=$(dpkg --print-architecture); dpkg-deb --fsys-tarfile strongroom.deb > /dev/null || exit 0
+case $(dpkg-deb --show --showformat '${Package} ${Architecture}' strongroom.deb) in "strongroom $own") ;; *) exit 0 ;; esac
 version=$(dpkg-deb --field strongroom.deb Strongroom-Version)
 [ -n "$version" ] || version=$(dpkg-deb --extract strongroom.deb files && files/usr/bin/strongroom --version)
 echo "version $version""#;
@@ -117,8 +119,8 @@ impl Upgrade {
     /// The package's version. A machine reads it, because this one may have no `dpkg-deb`.
     fn release_on(&self, host: &Host) -> Result<Release, Failure> {
         Release::in_output(&host.run(IN_PACKAGE, &[], Some(&self.package))?).ok_or_else(|| {
-            Failure::failed(msg!("upgrade-package-no-version", path = self.package.display()))
-                .hint(msg!("hint-upgrade-package"))
+            Failure::failed(msg!("upgrade-package-unusable", path = self.package.display(), machine = host.name()))
+                .hint(msg!("hint-upgrade-copy-package"))
         })
     }
 
