@@ -48,3 +48,13 @@ expect "uncommitted code is refused" 2 ''
 rm new
 expect "an unknown part is refused" 2 '' a d
 expect "the list runs nothing" 0 '' --list
+echo 'false | cat' >../c
+expect "a failure in a pipe counts" 1 c c
+rm tests/soak/passed.txt
+: >../c
+expect "without a list of passes, every part runs" 0 abc
+expect "and is noted" 0 ''
+sed -i 's/^b [0-9a-f]*/b 12345678/' tests/soak/passed.txt
+expect "a pass on a commit that is gone does not count" 0 b
+echo 'b 12345678 1' >>tests/soak/passed.txt
+expect "a part that a merge names twice is refused" 2 ''

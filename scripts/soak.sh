@@ -25,7 +25,7 @@ commit_of() { awk -v part="$1" '$1 == part { print $2 }' "$passed"; }
 
 # is_this_code COMMIT
 is_this_code() {
-    git diff --quiet "$1" -- "${code[@]}" 2>/dev/null && git diff --quiet "$1" -- "${followed[@]}" &&
+    git diff --quiet "$1" -- "${code[@]}" && git diff --quiet "$1" -- "${followed[@]}" &&
         [ -z "$(git ls-files --others --exclude-standard -- "${code[@]}")" ]
 }
 
@@ -35,10 +35,12 @@ state_of() {
     commit=$(commit_of "$1")
     if [ -z "$commit" ]; then
         echo "999999 $1 has never passed"
+    elif ! git cat-file -e "$commit^{commit}" 2>/dev/null; then
+        echo "999998 $1 passed at $commit, which this clone does not have"
     elif is_this_code "$commit"; then
         echo "0 $1 has passed on this code"
     else
-        age=$(git rev-list --count "$commit..HEAD" 2>/dev/null || echo 999997)
+        age=$(git rev-list --count "$commit..HEAD")
         echo "$((age + 1)) $1 passed at $commit, on other code"
     fi
 }
@@ -56,7 +58,7 @@ run() {
     local commit began=$SECONDS
     commit=$(git rev-parse --short=8 HEAD)
     say "$1: $(command_of "$1")"
-    if ! env "${narrowing[@]/#/--unset=}" bash -ec "$(command_of "$1")" </dev/null; then
+    if ! env "${narrowing[@]/#/--unset=}" bash -o pipefail -ec "$(command_of "$1")" </dev/null; then
         note "$1"
         return 1
     fi
@@ -67,6 +69,15 @@ run() {
     note "$1" "$1 $commit $(((SECONDS - began + 59) / 60))"
 }
 
+[ -e "$passed" ] || : >"$passed"
+if grep -vE '^(#.*|[a-z][a-z0-9-]* [0-9a-f]+ [0-9]+)$' "$passed" >&2 || cut -d' ' -f1 "$passed" | sort | uniq -d | grep -v '#' >&2; then
+    say "$passed is malformed or names a part twice, as shown above. After a merge, keep one line for each part"
+    exit 2
+fi
+if [ "${1:-}" = --help ]; then
+    sed -n '2,/^set/s/^# \?//p' scripts/soak.sh
+    exit
+fi
 if [ "${1:-}" = --list ]; then
     states | cut -d' ' -f2-
     exit
@@ -78,7 +89,8 @@ for part; do
     fi
 done
 if ! is_this_code HEAD; then
-    say "a pass is noted for a commit, so commit your changes first"
+    git status --short >&2
+    say "a pass is noted for a commit, so commit or move these changes first"
     exit 2
 fi
 if [ $# -gt 0 ]; then wanted=$*; else wanted=$(states | sort --stable -k1,1nr | awk '$1 > 0 { print $2 }'); fi
