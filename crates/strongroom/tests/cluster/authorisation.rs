@@ -1,7 +1,5 @@
 //! Who may do what, against a real cluster: every role, every call, every certificate that may turn up, and the ledger
 //! afterwards. Refusals are the product here, so each is looked at for its reason and for its record.
-//!
-//! One test, because all of it is asked of one cluster; it goes through its steps in order. The last step stops nodes.
 
 mod calls;
 mod certificates;
@@ -17,15 +15,23 @@ mod replays;
 mod wire;
 mod world;
 
+use strongroom_testkit::Shape;
+
 use world::World;
 
-/// G9: what was attempted is on the ledger, whoever attempted it.
+/// Three voters and a node that does not vote, since each replica applies some 3,000 refusals.
+#[tokio::test(flavor = "multi_thread")]
+async fn every_role_may_the_calls_of_its_acts_and_every_other_is_refused_and_recorded() {
+    let world = World::up(Shape { nodes: 4, districts: 4, scheme: "2+2", ..Shape::default() });
+    matrix::every_role_may_what_the_table_says_and_nothing_else(&world).await;
+}
+
+/// G9: what was attempted is on the ledger, whoever attempted it. The last step stops the three nodes that do not vote.
 #[tokio::test(flavor = "multi_thread")]
 async fn nobody_gets_more_than_the_rules_give_and_every_refusal_is_on_the_ledger() {
-    let world = World::up();
+    let world = World::up(Shape::default());
     let from = world.status().await.ledger_size;
 
-    matrix::every_role_may_what_the_table_says_and_nothing_else(&world).await;
     people::a_profile_narrows_and_never_widens(&world).await;
     people::one_person_takes_one_step(&world).await;
     people::rights_end_at_the_unit(&world).await;

@@ -97,7 +97,7 @@ pub(crate) async fn a_session_is_of_one_person_and_of_its_items(world: &World, o
     let session = copy_out(world, &archivist, &request).await.expect("approved");
     originals.arrive(&archivist, &session).await;
     // It is the person's, not the node's.
-    originals.arrive(&world.role(Role::Archivist, 3), &session).await;
+    originals.arrive(&world.role(Role::Archivist, 4), &session).await;
 
     let (_, colleague) = world.register(&[Role::Archivist], None);
     let mut others: Vec<_> = Role::ALL.into_iter().filter(|role| *role != Role::Archivist).collect();
@@ -173,7 +173,7 @@ pub(crate) async fn whoever_leaves_takes_their_access_along(world: &World, origi
     let (name, shown) = world.register(&[Role::Legal], None);
     let request = submit(world, &world.client(&shown, 3), Act::Copy, &originals.item).await.expect("legal may ask");
     approve(world, &world.of_role(Role::Approver), 0, &request).await.expect("the approver may approve");
-    let archivist = world.role(Role::Archivist, 3);
+    let archivist = world.role(Role::Archivist, 4);
     let session = copy_out(world, &archivist, &request).await.expect("approved");
     originals.arrive(&archivist, &session).await;
     world.revoke(&name);

@@ -110,7 +110,7 @@ async fn another_nodes_upload_stays_closed(world: &World) {
     let gateway = world.peer(&world.of_node(NodeId(1)), voter);
     let key: UnwrapUploadKeyResponse = ask(&gateway, UNWRAP, unwrap.clone()).await.expect("the upload's own node");
     assert_eq!(key.key.len(), 32);
-    let other = world.peer(&world.of_node(NodeId(4)), voter);
+    let other = world.peer(&world.of_node(NodeId(5)), voter);
     let answer = ask::<_, UnwrapUploadKeyResponse>(&other, UNWRAP, unwrap).await;
     assert_eq!(refused("another node", answer), Reason::UploadSuperseded);
 }

@@ -23,7 +23,7 @@ const PROFILE: &str = include_str!("../../../../../profiles/dev.toml");
 pub(crate) async fn one_person_takes_one_step(world: &World) {
     let item = world.ingest(&bytes(1000, 21));
     let (_, shown) = world.register(&[Role::Legal, Role::Approver, Role::Head, Role::Archivist, Role::UnitHead], None);
-    let jack = world.client(&shown, 3);
+    let jack = world.client(&shown, 5);
     for act in [Act::Copy, Act::View] {
         let own = submit(world, &jack, act, &item).await.expect("legal may ask");
         assert_eq!(refused("own request approved", approve(world, &shown, 5, &own).await), Reason::SamePerson);
@@ -46,7 +46,7 @@ pub(crate) async fn rights_end_at_the_unit(world: &World) {
     let unit = world.fresh("unit");
     world.cluster.done(&["unit", "add", &unit, "--name", "another", "--profile", "dev"]);
     let shown = |role| world.register(&[role], Some(&unit)).1;
-    let of_unit = |role| world.client(&shown(role), 3);
+    let of_unit = |role| world.client(&shown(role), 4);
     let outside = Reason::OutsideUnit;
 
     let (archivist, legal, approver) = (of_unit(Role::Archivist), of_unit(Role::Legal), shown(Role::Approver));

@@ -48,7 +48,7 @@ struct Twice {
 
 impl Twice {
     fn role(world: &World, role: Role) -> Self {
-        Self { here: world.role(role, 0), there: world.role(role, 3) }
+        Self { here: world.role(role, 0), there: world.role(role, 4) }
     }
 
     /// Makes the call twice with the same content and then, under the same key, with another.

@@ -51,10 +51,8 @@ pub(crate) struct World {
 }
 
 impl World {
-    /// Brings it up.
-    pub(crate) fn up() -> Self {
-        // Three voters, and one node that does not vote.
-        let cluster = Cluster::up(BINARY, Shape { nodes: 4, districts: 4, scheme: "2+2", ..Shape::default() });
+    pub(crate) fn up(shape: Shape) -> Self {
+        let cluster = Cluster::up(BINARY, shape);
         let genesis = fs::read(cluster.file("genesis.cbor")).expect("a genesis file");
         let authority = |name: &str| {
             let read = |end: &str| fs::read_to_string(cluster.file(&format!("pki/{name}.{end}"))).expect("reads");
