@@ -24,8 +24,10 @@ use crate::shim::{Moment, Rule};
 const POINTS_OF_A_CLUSTER: usize = 40;
 /// The voters of a cluster as `dev up` makes it.
 const VOTERS: [&str; 3] = ["n1", "n2", "n3"];
-/// The workload is played so often at most until a point is reached: a snapshot is not made in each.
-const ATTEMPTS: usize = 12;
+/// The workload is played so often more to find the points of snapshots: one is not made in each.
+const TRACED: usize = 12;
+/// And so often at most until a point is reached. A workload can make fewer changes than the one that was traced.
+const ATTEMPTS: usize = 3 * TRACED;
 /// The fewest that a node takes.
 const RAFT: &str = "\n[raft]\nsnapshot-after-entries = 100\n";
 
@@ -239,7 +241,7 @@ impl Scene {
             (Victim::Follower, follower.clone(), shim.take_trace(&follower)),
         ];
         // What changes with a snapshot alone is of use from the rest.
-        for _ in 0..ATTEMPTS {
+        for _ in 0..TRACED {
             self.workload();
         }
         let shim = &self.stage.shim;
@@ -282,7 +284,7 @@ impl Scene {
             let _ = self.stage.cluster.run(&["dev", "start", &victim, "--dir", &self.stage.cluster.dir()]);
         } else {
             self.stage.shim.set_rules(&rule);
-            for _ in 0..if WITH_SNAPSHOTS.contains(&point.area) { ATTEMPTS } else { 1 } {
+            for _ in 0..ATTEMPTS {
                 files.extend(self.workload());
                 if !self.stage.runs(&victim) {
                     break;
