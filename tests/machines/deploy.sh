@@ -95,6 +95,7 @@ say "a seventh node has joined"
 # The program in this package only says that it is the first one that had a package.
 mkdir -p "$town/old/usr/bin"
 dpkg-deb --control "$package" "$town/old/DEBIAN"
+sed -i /^Strongroom-Version/d "$town/old/DEBIAN/control"
 printf '#!/bin/sh\necho strongroom 0.1.0\n' | install /dev/stdin "$town/old/usr/bin/strongroom"
 dpkg-deb --build "$town/old" "$town/old.deb"
 if at chen setpriv --reuid chen --regid chen --clear-groups strongroom cluster upgrade inventory.toml "$town/old.deb" --yes 2> "$town/said"; then
