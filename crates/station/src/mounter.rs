@@ -170,8 +170,9 @@ impl Mounter {
         note.usb_ids.push(device.id.clone());
         note.serials.extend(device.place.attribute("serial"));
         // An extended partition holds only the table of others.
-        let places: Vec<_> =
-            device.volumes.iter().filter(|place| place.attribute("size").as_deref() != Some("2")).collect();
+        let places = device.volumes.iter().filter(|place| place.attribute("size").as_deref() != Some("2"));
+        // No camera records on the image of a disc, which some show as a disk.
+        let places: Vec<_> = places.filter(|place| probed(place, "TYPE").as_deref() != Some("iso9660")).collect();
         let mut volumes = Vec::new();
         let mounted = places.iter().enumerate().try_for_each(|(index, place)| {
             let at = if places.len() == 1 { root.clone() } else { root.join((index + 1).to_string()) };
@@ -179,8 +180,7 @@ impl Mounter {
             let kind = mount(place, &at, "vfat", "ro")
                 .map(|()| "vfat")
                 .or_else(|_| mount(place, &at, "exfat", "ro").map(|()| "exfat"))?;
-            let label = output_of(Command::new("blkid").args(["-p", "-s", "LABEL", "-o", "value"]).arg(node_of(place)));
-            note.serials.extend(label.ok().map(|label| label.trim().to_owned()));
+            note.serials.extend(probed(place, "LABEL"));
             volumes.push(((*place).clone(), at, kind));
             Ok::<_, io::Error>(())
         });
@@ -258,6 +258,11 @@ fn take_down(root: &Path) {
         }
     }
     let _ = fs::remove_dir(root);
+}
+
+fn probed(place: &Place, tag: &str) -> Option<String> {
+    let said = output_of(Command::new("blkid").args(["-p", "-s", tag, "-o", "value"]).arg(node_of(place)));
+    said.ok().map(|said| said.trim().to_owned())
 }
 
 fn node_of(place: &Place) -> PathBuf {

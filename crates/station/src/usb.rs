@@ -30,6 +30,8 @@ pub(crate) struct Place {
 pub fn devices() -> Vec<Device> {
     let mut blocks = places("/sys/class/block");
     blocks.retain(|block| block.path.to_string_lossy().contains("/usb") && block.is_there());
+    // Many cameras also show a CD-ROM with their driver.
+    blocks.retain(|block| !block.path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"sr")));
     let is_volume = |block: &&Place| blocks.iter().all(|other| other.path.parent() != Some(&block.path));
     let device = |place: Place| {
         // Interfaces have no such file, and root hubs are hubs.
