@@ -4,6 +4,20 @@
 
 ## Heads of tables, and names of facts. `head-volume--state` is for the table `volume` only.
 
+head-holder--name = 存放处
+head-to__erase = 待清除
+head-last__change = 最近变动
+head-given__up__by = 注销人
+head-erasure__signed__by = 已签署清除
+head-copy--standing = 库内状态
+head-copy--order = 指令
+head-secrets__withheld = 涉密不归档
+head-holders__that__erased = 已清除副本的存放处
+head-holders__pending__xx28last__reportxx29 = 尚未清除副本的存放处（最近报告）
+head-holders__given__up = 已注销的存放处
+head-holders__erased = 已清除副本的存放处
+head-holders__pending = 尚未清除副本的存放处
+head-holders__closed = 已注销的存放处
 head-spellings = 各种写法
 head-series = 销毁清册
 head-batches = 批次数
@@ -1108,6 +1122,7 @@ values-findings = findings, finding, task
     .ACTIVITY_OF_OTHER_UNIT = 执法活动属其他单位
     .ANGLE_MISSING = 缺少拍摄角度
     .CLOCK_FAULT = 时钟故障
+    .DISPOSED_BEFORE = 曾被销毁
     .CLOCK_OFFSET = 时钟偏差
     .CLOCK_SET_BACK = 时钟回拨
     .UNFINISHED = 文件未写完
@@ -1384,6 +1399,17 @@ values-act = act, request act, call
     .loss--write-off = 核销灭失资料
     .disposal--void = 重建后批准失效
     .disposal--resume = 恢复销毁
+    .disposal--replace = 更换监销人或执行人
+    .holder--report = 报告副本
+    .holder--follow = 查询副本指令
+    .holder--erased = 已清除副本
+    .holder--list = 查看副本登记
+    .holder--release = 准予上传副本
+    .holder--resend = 核对并补传副本
+    .holder--erase = 指令清除副本
+    .holder--close = 注销存放处
+    .secret--sighted = 再次发现涉密资料
+    .item--refile = 资料归入记录仪名下
     .disposal--erase-again = 再次擦除
     .disk--transfer = 转交磁盘
     .stray--note = 报告无主分片
@@ -1484,6 +1510,10 @@ values-inbox--task = inbox.task
     .carry-out = 办理已批准的申请
     .write-off-loss = 恢复或核销灭失资料
     .resume-disposal = 重建后恢复销毁
+    .trace-secret = 追查已移交涉密资料的副本
+    .decide-copies = 处理存放处的副本
+    .close-holder = 注销存放处
+    .replace-person = 更换人员
     .release-hold = 解除暂缓销毁
     .approve-correction = 批准更正
     .approve-disposal = 批准销毁批次
@@ -1561,14 +1591,41 @@ values-inbox--list = inbox.list
     .certificates__list = 证书
     .signatures__list = 签署
     .stations__list = 采集站
+    .copies__list = 副本
     .visits__list = 待确认的执法活动
 
 values-concern = concern
+    .revoked = 已撤销
     .silent = 失联
     .backlog = 积压
     .room = 空间不足
     .red-bays = 采集口异常
     .clock = 时钟偏差
+
+values-holder--kind = holder.kind
+    .station = 采集站
+    .console = 控制台
+
+values-holder--state = holder.state
+    .holds = 存有副本
+    .pending = 待清除
+    .erased = 已清除
+    .closed = 已注销
+
+values-copy--standing = copy.standing
+    .unsent = 未入库
+    .stored = 已入库
+    .secret = 涉密
+    .lost = 已灭失
+    .removed = 已移交涉密载体
+    .disposed = 已销毁
+
+values-copy--order = copy.order
+    .unspecified = 无
+    .erase = 清除
+    .recover = 上传以恢复资料
+    .withhold = 暂停上传
+    .resend = 核对并补传
 
 values-floor = floor
     .unspecified = 未规定

@@ -469,6 +469,7 @@ impl Client {
             // A node with a bad certificate does not stop the call: the others are tried first. If its turn comes
             // again, its certificate is the error to report.
             Verdict::NotTrusted(detail) if !attempts.distrusted.insert(endpoint.address.clone()) => {
+                let detail = self.own_certificate_fault().unwrap_or(detail);
                 return Err(ClientError::NotTrusted { endpoint: endpoint.address.clone(), detail });
             }
             Verdict::Elsewhere => self.gateways().note_silence(&endpoint.address, self.now()),
@@ -478,6 +479,11 @@ impl Client {
         if attempts.pause(verdict != Verdict::Later).await {
             return Ok(());
         }
+        // In TLS 1.3 a node refuses a client's certificate after the handshake, which looks like a broken connection.
+        let verdict = match (verdict, self.own_certificate_fault()) {
+            (Verdict::Elsewhere | Verdict::NotTrusted(_), Some(detail)) => Verdict::NotTrusted(detail),
+            (verdict, _) => verdict,
+        };
         Err(match verdict {
             Verdict::Elsewhere => ClientError::Unreachable {
                 endpoint: endpoint.address.clone(),
@@ -487,6 +493,13 @@ impl Client {
             Verdict::NotTrusted(detail) => ClientError::NotTrusted { endpoint: endpoint.address.clone(), detail },
             Verdict::Later | Verdict::Final => ClientError::Refused(status::to_refusal(status)),
         })
+    }
+
+    fn own_certificate_fault(&self) -> Option<Message> {
+        let (facts, now) = (self.certificate().facts(), self.now());
+        let (subject, from, until) = (facts.subject, facts.not_before, facts.not_after);
+        (!(from..=until).contains(&now))
+            .then(|| strongroom_types::msg!("own-certificate-not-valid-now", subject, from, until, now))
     }
 }
 
