@@ -213,10 +213,12 @@ impl Renderer<'_> {
                 let texts: Vec<_> = values.iter().map(|value| self.text(name, value)).collect();
                 texts.join(if texts.iter().any(|text| text.contains(' ')) { "; " } else { self.between(name) })
             }
-            Value::Object(copy) if name == "archives" => {
+            // A case has `archives` too: the times at which its file was archived.
+            Value::Object(copy) if name == "archives" && copy.contains_key("archive") => {
                 let archive = copy["archive"].as_str().unwrap_or_default();
                 self.lang.say(&match copy["locked_until"].as_str() {
                     Some(time) => msg!("archive-has-item", archive, time),
+                    None if copy["state"] == "withheld" => msg!("archive-withheld-item", archive),
                     None => msg!("archive-lacks-item", archive),
                 })
             }
