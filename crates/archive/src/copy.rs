@@ -9,12 +9,12 @@ use bytes::Bytes;
 use futures::{StreamExt, stream};
 use strongroom_custody::{
     archive::{
-        copies::{COPIES, CopyRow, Extent, PackRow, QUEUE},
+        copies::{COPIES, CopyRow, CopyState, Extent, PackRow, QUEUE},
         notes::Note,
     },
     keeping::retention::Keepers,
 };
-use strongroom_engine::{StoredChunk, last_source};
+use strongroom_engine::{Catalog as _, StoredChunk, last_source};
 use strongroom_types::{ItemId, limits, rows::Rows};
 use tokio::{task::JoinSet, time::Instant};
 
@@ -89,6 +89,14 @@ impl Job for Copier {
             site.pace(share, chunk.plain_bytes, began).await;
             began = Instant::now();
         }
+        // An item may have become a secret meanwhile. A pack that is not finished is not locked, and goes.
+        let rows = site.host.catalog.read().await?;
+        for item in &items {
+            if COPIES.read(&*rows, &(site.id, *item))?.is_some_and(|row| row.state == CopyState::Withheld) {
+                return Ok(Duration::ZERO);
+            }
+        }
+        drop(rows);
         if !items.is_empty() {
             let version = upload.finish().await?.version;
             site.confirm().await?;

@@ -18,6 +18,7 @@ mod disposal;
 mod draw;
 mod form;
 mod hold;
+mod holder;
 mod inbox;
 mod ingest;
 mod inspection;
@@ -93,6 +94,9 @@ pub enum Command {
     /// Losses 灭失: items that cannot be read, their recovery and their write-off
     #[command(subcommand)]
     Loss(loss::Loss),
+    /// Holders 副本登记: the stations and consoles that keep copies of footage
+    #[command(subcommand)]
+    Holder(holder::Holder),
     /// Corrections of mistakes, which need two offices
     #[command(subcommand)]
     Correction(correction::Correction),
@@ -105,7 +109,7 @@ pub enum Command {
     /// Viewing lists: items given to a reviewer or an inspector to view
     #[command(subcommand)]
     ViewList(view_list::ViewList),
-    /// Disposal 销毁: the only way to delete items, from proposal to certificate
+    /// Disposal 销毁 of items whose retention has ended, from proposal to certificate
     #[command(subcommand)]
     Disposal(disposal::Disposal),
     /// State secrets 涉密: sealed devices, and removals to a classified carrier
@@ -156,6 +160,7 @@ impl Command {
             Self::Item(command) => on_one_thread(command.run(globals)),
             Self::Case(command) => on_one_thread(command.run(globals)),
             Self::Hold(command) => on_one_thread(command.run(globals)),
+            Self::Holder(command) => on_one_thread(command.run(globals)),
             Self::Loss(command) => on_one_thread(command.run(globals)),
             Self::Correction(command) => on_one_thread(command.run(globals)),
             Self::Request(command) => on_one_thread(command.run(globals)),

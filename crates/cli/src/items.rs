@@ -3,10 +3,12 @@
 use std::io;
 use std::path::{Path, PathBuf};
 
+use bytes::Bytes;
 use clap::Args;
-use strongroom_client::Failure;
+use strongroom_client::{ClientError, Failure};
 use strongroom_i18n::text_file;
-use strongroom_types::{ItemId, limits, msg};
+use strongroom_terminal::session::Globals;
+use strongroom_types::{ItemId, Reason, limits, msg};
 
 /// Items of a command line.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
@@ -49,6 +51,17 @@ impl Items {
         let mut seen = std::collections::HashSet::new();
         items.retain(|item| seen.insert(*item));
         Ok(items)
+    }
+}
+
+/// Whether a list was refused because none of its items is left. The next part of a long list is still worth keeping.
+pub(crate) fn is_gone(error: &ClientError) -> bool {
+    error.is(Reason::Disposed) || error.is(Reason::Removed)
+}
+
+pub(crate) fn tell_of_gone(globals: &Globals, items: &[Bytes]) {
+    for item in items {
+        globals.output().talk(globals.output().say(&msg!("item-left-out-as-gone", item = hex::encode(item))));
     }
 }
 

@@ -12,7 +12,7 @@ use strongroom_proto::correction::mistake::Kind;
 use strongroom_proto::loss;
 use strongroom_proto::rpc::Call;
 use strongroom_proto::{
-    admin, backup, case, catalog, cluster, correction, disposal, hold, identity, ledger, mandate, organisation,
+    admin, backup, case, catalog, cluster, correction, disposal, hold, holder, identity, ledger, mandate, organisation,
     profile, request, secret,
 };
 use strongroom_types::{
@@ -160,6 +160,22 @@ decisions! {
         }
         None => return Err(Refusal::invalid(msg!("lost-target-not-given"))),
     };
+    disposal::ReplacePersonRequest: |asked| DecisionText::replace_person(
+        &match asked.matter_id.parse::<RemovalId>() {
+            Ok(removal) => removal.to_string(),
+            Err(_) => parsed::<BatchId>("matter_id", &asked.matter_id)?.to_string(),
+        },
+        &parsed("person", &asked.person)?,
+        &parsed("successor", &asked.successor)?,
+        &asked.reason,
+    );
+    holder::ReleaseCopiesRequest: |asked| {
+        DecisionText::order_copies("holder.release", &asked.holder_id, &digests(&asked.copies)?, &asked.reason)
+    };
+    holder::EraseCopiesRequest: |asked| {
+        DecisionText::order_copies("holder.erase", &asked.holder_id, &digests(&asked.copies)?, &asked.reason)
+    };
+    holder::CloseHolderRequest: |asked| DecisionText::close_holder(&asked.holder_id, &asked.reason);
     hold::ReleaseHoldRequest: |asked| DecisionText::release_hold(&parsed("hold_id", &asked.hold_id)?, &asked.reason);
     identity::SetConsolesRequest: |asked| DecisionText::set_consoles(
         &asked.rp_id,
@@ -217,6 +233,10 @@ decisions! {
 
 fn key_of(certificate: &[u8]) -> Result<KeyHash, Refusal> {
     key_hash_of_certificate(certificate).map_err(|error| Refusal::invalid(msg!("certificate-field-invalid", error)))
+}
+
+fn digests(copies: &[Bytes]) -> Result<Vec<strongroom_types::ItemDigest>, Refusal> {
+    copies.iter().map(|copy| fixed("copies", copy)).collect()
 }
 
 fn people(names: &[String]) -> Result<Vec<PrincipalId>, Refusal> {

@@ -12,8 +12,12 @@ use crate::{
     audit::digest,
     base::{context::Context, record::Record, step::Stop},
     command::{Answer, Command},
+    holders,
+    ingest::upload,
+    keeping::standing,
     organisation::place::{self, Place},
     registers::decision::Decision,
+    request,
     search::filing,
     signed_decision,
 };
@@ -45,13 +49,17 @@ pub fn apply(rows: &mut dyn Rows, context: &Context, command: &Command) -> Resul
     });
     // Last, so that nobody is sent to another console only to be refused there.
     let decided = decided.and_then(|answer| place.check(&mut decision, command.act()).map(|()| answer));
+    let decided = decided.and_then(|answer| upload::expire_those_of_gone(&mut decision).map(|()| answer));
     match decided {
         Ok(answer) => {
-            let (records, wall) = (decision.records, decision.wall);
+            let (records, wall, has_standings) = (decision.records, decision.wall, decision.rules.knows_standings());
             let changes = overlay.into_changes();
             let sum = digest::changed(&*rows, &changes)?;
             let touched = filing::touched(&*rows, &changes)?;
-            let items = copies::touched(&changes);
+            let (items, requests) = match has_standings {
+                true => (standing::touched(&*rows, &changes)?, request::open::touched(&changes)?),
+                false => (copies::touched(&changes), Vec::new()),
+            };
             for ((table, key), value) in changes {
                 match value {
                     Some(value) => rows.write(table, &key, value),
@@ -60,6 +68,10 @@ pub fn apply(rows: &mut dyn Rows, context: &Context, command: &Command) -> Resul
             }
             filing::refile(rows, touched)?;
             copies::follow(rows, &items, (context.next_seq, wall))?;
+            if has_standings {
+                holders::follow(rows, &items)?;
+            }
+            requests.iter().try_for_each(|row| request::open::follow(rows, row, wall))?;
             if let Some(sum) = sum {
                 digest::write(rows, &sum)?;
             }

@@ -112,6 +112,10 @@ pub struct Counts {
     /// The number of the copy that was completed last.
     #[n(6)]
     pub last_copy: u64,
+    /// State secrets that it had no complete copy of.
+    #[n(7)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub withheld: u64,
 }
 
 /// Executions of disposals or removals whose keys an archive still holds.

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
-use strongroom_types::{CorrectionId, ItemId, RecordSeq, SessionId, ToMessage, UnixMillis, UploadEpoch, limits};
+use strongroom_types::{
+    CorrectionId, ItemId, RecordSeq, Refusal, SessionId, ToMessage, UnixMillis, UploadEpoch, limits,
+};
 
 use crate::{
     archive::{self, ApproveArchive, ProposeArchive, VerifyArchive, WithdrawArchive, notes::NoteArchive},
@@ -17,6 +19,7 @@ use crate::{
         self, ApproveDisposal, BatchRow, ExecuteDisposal, ProposeDisposal, SignDisposal, WithdrawDisposal,
         erasure::{self, AttestKeys, CloseLost, NoteErasure, ReleaseSlots, SweepDisposed},
         removal::{self, ExecuteRemoval, ProposeRemoval, RemovalRow, StepRemoval},
+        replacement::{self, ReplacePerson},
         series::{self, CarryOutSeries, ProposeSeries},
     },
     field::{
@@ -42,6 +45,11 @@ use crate::{
         notice::{self, AcknowledgeNotice},
         statement::{self, FileStatement},
         station::{self, ReportStation},
+    },
+    holders::{
+        self,
+        decisions::{CloseHolder, OrderCopies},
+        report::{self as holder, ReportCopies},
     },
     ingest::{
         label::{self, LabelActivity, LabelItem},
@@ -375,6 +383,10 @@ commands! {
     451 CarryOutSeries(Box<CarryOutSeries>) since 4 DisposalCarryOut [Batch series], series::carry_out => Changed;
     452 SetQuota(SetQuota) since 4 QuotaSet [], quota::set => Recorded;
     453 NoteRoom(NoteRoom) since 4 RoomNote [], quota::note_room => Changed;
+    460 ReportCopies(ReportCopies) since 5 HolderReport {report => []; Count = (report.held.len() + report.erased.len()) as u64}, holder::report => Changed;
+    461 OrderCopies(OrderCopies) since 5 {order => order.verb.act()} {order => []; Holder = order.holder.to_string()}, holders::decisions::order => Recorded;
+    462 CloseHolder(CloseHolder) since 5 HolderClose {close => []; Holder = close.holder.to_string()}, holders::decisions::close => Recorded;
+    463 ReplacePerson(ReplacePerson) since 5 DisposalReplace [Before person, After successor], replacement::replace => signed;
     410 NoteLoss(NoteLoss) since 3 ItemLose [], loss::note => Changed;
     411 RecoverChunks(RecoverChunks) since {recover => Rules(if recover.archive.is_some() { 4 } else { 3 })}
         ItemRecover [item], loss::recover => Changed;
@@ -491,6 +503,12 @@ pub enum Answer {
     /// So many items or chunks have changed.
     #[n(71)]
     Changed(#[n(0)] u32),
+    /// The original is a removed secret. Its upload has expired, and the caller gets this refusal.
+    #[n(72)]
+    TurnedAway(#[n(0)] Box<Refusal>),
+    /// The record of one office's step, and whether it was the last that is needed.
+    #[n(73)]
+    Signed(#[n(0)] RecordSeq, #[n(1)] bool),
 }
 
 /// An answer of what a rule gives.
@@ -530,7 +548,12 @@ impl Answer {
         Self::SessionBegun(id, seq)
     }
 
-    pub(crate) const fn sealed((item, seq, at): (ItemId, RecordSeq, UnixMillis)) -> Self {
-        Self::Sealed(item, seq, at)
+    pub(crate) const fn signed((seq, is_decided): (RecordSeq, bool)) -> Self {
+        Self::Signed(seq, is_decided)
+    }
+
+    pub(crate) fn sealed(sealing: upload::Sealing) -> Self {
+        sealing
+            .map_or_else(|refusal| Self::TurnedAway(Box::new(refusal)), |(item, seq, at)| Self::Sealed(item, seq, at))
     }
 }

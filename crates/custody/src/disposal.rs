@@ -1,4 +1,4 @@
-//! Disposal 销毁: the only delete (rule C4). A batch is proposed, waits, is approved by two offices, executed,
+//! Disposal 销毁 (rule C4). A batch is proposed, waits, is approved by two offices, executed,
 //! and closed by two supervisors 监销人 when every disk has erased and every replica has lost the keys.
 //!
 //! ```text
@@ -13,6 +13,7 @@
 
 pub mod erasure;
 pub mod removal;
+pub mod replacement;
 pub mod series;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -33,8 +34,10 @@ use crate::{
         record::{Fact, Value},
         step::{DisposalStepRow, Stop},
     },
-    field::mark,
     field::naming::NAME_NUMBERS,
+    field::{mark, strays},
+    holders,
+    item::bytes,
     item::loss,
     item::{
         ITEM_KEYS, ITEMS, ITEMS_BY_UNIT, ItemRow,
@@ -44,7 +47,7 @@ use crate::{
         refuse_quarantined, sealed, sm3,
         tombstone::{self, Tombstone},
     },
-    keeping::retention,
+    keeping::{asked, retention},
     registers::freeze,
     registers::{
         access::{self, PrincipalRow, different_person, role_refused, within_unit},
@@ -244,6 +247,10 @@ pub struct ExecutionRow {
     /// Signatures of the supervisors.
     #[n(6)]
     pub signatures: Vec<DisposalStepRow>,
+    /// Records that have replaced a supervisor.
+    #[n(7)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub replaced: Vec<RecordSeq>,
 }
 
 /// One item of a batch. Kept for good.
@@ -278,18 +285,23 @@ pub enum ItemFate {
 /// # Errors
 /// [`Stop`] with the reason that keeps it: the rule, the record and the date.
 pub fn refuse_kept(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow, now: UnixMillis) -> Result<(), Stop> {
-    refuse_quarantined(id, item)?;
+    if !item.has_returned() {
+        refuse_quarantined(id, item)?;
+    }
     mark::refuse_open(rows, id)?;
-    retention::refuse_kept(rows, id, item, &retention::kept(rows, id, item)?, now)
+    retention::refuse_kept(rows, id, item, &retention::kept(rows, id, item)?, now)?;
+    asked::refuse_open(rows, id, now)
 }
 
 /// The time by which expiry is judged (rule C2), where the clock can be trusted.
 ///
 /// # Errors
-/// [`Stop`] with `CLOCK_UNTRUSTED`.
+/// [`Stop`] with `CLOCK_UNTRUSTED`; or `OVERLOADED` while the catalogue catches up with new rules or a camera's number.
 pub fn now(rows: &(impl Rows + ?Sized)) -> Result<UnixMillis, Stop> {
     let clock = clock::read(rows)?;
     clock::trusted(&clock)?;
+    bytes::refuse_behind(rows)?;
+    strays::refuse_waiting(rows)?;
     Ok(clock.t.min(clock.wall))
 }
 
@@ -518,6 +530,7 @@ fn execute_now(
         disks_pending: pending.disks,
         replicas_pending: pending.replicas,
         signatures: Vec::new(),
+        replaced: Vec::new(),
     }));
     write(decision.rows, row);
 
@@ -576,6 +589,7 @@ fn sign_now(decision: &mut Decision<'_>, row: &mut BatchRow, supervisor: &Princi
     // Archives erase by the orders of batches, and a series has none.
     if row.list.is_none() {
         facts.extend(crate::archive::told(&*decision.rows, execution.step.seq)?);
+        facts.extend(holders::parts::told(decision, execution.step.seq, &row.units)?);
     }
     row.execution = Some(execution);
     write(decision.rows, row);
@@ -712,17 +726,23 @@ pub(crate) fn check_supervisors(
         .into());
     };
     different_person(first, second, msg!("disposal-supervisors-same-person"))?;
-    for name in supervisors {
-        let known = access::principal(&*decision.rows, name)?.filter(|known| known.revoked_at.is_none());
-        let supervisor = known.ok_or_else(|| Refusal::not_found(msg!("the-unrevoked-principal", principal = name)))?;
-        if !supervisor.roles.iter().any(|role| SUPERVISORS.contains(role)) {
-            return Err(role_refused(&supervisor, msg!("to-supervise-disposal"), SUPERVISORS, "C4").into());
-        }
-        units.iter().try_for_each(|unit| within_unit(&supervisor, unit))?;
-        different_person(name, &executor.id, msg!("disposal-executor-is-supervisor"))?;
-        different_person(name, proposer, msg!("disposal-proposer-is-supervisor"))?;
+    supervisors.iter().try_for_each(|name| check_supervisor(decision, (units, proposer), &executor.id, name))
+}
+
+fn check_supervisor(
+    decision: &Decision<'_>,
+    (units, proposer): (&[UnitId], &PrincipalId),
+    executor: &PrincipalId,
+    name: &PrincipalId,
+) -> Result<(), Stop> {
+    let known = access::principal(&*decision.rows, name)?.filter(|known| known.revoked_at.is_none());
+    let supervisor = known.ok_or_else(|| Refusal::not_found(msg!("the-unrevoked-principal", principal = name)))?;
+    if !supervisor.roles.iter().any(|role| SUPERVISORS.contains(role)) {
+        return Err(role_refused(&supervisor, msg!("to-supervise-disposal"), SUPERVISORS, "C4").into());
     }
-    Ok(())
+    units.iter().try_for_each(|unit| within_unit(&supervisor, unit))?;
+    different_person(name, executor, msg!("disposal-executor-is-supervisor"))?;
+    Ok(different_person(name, proposer, msg!("disposal-proposer-is-supervisor"))?)
 }
 
 /// The items of a batch as they are judged at its execution.
@@ -771,6 +791,10 @@ pub(crate) fn take_out(
     ITEM_KEYS.remove(decision.rows, &id);
     DISPOSAL_BY_ITEM.remove(decision.rows, &id);
     tombstone::bury(decision.rows, id, tombstone);
+    if decision.rules.knows_standings() {
+        strays::forget(decision.rows, id, item)?;
+        decision.gone.extend([&item.description, &item.as_sealed()].map(recording::name));
+    }
     let mut counters = COUNTERS.read(&*decision.rows, &())?.unwrap_or_default();
     counters.items -= 1;
     COUNTERS.write(decision.rows, &(), &counters);

@@ -18,4 +18,6 @@ pub mod notice;
 pub mod report;
 pub mod statement;
 pub mod station;
+pub(crate) mod strays;
 pub mod unassigned;
+pub(crate) mod undated;

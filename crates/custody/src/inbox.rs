@@ -6,6 +6,7 @@
 //!
 //! Each list is looked through with a bounded amount of work. One that was too long is named, so that a short inbox never misleads.
 
+mod copies;
 mod decisions;
 mod discs;
 mod docking;
@@ -86,6 +87,10 @@ type List = fn(&mut Desk<'_>) -> Result<(), Stop>;
 const LISTS: &[(&str, Act, List)] = &[
     ("losses", Act::LossWriteOff, decisions::losses),
     ("disposals", Act::DisposalResume, decisions::frozen),
+    ("removals", Act::HolderRelease, copies::sightings),
+    ("copies", Act::HolderErase, copies::held),
+    ("copies", Act::HolderClose, copies::closings),
+    ("disposals", Act::DisposalReplace, copies::replacements),
     ("requests", Act::RequestShow, decisions::requests),
     ("holds", Act::HoldRelease, decisions::holds),
     ("corrections", Act::CorrectionApprove, decisions::corrections),

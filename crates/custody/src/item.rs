@@ -1,5 +1,6 @@
 //! Sealed items 资料: what is stored of each. Its original cannot be touched, and its first words stay.
 
+pub mod bytes;
 pub mod derived;
 pub mod index;
 pub mod loss;
@@ -37,6 +38,9 @@ pub const RECORDS_BY_ITEM: Table<(ItemId, RecordSeq), ()> = Table::new(16, "reco
 
 /// An earlier device time (before 2001 in Beijing) is that of a clock that was never set: they begin in 1970, 1980 or 2000.
 pub const DEVICE_TIME_MIN: UnixMillis = UnixMillis(978_278_400_000);
+
+/// The finding of footage that comes again after its disposal.
+pub const RETURNED: &str = "DISPOSED_BEFORE";
 
 /// Catalogue data of an original, sent before its bytes.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -174,13 +178,23 @@ pub struct ItemRow {
     #[n(9)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub statements: Vec<Statement>,
+    /// The number under which it was sealed, if it has been filed under its camera since.
+    #[n(10)]
+    pub sealed_under: Option<DeviceId>,
 }
 
 impl ItemRow {
-    /// The description with the times and the type that its receipt has.
+    /// Whether its bytes had been disposed of before it came.
+    #[must_use]
+    pub fn has_returned(&self) -> bool {
+        self.findings.iter().any(|finding| finding == RETURNED)
+    }
+
+    /// The description with the device, the times and the type that its receipt has.
     #[must_use]
     pub fn as_sealed(&self) -> Description {
-        let now = self.description.clone();
+        let mut now = self.description.clone();
+        now.device = self.sealed_under.clone().unwrap_or(now.device);
         let Some(first) = self.statements.iter().find(|statement| statement.is_replaced) else { return now };
         Description { recorded_start: first.start, recorded_end: first.end, media_type: first.media_type, ..now }
     }
@@ -253,10 +267,17 @@ pub fn refuse_quarantined(id: ItemId, item: &ItemRow) -> Result<(), Refusal> {
     if !item.quarantined {
         return Ok(());
     }
+    if item.has_returned() {
+        let (message, remedy) = (msg!("item-quarantined-disposed-before", item = id), msg!("hint-dispose-or-release"));
+        return Err(Refusal::new(Reason::Quarantined, "C4", message, remedy));
+    }
     Err(Refusal::new(
         Reason::Quarantined,
         "C1",
-        msg!("item-quarantined-device-unregistered", item = id, device = item.description.device),
+        match &item.sealed_under {
+            Some(number) => msg!("item-quarantined-device-was-unknown", item = id, number),
+            None => msg!("item-quarantined-device-unregistered", item = id, device = item.description.device),
+        },
         msg!("hint-release-quarantine"),
     ))
 }

@@ -3,15 +3,19 @@
 //! All of it is one-way or kept with its history: an extension only lengthens, a long-term trigger 长期留存 has no
 //! end, and a mistake in either is corrected by two offices ([`crate::keeping::correction`]), never edited.
 
+pub(crate) mod asked;
 pub mod case;
 pub mod confidentiality;
 pub mod correction;
+pub mod gone;
 pub mod hold;
 pub mod outage;
 pub mod paper;
 pub mod retention;
 pub mod shared;
+pub mod standing;
 pub mod transfer;
+pub(crate) mod twins;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -339,8 +343,12 @@ pub(crate) fn restrict(decision: &mut Decision<'_>, command: &RestrictItem) -> R
         (Fact::ReasonGiven, command.reason.as_str().into()),
     ]);
     let seq = decision.record(act, "C1", vec![command.item], facts);
-    row.restriction = command.kind.map(|kind| RestrictionRow { kind, reason: command.reason.clone(), by: by.id, seq });
+    row.restriction =
+        command.kind.map(|kind| RestrictionRow { kind, reason: command.reason.clone(), by: by.id.clone(), seq });
     KEEPING.write(decision.rows, &command.item, &row);
+    if command.kind == Some(RestrictionKind::SuspectedSecret) {
+        twins::share_secret(decision, command.item, &by.id)?;
+    }
     Ok(seq)
 }
 
@@ -364,8 +372,11 @@ pub(crate) fn classify(decision: &mut Decision<'_>, command: &ClassifyItem) -> R
         (Fact::Basis, command.basis.as_str().into()),
     ]);
     let seq = decision.record(Act::ItemClassify, "G11", vec![command.item], facts);
-    row.class = Some(ClassRow { class: command.class, basis: command.basis.clone(), by: by.id, seq });
+    row.class = Some(ClassRow { class: command.class, basis: command.basis.clone(), by: by.id.clone(), seq });
     KEEPING.write(decision.rows, &command.item, &row);
+    if command.class == Class::StateSecret {
+        twins::share_secret(decision, command.item, &by.id)?;
+    }
     Ok(seq)
 }
 

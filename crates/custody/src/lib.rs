@@ -14,11 +14,13 @@ pub mod rulebook;
 
 pub mod item;
 
-pub mod archive;
-
 pub mod keeping;
 
+pub mod archive;
+
 pub mod field;
+
+pub mod holders;
 
 pub mod disposal;
 
@@ -37,6 +39,8 @@ pub mod organisation;
 pub mod audit;
 
 pub mod migration;
+
+mod catch_up;
 
 pub mod tick;
 

@@ -14,8 +14,10 @@
 pub mod approval;
 mod duty;
 pub mod mandate;
+pub(crate) mod open;
 pub mod package;
 pub mod people;
+pub mod reading;
 pub mod register;
 pub mod session;
 pub mod uses;

@@ -15,6 +15,7 @@ use crate::{
         erasure::Keeper,
         removal::{self, REMOVALS, RemovalStep},
     },
+    holders::decisions::Verb,
     keeping::{case::Term, correction::Mistake},
     organisation::{
         admission::ADMISSIONS,
@@ -115,6 +116,15 @@ pub fn asked(rows: &(impl Rows + ?Sized), command: &Command) -> Result<Option<De
             Keeper::Disk(disk) => DecisionText::lose_disk(disk, &lost.reason),
             Keeper::Replica(node) => DecisionText::lose_replica(node, &lost.reason),
         },
+        Command::OrderCopies(order) if order.verb != Verb::Resend => {
+            DecisionText::order_copies(order.verb.act().name(), &order.holder.to_string(), &order.copies, &order.reason)
+        }
+        Command::CloseHolder(close) => DecisionText::close_holder(&close.holder.to_string(), &close.reason),
+        Command::ReplacePerson(said) => {
+            let removal = removal::numbered(rows, said.matter)?;
+            let matter = removal.map_or_else(|| said.matter.to_string(), |row| row.id.to_string());
+            DecisionText::replace_person(&matter, &said.person, &said.successor, &said.reason)
+        }
         Command::WriteOff(loss) => DecisionText::write_off(&loss.items, &loss.reason),
         Command::ResumeDisposal(resume) => DecisionText::resume_disposal(resume.restore, &resume.reason),
         Command::TransferDisk(transfer) => DecisionText::transfer_disk(transfer.disk, transfer.to, &transfer.reason),

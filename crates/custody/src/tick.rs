@@ -71,6 +71,8 @@ pub(crate) fn tick(decision: &mut Decision<'_>, command: &Tick) -> Result<UnixMi
     filing::catch_up(decision.rows)?;
     file_names(decision.rows)?;
     crate::archive::copies::catch_up(decision)?;
+    crate::catch_up::next_page(decision)?;
+    crate::field::strays::refile_page(decision)?;
     Ok(clock::read(decision.rows)?.t)
 }
 

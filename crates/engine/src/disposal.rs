@@ -16,7 +16,7 @@ use strongroom_ledger::{TreeHead, tree};
 use strongroom_package::{
     FactsError, Records,
     certificate::{
-        Archives, CertifiedItem, Disposal, DisposalExecution, DisposalFacts, DisposalStep, ErasureStep, Parts,
+        Archives, CertifiedItem, Disposal, DisposalExecution, DisposalFacts, DisposalStep, ErasureStep, Holders, Parts,
         SignedStatement,
     },
 };
@@ -88,6 +88,7 @@ pub fn certificate(rows: &dyn Rows, id: BatchId) -> Result<Vec<u8>, Refusal> {
     };
     let mut seqs = vec![row.seq, execution.step.seq];
     seqs.extend(row.approvals.iter().chain(&execution.signatures).map(|step| step.seq));
+    seqs.extend(&execution.replaced);
     seqs.extend(parts(rows, id)?);
     let items = batches::items(rows, id).map_err(|error| broken(&error))?;
     let certified = |(item, row): (ItemId, BatchItemRow)| CertifiedItem {
@@ -183,7 +184,15 @@ pub(crate) fn erasure_step(record: &Record, batch: Option<BatchId>) -> Result<Er
         Act::DisposalSign => {
             let [erased, holding] =
                 [Fact::ArchivesErased, Fact::ArchivesHolding].map(|fact| record.text(fact).map(str::to_owned));
-            ErasureStep::Signed { closed: is_closed()?, archives: Archives { erased, holding } }
+            let archives = Archives { erased, holding };
+            let facts = [Fact::HoldersErased, Fact::HoldersPending, Fact::HoldersClosed];
+            let [erased, pending, closed] = facts.map(|fact| record.text(fact).map(str::to_owned));
+            ErasureStep::Signed { closed: is_closed()?, archives, holders: Holders { erased, pending, closed } }
+        }
+        // Only the second office's record names both.
+        Act::DisposalReplace if record.text(Fact::DecidedBy).is_some() => {
+            let named = |fact: Fact| record.text(fact).map(str::to_owned).ok_or_else(|| missing(fact.name()));
+            ErasureStep::Replaced { person: named(Fact::Before)?, successor: named(Fact::After)? }
         }
         other => return Err(FactsError(format!("the record is of {}, no step of this", other.name()))),
     })

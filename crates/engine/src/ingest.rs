@@ -876,6 +876,7 @@ fn sealed(answer: Answer) -> Result<Sealed, Refusal> {
         Answer::Custody(custody::Answer::Sealed(item, seq, sealed_at)) => {
             Ok(Sealed { item, seq, sealed_at, was_there: false })
         }
+        Answer::Custody(custody::Answer::TurnedAway(refusal)) => Err(*refusal),
         other => Err(unexpected(&other)),
     }
 }

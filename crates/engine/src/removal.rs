@@ -128,6 +128,7 @@ pub fn certificate(rows: &dyn Rows, id: RemovalId) -> Result<Vec<u8>, Refusal> {
     };
     let mut seqs = vec![row.seq, execution.step.seq, signed.step.seq];
     seqs.extend(row.approvals.iter().chain(&execution.signatures).map(|step| step.seq));
+    seqs.extend(&execution.replaced);
     seqs.extend(disposal::parts(rows, removals::number(id))?);
     let copies = removals::copies(rows, id).map_err(|error| broken(&error))?;
     seqs.extend(copies.into_iter().filter_map(|copy| copy.destroyed).map(|destroyed| destroyed.step.seq));

@@ -221,6 +221,27 @@ pub fn told(text: &str) -> Vec<Message> {
             tell(msg!("sign-disposal-resume", record = one("restore")));
             reason(&mut tell);
         }
+        "disposal.replace" => {
+            tell(msg!(
+                "sign-replace-person",
+                matter = one("matter"),
+                person = one("person"),
+                successor = one("successor")
+            ));
+            reason(&mut tell);
+        }
+        "holder.release" => {
+            tell(msg!("sign-copies-release", holder = one("holder"), count = lines.all("copy").len()));
+            reason(&mut tell);
+        }
+        "holder.erase" => {
+            tell(msg!("sign-copies-erase", holder = one("holder"), count = lines.all("copy").len()));
+            reason(&mut tell);
+        }
+        "holder.close" => {
+            tell(msg!("sign-holder-close", holder = one("holder")));
+            reason(&mut tell);
+        }
         "disk.transfer" => {
             tell(msg!("sign-disk-transfer", disk = one("disk"), node = one("node")));
             reason(&mut tell);

@@ -13,6 +13,7 @@ mod correction;
 mod device;
 mod disposal;
 mod hold;
+mod holder;
 mod identity;
 mod inbox;
 mod ingest;
@@ -42,6 +43,7 @@ use std::sync::Arc;
 
 use axum::{Router, http::HeaderValue, middleware, response::Response};
 use strongroom_proto::archive::archive_service_server::ArchiveServiceServer;
+use strongroom_proto::holder::holder_service_server::HolderServiceServer;
 use strongroom_proto::identity::identity_service_server::IdentityServiceServer;
 use strongroom_proto::package::package_service_server::PackageServiceServer;
 use strongroom_proto::{
@@ -99,6 +101,7 @@ pub(crate) fn routes<H: Health>(edge: Edge, health: HealthServer<H>) -> anyhow::
         .add_service(IdentityServiceServer::new(edge.clone()))
         .add_service(DeviceServiceServer::new(edge.clone()))
         .add_service(StationServiceServer::new(edge.clone()))
+        .add_service(HolderServiceServer::new(edge.clone()))
         .add_service(ActivityServiceServer::new(edge.clone()))
         .add_service(ProfileServiceServer::new(edge.clone()))
         .add_service(OrganisationServiceServer::new(edge.clone()))

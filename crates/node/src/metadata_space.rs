@@ -177,6 +177,7 @@ fn needed(actor: &Actor, command: &Command) -> u64 {
             | Act::ExecuteDisposal(_)
             | Act::SignDisposal(_)
             | Act::CloseLost(_)
+            | Act::ReplacePerson(_)
             | Act::ProposeVoter(_)
             | Act::ApproveVoter(_)
             | Act::ProposeNode(_)

@@ -102,7 +102,28 @@ pub enum ErasureStep {
         /// Whether this closed the batch.
         closed: bool,
         archives: Archives,
+        holders: Holders,
     },
+    /// Legal and the head put another supervisor in the place of one.
+    Replaced { person: String, successor: String },
+}
+
+/// What stations and consoles had done about their copies when a supervisor signed. Names are joined by `; `.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Holders {
+    pub erased: Option<String>,
+    /// Each with the time of its last report. One without a time registers no copies, and may have any.
+    pub pending: Option<String>,
+    /// Given up by two people.
+    pub closed: Option<String>,
+}
+
+impl Holders {
+    /// Whether each has said that its copies are gone.
+    #[must_use]
+    pub const fn have_erased(&self) -> bool {
+        self.pending.is_none() && self.closed.is_none()
+    }
 }
 
 /// What the off-site archives had done about the keys when a supervisor signed. Names are joined by `; `.
@@ -147,6 +168,7 @@ pub struct CertificateVerdict {
     /// As [`DisposalExecution::backups`].
     pub backups: Option<String>,
     pub archives: Archives,
+    pub holders: Holders,
     pub steps: Vec<Step>,
     /// The newest checkpoint of its proofs.
     pub checkpoint: VerifiedCheckpoint,
@@ -200,6 +222,7 @@ impl Provable for Disposal {
             lost: story.lost(),
             backups,
             archives: story.archives,
+            holders: story.holders,
             steps: story.steps,
             checkpoint,
         })
@@ -221,6 +244,9 @@ pub(crate) struct Story {
     supervisors: BTreeSet<PrincipalId>,
     closed: bool,
     pub(crate) archives: Archives,
+    pub(crate) holders: Holders,
+    /// Each supervisor who was replaced, and by whom.
+    replaced: Vec<(String, String)>,
     pub(crate) steps: Vec<Step>,
 }
 
@@ -277,10 +303,14 @@ impl Story {
                 self.lost_disks.extend(disk);
                 self.lost_replicas.extend(replica);
             }
-            ErasureStep::Signed { closed, archives } => {
+            ErasureStep::Replaced { person, successor } => {
+                self.step(msg!("label-step-supervisor-replaced", person, successor), taken)?;
+                self.replaced.push((person, successor));
+            }
+            ErasureStep::Signed { closed, archives, holders } => {
                 let by = self.step(msg!("label-step-supervisor-signed"), taken)?;
                 self.supervisors.insert(by);
-                (self.closed, self.archives) = (closed, archives);
+                (self.closed, self.archives, self.holders) = (closed, archives, holders);
             }
         }
         Ok(())
@@ -312,7 +342,13 @@ impl Story {
         let replicas = self.replicas.union(&self.lost_replicas).count() as u64;
         require(replicas >= parts.replicas, msg!("proof-replica-keys-not-erased"))?;
 
-        let named: BTreeSet<_> = parts.supervisors.split(" / ").collect();
+        let mut named: BTreeSet<_> = parts.supervisors.split(" / ").collect();
+        for (person, successor) in &self.replaced {
+            require(
+                named.remove(person.as_str()) && named.insert(successor),
+                msg!("proof-supervisor-signatures-missing"),
+            )?;
+        }
         let signed: BTreeSet<_> = self.supervisors.iter().map(PrincipalId::as_str).collect();
         require(self.closed && signed.len() == 2 && signed == named, msg!("proof-supervisor-signatures-missing"))
     }

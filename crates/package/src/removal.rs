@@ -111,6 +111,7 @@ pub struct RemovalVerdict {
     pub disks_erased: usize,
     pub replicas_clean: usize,
     pub archives: crate::certificate::Archives,
+    pub holders: crate::certificate::Holders,
     /// Number of disks and replicas that were closed as lost.
     pub lost: usize,
     pub steps: Vec<Step>,
@@ -176,6 +177,7 @@ impl Provable for Removal {
             replicas_clean: story.replicas.len(),
             lost: story.lost(),
             archives: story.archives,
+            holders: story.holders,
             steps: story.steps,
             checkpoint,
         })

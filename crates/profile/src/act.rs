@@ -446,6 +446,28 @@ acts! {
     414 DisposalVoid "disposal.void" [];
     /// Signs that disposal may go on after a restore.
     415 DisposalResume "disposal.resume" [Legal Head];
+    /// Takes one of the two steps that replace a person whom a disposal or a removal waits for.
+    460 DisposalReplace "disposal.replace" [Legal Head];
+    /// Says which copies one has made or erased.
+    461 HolderReport "holder.report" [Station Console];
+    /// Asks for one's own copies and their orders, or what has become of some bytes.
+    462 HolderFollow "holder.follow" [Station Console];
+    /// Has erased copies as ordered.
+    463 HolderErased "holder.erased" [];
+    /// Lists stations and consoles with their copies.
+    464 HolderList "holder.list" [Custodian UnitHead Legal Archivist Head Auditor Secrecy];
+    /// Lets a station send copies that it withholds.
+    465 HolderRelease "holder.release" [Secrecy];
+    /// Has a station check copies, and send what the cluster lacks.
+    466 HolderResend "holder.resend" [Custodian Secrecy];
+    /// Takes one of the two steps that have a holder erase copies.
+    467 HolderErase "holder.erase" [Custodian Secrecy];
+    /// Takes one of the two steps that give a holder up.
+    468 HolderClose "holder.close" [Legal Archivist Head];
+    /// Sees the bytes of a removed item again.
+    469 SecretSighted "secret.sighted" [];
+    /// Files items under the camera whose number they were sealed with.
+    470 ItemRefile "item.refile" [];
     /// A disk came back with shards that it had erased, and erased them again.
     416 DisposalEraseAgain "disposal.erase-again" [];
     /// Gives a disk of a lost node to another node.
@@ -548,6 +570,8 @@ mod tests {
                 "item.seal",
                 "receipt.fetch",
                 "device.dock",
+                "holder.report",
+                "holder.follow",
                 "device.clear",
                 "device.finish-docking",
                 "station.roster",
@@ -558,10 +582,10 @@ mod tests {
     }
 
     #[test]
-    fn a_console_only_passes_on_what_passkeys_have_signed() {
+    fn a_console_only_passes_on_what_passkeys_have_signed_and_registers_its_copies() {
         let may: Vec<_> =
             Act::ALL.iter().filter(|act| act.roles().contains(&Role::Console)).map(|act| act.name()).collect();
-        assert_eq!(may, ["console.show", "login.open", "passkey.offer"]);
+        assert_eq!(may, ["console.show", "login.open", "passkey.offer", "holder.report", "holder.follow"]);
     }
 
     #[test]

@@ -59,5 +59,9 @@ named! {
         46 DockCameras = "dock-cameras",
         47 ConfirmVisits = "confirm-visits",
         48 BurnDisc = "burn-disc",
+        56 TraceSecret = "trace-secret",
+        57 DecideCopies = "decide-copies",
+        58 CloseHolder = "close-holder",
+        59 ReplacePerson = "replace-person",
     }
 }

@@ -37,6 +37,8 @@ pub use strongroom::correction::v1 as correction;
 pub use strongroom::device::v1 as device;
 pub use strongroom::disposal::v1 as disposal;
 pub use strongroom::hold::v1 as hold;
+/// The register of copies.
+pub use strongroom::holder::v1 as holder;
 /// Consoles, passkeys and logins.
 pub use strongroom::identity::v1 as identity;
 /// What waits for somebody.

@@ -142,7 +142,7 @@ pub const IDEMPOTENCY_MS: i64 = 7 * 24 * 3600 * 1000;
 /// A ticket to read is good for this long on one node.
 pub const TICKET_MS: i64 = 15 * 60 * 1000;
 /// A ticket rechecks revocation this often.
-pub const TICKET_RECHECK_MS: i64 = 30 * 1000;
+pub const TICKET_RECHECK_MS: i64 = 1000;
 /// Commands in one Raft entry.
 pub const BATCH_COMMANDS_MAX: usize = 256;
 /// Bytes of commands in one Raft entry.

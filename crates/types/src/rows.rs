@@ -94,7 +94,7 @@ int_key!(
     crate::UploadEpoch
 );
 bytes_key!(crate::ItemId, crate::DiskId, crate::SessionId, crate::KeyHash, crate::NameDigest, crate::RecordingDigest);
-bytes_key!(crate::Sha256Digest);
+bytes_key!(crate::Sha256Digest, crate::ItemDigest);
 text_key!(
     crate::PrincipalId,
     crate::ProfileName,

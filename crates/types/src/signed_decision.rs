@@ -393,6 +393,25 @@ impl DecisionText {
         Self::of("disposal.resume").about("restore", restore).about("reason", reason)
     }
 
+    /// Has a holder send or erase copies. `act` is `holder.release` or `holder.erase`.
+    #[must_use]
+    pub fn order_copies(act: &'static str, holder: &str, copies: &[crate::ItemDigest], reason: &str) -> Self {
+        Self::of(act).about("holder", holder).about_all("copy", copies).about("reason", reason)
+    }
+
+    /// Says that a station's or a console's folder will not report again.
+    #[must_use]
+    pub fn close_holder(holder: &str, reason: &str) -> Self {
+        Self::of("holder.close").about("holder", holder).about("reason", reason)
+    }
+
+    /// Puts another person in the place of one whom a disposal or a removal waits for.
+    #[must_use]
+    pub fn replace_person(matter: &str, person: &PrincipalId, successor: &PrincipalId, reason: &str) -> Self {
+        let about = Self::of("disposal.replace").about("matter", matter);
+        about.about("person", person).about("successor", successor).about("reason", reason)
+    }
+
     /// Gives a disk of a lost node to another node.
     #[must_use]
     pub fn transfer_disk(disk: DiskId, to: NodeId, reason: &str) -> Self {

@@ -4,8 +4,8 @@ use crate::{Message, msg, named};
 
 /// Most bays and folders of one station.
 pub const BAYS_MAX: usize = 64;
-/// Most troubles in one report.
-pub const TROUBLES_MAX: usize = BAYS_MAX * Trouble::ALL.len();
+/// Most troubles in one report. A rule goes by it, so it does not grow with [`Trouble`].
+pub const TROUBLES_MAX: usize = BAYS_MAX * 14;
 /// A station whose clock is further off the cluster's measures no camera's clock.
 pub const CLOCK_OFFSET_MS_MAX: u64 = 5000;
 /// With less room than for so long, people are warned.
@@ -28,6 +28,8 @@ named! {
         11 ShareLost = "share-lost",
         12 Refused = "refused",
         13 NotCleared = "not-cleared",
+        14 Removed = "removed",
+        15 Revoked = "revoked",
     }
 }
 
@@ -50,6 +52,8 @@ impl Trouble {
             Self::ShareLost => [msg!("bay-share-lost"), msg!("hint-bay-share-lost")],
             Self::Refused => [msg!("bay-refused"), msg!("hint-bay-refused")],
             Self::NotCleared => [msg!("bay-not-cleared"), msg!("hint-bay-not-cleared")],
+            Self::Removed => [msg!("bay-removed"), msg!("hint-bay-removed")],
+            Self::Revoked => [msg!("bay-revoked"), msg!("hint-bay-revoked")],
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Every place that can unlink, cut, overwrite, punch or drop bytes, rows of items or keys is listed, with its reason.
 //!
-//! Disposal is the only delete (`docs/reference/glossary.md`). What else removes anything removes what is no evidence: drafts,
+//! Only a disposal or a removal ends an item. What else removes anything removes what is no evidence: drafts,
 //! copies, what a newer file replaces. The list is `docs/deletes.txt`, one line for each file and call:
 //!
 //! ```text

@@ -194,6 +194,7 @@ async fn status(globals: &Globals, queue_of: String) -> Result<(), Failure> {
                     "not archived yet=waiting",
                     "lag=lag_ms",
                     "lost before their copy=lost",
+                    "secrets withheld=withheld",
                     "metadata of=metadata_at",
                     "keys locked until",
                     "disposals with keys there=erasures_pending",

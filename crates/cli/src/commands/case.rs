@@ -305,14 +305,28 @@ const TRANSFER: [&str; 9] = [
 
 async fn bind(globals: &Globals, client: &Client, case: &CaseId, items: Vec<ItemId>) -> Result<(), Failure> {
     let bar = globals.output().counter("case", items.len() as u64);
-    let mut records = Vec::new();
-    for part in items.chunks(limits::BATCH_ITEMS_MAX) {
+    let (mut records, mut gone, mut refused) = (Vec::new(), Vec::new(), None);
+    for (index, part) in items.chunks(limits::BATCH_ITEMS_MAX).enumerate() {
         let request = BindCaseRequest { case_id: case.to_string(), item_ids: ids(part), ..Default::default() };
-        let partly = |error| Failure::from(error).after(records.len() * limits::BATCH_ITEMS_MAX, items.len());
-        records.push(client.ask(request).await.map_err(partly)?.record_seq);
+        match client.ask(request).await {
+            Ok(answer) => {
+                records.push(answer.record_seq);
+                gone.extend(answer.gone_item_ids);
+            }
+            Err(error) if items.len() > part.len() && crate::items::is_gone(&error) => {
+                gone.extend(ids(part));
+                refused = Some(error);
+            }
+            Err(error) => return Err(Failure::from(error).after(index * limits::BATCH_ITEMS_MAX, items.len())),
+        }
         bar.inc(part.len() as u64);
     }
     bar.finish_and_clear();
-    let json = json!({ "case": case.to_string(), "items": items.len(), "records": records });
+    if let Some(error) = refused.filter(|_| records.is_empty()) {
+        return Err(error.into());
+    }
+    crate::items::tell_of_gone(globals, &gone);
+    let (count, gone) = (items.len() - gone.len(), gone.iter().map(hex::encode).collect::<Vec<_>>());
+    let json = json!({ "case": case.to_string(), "items": count, "gone_items": gone, "records": records });
     globals.output().thing(&json, &["case", "items", "record=records"])
 }

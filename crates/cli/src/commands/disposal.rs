@@ -1,4 +1,4 @@
-//! `strongroom disposal`: the only delete, from the proposal to the certificate.
+//! `strongroom disposal`: from the proposal to the certificate.
 
 mod series;
 
@@ -14,8 +14,8 @@ use strongroom_proto::catalog::ListItemsRequest;
 use strongroom_proto::disposal::close_lost_request::Lost;
 use strongroom_proto::disposal::{
     self, CloseLostRequest, DueItems, ExecuteDisposalRequest, FetchCertificateRequest, ListDisposalsRequest,
-    PlanDisposalRequest, PlannedItem, ProposeDisposalRequest, ProposedItem, ShowDisposalRequest, SignDisposalRequest,
-    WithdrawDisposalRequest,
+    PlanDisposalRequest, PlannedItem, ProposeDisposalRequest, ProposedItem, ReplacePersonRequest, ShowDisposalRequest,
+    SignDisposalRequest, WithdrawDisposalRequest,
 };
 use strongroom_proto::loss::{ResumeDisposalRequest, ShowFreezeRequest};
 use strongroom_terminal::parse;
@@ -110,6 +110,22 @@ pub(crate) enum Disposal {
     ///
     /// Example: strongroom disposal close-lost --disk 9a1b… --reason "burnt with the machine room"
     CloseLost(CloseLost),
+    /// Replaces a supervisor who has not signed, or the executor of a removal; legal and the head must both sign
+    ///
+    /// Example: strongroom disposal replace DSP-2 --person inspector --successor approver --reason 已调离
+    Replace {
+        /// The batch or the removal, such as DSP-2 or RMV-1
+        matter: String,
+        /// The person whom it waits for
+        #[arg(long, value_name = "NAME")]
+        person: strongroom_types::PrincipalId,
+        /// Who takes their place
+        #[arg(long, value_name = "NAME")]
+        successor: strongroom_types::PrincipalId,
+        /// Reason
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+    },
     /// Ends the freeze after a restore, once later holds, cases and revocations are entered again; legal and the head must both sign
     ///
     /// Example: strongroom disposal resume --reason 已与纸质台账核对
@@ -302,6 +318,17 @@ impl Disposal {
                 return shown::written(globals, what, "certificate", &path, &certificate, "strongroom verify");
             }
             Self::Resume { reason } => return resume(globals, &client, reason).await,
+            Self::Replace { matter, person, successor, reason } => {
+                let (person, successor) = (person.to_string(), successor.to_string());
+                let request =
+                    ReplacePersonRequest { matter_id: matter, person, successor, reason, ..Default::default() };
+                let answer = client.decide(request).await?;
+                let json = json!({ "record": answer.record_seq, "replaced": answer.replaced });
+                return globals.output().show(&json, |page| {
+                    page.thing(&json, &["record"]);
+                    page.tell(if answer.replaced { msg!("person-replaced") } else { msg!("replacement-signed") });
+                });
+            }
             Self::CloseLost(lost) => {
                 let record = client.decide(lost.request()?).await?.record_seq;
                 return globals.output().thing(&json!({ "record": record }), &["record"]);

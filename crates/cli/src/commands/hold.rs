@@ -164,7 +164,7 @@ impl Place {
     async fn run(self, globals: &Globals, client: &Client) -> Result<(), Failure> {
         let scopes = self.covers.scopes()?;
         let bar = globals.output().counter("hold", scopes.len() as u64);
-        let (mut placed, mut counts) = (None, Counts::default());
+        let (mut placed, mut refused, mut counts) = (None, None, Counts::default());
         let total = scopes.iter().map(|scope| scope.item_ids.len()).sum();
         for (index, scope) in scopes.into_iter().enumerate() {
             let request = PlaceHoldRequest {
@@ -176,12 +176,22 @@ impl Place {
                 ..Default::default()
             };
             let partly = |error| Failure::from(error).after(index * limits::BATCH_ITEMS_MAX, total);
-            let answer = client.ask(request).await.map_err(partly)?;
+            let answer = match client.ask(request.clone()).await {
+                Err(error) if total > limits::BATCH_ITEMS_MAX && crate::items::is_gone(&error) => {
+                    counts.gone_item_ids.extend(request.scope.into_iter().flat_map(|scope| scope.item_ids));
+                    refused = Some(error);
+                    continue;
+                }
+                answer => answer.map_err(partly)?,
+            };
             add(&mut counts, &answer.counts.unwrap_or_default());
             placed = answer.hold;
             bar.inc(1);
         }
         bar.finish_and_clear();
+        if let Some(error) = refused.filter(|_| placed.is_none()) {
+            return Err(error.into());
+        }
         warn_if_empty(globals, &counts);
         let (mut hold, counts) = (json::of(&placed.unwrap_or_default()), json::of(&counts));
         hold["counts"] = counts.clone();
@@ -193,6 +203,7 @@ impl Place {
 }
 
 fn warn_if_empty(globals: &Globals, counts: &Counts) {
+    crate::items::tell_of_gone(globals, &counts.gone_item_ids);
     if counts.matched == 0 && !counts.at_least {
         globals.output().talk(globals.output().say(&msg!("hold-matches-nothing")));
     }
@@ -213,6 +224,7 @@ fn add(sum: &mut Counts, more: &Counts) {
     sum.already_held += more.already_held;
     sum.newly_held += more.newly_held;
     sum.at_least |= more.at_least;
+    sum.gone_item_ids.extend_from_slice(&more.gone_item_ids);
 }
 
 #[cfg(test)]

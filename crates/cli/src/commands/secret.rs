@@ -500,6 +500,7 @@ async fn show(globals: &Globals, client: &Client, removal: RemovalId, statement:
         page.things(&removal["items"], &["item", "unit", "size=size_bytes", "sha256"]);
         follows(output, page, &removal["items"]);
         page.things(&removal["copy_list"], &COPY);
+        page.things(&removal["holders"], &["holder.name=holder", "holder.state=state"]);
         shown::parts(page, &removal["parts"]);
     })
 }

@@ -141,6 +141,7 @@ fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
         Ok(Found::Certificate(certified)) => {
             let is_whole = certified.verdict.lost == 0
                 && certified.verdict.backups.is_none()
+                && certified.verdict.holders.have_erased()
                 && certified.verdict.archives.holding.is_none();
             let told =
                 output.say(&if is_whole { msg!("verify-disposal-complete") } else { msg!("verify-disposal-partial") });
@@ -151,7 +152,10 @@ fn show(checked: &Checked, page: &mut Page, output: Output, whole: bool) {
         }
         Ok(Found::Removal(certified)) => {
             let verdict = &certified.verdict;
-            let told = output.say(&if verdict.lost == 0 && verdict.archives.holding.is_none() {
+            let told = output.say(&if verdict.lost == 0
+                && verdict.archives.holding.is_none()
+                && verdict.holders.have_erased()
+            {
                 msg!("verify-removal-complete")
             } else {
                 msg!("verify-removal-partial")
@@ -219,6 +223,9 @@ fn certificate_facts(page: &mut Page, verdict: &CertificateVerdict) {
         ("closed as lost", verdict.lost.to_string()),
         ("archives without keys", verdict.archives.erased.clone().unwrap_or_default()),
         ("archives with keys (at least until)", verdict.archives.holding.clone().unwrap_or_default()),
+        ("holders that erased", verdict.holders.erased.clone().unwrap_or_default()),
+        ("holders pending (last report)", verdict.holders.pending.clone().unwrap_or_default()),
+        ("holders given up", verdict.holders.closed.clone().unwrap_or_default()),
         ("backups with keys (at least until)", verdict.backups.clone().unwrap_or_default()),
         ("checkpoint", verdict.checkpoint.head().size.to_string()),
         ("cluster", verdict.cluster.to_string()),
@@ -241,6 +248,9 @@ fn removal_facts(page: &mut Page, output: strongroom_terminal::output::Output, v
         ("closed as lost", verdict.lost.to_string()),
         ("archives without keys", verdict.archives.erased.clone().unwrap_or_default()),
         ("archives with keys (at least until)", verdict.archives.holding.clone().unwrap_or_default()),
+        ("holders that erased", verdict.holders.erased.clone().unwrap_or_default()),
+        ("holders pending (last report)", verdict.holders.pending.clone().unwrap_or_default()),
+        ("holders given up", verdict.holders.closed.clone().unwrap_or_default()),
         ("copies", execution.copies.to_string()),
         ("checkpoint", verdict.checkpoint.head().size.to_string()),
         ("cluster", execution.parts.cluster.to_string()),
@@ -291,6 +301,9 @@ fn removal_json(path: &str, certified: &Certified<RemovalVerdict>) -> Value {
         "replicas_clean": verdict.replicas_clean,
         "archives_erased": verdict.archives.erased,
         "archives_holding": verdict.archives.holding,
+        "holders_erased": verdict.holders.erased,
+        "holders_pending": verdict.holders.pending,
+        "holders_closed": verdict.holders.closed,
         "lost": verdict.lost,
         "steps": verdict.steps.iter().map(step).collect::<Vec<_>>(),
         "checkpoint_size": verdict.checkpoint.head().size,
@@ -348,6 +361,9 @@ fn json(checked: &Checked) -> Value {
                     "replicas_clean": verdict.replicas_clean,
             "archives_erased": verdict.archives.erased,
             "archives_holding": verdict.archives.holding,
+            "holders_erased": verdict.holders.erased,
+            "holders_pending": verdict.holders.pending,
+            "holders_closed": verdict.holders.closed,
                     "lost": verdict.lost,
                     "backups": verdict.backups,
                     "steps": steps,

@@ -152,9 +152,9 @@ fn title(v: &Visit, entry: &InboxEntry) -> String {
 /// Mostly it is what people wrote, which is not translated.
 fn text(v: &Visit, InboxEntry { kind, text, text_typed, .. }: &InboxEntry) -> String {
     match Kind::from_name(kind) {
-        Some(Kind::TendMachines | Kind::TendStation | Kind::WriteOffLoss | Kind::ResumeDisposal) => {
-            v.tell(text, text_typed.as_ref())
-        }
+        Some(
+            Kind::TendMachines | Kind::TendStation | Kind::WriteOffLoss | Kind::ResumeDisposal | Kind::TraceSecret,
+        ) => v.tell(text, text_typed.as_ref()),
         Some(Kind::ChangeDisk) => v.value("disk.reason", text),
         Some(Kind::CheckRefusals) => t!(v, "{text} 次", "{text} times"),
         _ => text.clone(),
@@ -184,6 +184,11 @@ fn address(entry: &InboxEntry) -> Option<String> {
     Some(match Kind::from_name(&entry.kind)? {
         Kind::ApproveRequest | Kind::AttestPaper | Kind::ConfirmOral | Kind::CarryOut => format!("/requests/{id}"),
         Kind::WriteOffLoss | Kind::ResumeDisposal => "/losses".to_owned(),
+        Kind::TraceSecret => "/removals".to_owned(),
+        Kind::DecideCopies => crate::url::address("/holders/copies", &[("holder", &entry.subject)]),
+        Kind::CloseHolder => "/holders".to_owned(),
+        Kind::ReplacePerson if entry.subject.starts_with("RMV") => format!("/removals/{id}"),
+        Kind::ReplacePerson => format!("/disposals/{id}"),
         Kind::ReleaseHold => format!("/hold/{id}"),
         Kind::ApproveCorrection => format!("/corrections/{id}"),
         Kind::ApproveDisposal | Kind::ExecuteDisposal | Kind::SignDisposal => format!("/disposals/{id}"),
@@ -230,6 +235,10 @@ const fn english(kind: Kind) -> &'static str {
         Kind::CarryOut => "Carry out request",
         Kind::WriteOffLoss => "Recover or write off lost items",
         Kind::ResumeDisposal => "Resume disposal after restore",
+        Kind::TraceSecret => "Trace a copy of the removed secret",
+        Kind::DecideCopies => "Decide on copies at",
+        Kind::CloseHolder => "Give up holder",
+        Kind::ReplacePerson => "Replace a person in",
         Kind::ReleaseHold => "Release hold",
         Kind::ApproveCorrection => "Approve correction",
         Kind::ApproveDisposal => "Approve disposal",

@@ -13,7 +13,9 @@ use strongroom_types::{
 
 use super::{ArchiveRow, Counts, Erasure, Register};
 use crate::{
+    base::rules::Rules,
     item::{ITEMS, index::Indexed, loss::LOSSES},
+    keeping::standing::{self, Limit, Standing},
     registers::decision::Decision,
 };
 
@@ -65,6 +67,9 @@ pub enum CopyState {
     /// With the number of the copy.
     #[n(2)]
     Copied(#[n(0)] u64),
+    /// It is a state secret, so no more of it leaves the cluster.
+    #[n(3)]
+    Withheld,
 }
 
 /// Consecutive chunks in a pack, each followed by its tag.
@@ -134,11 +139,12 @@ impl Counts {
                 add(&mut self.copied_bytes, bytes);
             }
             CopyState::Lost => add(&mut self.lost, sign),
+            CopyState::Withheld => add(&mut self.withheld, sign),
         }
     }
 }
 
-/// The items that a command may have sealed, lost, recovered or taken out.
+/// The items that a command may have sealed, lost, recovered or taken out. From rules version 5 on, any change of standing counts.
 pub(crate) fn touched(changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>) -> BTreeSet<ItemId> {
     let of_items = changes.keys().filter(|(table, _)| [ITEMS.id, LOSSES.id].contains(table));
     of_items.filter_map(|(_, key)| ItemId::try_from(key.as_slice()).ok()).collect()
@@ -235,10 +241,9 @@ pub(super) fn put(
     }
     if let Some(row) = &mut new {
         row.state = match row.state {
-            _ if row.chunks() < row.chunks_needed() && LOSSES.read(rows, &item)?.is_some() => CopyState::Lost,
-            _ if row.chunks() < row.chunks_needed() => CopyState::Queued,
+            _ if row.chunks() < row.chunks_needed() => incomplete(rows, item)?,
             CopyState::Copied(copy) => CopyState::Copied(copy),
-            CopyState::Queued | CopyState::Lost => {
+            CopyState::Queued | CopyState::Lost | CopyState::Withheld => {
                 archive.counts.last_copy += 1;
                 row.suspect.clear();
                 CopyState::Copied(archive.counts.last_copy)
@@ -271,6 +276,17 @@ pub(super) fn put(
     }
     COPIES.write(rows, &(id, item), &new);
     regroup(rows, id, &new, Some(item))
+}
+
+/// What becomes of an item whose chunks are not all in packs.
+fn incomplete(rows: &dyn Rows, item: ItemId) -> Result<CopyState, RowError> {
+    Ok(match standing::of(rows, item)? {
+        Some(Standing::Lost(_)) => CopyState::Lost,
+        Some(Standing::Stored(Limit::Secret(_))) if Rules::read(rows)?.knows_standings() => CopyState::Withheld,
+        Some(Standing::Stored(Limit::Secret(_) | Limit::Restricted | Limit::None)) => CopyState::Queued,
+        // `align` takes its row away.
+        Some(Standing::Removed(_) | Standing::Disposed(_)) | None => CopyState::Queued,
+    })
 }
 
 /// Puts a complete copy into its group, or takes it out.

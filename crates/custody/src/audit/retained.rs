@@ -506,7 +506,7 @@ fn item(row: &ItemRow) -> KeptItem {
         seq: row.seq,
         sealed_at: row.sealed_at,
         unit: row.description.unit.clone(),
-        device: row.description.device.clone(),
+        device: as_sealed.device,
         activity: row.description.activity.clone(),
         recorded_start: as_sealed.recorded_start,
         recorded_end: as_sealed.recorded_end,

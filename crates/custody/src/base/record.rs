@@ -363,6 +363,12 @@ named! {
         451 StoredBytesMax = "stored_bytes_max",
         /// Bytes that it may send in a day.
         452 DailyBytesMax = "daily_bytes_max",
+        /// Stations and consoles that have erased their copies.
+        460 HoldersErased = "holders_erased",
+        /// Those that have not said so, each with the time of its last report. One without a time registers no copies.
+        461 HoldersPending = "holders_pending",
+        /// Those that two people have given up.
+        462 HoldersClosed = "holders_closed",
         /// Records that are known to have been, and that a cluster which began anew does not have.
         260 RecordsMissing = "records_missing",
         /// The order by which a cluster began anew, as people signed it.

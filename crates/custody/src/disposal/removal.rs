@@ -39,10 +39,12 @@ use crate::{
         self, DISPOSAL_BY_ITEM, DiskOfNode, ExecutionRow, SUPERVISORS_COUNT, erasure,
         removal::statement::{StatedItem, Statement, is_signed},
     },
-    item::{ItemRow, UploadEnd, derived, sealed, tombstone::RemovedItem, tombstone::Tombstone},
+    holders,
+    item::{ItemRow, UploadEnd, bytes, derived, sealed, tombstone::RemovedItem, tombstone::Tombstone},
     keeping::{
         self, Class, RestrictionKind,
         retention::{self, KeepReason, Keeper},
+        twins,
     },
     registers::freeze,
     registers::{
@@ -353,7 +355,7 @@ pub fn refuse_not_secret(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(), 
     )
 }
 
-/// What was made of a secret shows it, too, and must not be forgotten here. Another removal or a disposal that is
+/// What was made of a secret, or has its bytes, shows it too, and must not be forgotten here. Another removal or a disposal that is
 /// only pending does not count: it can be withdrawn.
 fn refuse_derived_left(rows: &dyn Rows, id: RemovalId, original: ItemId) -> Result<(), Stop> {
     for made in derived::made_of(rows, original)? {
@@ -363,13 +365,19 @@ fn refuse_derived_left(rows: &dyn Rows, id: RemovalId, original: ItemId) -> Resu
             return Err(Refusal::new(Reason::WrongState, "B10", message, remedy).into());
         }
     }
+    for (twin, _) in twins::with(rows, original)? {
+        if REMOVAL_ITEMS.read(rows, &(id, twin))?.is_none() {
+            let (message, remedy) = (msg!("removal-twin-omitted", twin, item = original), msg!("hint-include-twin"));
+            return Err(Refusal::new(Reason::WrongState, "B10", message, remedy).into());
+        }
+    }
     Ok(())
 }
 
 pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeRemoval) -> Result<RemovalRow, Stop> {
     let proposer = decision.authorize(Act::SecretPropose)?;
     check_form(command)?;
-    check_executor(&*decision.rows, &proposer, &command.executor)?;
+    check_executor(&*decision.rows, &proposer.id, &command.executor)?;
     let id = RemovalId(erasure::next_number(&*decision.rows)?);
     let mut units = BTreeSet::new();
     for item in &command.items {
@@ -546,6 +554,7 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
     about_items(decision, &row)?;
     within_units(&executor, &row)?;
     freeze::refuse_frozen(&*decision.rows)?;
+    bytes::refuse_behind(&*decision.rows)?;
     let Some(signed) = row.signed.clone().filter(|_| row.state == RemovalState::Signed) else {
         return Err(too_early(&row, msg!("hint-removal-must-be-signed")).into());
     };
@@ -556,6 +565,9 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
     let mut going = Vec::new();
     for (id, of) in &mut listed {
         refuse_not_secret(&*decision.rows, *id)?;
+        if decision.rules.knows_standings() {
+            refuse_derived_left(&*decision.rows, row.id, *id)?;
+        }
         let item = sealed(&*decision.rows, *id)?;
         of.obligations = obligations(&*decision.rows, *id, &item)?;
         going.push((*id, item));
@@ -587,6 +599,7 @@ pub(crate) fn execute(decision: &mut Decision<'_>, command: &ExecuteRemoval) -> 
         disks_pending: pending.disks,
         replicas_pending: pending.replicas,
         signatures: Vec::new(),
+        replaced: Vec::new(),
     }));
     write(decision.rows, &row);
 
@@ -666,6 +679,7 @@ fn close(decision: &mut Decision<'_>, row: &mut RemovalRow, by: &PrincipalRow) -
         )
         .into());
     }
+    holders::parts::refuse_pending(&*decision.rows, execution.step.seq)?;
     let seq = decision.next_seq();
     execution.signatures.push(DisposalStepRow { by: by.id.clone(), at: decision.wall, seq });
     if execution.signatures.len() == SUPERVISORS_COUNT {
@@ -676,6 +690,7 @@ fn close(decision: &mut Decision<'_>, row: &mut RemovalRow, by: &PrincipalRow) -
     facts.insert(Fact::EraseCount, u64::from(execution.disposed).into());
     facts.insert(Fact::Order, execution.step.seq.0.into());
     facts.extend(crate::archive::told(&*decision.rows, execution.step.seq)?);
+    facts.extend(holders::parts::told(decision, execution.step.seq, &row.units)?);
     row.execution = Some(execution);
     write(decision.rows, row);
     decision.record(Act::DisposalSign, "B10", Vec::new(), facts);
@@ -985,15 +1000,23 @@ fn check_line(what: Message, text: &str) -> Result<(), Refusal> {
 }
 
 /// The executor needs access and a role that may execute removals, and must not be the person who proposes this one.
-fn check_executor(rows: &(impl Rows + ?Sized), proposer: &PrincipalRow, name: &PrincipalId) -> Result<(), Stop> {
+fn check_executor(rows: &(impl Rows + ?Sized), proposer: &PrincipalId, name: &PrincipalId) -> Result<(), Stop> {
     let known = access::principal(rows, name)?.filter(|known| known.revoked_at.is_none());
     let executor = known.ok_or_else(|| Refusal::not_found(msg!("the-unrevoked-principal", principal = name)))?;
-    different_person(name, &proposer.id, msg!("removal-proposer-is-executor"))?;
+    different_person(name, proposer, msg!("removal-proposer-is-executor"))?;
     access::refuse_leaving(rows, name)?;
     if executor.roles.iter().any(|role| Act::SecretExecute.roles().contains(role)) {
         return Ok(());
     }
     Err(role_refused(&executor, msg!("to-execute-the-removal"), Act::SecretExecute.roles(), "B10").into())
+}
+
+/// Whether somebody could have been named as the executor of this removal, and is not.
+pub(super) fn check_successor(rows: &dyn Rows, row: &RemovalRow, name: &PrincipalId) -> Result<(), Stop> {
+    check_executor(rows, &row.proposer, name)?;
+    different_person(name, &row.executor, msg!("replacement-same-person"))?;
+    check_person(name, row)?;
+    access::principal(rows, name)?.map_or(Ok(()), |successor| within_units(&successor, row)).map_err(Stop::from)
 }
 
 fn check_person(who: &PrincipalId, row: &RemovalRow) -> Result<(), Refusal> {

@@ -192,6 +192,7 @@ pub(super) fn order(
         disks_pending: 0,
         replicas_pending: 0,
         signatures: Vec::new(),
+        replaced: Vec::new(),
     }));
     disposal::write(decision.rows, row);
     BUSY_SERIES.write(decision.rows, &row.id, &row.id);

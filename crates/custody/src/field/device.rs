@@ -59,6 +59,8 @@ pub const DEVICE_CUSTODY: Table<DeviceId, DeviceCustodyRow> = Table::new(45, "de
 
 /// Register entries of each device, counted from 0. They are never changed or removed.
 pub const DEVICE_ENTRIES: Table<(DeviceId, u64), DeviceEntry> = Table::new(46, "device_entries");
+/// How often each device was sealed as a suspected state secret. A station withholds what it took before the last time.
+pub const SEALINGS: Table<DeviceId, u64> = Table::new(213, "device_sealings");
 
 /// The records of faults and losses, newest first: a month's report finds them without reading the ledger.
 pub const DEVICE_INCIDENTS: Table<u64, RecordSeq> = Table::new(248, "device_incidents");
@@ -370,6 +372,10 @@ pub(crate) fn seal(decision: &mut Decision<'_>, command: &SealDevice) -> Result<
     let to = Place::Sealed(holder, command.envelope.clone());
     move_to(decision, &command.device, &mut row, (Some(who.id), what), to, findings);
     write(decision.rows, &command.device, &row);
+    if decision.rules.knows_standings() {
+        let count = SEALINGS.read(&*decision.rows, &command.device)?.unwrap_or(0);
+        SEALINGS.write(decision.rows, &command.device, &(count + 1));
+    }
     Ok(decision.record(Act::SecretSealDevice, "B10", Vec::new(), facts))
 }
 

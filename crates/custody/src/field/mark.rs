@@ -10,7 +10,7 @@ use strongroom_types::{
 };
 
 use crate::{
-    base::step::Stop,
+    base::{rules::Rules, step::Stop},
     field::notice,
     item::{Description, ItemRow},
     registers::decision::Decision,
@@ -21,9 +21,11 @@ pub(super) const OPEN_MARKS: Table<ItemId, RecordSeq> = Table::new(132, "open_ma
 /// The finding of such a notice.
 pub const FINDING: &str = Finding::Marked.name();
 
-/// Whether a sender brings a mark.
-pub(crate) fn is_on(said: &Description) -> bool {
-    said.findings().any(|finding| finding == Finding::Marked)
+/// Whether a sender brings a mark. Stations know the marks of each model; the usual one counts whoever brings the file.
+pub(crate) fn is_on(said: &Description, rules: Rules) -> bool {
+    let stem = said.file_name.rsplit_once('.').map_or(said.file_name.as_str(), |(stem, _)| stem);
+    let is_named_so = stem.to_ascii_uppercase().ends_with("_IMP") && !said.is_companion() && !said.device.is_desk();
+    said.findings().any(|finding| finding == Finding::Marked) || (is_named_so && rules.knows_standings())
 }
 
 /// Whether a sender has brought a mark for this item before.

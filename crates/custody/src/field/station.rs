@@ -72,16 +72,20 @@ pub struct StationRow {
     pub heard_at: UnixMillis,
     #[n(2)]
     pub report: ReportStation,
+    /// Looked up by `holders::stations`, and never stored.
+    #[cbor(skip)]
+    pub revoked_at: Option<UnixMillis>,
 }
 
 named! {
     /// Why a station needs somebody, the worst first.
     pub enum Concern {
-        0 Silent = "silent",
-        1 Backlog = "backlog",
-        2 Room = "room",
-        3 RedBays = "red-bays",
-        4 Clock = "clock",
+        0 Revoked = "revoked",
+        1 Silent = "silent",
+        2 Backlog = "backlog",
+        3 Room = "room",
+        4 RedBays = "red-bays",
+        5 Clock = "clock",
     }
 }
 
@@ -94,7 +98,7 @@ pub(crate) fn report(decision: &mut Decision<'_>, command: &ReportStation) -> Re
         let message = msg!("station-report-too-long", troubles = TROUBLES_MAX, bytes = limits::NAME_BYTES_MAX);
         return Err(Refusal::invalid(message).into());
     }
-    let row = StationRow { station: station.id, heard_at: decision.wall, report: command.clone() };
+    let row = StationRow { station: station.id, heard_at: decision.wall, report: command.clone(), revoked_at: None };
     STATIONS.write(decision.rows, &row.station, &row);
     Ok(1)
 }
@@ -150,6 +154,7 @@ impl StationRow {
             None => Joint::Colon.of([bay.as_str(), name]),
         };
         let told = |concern| match concern {
+            Concern::Revoked => self.revoked_at.map(|since| msg!("station-revoked", since)),
             Concern::Silent => {
                 (now.since_ms(self.heard_at) > silence_ms).then(|| msg!("station-silent", since = self.heard_at))
             }

@@ -35,6 +35,7 @@ pub struct Unassigned {
 #[must_use]
 pub fn started(item: &ItemRow, times: &ItemTimesRow) -> Option<UnixMillis> {
     Some(times.corrected(item.description.recorded_start))
+        .filter(|_| times.undated_at.is_none())
         .filter(|at| (DEVICE_TIME_MIN..=item.sealed_at.plus_ms(AHEAD_MS_MAX)).contains(at))
 }
 

@@ -15,7 +15,7 @@ pub(super) fn stations(desk: &mut Desk<'_>) -> Result<(), Stop> {
     if ![Role::Custodian, Role::UnitHead, Role::Ops].into_iter().any(|role| desk.has(role)) {
         return Ok(());
     }
-    for row in station::in_service(desk.rows)? {
+    for row in crate::holders::stations(desk.rows, desk.now)? {
         let concerns = row.concerns(desk.now);
         if !concerns.is_empty() && desk.who.covers(&row.report.unit) && desk.goes_on() {
             let concern = Joint::Semicolon.of(concerns.into_iter().map(|(_, told)| told));

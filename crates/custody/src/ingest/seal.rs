@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use strongroom_profile::act::Act;
 use strongroom_types::{
     ItemId, RecordSeq, UnixMillis,
-    media_facts::MediaFacts,
+    media_facts::{Finding, MediaFacts},
     rows::{RowError, Rows},
 };
 
@@ -17,14 +17,18 @@ use crate::{
         record::{Fact, Value},
         step::Stop,
     },
-    field::{activity, long_term, mark, naming},
-    ingest::{derivation, upload::count},
+    field::{
+        activity::{self, ITEM_TIMES, row::ItemTimesRow},
+        long_term, mark, naming, strays, undated,
+    },
+    ingest::{derivation, returned, upload::count},
     item::{
-        DEVICE_TIME_MIN, Description, ITEMS, ITEMS_BY_UNIT, ItemRow, LabelValue, UploadEnd, index, quota,
+        DEVICE_TIME_MIN, Description, ITEMS, ITEMS_BY_UNIT, ItemRow, LabelValue, RETURNED, UploadEnd, bytes, index,
+        quota,
         recording::{self, RECORDINGS, recording},
         sm3,
     },
-    keeping::{paper, retention},
+    keeping::{paper, retention, twins},
     registers::{
         access::PrincipalRow,
         decision::Decision,
@@ -47,21 +51,26 @@ pub(super) fn seal_item(
     let (version, profile) = profile_of(decision.rows, &description)?;
     let seq = decision.next_seq();
     let device = DEVICES.read(decision.rows, &description.device)?;
-    let quarantined = device.is_none() && !description.device.is_desk();
+    let first_kept = returned::first_kept(decision, &description, &original)?;
+    let quarantined = (device.is_none() && !description.device.is_desk()) || first_kept.is_some();
+    let undated = undated::of(&*decision.rows, &description, &station.id, sealed_at)?;
     let mut findings = findings(&description, &clock, sealed_at, device.as_ref());
     findings.extend(activity::findings_at_seal(decision.rows, &description, &profile.profile, sealed_at)?);
-    for found in description.findings().map(|finding| finding.name().to_owned()) {
+    findings.extend(first_kept.map(|_| RETURNED.to_owned()));
+    let found = description.findings().chain(undated.as_ref().map(|_| Finding::ClockFault));
+    for found in found.map(|finding| finding.name().to_owned()) {
         if !findings.contains(&found) {
             findings.push(found);
         }
     }
     tie_companion(decision.rows, item, &mut description)?;
-    let is_marked = mark::is_on(&description);
+    let is_marked = mark::is_on(&description, decision.rules);
     let mut row = ItemRow {
         statements: Vec::new(),
+        sealed_under: None,
         labels: first_labels(&description, station, seq),
         findings,
-        retention: retention::at_seal(&profile, version, clock.start(sealed_at)),
+        retention: retention::at_seal(&profile, version, first_kept.unwrap_or_else(|| clock.start(sealed_at))),
         sent_by: station.id.clone(),
         description,
         original,
@@ -81,6 +90,18 @@ pub(super) fn seal_item(
         RECORDINGS.write(decision.rows, &content, &item);
     }
     activity::note_seal(decision.rows, item, &row, &profile.profile)?;
+    if let Some(undated) = undated {
+        let times = activity::times(&*decision.rows, item)?;
+        ITEM_TIMES.write(
+            decision.rows,
+            &item,
+            &ItemTimesRow { user: undated.user, undated_at: Some(sealed_at), ..times },
+        );
+    }
+    if decision.rules.knows_standings() {
+        bytes::add(decision.rows, item, &row.original);
+        strays::note(decision.rows, item, &row)?;
+    }
     naming::number(decision.rows, item, &row, &profile.profile)?;
     ITEMS_BY_UNIT.write(decision.rows, &(row.description.unit.clone(), newest_first(seq.0)), &item);
     index::add(decision.rows, item, &row);
@@ -95,6 +116,7 @@ pub(super) fn seal_item(
     let texts: Vec<_> = row.description.labels.values().map(String::as_str).collect();
     long_term::look_at_item(decision, (item, &row), &texts, &profile.profile)?;
     decision.record(Act::ItemSeal, rule, vec![item], facts);
+    twins::share_secret(decision, item, &station.id)?;
     Ok((item, seq, sealed_at))
 }
 

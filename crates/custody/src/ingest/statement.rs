@@ -77,7 +77,7 @@ pub(crate) fn correct(decision: &mut Decision<'_>, command: &CorrectItem) -> Res
     index::add(decision.rows, id, &item);
     if item.description.recorded_start != before.recorded_start {
         let ItemTimesRow { clock, user, .. } = activity::times_at_seal(decision.rows, &item.description)?;
-        let times = ItemTimesRow { clock, user, ..activity::times(decision.rows, id)? };
+        let times = ItemTimesRow { clock, user, undated_at: None, ..activity::times(decision.rows, id)? };
         ITEM_TIMES.write(decision.rows, &id, &times);
         let (_, profile) = newest_profile(decision.rows, &item.retention.profile)?;
         naming::number(decision.rows, id, &item, &profile.profile)?;
@@ -157,7 +157,7 @@ pub(super) fn note_repeat(
     said: &Description,
     by: &PrincipalId,
 ) -> Result<(), Stop> {
-    let (is_known, brings_mark) = (is_known(&item, said), mark::is_on(said) && !mark::is_set(&item));
+    let (is_known, brings_mark) = (is_known(&item, said), mark::is_on(said, decision.rules) && !mark::is_set(&item));
     if is_known && !brings_mark {
         return Ok(());
     }

@@ -25,13 +25,14 @@ use crate::{
         step::Stop,
     },
     disposal::erasure,
-    ingest::{derivation, seal::seal_item, statement},
+    field::strays,
+    ingest::{derivation, returned, seal::seal_item, statement},
     item::loss::{COPIES, LOSSES},
     item::{
         Description, ITEM_KEYS, ITEMS, ItemRow, UploadEnd,
         manifest::{self, MANIFEST, ManifestRun, ManifestStep},
         quota,
-        recording::{RECORDINGS, recording},
+        recording::{self, RECORDINGS, recording},
         sealed,
         tombstone::{self, Tombstone},
     },
@@ -261,18 +262,22 @@ pub(crate) fn commit_progress(decision: &mut Decision<'_>, command: &CommitProgr
     Ok(row.committed_bytes)
 }
 
+/// The item with the record and the time of its seal; or the refusal of a removed secret, whose upload has expired for that.
+pub(crate) type Sealing = Result<(ItemId, RecordSeq, UnixMillis), Refusal>;
+
 /// Seals a received upload.
-pub(crate) fn seal(decision: &mut Decision<'_>, command: &Seal) -> Result<(ItemId, RecordSeq, UnixMillis), Stop> {
+pub(crate) fn seal(decision: &mut Decision<'_>, command: &Seal) -> Result<Sealing, Stop> {
     let station = decision.authorize(Act::ItemSeal)?;
     if let Some(item) = ITEMS.read(decision.rows, &command.item)? {
         check_sender(&station, &item.description)?;
-        return same_original(command, &item).map_err(Stop::from);
+        return Ok(Ok(same_original(command, &item)?));
     }
     if let Some(tombstone) = tombstone::tombstone(&*decision.rows, command.item)? {
         return Err(tombstone.refusal(command.item).into());
     }
-    let row = read_upload(decision.rows, command.item)?;
+    let mut row = read_upload(decision.rows, command.item)?;
     check_goes_on(&station, &row)?;
+    row.description.device = strays::meant(&*decision.rows, &row.description.device)?;
     let end = row.end.ok_or_else(|| {
         Refusal::new(
             Reason::WrongState,
@@ -284,14 +289,17 @@ pub(crate) fn seal(decision: &mut Decision<'_>, command: &Seal) -> Result<(ItemI
     compare(command, &end)?;
     let before = sealed_before(&*decision.rows, (&row.description, row.recovers), &end)?;
     if let Some(before) = row.repeats.or(before) {
-        return repeated(decision, command.item, row, before);
+        return repeated(decision, command.item, row, before).map(Ok);
+    }
+    if let Some(refusal) = returned::turn_away(decision, (&row.description, &end), &station.id)? {
+        return expire_copy(decision, command.item, &row).map(|()| Err(refusal));
     }
     let answer = seal_item(decision, command.item, row.description.clone(), end, &station)?;
     UPLOADS.remove(decision.rows, &command.item);
     UPLOADS_KEPT.remove(decision.rows, &command.item);
     remove_upload_index(decision.rows, command.item, &row);
     count(decision.rows, |counters| counters.uploads -= 1)?;
-    Ok(answer)
+    Ok(Ok(answer))
 }
 
 /// Answers with the item that a recording is already, and lets what came of its upload expire soon: it must not outlive that item.
@@ -318,10 +326,7 @@ fn repeated(
 }
 
 /// Opens, fills and seals a small original in one entry.
-pub(crate) fn seal_original(
-    decision: &mut Decision<'_>,
-    command: &SealOriginal,
-) -> Result<(ItemId, RecordSeq, UnixMillis), Stop> {
+pub(crate) fn seal_original(decision: &mut Decision<'_>, command: &SealOriginal) -> Result<Sealing, Stop> {
     let station = decision.authorize(Act::ItemSeal)?;
     let command = &SealOriginal { open: as_registered(decision.rows, &command.open)?, ..command.clone() };
     let item = command.open.item;
@@ -335,18 +340,12 @@ pub(crate) fn seal_original(
     if command.open.recovers.is_none() {
         quota::note_sent(decision, (&station.id, &command.open.description), command.end.size_bytes)?;
     }
-    if let Some(before) =
-        sealed_before(&*decision.rows, (&command.open.description, command.open.recovers), &command.end)?
-    {
-        if command.open.recovers.is_some() {
-            // The item is recovered out of this copy.
-            ITEM_KEYS.write(decision.rows, &item, &command.open.wrapped_key);
-            manifest::write(decision.rows, item, ChunkIndex(0), &command.step);
-        }
-        // Its chunk is on the disks already.
-        let row = UploadRow {
+    // Its chunk is on the disks already, so what is not sealed is an upload that expires.
+    let as_upload = |decision: &mut Decision<'_>| -> Result<UploadRow, RowError> {
+        count(decision.rows, |counters| counters.uploads += 1)?;
+        Ok(UploadRow {
             description: command.open.description.clone(),
-            opened_by: station.id,
+            opened_by: station.id.clone(),
             epoch: UploadEpoch(0),
             gateway: command.open.gateway,
             chunks: ChunkIndex(command.step.chunk_count()),
@@ -356,13 +355,26 @@ pub(crate) fn seal_original(
             end: Some(command.end),
             repeats: None,
             recovers: command.open.recovers,
-        };
-        count(decision.rows, |counters| counters.uploads += 1)?;
-        return repeated(decision, item, row, before);
+        })
+    };
+    if let Some(before) =
+        sealed_before(&*decision.rows, (&command.open.description, command.open.recovers), &command.end)?
+    {
+        if command.open.recovers.is_some() {
+            // The item is recovered out of this copy.
+            ITEM_KEYS.write(decision.rows, &item, &command.open.wrapped_key);
+            manifest::write(decision.rows, item, ChunkIndex(0), &command.step);
+        }
+        let row = as_upload(decision)?;
+        return repeated(decision, item, row, before).map(Ok);
+    }
+    if let Some(refusal) = returned::turn_away(decision, (&command.open.description, &command.end), &station.id)? {
+        let row = as_upload(decision)?;
+        return expire_upload(decision, item, &row).map(|()| Err(refusal));
     }
     ITEM_KEYS.write(decision.rows, &item, &command.open.wrapped_key);
     manifest::write(decision.rows, item, ChunkIndex(0), &command.step);
-    seal_item(decision, item, command.open.description.clone(), command.end, &station)
+    seal_item(decision, item, command.open.description.clone(), command.end, &station).map(Ok)
 }
 
 /// Expires uploads whose last progress is older than the limit, by the compliance clock. Each record is the permit by
@@ -423,6 +435,28 @@ pub(crate) fn expire_copy(decision: &mut Decision<'_>, copy: ItemId, row: &Uploa
     expire_upload(decision, copy, row)
 }
 
+/// Expires the open uploads of what a command has taken out, also those that a restore has kept. Each has a key of its own.
+pub(crate) fn expire_those_of_gone(decision: &mut Decision<'_>) -> Result<(), Stop> {
+    if decision.gone.is_empty() {
+        return Ok(());
+    }
+    let mut after = None::<Vec<u8>>;
+    loop {
+        let page = UPLOADS.scan(&*decision.rows, &(), after.as_deref(), limits::PAGE_ROWS_MAX)?;
+        let Some((last, _)) = page.last() else { return Ok(()) };
+        after = Some(last.clone());
+        for (key, row) in page {
+            let is_of_gone = match row.repeats.or(row.recovers) {
+                Some(item) => ITEMS.read(&*decision.rows, &item)?.is_none(),
+                None => decision.gone.contains(&recording::name(&row.description)),
+            };
+            if is_of_gone {
+                expire_copy(decision, erasure::last_item(UPLOADS.name, &key)?, &row)?;
+            }
+        }
+    }
+}
+
 fn expire_upload(decision: &mut Decision<'_>, item: ItemId, row: &UploadRow) -> Result<(), Stop> {
     UPLOADS.remove(decision.rows, &item);
     count(decision.rows, |counters| counters.uploads -= 1)?;
@@ -478,7 +512,7 @@ pub fn check_owner(
 fn as_registered(rows: &dyn Rows, command: &OpenUpload) -> Result<OpenUpload, Stop> {
     let mut command = command.clone();
     let about = &mut command.description;
-    about.device = names::registered(rows, &DEVICES, &about.device)?;
+    about.device = strays::meant(rows, &names::registered(rows, &DEVICES, &about.device)?)?;
     about.unit = names::registered(rows, &UNITS, &about.unit)?;
     about.activity = about.activity.as_ref().map(|id| names::registered(rows, &ACTIVITIES, id)).transpose()?;
     Ok(command)

@@ -124,6 +124,16 @@ impl Tombstone {
         }
     }
 
+    /// Its length and digests; none of an upload.
+    #[must_use]
+    pub const fn original(&self) -> Option<UploadEnd> {
+        match self {
+            Self::Disposed(was) => Some(was.original),
+            Self::Expired(..) => None,
+            Self::Removed(was) => Some(was.original),
+        }
+    }
+
     /// The record by which it went, which is also the order to erase its shards.
     #[must_use]
     pub const fn record(&self) -> RecordSeq {

@@ -431,8 +431,8 @@ pub(crate) fn bind(decision: &mut Decision<'_>, command: &BindCase) -> Result<Re
     check_list(&command.items)?;
     let t = clock::read(decision.rows)?.t;
     let seq = decision.next_seq();
-    let mut bound = Vec::new();
-    for id in &command.items {
+    let (mut bound, (items, gone)) = (Vec::new(), super::gone::set_apart(decision, &command.items, false)?);
+    for id in &items {
         let item = sealed(decision.rows, *id)?;
         within_item(decision.rows, &by, *id, &item)?;
         refuse_quarantined(*id, &item)?;
@@ -451,7 +451,9 @@ pub(crate) fn bind(decision: &mut Decision<'_>, command: &BindCase) -> Result<Re
     CASES.write(decision.rows, &command.case, &row);
     let count = Value::from(bound.len() as u64);
     let facts = facts(&row, &[(Fact::Count, count)]);
-    Ok(decision.record(Act::CaseBind, "G6", command.items.clone(), facts))
+    decision.record(Act::CaseBind, "G6", items, facts);
+    super::gone::record(decision, Act::CaseBind, gone);
+    Ok(seq)
 }
 
 pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseCase) -> Result<RecordSeq, Stop> {

@@ -27,7 +27,7 @@ use crate::{
         query::{HoldQuery, check_names, check_query, told},
         sealed,
     },
-    keeping::{case, shared, transfer::within_item},
+    keeping::{case, gone, shared, transfer::within_item},
     registers::{
         access::{PrincipalRow, different_person, within_unit},
         decision::Decision,
@@ -236,7 +236,7 @@ pub fn any_covers(
 }
 
 /// Every value of an index, however many pages: a hold that is not read is a hold that does not hold.
-pub(super) fn every<T>(
+pub(crate) fn every<T>(
     page: impl Fn(Option<&[u8]>) -> Result<Vec<(Vec<u8>, T)>, RowError>,
 ) -> Result<Vec<T>, RowError> {
     let (mut values, mut after) = (Vec::new(), None::<Vec<u8>>);
@@ -263,6 +263,9 @@ pub(crate) fn place(decision: &mut Decision<'_>, command: &PlaceHold) -> Result<
         let message = msg!("hold-name-reserved", hold = command.hold);
         return Err(Refusal::invalid(message).into());
     }
+    let keeps_more = !command.scope.cases.is_empty() || !command.scope.queries.is_empty();
+    let (items, gone) = gone::set_apart(decision, &command.scope.items, keeps_more)?;
+    let command = &PlaceHold { scope: HoldScope { items, ..command.scope.clone() }, ..command.clone() };
     check_scope(decision, &by, &command.scope)?;
     let seq = decision.next_seq();
     let mut row = match HOLDS.read(decision.rows, &command.hold)? {
@@ -279,6 +282,7 @@ pub(crate) fn place(decision: &mut Decision<'_>, command: &PlaceHold) -> Result<
         facts.insert(Fact::Activity, shared::lines(&activities).into());
     }
     decision.record(Act::HoldPlace, "G3", command.scope.items.clone(), facts);
+    gone::record(decision, Act::HoldPlace, gone);
     // Whoever asked for the release did not know what the hold covers now.
     if let HoldState::Releasing(first, _) = &row.state {
         keep(decision, &row.id, first.seq)?;

@@ -31,12 +31,12 @@ pub(crate) fn about_activity(rows: &mut (impl Rows + ?Sized), paper: ItemId, act
 }
 
 /// Activities that a paper is about; none where the item is no such paper.
-pub(super) fn activities(rows: &(impl Rows + ?Sized), paper: ItemId) -> Result<Vec<ActivityId>, RowError> {
+pub(crate) fn activities(rows: &(impl Rows + ?Sized), paper: ItemId) -> Result<Vec<ActivityId>, RowError> {
     every(|after| ACTIVITIES_BY_PAPER.scan(rows, &paper, after, limits::PAGE_ROWS_MAX))
 }
 
 /// Items that a paper is about; none where the item is no paper.
-pub(super) fn footage(rows: &(impl Rows + ?Sized), paper: ItemId) -> Result<BTreeSet<ItemId>, RowError> {
+pub(crate) fn footage(rows: &(impl Rows + ?Sized), paper: ItemId) -> Result<BTreeSet<ItemId>, RowError> {
     let mut items: BTreeSet<_> =
         every(|after| ITEMS_BY_PAPER.scan(rows, &paper, after, limits::PAGE_ROWS_MAX))?.into_iter().collect();
     for activity in activities(rows, paper)? {

@@ -12,6 +12,7 @@ use crate::{
         record::Fact,
         step::Stop,
     },
+    item::bytes::{CAUGHT_UP, CaughtUp},
     item::index::{INDEXED, Indexed},
     organisation::{
         proposal,
@@ -54,6 +55,9 @@ pub(crate) fn create(decision: &mut Decision<'_>, command: &CreateCluster) -> Re
     INDEXED.write(decision.rows, &(), &Indexed::All);
     RECORDS_INDEXED.write(decision.rows, &(), &());
     FILED.write(decision.rows, &(), &Indexed::All);
+    if decision.rules.knows_standings() {
+        CAUGHT_UP.write(decision.rows, &(), &CaughtUp::All);
+    }
     let start = ClockRow { t: command.cluster.created_at, wall: command.cluster.created_at, ..ClockRow::default() };
     CLOCK.write(decision.rows, &(), &start);
     let facts = BTreeMap::from([

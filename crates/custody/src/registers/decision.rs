@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    Cite, DecisionText, ItemId, KeyHash, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, msg,
+    Cite, DecisionText, ItemId, KeyHash, Message, NodeId, PrincipalId, Reason, RecordSeq, RecordingDigest, Refusal,
+    UnixMillis, msg,
     rows::{RowError, Rows},
 };
 
@@ -51,6 +52,8 @@ pub(crate) struct Decision<'a> {
     pub(crate) login: Option<(KeyHash, LoginRow)>,
     /// The signature, where a passkey made it.
     pub(crate) touch: Option<Touch>,
+    /// The names of the items that it has taken out, as digests.
+    pub(crate) gone: BTreeSet<RecordingDigest>,
 }
 
 impl<'a> Decision<'a> {
@@ -88,6 +91,7 @@ impl<'a> Decision<'a> {
             assent: BTreeMap::new(),
             login,
             touch: None,
+            gone: BTreeSet::new(),
         })
     }
 }

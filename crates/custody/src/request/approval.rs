@@ -446,6 +446,9 @@ fn check_form(decision: &Decision<'_>, who: &PrincipalRow, row: &RequestRow, for
     let item = sealed(&*decision.rows, form)?;
     within_unit(who, &item.description.unit)?;
     refuse_quarantined(form, &item)?;
+    if item.description.derived.is_some() && decision.rules.knows_standings() {
+        return Err(Refusal::invalid(msg!("paper-is-derived-item", item = form)).into());
+    }
     match PAPER_FORMS.read(&*decision.rows, &form)? {
         Some(other) if other != row.id => Err(Refusal::new(
             Reason::AlreadyExists,

@@ -10,9 +10,9 @@ use crate::{
     base::step::Stop,
     field::{activity, deadline, known},
     item::{ItemRow, sealed},
-    keeping::{self, Class},
+    keeping::paper,
     registers::{access::PrincipalRow, decision::Decision},
-    request::{self, Standing},
+    request::{self, RequestRow, Standing},
     rulebook::in_force::newest_profile,
 };
 
@@ -61,7 +61,7 @@ pub(super) fn at_request(
         .as_ref()
         .is_some_and(|paper| paper.form == item && ![&paper.filed_by, &paper.approver].contains(&&reader.id));
     // Any item can be filed as the form, and filing must open no footage.
-    let is_paper = || sealed(&*decision.rows, item).map(|form| form.description.is_paper());
+    let is_paper = || is_form(decision, &row, item);
     Ok(if is_free && attests && may(Act::PaperAttest) && is_paper()? {
         Some(Duty::Attesting)
     } else {
@@ -70,18 +70,26 @@ pub(super) fn at_request(
     })
 }
 
+/// Whether an item can be the signed form of this request. A transcript is footage, and a paper about other footage or an
+/// activity says what the attester may not know.
+fn is_form(decision: &Decision<'_>, row: &RequestRow, id: ItemId) -> Result<bool, Stop> {
+    let (rows, form) = (&*decision.rows, sealed(&*decision.rows, id)?);
+    if !form.description.is_paper() || !decision.rules.knows_standings() {
+        return Ok(form.description.is_paper());
+    }
+    let is_of_others = !paper::activities(rows, id)?.is_empty()
+        || paper::footage(rows, id)?.iter().any(|about| !row.items.contains(about));
+    Ok(form.description.derived.is_none() && !form.description.is_companion() && !is_of_others)
+}
+
 /// Whether the request is still to be decided.
 pub(super) fn waits(rows: &(impl Rows + ?Sized), id: RequestId, now: UnixMillis) -> Result<bool, Stop> {
     let row = request::read(rows, id)?;
     Ok(request::standing(&row, &request::rule_of_row(rows, &row)?, now) == Standing::Pending)
 }
 
-/// Refuses an item that has a class, or whose profile allows no view for this duty.
-pub(super) fn refuse_forbidden(decision: &Decision<'_>, id: ItemId, item: &ItemRow, duty: Duty) -> Result<(), Stop> {
-    if keeping::in_effect(&*decision.rows, id)?.class.is_some_and(|set| set.class != Class::Open) {
-        let (message, remedy) = (msg!("duty-view-classified"), msg!("hint-submit-view-request"));
-        return Err(Refusal::new(Reason::ApprovalMissing, "C5", message, remedy).into());
-    }
+/// Refuses an item whose profile allows no view for this duty.
+pub(super) fn refuse_forbidden(decision: &Decision<'_>, item: &ItemRow, duty: Duty) -> Result<(), Stop> {
     let (_, row) = newest_profile(&*decision.rows, &item.retention.profile)?;
     match row.profile.duty_views.as_ref().filter(|views| views.forbidden.contains(&duty)) {
         None => Ok(()),

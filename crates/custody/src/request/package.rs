@@ -185,6 +185,7 @@ pub fn with_digest(rows: &dyn Rows, digest: &Sha256Digest) -> Result<Option<Pack
 /// [`Stop`] with `NOT_FOUND`, `OUTSIDE_GRANT` or `GRANT_ENDED`.
 pub fn readable(rows: &dyn Rows, who: &PrincipalId, id: SessionId) -> Result<RequestRow, Stop> {
     let (row, request) = handing_out(rows, who, id)?;
+    session::check_items(rows, &row, &row.items)?;
     session::check_running(rows, id, &SessionRow { ended: None, ..row })?;
     Ok(request)
 }
@@ -247,6 +248,9 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordPackage) -> Re
         return Err(Refusal::invalid(msg!("package-contents-conflict", package = bag.digest)).into());
     }
     session::check_running(&*decision.rows, command.session, &session)?;
+    if decision.rules.knows_standings() {
+        session::check_items(&*decision.rows, &session, &session.items)?;
+    }
     let receiver = plan(&*decision.rows, request.id)?.receiver;
     check_bag(bag, &session)?;
     let cluster = decision.cluster()?;

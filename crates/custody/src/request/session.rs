@@ -23,8 +23,8 @@ use crate::{
     disposal::removal,
     field::activity,
     inspection::draw,
-    item::{ItemRow, refuse_quarantined, sealed, tombstone},
-    keeping::{self, case, transfer::within_item},
+    item::{ItemRow, sealed, tombstone},
+    keeping::{case, transfer::within_item},
     registers::freeze,
     registers::{
         access::{self, PRINCIPALS, PrincipalRow, role_refused},
@@ -34,6 +34,7 @@ use crate::{
         self, RequestRow, RequestState,
         approval::{self, ApprovalRow},
         different_person, duty,
+        reading::{self, Way},
         register::{self, Entered},
         uses, viewlist,
     },
@@ -84,7 +85,7 @@ pub struct EndSession {
 }
 
 /// A session ends by itself after this long; a longer copy-out begins another.
-const SESSION_MS: i64 = 24 * 3600 * 1000;
+pub(super) const SESSION_MS: i64 = 24 * 3600 * 1000;
 
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct SessionRow {
@@ -201,6 +202,7 @@ pub fn check_read(
     if !row.items.contains(&item) {
         return Err(outside(item, msg!("the-current-session")).into());
     }
+    check_items(rows, &row, &[item])?;
     Ok(row)
 }
 
@@ -218,7 +220,23 @@ pub fn check_session(rows: &(impl Rows + ?Sized), session: SessionId, item: Item
     if let Some(tombstone) = tombstone::tombstone(rows, item)? {
         return Err(tombstone.refusal(item).into());
     }
-    if row.items.contains(&item) { Ok(row) } else { Err(outside(item, msg!("the-current-session")).into()) }
+    if !row.items.contains(&item) {
+        return Err(outside(item, msg!("the-current-session")).into());
+    }
+    check_items(rows, &row, &[item])?;
+    Ok(row)
+}
+
+/// Asks of these items of a session what its beginning asked.
+pub(super) fn check_items(rows: &(impl Rows + ?Sized), row: &SessionRow, items: &[ItemId]) -> Result<(), Stop> {
+    let request = row.request.map(|request| request::read(rows, request)).transpose()?;
+    let way = match (&request, row.removal, row.deciding) {
+        (Some(request), ..) => Way::Grant(request),
+        (None, Some(_), _) => Way::Removal,
+        (None, None, Some(_)) => Way::Duty,
+        (None, None, None) => Way::Standing,
+    };
+    items.iter().try_for_each(|item| reading::check(rows, way, *item))
 }
 
 fn begin_granted(
@@ -250,7 +268,7 @@ fn begin_granted(
         if rule.owning_unit {
             of_owning_unit(reader, &sealed.description.unit, &rule)?;
         }
-        refuse_quarantined(*item, &sealed)?;
+        reading::check(&*decision.rows, Way::Grant(&row), *item)?;
     }
     register::complete(&*decision.rows, &row, &rule, &command.registered)?;
     approval::refuse_unconfirmed(&row, &rule, decision.wall)?;
@@ -299,8 +317,7 @@ fn begin_standing(
     decision.about(item);
     let sealed = sealed(decision.rows, item)?;
     within_item(decision.rows, reader, item, &sealed)?;
-    refuse_quarantined(item, &sealed)?;
-    keeping::refuse_restricted(decision.rows, item)?;
+    reading::check(&*decision.rows, Way::Standing, item)?;
     let (_, profile) = newest_profile(decision.rows, &sealed.retention.profile)?;
     let (standing, tie) = match standing_view(decision.rows, &profile.profile, reader, item, &sealed, decision.wall) {
         Err(Stop::Refused(_))
@@ -334,9 +351,8 @@ fn begin_for_duty(
 ) -> Result<(SessionId, RecordSeq), Stop> {
     let sealed = sealed(decision.rows, item)?;
     within_item(decision.rows, reader, item, &sealed)?;
-    refuse_quarantined(item, &sealed)?;
-    keeping::refuse_restricted(decision.rows, item)?;
-    duty::refuse_forbidden(decision, item, &sealed, duty)?;
+    reading::check(&*decision.rows, Way::Duty, item)?;
+    duty::refuse_forbidden(decision, &sealed, duty)?;
     let facts = BTreeMap::from([(Fact::ReasonGiven, reason.into()), (Fact::Basis, duty.name().into())]);
     let session = SessionRow {
         ends_at: decision.wall.plus_ms(duty::VIEW_MS),

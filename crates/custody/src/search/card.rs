@@ -102,9 +102,9 @@ impl Card {
         self.lines.iter().filter(move |line| line.field == field).map(|line| line.text.as_str())
     }
 
-    /// At its seal an item has no case, restriction or second activity. Not looking for them keeps a seal cheap.
+    /// At its seal an item has no case and no second activity. Not looking for them keeps a seal cheap.
     pub(super) fn at_seal(rows: &dyn Rows, id: ItemId, item: &ItemRow, times: &ItemTimesRow) -> Result<Self, RowError> {
-        if item.description.derived.is_some() {
+        if item.description.derived.is_some() || keeping::KEEPING.read(rows, &id)?.is_some() {
             return Self::of(rows, id, item, times);
         }
         let mut lines = own_lines(item, times);
@@ -166,7 +166,8 @@ impl Position {
     /// By the corrected start of the recording. The offset is fixed at the seal, so a card moves only when the start is corrected.
     pub(super) fn of_card(rows: &dyn Rows, id: ItemId, item: &ItemRow) -> Result<(Self, ItemTimesRow), RowError> {
         let times = activity::times(rows, id)?;
-        Ok((Self::of(times.corrected(item.description.recorded_start), item), times))
+        let at = times.undated_at.unwrap_or_else(|| times.corrected(item.description.recorded_start));
+        Ok((Self::of(at, item), times))
     }
 
     /// No item has the very last position: record 0 is no seal.

@@ -12,6 +12,7 @@ use crate::{
     disposal::DISPOSAL_BY_ITEM,
     field::mark,
     item::{self, ItemRow},
+    keeping::asked,
     keeping::retention::{Keepers, Kept},
     registers::unit::UNITS,
     rulebook::minimum_retention,
@@ -21,7 +22,7 @@ use crate::{
 /// The time that an office has to extend an item or propose its disposal.
 const APPRAISAL_MS: i64 = 30 * DAY_MS;
 
-/// An item at its end, which is in no batch and not in quarantine.
+/// An item at its end, which is in no batch and no open request, and is not in quarantine for its camera.
 #[derive(Debug)]
 pub struct Due {
     pub id: ItemId,
@@ -58,7 +59,7 @@ pub fn list(
             old.add(&profile, Position::first_of(latest_start(months, by)));
         }
     }
-    let rows: &Meter<'_> = &Meter::new(rows);
+    let (now, rows) = (crate::base::clock::read(rows)?.now(), &Meter::new(rows));
     let (keepers, mut due, mut at) = (Keepers::<dyn Rows>::load(rows)?, Vec::new(), page.from);
     while let Some(head) = old.first_from(rows, at)? {
         let position = head.position;
@@ -72,7 +73,8 @@ pub fn list(
         }
         let item = item::sealed(rows as &dyn Rows, id)?;
         if let Some(kept) = keepers.of(id, &item)?.into_iter().max_by_key(|kept| (kept.until.is_none(), kept.until))
-            && let Some(until) = kept.until.filter(|until| *until <= by && !item.quarantined)
+            && let Some(until) = kept.until.filter(|until| *until <= by && (!item.quarantined || item.has_returned()))
+            && asked::open(rows as &dyn Rows, id, by.min(now))?.is_none()
         {
             due.push(Due { id, item, position, until, kept });
         }

@@ -91,7 +91,9 @@ fn of_item(rows: &dyn Rows, who: &PrincipalRow, id: ItemId) -> Result<Option<Vis
     let about = &item.description;
     let is_recording = !(about.device.is_desk() || about.is_paper() || about.is_companion() || item.quarantined);
     let is_own = times.user.as_ref().unwrap_or(&item.sent_by) == &who.id;
-    let Some(start) = unassigned::started(&item, &times).filter(|_| is_recording && is_own) else { return Ok(None) };
+    let Some(start) = unassigned::started(&item, &times).or(times.undated_at).filter(|_| is_recording && is_own) else {
+        return Ok(None);
+    };
     for activity in shared::current_activities(rows, id, &item)? {
         if ACTIVITIES.read(rows, &activity)?.is_some() {
             return Ok(None);

@@ -664,6 +664,7 @@ fn rows_of_activities_are_stored_as_they_always_were() {
         labelled_at: Some(START),
         labelled_seq: Some(RecordSeq(3)),
         user: Some(id("recorder")),
+        undated_at: None,
     };
     let lines = vec![
         golden::line("activities", &row),

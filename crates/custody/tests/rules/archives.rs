@@ -60,7 +60,7 @@ impl Cluster {
         Register::read(&self.rows).expect("reads")
     }
 
-    fn archive(&self) -> ArchiveRow {
+    pub(crate) fn archive(&self) -> ArchiveRow {
         self.archives().archives.remove(0)
     }
 
@@ -70,7 +70,7 @@ impl Cluster {
         self.done("security", ApproveArchive { proposal }.into());
     }
 
-    fn with_archive() -> Self {
+    pub(crate) fn with_archive() -> Self {
         let mut cluster = Self::with_items();
         cluster.decide_archive(proposal("offsite", "/mnt/nas"));
         cluster

@@ -30,7 +30,7 @@ fn made(number: u8, method: Method) -> SealOriginal {
     seal
 }
 
-fn hand_out(number: u8, request: RequestId) -> Command {
+pub(crate) fn hand_out(number: u8, request: RequestId) -> Command {
     BeginSession { session: session(number), under: Under::CopyOut(request), registered: Default::default() }.into()
 }
 

@@ -92,7 +92,7 @@ pub(crate) fn erased(disk: u8, order: RecordSeq) -> Command {
     }))
 }
 
-fn keys_gone() -> Command {
+pub(crate) fn keys_gone() -> Command {
     let word = AttestKeys { batch: BATCH, purged_to: 500, signature: vec![8; 64].into(), vkey: "n1+key".to_owned() };
     Command::AttestKeys(Box::new(word))
 }
@@ -109,7 +109,7 @@ pub(crate) fn expired() -> Cluster {
 }
 
 /// Everything is approved and the batch can be executed.
-fn approved(items: &[u8]) -> Cluster {
+pub(crate) fn approved(items: &[u8]) -> Cluster {
     let mut cluster = expired();
     cluster.done("archivist", propose(items));
     cluster.pass(7 * DAY);
@@ -118,17 +118,17 @@ fn approved(items: &[u8]) -> Cluster {
     cluster
 }
 
-fn executed(items: &[u8]) -> Cluster {
+pub(crate) fn executed(items: &[u8]) -> Cluster {
     let mut cluster = approved(items);
     cluster.done("custodian", execute());
     cluster
 }
 
-fn batch(cluster: &Cluster) -> BatchRow {
+pub(crate) fn batch(cluster: &Cluster) -> BatchRow {
     disposal::read(&cluster.rows, BATCH).expect("is there")
 }
 
-fn order(cluster: &Cluster) -> RecordSeq {
+pub(crate) fn order(cluster: &Cluster) -> RecordSeq {
     batch(cluster).execution.expect("is executed").step.seq
 }
 
@@ -400,19 +400,17 @@ fn what_has_to_be_kept_by_the_execution_drops_out_and_the_batch_goes_on() {
 #[test]
 fn an_executed_item_is_gone_with_its_key_and_every_call_says_so() {
     let mut cluster = expired();
-    let request = cluster.request("legal", submit(RequestAct::Copy, &[1], &[("reason", "case 5")]));
-    cluster.approve("approver", request);
     let begin = |number, under| {
         Command::BeginSession(BeginSession { session: session(number), under, registered: Default::default() })
     };
-    cluster.done("archivist-2", begin(1, Under::CopyOut(request)));
     cluster.done("archivist", propose(&[1, 2]));
     cluster.pass(7 * DAY);
     cluster.done("legal", approve());
     cluster.done("head", approve());
     let was = cluster.item(1);
     let before = COUNTERS.read(&cluster.rows, &()).expect("reads").expect("counters").items;
-    cluster.done("archivist-2", begin(2, Under::CopyOut(request)));
+    // A grant would keep the item. A standing view does not.
+    cluster.done("recorder", begin(2, Under::StandingView(item(1), "x".to_owned())));
     cluster.done("custodian", execute());
 
     assert!(ITEMS.read(&cluster.rows, &item(1)).expect("reads").is_none());
@@ -441,7 +439,6 @@ fn an_executed_item_is_gone_with_its_key_and_every_call_says_so() {
         ("recorder", Command::LabelItem(label)),
         ("legal", Command::SubmitRequest(submit(RequestAct::Copy, &[1], &[("reason", "case 6")]))),
         ("recorder", begin(3, Under::StandingView(item(1), "x".to_owned()))),
-        ("archivist-2", begin(4, Under::CopyOut(request))),
         ("archivist", propose(&[1])),
         ("station", Command::Seal(seal)),
     ];

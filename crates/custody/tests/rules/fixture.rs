@@ -15,6 +15,7 @@ use strongroom_custody::{
     disposal::removal::RemovalStep,
     disposal::series::ProposeSeries,
     field::device::row::Way,
+    holders::decisions::Verb,
     ingest::upload::{CommitProgress, OpenUpload, SealOriginal, UPLOADS, UploadRow},
     inspection::consequence::About,
     item::{
@@ -482,7 +483,10 @@ fn check_refused(rules: Rules, command: &Command, refusal: &Refusal, actor: &Act
 
 #[track_caller]
 fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: RecordSeq, records: &[Record]) {
+    let (records, followed) = split_followed(command, records);
     let count = match (command, answer) {
+        // Only what follows from them is recorded.
+        (Command::ReportCopies(_), _) | (_, Answer::TurnedAway(_)) => 0,
         // Counted is not drawn.
         (Command::RecordDraw(_), Answer::Counting(_)) => 0,
         // Progress is recorded by the seal or the expiry, T in every leaf.
@@ -547,16 +551,37 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
         assert_eq!(first.act, act_of(command));
     }
     for item in named_items(command) {
-        assert!(first.items.contains(&item), "the record of {command:?} does not name {item}");
+        let is_named = followed.iter().chain([first]).any(|record| record.items.contains(&item));
+        assert!(is_named, "the record of {command:?} does not name {item}");
     }
     if let Answer::Recorded(seq)
     | Answer::Sealed(_, seq, _)
     | Answer::SessionBegun(_, seq)
+    | Answer::Signed(seq, _)
     | Answer::Hold(_, seq)
     | Answer::Correction(_, seq) = answer
     {
         assert_eq!(*seq, next_seq, "the answer names its record");
     }
+}
+
+/// The command's own records, and those of what follows from it for other items and for copies.
+fn split_followed<'a>(command: &Command, records: &'a [Record]) -> (&'a [Record], &'a [Record]) {
+    let follows = |index: usize, record: &Record| match (command, record.act) {
+        (Command::ReportCopies(_), Act::HolderErased | Act::SecretSighted) => true,
+        (Command::Seal(_) | Command::SealOriginal(_), Act::SecretSighted) => true,
+        (
+            Command::Seal(_) | Command::SealOriginal(_) | Command::RestrictItem(_) | Command::ClassifyItem(_),
+            Act::ItemRestrict,
+        )
+        | (Command::NumberDevice(_), Act::ItemRefile)
+        | (Command::ExecuteDisposal(_) | Command::ExecuteRemoval(_), Act::UploadExpire)
+        | (Command::ReplacePerson(_), Act::DisposalReplace) => index > 0,
+        (Command::PlaceHold(_) | Command::BindCase(_), _) => index > 0 && record.refused.is_some(),
+        _ => false,
+    };
+    let first = records.iter().enumerate().position(|(index, record)| follows(index, record));
+    records.split_at(first.unwrap_or(records.len()))
 }
 
 #[track_caller]
@@ -612,6 +637,14 @@ fn act_of(command: &Command) -> Act {
         Command::ProposeDisposal(_) | Command::ProposeSeries(_) => Act::DisposalPropose,
         Command::CarryOutSeries(_) => Act::DisposalCarryOut,
         Command::SetQuota(_) => Act::QuotaSet,
+        Command::ReportCopies(_) => Act::HolderReport,
+        Command::OrderCopies(order) => match order.verb {
+            Verb::Release => Act::HolderRelease,
+            Verb::Resend => Act::HolderResend,
+            Verb::Erase => Act::HolderErase,
+        },
+        Command::CloseHolder(_) => Act::HolderClose,
+        Command::ReplacePerson(_) => Act::DisposalReplace,
         Command::NoteRoom(_) => Act::RoomNote,
         Command::ApproveDisposal(_) => Act::DisposalApprove,
         Command::WithdrawDisposal(_) => Act::DisposalWithdraw,
@@ -843,6 +876,10 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         | Command::VerifyArchive(_)
         | Command::CarryOutSeries(_)
         | Command::SetQuota(_)
+        | Command::ReportCopies(_)
+        | Command::OrderCopies(_)
+        | Command::CloseHolder(_)
+        | Command::ReplacePerson(_)
         | Command::NoteRoom(_)
         | Command::NoteArchive(_)
         | Command::NoteWitness(_)

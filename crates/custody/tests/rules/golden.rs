@@ -422,6 +422,7 @@ fn upload() -> UploadRow {
 fn sealed() -> ItemRow {
     let value = |text: &str, seq| LabelValue { value: text.to_owned(), by: id("recorder"), seq: RecordSeq(seq) };
     ItemRow {
+        sealed_under: None,
         statements: Vec::new(),
         description: description("U1"),
         original: end(1 << 33),
@@ -558,6 +559,7 @@ fn execution() -> Box<ExecutionRow> {
         disks_pending: 6,
         replicas_pending: 3,
         signatures: vec![step_by("inspector")],
+        replaced: Vec::new(),
     })
 }
 

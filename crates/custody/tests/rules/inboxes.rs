@@ -60,7 +60,7 @@ pub(crate) fn check_turn(before: &MemoryRows, context: &Context, command: &Comma
     }
 }
 
-fn of(cluster: &Cluster, name: &str) -> Inbox {
+pub(crate) fn of(cluster: &Cluster, name: &str) -> Inbox {
     let who = access::identify(&cluster.rows, &key(name)).expect("is registered");
     inbox::of(&cluster.rows, &who, cluster.machine_wall()).expect("reads")
 }

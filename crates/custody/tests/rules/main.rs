@@ -16,6 +16,7 @@ mod disposals;
 mod draws;
 mod facts;
 mod golden;
+mod holders;
 mod holds;
 mod inboxes;
 mod inspections;
@@ -38,6 +39,7 @@ mod samples;
 mod searches;
 mod series;
 mod sessions;
+mod standings;
 mod stations;
 mod uploads;
 

@@ -107,7 +107,7 @@ fn ended(number: u8, complete: bool) -> Command {
     Command::EndSession(EndSession { session: session(number), complete })
 }
 
-fn row(cluster: &Cluster) -> RemovalRow {
+pub(crate) fn row(cluster: &Cluster) -> RemovalRow {
     removal::read(&cluster.rows, REMOVAL).expect("is there")
 }
 
@@ -137,19 +137,19 @@ fn execute_under(supervisors: &[&str]) -> Command {
     }))
 }
 
-fn execute() -> Command {
+pub(crate) fn execute() -> Command {
     execute_under(&SUPERVISORS)
 }
 
-fn destroyed(copy: u64) -> Command {
+pub(crate) fn destroyed(copy: u64) -> Command {
     step(RemovalStep::DestroyCopy(copy, START, "消磁".to_owned()))
 }
 
-fn close() -> Command {
+pub(crate) fn close() -> Command {
     step(RemovalStep::Close)
 }
 
-fn restrict(number: u8, kind: RestrictionKind) -> Command {
+pub(crate) fn restrict(number: u8, kind: RestrictionKind) -> Command {
     Command::RestrictItem(RestrictItem { item: item(number), kind: Some(kind), reason: "疑似".to_owned() })
 }
 
@@ -168,7 +168,7 @@ pub(crate) fn proposed() -> Cluster {
     cluster
 }
 
-fn approved(items: &[u8]) -> Cluster {
+pub(crate) fn approved(items: &[u8]) -> Cluster {
     let mut cluster = suspected();
     cluster.done("legal", propose(items));
     cluster.done("secrecy", approve());
@@ -183,24 +183,24 @@ fn handed(items: &[u8]) -> Cluster {
     cluster
 }
 
-fn signed(items: &[u8]) -> Cluster {
+pub(crate) fn signed(items: &[u8]) -> Cluster {
     let mut cluster = handed(items);
     let file = signed_by(&cluster, 7);
     cluster.done("archivist", file);
     cluster
 }
 
-fn executed(items: &[u8]) -> Cluster {
+pub(crate) fn executed(items: &[u8]) -> Cluster {
     let mut cluster = signed(items);
     cluster.done("archivist", execute());
     cluster
 }
 
-fn order(cluster: &Cluster) -> RecordSeq {
+pub(crate) fn order(cluster: &Cluster) -> RecordSeq {
     row(cluster).execution.expect("is executed").step.seq
 }
 
-fn erased(disk: u8, order: RecordSeq) -> Command {
+pub(crate) fn erased(disk: u8, order: RecordSeq) -> Command {
     Command::NoteErasure(Box::new(NoteErasure {
         disk: on(disk, 1).disk,
         order,
@@ -211,7 +211,7 @@ fn erased(disk: u8, order: RecordSeq) -> Command {
     }))
 }
 
-fn keys_gone() -> Command {
+pub(crate) fn keys_gone() -> Command {
     let batch = removal::number(REMOVAL);
     let word = AttestKeys { batch, purged_to: 500, signature: vec![8; 64].into(), vkey: "n1+key".to_owned() };
     Command::AttestKeys(Box::new(word))
@@ -743,6 +743,7 @@ fn rows_are_stored_as_they_always_were() {
         disks_pending: 1,
         replicas_pending: 2,
         signatures: Vec::new(),
+        replaced: Vec::new(),
     };
     let obligation = Obligation {
         by: "hold 专案一".to_owned(),

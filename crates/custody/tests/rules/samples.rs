@@ -30,6 +30,7 @@ use strongroom_custody::{
         notice::AcknowledgeNotice,
         statement::{FileStatement, StatementOf},
     },
+    holders::decisions::Verb,
     ingest::{
         label::{LabelActivity, LabelItem},
         quarantine::ReleaseQuarantine,
@@ -304,6 +305,12 @@ pub(crate) fn of_clients() -> Vec<Command> {
         }),
         crate::series::add(None, &[7, 8]),
         crate::quotas::of_station(Some(1 << 40), Some(1 << 30)),
+        crate::holders::report(&[crate::holders::copy(1)], &[2]),
+        crate::holders::order(Verb::Release, 1),
+        crate::holders::order(Verb::Resend, 1),
+        crate::holders::order(Verb::Erase, 1),
+        crate::holders::close(),
+        crate::holders::replace("inspector", "legal-2"),
         Command::ApproveDisposal(ApproveDisposal { batch: NO_BATCH }),
         Command::WithdrawDisposal(WithdrawDisposal { batch: NO_BATCH, reason: "objection".to_owned() }),
         Command::ExecuteDisposal(Box::new(ExecuteDisposal {
@@ -956,6 +963,10 @@ pub(crate) const fn number(command: &Command) -> u16 {
         Command::ProposeSeries(_) => 450,
         Command::CarryOutSeries(_) => 451,
         Command::SetQuota(_) => 452,
+        Command::ReportCopies(_) => 460,
+        Command::OrderCopies(_) => 461,
+        Command::CloseHolder(_) => 462,
+        Command::ReplacePerson(_) => 463,
         Command::NoteRoom(_) => 453,
         Command::NoteWitness(_) => 401,
         Command::SetTimeAuthority(_) => 402,
@@ -1035,6 +1046,7 @@ fn there_is_a_sample_of_every_command() {
             .chain(430..=433)
             .chain(440..=444)
             .chain(450..=453)
+            .chain(460..=463)
             .collect::<Vec<_>>()
     );
 }

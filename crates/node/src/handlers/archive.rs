@@ -104,6 +104,7 @@ fn shown(node: &Node, row: ArchiveRow, now: UnixMillis, rotated: Option<RecordSe
         waiting: row.waiting(),
         waiting_bytes: row.counts.queued_bytes,
         lost: row.counts.lost,
+        withheld: row.counts.withheld,
         copied_bytes: row.counts.copied_bytes,
         lag_ms: row.lag_ms(now) / 1000 * 1000,
         metadata_at_unix_ms: row.head.map_or(0, |head| head.at.0),
@@ -179,14 +180,19 @@ pub(crate) fn concerns_of(node: &Node, row: &ArchiveRow, now: UnixMillis, rotate
 pub(super) fn copies(rows: &dyn Rows, item: ItemId) -> Result<Vec<ArchivedCopy>, RowError> {
     let mut copies = Vec::new();
     for archive in Register::read(rows)?.archives {
-        let (copy, mut locks) =
-            (COPIES.read(rows, &(archive.id, item))?.filter(|copy| copy.is_archived(&archive)), Vec::new());
+        let copy = COPIES.read(rows, &(archive.id, item))?;
+        let state = match &copy {
+            Some(copy) if copy.is_archived(&archive) => "archived",
+            Some(copy) if copy.state == strongroom_custody::archive::copies::CopyState::Withheld => "withheld",
+            Some(_) | None => "not-archived",
+        };
+        let (copy, mut locks) = (copy.filter(|copy| copy.is_archived(&archive)), Vec::new());
         for extent in copy.iter().flat_map(|copy| &copy.extents) {
             locks.extend(PACKS.read(rows, &(archive.id, extent.pack))?.map(|pack| pack.locked_until.0));
         }
         copies.push(ArchivedCopy {
             archive: archive.name,
-            state: if copy.is_some() { "archived" } else { "not-archived" }.to_owned(),
+            state: state.to_owned(),
             locked_until_unix_ms: locks.into_iter().min().unwrap_or(0),
         });
     }

@@ -44,7 +44,12 @@ service! { CaseService, caller, asked;
         unit: convert::parsed("unit_id", &asked.unit_id)?,
         title: asked.title,
     };
-    bind_case(BindCaseRequest) records BindCase { case: case_id(&asked.case_id)?, items: items(&asked.item_ids)? };
+    bind_case(BindCaseRequest) => {
+        let items = items(&asked.item_ids)?;
+        let record_seq = caller.record(BindCase { case: case_id(&asked.case_id)?, items: items.clone() }).await?;
+        let gone = strongroom_custody::keeping::gone::among(&*caller.rows().await?, &items)?;
+        Response { record_seq, gone_item_ids: gone.into_keys().map(Into::into).collect() }
+    };
     close_case(CloseCaseRequest) records CloseCase {
         case: case_id(&asked.case_id)?,
         outcome: outcome(asked.outcome())?,

@@ -1,6 +1,7 @@
 //! Disposal: what may go and who takes which step is decided in `custody::disposal`.
 
 use bytes::Bytes;
+use strongroom_custody::disposal::replacement::ReplacePerson;
 use strongroom_custody::{
     Answer, Command,
     base::step::{DisposalStepRow, Stop},
@@ -26,8 +27,8 @@ use strongroom_proto::{
         ApproveDisposalRequest, CloseLostRequest, Disposal, DisposalItem, DisposalPart, DisposalState, DueItems,
         ExecuteDisposalRequest, Execution, FetchCertificateRequest, FetchCertificateResponse, ListDisposalsRequest,
         ListDisposalsResponse, PlanDisposalRequest, PlanDisposalResponse, PlannedItem, ProposeDisposalRequest,
-        ShowDisposalRequest, ShowDisposalResponse, SignDisposalRequest, Step, Verdict, WithdrawDisposalRequest,
-        close_lost_request::Lost, disposal_service_server::DisposalService,
+        ReplacePersonRequest, ShowDisposalRequest, ShowDisposalResponse, SignDisposalRequest, Step, Verdict,
+        WithdrawDisposalRequest, close_lost_request::Lost, disposal_service_server::DisposalService,
     },
 };
 use strongroom_types::{BatchId, ItemId, NodeId, PrincipalId, Refusal, UnitId, UnixMillis, limits, msg};
@@ -72,6 +73,21 @@ service! { DisposalService, caller, asked;
     sign_disposal(SignDisposalRequest) => {
         let command = SignDisposal { batch: batch_id(&asked.disposal_id)? };
         Response { disposal: decide(&caller, command).await? }
+    };
+    replace_person(ReplacePersonRequest) => {
+        let command = ReplacePerson {
+            matter: match asked.matter_id.parse() {
+                Ok(removal) => strongroom_custody::disposal::removal::number(removal),
+                Err(_) => convert::parsed("matter_id", &asked.matter_id)?,
+            },
+            person: convert::parsed("person", &asked.person)?,
+            successor: convert::parsed("successor", &asked.successor)?,
+            reason: asked.reason,
+        };
+        match caller.submit(command).await? {
+            Answer::Signed(seq, replaced) => Response { record_seq: seq.0, replaced },
+            other => return Err(unexpected(&other)),
+        }
     };
     close_lost(CloseLostRequest) records CloseLost { keeper: keeper(asked.lost)?, reason: asked.reason };
     show_disposal(ShowDisposalRequest) => caller.look(Act::DisposalShow, batch_id(&asked.disposal_id)?, show).await?;

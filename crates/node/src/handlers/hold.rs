@@ -127,8 +127,11 @@ async fn counted(rows: Snapshot, mut scope: HoldScope, who: Option<PrincipalRow>
     for query in &mut scope.queries {
         aliases::query(&*rows, query)?;
     }
+    let gone = strongroom_custody::keeping::gone::among(&*rows, &scope.items)?;
+    scope.items.retain(|item| !gone.contains_key(item));
     let counted = tokio::task::spawn_blocking(move || Count::over(&*rows, &scope, who.as_ref())).await;
-    counted.map_err(|error| broken(&error))?
+    let gone_item_ids = gone.into_keys().map(Into::into).collect();
+    Ok(Counts { gone_item_ids, ..counted.map_err(|error| broken(&error))?? })
 }
 
 /// Items of a scope, each once, and which of them are held already.

@@ -189,6 +189,7 @@ fn show(look: &ReadContext<'_>, id: RemovalId) -> Result<ShowRemovalResponse, St
         removal: Some(message(&row, sees)),
         items: items.iter().map(|(id, row)| item_message(*id, row, sees)).collect(),
         copies: if sees { copies } else { Vec::new() },
+        holders: super::holder::of_removal(rows, &row)?,
         statement: if sees { statement.into() } else { Bytes::new() },
         parts: parts.iter().map(|(keeper, row)| part_message(*keeper, row)).collect(),
     })

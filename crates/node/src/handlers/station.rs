@@ -90,6 +90,7 @@ fn roster(look: &ReadContext<'_>, asked: ListRosterRequest) -> Result<ListRoster
             numbers: texts(numbers::of(look.rows, &row.id)?),
             holder: text(matches!(place, Place::Person(_)).then(|| place.holder())),
             sealed: matches!(place, Place::Sealed(..)),
+            sealings: device::SEALINGS.read(look.rows, &row.id)?.unwrap_or(0),
         }))
     })?;
     Ok(ListRosterResponse { devices, next_page_token, now_unix_ms: look.node.system.clock.wall().0 })
@@ -97,7 +98,7 @@ fn roster(look: &ReadContext<'_>, asked: ListRosterRequest) -> Result<ListRoster
 
 fn list(look: &ReadContext<'_>, asked: ListStationsRequest) -> Result<ListStationsResponse, Stop> {
     let (units, now) = (units(look, &asked.unit_id)?, look.now()?);
-    let mut rows = station::in_service(look.rows)?;
+    let mut rows = strongroom_custody::holders::stations(look.rows, now)?;
     rows.retain(|row| units.contains(&row.report.unit));
     let worst = |row: &StationRow| row.concerns(now).first().map(|(concern, _)| *concern);
     rows.sort_by_cached_key(|row| (worst(row).is_none(), worst(row)));

@@ -223,6 +223,9 @@ pub struct ItemTimesRow {
     /// The person who had the device when the recording started.
     #[n(3)]
     pub user: Option<PrincipalId>,
+    /// When it came, if the device's time cannot be true.
+    #[n(4)]
+    pub undated_at: Option<UnixMillis>,
 }
 
 impl ItemTimesRow {

@@ -17,7 +17,8 @@ use crate::{
         row::{ClockOffset, DockDevice, Place, What},
         write, wrong_place,
     },
-    item::{loss::LOSSES, refuse_quarantined, sealed},
+    item::{refuse_quarantined, sealed},
+    keeping::standing::{self, Standing},
     registers::{access::within_unit, decision::Decision},
     rulebook::in_force,
 };
@@ -113,10 +114,18 @@ pub(crate) fn clear(decision: &mut Decision<'_>, command: &ClearDevice) -> Resul
         return Err(wrong_place(&command.device, &row, msg!("clearing-device-sealed"), "B10").into());
     }
     for id in &command.items {
+        let is_lost = match standing::of(&*decision.rows, *id)? {
+            // The card is one more copy of what must be gone.
+            Some(Standing::Removed(_) | Standing::Disposed(_)) if decision.rules.knows_standings() => continue,
+            Some(Standing::Lost(_)) => true,
+            Some(Standing::Removed(_) | Standing::Disposed(_) | Standing::Stored(_)) | None => false,
+        };
         let item = sealed(&*decision.rows, *id)?;
         within_unit(&station, &item.description.unit)?;
-        refuse_quarantined(*id, &item)?;
-        if LOSSES.read(&*decision.rows, id)?.is_some() {
+        if !item.has_returned() {
+            refuse_quarantined(*id, &item)?;
+        }
+        if is_lost {
             let (message, remedy) = (msg!("item-bytes-lost", item = id), msg!("hint-recover-from-this-file"));
             return Err(Refusal::new(Reason::WrongState, "G1", message, remedy).into());
         }

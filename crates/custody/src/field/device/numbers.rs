@@ -11,7 +11,7 @@ use crate::{
     base::{record::Fact, step::Stop},
     field::{
         device::{enter, facts, own, row::What, write},
-        keeper,
+        keeper, strays,
     },
     registers::{decision::Decision, equipment::DEVICES},
     rulebook::in_force,
@@ -36,6 +36,11 @@ pub fn of(rows: &(impl Rows + ?Sized), id: &DeviceId) -> Result<Vec<DeviceId>, R
     Ok(NUMBERS_OF_DEVICE.read(rows, id)?.unwrap_or_default())
 }
 
+/// The device that has this number, which is in capitals.
+pub(crate) fn device_of(rows: &dyn Rows, number: &DeviceId) -> Result<Option<DeviceId>, RowError> {
+    DEVICE_BY_NUMBER.read(rows, number)
+}
+
 pub(crate) fn set(decision: &mut Decision<'_>, command: &NumberDevice) -> Result<RecordSeq, Stop> {
     let (custodian, id) = (decision.authorize(Act::DeviceNumber)?, &command.device);
     let (device, mut row) = own(decision, &custodian, id)?;
@@ -57,13 +62,15 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &NumberDevice) -> Result
         DEVICE_BY_NUMBER.write(decision.rows, number, id);
     }
     NUMBERS_OF_DEVICE.write(decision.rows, id, &numbers);
-    let numbers: Vec<_> = numbers.iter().map(DeviceId::to_string).collect();
+    let (registered, numbers) = (&numbers, numbers.iter().map(DeviceId::to_string).collect::<Vec<_>>());
     let mut facts = facts(id, &device);
     // No name holds a slash.
     facts.insert(Fact::FieldValue, numbers.join(" / ").into());
     enter(decision, id, &mut row, Some(custodian.id), What::Numbered(numbers));
     write(decision.rows, id, &row);
-    Ok(decision.record(Act::DeviceNumber, &rule, Vec::new(), facts))
+    let seq = decision.record(Act::DeviceNumber, &rule, Vec::new(), facts);
+    strays::registered(decision, registered)?;
+    Ok(seq)
 }
 
 /// FAT keeps no case, so numbers are in capitals. No camera writes wide characters, and a comma means that two were meant.

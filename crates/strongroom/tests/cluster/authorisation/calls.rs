@@ -32,9 +32,10 @@ use strongroom_proto::cluster::{
 use strongroom_proto::disposal::close_lost_request::Lost;
 use strongroom_proto::disposal::{
     ApproveDisposalRequest, CloseLostRequest, ExecuteDisposalRequest, FetchCertificateRequest, ListDisposalsRequest,
-    PlanDisposalRequest, ProposeDisposalRequest, ProposedItem, ShowDisposalRequest, SignDisposalRequest,
-    WithdrawDisposalRequest,
+    PlanDisposalRequest, ProposeDisposalRequest, ProposedItem, ReplacePersonRequest, ShowDisposalRequest,
+    SignDisposalRequest, WithdrawDisposalRequest,
 };
+use strongroom_proto::holder;
 use strongroom_proto::inbox::{AskHelpRequest, CloseHelpRequest, ListInboxRequest};
 use strongroom_proto::ingest::{
     FetchReceiptRequest, IngestOriginalRequest, OpenUploadRequest, OriginalDescription, SealRequest, UploadHeader,
@@ -111,6 +112,8 @@ const NO_DEVICE: &str = "D-none";
 const NO_ACTIVITY: &str = "A-none";
 const NO_REMOVAL: &str = "RMV-999999";
 const NO_BATCH: &str = "DSP-999999";
+const NO_HOLDER: &str = "nobody/1";
+const NO_BYTES: Bytes = Bytes::from_static(&[0xee; 32]);
 const NO_DRAW: &str = "DRAW-999999";
 
 /// The table. `certificate` is that of somebody who is registered already.
@@ -326,6 +329,59 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         row("/strongroom.disposal.v1.DisposalService/CloseLost", Act::DisposalCloseLost, |key| CloseLostRequest {
             idempotency_key: key,
             lost: Some(Lost::DiskId(NOTHING)),
+            reason: "a test".to_owned(),
+        }),
+        row("/strongroom.disposal.v1.DisposalService/ReplacePerson", Act::DisposalReplace, |key| {
+            ReplacePersonRequest {
+                idempotency_key: key,
+                matter_id: NO_BATCH.to_owned(),
+                person: "wang".to_owned(),
+                successor: "li".to_owned(),
+                reason: "a test".to_owned(),
+            }
+        }),
+        row("/strongroom.holder.v1.HolderService/ReportCopies", Act::HolderReport, |key| holder::ReportCopiesRequest {
+            idempotency_key: key,
+            store: NOTHING,
+            ..Default::default()
+        }),
+        row("/strongroom.holder.v1.HolderService/ListOwnCopies", Act::HolderFollow, |_| holder::ListOwnCopiesRequest {
+            store: NOTHING,
+            ..Default::default()
+        }),
+        row("/strongroom.holder.v1.HolderService/LookUpBytes", Act::HolderFollow, |_| holder::LookUpBytesRequest {
+            blake3: NO_BYTES,
+        }),
+        row("/strongroom.holder.v1.HolderService/ListHolders", Act::HolderList, |_| {
+            holder::ListHoldersRequest::default()
+        }),
+        row("/strongroom.holder.v1.HolderService/ListCopies", Act::HolderList, |_| holder::ListCopiesRequest {
+            holder_id: NO_HOLDER.to_owned(),
+            ..Default::default()
+        }),
+        row("/strongroom.holder.v1.HolderService/ReleaseCopies", Act::HolderRelease, |key| {
+            holder::ReleaseCopiesRequest {
+                idempotency_key: key,
+                holder_id: NO_HOLDER.to_owned(),
+                copies: vec![NO_BYTES],
+                reason: "a test".to_owned(),
+            }
+        }),
+        row("/strongroom.holder.v1.HolderService/ResendCopies", Act::HolderResend, |key| holder::ResendCopiesRequest {
+            idempotency_key: key,
+            holder_id: NO_HOLDER.to_owned(),
+            copies: vec![NO_BYTES],
+            reason: "a test".to_owned(),
+        }),
+        row("/strongroom.holder.v1.HolderService/EraseCopies", Act::HolderErase, |key| holder::EraseCopiesRequest {
+            idempotency_key: key,
+            holder_id: NO_HOLDER.to_owned(),
+            copies: vec![NO_BYTES],
+            reason: "a test".to_owned(),
+        }),
+        row("/strongroom.holder.v1.HolderService/CloseHolder", Act::HolderClose, |key| holder::CloseHolderRequest {
+            idempotency_key: key,
+            holder_id: NO_HOLDER.to_owned(),
             reason: "a test".to_owned(),
         }),
         row("/strongroom.disposal.v1.DisposalService/ShowDisposal", Act::DisposalShow, |_| ShowDisposalRequest {

@@ -88,6 +88,8 @@ fn is_no_question_of_roles(answer: &Result<(), Status>) -> bool {
 const DOCK: &str = "/strongroom.device.v1.DeviceService/DockDevice";
 /// It learns its unit's cameras and says what it did. It reads no item, and nothing of other stations.
 const OWN: [&str; 4] = ["ListRoster", "ClearDevice", "FinishDocking", "ReportStation"];
+/// It registers its copies, and learns what has become of their bytes.
+const OWN_COPIES: [&str; 3] = ["ReportCopies", "ListOwnCopies", "LookUpBytes"];
 /// A station says that a device was sealed instead of being docked.
 const SEAL_DEVICE: &str = "/strongroom.secret.v1.SecretService/SealDevice";
 
@@ -96,8 +98,15 @@ fn stations_only_ingest(calls: &[Call]) {
     let is_own = |path: &str| {
         path.strip_prefix("/strongroom.station.v1.StationService/").is_some_and(|call| OWN.contains(&call))
     };
-    let ingest =
-        |path: &&str| path.starts_with("/strongroom.ingest.v1.") || [DOCK, SEAL_DEVICE].contains(path) || is_own(path);
+    let is_of_copies = |path: &str| {
+        path.strip_prefix("/strongroom.holder.v1.HolderService/").is_some_and(|call| OWN_COPIES.contains(&call))
+    };
+    let ingest = |path: &&str| {
+        path.starts_with("/strongroom.ingest.v1.")
+            || [DOCK, SEAL_DEVICE].contains(path)
+            || is_own(path)
+            || is_of_copies(path)
+    };
     assert_eq!(may.collect::<Vec<_>>(), calls.iter().map(|call| call.path).filter(ingest).collect::<Vec<_>>());
 }
 

@@ -1,0 +1,91 @@
+//! Brings what was stored before rules version 5 into that version's tables, a page with every tick. Nothing is erased meanwhile.
+
+use std::collections::BTreeSet;
+
+use minicbor::bytes::ByteVec;
+use strongroom_types::{
+    ItemId, limits,
+    rows::{Key, RowError, Rows, Table},
+};
+
+use crate::{
+    archive::copies,
+    base::step::Stop,
+    disposal::erasure::last_item,
+    field::strays,
+    holders::{self, report},
+    item::{
+        ITEMS, ItemRow,
+        bytes::{self, CAUGHT_UP, CaughtUp},
+        tombstone::TOMBSTONES,
+    },
+    keeping::standing::{self, Standing},
+    registers::decision::Decision,
+    request::{self, REQUESTS_DUE},
+};
+
+/// Tombstones come first, so that a removed secret is known again as early as possible.
+pub(crate) fn next_page(decision: &mut Decision<'_>) -> Result<(), Stop> {
+    let mut at = CAUGHT_UP.read(&*decision.rows, &())?.unwrap_or(CaughtUp::Tombstones(None));
+    if !decision.rules.knows_standings() || at == CaughtUp::All {
+        return Ok(());
+    }
+    let mut items = BTreeSet::new();
+    if let CaughtUp::Tombstones(after) = &at {
+        let (page, last) = page(&*decision.rows, &TOMBSTONES, after.as_ref())?;
+        for (key, was) in page {
+            let (id, Some(original)) = (last_item(TOMBSTONES.name, &key)?, was.original()) else { continue };
+            bytes::add(decision.rows, id, &original);
+            items.insert(id);
+        }
+        holders::follow(decision.rows, &std::mem::take(&mut items))?;
+        at = last.map_or(CaughtUp::Requests(None), |last| CaughtUp::Tombstones(Some(last)));
+    }
+    if let CaughtUp::Requests(after) = &at {
+        let (page, last) = page(&*decision.rows, &REQUESTS_DUE, after.as_ref())?;
+        for (key, ()) in page {
+            let row = request::read(&*decision.rows, request::due_of(&key)?.1)?;
+            request::open::follow(decision.rows, &row, decision.wall)?;
+        }
+        at = last.map_or(CaughtUp::Items(None), |last| CaughtUp::Requests(Some(last)));
+    }
+    if let CaughtUp::Items(after) = &at {
+        let (page, last) = page(&*decision.rows, &ITEMS, after.as_ref())?;
+        for (key, item) in page {
+            let id = last_item(ITEMS.name, &key)?;
+            take_in(decision, id, &item)?;
+            items.insert(id);
+        }
+        holders::follow(decision.rows, &items)?;
+        let now = (decision.next_seq(), decision.wall);
+        copies::follow(decision.rows, &items, now)?;
+        at = last.map_or(CaughtUp::All, |last| CaughtUp::Items(Some(last)));
+    }
+    CAUGHT_UP.write(decision.rows, &(), &at);
+    Ok(())
+}
+
+/// Earlier rules sealed a removed secret again as an ordinary item.
+fn take_in(decision: &mut Decision<'_>, id: ItemId, item: &ItemRow) -> Result<(), Stop> {
+    if bytes::are_telling(item.original.size_bytes, item.description.is_companion()) {
+        for earlier in bytes::items_with(&*decision.rows, item.original.blake3)? {
+            if let Some(Standing::Removed(_)) = standing::of(&*decision.rows, earlier)? {
+                report::sight(decision, id, &item.sent_by, Some(&item.description.device))?;
+            }
+        }
+    }
+    bytes::add(decision.rows, id, &item.original);
+    Ok(strays::note(decision.rows, id, item)?)
+}
+
+type Page<V> = (Vec<(Vec<u8>, V)>, Option<ByteVec>);
+
+/// With its last key, if more may follow.
+fn page<K: Key, V>(rows: &dyn Rows, table: &Table<K, V>, after: Option<&ByteVec>) -> Result<Page<V>, RowError>
+where
+    V: minicbor::Encode<()> + for<'b> minicbor::Decode<'b, ()>,
+{
+    let page = table.scan(rows, &(), after.map(|key| key.as_slice()), limits::PAGE_ROWS_MAX)?;
+    let last = page.get(limits::PAGE_ROWS_MAX - 1).map(|(key, _)| key.clone().into());
+    Ok((page, last))
+}

@@ -1,0 +1,125 @@
+//! Legal and the head put another person in the place of one whom a disposal or a removal waits for: a supervisor who has not
+//! signed, or the executor of a removal. The certificate shows a supervisor's replacement.
+
+use std::collections::BTreeMap;
+
+use strongroom_profile::act::Act;
+use strongroom_types::{BatchId, Message, PrincipalId, Reason, RecordSeq, Refusal, UnitId, limits, msg, rows::Table};
+
+use crate::{
+    base::{
+        check::{check_reason, names},
+        record::{Fact, Value},
+        step::{RoleStepRow, Stop},
+    },
+    disposal::{self, BatchState, ExecutionRow, removal, series},
+    registers::{
+        access::{self, different_person, within_unit},
+        decision::Decision,
+        freeze,
+    },
+};
+
+/// Replacements that one office has signed.
+pub const PROPOSED: Table<(BatchId, PrincipalId), (ReplacePerson, RoleStepRow)> = Table::new(212, "replacements");
+
+/// Replacements of supervisors in one matter.
+const REPLACED_MAX: usize = 32;
+
+/// Each of the two offices gives the same command.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct ReplacePerson {
+    /// The number of a batch, a series or a removal.
+    #[n(0)]
+    pub matter: BatchId,
+    #[n(1)]
+    pub person: PrincipalId,
+    #[n(2)]
+    pub successor: PrincipalId,
+    #[n(3)]
+    pub reason: String,
+}
+
+/// Answers with the record, and whether this was the second step.
+pub(crate) fn replace(decision: &mut Decision<'_>, command: &ReplacePerson) -> Result<(RecordSeq, bool), Stop> {
+    let by = decision.authorize(Act::DisposalReplace)?;
+    check_reason(&command.reason)?;
+    different_person(&by.id, &command.successor, msg!("replacement-names-decider"))?;
+    let key = (command.matter, command.person.clone());
+    let first = PROPOSED.read(&*decision.rows, &key)?.and_then(|(said, first)| {
+        let stands = decision.wall.since_ms(first.at) < limits::SECOND_STEP_MS;
+        (stands && said.successor == command.successor).then_some(first)
+    });
+    let step = freeze::office_step(decision, &by, first.as_ref())?;
+    let seq = step.seq;
+    let mut facts = BTreeMap::from([
+        (Fact::Before, Value::from(&command.person)),
+        (Fact::After, (&command.successor).into()),
+        (Fact::ReasonGiven, command.reason.as_str().into()),
+    ]);
+    match &first {
+        Some(first) => {
+            facts.insert(Fact::DecidedBy, names(&[first.by.clone(), by.id.clone()]).into());
+            PROPOSED.remove(decision.rows, &key);
+        }
+        None => PROPOSED.write(decision.rows, &key, &(command.clone(), step)),
+    }
+    let record = |decision: &mut Decision<'_>, about: (Fact, Value)| {
+        decision.record(Act::DisposalReplace, "C4", Vec::new(), facts.clone().into_iter().chain([about]).collect())
+    };
+    if let Some(mut row) = removal::numbered(&*decision.rows, command.matter)? {
+        row.units.iter().try_for_each(|unit| within_unit(&by, unit))?;
+        if row.is_open() && row.executor == command.person {
+            removal::check_successor(&*decision.rows, &row, &command.successor)?;
+            row.executor = command.successor.clone();
+        } else {
+            in_execution(decision, (&row.units, &row.proposer), row.execution.as_deref_mut(), command)?;
+        }
+        record(decision, (Fact::Removal, row.id.into()));
+        if first.is_some() {
+            removal::write(decision.rows, &row);
+        }
+        return Ok((seq, first.is_some()));
+    }
+    let row = disposal::read(&*decision.rows, command.matter)?;
+    series::refuse_member(&row)?;
+    row.units.iter().try_for_each(|unit| within_unit(&by, unit))?;
+    let members =
+        first.as_ref().map(|_| series::members_in(&*decision.rows, &row, &BatchState::Executed)).transpose()?;
+    for mut row in [row].into_iter().chain(members.into_iter().flatten()) {
+        in_execution(decision, (&row.units, &row.proposer), row.execution.as_deref_mut(), command)?;
+        record(decision, (Fact::Batch, row.id.into()));
+        if first.is_some() {
+            disposal::write(decision.rows, &row);
+        }
+    }
+    Ok((seq, first.is_some()))
+}
+
+/// Replaces a supervisor, by the record that comes next.
+fn in_execution(
+    decision: &Decision<'_>,
+    among: (&[UnitId], &PrincipalId),
+    execution: Option<&mut ExecutionRow>,
+    ReplacePerson { person, successor, .. }: &ReplacePerson,
+) -> Result<(), Stop> {
+    let awaits = |execution: &&mut ExecutionRow| {
+        execution.supervisors.contains(person) && execution.signatures.iter().all(|step| step.by != *person)
+    };
+    let Some(execution) = execution.filter(awaits) else {
+        let (message, remedy) = (msg!("replacement-person-not-awaited", person), msg!("hint-replace-awaited-person"));
+        return Err(Refusal::new(Reason::WrongState, "C4", message, remedy).into());
+    };
+    if execution.replaced.len() >= REPLACED_MAX {
+        let message = msg!("replacements-too-many", max = REPLACED_MAX);
+        return Err(Refusal::new(Reason::WrongState, "C4", message, Message::none()).into());
+    }
+    for supervisor in &execution.supervisors {
+        different_person(successor, supervisor, msg!("disposal-supervisors-same-person"))?;
+    }
+    disposal::check_supervisor(decision, among, &execution.step.by, successor)?;
+    access::refuse_leaving(&*decision.rows, successor)?;
+    execution.supervisors.iter_mut().filter(|name| *name == person).for_each(|name| name.clone_from(successor));
+    execution.replaced.push(decision.next_seq());
+    Ok(())
+}

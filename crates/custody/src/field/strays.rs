@@ -1,0 +1,133 @@
+//! Footage of a camera that nobody knew yet. It is sealed under the number that the camera gave, and is filed under the camera as
+//! soon as the custodian registers that number. Its receipt keeps the number, and a hold on either name covers it.
+
+use std::collections::BTreeMap;
+
+use strongroom_profile::act::Act;
+use strongroom_types::{
+    DeviceId, ItemId, limits,
+    rows::{RowError, Rows, Table},
+};
+
+use crate::{
+    base::{
+        record::{Fact, Value},
+        rules::Rules,
+        step::Stop,
+    },
+    field::{
+        activity::{self, ITEM_TIMES, row::ItemTimesRow},
+        device::{history, numbers},
+    },
+    item::{
+        ITEMS, ItemRow, bytes, index,
+        recording::{self, RECORDINGS},
+    },
+    registers::{decision::Decision, equipment::DEVICES},
+};
+
+/// Items of unregistered devices, by the number as it would be registered.
+const STRAYS: Table<(DeviceId, ItemId), ItemId> = Table::new(198, "items_by_unknown_number");
+/// Registered numbers that have such items.
+const TO_REFILE: Table<DeviceId, DeviceId> = Table::new(199, "numbers_to_refile");
+
+/// The device that a sender means: itself if it is registered, and else the one that has it as a number.
+pub(crate) fn meant(rows: &dyn Rows, said: &DeviceId) -> Result<DeviceId, RowError> {
+    let device = match number(rows, said)? {
+        Some(number) => numbers::device_of(rows, &number)?,
+        None => None,
+    };
+    Ok(device.unwrap_or_else(|| said.clone()))
+}
+
+/// Remembers an item if its device is not registered.
+pub(crate) fn note(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
+    let Some(number) = number(rows, &item.description.device)? else { return Ok(()) };
+    STRAYS.write(rows, &(number.clone(), id), &id);
+    if numbers::device_of(rows, &number)?.is_some() {
+        TO_REFILE.write(rows, &number, &number);
+    }
+    Ok(())
+}
+
+pub(crate) fn forget(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
+    if let Some(number) = number(rows, &item.description.device)? {
+        STRAYS.remove(rows, &(number, id));
+    }
+    Ok(())
+}
+
+/// Files what has come under these numbers so far.
+pub(crate) fn registered(decision: &mut Decision<'_>, numbers: &[DeviceId]) -> Result<(), Stop> {
+    if decision.rules.knows_standings() {
+        numbers.iter().for_each(|number| TO_REFILE.write(decision.rows, number, number));
+    }
+    refile_page(decision)
+}
+
+/// Files a page of items under their cameras. Every tick does.
+pub(crate) fn refile_page(decision: &mut Decision<'_>) -> Result<(), Stop> {
+    let mut left = limits::PAGE_ROWS_MAX;
+    for (_, number) in TO_REFILE.scan(&*decision.rows, &(), None, left)? {
+        let page = match numbers::device_of(&*decision.rows, &number)? {
+            Some(device) => refile(decision, (&number, &device), left)?,
+            None => 0,
+        };
+        if page == left {
+            break;
+        }
+        left -= page;
+        TO_REFILE.remove(decision.rows, &number);
+    }
+    Ok(())
+}
+
+/// Refuses a disposal while a hold on a camera does not reach all of its footage.
+pub(crate) fn refuse_waiting(rows: &(impl Rows + ?Sized)) -> Result<(), Stop> {
+    if TO_REFILE.scan(rows, &(), None, 1)?.is_empty() { Ok(()) } else { Err(bytes::behind().into()) }
+}
+
+/// Answers how many rows it has taken.
+fn refile(decision: &mut Decision<'_>, (number, device): (&DeviceId, &DeviceId), limit: usize) -> Result<usize, Stop> {
+    let (rows, mut refiled) = (&mut *decision.rows, Vec::new());
+    let page = STRAYS.scan(rows, number, None, limit)?;
+    for (_, id) in &page {
+        STRAYS.remove(rows, &(number.clone(), *id));
+        let Some(mut item) = ITEMS.read(rows, id)? else { continue };
+        if meant(rows, &item.description.device)? != *device || item.description.device == *device {
+            continue;
+        }
+        let content = |item: &ItemRow| recording::content(&item.description, &item.original);
+        index::remove(rows, *id, &item);
+        if let Some(digest) = content(&item)
+            && RECORDINGS.read(rows, &digest)? == Some(*id)
+        {
+            RECORDINGS.remove(rows, &digest);
+        }
+        item.sealed_under = Some(std::mem::replace(&mut item.description.device, device.clone()));
+        ITEMS.write(rows, id, &item);
+        index::add(rows, *id, &item);
+        if let Some(digest) = content(&item)
+            && RECORDINGS.read(rows, &digest)?.is_none()
+        {
+            RECORDINGS.write(rows, &digest, id);
+        }
+        let times = activity::times(rows, *id)?;
+        let user = history::holder_at(rows, device, times.corrected(item.description.recorded_start))?;
+        ITEM_TIMES.write(rows, id, &ItemTimesRow { user, ..times });
+        refiled.push(*id);
+    }
+    if !refiled.is_empty() {
+        let facts = BTreeMap::from([(Fact::Before, Value::from(number)), (Fact::Device, device.into())]);
+        decision.record(Act::ItemRefile, "C1", refiled, facts);
+    }
+    Ok(page.len())
+}
+
+/// None for a registered device and for a desk. A station puts `usb-` before a serial number.
+fn number(rows: &dyn Rows, said: &DeviceId) -> Result<Option<DeviceId>, RowError> {
+    if said.is_desk() || !Rules::read(rows)?.knows_standings() || DEVICES.read(rows, said)?.is_some() {
+        return Ok(None);
+    }
+    Ok(said.as_str().strip_prefix("usb-").unwrap_or(said.as_str()).to_ascii_uppercase().parse().ok())
+}

@@ -1,0 +1,76 @@
+//! Recordings whose time cannot be true, as after a camera's clock has fallen back to its factory date.
+//!
+//! Such a recording is neither late nor on time. It is listed under the day on which it came, and offered to the camera's holder.
+
+use strongroom_types::{
+    PrincipalId, UnixMillis,
+    media_facts::Finding,
+    rows::{RowError, Rows},
+};
+
+use crate::{
+    base::rules::Rules,
+    field::{
+        activity,
+        device::{
+            self, history,
+            row::{Place, What},
+        },
+    },
+    item::{DEVICE_TIME_MIN, Description},
+};
+
+/// Clocks that nobody has measured are off by less.
+const TOLERANCE_MS: i64 = 24 * 3600 * 1000;
+/// Entries of the register that are looked through.
+const ENTRIES_BACK_MAX: u64 = 64;
+
+/// A recording without a date.
+pub(crate) struct Undated {
+    /// Who has had the camera since it was last read whole, if one person has.
+    pub(crate) user: Option<PrincipalId>,
+}
+
+/// Judges what a station brings from a camera that it has docked. A recording cannot be older than a docking that left nothing
+/// on the card untaken.
+pub(crate) fn of(
+    rows: &dyn Rows,
+    about: &Description,
+    sender: &PrincipalId,
+    now: UnixMillis,
+) -> Result<Option<Undated>, RowError> {
+    let is_from_elsewhere = about.findings().any(|found| [Finding::ViaFolder, Finding::FoundDeleted].contains(&found));
+    if !Rules::read(rows)?.knows_standings() || about.is_companion() || about.is_paper() || is_from_elsewhere {
+        return Ok(None);
+    }
+    let camera = device::custody(rows, &about.device)?;
+    let (mut is_docked_here, mut finished, mut read_whole_at, mut has_moved) = (false, Vec::new(), None, false);
+    for number in (camera.entries.saturating_sub(ENTRIES_BACK_MAX)..camera.entries).rev() {
+        let entry = history::entry(rows, &about.device, number)?;
+        match &entry.what {
+            What::DockingFinished(docking, 0, _) => finished.push(docking.clone()),
+            What::Docked(docking) if docking.at_station.as_ref().is_some_and(|at| finished.contains(&at.id)) => {
+                if is_docked_here {
+                    read_whole_at = entry.docked_at();
+                    break;
+                }
+            }
+            What::Docked(docking) => {
+                is_docked_here |= docking.at_station.is_some() && entry.by.as_ref() == Some(sender)
+            }
+            _ => has_moved |= entry.moved_to.is_some(),
+        }
+    }
+    if !is_docked_here {
+        return Ok(None);
+    }
+    let times = activity::times_at_seal(rows, about)?;
+    let earliest = read_whole_at.map_or(DEVICE_TIME_MIN, |at| at.plus_ms(-TOLERANCE_MS));
+    let is_possible = times.corrected(about.recorded_end.max(about.recorded_start)) >= earliest
+        && (DEVICE_TIME_MIN..=now.plus_ms(TOLERANCE_MS)).contains(&times.corrected(about.recorded_start));
+    let user = match camera.place {
+        Place::Person(holder) if !has_moved || read_whole_at.is_none() => Some(holder),
+        Place::Person(_) | Place::Store | Place::Repair(_) | Place::Lost(_) | Place::Sealed(..) => None,
+    };
+    Ok((!is_possible).then_some(Undated { user }))
+}

@@ -1,0 +1,152 @@
+//! What people decide about holders and their copies.
+
+use std::collections::BTreeMap;
+
+use minicbor::{Decode, Encode};
+use strongroom_profile::act::Act;
+use strongroom_types::{ItemDigest, Message, Reason, RecordSeq, Refusal, limits, msg, named};
+
+use crate::{
+    base::{
+        check::{check_reason, names},
+        record::{Fact, Value},
+        step::{DisposalStepRow, RoleStepRow, Stop},
+    },
+    holders::{self, COPIES, CopyRow, HOLDERS, HolderId, Order},
+    keeping::standing::{self, Standing},
+    registers::{
+        access::{self, PrincipalRow},
+        decision::Decision,
+    },
+};
+
+/// So many digests fit the page that is signed, and a record.
+pub const ORDERED_MAX: usize = 100;
+
+named! {
+    /// What people can have done with a copy.
+    pub enum Verb {
+        /// The secrecy office lets a withheld copy be sent.
+        0 Release = "release",
+        1 Resend = "resend",
+        /// It may be the only copy, so it takes the custodian and the secrecy office.
+        2 Erase = "erase",
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct OrderCopies {
+    #[n(0)]
+    pub holder: HolderId,
+    #[n(1)]
+    pub verb: Verb,
+    #[n(2)]
+    pub copies: Vec<ItemDigest>,
+    #[n(3)]
+    pub reason: String,
+}
+
+/// Says that a holder will not report again. It takes two people, each with this command.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct CloseHolder {
+    #[n(0)]
+    pub holder: HolderId,
+    /// What became of its disk.
+    #[n(1)]
+    pub reason: String,
+}
+
+impl Verb {
+    #[must_use]
+    pub const fn act(self) -> Act {
+        match self {
+            Self::Release => Act::HolderRelease,
+            Self::Resend => Act::HolderResend,
+            Self::Erase => Act::HolderErase,
+        }
+    }
+}
+
+pub(crate) fn order(decision: &mut Decision<'_>, command: &OrderCopies) -> Result<RecordSeq, Stop> {
+    let by = decision.authorize(command.verb.act())?;
+    check_reason(&command.reason)?;
+    if !(1..=ORDERED_MAX).contains(&command.copies.len()) {
+        return Err(Refusal::invalid(msg!("copies-count-invalid", max = ORDERED_MAX)).into());
+    }
+    let (mut holder, mut items) = (holders::read(&*decision.rows, &command.holder)?, Vec::new());
+    holder.check_reach(&by)?;
+    for blake3 in &command.copies {
+        let found = COPIES.read(&*decision.rows, &(holder.id.clone(), *blake3))?;
+        let named = msg!("the-held-copy", copy = blake3.to_string(), holder = holder.id.to_string());
+        let mut copy = found.ok_or_else(|| Refusal::not_found(named.clone()))?;
+        let standing = standing::of_bytes(&*decision.rows, *blake3)?;
+        let refuse =
+            |message| Err(Refusal::new(Reason::WrongState, "C4", message, msg!("hint-list-held-copies")).into());
+        match (command.verb, copy.order) {
+            (_, Some(Order::Erase(record) | Order::Discard(record))) => {
+                return refuse(msg!("held-copy-to-be-erased", copy = named, record));
+            }
+            (Verb::Release, Some(Order::Withhold)) => copy.is_released = true,
+            (Verb::Release, _) => return refuse(msg!("held-copy-not-withheld", copy = named)),
+            (Verb::Resend, Some(Order::Withhold)) => return refuse(msg!("held-copy-withheld", copy = named)),
+            (Verb::Resend, _) if holder.is_console => return refuse(msg!("held-copy-at-console", copy = named)),
+            (Verb::Resend, _) => copy.order = Some(Order::Resend),
+            (Verb::Erase, _) => {
+                if let Some((Standing::Lost(_), item)) = standing {
+                    return refuse(msg!("held-copy-of-lost-item", copy = named, item));
+                }
+                sign_erasure(decision, &by, &mut copy)?;
+            }
+        }
+        items.extend(standing.map(|(_, item)| item));
+        holders::put(decision.rows, &mut holder, *blake3, Some(copy))?;
+    }
+    let digests: Vec<_> = command.copies.iter().map(ItemDigest::to_string).collect();
+    let facts = BTreeMap::from([
+        (Fact::Holder, Value::from(holder.id.to_string())),
+        (Fact::FieldValue, digests.join(" ").into()),
+        (Fact::ReasonGiven, command.reason.as_str().into()),
+    ]);
+    Ok(decision.record(command.verb.act(), "C4", items, facts))
+}
+
+pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseHolder) -> Result<RecordSeq, Stop> {
+    let by = decision.authorize(Act::HolderClose)?;
+    check_reason(&command.reason)?;
+    let mut row = holders::read(&*decision.rows, &command.holder)?;
+    row.check_reach(&by)?;
+    if row.is_closed() {
+        let message = msg!("holder-closed-already", holder = row.id.to_string());
+        return Err(Refusal::new(Reason::WrongState, "C4", message, msg!("hint-no-action-needed")).into());
+    }
+    match row.closed_by.first() {
+        Some(first) => access::different_person(&by.id, &first.by, msg!("lost-closure-same-person"))?,
+        None => row.reason.clone_from(&command.reason),
+    }
+    row.closed_by.push(DisposalStepRow { by: by.id, at: decision.wall, seq: decision.next_seq() });
+    HOLDERS.write(decision.rows, &row.id, &row);
+    let people: Vec<_> = row.closed_by.iter().map(|step| step.by.clone()).collect();
+    let facts = BTreeMap::from([
+        (Fact::Holder, Value::from(row.id.to_string())),
+        (Fact::ReasonGiven, command.reason.as_str().into()),
+        (Fact::DecidedBy, names(&people).into()),
+        (Fact::State, if row.is_closed() { "closed" } else { "called lost" }.into()),
+    ]);
+    Ok(decision.record(Act::HolderClose, "C4", Vec::new(), facts))
+}
+
+/// Takes one of the two steps. An office that signed long ago has to sign again.
+fn sign_erasure(decision: &Decision<'_>, by: &PrincipalRow, copy: &mut CopyRow) -> Result<(), Refusal> {
+    let (seq, at) = (decision.next_seq(), decision.wall);
+    let Some(first) = copy.erasure_begun.take().filter(|first| at.since_ms(first.at) < limits::SECOND_STEP_MS) else {
+        copy.erasure_begun = Some(RoleStepRow { by: by.id.clone(), role: by.role_for(Act::HolderErase), at, seq });
+        return Ok(());
+    };
+    access::different_person(&by.id, &first.by, msg!("copy-erasure-needs-two-offices"))?;
+    let open: Vec<_> = Act::HolderErase.roles().iter().copied().filter(|role| *role != first.role).collect();
+    if !open.iter().any(|role| by.roles.contains(role)) {
+        return Err(access::role_refused(by, Message::term(Act::HolderErase.name()), &open, "C4"));
+    }
+    copy.order = Some(Order::Discard(seq));
+    Ok(())
+}

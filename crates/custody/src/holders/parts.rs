@@ -1,0 +1,96 @@
+//! The part that each holder has in a disposal or a removal, and what a certificate says of it.
+
+use std::collections::BTreeMap;
+
+use strongroom_types::{
+    Joint, Reason, RecordSeq, Refusal, UnitId, limits, msg, named,
+    rows::{RowError, Rows, Table},
+};
+
+use crate::{
+    base::{
+        record::{Fact, Value},
+        step::Stop,
+    },
+    holders::{self, HolderId, HolderRow},
+    keeping::hold::every,
+    registers::{decision::Decision, unit},
+};
+
+/// By the record that ordered the erasure: how many copies each holder still has. No row is removed.
+const PARTS: Table<(RecordSeq, HolderId), (HolderId, u64)> = Table::new(211, "holder_parts");
+
+named! {
+    /// How far a holder is with an order.
+    pub enum PartState {
+        0 Pending = "pending",
+        1 Erased = "erased",
+        /// Two people have given it up.
+        2 Closed = "closed",
+    }
+}
+
+/// The holders that had to erase by this record.
+///
+/// # Errors
+/// [`Stop`] where a row cannot be read.
+pub fn of(rows: &dyn Rows, order: RecordSeq) -> Result<Vec<(HolderRow, PartState)>, Stop> {
+    let part = |(id, left): (HolderId, u64)| {
+        let holder = holders::read(rows, &id)?;
+        let state = match left {
+            0 => PartState::Erased,
+            _ if holder.is_closed() => PartState::Closed,
+            _ => PartState::Pending,
+        };
+        Ok((holder, state))
+    };
+    every(|after| PARTS.scan(rows, &order, after, limits::PAGE_ROWS_MAX))?.into_iter().map(part).collect()
+}
+
+/// What the record that closes an execution says of holders. A station of these units that registers no copies may have any.
+pub(crate) fn told(decision: &Decision<'_>, order: RecordSeq, units: &[UnitId]) -> Result<BTreeMap<Fact, Value>, Stop> {
+    let (rows, mut told) = (&*decision.rows, BTreeMap::<Fact, Vec<String>>::new());
+    if !decision.rules.knows_standings() {
+        return Ok(BTreeMap::new());
+    }
+    for (holder, state) in of(rows, order)? {
+        let (fact, text) = match state {
+            PartState::Erased => (Fact::HoldersErased, holder.id.to_string()),
+            PartState::Pending => (Fact::HoldersPending, format!("{} ({})", holder.id, holder.reported_at)),
+            PartState::Closed => (Fact::HoldersClosed, holder.id.to_string()),
+        };
+        told.entry(fact).or_default().push(text);
+    }
+    for row in holders::stations(rows, decision.wall)? {
+        if holders::of_principal(rows, &row.station)?.is_empty() {
+            let mut serves = false;
+            for own in units {
+                serves |= unit::same(rows, own, &row.report.unit)?;
+            }
+            told.entry(Fact::HoldersPending).or_default().extend(serves.then(|| row.station.to_string()));
+        }
+    }
+    Ok(told
+        .into_iter()
+        .filter(|(_, names)| !names.is_empty())
+        .map(|(fact, names)| (fact, names.join("; ").into()))
+        .collect())
+}
+
+/// Refuses to close a removal while a holder has its secret.
+pub(crate) fn refuse_pending(rows: &dyn Rows, order: RecordSeq) -> Result<(), Stop> {
+    let pending = of(rows, order)?.into_iter().filter(|(_, state)| *state == PartState::Pending);
+    let names: Vec<_> = pending.map(|(holder, _)| holder.id.to_string()).collect();
+    if names.is_empty() {
+        return Ok(());
+    }
+    let message = msg!("holders-have-not-erased", holders = Joint::Comma.of(names.iter().take(20).map(String::as_str)));
+    Err(Refusal::new(Reason::DisposalIncomplete, "B10", message, msg!("hint-wait-or-close-holder")).into())
+}
+
+pub(super) fn count(rows: &mut dyn Rows, order: RecordSeq, holder: &HolderId, more: i64) -> Result<(), RowError> {
+    let key = (order, holder.clone());
+    let left = PARTS.read(rows, &key)?.map_or(0, |(_, left)| left).saturating_add_signed(more);
+    PARTS.write(rows, &key, &(holder.clone(), left));
+    Ok(())
+}

@@ -1,0 +1,171 @@
+//! What a holder says of its copies. Only an ordered erasure and the return of a removed secret leave a record.
+
+use std::collections::BTreeMap;
+
+use minicbor::{Decode, Encode};
+use strongroom_profile::act::Act;
+use strongroom_types::{
+    DeviceId, ItemDigest, ItemId, PrincipalId, Reason, RecordSeq, Refusal, Role, UnitId, UnixMillis, limits, msg,
+    rows::Table,
+};
+
+use crate::{
+    base::{
+        record::{Fact, Value},
+        step::Stop,
+    },
+    holders::{self, COPIES, CopyRow, HOLDERS, HolderId, HolderRow, Order},
+    item::{self, bytes},
+    keeping::standing::{self, Standing},
+    registers::{access::PrincipalRow, decision::Decision},
+};
+
+/// Where the bytes of each removed item were seen again, the last time for each sender.
+pub const SIGHTINGS: Table<(ItemId, PrincipalId), Sighting> = Table::new(210, "sightings");
+
+/// Folders that one station or console can have had.
+const FOLDERS_MAX: usize = 256;
+
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct ReportCopies {
+    /// The random name of the holder's folder.
+    #[cbor(n(0), with = "minicbor::bytes")]
+    pub store: [u8; 16],
+    /// Naming a copy again says that it was sent again as ordered.
+    #[n(1)]
+    pub held: Vec<HeldCopy>,
+    #[n(2)]
+    pub erased: Vec<ItemDigest>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct HeldCopy {
+    #[n(0)]
+    pub blake3: ItemDigest,
+    #[n(1)]
+    pub size_bytes: u64,
+    /// The camera, as far as a station knows it.
+    #[n(2)]
+    pub device: Option<DeviceId>,
+    #[n(3)]
+    pub is_companion: bool,
+    /// Whether its camera was sealed as a suspected state secret before it was sent.
+    #[n(4)]
+    pub is_suspect: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Sighting {
+    /// The item that was removed.
+    #[n(0)]
+    pub item: ItemId,
+    #[n(1)]
+    pub unit: Option<UnitId>,
+    #[n(2)]
+    pub by: PrincipalId,
+    #[n(3)]
+    pub device: Option<DeviceId>,
+    #[n(4)]
+    pub at: UnixMillis,
+    #[n(5)]
+    pub seq: RecordSeq,
+}
+
+impl HeldCopy {
+    pub(super) const fn is_telling(&self) -> bool {
+        bytes::are_telling(self.size_bytes, self.is_companion)
+    }
+}
+
+pub(crate) fn report(decision: &mut Decision<'_>, command: &ReportCopies) -> Result<u32, Stop> {
+    let by = decision.authorize(Act::HolderReport)?;
+    let count = command.held.len() + command.erased.len();
+    if count > limits::PAGE_ROWS_MAX {
+        return Err(Refusal::invalid(msg!("copies-too-many", max = limits::PAGE_ROWS_MAX)).into());
+    }
+    let mut holder = reporting(decision, &by, command.store)?;
+    let (mut erased_count, mut items) = (0_u64, Vec::new());
+    for blake3 in &command.erased {
+        let copy = COPIES.read(&*decision.rows, &(holder.id.clone(), *blake3))?;
+        if let Some(Order::Erase(_) | Order::Discard(_)) = copy.and_then(|copy| copy.order) {
+            erased_count += 1;
+            items.extend(standing::of_bytes(&*decision.rows, *blake3)?.map(|(_, item)| item));
+        }
+        holders::put(decision.rows, &mut holder, *blake3, None)?;
+    }
+    if erased_count > 0 {
+        let facts = BTreeMap::from([(Fact::Holder, holder.id.to_string().into()), (Fact::Count, erased_count.into())]);
+        decision.record(Act::HolderErased, "C4", items, facts);
+    }
+    for said in &command.held {
+        let copy = match COPIES.read(&*decision.rows, &(holder.id.clone(), said.blake3))? {
+            Some(known) => {
+                let said = HeldCopy { is_suspect: said.is_suspect || known.said.is_suspect, ..said.clone() };
+                CopyRow { said, order: known.order.filter(|order| *order != Order::Resend), ..known }
+            }
+            None => first_seen(decision, &by, said)?,
+        };
+        holders::put(decision.rows, &mut holder, said.blake3, Some(copy))?;
+    }
+    Ok(u32::try_from(count).expect("at most a page"))
+}
+
+/// Tells the secrecy office that somebody has the bytes of a removed item.
+pub(crate) fn sight(
+    decision: &mut Decision<'_>,
+    item: ItemId,
+    by: &PrincipalId,
+    device: Option<&DeviceId>,
+) -> Result<(), Stop> {
+    let mut facts = BTreeMap::from([(Fact::Principal, Value::from(by))]);
+    facts.extend(device.map(|device| (Fact::Device, device.into())));
+    let seq = decision.record(Act::SecretSighted, "B10", vec![item], facts);
+    let unit = item::unit_of(&*decision.rows, item)?;
+    let row = Sighting { item, unit, by: by.clone(), device: device.cloned(), at: decision.wall, seq };
+    SIGHTINGS.write(decision.rows, &(item, by.clone()), &row);
+    Ok(())
+}
+
+fn first_seen(decision: &mut Decision<'_>, by: &PrincipalRow, said: &HeldCopy) -> Result<CopyRow, Stop> {
+    let (mut is_suspect, seq) = (said.is_suspect, decision.next_seq());
+    if said.is_telling() {
+        if let Some((Standing::Removed(_), item)) = standing::of_bytes(&*decision.rows, said.blake3)? {
+            sight(decision, item, &by.id, said.device.as_ref())?;
+        }
+        // What one station withholds, no other sends.
+        for other in holders::of_bytes(&*decision.rows, said.blake3)? {
+            let copy = COPIES.read(&*decision.rows, &(other, said.blake3))?;
+            is_suspect |= copy.is_some_and(|copy| copy.said.is_suspect && !copy.is_released);
+        }
+    }
+    let said = HeldCopy { is_suspect, ..said.clone() };
+    Ok(CopyRow { said, since: decision.wall, seq, order: None, is_released: false, erasure_begun: None })
+}
+
+/// The caller's folder of this name. One that was given up is open again.
+fn reporting(decision: &mut Decision<'_>, by: &PrincipalRow, store: [u8; 16]) -> Result<HolderRow, Stop> {
+    let folders = holders::of_principal(&*decision.rows, &by.id)?;
+    let known = folders.iter().find(|row| row.store == store);
+    if known.is_none() && folders.len() >= FOLDERS_MAX {
+        let message = msg!("holder-too-many-folders", principal = by.id, max = FOLDERS_MAX);
+        return Err(
+            Refusal::new(Reason::WrongState, "C4", message, msg!("hint-register-machine-under-new-name")).into()
+        );
+    }
+    let row = HolderRow {
+        id: known.map_or_else(
+            || HolderId { principal: by.id.clone(), number: folders.len() as u64 + 1 },
+            |row| row.id.clone(),
+        ),
+        store,
+        is_console: !by.roles.contains(&Role::Station),
+        unit: by.unit.clone(),
+        reported_at: decision.wall,
+        copies: known.map_or(0, |row| row.copies),
+        to_erase: known.map_or(0, |row| row.to_erase),
+        closed_by: Vec::new(),
+        reason: String::new(),
+    };
+    HOLDERS.write(decision.rows, &row.id, &row);
+    Ok(row)
+}

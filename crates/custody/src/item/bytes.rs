@@ -1,0 +1,62 @@
+//! Items by their bytes, also those that are gone. So the cluster knows footage again, whoever brings it and under whatever name.
+
+use minicbor::bytes::ByteVec;
+use strongroom_types::{
+    ItemDigest, ItemId, Reason, Refusal, limits, msg,
+    rows::{RowError, Rows, Table},
+};
+
+use crate::base::{rules::Rules, step::Stop};
+
+/// No row is removed. Empty items have none.
+const ITEMS_BY_BYTES: Table<(ItemDigest, ItemId), ItemId> = Table::new(195, "items_by_bytes");
+/// How far [`crate::catch_up`] is with what was stored before rules version 5. Absent: at its beginning.
+pub const CAUGHT_UP: Table<(), CaughtUp> = Table::new(196, "caught_up");
+
+/// A camera can write the same short log beside every recording.
+const TELLING_BYTES_MIN: u64 = 4096;
+
+/// The table that is being read, with the last key that is done.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub enum CaughtUp {
+    #[n(0)]
+    Tombstones(#[n(0)] Option<ByteVec>),
+    #[n(1)]
+    Requests(#[n(0)] Option<ByteVec>),
+    #[n(2)]
+    Items(#[n(0)] Option<ByteVec>),
+    #[n(3)]
+    All,
+}
+
+/// Whether two files with the same bytes are the same recording.
+#[must_use]
+pub const fn are_telling(size_bytes: u64, is_companion: bool) -> bool {
+    size_bytes >= if is_companion { TELLING_BYTES_MIN } else { 1 }
+}
+
+/// The items that have or had these bytes; at most a page.
+///
+/// # Errors
+/// [`RowError`] where the rows cannot be read.
+pub fn items_with(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Vec<ItemId>, RowError> {
+    Ok(ITEMS_BY_BYTES.scan(rows, &blake3, None, limits::PAGE_ROWS_MAX)?.into_iter().map(|(_, item)| item).collect())
+}
+
+pub(crate) fn add(rows: &mut dyn Rows, item: ItemId, original: &super::UploadEnd) {
+    if original.size_bytes > 0 {
+        ITEMS_BY_BYTES.write(rows, &(original.blake3, item), &item);
+    }
+}
+
+/// Refuses an erasure while the cluster cannot tell yet what keeps an item, or where its copies are.
+pub(crate) fn refuse_behind(rows: &(impl Rows + ?Sized)) -> Result<(), Stop> {
+    if Rules::read(rows)?.knows_standings() && CAUGHT_UP.read(rows, &())? != Some(CaughtUp::All) {
+        return Err(behind().into());
+    }
+    Ok(())
+}
+
+pub(crate) fn behind() -> Refusal {
+    Refusal::new(Reason::Overloaded, "C4", msg!("catalogue-catching-up"), msg!("hint-wait-for-catch-up"))
+}

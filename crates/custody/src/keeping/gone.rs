@@ -1,0 +1,52 @@
+//! Lists that name an item which is gone. A hold or a binding keeps the others all the same, because a series may reach them next.
+
+use std::collections::BTreeMap;
+
+use strongroom_profile::act::Act;
+use strongroom_types::{
+    ItemId, Refusal, limits,
+    rows::{RowError, Rows},
+};
+
+use crate::{
+    item::tombstone::{self, Tombstone},
+    registers::decision::Decision,
+};
+
+/// Those of these items that were disposed of or removed, each with what became of it.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn among(rows: &(impl Rows + ?Sized), items: &[ItemId]) -> Result<BTreeMap<ItemId, Refusal>, RowError> {
+    let mut gone = BTreeMap::new();
+    for item in items {
+        match tombstone::tombstone(rows, *item)? {
+            Some(was @ (Tombstone::Disposed(_) | Tombstone::Removed(_))) => {
+                drop(gone.insert(*item, was.refusal(*item)))
+            }
+            Some(Tombstone::Expired(..)) | None => {}
+        }
+    }
+    Ok(gone)
+}
+
+/// The items that are left, and the others. A list of which nothing is left stays whole, and is refused, unless the command has
+/// more to keep.
+pub(super) fn set_apart(
+    decision: &Decision<'_>,
+    items: &[ItemId],
+    keeps_more: bool,
+) -> Result<(Vec<ItemId>, BTreeMap<ItemId, Refusal>), RowError> {
+    if decision.rules.knows_standings() && items.len() <= limits::BATCH_ITEMS_MAX {
+        let gone = among(&*decision.rows, items)?;
+        let left: Vec<_> = items.iter().copied().filter(|item| !gone.contains_key(item)).collect();
+        if keeps_more || !left.is_empty() {
+            return Ok((left, gone));
+        }
+    }
+    Ok((items.to_vec(), BTreeMap::new()))
+}
+
+pub(super) fn record(decision: &mut Decision<'_>, act: Act, gone: BTreeMap<ItemId, Refusal>) {
+    gone.into_iter().for_each(|(item, refusal)| decision.record_left_out(act, &refusal, item, BTreeMap::new()));
+}

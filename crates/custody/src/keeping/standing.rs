@@ -1,0 +1,107 @@
+//! The one standing of an item (`docs/dev/design/copies.md`).
+//!
+//! Whatever reads, keeps or takes an item asks here, and matches the answer without `_`. So a new standing does not compile until
+//! each of them handles it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strongroom_types::{
+    ItemDigest, ItemId, RecordSeq,
+    rows::{RowError, Rows, TableId},
+};
+
+use crate::{
+    item::{
+        ITEMS, ItemRow, bytes, derived,
+        loss::LOSSES,
+        tombstone::{self, Tombstone},
+    },
+    keeping::{self, Class, KEEPING, RestrictionKind},
+};
+
+/// Of several items with the same bytes, the greatest standing counts for their copies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Standing {
+    /// By this record.
+    Disposed(RecordSeq),
+    /// To a classified carrier, by this record.
+    Removed(RecordSeq),
+    Stored(Limit),
+    /// Some or all of it cannot be read.
+    Lost(Limit),
+}
+
+/// Who may read an item that is not gone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Limit {
+    None,
+    /// Only by an approved request.
+    Restricted,
+    /// A suspected or classed state secret, since this record.
+    Secret(RecordSeq),
+}
+
+/// None for an id that was never sealed.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn of(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Standing>, RowError> {
+    if let Some(item) = ITEMS.read(rows, &id)? {
+        let limit = limit(rows, id, &item)?;
+        return Ok(Some(if LOSSES.read(rows, &id)?.is_some() {
+            Standing::Lost(limit)
+        } else {
+            Standing::Stored(limit)
+        }));
+    }
+    Ok(match tombstone::tombstone(rows, id)? {
+        Some(Tombstone::Disposed(was)) => Some(Standing::Disposed(was.disposed_by)),
+        Some(Tombstone::Removed(was)) => Some(Standing::Removed(was.removed_by)),
+        Some(Tombstone::Expired(..)) | None => None,
+    })
+}
+
+/// The standing of some bytes, with the item that has it. None for bytes that were never sealed.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn of_bytes(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Option<(Standing, ItemId)>, RowError> {
+    let mut greatest = None;
+    for id in bytes::items_with(rows, blake3)? {
+        greatest = greatest.max(of(rows, id)?.map(|standing| (standing, id)));
+    }
+    Ok(greatest)
+}
+
+/// What is made of a secret is one too, whatever restriction it has of its own.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn limit(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Limit, RowError> {
+    let (said, original) = match &item.description.derived {
+        Some(derived) => (keeping::in_effect(rows, id)?, keeping::read(rows, derived.from)?.restriction),
+        None => (keeping::read(rows, id)?, None),
+    };
+    let restricted = said.restriction.into_iter().chain(original).map(|restriction| match restriction.kind {
+        RestrictionKind::SuspectedSecret => Limit::Secret(restriction.seq),
+        RestrictionKind::PersonalInformation | RestrictionKind::NonDuty => Limit::Restricted,
+    });
+    let classed = said.class.filter(|set| set.class == Class::StateSecret).map(|set| Limit::Secret(set.seq));
+    Ok(restricted.chain(classed).max().unwrap_or(Limit::None))
+}
+
+/// The items whose standing these changes may alter.
+pub(crate) fn touched(
+    before: &dyn Rows,
+    changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>,
+) -> Result<BTreeSet<ItemId>, RowError> {
+    let mut items = BTreeSet::new();
+    for (table, key) in changes.keys().filter(|(table, _)| [ITEMS.id, LOSSES.id, KEEPING.id].contains(table)) {
+        let Ok(item) = ItemId::try_from(key.as_slice()) else { continue };
+        items.insert(item);
+        if *table == KEEPING.id {
+            items.extend(derived::made_of(before, item)?);
+        }
+    }
+    Ok(items)
+}

@@ -1,0 +1,59 @@
+//! Has each open request keep its items. No rule has to remember that: [`crate::apply()`] sees which requests a command changes.
+
+use std::collections::BTreeMap;
+
+use strongroom_profile::act::Act;
+use strongroom_types::{
+    UnixMillis,
+    rows::{RowError, Rows, TableId},
+};
+
+use crate::{
+    base::step::Stop,
+    keeping::asked::ASKED,
+    request::{self, REQUESTS, RequestRow, RequestState, session::SESSION_MS},
+};
+
+pub(crate) fn touched(changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>) -> Result<Vec<RequestRow>, RowError> {
+    let written = changes.iter().filter(|((table, _), _)| *table == REQUESTS.id).filter_map(|(_, row)| row.as_ref());
+    written.map(|row| REQUESTS.decode(row)).collect()
+}
+
+/// Gives the items of a request the rows that they should have at `now`.
+pub(crate) fn follow(rows: &mut dyn Rows, row: &RequestRow, now: UnixMillis) -> Result<(), RowError> {
+    let kept = match usable_until(rows, row) {
+        Ok(until) => until.filter(|until| now < *until).map(|until| (row.id, until)),
+        Err(Stop::Refused(_)) => None,
+        Err(Stop::Rows(error)) => return Err(error),
+    };
+    if row.items.first().map(|first| ASKED.read(rows, &(*first, row.id))).transpose()?.flatten() == kept {
+        return Ok(());
+    }
+    for item in &row.items {
+        match &kept {
+            Some(kept) => ASKED.write(rows, &(*item, row.id), kept),
+            None => ASKED.remove(rows, &(*item, row.id)),
+        }
+    }
+    Ok(())
+}
+
+fn usable_until(rows: &dyn Rows, row: &RequestRow) -> Result<Option<UnixMillis>, Stop> {
+    let rule = request::rule_of(rows, &row.profile, row.version, row.act, &row.fields)?;
+    let last_use = row.steps.iter().rfind(|step| [Act::CopyOutBegin, Act::ViewBegin].contains(&step.act));
+    Ok(match (&row.state, last_use) {
+        (RequestState::Pending, _) => Some(request::decide_by(row, &rule)),
+        // Its last session may still be reading.
+        (RequestState::Approved(until), Some(step)) if row.uses >= rule.uses => {
+            Some(step.at.plus_ms(SESSION_MS).min(*until))
+        }
+        (RequestState::Approved(until), _) => Some(*until),
+        (
+            RequestState::Rejected(..)
+            | RequestState::Withdrawn(..)
+            | RequestState::Revoked(..)
+            | RequestState::Lapsed(_),
+            _,
+        ) => None,
+    })
+}

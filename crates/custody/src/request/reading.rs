@@ -1,0 +1,82 @@
+//! The one decision on whether an item may be read now. The beginning of a session asks it, and so does every read.
+
+use strongroom_types::{ItemId, Reason, RecordSeq, Refusal, msg, rows::Rows};
+
+use crate::{
+    base::{rules::Rules, step::Stop},
+    item::{refuse_quarantined, sealed},
+    keeping::{
+        self, Class,
+        standing::{self, Limit},
+    },
+    request::{self, RequestRow},
+};
+
+/// By what right an item is read.
+#[derive(Clone, Copy, Debug)]
+pub enum Way<'a> {
+    /// A standing view.
+    Standing,
+    /// The duty to label, approve or attest.
+    Duty,
+    Grant(&'a RequestRow),
+    /// The hand-over to a classified carrier.
+    Removal,
+}
+
+/// Refuses what the standing of an item does not allow in this way.
+///
+/// # Errors
+/// [`Stop`] with `DISPOSED`, `REMOVED`, `QUARANTINED`, `RESTRICTED`, `APPROVAL_MISSING` or `GRANT_ENDED`.
+pub fn check(rows: &(impl Rows + ?Sized), way: Way<'_>, id: ItemId) -> Result<(), Stop> {
+    let item = sealed(rows, id)?;
+    match way {
+        Way::Removal => return Ok(()),
+        Way::Standing | Way::Duty => {
+            refuse_quarantined(id, &item)?;
+            keeping::refuse_restricted(rows, id)?;
+        }
+        Way::Grant(_) => refuse_quarantined(id, &item)?,
+    }
+    let has_class = keeping::in_effect(rows, id)?.class.is_some_and(|set| set.class != Class::Open);
+    if has_class && matches!(way, Way::Duty) {
+        let (message, remedy) = (msg!("duty-view-classified"), msg!("hint-submit-view-request"));
+        return Err(Refusal::new(Reason::ApprovalMissing, "C5", message, remedy).into());
+    }
+    if !Rules::read(rows)?.knows_standings() {
+        return Ok(());
+    }
+    match (standing::limit(rows, id, &item)?, way) {
+        (Limit::Secret(record), Way::Standing | Way::Duty) => {
+            let (message, remedy) = (msg!("item-is-secret", item = id, record), msg!("hint-request-restricted-item"));
+            Err(Refusal::new(Reason::Restricted, "B10", message, remedy).into())
+        }
+        (Limit::Secret(since), Way::Grant(row)) if !was_approved_since(row, since) => {
+            let message = msg!("grant-older-than-secret", request = row.id, item = id, record = since);
+            Err(Refusal::new(Reason::GrantEnded, "B10", message, msg!("hint-resubmit-if-still-needed")).into())
+        }
+        (Limit::None | Limit::Restricted | Limit::Secret(_), Way::Grant(row)) if has_class => {
+            check_class(rows, row, id)
+        }
+        (
+            Limit::None | Limit::Restricted | Limit::Secret(_),
+            Way::Standing | Way::Duty | Way::Grant(_) | Way::Removal,
+        ) => Ok(()),
+    }
+}
+
+/// Whether somebody approved it, and all who did could know of the secret.
+fn was_approved_since(row: &RequestRow, since: RecordSeq) -> bool {
+    row.approvals.first().is_some_and(|first| first.seq > since)
+}
+
+/// A class that was set after a session began can forbid its act, or ask for more approvals.
+fn check_class(rows: &(impl Rows + ?Sized), row: &RequestRow, id: ItemId) -> Result<(), Stop> {
+    let alone = RequestRow { items: vec![id], ..row.clone() };
+    request::refuse_forbidden(rows, &alone)?;
+    if request::still_missing(&alone, &request::rule_of_row(rows, &alone)?).is_empty() {
+        return Ok(());
+    }
+    let message = msg!("request-approved-before-classification", request = row.id);
+    Err(Refusal::new(Reason::GrantEnded, "G11", message, msg!("hint-resubmit-if-still-needed")).into())
+}

@@ -1,0 +1,237 @@
+//! One standing for an item: what keeps it, who may read it, and what its bytes come to when they arrive again.
+
+use strongroom_custody::{
+    Answer, Command, Fact,
+    base::{rules::VERSION, step::Stop},
+    field::{
+        activity,
+        device::row::{AtStation, DockDevice, Docking},
+    },
+    ingest::upload::SealOriginal,
+    item::{Description, ITEMS, bytes::CAUGHT_UP, query::HoldQuery},
+    keeping::{
+        Class, ClassifyItem, RestrictionKind,
+        standing::{self, Limit, Standing},
+    },
+    request::{
+        WithdrawRequest,
+        session::{BeginSession, Under, check_read},
+    },
+};
+use strongroom_profile::{act::Act, acts::RequestAct, inbox::Kind};
+use strongroom_types::{Reason, RequestId};
+
+use crate::{
+    cases, derived, devices, disposals,
+    fixture::{Cluster, DAY, HOUR, id, item, key, open, session, small, submit},
+    holds,
+    inboxes::told,
+    removals, samples, stations,
+};
+
+/// The bytes of one item, sent as another.
+fn again(bytes: u8, upload: u8, change: impl FnOnce(&mut Description)) -> Command {
+    let mut seal: SealOriginal = small(bytes, "U1");
+    (seal.open.item, seal.open.description.activity) = (item(upload), None);
+    seal.open.description.file_name = format!("COPY{upload}.mp4");
+    change(&mut seal.open.description);
+    seal.into()
+}
+
+fn ask(cluster: &mut Cluster, number: u8) -> RequestId {
+    cluster.request("legal", submit(RequestAct::Copy, &[number], &[("reason", "法院调取")]))
+}
+
+fn suspect(cluster: &mut Cluster, number: u8) {
+    cluster.done("legal", removals::restrict(number, RestrictionKind::SuspectedSecret));
+}
+
+fn reads(cluster: &Cluster, name: &str, number: u8, of: u8) -> Result<(), Reason> {
+    check_read(&cluster.rows, &key(name), session(number), item(of)).map(drop).map_err(|stop| match stop {
+        Stop::Refused(refusal) => refusal.reason,
+        Stop::Rows(error) => panic!("{error}"),
+    })
+}
+
+fn is_secret(cluster: &Cluster, number: u8) -> bool {
+    matches!(standing::of(&cluster.rows, item(number)), Ok(Some(Standing::Stored(Limit::Secret(_)))))
+}
+
+#[test]
+fn g8_an_item_stays_while_a_request_for_it_is_open() {
+    let mut cluster = disposals::approved(&[1, 2]);
+    let granted = ask(&mut cluster, 1);
+    cluster.approve("approver", granted);
+    let withdrawn = ask(&mut cluster, 2);
+    cluster.done("legal", WithdrawRequest { request: withdrawn, reason: "不再需要".to_owned() }.into());
+    cluster.done("custodian", disposals::execute());
+    assert_eq!([1, 2].map(|number| disposals::keeps(&cluster, number)), [true, false]);
+
+    let refusal = cluster.refused("archivist", disposals::propose(&[1]), Reason::RetentionActive);
+    assert!(refusal.message.english().contains(&granted.to_string()), "{refusal:?}");
+    cluster.pass(31 * DAY);
+    cluster.done("archivist", disposals::propose(&[1]));
+}
+
+#[test]
+fn a_hold_and_a_case_keep_what_is_left_of_a_list() {
+    let mut cluster = disposals::executed(&[1]);
+    cluster.done("legal", holds::on_items("appeal", &[1, 2]));
+    assert!(holds::is_held(&cluster, 2));
+    assert_eq!(
+        (cluster.last_record().refused, &cluster.last_record().items[..]),
+        (Some(Reason::Disposed), &[item(1)][..])
+    );
+    cluster.refused("legal", holds::on_items("nothing", &[1]), Reason::Disposed);
+    cluster.done("legal", cases::open("C-1", "U1"));
+    cluster.done("legal", cases::bind("C-1", &[1, 2]));
+    assert_eq!(cluster.last_record().refused, Some(Reason::Disposed));
+}
+
+#[test]
+fn the_important_mark_keeps_a_film_whoever_brings_it() {
+    let mut cluster = Cluster::new();
+    cluster.done("station", again(1, 1, |about| about.file_name = "D1_0001_imp.MP4".to_owned()));
+    cluster.done("station", again(2, 2, |about| about.file_name = "D1_0002_IMPORT.MP4".to_owned()));
+    cluster.pass(200 * DAY);
+    cluster.by("archivist", disposals::propose(&[1])).expect_err("it is marked");
+    cluster.done("archivist", disposals::propose(&[2]));
+}
+
+#[test]
+fn b10_a_secret_ends_what_was_begun_or_granted_before_it() {
+    let classify = Command::from(ClassifyItem { item: item(1), class: Class::StateSecret, basis: "定密".to_owned() });
+    for secret in [removals::restrict(1, RestrictionKind::SuspectedSecret), classify] {
+        let mut cluster = Cluster::with_items();
+        let granted = ask(&mut cluster, 1);
+        cluster.approve("approver", granted);
+        cluster.done("archivist", derived::hand_out(1, granted));
+        let under = Under::StandingView(item(1), "核查".to_owned());
+        cluster.done("unit-head", BeginSession { session: session(2), under, registered: Default::default() }.into());
+        assert_eq!([reads(&cluster, "archivist", 1, 1), reads(&cluster, "unit-head", 2, 1)], [Ok(()); 2]);
+
+        cluster.done("legal", secret);
+        assert_eq!(reads(&cluster, "archivist", 1, 1), Err(Reason::GrantEnded));
+        assert_eq!(reads(&cluster, "unit-head", 2, 1), Err(Reason::Restricted));
+        cluster.by("archivist", derived::hand_out(3, granted)).expect_err("the grant is older than the secret");
+    }
+}
+
+#[test]
+fn b10_the_same_bytes_under_another_name_are_as_secret_and_leave_together() {
+    let mut cluster = Cluster::with_items();
+    cluster.done("station", again(1, 8, |about| about.device = id("D8")));
+    suspect(&mut cluster, 1);
+    cluster.done("station", again(1, 9, |about| about.device = id("D9")));
+    assert_eq!([1, 8, 9, 2].map(|number| is_secret(&cluster, number)), [true, true, true, false]);
+    let refusal = cluster.refused("legal", removals::propose(&[1, 8]), Reason::WrongState);
+    assert!(refusal.message.english().contains(&item(9).to_string()), "{refusal:?}");
+    cluster.done("legal", removals::propose(&[1, 8, 9]));
+}
+
+#[test]
+fn b10_a_secret_waits_outside_the_archive_until_it_is_none() {
+    let mut cluster = Cluster::with_archive();
+    let counted = |cluster: &Cluster| (cluster.archive().waiting(), cluster.archive().counts.withheld);
+    suspect(&mut cluster, 1);
+    assert_eq!(counted(&cluster), (4, 1));
+    let ended =
+        strongroom_custody::keeping::RestrictItem {
+            item: item(1), kind: None, reason: "经审查不涉密".to_owned()
+        };
+    cluster.done("legal", ended.into());
+    assert_eq!(counted(&cluster), (5, 0));
+}
+
+#[test]
+fn b10_a_removed_secret_is_turned_away_under_any_name() {
+    let mut cluster = removals::executed(&[1]);
+    let answer = cluster.done("station", again(1, 9, |_| {}));
+    assert!(matches!(&answer, Answer::TurnedAway(refusal) if refusal.reason == Reason::Removed), "{answer:?}");
+    assert!(!disposals::keeps(&cluster, 9) && cluster.upload(9).is_none());
+    assert_eq!(told(&cluster, Kind::TraceSecret), "secrecy");
+    cluster.done("station", stations::clear("D1", &[1]));
+}
+
+#[test]
+fn disposed_footage_comes_back_in_quarantine_and_is_due() {
+    let mut cluster = disposals::executed(&[1]);
+    cluster.done("station", again(1, 9, |_| {}));
+    assert!(cluster.item(9).quarantined && cluster.item(9).has_returned());
+    let request = submit(RequestAct::Copy, &[9], &[("reason", "法院调取")]);
+    cluster.refused("legal", request.into(), Reason::Quarantined);
+    cluster.done("archivist", disposals::propose(&[9]));
+}
+
+#[test]
+fn an_open_upload_of_the_same_recording_ends_with_its_item() {
+    let mut cluster = disposals::approved(&[1]);
+    let mut other = open(8, "U1");
+    other.description.file_name = "MOV0002.mp4".to_owned();
+    for upload in [other, open(9, "U1")] {
+        cluster.done("station", upload.into());
+    }
+    cluster.done("custodian", disposals::execute());
+    assert_eq!([8, 9].map(|number| cluster.upload(number).is_some()), [true, false]);
+}
+
+#[test]
+fn footage_follows_its_camera_when_the_number_is_registered() {
+    let mut cluster = Cluster::new();
+    let under = |upload, device: &str| {
+        again(1, upload, |about| (about.device, about.file_name) = (id(device), "A123456_0001.MP4".to_owned()))
+    };
+    cluster.done("station", under(1, "A123456"));
+    cluster.done("legal", holds::on_query("appeal", HoldQuery { device: Some(id("D1")), ..Default::default() }));
+    assert!(!holds::is_held(&cluster, 1));
+    cluster.done("custodian", stations::number("D1", &["a123456"]));
+    assert_eq!((cluster.last_record().act, cluster.last_record().text(Fact::Device)), (Act::ItemRefile, Some("D1")));
+    assert_eq!([cluster.item(1).description.device, cluster.item(1).as_sealed().device], [id("D1"), id("A123456")]);
+    assert!(holds::is_held(&cluster, 1));
+    for (upload, device) in [(2, "D1"), (3, "A123456")] {
+        let answer = cluster.done("station", under(upload, device));
+        assert!(matches!(answer, Answer::Sealed(sealed, ..) if sealed == item(1)), "{answer:?}");
+    }
+}
+
+#[test]
+fn a_film_that_is_older_than_the_last_whole_docking_has_no_date_and_is_its_holders() {
+    let mut cluster = devices::held();
+    let dock = |name: &str| {
+        let at_station = Some(AtStation { id: name.to_owned(), bay: "1".to_owned(), at: None, via_folder: None });
+        Command::from(DockDevice { device: id("D1"), docking: Docking { at_station, ..samples::docking(0, 1) } })
+    };
+    cluster.done("station", dock("0a"));
+    cluster.done("station", stations::finish("D1", cluster.wall, 0));
+    cluster.pass(HOUR);
+    cluster.done("station", dock("0b"));
+    for (number, age_ms) in [(8, HOUR), (9, 2000 * DAY)] {
+        let at = cluster.wall.plus_ms(-age_ms);
+        cluster.done("station", again(number, number, |about| (about.recorded_start, about.recorded_end) = (at, at)));
+    }
+    let times = [8, 9].map(|number| activity::times(&cluster.rows, item(number)).expect("reads"));
+    assert_eq!((times[0].undated_at, times[1].undated_at), (None, Some(cluster.wall)));
+    assert_eq!(times[1].user, Some(id("recorder")));
+    assert!(cluster.item(9).findings.contains(&"CLOCK_FAULT".to_owned()));
+}
+
+#[test]
+fn what_earlier_rules_stored_is_taken_in_before_anything_is_erased() {
+    let mut cluster = Cluster::new();
+    VERSION.write(&mut cluster.rows, &(), &4);
+    CAUGHT_UP.remove(&mut cluster.rows, &());
+    cluster.done("station", again(1, 1, |_| {}));
+    cluster.done("station", again(2, 2, |about| about.device = id("A123456")));
+    cluster.done("custodian", stations::number("D1", &["A123456"]));
+    cluster.pass(200 * DAY);
+    ask(&mut cluster, 1);
+
+    VERSION.write(&mut cluster.rows, &(), &5);
+    cluster.refused("archivist", disposals::propose(&[1]), Reason::Overloaded);
+    cluster.pass(0);
+    cluster.refused("archivist", disposals::propose(&[1]), Reason::RetentionActive);
+    assert_eq!(ITEMS.read(&cluster.rows, &item(2)).expect("reads").map(|row| row.description.device), Some(id("D1")));
+    suspect(&mut cluster, 1);
+    cluster.done("station", again(1, 9, |about| about.device = id("D9")));
+    assert!(is_secret(&cluster, 9));
+}
