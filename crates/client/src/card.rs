@@ -13,6 +13,7 @@ use strongroom_media::{Content, Described, Entry, Kind, Typed};
 use strongroom_types::UnixMillis;
 use strongroom_types::msg;
 
+use crate::at_rest::Key;
 use crate::{Failure, file, file_name};
 
 /// Pieces of an original by which it is known again, and their bytes together. One that has no more is read whole.
@@ -79,6 +80,30 @@ const SYSTEM: [&str; 8] = [
     "thumbs.db",
 ];
 
+/// Folders in which a NAS or a program that synchronises keeps previews, old versions and unfinished transfers, in lower case.
+const OF_STORAGE: [&str; 20] = [
+    "#snapshot",
+    ".@__thumb",
+    ".appledouble",
+    ".dropbox.cache",
+    ".rsync-partial",
+    ".snapshot",
+    ".snapshots",
+    ".stfolder",
+    ".stversions",
+    ".streams",
+    ".sync",
+    ".synologyworkingdirectory",
+    ".thumbnails",
+    ".wdmc",
+    ".zfs",
+    ".~tmp~",
+    "@eadir",
+    "@recently-snapshot",
+    "@tmp",
+    "~snapshot",
+];
+
 /// Looks at everything that was named. `proofs` is how the names of files end that a device signed.
 pub fn look(paths: &[PathBuf], proofs: Option<&str>) -> Found {
     look_at(paths, proofs, &mut |_, _| true)
@@ -104,8 +129,8 @@ pub fn look_at(paths: &[PathBuf], proofs: Option<&str>, wanted: &mut dyn FnMut(&
             continue;
         };
         // A shell names the receipts and signatures in a folder too.
-        if let Some(why) =
-            left_out(&path, proofs).filter(|why| !(is_named && metadata.is_file() && *why == Why::System))
+        if let Some(why) = left_out(&path, proofs)
+            .filter(|why| !(is_named && *why == Why::System && (metadata.is_file() || is_of_storage(&name))))
         {
             found.skipped.entry(why).or_default().push(path);
         } else if metadata.is_dir() {
@@ -142,17 +167,19 @@ fn kind(path: &Path, within: &str, size_bytes: u64) -> Kind {
     if by(&Content::default()) == Kind::Recording {
         return Kind::Recording;
     }
-    match File::open(path).map(|file| probe(&file, size_bytes)) {
+    match File::open(path).map(|file| probe((&file, None), size_bytes)) {
         Ok((content, true)) => by(&content),
         Ok((_, false)) | Err(_) => Kind::Recording,
     }
 }
 
 /// With whether every read succeeded.
-fn probe(file: &File, size_bytes: u64) -> (Content, bool) {
+fn probe((file, key): (&File, Option<&Key>), size_bytes: u64) -> (Content, bool) {
     let mut is_read = true;
     let content = strongroom_media::probe(size_bytes, &mut |offset, buffer| {
-        file.read_exact_at(buffer, offset).inspect_err(|_| is_read = false)
+        file.read_exact_at(buffer, offset).inspect_err(|_| is_read = false)?;
+        key.iter().for_each(|key| key.apply(offset, buffer));
+        Ok(())
     });
     (content, is_read)
 }
@@ -169,7 +196,7 @@ fn left_out(path: &Path, proofs: Option<&str>) -> Option<Why> {
     let lower = name.to_lowercase();
     // `._MOV0001.MP4` holds what a Mac knows of MOV0001.MP4.
     let of_a_mac = name.strip_prefix("._").is_some_and(|other| path.with_file_name(other).exists());
-    if of_a_mac || SYSTEM.contains(&lower.as_str()) {
+    if of_a_mac || SYSTEM.contains(&lower.as_str()) || is_of_storage(&name) {
         return Some(Why::System);
     }
     if name.ends_with(".strongroom-upload") || (name.contains(".receipt") && is_receipt(path)) {
@@ -177,6 +204,10 @@ fn left_out(path: &Path, proofs: Option<&str>) -> Option<Why> {
     }
     let signed = name.strip_suffix(proofs?).filter(|signed| !signed.is_empty())?;
     path.with_file_name(signed).is_file().then_some(Why::Proof)
+}
+
+fn is_of_storage(name: &str) -> bool {
+    OF_STORAGE.iter().any(|known| name.eq_ignore_ascii_case(known))
 }
 
 /// A device may call its own files so: ours say what they are.
@@ -191,14 +222,14 @@ fn is_receipt(path: &Path) -> bool {
 /// # Errors
 /// Where the file cannot be opened. One that fails later has unknown facts.
 pub fn describe(path: &Path, within: &str, typed: &Typed) -> Result<Described, Failure> {
-    let read = |file: File| Ok(describe_copy(&file, &file.metadata()?, within, None, typed));
+    let read = |file: File| Ok(describe_copy((&file, None), &file.metadata()?, within, None, typed));
     File::open(path).and_then(read).map_err(Failure::file("read", path))
 }
 
 /// The facts of a file by its own `metadata` and the content of its `copy`. `named` is as [`Entry`] has it. It blocks.
 #[must_use]
 pub fn describe_copy(
-    copy: &File,
+    copy: (&File, Option<&Key>),
     metadata: &Metadata,
     within: &str,
     named: Option<(UnixMillis, Option<i64>)>,

@@ -104,6 +104,8 @@ pub struct IngestOptions {
     pub recovers: Option<ItemId>,
     /// The BLAKE3 that an earlier reading gave. A file that has another now has changed, and is not sealed.
     pub expected: Option<ItemDigest>,
+    /// The key under which the file rests.
+    pub key: Option<crate::at_rest::Key>,
 }
 
 impl IngestOptions {
@@ -118,6 +120,7 @@ impl IngestOptions {
             patience: Duration::from_secs(12 * 3600),
             recovers: None,
             expected: None,
+            key: None,
         }
     }
 }
@@ -347,7 +350,7 @@ impl Client {
         verify: &VerifyReceipt,
         mut progress: impl FnMut(IngestProgress) + Send,
     ) -> Result<IngestedItem, IngestError> {
-        let reader = Reader::open(path, options.sha256, options.expected).map_err(IngestError::file("read", path))?;
+        let reader = Reader::open(path, options).map_err(IngestError::file("read", path))?;
         // A small original costs its node less than the calls that another node would add.
         let is_small = reader.size_bytes() <= limits::SMALL_ORIGINAL_BYTES_MAX as u64;
         let job = Ingest {

@@ -31,8 +31,10 @@ pub mod transcript;
 pub mod backup;
 pub mod copy_out;
 pub mod delete;
+pub mod holder;
 pub mod ingest;
 
+pub mod at_rest;
 pub mod file;
 
 #[cfg(test)]

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use strongroom_client::card::FoundFile;
 use strongroom_types::Message;
 use strongroom_types::station::Trouble;
 
@@ -11,7 +12,7 @@ use crate::board::{Phase, Progress, Shared};
 use crate::card::{Card, Plug};
 use crate::docking::{Docking, Source};
 use crate::service::Service;
-use crate::{lock, plan, spawn};
+use crate::{lock, plan, reading, spawn};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A docking waits no longer for a fresh roster.
@@ -56,7 +57,16 @@ fn dock(service: &Arc<Service>, bay: String, card: Card, progress: Shared) {
         return refuse(Trouble::Unmountable, Message::prose(error));
     }
     refresh_roster(service);
-    let plan = plan::of_card(&card.root, &card.note.usb_ids, &service.config.models);
+    if service.link.contact().is_revoked {
+        return refuse(Trouble::Revoked, Message::none());
+    }
+    let was_taken = |file: &FoundFile| {
+        reading::digest(&file.path, None).is_ok_and(|blake3| {
+            let is_sealed = || service.runtime.block_on(service.link.look_up(blake3)).is_ok_and(|item| item.is_some());
+            service.spool.was_left(blake3) || (service.link.is_online() && is_sealed())
+        })
+    };
+    let plan = plan::of_known_card(&card.root, &card.note.usb_ids, &service.config.models, &was_taken);
     if plan.is_foreign {
         return refuse(if card.is_present() { Trouble::Foreign } else { Trouble::Unplugged }, Message::none());
     }
@@ -82,11 +92,12 @@ pub(crate) fn refresh_roster(service: &Service) {
     let contact = service.link.contact();
     if contact.is_online || contact.asked_at.is_none() {
         // Without an answer, the docking goes by the roster that there is.
-        if service
-            .runtime
-            .block_on(async { tokio::time::timeout(ROSTER_TIMEOUT, service.link.refresh()).await })
-            .is_err()
-        {
+        let refresh = async {
+            service.link.refresh().await;
+            // The cluster judges the dates of new recordings by the camera's last finished docking.
+            service.link.is_online() && service.finish_dockings().await.is_ok()
+        };
+        if service.runtime.block_on(async { tokio::time::timeout(ROSTER_TIMEOUT, refresh).await }).is_err() {
             service.link.doubt();
         }
     }

@@ -35,6 +35,12 @@ pub struct Status {
     pub room_hours: Option<u64>,
     pub room_is_short: bool,
     pub bays: Vec<Tile>,
+    /// Cameras that have left a bay which another one has now, and whose copies are in trouble.
+    #[serde(default)]
+    pub departed: Vec<Tile>,
+    /// Whether the cluster has revoked this station. It takes nothing then.
+    #[serde(default)]
+    pub revoked: bool,
 }
 
 /// How a bay or a folder is.
@@ -164,23 +170,42 @@ impl Board {
     pub(crate) fn status(&self, config: &Config, spool: &Spool, link: &Link, lang: Lang) -> Status {
         let (contact, load, shown) = (link.contact(), spool.load(link.client().now()), lock(&self.0).clone());
         let roster = contact.roster.unwrap_or_default();
-        let bays = spool.look(|slots| {
-            let mut troubles = HashMap::<&str, BTreeMap<Trouble, Message>>::new();
+        let (mut bays, mut departed) = (Vec::new(), Vec::new());
+        spool.look(|slots| {
+            let mut troubles = BTreeMap::<(&str, String), (String, BTreeMap<Trouble, Message>)>::new();
             for (slot, (trouble, detail)) in slots.values().filter_map(|slot| Some((slot, slot.trouble.as_ref()?))) {
-                troubles.entry(&slot.entry.bay).or_default().entry(*trouble).or_insert_with(|| detail.clone());
+                let camera = roster.camera(&slot.entry.claims);
+                let (_, of_camera) = troubles
+                    .entry((&slot.entry.bay, camera.device.to_string()))
+                    .or_insert((camera.holder, BTreeMap::new()));
+                of_camera.entry(*trouble).or_insert_with(|| detail.clone());
             }
-            if let (Some(first), Some(path)) = (config.names().next(), spool.damaged()) {
-                troubles.entry(first).or_default().insert(Trouble::SpoolFailed, Message::text(path.display()));
-            }
-            let tile = |bay: &str| {
-                let (shown, troubles) = (shown.get(bay).map_or(&[][..], Vec::as_slice), troubles.remove(bay));
-                Tile {
-                    bay: bay.to_owned(),
-                    is_folder: config.folders.iter().any(|folder| folder.name == bay),
-                    ..tile(shown, troubles.unwrap_or_default(), slots, &roster, lang)
+            for bay in config.names() {
+                let (shown, is_folder) =
+                    (shown.get(bay).map_or(&[][..], Vec::as_slice), config.folders.iter().any(|one| one.name == bay));
+                let damaged = spool.damaged().filter(|_| bays.is_empty());
+                let mut own =
+                    BTreeMap::from_iter(damaged.map(|path| (Trouble::SpoolFailed, Message::text(path.display()))));
+                let now = tile(shown, BTreeMap::new(), slots, &roster, lang);
+                let (mut device, mut officer) = (now.device, now.officer);
+                for ((_, camera), (holder, found)) in troubles.extract_if(.., |(at, _), _| *at == bay) {
+                    let (camera, holder) = (Some(camera), Some(holder).filter(|name| !name.is_empty()));
+                    if device == camera || (device.is_none() && !now.docked) {
+                        (device, officer) = (camera, holder);
+                        own.extend(found);
+                    } else {
+                        let told = tile(&[], found, slots, &roster, lang);
+                        departed.push(Tile { bay: bay.to_owned(), is_folder, device: camera, officer: holder, ..told });
+                    }
                 }
-            };
-            config.names().map(tile).collect()
+                bays.push(Tile {
+                    bay: bay.to_owned(),
+                    is_folder,
+                    device,
+                    officer,
+                    ..tile(shown, own, slots, &roster, lang)
+                });
+            }
         });
         Status {
             unit: config.unit.to_string(),
@@ -192,6 +217,8 @@ impl Board {
             room_hours: load.room_hours,
             room_is_short: load.room_hours.is_some_and(|hours| hours < ROOM_HOURS_MIN),
             bays,
+            departed,
+            revoked: contact.is_revoked,
         }
     }
 }

@@ -35,7 +35,7 @@ pub(crate) struct Conditions {
 pub(crate) struct Clearing(Vec<(PathBuf, FileState, ItemId)>);
 
 /// A card is cleared only if every file was read whole in this docking, and the cluster has read each back and given a
-/// receipt for those very bytes. A file whose item was disposed of holds up no other, and stays.
+/// receipt for those very bytes. A file whose bytes the cluster has disposed of or removed goes too.
 pub(crate) fn decide<'a>(conditions: Conditions, files: impl Iterator<Item = Witnessed<'a>>) -> Option<Clearing> {
     let Conditions { is_switched_on: true, has_policy: true, has_trouble: false } = conditions else { return None };
     let mut clearing = Vec::new();
@@ -45,7 +45,10 @@ pub(crate) fn decide<'a>(conditions: Conditions, files: impl Iterator<Item = Wit
             Confirmed::Stored(receipt) if (receipt.blake3, receipt.size_bytes) == (read, state.size_bytes) => {
                 clearing.extend(file.is_clearable.then(|| (file.path.to_owned(), state, receipt.item)));
             }
-            Confirmed::Gone => {}
+            Confirmed::Gone { of: Some((item, blake3)), .. } if *blake3 == read && file.is_clearable => {
+                clearing.push((file.path.to_owned(), state, *item));
+            }
+            Confirmed::Gone { .. } => {}
             Confirmed::Stored(_) | Confirmed::Lost(_) => return None,
         }
     }
@@ -138,7 +141,15 @@ mod tests {
         ] {
             assert!(decided(ALL_WELL, read, confirmed.as_ref()).is_none(), "{read:?} {confirmed:?}");
         }
-        assert_eq!(decided(ALL_WELL, Some(2), Some(&Confirmed::Gone)).expect("the other goes").items().len(), 1);
+        for (digest, count) in [(None, 1), (Some(3), 1), (Some(2), 2)] {
+            let of = digest.map(|digest| (ItemId::new([2; 16]), ItemDigest::new([digest; 32])));
+            let clearing = decided(ALL_WELL, Some(2), Some(&Confirmed::Gone { is_removed: false, of }));
+            assert_eq!(
+                clearing.expect("the other goes").items().len(),
+                count,
+                "only the very bytes that are gone go too"
+            );
+        }
 
         let (clearing, mut deleted) = (decided(ALL_WELL, Some(2), Some(&stored(2, 4))).expect("both go"), 0);
         clearing.carry_out(|| false, &mut deleted).expect_err("another card is in the bay");

@@ -52,6 +52,8 @@ pub(crate) struct Docking {
     /// Whether that time was corrected by the cluster's.
     knows_the_time: bool,
     claims: Claims,
+    /// How often its camera had been sealed as a suspected state secret when it began.
+    sealings: u64,
     offset_ms: Option<i64>,
     files: Vec<Taking>,
     /// The files before this one need nothing more.
@@ -75,6 +77,8 @@ struct Taking {
     /// Whether its receipt is older than this docking.
     was_sealed: bool,
     confirmed: Option<Confirmed>,
+    /// Whether it is a state secret that the cluster has removed.
+    is_removed: bool,
     retakes: u8,
 }
 
@@ -111,10 +115,12 @@ impl Docking {
             is_held: false,
             was_sealed: false,
             confirmed: None,
+            is_removed: false,
             retakes: 0,
         };
         let files: Vec<_> = files.into_iter().map(taking).collect();
         Self {
+            sealings: files.iter().map(|file| roster.camera(&file.claims).sealings).max().unwrap_or(0),
             claims: claims(plan::most_common(files.iter().filter_map(|file| file.claims.named.as_ref())).cloned()),
             offset_ms: note.offset_ms.filter(|_| service.link.has_good_clock()),
             key: (service.link.client().now().plus_ms(own_offset_ms.unwrap_or(0).saturating_neg()), journal::new_id()),
@@ -174,6 +180,11 @@ impl Docking {
         self.files = files;
         self.assess_camera();
         let is_done = self.settled_count == self.files.len() && self.clear();
+        if let Some(file) =
+            self.files.iter().find(|file| is_done && file.is_removed && file.planned.found.path.exists())
+        {
+            self.progress().note(Trouble::Removed, Message::text(&file.planned.found.within));
+        }
         self.progress().enter(Phase::Waiting);
         is_done
     }
@@ -249,6 +260,7 @@ impl Docking {
             return self.retake(file, None);
         };
         let Some(item) = known.item else { return false };
+        file.is_removed = known.is_removed;
         let reads_back = self.source.clears && self.progress().troubles.is_empty();
         if !reads_back && !file.was_sealed {
             return true;
@@ -259,7 +271,16 @@ impl Docking {
         if reads_back {
             self.progress().enter(Phase::Clearing);
         }
-        match runtime.block_on(link.confirm(item, reads_back)) {
+        let confirm = async {
+            match link.confirm(item, reads_back).await? {
+                Confirmed::Gone { is_removed, .. } if reads_back => {
+                    let gone = link.look_up(blake3).await?.filter(|(_, is_gone)| *is_gone);
+                    Ok(Confirmed::Gone { is_removed, of: gone.map(|(item, _)| (item, blake3)) })
+                }
+                confirmed => Ok(confirmed),
+            }
+        };
+        match runtime.block_on(confirm) {
             Ok(Confirmed::Lost(recovers))
                 if file.retakes < RETAKES_MAX && spool.send_again(&id, recovers).unwrap_or(false) =>
             {
@@ -267,7 +288,10 @@ impl Docking {
                 return false;
             }
             Ok(Confirmed::Lost(recovers)) => return self.retake(file, recovers),
-            Ok(confirmed) => file.confirmed = reads_back.then_some(confirmed),
+            Ok(confirmed) => {
+                file.is_removed |= matches!(confirmed, Confirmed::Gone { is_removed: true, .. });
+                file.confirmed = reads_back.then_some(confirmed);
+            }
             Err(Missed::Refused(why)) => self.progress().note(Trouble::Refused, why),
             Err(Missed::Outage) => {
                 link.doubt();

@@ -95,7 +95,9 @@ impl Watch<'_> {
                 HashSet::new()
             }
         };
-        let cameras = self.plan(&ready);
+        let is_revoked = self.service.link.contact().is_revoked;
+        troubles.extend(is_revoked.then(|| (Trouble::Revoked, Message::none())));
+        let cameras = if is_revoked { BTreeMap::new() } else { self.plan(&ready) };
         let foreign = self.seen.iter().filter(|(_, seen)| seen.step == Step::Foreign).map(|(path, _)| path);
         let (count, first) = (foreign.clone().count(), foreign.min());
         troubles
@@ -267,6 +269,7 @@ impl Watch<'_> {
 }
 
 fn is_unfinished(file: &Planned) -> bool {
-    let read = reading::open(&file.found.path).and_then(|source| Ok(file.describe(&source, &source.metadata()?)));
+    let read =
+        reading::open(&file.found.path).and_then(|source| Ok(file.describe((&source, None), &source.metadata()?)));
     read.is_ok_and(|read| read.facts.findings.contains(&Finding::Unfinished))
 }

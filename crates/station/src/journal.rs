@@ -1,9 +1,11 @@
 //! What a station keeps on its disk. Each row is one small file of CBOR, replaced whole. Numbers are never reused.
 //!
 //! ```text
-//!  spool/ID.data    a copy                       spool/ID.entry   what it is, written after the copy is synced
+//!  spool/ID.enc     a copy, encrypted            spool/ID.entry   what it is, written after the copy is synced
+//!  spool/ID.key     its key                      spool/ID.data    a plain copy of an earlier release, until it is encrypted
+//!  left/DIGEST      a file that was taken, and that clearing leaves on its card
 //!  known/ID.known   a sealed file without copy   dockings/ID.docking, until the cluster has its end
-//!  receipts/        as `ingest --receipts`       roster, lock, wall
+//!  receipts/        as `ingest --receipts`       roster, lock, wall, store
 //! ```
 
 use std::path::{Path, PathBuf};
@@ -58,6 +60,9 @@ pub(crate) struct Entry {
     /// The lost item that it is a copy of.
     #[n(15)]
     pub(crate) recovers: Option<ItemId>,
+    /// How often its camera had been sealed as a suspected state secret when it was taken.
+    #[n(16)]
+    pub(crate) sealings: Option<u64>,
 }
 
 /// What stays of an entry when its copy has gone.
@@ -70,6 +75,10 @@ pub(crate) struct Known {
     /// Present once a receipt was verified and stored.
     #[n(2)]
     pub(crate) item: Option<ItemId>,
+    /// Whether that item is known to be a removed secret.
+    #[n(3)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub(crate) is_removed: bool,
 }
 
 named! {

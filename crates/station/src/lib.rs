@@ -7,7 +7,7 @@
 //!                           └─► board ─► wall screen, status, report
 //! ```
 //!
-//! - A copy without a receipt is never dropped for room or age.
+//! - Only `dropping` drops a copy for room or age, after the cluster has read it back. `orders` erases what the cluster orders.
 //! - Only `clearing` deletes from a camera or a folder. It goes by what was read and confirmed in this docking, and never by
 //!   the journal. So a lost journal costs reading and sending again, and nothing else.
 //! - Each docking has a thread of its own, so a stalled card blocks only its bay.
@@ -22,9 +22,11 @@ pub mod board;
 mod card;
 mod clearing;
 mod docking;
+mod dropping;
 mod folder;
 mod journal;
 mod link;
+mod orders;
 mod reading;
 mod roster;
 mod sender;
@@ -64,6 +66,9 @@ pub async fn run(config: Config, cluster: Cluster) -> Result<Infallible, Failure
     folder::watch(&service);
     tokio::spawn(Arc::clone(service.link.client().certificate()).watch(Duration::from_secs(60)));
     tokio::spawn(sender::send_all(Arc::clone(&service)));
+    tokio::spawn(orders::follow_all(Arc::clone(&service)));
+    let migrating = Arc::clone(&service);
+    spawn(move || migrating.spool.encrypt_plain());
     tokio::spawn(sender::review_daily(Arc::clone(&service)));
     tokio::spawn(Arc::clone(&service).keep_in_touch());
     Err(wall::serve(service, listener).await)

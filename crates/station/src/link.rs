@@ -11,10 +11,11 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use strongroom_client::{Client, ClientError, Failure, ReceiptFacts, file};
 use strongroom_proto::device::DockDeviceRequest;
+use strongroom_proto::holder::LookUpBytesRequest;
 use strongroom_proto::ingest::FetchReceiptRequest;
 use strongroom_proto::station::{ClearDeviceRequest, FinishDockingRequest, ListRosterRequest};
 use strongroom_types::station::CLOCK_OFFSET_MS_MAX;
-use strongroom_types::{DeviceId, ItemId, Message, Reason, UnitId, UnixMillis, limits, msg};
+use strongroom_types::{DeviceId, ItemDigest, ItemId, Message, Reason, UnitId, UnixMillis, limits, msg};
 use tokio::sync::Semaphore;
 use tokio::task::block_in_place;
 
@@ -53,6 +54,8 @@ pub(crate) struct Contact {
     pub(crate) why_not: Message,
     /// Whether the cluster is there and refuses. Each refusal is a record, so it is asked seldom.
     pub(crate) is_refused: bool,
+    /// Whether its last answer was that this station is revoked.
+    pub(crate) is_revoked: bool,
     pub(crate) asked_at: Option<Instant>,
 }
 
@@ -64,11 +67,15 @@ pub(crate) enum Confirmed {
     /// It cannot read the item that is named, or knows none.
     Lost(Option<ItemId>),
     /// It has disposed of it, or removed it.
-    Gone,
+    Gone {
+        is_removed: bool,
+        /// The item and its digest, where the cluster has said of a whole reading that it is of that item.
+        of: Option<(ItemId, ItemDigest)>,
+    },
 }
 
 /// Why a call came to nothing.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) enum Missed {
     /// It may work later.
     Outage,
@@ -133,6 +140,9 @@ impl Link {
         contact.return_count += u64::from(fetched.is_ok() && !contact.is_online);
         (contact.is_online, contact.asked_at) = (fetched.is_ok(), Some(Instant::now()));
         contact.is_refused = fetched.as_ref().is_err_and(|error| error.refusal().is_some() && !error.is_outage());
+        if fetched.as_ref().err().is_none_or(|error| error.refusal().is_some() && !error.is_outage()) {
+            contact.is_revoked = fetched.as_ref().is_err_and(|error| error.is(Reason::PrincipalRevoked));
+        }
         match fetched {
             Ok((roster, clock_offset_ms)) => {
                 contact.clock_offset_ms = clock_offset_ms.or(contact.clock_offset_ms);
@@ -155,7 +165,10 @@ impl Link {
             let offset_ms = self.client().now().since_ms(UnixMillis(page.now_unix_ms));
             for device in page.devices {
                 roster.numbers.extend(device.numbers.into_iter().map(|number| (number, device.device_id.clone())));
-                roster.devices.insert(device.device_id, Registered { holder: device.holder, is_sealed: device.sealed });
+                roster.devices.insert(
+                    device.device_id,
+                    Registered { holder: device.holder, is_sealed: device.sealed, sealings: device.sealings },
+                );
             }
             page_token = page.next_page_token;
             if page_token.is_empty() {
@@ -278,9 +291,18 @@ impl Link {
             },
             Err(error) if error.is(Reason::NotFound) => Ok(Confirmed::Lost(None)),
             Err(error) if error.is(Reason::ShardsMissing) && !read_back => Ok(Confirmed::Lost(Some(item))),
-            Err(error) if error.is(Reason::Disposed) || error.is(Reason::Removed) => Ok(Confirmed::Gone),
+            Err(error) if error.is(Reason::Disposed) || error.is(Reason::Removed) => {
+                Ok(Confirmed::Gone { is_removed: error.is(Reason::Removed), of: None })
+            }
             Err(error) => Err(error.into()),
         }
+    }
+
+    /// The item that has or had these bytes, and whether it is gone.
+    pub(crate) async fn look_up(&self, blake3: ItemDigest) -> Result<Option<(ItemId, bool)>, Missed> {
+        let answer = self.client().ask(LookUpBytesRequest { blake3: blake3.into() }).await?;
+        let is_gone = ["removed", "disposed"].contains(&answer.standing.as_str());
+        Ok(ItemId::try_from(&answer.item_id[..]).ok().map(|item| (item, is_gone)))
     }
 
     /// Has the cluster check and record that the files of these items are about to be deleted. The key is new each time, so

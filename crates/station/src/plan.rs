@@ -6,6 +6,7 @@ use std::fs::{File, Metadata};
 use std::path::{Path, PathBuf};
 
 use strongroom_client::Failure;
+use strongroom_client::at_rest::Key;
 use strongroom_client::card::{self, Found, FoundFile, Why};
 use strongroom_media::{Described, Typed};
 use strongroom_types::media_facts::Finding;
@@ -14,6 +15,9 @@ use crate::model::{Model, Named};
 
 /// No card has more files. What has is no camera, or its directories are damaged.
 const FILES_MAX: usize = 200_000;
+
+/// After so many files in a row that nobody has seen, the rest of a disk is not read.
+const STRANGERS_MAX: usize = 8;
 
 /// A file to take.
 #[derive(Clone, Debug)]
@@ -47,6 +51,16 @@ pub struct Plan<'a> {
 /// with a few copies from a camera on it. No camera records a PDF, so that is a manual, and is not taken.
 #[must_use]
 pub fn of_card<'a>(root: &Path, usb_ids: &[String], models: &'a [Model]) -> Plan<'a> {
+    of_known_card(root, usb_ids, models, &|_| false)
+}
+
+/// Clearing leaves what fits no model, so that can become the majority. A file that `was_taken` before counts as the camera's.
+pub(crate) fn of_known_card<'a>(
+    root: &Path,
+    usb_ids: &[String],
+    models: &'a [Model],
+    was_taken: &dyn Fn(&FoundFile) -> bool,
+) -> Plan<'a> {
     let mut count = 0;
     let mut found = card::look_at(&[root.to_owned()], None, &mut |_, _| {
         count += 1;
@@ -67,7 +81,14 @@ pub fn of_card<'a>(root: &Path, usb_ids: &[String], models: &'a [Model]) -> Plan
     let best = admitted.rev().map(|model| (fitting(model), model)).max_by_key(|(count, _)| *count);
     // A USB id that a model names tells a camera, however much else lies on its card.
     let is_enough = |(fitting, model): &(usize, &Model)| {
-        fitting * 2 > recordings.len() || (*fitting > 0 && usb_ids.iter().any(|id| model.has_usb_id(id)))
+        let others = recordings.iter().filter(|file| model.read(&file.within).is_none());
+        let (lacking, mut strangers) = ((recordings.len() / 2 + 1).saturating_sub(*fitting), 0);
+        let taken = others.map(|file| was_taken(file)).take_while(|was_taken| {
+            strangers = if *was_taken { 0 } else { strangers + 1 };
+            strangers < STRANGERS_MAX
+        });
+        (*fitting > 0 && usb_ids.iter().any(|id| model.has_usb_id(id)))
+            || taken.filter(|was_taken| *was_taken).take(lacking).count() == lacking
     };
     let model = best.filter(|best| count <= FILES_MAX && is_enough(best)).map(|(_, model)| model);
     let is_foreign = model.is_none() && !recordings.is_empty();
@@ -133,7 +154,7 @@ pub(crate) fn of_files(found: Vec<FoundFile>, models: &[Model]) -> Vec<Planned> 
 impl Planned {
     /// What it would be sealed as, by its own `metadata` and the content of its `copy`.
     #[must_use]
-    pub fn describe(&self, copy: &File, metadata: &Metadata) -> Described {
+    pub fn describe(&self, copy: (&File, Option<&Key>), metadata: &Metadata) -> Described {
         let named = self.named.as_ref().and_then(|named| named.time);
         let mut described = card::describe_copy(copy, metadata, &self.found.within, named, &Typed::default());
         described.facts.findings.extend(&self.findings);

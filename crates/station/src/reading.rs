@@ -5,6 +5,7 @@ use std::io::{self, Read as _, Write as _};
 use std::path::Path;
 
 use rustix::fs::{Advice, Mode, OFlags, fadvise};
+use strongroom_client::at_rest::Key;
 use strongroom_client::card::{self, FoundFile};
 use strongroom_client::file::FileState;
 use strongroom_types::{ItemDigest, rows};
@@ -41,11 +42,22 @@ pub(crate) fn identify(found: &FoundFile, claims: &Claims) -> io::Result<(Id, Fi
     Ok((blake3::hash(&known_by).to_hex()[..32].to_owned(), state))
 }
 
+/// The digest of what a copy in the spool holds.
+pub(crate) fn digest(path: &Path, key: Option<&Key>) -> io::Result<ItemDigest> {
+    let (file, mut hash, mut piece) = (open(path)?, blake3::Hasher::new(), Vec::new());
+    while (&file).take(PIECE_BYTES as u64).read_to_end(&mut piece)? > 0 {
+        key.iter().for_each(|key| key.apply(hash.count(), &mut piece));
+        hash.update(&piece);
+        piece.clear();
+    }
+    Ok(ItemDigest::new(hash.finalize().into()))
+}
+
 /// Reads a whole file of this length, and writes and syncs its copy if there is one. `moved` is told of each piece.
 pub(crate) fn read(
     path: &Path,
     size_bytes: u64,
-    mut copy: Option<&File>,
+    copy: Option<&(File, Key)>,
     moved: impl Fn(u64),
 ) -> Result<ItemDigest, Fault> {
     let file = open(path).map_err(Fault::Source)?;
@@ -56,13 +68,17 @@ pub(crate) fn read(
         if (&file).take(PIECE_BYTES as u64).read_to_end(&mut piece).map_err(Fault::Source)? == 0 {
             break;
         }
+        let offset_bytes = hash.count();
         hash.update(&piece);
-        copy.iter_mut().try_for_each(|copy| copy.write_all(&piece)).map_err(Fault::Spool)?;
+        if let Some((copy, key)) = copy {
+            key.apply(offset_bytes, &mut piece);
+            (&*copy).write_all(&piece).map_err(Fault::Spool)?;
+        }
         moved(piece.len() as u64);
     }
     if hash.count() != size_bytes {
         return Err(Fault::Source(io::ErrorKind::UnexpectedEof.into()));
     }
-    copy.map_or(Ok(()), File::sync_all).map_err(Fault::Spool)?;
+    copy.map_or(Ok(()), |(copy, _)| copy.sync_all()).map_err(Fault::Spool)?;
     Ok(ItemDigest::new(hash.finalize().into()))
 }

@@ -38,6 +38,9 @@ pub(crate) struct Registered {
     pub(crate) holder: String,
     #[n(1)]
     pub(crate) is_sealed: bool,
+    #[n(2)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub(crate) sealings: u64,
 }
 
 /// Who a camera is.
@@ -51,6 +54,8 @@ pub(crate) struct Camera {
     pub(crate) is_disputed: bool,
     /// Whether any of them is sealed as a suspected state secret.
     pub(crate) is_secret: bool,
+    /// How often they have been.
+    pub(crate) sealings: u64,
 }
 
 impl Roster {
@@ -81,6 +86,7 @@ impl Roster {
             is_disputed: known.iter().map(|(id, _)| id).collect::<BTreeSet<_>>().len() > 1
                 || (has_other_files && !known.is_empty()),
             is_secret: known.iter().any(|(_, row)| row.is_sealed),
+            sealings: known.iter().map(|(_, row)| row.sealings).max().unwrap_or(0),
         }
     }
 

@@ -13,9 +13,9 @@ use tokio::task::{JoinSet, block_in_place};
 use tokio::time::{Instant, sleep};
 
 use crate::journal::{Entry, Reads};
-use crate::link::{Confirmed, Missed, logged};
+use crate::link::{Missed, logged};
 use crate::service::Service;
-use crate::{lock, reading};
+use crate::{dropping, lock, orders, reading};
 
 /// Uploads at once, of all bays together.
 const AT_ONCE: usize = 8;
@@ -26,6 +26,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 const AFTER_REFUSAL: Duration = Duration::from_secs(3600);
 /// But one of the entries that a quota holds back finds out so often whether it was raised.
 const QUOTA_PROBE: Duration = Duration::from_secs(300);
+const ROOM_PERIOD: Duration = Duration::from_secs(300);
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// The label of a file that changed after it was taken: the BLAKE3 of what it was before.
 const EARLIER: &str = "此前版本";
@@ -89,15 +90,27 @@ async fn send(
         (3 * SOON, None)
     };
     link.enter_dockings().await.map_err(|_| outage())?;
+    match orders::may_send(service, entry.known.blake3).await {
+        Ok(true) => {}
+        // Where the order is to erase it, the next round does.
+        Ok(false) => return Err((AFTER_REFUSAL, Some((Trouble::Secret, Message::none())))),
+        Err(Missed::Outage) => return Err(outage()),
+        Err(Missed::Refused(why)) => return Err((60 * SOON, Some((Trouble::Refused, why)))),
+    }
     let original = original(service, entry)?;
+    let (path, key) = match &source {
+        Some(source) => (source.clone(), None),
+        None => block_in_place(|| spool.copy(&entry.id))
+            .map_err(|error| (AFTER_REFUSAL, Some((Trouble::SpoolFailed, Message::prose(error)))))?,
+    };
     let options = IngestOptions {
         receipt: ReceiptPlace::In(config.state.join("receipts")),
         patience: PATIENCE,
         recovers: entry.recovers,
         expected: Some(entry.known.blake3),
+        key,
         ..IngestOptions::new(Arc::new(Station::with_seed(entry.seed)))
     };
-    let path = source.clone().unwrap_or_else(|| spool.copy_of(&entry.id));
     let progress = |progress| match progress {
         IngestProgress::Committed { done_bytes, .. } => spool.note_sent(&entry.id, done_bytes),
         IngestProgress::Hashing { .. } | IngestProgress::Sealing | IngestProgress::Waiting { .. } => {}
@@ -110,9 +123,12 @@ async fn send(
     if matches!(&error, IngestError::Client(error) if error.is(Reason::QuotaExceeded)) {
         lock(&over_quota.0).insert(entry.id.clone());
     }
+    let is_removed = matches!(&error, IngestError::Client(error) if error.is(Reason::Removed));
     let (trouble, why) = match error {
         IngestError::Client(error) => match Missed::from(error) {
             Missed::Outage => return Err(outage()),
+            // It was removed while it was sent. The next round erases it.
+            Missed::Refused(_) if is_removed => return Err((AFTER_REFUSAL, None)),
             // Somebody else has recovered the item, or it was written off. The copy is then sent as any other.
             Missed::Refused(_) if entry.recovers.is_some() => {
                 logged(block_in_place(|| spool.send_again(&entry.id, None)).map(drop));
@@ -142,9 +158,11 @@ async fn send(
 /// The spool's disk has changed a copy. It may be all that is left, so it is sent as one of several versions. The next
 /// docking finds that the card differs, and copies it again.
 fn take_as_it_is(service: &Service, entry: &Entry) -> bool {
-    let Ok(blake3) = reading::read(&service.spool.copy_of(&entry.id), entry.size_bytes, None, |_| {}) else {
-        return false;
-    };
+    let read = service.spool.copy(&entry.id).and_then(|(path, key)| match path.metadata()?.len() == entry.size_bytes {
+        true => reading::digest(&path, key.as_ref()),
+        false => Err(std::io::ErrorKind::UnexpectedEof.into()),
+    });
+    let Ok(blake3) = read else { return false };
     tracing::error!(entry = entry.id, "a copy has changed in the spool");
     let change =
         |entry: &mut Entry| (entry.known.blake3, entry.known.reads, entry.recovers) = (blake3, Reads::Differ, None);
@@ -153,7 +171,8 @@ fn take_as_it_is(service: &Service, entry: &Entry) -> bool {
 
 fn original(service: &Service, entry: &Entry) -> Result<Original, Later> {
     let camera = service.link.roster().unwrap_or_default().camera(&entry.claims);
-    if camera.is_secret {
+    // The register has no row for an empty file.
+    if camera.is_secret && entry.size_bytes == 0 {
         return Err((60 * SOON, Some((Trouble::Secret, Message::text(camera.device)))));
     }
     let mut facts = entry.facts.clone();
@@ -183,35 +202,32 @@ fn original(service: &Service, entry: &Entry) -> Result<Original, Later> {
     })
 }
 
-/// At the start, daily, and after each outage, which may have been a restore, asks about each copy that has a receipt. What the cluster has lost is sent again. What it
-/// has disposed of or removed is erased, and so is what it has and the station has kept long enough.
+/// Reviews each copy that has a receipt: at the start, daily, and after each outage, which may have been a restore. Meanwhile it keeps
+/// room for the next outage.
 pub(crate) async fn review_daily(service: Arc<Service>) {
     let Service { link, spool, config, .. } = &*service;
     loop {
         let (began, return_count) = (Instant::now(), link.contact().return_count.max(1));
-        let sealed = |entry: &Entry| Some((entry.id.clone(), entry.known.item?, entry.taken_at));
+        let sealed = |entry: &Entry| entry.known.item.map(|item| (entry.id.clone(), item, entry.taken_at));
         for (id, item, taken_at) in
             spool.look(|slots| slots.values().filter_map(|slot| sealed(&slot.entry)).collect::<Vec<_>>())
         {
-            let confirmed = loop {
-                match if link.is_online() { link.confirm(item, false).await } else { Err(Missed::Outage) } {
-                    Err(Missed::Outage) => sleep(3 * SOON).await,
-                    answer => break answer,
-                }
-            };
             let age = Duration::from_millis(link.client().now().since_ms(taken_at).max(0).unsigned_abs());
-            logged(block_in_place(|| match confirmed {
-                Ok(Confirmed::Lost(recovers)) => spool.send_again(&id, recovers).map(drop),
-                Ok(Confirmed::Stored(_)) if age < config.keep.duration() => Ok(()),
-                Ok(Confirmed::Stored(_) | Confirmed::Gone) => spool.retire(&id),
-                Err(missed) => {
-                    tracing::warn!(item_id = %item, ?missed, "the cluster did not confirm an item; its copy stays");
-                    Ok(())
+            while let Err(missed) = dropping::review(&service, &id, age >= config.keep.duration()).await {
+                if let Missed::Refused(why) = missed {
+                    tracing::warn!(item_id = %item, error = why.english(), "the cluster did not confirm an item; its copy stays");
+                    break;
                 }
-            }));
+                sleep(3 * SOON).await;
+            }
         }
+        let mut made_room_at = Instant::now();
         while began.elapsed() < DAY && link.contact().return_count <= return_count {
             sleep(3 * SOON).await;
+            if made_room_at.elapsed() >= ROOM_PERIOD && link.is_online() {
+                dropping::keep_room(&service).await;
+                made_room_at = Instant::now();
+            }
         }
     }
 }

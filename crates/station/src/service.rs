@@ -15,6 +15,7 @@ use crate::Cluster;
 use crate::board::{Board, Status};
 use crate::config::Config;
 use crate::link::Link;
+use crate::orders::Orders;
 use crate::spool::Spool;
 
 const TICK: Duration = Duration::from_secs(1);
@@ -28,6 +29,7 @@ pub(crate) struct Service {
     pub(crate) config: Config,
     pub(crate) spool: Spool,
     pub(crate) link: Link,
+    pub(crate) orders: Orders,
     pub(crate) board: Board,
     /// For the threads that call the cluster.
     pub(crate) runtime: Handle,
@@ -51,7 +53,8 @@ impl Service {
             TryLockError::Error(error) => failed()(error),
         })?;
         let (spool, link) = (Spool::open(&config).map_err(failed())?, Link::open(&config, cluster).map_err(failed())?);
-        Ok(Self { config, spool, link, board: Board::default(), runtime: Handle::current(), _lock: lock })
+        let orders = Orders::open(&state).map_err(failed())?;
+        Ok(Self { config, spool, link, orders, board: Board::default(), runtime: Handle::current(), _lock: lock })
     }
 
     pub(crate) fn status(&self, lang: Lang) -> Status {
@@ -69,10 +72,7 @@ impl Service {
                 self.spool.bell.notify_one();
             }
             if self.link.is_online() {
-                let unsent = |roster: &crate::roster::Roster| {
-                    self.spool.unsent_claims().iter().map(|claims| roster.camera(claims).device).collect()
-                };
-                let is_reached = self.link.finish_dockings(unsent).await.is_ok() && self.report(&mut reported).await;
+                let is_reached = self.finish_dockings().await.is_ok() && self.report(&mut reported).await;
                 if !is_reached {
                     self.link.doubt();
                 }
@@ -81,11 +81,19 @@ impl Service {
         }
     }
 
+    pub(crate) async fn finish_dockings(&self) -> Result<(), crate::link::Missed> {
+        let unsent = |roster: &crate::roster::Roster| {
+            self.spool.unsent_claims().iter().map(|claims| roster.camera(claims).device).collect()
+        };
+        self.link.finish_dockings(unsent).await
+    }
+
     /// Reports, if that is due. Returns false where the cluster was not reached.
     async fn report(&self, reported: &mut Option<(Instant, StationReport)>) -> bool {
         let load = self.spool.load(self.link.client().now());
-        let tiles = self.status(Lang::En).bays;
-        let red = tiles.iter().flat_map(|tile| tile.troubles.iter().map(|told| (&tile.bay, &told.trouble)));
+        let Status { bays, departed, .. } = self.status(Lang::En);
+        let red =
+            bays.iter().chain(&departed).flat_map(|tile| tile.troubles.iter().map(|told| (&tile.bay, &told.trouble)));
         let report = StationReport {
             unit_id: self.config.unit.to_string(),
             equipment: self.config.equipment.as_ref().map(|id| id.to_string()).unwrap_or_default(),
@@ -96,7 +104,10 @@ impl Service {
             backlog_files: load.backlog_files,
             backlog_bytes: load.backlog_bytes,
             backlog_age_ms: load.backlog_age_ms,
-            troubles: red.map(|(bay, trouble)| BayTrouble { bay: bay.clone(), trouble: trouble.clone() }).collect(),
+            troubles: red
+                .take(strongroom_types::station::TROUBLES_MAX)
+                .map(|(bay, trouble)| BayTrouble { bay: bay.clone(), trouble: trouble.clone() })
+                .collect(),
         };
         let is_due = |(at, before): &(Instant, StationReport)| {
             let is_news =

@@ -1,7 +1,7 @@
 //! The copies on the station's disk, the room for them, and whose turn it is to be sent. All of it blocks.
 //!
 //! ```text
-//!  held ── checked, or its card has gone ──► waiting ◄──► sending ──► sealed ── old, gone, or room is short ──► known
+//!  held ── checked, or its card has gone ──► waiting ◄──► sending ──► sealed ── read back, or ordered ──► known
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
@@ -11,12 +11,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
+use strongroom_client::at_rest::{self, Key};
 use strongroom_client::file;
 use strongroom_types::station::Trouble;
-use strongroom_types::{ItemId, Message, UnixMillis};
+use strongroom_types::{ItemDigest, ItemId, Message, UnixMillis};
 use tokio::sync::Notify;
 
 use crate::config::Config;
+use crate::dropping::Droppable;
 use crate::journal::{self, Entry, Id, Known, Reads};
 use crate::lock;
 use crate::roster::Claims;
@@ -79,6 +81,14 @@ pub(crate) struct Load {
     pub(crate) room_hours: Option<u64>,
 }
 
+/// What the spool can take now, what it has, and how much of that has receipts.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Room {
+    pub(crate) free_bytes: u64,
+    pub(crate) stored_bytes: u64,
+    pub(crate) sealed_bytes: u64,
+}
+
 impl Spool {
     /// Takes up what an earlier process left. A copy without an entry was not finished, and its card still has it.
     pub(crate) fn open(config: &Config) -> io::Result<Self> {
@@ -93,11 +103,14 @@ impl Spool {
         let folder = spool.state.join("spool");
         file::create_folder(&folder)?;
         file::create_folder(&spool.state.join("known"))?;
+        file::create_folder(&spool.state.join("left"))?;
         // The earlier process may have ended between a rename and its sync.
         file::sync_folder(&folder.join("any"))?;
-        let unfinished = journal::list(&folder, "data")?
-            .into_iter()
-            .filter(|copy| matches!(copy.with_extension("entry").try_exists(), Ok(false)));
+        let unfinished =
+            [journal::list(&folder, "data")?, journal::list(&folder, "enc")?, journal::list(&folder, "key")?]
+                .into_iter()
+                .flatten()
+                .filter(|copy| matches!(copy.with_extension("entry").try_exists(), Ok(false)));
         unfinished.chain(journal::list(&folder, "new")?).try_for_each(|path| file::remove(&path))?;
         let mut entries: Vec<Entry> = Vec::new();
         for path in journal::list(&folder, "entry")? {
@@ -112,10 +125,10 @@ impl Spool {
         entries.sort_by_key(|entry| entry.taken_at);
         for entry in entries {
             let (id, Known { reads, item, .. }) = (entry.id.clone(), entry.known);
-            let has_copy = spool.copy_of(&id).try_exists()?;
+            let has_copy = spool.has_copy(&id)?;
             lock(&spool.slots).insert(entry, None);
             match (has_copy, item, reads) {
-                (false, ..) => spool.retire(&id)?,
+                (false, ..) => spool.forget(&id)?,
                 (true, None, Reads::Once) => spool.defer(&id, SECOND_READING_WAIT, None),
                 (true, ..) => spool.release(&id),
             }
@@ -123,8 +136,33 @@ impl Spool {
         Ok(spool)
     }
 
-    pub(crate) fn copy_of(&self, id: &str) -> PathBuf {
-        self.state.join(format!("spool/{id}.data"))
+    /// The file of a copy, and its key. A plain one is encrypted first; where there is no room for that, it is read as it is.
+    pub(crate) fn copy(&self, id: &str) -> io::Result<(PathBuf, Option<Key>)> {
+        let _writing = lock(self.writer_of(id));
+        let [plain, copy, key] = ["data", "enc", "key"].map(|ending| self.file_of(id, ending));
+        if copy.try_exists()? {
+            file::remove(&plain)?;
+        } else if let Err(error) = plain.metadata().and_then(|_| Key::create(&key)?.encrypt(&plain, &copy)) {
+            tracing::warn!(entry = id, %error, "a copy was not encrypted");
+            return Ok((plain, None));
+        }
+        Ok((copy, Some(Key::load(&key)?)))
+    }
+
+    /// Encrypts what an earlier release has left. The next start tries again what fails.
+    pub(crate) fn encrypt_plain(&self) {
+        for path in journal::list(&self.state.join("spool"), "data").unwrap_or_default() {
+            drop(self.copy(&path.file_stem().unwrap_or_default().to_string_lossy()));
+        }
+    }
+
+    /// Remembers a file that clearing leaves on its card.
+    pub(crate) fn note_left(&self, blake3: ItemDigest) -> io::Result<()> {
+        if self.was_left(blake3) { Ok(()) } else { file::replace(&self.state.join(format!("left/{blake3}")), &[]) }
+    }
+
+    pub(crate) fn was_left(&self, blake3: ItemDigest) -> bool {
+        self.state.join(format!("left/{blake3}")).exists()
     }
 
     /// What is remembered of a file. A copy that cannot be read counts as none, so that its card is copied again.
@@ -146,36 +184,37 @@ impl Spool {
         id
     }
 
-    /// The empty copy; none where there is no room, even without the copies that have receipts.
-    pub(crate) fn create(&self, id: &str, size_bytes: u64) -> io::Result<Option<File>> {
-        loop {
-            let free_bytes = self.free_bytes()?;
-            let mut slots = lock(&self.slots);
-            // The disk does not know yet of all that is begun.
-            let room_bytes = self.room_beside(&slots, free_bytes.saturating_sub(slots.begun.values().sum()));
-            if size_bytes <= room_bytes {
-                slots.stored_bytes += size_bytes;
-                slots.begun.insert(id.to_owned(), size_bytes);
-                drop(slots);
-                file::remove(&self.copy_of(id))?;
-                return File::options().read(true).write(true).create_new(true).open(self.copy_of(id)).map(Some);
-            }
-            let sealed = slots.by_id.values().map(|slot| &slot.entry).filter(|entry| entry.known.item.is_some());
-            if sealed.clone().map(|entry| entry.size_bytes).sum::<u64>() < size_bytes - room_bytes {
-                return Ok(None);
-            }
-            let Some(oldest) = sealed.min_by_key(|entry| entry.taken_at).map(|entry| entry.id.clone()) else {
-                return Ok(None);
-            };
-            drop(slots);
-            self.retire(&oldest)?;
+    /// The empty copy with its key; none where there is no room.
+    pub(crate) fn create(&self, id: &str, size_bytes: u64) -> io::Result<Option<(File, Key)>> {
+        let (free_bytes, mut slots) = (self.free_bytes()?, lock(&self.slots));
+        if size_bytes > self.room_for_more(&slots, free_bytes) {
+            return Ok(None);
         }
+        slots.stored_bytes += size_bytes;
+        slots.begun.insert(id.to_owned(), size_bytes);
+        drop(slots);
+        let (key, path) = (Key::create(&self.file_of(id, "key"))?, self.file_of(id, "enc"));
+        file::remove(&path)?;
+        Ok(Some((File::options().read(true).write(true).create_new(true).open(path)?, key)))
+    }
+
+    pub(crate) fn room(&self) -> io::Result<Room> {
+        let (free_bytes, slots) = (self.free_bytes()?, lock(&self.slots));
+        let sealed_bytes = slots.by_id.values().filter(|slot| slot.is_sealed()).map(|slot| slot.entry.size_bytes).sum();
+        Ok(Room { free_bytes: self.room_for_more(&slots, free_bytes), stored_bytes: slots.stored_bytes, sealed_bytes })
+    }
+
+    pub(crate) fn oldest_sealed(&self, except: &BTreeSet<Id>) -> Option<Id> {
+        self.look(|slots| {
+            let sealed = slots.values().filter(|slot| slot.is_sealed() && !except.contains(&slot.entry.id));
+            sealed.min_by_key(|slot| slot.entry.taken_at).map(|slot| slot.entry.id.clone())
+        })
     }
 
     /// Gives up a copy that was begun.
     pub(crate) fn abandon(&self, id: &str) {
         // What stays has no entry, and goes at the next start.
-        let _ = file::remove(&self.entry_of(id)).and_then(|()| file::remove(&self.copy_of(id)));
+        let _ = file::remove(&self.entry_of(id)).and_then(|()| self.remove_copy(id));
         let mut slots = lock(&self.slots);
         slots.stored_bytes -= slots.begun.remove(id).unwrap_or(0);
     }
@@ -258,7 +297,7 @@ impl Spool {
                 |slot: &&Slot| (slot.entry.known.blake3, &slot.entry.claims) == (sealed.known.blake3, &sealed.claims);
             Some(slots.values().filter(|slot| slot.is_damaged()).find(is_same)?.entry.id.clone())
         });
-        if has_copy { self.update(id, |_| {}).map(drop) } else { self.retire(id) }?;
+        if has_copy { self.update(id, |_| {}).map(drop) } else { self.forget(id) }?;
         damaged.map_or(Ok(()), |id| self.discard(&id))
     }
 
@@ -292,13 +331,34 @@ impl Spool {
         }
     }
 
-    /// Drops the copy of a sealed file, and keeps what it was. A copy without a receipt stays.
-    pub(crate) fn retire(&self, id: &str) -> io::Result<()> {
+    /// Drops the copy of a sealed file, and keeps what it was.
+    pub(crate) fn retire(&self, copy: &Droppable<'_>) -> io::Result<()> {
+        self.forget(copy.id())
+    }
+
+    /// Erases a copy on the cluster's order, unless it is being sent. Its file is known from then on as this item.
+    pub(crate) fn erase(&self, id: &str, item: Option<ItemId>, is_removed: bool) -> io::Result<()> {
+        let _writing = lock(self.writer_of(id));
+        let known = match lock(&self.slots).by_id.get_mut(id).filter(|slot| slot.turn != Turn::Sending) {
+            Some(slot) => {
+                slot.turn = Turn::Held;
+                Known { item: slot.entry.known.item.or(item), is_removed, ..slot.entry.known }
+            }
+            None => return Ok(()),
+        };
+        if known.item.is_some() {
+            journal::write(&self.known_of(id), &known)?;
+        }
+        self.remove(id)
+    }
+
+    /// A copy without a receipt stays.
+    fn forget(&self, id: &str) -> io::Result<()> {
         let _writing = lock(self.writer_of(id));
         let Some(known) = lock(&self.slots).by_id.get(id).map(|slot| slot.entry.known) else { return Ok(()) };
         match known.item {
             Some(_) => journal::write(&self.known_of(id), &known)?,
-            None if self.copy_of(id).try_exists()? => return Ok(()),
+            None if self.has_copy(id)? => return Ok(()),
             None => {}
         }
         self.remove(id)
@@ -341,12 +401,34 @@ impl Spool {
 
     /// The copy goes first: an entry without one is put right at the next start.
     fn remove(&self, id: &str) -> io::Result<()> {
-        file::remove(&self.copy_of(id))?;
+        self.remove_copy(id)?;
         file::remove(&self.entry_of(id))?;
+        // The cluster is told next that it is gone.
+        file::sync_folder(&self.entry_of(id))?;
         let mut slots = lock(&self.slots);
         let freed = slots.by_id.remove(id).filter(|slot| slot.source.is_none()).map_or(0, |slot| slot.entry.size_bytes);
         slots.stored_bytes -= freed;
         Ok(())
+    }
+
+    fn remove_copy(&self, id: &str) -> io::Result<()> {
+        ["data", "enc"].into_iter().try_for_each(|ending| file::remove(&self.file_of(id, ending)))?;
+        // A copy without its key would look like damage.
+        file::sync_folder(&self.entry_of(id))?;
+        at_rest::destroy(&self.file_of(id, "key"))
+    }
+
+    fn has_copy(&self, id: &str) -> io::Result<bool> {
+        Ok(self.file_of(id, "enc").try_exists()? || self.file_of(id, "data").try_exists()?)
+    }
+
+    fn file_of(&self, id: &str, ending: &str) -> PathBuf {
+        self.state.join(format!("spool/{id}.{ending}"))
+    }
+
+    /// The disk does not know yet of all that is begun.
+    fn room_for_more(&self, slots: &Slots, free_bytes: u64) -> u64 {
+        self.room_beside(slots, free_bytes.saturating_sub(slots.begun.values().sum()))
     }
 
     fn room_beside(&self, slots: &Slots, free_bytes: u64) -> u64 {
@@ -359,7 +441,7 @@ impl Spool {
     }
 
     fn entry_of(&self, id: &str) -> PathBuf {
-        self.state.join(format!("spool/{id}.entry"))
+        self.file_of(id, "entry")
     }
 
     fn known_of(&self, id: &str) -> PathBuf {

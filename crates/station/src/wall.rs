@@ -108,7 +108,11 @@ async fn answer(With(service): With<Arc<Service>>, request: Request) -> Response
 pub fn header(status: &Status) -> [(Message, bool); 3] {
     let (count, size, room) = (status.backlog_files, short_size(status.backlog_bytes), short_size(status.room_bytes));
     [
-        (if status.connected { msg!("wall-connected") } else { msg!("wall-offline") }, !status.connected),
+        match (status.connected, status.revoked) {
+            (true, _) => (msg!("wall-connected"), false),
+            (false, false) => (msg!("wall-offline"), true),
+            (false, true) => (msg!("wall-revoked"), true),
+        },
         (if count == 0 { msg!("wall-no-backlog") } else { msg!("wall-backlog", count, size) }, false),
         (
             match status.room_hours.map(|hours| hours / 24) {
@@ -140,6 +144,10 @@ fn page(status: &Status, lang: Lang) -> Markup {
                         @for (words, is_warning) in header(status) { span.warning[is_warning] { (lang.say(&words)) } }
                     }
                     ul { @for one in &status.bays { (tile(one, lang)) } }
+                    @if !status.departed.is_empty() {
+                        h2 { (lang.say(&msg!("wall-departed"))) }
+                        ul { @for one in &status.departed { (tile(one, lang)) } }
+                    }
                 }
             }
         }

@@ -129,7 +129,13 @@ fn status(config: &Config, output: Output) -> Result<(), Failure> {
             &["bay", "bay.state", "officer", "device", "progress"],
             &status.bays.iter().map(row).collect::<Vec<_>>(),
         );
-        for (bay, told) in status.bays.iter().flat_map(|tile| tile.troubles.iter().map(|told| (&tile.bay, told))) {
+        let named = |tile: &Tile| format!("{} ({})", tile.bay, tile.device.as_deref().unwrap_or_default());
+        let tiles = status
+            .bays
+            .iter()
+            .map(|tile| (tile.bay.clone(), tile))
+            .chain(status.departed.iter().map(|tile| (named(tile), tile)));
+        for (bay, told) in tiles.flat_map(|(bay, tile)| tile.troubles.iter().map(move |told| (bay.clone(), told))) {
             page.line("");
             page.tell(msg!("station-bay-red", bay, cause = told.cause, remedy = told.remedy));
             if !told.detail.is_empty() {

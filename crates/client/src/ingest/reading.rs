@@ -15,8 +15,9 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::ReceiptFacts;
 use super::wire::Outgoing;
+use super::{IngestOptions, ReceiptFacts};
+use crate::at_rest::Key;
 use crate::file::{self, FileState};
 
 /// The first piece of a stream.
@@ -89,6 +90,7 @@ struct Core {
     file: File,
     look: FileState,
     expected: Option<ItemDigest>,
+    key: Option<Key>,
     hashed_bytes: u64,
     blake3: blake3::Hasher,
     sha256: Option<digest::Context>,
@@ -96,7 +98,7 @@ struct Core {
 
 impl Reader {
     /// Opens a file and keeps other ingesting processes off it.
-    pub(super) fn open(path: &Path, sha256: bool, expected: Option<ItemDigest>) -> io::Result<Self> {
+    pub(super) fn open(path: &Path, options: &IngestOptions) -> io::Result<Self> {
         let file = File::open(path)?;
         match file.try_lock() {
             Err(TryLockError::WouldBlock) => {
@@ -113,10 +115,11 @@ impl Reader {
         let core = Core {
             file,
             look,
-            expected,
+            expected: options.expected,
+            key: options.key.clone(),
             hashed_bytes: 0,
             blake3: blake3::Hasher::new(),
-            sha256: sha256.then(|| digest::Context::new(&digest::SHA256)),
+            sha256: options.sha256.then(|| digest::Context::new(&digest::SHA256)),
         };
         Ok(Self { look, is_on_card: file::is_on_card(&metadata), core: Arc::new(Mutex::new(core)) })
     }
@@ -245,6 +248,7 @@ impl Core {
             if piece.len() as u64 != length {
                 return Err(changed());
             }
+            self.key.iter().for_each(|key| key.apply(offset, &mut piece));
             let piece = Bytes::from(piece);
             self.hash(offset, &piece);
             each(offset, piece)?;

@@ -5,6 +5,7 @@ use std::fs::{self, File};
 use std::io;
 use std::time::{Duration, Instant};
 
+use strongroom_client::at_rest::Key;
 use strongroom_client::file::FileState;
 use strongroom_client::{Failure, file_name};
 use strongroom_types::media_facts::Finding;
@@ -12,6 +13,7 @@ use strongroom_types::station::Trouble;
 use strongroom_types::{ItemDigest, ItemId, Message};
 
 use super::{Docking, Taking};
+use crate::dropping;
 use crate::journal::{Entry, Id, Known, Reads};
 use crate::link::logged;
 use crate::reading::{self, Fault};
@@ -48,6 +50,9 @@ impl Docking {
             self.progress().ids.extend(file.taken.as_ref().map(|(id, _)| id.clone()));
         }
         files.iter_mut().filter(|file| file.is_held).for_each(|file| self.check(file));
+        let left = files.iter().filter(|file| self.source.card.is_some() && file.planned.named.is_none());
+        left.filter_map(|file| file.taken.as_ref())
+            .for_each(|(_, blake3)| logged(self.service.spool.note_left(*blake3)));
     }
 
     /// Takes a file whatever is known of it.
@@ -136,15 +141,21 @@ impl Docking {
         recovers: Option<ItemId>,
     ) -> Option<(Id, ItemDigest)> {
         let (spool, size_bytes) = (&self.service.spool, file.look.as_ref()?.1.size_bytes);
-        let store = |id: &Id, copy: Option<&File>| {
-            let known = Known { blake3: self.read_into(file, copy)?, reads, item: None };
+        let store = |id: &Id, copy: Option<&(File, Key)>| {
+            let known = Known { blake3: self.read_into(file, copy)?, reads, item: None, is_removed: false };
             let entry = Entry { recovers, ..self.entry(file, id, copy, known).map_err(Fault::Source)? };
             spool.add(entry, copy.is_none().then(|| file.planned.found.path.clone())).map_err(Fault::Spool)?;
             Ok((id.clone(), known.blake3))
         };
         let id = spool.begin(wanted);
-        let (trouble, why) = match spool
-            .create(&id, size_bytes)
+        let create = || loop {
+            let created = spool.create(&id, size_bytes)?;
+            // Another bay can take the room first.
+            if created.is_some() || !self.service.runtime.block_on(dropping::make_room(&self.service, size_bytes)) {
+                return Ok(created);
+            }
+        };
+        let (trouble, why) = match create()
             .map_err(Fault::Spool)
             .and_then(|copy| copy.map(|copy| store(&id, Some(&copy))).transpose())
         {
@@ -171,7 +182,7 @@ impl Docking {
         )
     }
 
-    fn read_into(&self, file: &Taking, copy: Option<&File>) -> Result<ItemDigest, Fault> {
+    fn read_into(&self, file: &Taking, copy: Option<&(File, Key)>) -> Result<ItemDigest, Fault> {
         let moved = |bytes| {
             let mut progress = self.progress();
             (progress.read_bytes, progress.moved_at) = (progress.read_bytes + bytes, Instant::now());
@@ -186,10 +197,10 @@ impl Docking {
         }
     }
 
-    fn entry(&self, file: &Taking, id: &Id, copy: Option<&File>, known: Known) -> io::Result<Entry> {
+    fn entry(&self, file: &Taking, id: &Id, copy: Option<&(File, Key)>, known: Known) -> io::Result<Entry> {
         let source = reading::open(&file.planned.found.path)?;
         let metadata = source.metadata()?;
-        let mut read = file.planned.describe(copy.unwrap_or(&source), &metadata);
+        let mut read = file.planned.describe(copy.map_or((&source, None), |(copy, key)| (copy, Some(key))), &metadata);
         let ended = read.end.plus_ms(self.offset_ms.unwrap_or(0).saturating_neg());
         read.facts.findings.extend(
             (self.knows_the_time && ended.since_ms(self.key.0) > CLOCK_TOLERANCE_MS).then_some(Finding::ClockFault),
@@ -214,6 +225,7 @@ impl Docking {
             taken_at: self.service.link.client().now(),
             seed: rand::random(),
             recovers: None,
+            sealings: Some(self.sealings),
         })
     }
 

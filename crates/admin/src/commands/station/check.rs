@@ -75,7 +75,7 @@ pub(super) fn run(card: &Path, config: Option<PathBuf>, output: Output) -> Resul
 fn told(planned: &Planned) -> std::io::Result<Value> {
     let file = File::open(&planned.found.path)?;
     let metadata = file.metadata()?;
-    let read = planned.describe(&file, &metadata);
+    let read = planned.describe((&file, None), &metadata);
     Ok(json!({
         "file": planned.found.within,
         "size_bytes": metadata.len(),

@@ -83,12 +83,12 @@ pub(super) fn while_it_copies(dock: &Dock<'_>, shim: &Shim, begin: impl FnOnce()
         let files = fs::read_dir(dock.path("state/spool")).expect("a spool").flatten();
         files
             .filter(|file| {
-                file.path().extension().is_some_and(|it| it == "data") && file.metadata().is_ok_and(|it| it.len() > 0)
+                file.path().extension().is_some_and(|it| it == "enc") && file.metadata().is_ok_and(|it| it.len() > 0)
             })
             .count()
     };
     let before = copied_count();
-    shim.set_rules(&[Rule::Delay { call: Call::Sync, microseconds: 5_000_000, path: ".data" }]);
+    shim.set_rules(&[Rule::Delay { call: Call::Sync, microseconds: 5_000_000, path: ".enc" }]);
     begin();
     wait_for("a copy", || copied_count() > before);
     meanwhile();

@@ -1,0 +1,74 @@
+//! The only way in which the station drops a whole copy of its own accord. The copy may be the last, so the cluster reads the item
+//! back first. During an outage nothing is dropped.
+
+use std::collections::BTreeSet;
+
+use tokio::task::block_in_place;
+
+use crate::journal::Id;
+use crate::link::{Confirmed, Missed, logged};
+use crate::service::Service;
+
+/// So much of the spool is kept free while the cluster answers, for the next outage.
+const FREE_SHARE: u64 = 4;
+
+/// That a copy may go. Only this module makes one.
+pub(crate) struct Droppable<'a>(&'a str);
+
+impl Droppable<'_> {
+    pub(crate) const fn id(&self) -> &str {
+        self.0
+    }
+}
+
+/// Asks the cluster about a sealed copy. What that has lost is sent again, and what it has disposed of or removed is dropped.
+/// With `is_spare` it is dropped too where the cluster has read these very bytes back.
+pub(crate) async fn review(service: &Service, id: &str, is_spare: bool) -> Result<(), Missed> {
+    if is_stored(service, id, is_spare).await? && is_spare {
+        logged(block_in_place(|| service.spool.retire(&Droppable(id))));
+    }
+    Ok(())
+}
+
+/// As [`review`] with a read-back, of a copy that stays.
+pub(crate) async fn check(service: &Service, id: &str) -> Result<(), Missed> {
+    is_stored(service, id, true).await.map(drop)
+}
+
+async fn is_stored(Service { link, spool, .. }: &Service, id: &str, reads_back: bool) -> Result<bool, Missed> {
+    let Some((known, item)) = spool.find(id).and_then(|known| Some((known, known.item?))) else { return Ok(false) };
+    if !link.is_online() {
+        return Err(Missed::Outage);
+    }
+    match link.confirm(item, reads_back).await? {
+        Confirmed::Stored(receipt) => return Ok(receipt.blake3 == known.blake3),
+        Confirmed::Lost(recovers) => logged(block_in_place(|| spool.send_again(id, recovers)).map(drop)),
+        Confirmed::Gone { .. } => logged(block_in_place(|| spool.retire(&Droppable(id)))),
+    }
+    Ok(false)
+}
+
+/// Drops the oldest sealed copies until so many bytes fit. Returns whether they do.
+pub(crate) async fn make_room(service: &Service, size_bytes: u64) -> bool {
+    let mut tried = BTreeSet::<Id>::new();
+    loop {
+        let Ok(room) = block_in_place(|| service.spool.room()) else { return false };
+        if size_bytes <= room.free_bytes {
+            return true;
+        }
+        let oldest = service.spool.oldest_sealed(&tried).filter(|_| size_bytes <= room.free_bytes + room.sealed_bytes);
+        let Some(id) = oldest else { return false };
+        if let Err(Missed::Outage) = review(service, &id, true).await {
+            service.link.doubt();
+            return false;
+        }
+        tried.insert(id);
+    }
+}
+
+pub(crate) async fn keep_room(service: &Service) {
+    if let Ok(room) = block_in_place(|| service.spool.room()) {
+        let wanted_bytes = room.free_bytes.saturating_add(room.stored_bytes) / FREE_SHARE;
+        make_room(service, wanted_bytes.min(room.free_bytes + room.sealed_bytes)).await;
+    }
+}

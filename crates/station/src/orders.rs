@@ -1,0 +1,146 @@
+//! Registers the spool's copies with the cluster, and follows its orders. No copy is sent before a round that began after it was taken.
+
+use std::collections::{HashMap, HashSet};
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use strongroom_client::holder::Register;
+use strongroom_proto::holder::{HeldCopy, Order, RegisteredCopy};
+use strongroom_types::{ItemDigest, ItemId};
+use tokio::sync::Mutex;
+use tokio::task::block_in_place;
+use tokio::time::{Instant, sleep};
+
+use crate::dropping;
+use crate::journal::Id;
+use crate::link::{Missed, logged};
+use crate::service::Service;
+
+const PERIOD: Duration = Duration::from_secs(3);
+/// A refusal is a record, so the next round after one waits so long.
+const AFTER_REFUSAL: Duration = Duration::from_secs(60);
+/// The order to recover an item stands until that has worked, and is followed once in so long.
+const RECOVERY_PAUSE: Duration = Duration::from_secs(600);
+
+pub(crate) struct Orders(Mutex<State>);
+
+struct State {
+    register: Register,
+    /// When the last round began, and why it failed.
+    last: Option<(Instant, Option<Missed>)>,
+    return_count: u64,
+    /// Copies that must not be sent.
+    stopped: HashSet<ItemDigest>,
+    recovering: HashMap<ItemDigest, Instant>,
+}
+
+impl Orders {
+    pub(crate) fn open(state: &Path) -> io::Result<Self> {
+        let (register, (stopped, recovering)) = (Register::open(state)?, Default::default());
+        Ok(Self(Mutex::new(State { register, last: None, return_count: 0, stopped, recovering })))
+    }
+}
+
+/// Whether the cluster lets a copy be sent now. Those who ask at the same time share a round.
+pub(crate) async fn may_send(service: &Service, blake3: ItemDigest) -> Result<bool, Missed> {
+    let asked_at = Instant::now();
+    let mut state = service.orders.0.lock().await;
+    state.round_since(service, asked_at).await?;
+    Ok(!state.stopped.contains(&blake3))
+}
+
+pub(crate) async fn follow_all(service: Arc<Service>) {
+    loop {
+        if service.link.is_online() {
+            let asked_at = Instant::now();
+            // It has logged why.
+            let _ = service.orders.0.lock().await.round_since(&service, asked_at).await;
+        }
+        sleep(PERIOD).await;
+    }
+}
+
+impl State {
+    async fn round_since(&mut self, service: &Service, since: Instant) -> Result<(), Missed> {
+        let is_fresh = |(began, missed): &(Instant, Option<Missed>)| {
+            *began > since || (matches!(missed, Some(Missed::Refused(_))) && began.elapsed() < AFTER_REFUSAL)
+        };
+        if !self.last.as_ref().is_some_and(is_fresh) {
+            let began = Instant::now();
+            self.last = Some((began, Box::pin(self.round(service)).await.err()));
+        }
+        self.last.clone().and_then(|(_, missed)| missed).map_or(Ok(()), Err)
+    }
+
+    async fn round(&mut self, service: &Service) -> Result<(), Missed> {
+        let Service { link, spool, .. } = service;
+        let return_count = link.contact().return_count;
+        if std::mem::replace(&mut self.return_count, return_count) != return_count {
+            self.register.doubt();
+        }
+        let (roster, mut ids) = (link.roster().ok_or(Missed::Outage)?, HashMap::<ItemDigest, Vec<Id>>::new());
+        let held = spool.look(|slots| {
+            let held = slots.values().map(|slot| {
+                let (entry, camera) = (&slot.entry, roster.camera(&slot.entry.claims));
+                ids.entry(entry.known.blake3).or_default().push(entry.id.clone());
+                HeldCopy {
+                    blake3: entry.known.blake3.into(),
+                    size_bytes: entry.size_bytes,
+                    device_id: camera.device.to_string(),
+                    companion: entry.facts.is_companion,
+                    suspect: !slot.is_sealed() && (camera.is_secret || camera.sealings > entry.sealings.unwrap_or(0)),
+                }
+            });
+            held.collect()
+        });
+        let ordered = self.register.round(link.client(), held).await.map_err(|error| {
+            tracing::warn!(%error, "the copies were not registered");
+            link.doubt();
+            Missed::from(error)
+        })?;
+        let was_stopped = std::mem::take(&mut self.stopped);
+        self.recovering.retain(|_, since| since.elapsed() < RECOVERY_PAUSE);
+        self.recovering.retain(|blake3, _| ordered.iter().any(|copy| copy.blake3 == blake3.as_bytes()[..]));
+        for copy in &ordered {
+            let Ok(blake3) = ItemDigest::try_from(&copy.blake3[..]) else { continue };
+            self.follow(service, (blake3, copy), ids.get(&blake3).map_or(&[], Vec::as_slice)).await;
+        }
+        let released = was_stopped.difference(&self.stopped).filter_map(|blake3| ids.get(blake3));
+        released.flatten().for_each(|id| spool.release(id));
+        Ok(())
+    }
+
+    async fn follow(&mut self, service: &Service, (blake3, copy): (ItemDigest, &RegisteredCopy), ids: &[Id]) {
+        let (spool, item) = (&service.spool, ItemId::try_from(&copy.item_id[..]).ok());
+        let sealed = || ids.iter().filter(|id| spool.find(id).is_some_and(|known| known.item.is_some()));
+        match copy.order() {
+            Order::Unspecified => {}
+            Order::Withhold => drop(self.stopped.insert(blake3)),
+            Order::Erase => {
+                self.stopped.insert(blake3);
+                for id in ids {
+                    tracing::info!(entry = id, "a copy is erased on the cluster's order");
+                    logged(block_in_place(|| spool.erase(id, item, copy.standing == "removed")));
+                }
+            }
+            Order::Recover if self.recovering.contains_key(&blake3) => {}
+            Order::Recover => {
+                if let Some(id) = sealed().next() {
+                    self.recovering.insert(blake3, Instant::now());
+                    logged(block_in_place(|| spool.send_again(id, item)).map(drop));
+                }
+            }
+            Order::Resend => {
+                ids.iter().for_each(|id| spool.release(id));
+                for id in sealed().collect::<Vec<_>>() {
+                    if let Err(Missed::Outage) = dropping::check(service, id).await {
+                        return;
+                    }
+                }
+                self.register.note_resent(copy.blake3.clone());
+            }
+        }
+    }
+}
