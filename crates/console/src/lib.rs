@@ -90,7 +90,7 @@ pub struct Settings {
     pub trial_identities: bool,
     /// Checks receipts before people get them.
     pub verify_receipt: Arc<VerifyReceipt>,
-    /// Where packages are assembled. It holds footage in the clear, for three days at most.
+    /// Where packages are assembled. It holds them encrypted, for three days at most.
     pub packages: std::path::PathBuf,
     pub make_package: Arc<MakePackage>,
 }
@@ -150,7 +150,7 @@ fn run_boxed(
             () = server::serve(&console, listener, tls) => {}
             () = console.sessions.close_silent(&console.client) => {}
             () = console.viewings.watch() => {}
-            () = console.workshop.watch() => {}
+            () = console.workshop.watch(&console.client) => {}
             _ = futures::future::join_all(watches) => {}
             () = stop => {}
         }

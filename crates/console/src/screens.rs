@@ -26,10 +26,13 @@ mod case;
 mod device;
 mod inspection;
 
+mod replacement;
+
 mod disposal;
 
 mod correction;
 mod hold;
+mod holder;
 mod quarantine;
 
 mod loss;
@@ -78,7 +81,10 @@ const ALL: &[&[Handler]] = &[
     correction::ROUTES,
     disposal::ROUTES,
     hold::ROUTES,
-    loss::ROUTES, quarantine::ROUTES,
+    holder::ROUTES,
+    loss::ROUTES,
+    quarantine::ROUTES,
+    replacement::ROUTES,
     removal::ROUTES,
     ledger::ROUTES,
     mandate::ROUTES,

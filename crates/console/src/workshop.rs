@@ -1,7 +1,10 @@
 //! Packages that are assembled for download, each in a folder of one person and one request.
 //!
 //! The folder says where a package stands, so a console that starts again goes on with it and spends no second use. It is
-//! deleted when its person says so, once its grant is seen to have ended, or three days after it last changed.
+//! deleted when its person says so, when the cluster orders it, once its grant is seen to have ended, or three days after it last
+//! changed. The cluster knows of each item in it before its first byte comes.
+
+pub(crate) mod resting;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -12,17 +15,22 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use strongroom_client::copy_out::outgoing::Outgoing;
+use strongroom_client::holder::{self, Register};
 use strongroom_client::report::{Progress, Reporter};
 use strongroom_client::{Client, Failure};
 use strongroom_export::{Made, Package};
 use strongroom_forms::Values;
 use strongroom_i18n::Lang;
-use strongroom_types::{Reason, RequestId};
+use strongroom_proto::holder::{HeldCopy, Order};
+use strongroom_types::{ErrorKind, Reason, RequestId};
 
 use crate::guard;
 
 const KEPT: Duration = Duration::from_secs(3 * 24 * 3600);
 const SWEEP_INTERVAL: Duration = Duration::from_secs(3600);
+const ORDERS_INTERVAL: Duration = Duration::from_secs(3);
+/// A refusal is a record, so the next round after one waits so long.
+const AFTER_REFUSAL: Duration = Duration::from_secs(600);
 const PREFIX: &str = "package-";
 const SCRATCH_PREFIX: &str = "scratch-";
 
@@ -33,6 +41,8 @@ pub(crate) struct Workshop {
     top: PathBuf,
     make: Arc<MakePackage>,
     jobs: Mutex<BTreeMap<PathBuf, Job>>,
+    /// None until the first round.
+    register: tokio::sync::Mutex<Option<Register>>,
 }
 
 /// A folder for one piece of work. It is deleted with this.
@@ -71,7 +81,7 @@ pub(crate) enum Stage {
 
 impl Workshop {
     pub(crate) fn new(top: PathBuf, make: Arc<MakePackage>) -> Self {
-        Self { top, make, jobs: Mutex::default() }
+        Self { top, make, jobs: Mutex::default(), register: tokio::sync::Mutex::default() }
     }
 
     pub(crate) fn folder(&self, person: &str, request: RequestId) -> PathBuf {
@@ -98,12 +108,7 @@ impl Workshop {
         if self.told(folder).is_running {
             return Stage::Running;
         }
-        let file = |entry: fs::DirEntry| {
-            Some((entry.file_name().into_string().ok()?, entry.metadata().ok().filter(fs::Metadata::is_file)?.len()))
-        };
-        let mut files: Vec<_> = fs::read_dir(folder).into_iter().flatten().flatten().filter_map(file).collect();
-        files.retain(|(name, _)| [".zip", ".iso", ".pdf"].iter().any(|ending| name.ends_with(ending)));
-        files.sort();
+        let files = resting::finished(folder);
         match (Outgoing::is_under_way(folder), files.is_empty()) {
             (true, _) => Stage::BrokenOff,
             (false, true) => Stage::NotBegun,
@@ -111,9 +116,21 @@ impl Workshop {
         }
     }
 
+    /// Tells the cluster, in the console's own name, which items a package is about to hold.
+    pub(crate) async fn announce(&self, console: &Client, folder: &Path, copies: &[HeldCopy]) -> Result<(), Failure> {
+        let noted = fs::DirBuilder::new()
+            .recursive(true)
+            .mode(0o700)
+            .create(folder)
+            .and_then(|()| resting::note_copies(folder, copies));
+        noted.map_err(Failure::file("create", folder))?;
+        self.follow_orders(console).await
+    }
+
     /// Begins or goes on in the background, unless it runs already.
     pub(crate) fn start(&self, package: Package, client: Client, lang: Lang, said: Values) -> io::Result<()> {
-        fs::DirBuilder::new().recursive(true).mode(0o700).create(&package.to)?;
+        // An order may have erased it since it was announced, and then the cluster does not know of it.
+        package.to.metadata()?;
         let mut jobs = lock(&self.jobs);
         if jobs.get(&package.to).is_some_and(|job| lock(&job.told).is_running) {
             return Ok(());
@@ -129,8 +146,10 @@ impl Workshop {
             let _runtime = runtime.enter();
             let made = make(&package, &client, &job, said);
             // The archive or the image has all that the bag has.
-            made.iter().flatten().for_each(|bag| erase(&bag.folder));
-            if made.as_ref().is_err_and(|failure| failure.reason() == Some(Reason::GrantEnded)) {
+            let rested = resting::put_to_rest(&package.to).map_err(Failure::file("write", &package.to));
+            let is_plain = rested.is_err();
+            let made = made.and(rested);
+            if is_plain || made.as_ref().is_err_and(|failure| failure.reason() == Some(Reason::GrantEnded)) {
                 erase(&package.to);
             }
             let mut told = lock(&job.told);
@@ -147,12 +166,68 @@ impl Workshop {
         }
     }
 
-    /// Deletes what nobody has fetched and what a crash has left, at once and from then on. It never returns.
-    pub(crate) async fn watch(&self) {
-        loop {
-            self.sweep();
-            tokio::time::sleep(SWEEP_INTERVAL).await;
+    /// Follows the cluster's orders, and deletes what nobody has fetched and what a crash has left. It never returns.
+    pub(crate) async fn watch(&self, console: &Client) {
+        for folder in self.packages().unwrap_or_default() {
+            let rested = tokio::task::spawn_blocking(move || resting::put_to_rest(&folder)).await;
+            if let Ok(Err(error)) = rested {
+                tracing::error!(%error, "a package stays on the console's disk unencrypted");
+            }
         }
+        let mut swept_at = None::<tokio::time::Instant>;
+        loop {
+            if swept_at.is_none_or(|at| at.elapsed() >= SWEEP_INTERVAL) {
+                self.sweep();
+                swept_at = Some(tokio::time::Instant::now());
+                // The cluster may have been restored.
+                self.register.lock().await.iter_mut().for_each(Register::doubt);
+            }
+            let has_held = self.top.join(holder::STORE_FILE).exists();
+            let failure = if has_held { self.follow_orders(console).await.err() } else { None };
+            let refusal =
+                failure.filter(|failure| failure.reason().is_some_and(|reason| reason.kind() != ErrorKind::TryAgain));
+            refusal.iter().for_each(|failure| {
+                tracing::warn!(error = failure.message().english(), "the packages were not registered")
+            });
+            tokio::time::sleep(if refusal.is_some() { AFTER_REFUSAL } else { ORDERS_INTERVAL }).await;
+        }
+    }
+
+    async fn follow_orders(&self, console: &Client) -> Result<(), Failure> {
+        let (mut register, failed) = (self.register.lock().await, || Failure::file("read", &self.top));
+        let register = match &mut *register {
+            Some(register) => register,
+            none => none.insert(Register::open(&self.top).map_err(failed())?),
+        };
+        let with_copies = |folder: PathBuf| Ok((resting::copies(&folder)?, folder));
+        let packages: Vec<_> =
+            self.packages().and_then(|all| all.into_iter().map(with_copies).collect()).map_err(failed())?;
+        let held: Vec<_> = packages.iter().flat_map(|(copies, _)| copies.clone()).collect();
+        if held.is_empty() && register.is_empty() {
+            return Ok(());
+        }
+        let ordered = match Box::pin(register.round(console, held)).await {
+            Err(error) if holder::is_unknown_to_cluster(&error) => Vec::new(),
+            ordered => ordered?,
+        };
+        for copy in ordered {
+            match copy.order() {
+                Order::Erase => {
+                    let with_it =
+                        packages.iter().filter(|(copies, _)| copies.iter().any(|own| own.blake3 == copy.blake3));
+                    with_it.for_each(|(_, folder)| self.forget(folder));
+                }
+                // A console sends nothing of its own accord.
+                Order::Unspecified | Order::Recover | Order::Withhold | Order::Resend => {}
+            }
+        }
+        Ok(())
+    }
+
+    fn packages(&self) -> io::Result<Vec<PathBuf>> {
+        let mut folders: Vec<_> = fs::read_dir(&self.top)?.map(|entry| Ok(entry?.path())).collect::<io::Result<_>>()?;
+        folders.retain(|path| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(PREFIX)));
+        Ok(folders)
     }
 
     fn sweep(&self) {
@@ -194,7 +269,7 @@ impl Reporter for Job {
 }
 
 fn erase(folder: &Path) {
-    match fs::remove_dir_all(folder) {
+    match resting::erase(folder) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => {
             tracing::error!(%error, "a package stays on the console's disk")
         }

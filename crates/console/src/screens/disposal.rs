@@ -44,6 +44,7 @@ pub(super) const TABS: &[(&str, &str, &str)] = &[
     ("/quarantine", "隔离待核", "Quarantine"),
     ("/removals", "移交涉密载体", "Removals"),
     ("/losses", "灭失资料", "Losses"),
+    ("/holders", "副本登记", "Copies"),
 ];
 
 async fn due(v: &Visit) -> Answer {
@@ -288,6 +289,11 @@ fn actions(v: &Visit, batch: &Disposal) -> Markup {
         DisposalState::Closed => {
             parts::main_button(v, &to("certificate"), v.t("下载销毁证明", "Download the certificate"))
         }
+        DisposalState::Executed if batch.series_id.is_empty() => super::replacement::buttons(
+            v,
+            &batch.disposal_id,
+            &batch.execution.as_ref().map(unsigned).unwrap_or_default(),
+        ),
         DisposalState::Executed | DisposalState::Withdrawn | DisposalState::Unspecified => html! {},
     }
 }

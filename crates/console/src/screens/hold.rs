@@ -152,6 +152,7 @@ async fn place(v: &Visit) -> Answer {
             html! {
                 (facts)
                 @if counts.matched == 0 && !counts.at_least { (parts::note(Tone::Amber, v.say(&msg!("hold-matches-nothing")))) }
+                @for item in &counts.gone_item_ids { (parts::note(Tone::Amber, v.say(&msg!("item-left-out-as-gone", item = hex::encode(item))))) }
                 p { (follows) }
             },
         );

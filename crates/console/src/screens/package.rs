@@ -4,12 +4,14 @@ use std::io::SeekFrom;
 use std::path::{Path, PathBuf};
 
 use axum::body::Body;
+use futures::StreamExt as _;
 use http::{StatusCode, header};
 use maud::{Markup, html};
 use strongroom_client::Failure;
 use strongroom_export::{Archive, Package, disc_bytes};
 use strongroom_forms::{Dossier, Values};
 use strongroom_profile::act::Act;
+use strongroom_proto::holder::HeldCopy;
 use strongroom_proto::package::{self, ListPackagesRequest, PreviewPackageRequest, ReceivePackageRequest};
 use strongroom_proto::request::{Request, RequestState};
 use strongroom_types::{Reason, Refusal, Sha256Digest, msg};
@@ -25,6 +27,7 @@ use crate::url::{address, segment};
 use crate::visit::Visit;
 use crate::words::t;
 use crate::workshop::Stage;
+use crate::workshop::resting::{self, LIMITS_FILE};
 use crate::{pick, streaming, time};
 
 routes! {
@@ -37,8 +40,6 @@ routes! {
 }
 
 const PIECE_BYTES: usize = 256 << 10;
-/// The file in a package's folder with the [`limits`] under which it was begun.
-const LIMITS_FILE: &str = "limits";
 
 async fn begin(v: &Visit) -> Answer {
     let (request, folder) = (copy::request(v).await?, folder(v)?);
@@ -89,6 +90,12 @@ async fn begin(v: &Visit) -> Answer {
     };
     let package = Package { disc, archives, no_forms: false, ..Package::plain(v.parse("request")?, folder.clone()) };
     let limits = if matches!(stage, Stage::NotBegun) { Some(limits(v, &request).await?.join("\n")) } else { None };
+    let granted =
+        v.ask(PreviewPackageRequest { request_id: id.clone() }).await?.items.into_iter().filter_map(|one| one.item);
+    let copies: Vec<_> = granted
+        .map(|item| HeldCopy { blake3: item.blake3, size_bytes: item.size_bytes, ..Default::default() })
+        .collect();
+    v.console.workshop.announce(&v.console.client, &folder, &copies).await.map_err(|failure| v.failed(&failure))?;
     let started = v.console.workshop.start(package, v.client.clone(), v.lang, said);
     let started =
         started.and_then(|()| limits.map_or(Ok(()), |limits| std::fs::write(folder.join(LIMITS_FILE), limits)));
@@ -167,16 +174,21 @@ async fn download(v: &Visit) -> Answer {
     }
     let (range, path) = (streaming::asked_range(v, size_bytes)?, folder.join(&name));
     let open = async {
+        let (path, key) = resting::open(&folder, &name)?;
         let mut file = tokio::fs::File::open(&path).await?;
         file.seek(SeekFrom::Start(range.start)).await?;
-        Ok((format!("{:?}", file.metadata().await?.modified()?), file.take(range.end - range.start)))
+        Ok((format!("{:?}", file.metadata().await?.modified()?), file.take(range.end - range.start), key))
     };
-    let (written_at, file) = open.await.map_err(|error| v.failed(&Failure::file("read", &path)(error)))?;
-    let reply = Reply::download(
-        &name,
-        "application/octet-stream",
-        Body::from_stream(ReaderStream::with_capacity(file, PIECE_BYTES)),
-    );
+    let (written_at, file, key) = open.await.map_err(|error| v.failed(&Failure::file("read", &path)(error)))?;
+    let (mut at, is_there) = (range.start, folder.join(format!("{name}.key")));
+    let decrypted = ReaderStream::with_capacity(file, PIECE_BYTES).map(move |piece| {
+        // An order to erase the package also ends its downloads.
+        let mut piece = Vec::from(is_there.metadata().and(piece)?);
+        key.apply(at, &mut piece);
+        at += piece.len() as u64;
+        Ok::<_, std::io::Error>(piece)
+    });
+    let reply = Reply::download(&name, "application/octet-stream", Body::from_stream(decrypted));
     Ok(streaming::ranged(v, reply, (size_bytes, &crate::guard::digest([written_at.as_str()])), &range))
 }
 
@@ -227,11 +239,11 @@ async fn receipt(v: &Visit) -> Answer {
 pub(super) fn button(v: &Visit, request: &Request, may_begin: bool) -> Markup {
     let folder = request.request_id.parse().map(|id| v.console.workshop.folder(&v.me.name, id));
     let begin = format!("/package/{}", segment(&request.request_id));
-    // An attempt that failed before it read anything has left only its limits.
+    // An attempt that failed before it read anything has left only its notes.
     let has_files = |folder: &PathBuf| {
         forget_if_ended(v, request, folder);
         v.console.workshop.told(folder).is_running
-            || folder.read_dir().into_iter().flatten().flatten().any(|entry| entry.file_name() != LIMITS_FILE)
+            || folder.read_dir().into_iter().flatten().flatten().any(|entry| !resting::is_note(&entry.file_name()))
     };
     if folder.as_ref().is_ok_and(has_files) {
         return parts::main_button(v, &format!("{begin}/files"), v.t("证据包", "The package"));

@@ -88,7 +88,14 @@ async fn show(v: &Visit) -> Answer {
         cells![v.value("copy.place", &copy.place), copy.keeper, state]
     });
     let copies = table(v, "所在|销毁责任人|销毁情况", "Where|Who must destroy it|Destroyed")
-        .rows(copies)
+        .rows(copies.chain(shown.holders.iter().map(|part| {
+            let address = crate::url::address("/holders/copies", &[("holder", &part.holder_id)]);
+            cells![
+                parts::link(v, &address, &part.holder_id),
+                v.t("自动清除", "it erases by itself"),
+                matter::said(v, "holder.state", &part.state)
+            ]
+        })))
         .show(v.t("没有已知的副本。", "No copy is known."));
     Page::new(t!(v, "涉密移交 {}", "Removal {}", one.removal_id))
         .crumb("/removals", v.t("移交涉密载体", "Removals"))
@@ -123,6 +130,8 @@ fn actions(v: &Visit, one: &Removal) -> Markup {
     let is_new = one.proposal.iter().chain(&one.approvals).all(|step| step.principal != v.me.name);
     let approves = |state: &str, role: Role| is_new && one.state == state && v.me.roles.contains(&role);
     let signs = one.supervisors.contains(&v.me.name) && one.signatures.iter().all(|step| step.principal != v.me.name);
+    let unsigned = one.supervisors.iter().filter(|name| one.signatures.iter().all(|step| step.principal != **name));
+    let awaited = unsigned.chain(["approved", "signed"].contains(&one.state.as_str()).then_some(&one.executor));
     html! {
         @if approves("proposed", Role::Secrecy) || approves("secrecy-approved", Role::Head) {
             (parts::sign_button(v, &to("approve"), v.t("批准移交", "Approve")))
@@ -132,6 +141,7 @@ fn actions(v: &Visit, one: &Removal) -> Markup {
             (parts::sign_button(v, &to("sign"), v.t("监销签字", "Attest")))
         }
         @if one.execution.is_none() && one.state != "withdrawn" { (parts::button(v, &to("withdraw"), v.t("撤回", "Withdraw"))) }
+        (super::replacement::buttons(v, &one.removal_id, awaited))
         // The certificate is for those who are shown the form.
         @if one.state == "closed" && one.form.is_some() { (parts::main_button(v, &to("certificate"), v.t("下载移交证明", "Download the certificate"))) }
     }

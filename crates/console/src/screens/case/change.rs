@@ -48,8 +48,17 @@ pub(super) async fn bind(v: &Visit) -> Answer {
         })
         .field(Field::suggest("case", v.t("案号", "Case number"), cases))
         .filled(v)?;
-    v.ask(BindCaseRequest { case_id: v.text("case"), item_ids: v.item_ids()?, ..Default::default() }).await?;
-    v.done(&address_of("case", &v.text("case")))
+    let bound =
+        v.ask(BindCaseRequest { case_id: v.text("case"), item_ids: v.item_ids()?, ..Default::default() }).await?;
+    let case = address_of("case", &v.text("case"));
+    if bound.gone_item_ids.is_empty() {
+        return v.done(&case);
+    }
+    let told = |item| v.say(&strongroom_types::msg!("item-left-out-as-gone", item = hex::encode(item)));
+    crate::reply::Page::new(title).show(html! { .box {
+        @for item in &bound.gone_item_ids { (parts::note(parts::Tone::Amber, told(item))) }
+        (parts::main_button(v, &case, v.t("其余已关联，打开案件", "The others are bound: open the case")))
+    } })
 }
 
 pub(super) async fn close(v: &Visit) -> Answer {
