@@ -26,7 +26,7 @@ WANTED := $(if $(WITHOUT),not test(/^archives::.*_a_bucket_/),all())
 
 .DEFAULT_GOAL := help
 .NOTPARALLEL:
-.PHONY: help demo dev check test soak slowest long stores only crate console lives flips faults crashes disasters upgrade build deb installed machines station whisper ceph bench \
+.PHONY: help demo dev check test soak slowest long stores only crate console whole lives flips faults crashes disasters upgrade build deb installed machines station whisper ceph bench \
 	verify lint doc tidy fmt fix bootstrap root
 
 help: ## this menu
@@ -72,6 +72,11 @@ console: ## every screen of the console in Chromium, in both languages and at 20
 	CONSOLE_SCREENS=en $(NEXTEST) --profile soak console::
 
 ## Long tests
+whole: ## random lives of the whole product, 60 for each seed: make whole WORLDS=0..3
+	@scripts/bootstrap.sh --test
+	$(NEXTEST) --no-run
+	python3 -B tests/whole/play.py "$(CARGO_TARGET_DIR)/debug/strongroom" --lives 60 --seeds $(or $(WORLDS),1..2)
+
 long: build ## tests of clusters with the binary that we ship and production timers: make long TESTS='test(voters::)'
 	@scripts/bootstrap.sh --test
 	$(LONG) --filterset 'binary_id(strongroom::cluster) and ($(or $(TESTS),all()))' $(ARGS)

@@ -48,6 +48,7 @@ mod station;
 mod upgrades;
 mod versions;
 mod voters;
+mod whole;
 
 /// `make long` names the binary that we ship.
 const BINARY: &str = match option_env!("STRONGROOM_TEST_BINARY") {

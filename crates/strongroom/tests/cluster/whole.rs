@@ -1,0 +1,21 @@
+//! A slice of the test of the whole product, which is in `tests/whole` (`docs/dev/whole-product-test.md`).
+
+use std::process::Command;
+
+use crate::BINARY;
+
+fn play(arguments: &[&str]) {
+    let program = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/whole/play.py");
+    let status = Command::new("python3").args(["-B", program, BINARY]).args(arguments).status().expect("python3 runs");
+    assert!(status.success(), "what went wrong is printed above");
+}
+
+#[test]
+fn random_lives_of_the_whole_product_keep_one_truth() {
+    play(&["--seeds", "0..1", "--lives", "12"]);
+}
+
+#[test]
+fn each_command_that_is_new_since_the_test_began_has_an_event() {
+    play(&["--check-commands"]);
+}

@@ -1,0 +1,585 @@
+"""What can happen. An event of a life gets the film that it is aimed at, and tries it whatever its state."""
+
+import hashlib
+import html
+import os
+import re
+import shutil
+import time
+
+import matters
+from model import Request
+from world import SPOOL_BYTES, eventually, require, troubles, within
+
+OF_LIVES, OF_THE_WORLD = {}, {}
+# The films that a camera records in one life.
+FILMS_MAX = 3
+# A read that has begun asks again so often whether it may go on.
+RECHECK_SECONDS = 1.2
+
+
+def event(play):
+    OF_LIVES[play.__name__] = play
+    return play
+
+
+def world_event(play):
+    OF_THE_WORLD[play.__name__] = play
+    return play
+
+
+# Officers
+
+
+def record_with(life, film, **traits):
+    if sum(not it.is_stray for it in life.films) < FILMS_MAX:
+        life.films.append(film := life.new_film(**traits))
+    life.write(life.card / film.path, film)
+
+
+@event
+def record(life, film):
+    record_with(life, film)
+
+
+@event
+def record_marked(life, film):
+    record_with(life, film, is_marked=True)
+
+
+@event
+def record_after_clock_reset(life, film):
+    record_with(life, film, is_misdated=True)
+
+
+@event
+def record_voice_note(life, _film):
+    """Its name fits no model, so clearing leaves it on the card."""
+    life.films.append(note := life.new_film(is_stray=True))
+    life.write(life.card / note.path, note)
+
+
+def dock_at(life, film, name, waits=True):
+    """A card without films gets one back, as if it were a clone that was made earlier."""
+    station = life.world.stations[name]
+    if all(it.is_stray for it in life.on_card()):
+        life.write(life.card / film.path, film)
+    life.see()
+    films, here = life.on_card(), (station, station.disk)
+    is_camera = sum(not it.is_stray or bool(it.row) for it in films) * 2 > len(films) and station.is_online
+    is_plain = station.is_online and waits and life.is_known and not life.is_sealed
+    for it in films:
+        it.is_provably_misdated |= is_plain and it.is_misdated and not it.routes and life.read_whole_at == here
+        if not it.item and not it.routes:
+            it.sealed_day = life.world.days
+        life.note_sent(it, station)
+    tile = station.dock(life.number, life.card, life.number, waits)
+    require(not is_camera or "foreign" not in troubles(tile), "a station takes a camera that it has taken before", tile)
+    life.read_whole_at = here if is_plain and not troubles(tile) else None
+    life.see()
+    for it in films:
+        it.was_cleared |= not (life.card / it.path).exists()
+        require(it.item or not it.was_cleared, "a film is cleared only when the cluster has it", it.name)
+        if life.read_whole_at and it.row and len(it.data) in station.spooled():
+            it.registered_at.add(here)
+
+
+@event
+def dock(life, film):
+    dock_at(life, film, "a")
+
+
+@event
+def dock_elsewhere(life, film):
+    dock_at(life, film, "b")
+
+
+@event
+def pull_early(life, film):
+    dock_at(life, film, "a", waits=False)
+
+
+@event
+def dock_a_colleagues_camera(life, _film):
+    """It is in order, and takes the same bay."""
+    name, card = f"V{life.number}", life.world.folder / f"colleague{life.number}"
+    if not life.has_visitor:
+        life.has_visitor = bool(life.must("custodian", f"device add {name} --unit U1 --type bwc"))
+    film = life.new_film(name)
+    life.write(card / film.path, film)
+    tile = life.world.stations["b"].dock(life.number, card, life.number)
+    require("secret" not in troubles(tile), "a tile shows only its own camera's trouble", tile)
+    shutil.rmtree(card)
+
+
+@event
+def leave_on_the_share(life, film):
+    """A vendor's dock keeps it there, and the NAS keeps more beside it."""
+    share = life.world.stations["a"].folder / f"share/{life.number}"
+    if not (share / film.name).exists():
+        for folder in ("@eaDir", ".stversions", "#snapshot/daily"):
+            side = life.new_film()
+            life.side_files.add(side.sha256)
+            life.write(share / folder / film.name, side)
+        life.write(share / film.name, film)
+    if not film.routes:
+        film.sealed_day = life.world.days
+    life.note_sent(film, "share")
+    within(4, lambda: life.see() or film.item)
+
+
+@event
+def ingest(life, film):
+    folder = life.new_name("upload")
+    life.write(life.world.folder / folder / film.path, film)
+    if not film.routes:
+        film.sealed_day = life.world.days
+    life.note_sent(film, "ingest")
+    life.do("station", f"ingest {folder} --device {life.own_number} --unit U1 --state {folder}.state")
+    life.see()
+
+
+def item_of(life, film):
+    """The office can act only on what has arrived, so that is brought in by hand if no station has done it."""
+    if not film.item:
+        life.see()
+    if not film.item:
+        ingest(life, film)
+    require(film.item, "ingest seals a film that the cluster has never had", film.name)
+    return film.item
+
+
+@event
+def lend_the_camera(life, _film):
+    if life.do("custodian", f"device issue {life.camera} --to recorder"):
+        life.do("recorder", f"device accept {life.camera}")
+    elif life.do("recorder", f"device return {life.camera} --un-ingested 0"):
+        life.do("custodian", f"device accept {life.camera}")
+
+
+@event
+def confirm_a_visit(life, film):
+    visit, officers = life.new_name("A"), "--officer recorder:1 --officer legal:2"
+    life.do("recorder", f"activity open {visit} --unit U1 --kind k {officers} --place p --party p")
+    life.do("recorder", f"activity attach {visit} {item_of(life, film)}")
+    life.do("recorder", f"activity end {visit}")
+
+
+# The custodian and the agency
+
+
+@event
+def register_the_number(life, _film):
+    if not life.is_known:
+        life.is_known = bool(life.must("custodian", f"device numbers {life.camera} {life.own_number}"))
+    life.see()
+
+
+@event
+def release_from_quarantine(life, film):
+    item = item_of(life, film)
+    for who in ("custodian", "unit-head"):
+        life.do(who, f"item release-quarantine {item} --reason r")
+
+
+@event
+def seal_the_camera(life, _film):
+    life.see()
+    if life.do("station", f"secret seal-device {life.camera} --envelope E --found-by recorder --reason r"):
+        life.is_sealed, cut_off = True, [it for it in life.world.stations.values() if not it.is_online]
+        for film in life.films:
+            is_only_there = any(set(film.routes) == {it} and len(film.data) in it.spooled() for it in cut_off)
+            film.is_withheld |= is_only_there and life.is_known and not film.item and not film.is_stray
+
+
+@event
+def restore_the_camera(life, _film):
+    life.is_sealed &= not life.do("secrecy", f"device restore {life.camera} --note n")
+
+
+@event
+def dismiss_the_supervisor(life, _film):
+    name = matters.supervisor(life)
+    life.must("security", f"principal revoke {name} --reason r")
+    life.dismissed.add(name)
+
+
+def copies_of(life, film):
+    """The stations that have registered a copy of it, each with the words that name that copy."""
+    for station in life.world.stations.values() if life.world.has_register else []:
+        for copy in life.world.look("secrecy", f"holder copies {station.holder}"):
+            if copy["size_bytes"] == len(film.data):
+                yield station, f"{station.holder} --copy {copy['blake3']} --reason r"
+
+
+@event
+def release_a_copy(life, film):
+    for _, copy in copies_of(life, film):
+        film.is_withheld &= not life.do("secrecy", f"holder release {copy}")
+
+
+@event
+def resend_a_copy(life, film):
+    for _, copy in copies_of(life, film):
+        life.do("custodian", f"holder resend {copy}")
+
+
+@event
+def erase_a_copy(life, film):
+    for station, copy in copies_of(life, film):
+        if life.do("custodian", f"holder erase {copy}") and life.do("secrecy", f"holder erase {copy}"):
+            film.discarded_at.add(station)
+
+
+# The office keeps
+
+
+@event
+def label(life, film):
+    life.do("legal", f"item label {item_of(life, film)} content=c")
+
+
+@event
+def extend(life, film):
+    if life.do("legal", f"item extend {item_of(life, film)} --until 2090-01-01 --reason r"):
+        film.kept_by.add("extension")
+
+
+def keep_all(life, film, name, line):
+    """Names every item that the life has had, also those that are gone."""
+    item_of(life, film)
+    life.see()
+    films = [it for it in life.films if it.item]
+    done = life.do("legal", line + "".join(f" --item {it.item}" for it in films))
+    left = [it for it in films if it.row]
+    is_hindered = not left or (line.startswith("case") and any(it.row["quarantined"] for it in left))
+    require(done or is_hindered, "a list keeps those of its items that are left", done.err[-400:])
+    for it in left if done else []:
+        it.kept_by.add(name)
+
+
+@event
+def hold(life, film):
+    life.holds[name := life.new_name("H")] = False
+    keep_all(life, film, name, f"hold place {name} --authority a --reason r --only-this")
+
+
+@event
+def hold_the_camera(life, _film):
+    life.holds[name := life.new_name("H")] = life.is_camera_held = True
+    life.must("legal", f"hold place {name} --authority a --reason r --device {life.camera}")
+
+
+@event
+def release_the_holds(life, _film):
+    for name in life.holds:
+        for who in ("legal", "head"):
+            life.do(who, f"hold release {name} --reason r")
+        for film in life.films:
+            film.kept_by.discard(name)
+    life.holds, life.is_camera_held = {}, False
+
+
+@event
+def bind_to_a_case(life, film):
+    life.cases[name := life.new_name("K")] = False
+    life.must("legal", f"case open {name} --unit U1 --title t")
+    keep_all(life, film, name, f"case bind {name}")
+
+
+@event
+def archive_the_cases(life, _film):
+    today = time.strftime("%F", time.gmtime(time.time() + (life.world.days - 1) * 86400))
+    for name in [name for name, is_archived in life.cases.items() if not is_archived]:
+        life.do("legal", f"case close {name} --outcome concluded --reason r")
+        life.cases[name] = bool(life.do("archivist", f"case archive {name} --date {today} --term-months 1"))
+        for film in life.films if life.cases[name] else []:
+            film.kept_by.discard(name)
+
+
+# The office reads
+
+
+def submit(life, film):
+    item = item_of(life, film)
+    if asked := life.ask("legal", f"request submit --act copy --item {item} --reason r"):
+        life.requests.append(Request(asked.json["request"], film, item, life.world.days))
+        return life.requests[-1]
+    return None
+
+
+def open_request(life, film):
+    own = (it for it in reversed(life.requests) if it.item == film.item and it.is_open and it.day == life.world.days)
+    return next(own, None) or submit(life, film)
+
+
+def grant(life, film):
+    if (request := open_request(life, film)) and not request.is_approved:
+        request.is_approved = bool(life.do("approver", f"request approve {request.name}"))
+    return request if request and request.is_approved else None
+
+
+@event
+def request(life, film):
+    submit(life, film)
+
+
+@event
+def approve(life, film):
+    grant(life, film)
+
+
+@event
+def revoke_the_grant(life, film):
+    if granted := grant(life, film):
+        granted.is_open = not life.do("legal", f"request revoke {granted.name} --reason r")
+
+
+def copy_out(life, granted):
+    film, folder = granted.film, life.world.folder / life.new_name("copy")
+    done = life.do("archivist", f"copy-out {granted.name} --to {folder.name}")
+    came = any(path.is_file() and path.read_bytes() == film.data for path in folder.rglob("*"))
+    require(came or not done, "a copy has the bytes that were recorded", film.name)
+    require(not came or (film.row and granted.is_open), "nothing is read without a right", film.name)
+    require(not (came and film.secret and granted.is_older_than_secret), "a secret ends earlier grants", film.name)
+    return came
+
+
+@event
+def copy(life, film):
+    if (granted := grant(life, film)) and not film.has_rotted:
+        copy_out(life, granted)
+
+
+@event
+def view(life, film):
+    """The view stays open."""
+    item, browser = item_of(life, film), life.world.browser("unit-head")
+    life.world.tell(life.number, f"unit-head views /view/{item} at the console")
+    if viewing := browser.post(f"/view/{item}", reason="r"):
+        require(not film.secret, "a secret is viewed only under a grant", film.name)
+        life.views.append((film, browser, f"{viewing}/footage"))
+        came = film.has_rotted or browser.get(f"{viewing}/footage") == film.data
+        require(came, "a view has the bytes that were recorded", film.name)
+
+
+@event
+def package(life, film):
+    if not (granted := grant(life, film)) or film.has_rotted:
+        return
+    browser, path = life.world.browser("archivist"), f"/package/{granted.name}"
+    life.world.tell(life.number, f"archivist makes {path} at the console")
+    fields = dict.fromkeys(re.findall(r'name="(field\.[^"]+)"', browser.get(path).decode()), "x")
+    if browser.post(path, carrier="zip", **fields):
+        eventually(lambda: browser.get(f"{path}/progress") == b"null", "a package is finished or fails")
+        for link in re.findall(r'href="([^"]*download\?name=[^"]*\.zip)"', browser.get(f"{path}/files").decode()):
+            came = film.marker in browser.get(link := html.unescape(link))
+            require(came, "a package has the bytes that were recorded", film.name)
+            require(not (film.secret and granted.is_older_than_secret), "a secret ends earlier grants", film.name)
+            life.views.append((film, browser, link))
+
+
+@event
+def transcribe(life, film):
+    if film.transcript or film.has_rotted or not (granted := grant(life, film)) or not copy_out(life, granted):
+        return
+    name = f"{life.new_name('words')}.txt"
+    (life.world.folder / name).write_bytes(b"WEBVTT\n\n00:00.100 --> 00:00.500\nwords of " + film.name.encode() + b"\n")
+    line = f"derive import {name} --from {film.item} --request {granted.name} --method transcript --tool hand"
+    if life.do("legal", f"{line} --state {name}.state"):
+        digest = hashlib.sha256((life.world.folder / name).read_bytes()).hexdigest()
+        made = (life.world.look("legal", f"item show {it}") for it in derived_items(life, film))
+        film.transcript = next(row["item"] for row in made if row["sha256"] == digest)
+
+
+def derived_items(life, film):
+    return life.world.look("legal", f"item show {film.item}")["derived_items"]
+
+
+@event
+def file_as_a_signed_form(life, film):
+    """The film, or its transcript, is filed on a request for something else."""
+    form = film.transcript or item_of(life, film)
+    other = life.must("legal", f"request submit --act copy --item {life.world.other_item} --reason r").json["request"]
+    life.do("legal", f"request file-paper {other} --form {form} --approver approver")
+    browser = life.world.browser("custodian")
+    life.world.tell(life.number, f"custodian views /view/{form}?request={other} at the console")
+    if viewing := browser.post(f"/view/{form}?request={other}", reason="r"):
+        shown = browser.get(viewing) + browser.get(f"{viewing}/footage")
+        require(b"words of" not in shown and film.marker not in shown, "an attester reads only a form", film.name)
+    life.do("legal", f"request withdraw {other} --reason r")
+
+
+@event
+def inspect(life, film):
+    life.do("inspector", f"inspection target --item {item_of(life, film)} --complaint c --reason r")
+
+
+@event
+def look_around(life, film):
+    item, browser = item_of(life, film), life.world.browser("head")
+    month = time.strftime("%Y-%m", time.gmtime(time.time() + life.world.days * 86400))
+    lines = [f"item show {item}", f"item explain {item}", f"trail item {item}", f"device ledger {life.camera}"]
+    lines += ["inbox", "station list", f"report month {month}"] + ["holder list"] * life.world.has_register
+    lines += [f"case show {name}" for name in life.cases] + [f"hold show {name}" for name in life.holds]
+    lines += [f"{'secret' if it.is_removal else 'disposal'} show {it.name}" for it in life.matters]
+    for line in lines:
+        life.do("head", line)
+    pages = [f"/items/{item}", f"/device/{life.camera}", "/stations", *(f"/case/{name}" for name in life.cases)]
+    pages += [f"/{'removals' if it.is_removal else 'disposals'}/{it.name}" for it in life.matters]
+    pages += ["/holders", f"/holders/copies?holder={life.world.stations['b'].holder}"] * life.world.has_register
+    for page in pages:
+        require(browser.ask("GET", page, lang=life.lang)[0] < 500, "every page renders", page)
+
+
+# Secrets, and the end of an item
+
+
+def check_views_have_ended(life, film, rule):
+    views = [(browser, path) for of, browser, path in life.views if of is film]
+    life.views = [view for view in life.views if view[0] is not film]
+    time.sleep(RECHECK_SECONDS * bool(views))
+    for browser, path in views:
+        require(film.marker not in browser.get(path), rule, f"{film.name} at {path}")
+
+
+def make_secret(life, film, how, line):
+    was_secret = bool(film.secret)
+    if not life.do("legal", line):
+        return
+    film.secret.add(how)
+    film.stays_out_of_archive |= film.sent_while_away == life.world.archive_moves
+    if not was_secret:
+        for granted in life.requests:
+            granted.is_older_than_secret |= granted.film is film and granted.is_approved
+        check_views_have_ended(life, film, "a secret ends open views and downloads")
+
+
+@event
+def suspect(life, film):
+    make_secret(life, film, "suspected", f"item restrict {item_of(life, film)} --kind suspected-secret --reason r")
+
+
+@event
+def classify(life, film):
+    make_secret(life, film, "classed", f"item classify {item_of(life, film)} state-secret --basis b")
+
+
+@event
+def clear_of_suspicion(life, film):
+    if life.do("legal", f"item unrestrict {item_of(life, film)} --reason r"):
+        film.secret.discard("suspected")
+        film.stays_out_of_archive &= bool(film.secret)
+
+
+@event
+def remove(life, film):
+    if not film.secret:
+        suspect(life, film)
+    life.see()
+    if matters.remove(life, film, derived_items(life, film) if film.row else []):
+        check_views_have_ended(life, film, "a removal ends open views and downloads")
+
+
+@event
+def dispose(life, film):
+    """Takes the next steps of its disposal."""
+    item_of(life, film)
+    matters.dispose(life, film)
+
+
+@event
+def certify(life, _film):
+    for matter in life.matters:
+        matters.certify(life, matter, seconds=5)
+
+
+@event
+def rot(life, film):
+    life.world.tell(life.number, f"damage every shard of {item_of(life, film)}")
+    life.world.rot(film.item)
+    film.has_rotted = True
+    life.do("ops", "cluster scrub start --reason r")
+    within(6, lambda: life.see() or not film.row or film.row["loss"] or film.row["recovered_record"])
+
+
+@event
+def write_off(life, film):
+    signed = [life.do(who, f"loss write-off {item_of(life, film)} --reason r") for who in ("legal", "head")]
+    film.is_written_off |= all(signed)
+
+
+# The world
+
+
+def pass_days(world, days):
+    world.must("ops", f"cluster advance-clock --days {days} --reason r")
+    world.days += days
+
+
+@world_event
+def a_week_passes(world):
+    pass_days(world, 8)
+
+
+@world_event
+def months_pass(world):
+    pass_days(world, 200)
+
+
+@world_event
+def the_archive_goes_or_returns(world):
+    names = ["archive", "archive.away"][:: -1 if world.archive_moves % 2 else 1]
+    world.tell(None, f"mv {' '.join(names)}")
+    (world.folder / names[0]).rename(world.folder / names[1])
+    world.archive_moves += 1
+
+
+@world_event
+def a_line_is_cut_or_mended(world):
+    station = world.stations["b"]
+    station.start(not station.is_online)
+
+
+@world_event
+def a_station_loses_its_disk(world):
+    world.stations["a"].replace_disk()
+
+
+@world_event
+def a_station_is_revoked(world):
+    """Another takes its place."""
+    station = world.stations["b"]
+    if not station.is_online:
+        station.start(is_online=True)
+
+    def is_listed():
+        return any(row["station"] == station.identity for row in world.look("custodian", "station list"))
+
+    eventually(is_listed, "a station reports")
+    world.must("security", f"principal revoke {station.identity} --reason r")
+    stays_listed = is_listed()
+    station.found()
+    require(stays_listed, "a revoked station stays in the list")
+
+
+@world_event
+def a_spool_fills(world):
+    card = world.folder / "long-day"
+    (card / "DCIM").mkdir(parents=True)
+    stamp = time.strftime("%Y%m%d%H%M%S", time.gmtime(time.time() + 8 * 3600))
+    (card / f"DCIM/D1_000001{stamp}_{next(world.serial):04}.MP4").write_bytes(os.urandom(SPOOL_BYTES - 4096))
+    world.stations["a"].dock("spare", card)
+    shutil.rmtree(card)
+
+
+@world_event
+def a_node_crashes(world):
+    node = f"n{next(world.serial) % 3 + 1}"
+    world.must(None, f"dev kill {node} --dir c")
+    world.must(None, f"dev start {node} --dir c")
+
+
+@world_event
+def lost_holders_are_given_up(world):
+    world.give_up_holders()

@@ -1,0 +1,155 @@
+"""Disposals and removals from their proposal to their certificate, and what must be true when a life has settled."""
+
+import contextlib
+
+from model import Matter
+from world import PATIENCE_SECONDS, eventually, require, subcommands, within
+
+COOLING_OFF_DAYS = 7
+
+
+def supervisor(life):
+    """The life's own, so that it can dismiss them."""
+    if not life.supervisor or life.supervisor in life.dismissed:
+        life.supervisor = life.new_name("supervisor")
+        life.world.add_principal(life.supervisor, "--role inspector", life.number)
+    return life.supervisor
+
+
+def execute(life, matter, who, command):
+    life.see()
+    name = supervisor(life)
+    done = life.do(who, f"{command} {matter.name} --supervisor {name} --supervisor unit-head")
+    life.see(ending=matter)
+    matter.supervisor = name if done else None
+    return done
+
+
+def dispose(life, film):
+    own = [it for it in life.matters if it.film is film and not it.is_removal and not it.is_certified]
+    if not own:
+        if proposed := life.ask("archivist", f"disposal propose --item {film.item} --basis b"):
+            life.matters.append(Matter(proposed.json["batch"], film, life.world.days))
+    elif (matter := own[0]).supervisor:
+        certify(life, matter, seconds=5)
+    elif all(life.do(who, f"disposal approve {matter.name}") for who in ("legal", "head")):
+        done = execute(life, matter, "custodian", "disposal execute")
+        require(not done or life.world.days - matter.day >= COOLING_OFF_DAYS, "a disposal cools off", matter.name)
+        if not done:
+            withdraw(life, matter)
+    elif life.world.days - matter.day >= COOLING_OFF_DAYS:
+        withdraw(life, matter)
+
+
+def withdraw(life, matter):
+    line = f"{'secret' if matter.is_removal else 'disposal'} withdraw {matter.name} --reason r"
+    done = life.do("legal", line)
+    require(done, "a matter that is not executed can be withdrawn", done.err[-400:])
+    life.matters.remove(matter)
+
+
+def remove(life, film, derived):
+    items = "".join(f" --item {item}" for item in [film.item, *derived])
+    form = "--organ o --receiver r --receiver-key keys/receiver.pub --carrier JM-1 --executor archivist --basis b"
+    if not (proposed := life.ask("legal", f"secret propose{items} {form}")):
+        return False
+    life.matters.append(matter := Matter(name := proposed.json["removal"], film, life.world.days))
+    steps = [
+        ("secrecy", f"secret approve {name}"),
+        ("head", f"secret approve {name}"),
+        ("archivist", f"secret hand-over {name} --to {name}"),
+        (None, f"secret sign {name} --key keys/receiver.key --to {name}.signature"),
+        ("archivist", f"secret file-signature {name} --signature {name}.signature"),
+    ]
+    is_signed = not film.has_rotted and all(life.do(*step) for step in steps)
+    if is_signed and execute(life, matter, "archivist", "secret execute"):
+        return True
+    require(film.has_rotted, "a secret that can be read can be removed", name)
+    withdraw(life, matter)
+    return False
+
+
+def certify(life, matter, seconds):
+    """Takes the steps that are left, as soon as the cluster lets them be taken."""
+    if not matter.supervisor or matter.is_certified:
+        return
+    world, name = life.world, matter.name
+    noun, sign = ("secret", "secret close") if matter.is_removal else ("disposal", "disposal sign")
+    shown = world.look("legal", f"{noun} show {name}")
+    for copy in [copy for copy in shown.get("copy_list", []) if not copy["destroyed"]]:
+        life.must("custodian", f"secret copies {name} --destroyed {copy['copy']} --note n")
+    if matter.supervisor in life.dismissed:
+        can_replace = "replace" in subcommands(world.binary, "disposal")
+        require(can_replace, "the people who are left can finish a matter", name)
+        for who in ("legal", "head"):
+            life.must(who, f"disposal replace {name} --person {matter.supervisor} --successor inspector --reason r")
+        matter.supervisor = "inspector"
+
+    def has_signed(who):
+        done = life.ask(who, f"{sign} {name}")
+        return done or "SAME_PERSON" in done.err
+
+    if within(seconds, lambda: has_signed("unit-head")) and has_signed(matter.supervisor):
+        fetch = f"{noun} certificate {name} --to {name}.json"
+        eventually(lambda: life.ask("archivist", fetch), "a closed matter has a certificate")
+        matter.is_certified = True
+        check_certificate(life, matter, life.must(None, f"verify {name}.json").json)
+
+
+def check_certificate(life, matter, verified):
+    """No holder has the film, unless the certificate names it or the film has come again."""
+    film, [certificate] = matter.film, verified if isinstance(verified, list) else [verified]
+    if not matter.blake3 or len(film.routes) > matter.routes:
+        return
+    named = f"{certificate.get('holders_pending')} {certificate.get('holders_closed')}"
+    for station, disk in matter.copies:
+        is_kept = station.disk == disk and len(film.data) in station.spooled() and station.identity not in named
+        require(not is_kept, "a certificate leaves out no station", f"{matter.name}: {film.name} at {station.name}")
+    if "console" not in named and not film.row:
+        found = search(life.world.folder / "c/consoles", [film.marker, matter.blake3.encode()])
+        require(not found, "a certificate leaves out no console", f"{matter.name}: {found}")
+
+
+def search(folder, needles):
+    """The files that hold any of these."""
+    found = []
+    for path in folder.rglob("*"):
+        with contextlib.suppress(FileNotFoundError, IsADirectoryError):
+            data = path.read_bytes()
+            found += [str(path)] * any(needle in data for needle in needles)
+    return found
+
+
+def settle(life):
+    """With every part connected, each matter ends, and each film is readable, lawfully gone or listed as lost."""
+    for matter in list(life.matters):
+        if not matter.supervisor:
+            withdraw(life, matter)
+            continue
+        certify(life, matter, PATIENCE_SECONDS)
+        require(matter.is_certified, "the people who are left can finish a matter", matter.name)
+    life.see()
+    for film in life.films:
+        settle_film(life, film)
+
+
+def settle_film(life, film):
+    if film.row and not film.secret and not film.row["quarantined"]:
+        eventually(lambda: is_accounted_for(life, film), "a film is readable or listed as lost", lambda: film.name)
+    if film.fate == "removed":
+        eventually(
+            lambda: all(len(film.data) not in station.spooled() for station in life.world.stations.values()),
+            "no spool keeps a removed secret",
+            lambda: film.name,
+        )
+
+
+def is_accounted_for(life, film):
+    life.see()
+    if film.row["loss"]:
+        # A station that has a copy sends it again by itself.
+        return film.is_written_off or not {it for it, _ in film.last_copies} - film.discarded_at
+    name = life.must("legal", f"request submit --act copy --item {film.item} --reason r").json["request"]
+    life.must("approver", f"request approve {name}")
+    life.ask("archivist", f"copy-out {name} --to {name}")
+    return any(path.is_file() and path.read_bytes() == film.data for path in (life.world.folder / name).rglob("*"))

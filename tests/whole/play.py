@@ -1,0 +1,210 @@
+#!/usr/bin/env python3
+"""Plays random lives of the whole product through its binary: docs/dev/whole-product-test.md."""
+
+import argparse
+import itertools
+import random
+import re
+import shutil
+import sys
+import tempfile
+import time
+import traceback
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+import events
+import matters
+from model import Life
+from world import CHECKOUT, Broken, World, require, subcommands
+
+ACTS, STEPS_IN_ACT = 8, 3
+# Each life draws from so few events that they meet often.
+EVENTS_IN_LIFE = 9
+BEGINNINGS = ["record", "record", "record", "record_marked", "record_after_clock_reset"]
+COMMON = ["dock", "dock_elsewhere", "dispose", "dispose", "dispose"]
+# The commands of this release need no event.
+RELEASE = "f714812"
+
+
+def draw(seed, lives):
+    """A script: steps of a life's number or None for the world, an event, and which of the life's films it is for."""
+    chance, numbers = random.Random(seed), range(1, lives + 1)
+    own = {number: chance.sample(sorted(events.OF_LIVES), EVENTS_IN_LIFE) + COMMON for number in numbers}
+    script = [(number, chance.choice(BEGINNINGS), 0) for number in numbers]
+    for _ in range(ACTS):
+        for number in [*numbers] * STEPS_IN_ACT:
+            script.append((number, chance.choice(own[number]), chance.choice([0, 0, 0, 1, 2])))
+        names = chance.choices(sorted(events.OF_THE_WORLD), k=2)
+        names += chance.choices([[], ["a_week_passes"], ["months_pass"]])[0]
+        script += [(None, name, 0) for name in names]
+    return script
+
+
+def attempt(life, action):
+    """A life ends at its first fault, and the others go on."""
+    try:
+        if not life.fault:
+            action(life)
+    except Broken as fault:
+        life.fault = fault
+    except Exception as error:
+        life.fault = Broken(f"the test understands the product ({type(error).__name__})", traceback.format_exc())
+
+
+def take_steps(life, steps):
+    for _, name, which in (step for step in steps if step[0] == life.number):
+        if not life.films and not name.startswith("record"):
+            events.record(life, None)
+        films = [film for film in life.films if not film.is_stray]
+        film = films[which % len(films)] if films else None
+        life.world.tell(life.number, f"# {name}")
+        events.OF_LIVES[name](life, film)
+        if not film and not any(not it.is_stray for it in life.films):
+            events.record(life, None)
+        (film or life.films[-1]).events.append(name)
+
+
+def change_world(world, lives, name):
+    world.tell(None, f"# {name}")
+    for film in (film for life in lives for film in life.films if not life.fault):
+        film.events.append(name)
+    events.OF_THE_WORLD[name](world)
+
+
+def check_at_rest(world):
+    found = [
+        it
+        for folder in ("a/state", "b/state", "c/consoles")
+        for it in matters.search(world.folder / folder, [b"<film "])
+    ]
+    require(not found, "no footage rests in plain at a station or a console", found[:3])
+
+
+def play(binary, script, keeps=False):
+    """Returns the lives, the world's own faults and the commands."""
+    folder = Path(tempfile.mkdtemp(prefix="whole-"))
+    numbers, faults = sorted({number for number, _, _ in script if number}), []
+    world = World(binary, folder, numbers)
+    lives = [Life(world, number) for number in numbers]
+
+    def each(action):
+        with ThreadPoolExecutor(len(lives) or 1) as threads:
+            list(threads.map(lambda life: attempt(life, action), lives))
+
+    def in_world(action, *arguments):
+        try:
+            action(world, *arguments)
+        except Broken as fault:
+            faults.append(fault)
+
+    try:
+        world.start()
+        each(Life.begin)
+        for is_of_world, steps in itertools.groupby(script, lambda step: step[0] is None):
+            steps = list(steps)
+            for _, name, _ in steps if is_of_world else []:
+                in_world(change_world, lives, name)
+            each(Life.see if is_of_world else lambda life, steps=steps: take_steps(life, steps))
+        world.tell(None, "# everything is connected again")
+        if world.archive_moves % 2:
+            events.the_archive_goes_or_returns(world)
+        if not world.stations["b"].is_online:
+            events.a_line_is_cut_or_mended(world)
+        world.give_up_holders()
+        each(matters.settle)
+        in_world(check_at_rest)
+    finally:
+        world.stop()
+    if keeps and (faults or any(life.fault for life in lives)):
+        print(f"its folder is {folder}")
+    else:
+        shutil.rmtree(folder)
+    return lives, faults, world.told
+
+
+def shrink(binary, script, number, rule, seconds):
+    """Leaves out what the fault does not need, for so long. Returns the steps, and their commands if known."""
+    script, told, end = [step for step in script if step[0] in (number, None)], None, time.monotonic() + seconds
+    size = len(script) // 2
+    while size and time.monotonic() < end:
+        at = len(script)
+        while at > 0 and time.monotonic() < end:
+            shorter, at = script[: max(at - size, 0)] + script[at:], at - size
+            lives, faults, commands = play(binary, shorter)
+            if any(fault and fault.rule == rule for fault in [*faults, *(life.fault for life in lives)]):
+                script, told = shorter, commands
+        size //= 2
+    return script, told
+
+
+def spell(script):
+    return " ".join(f"{number}:{name}:{which}" if number else name for number, name, which in script)
+
+
+def read_script(text):
+    parts = [word.split(":") for word in text.split()]
+    return [(int(it[0]), it[1], int(it[2])) if len(it) == 3 else (None, it[0], 0) for it in parts]
+
+
+def report(arguments, script, number, fault, told):
+    script, shrunk = shrink(arguments.binary, script, number, fault.rule, arguments.shrink)
+    commands = [text for life, text in shrunk or told if life in (number, None)]
+    print(*commands, f"broken: {fault}", f"again: --script '{spell(script)}'", sep="\n    ", flush=True)
+
+
+def commands_below(binary, *words):
+    names = subcommands(binary, *words)
+    return [it for name in names for it in commands_below(binary, *words, name)] if names else [" ".join(words)]
+
+
+def check_commands(binary):
+    released = (CHECKOUT / f"tests/releases/{RELEASE}/commands.txt").read_text()
+    source = "".join(path.read_text() for path in Path(__file__).parent.glob("*.py"))
+    unplayed = [it for it in commands_below(binary) if not re.search(f'"{it}[ "{{]', source)]
+    lacking = [it for it in unplayed if not re.search(f"^strongroom {it}(:|$)", released, re.M)]
+    print(f"{len(unplayed)} commands have no event, and these of them are new: {lacking}")
+    return not lacking
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("binary", type=lambda path: str(Path(path).resolve()))
+    parser.add_argument("--seeds", default="0..1", help="a world for each, such as 0..50")
+    parser.add_argument("--lives", type=int, default=40, choices=range(1, 63), metavar="COUNT", help="in each world")
+    parser.add_argument("--script", help="play these steps, as a failure prints them")
+    parser.add_argument("--shrink", type=int, default=180, metavar="SECONDS", help="for the first fault of each rule")
+    parser.add_argument("--all-pairs", action="store_true", help="fail unless every ordered pair of events has met")
+    parser.add_argument("--check-commands", action="store_true", help="only check that each new command has an event")
+    arguments = parser.parse_args()
+    if arguments.check_commands:
+        return check_commands(arguments.binary)
+    met, broken, fates, count = set(), Counter(), Counter(), 0
+    for seed in range(*map(int, arguments.seeds.split(".."))):
+        script = read_script(arguments.script) if arguments.script else draw(seed, arguments.lives)
+        began = time.monotonic()
+        lives, faults, told = play(arguments.binary, script, keeps=True)
+        faults = [(None, fault) for fault in faults] + [(life.number, life.fault) for life in lives if life.fault]
+        print(f"seed {seed}: {len(lives)} lives, {len(faults)} faults, {time.monotonic() - began:.0f} s", flush=True)
+        for number, fault in faults:
+            print(f"  life {number}: {str(fault)[:300]}")
+            broken[fault.rule] += 1
+            if broken[fault.rule] == 1:
+                report(arguments, script, number, fault, told)
+        count += len(lives)
+        for life in lives:
+            met.update(pair for film in life.films for pair in itertools.combinations(film.events, 2))
+            fates.update("removals" if it.is_removal else "disposals" for it in life.matters if it.is_certified)
+    unmet = sorted(set(itertools.product([*events.OF_LIVES, *events.OF_THE_WORLD], repeat=2)) - met)
+    print(f"{count} lives, with {fates['disposals']} certified disposals and {fates['removals']} removals")
+    print(f"{len(met)} ordered pairs of events have met on one film, and {len(unmet)} have not")
+    for first, second in unmet if arguments.all_pairs else []:
+        print(f"  never {first} and then {second}")
+    for rule, times in broken.most_common():
+        print(f"broken {times} times: {rule}")
+    return not broken and not (arguments.all_pairs and unmet)
+
+
+if __name__ == "__main__":
+    sys.exit(0 if main() else 1)

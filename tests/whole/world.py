@@ -1,0 +1,314 @@
+"""The real parts of the product as processes: a cluster, a console, two stations and an archive in a folder."""
+
+import contextlib
+import functools
+import http.client
+import json
+import os
+import re
+import shutil
+import socket
+import subprocess
+import threading
+import time
+import urllib.parse
+from dataclasses import dataclass
+from pathlib import Path
+
+CHECKOUT = Path(__file__).resolve().parents[2]
+# Only something that never happens takes so long.
+PATIENCE_SECONDS = 90
+SPOOL_BYTES = 8 << 20
+
+
+class Broken(Exception):
+    """The product has contradicted the model. `rule` names what must hold, and is the same for each such fault."""
+
+    def __init__(self, rule, detail=""):
+        super().__init__(f"{rule}: {detail}")
+        self.rule = rule
+
+
+def require(holds, rule, detail=""):
+    if not holds:
+        raise Broken(rule, detail)
+
+
+def within(seconds, look):
+    """The first true answer of `look`, or its last."""
+    end, pause = time.monotonic() + seconds, 0.15
+    while not (answer := look()) and time.monotonic() < end:
+        time.sleep(pause)
+        pause = min(pause * 1.5, 2)
+    return answer
+
+
+def eventually(look, rule, detail=lambda: ""):
+    if not (answer := within(PATIENCE_SECONDS, look)):
+        raise Broken(rule, detail())
+    return answer
+
+
+@functools.cache
+def subcommands(binary, *words):
+    text = subprocess.run([binary, "--lang", "en", *words, "-h"], capture_output=True, text=True, check=True).stdout
+    listed = re.search(r"^Commands:\n(.*?)\n\n", text, re.M | re.S)
+    return [name for name in re.findall(r"^  (\S+)", listed[1] if listed else "", re.M) if name != "help"]
+
+
+@dataclass
+class Outcome:
+    code: int
+    out: str
+    err: str
+
+    def __bool__(self):
+        return self.code == 0
+
+    @property
+    def json(self):
+        return json.loads(self.out)
+
+
+class World:
+    """Lives share one. Each has its own camera, and its own bay at both stations."""
+
+    def __init__(self, binary, folder, lives):
+        self.binary, self.folder, self.lives = binary, folder, lives
+        self.days, self.told, self.serial, self.added = 0, [], iter(range(1, 1 << 30)), set()
+        self.cores, self.browsers = threading.Semaphore(os.cpu_count() + 1), {}
+        # Counts how often the archive has gone away or come back; it is away while this is odd.
+        self.archive_moves = 0
+        self.has_register = "holder" in subcommands(binary)
+        self.stations = {"a": Station(self, "a"), "b": Station(self, "b")}
+        # Stations are cut off by sending them to a port that is ours, and where nothing listens.
+        self.nowhere = socket.socket()
+        self.nowhere.bind(("127.0.0.1", 0))
+        self.environment = {name: value for name, value in os.environ.items() if not name.startswith("STRONGROOM_")}
+        self.environment |= {
+            "STRONGROOM_CONTEXT": "c/context.toml",
+            "STRONGROOM_PATIENCE": f"{PATIENCE_SECONDS}s",
+            "STRONGROOM_TRIAL_SPEED": "3",
+            "XDG_CONFIG_HOME": str(folder / "home"),
+            "XDG_STATE_HOME": str(folder / "home"),
+        }
+
+    def start(self):
+        profile = (CHECKOUT / "profiles/dev.toml").read_text().replace("[acts.copy]\n", "[acts.copy]\npaper = true\n")
+        (self.folder / "profile.toml").write_text(profile)
+        up = self.must(None, "dev up --dir c --nodes 3 --scheme 2+1 --profile profile.toml", lang="en")
+        self.console = re.search(r"http://(localhost:\d+)", up.out + up.err)[1]
+        (self.folder / "archive").mkdir()
+        adding = f"archive add nas {self.folder}/archive --every 5s --key-lock 10m --reason r"
+        added = eventually(lambda: self.run("ops", adding), "an archive can be added")
+        self.must("security", f"archive approve {added.json['record']}")
+        (self.folder / "other.mp4").write_bytes(os.urandom(3000))
+        self.other_item = self.must("station", "ingest other.mp4 --device D1 --unit U1").json[0]["item"]
+        self.must(None, "secret key receiver --to keys")
+        for station in self.stations.values():
+            station.found()
+
+    def stop(self):
+        for station in self.stations.values():
+            station.kill()
+        subprocess.run([self.binary, "dev", "down", "--dir", "c"], cwd=self.folder, capture_output=True, check=False)
+        self.nowhere.close()
+
+    def tell(self, life, text):
+        self.told.append((life, text))
+
+    def run(self, who, line, life=None, lang=None, is_look=False):
+        """Runs a command; its output is JSON unless a language is named. None may crash or be misunderstood."""
+        words = (["--context", f"c/{who}.toml"] if who in self.added else []) + (["--as", who] if who else [])
+        form = ["--lang", lang] if lang else ["--lang", "en", "--output", "json"]
+        with self.cores:
+            done = subprocess.run(
+                [self.binary, "--yes", *form, *words, *line.split()],
+                cwd=self.folder,
+                env=self.environment,
+                stdin=subprocess.DEVNULL,
+                capture_output=True,
+                text=True,
+                check=False,
+            )
+        if not is_look:
+            why = re.search(r"\b[A-Z]+(_[A-Z]+)+\b|\b(DISPOSED|REMOVED|QUARANTINED|RESTRICTED)\b", done.stderr)
+            ending = f"   # exits {done.returncode} {why[0] if why else ''}" if done.returncode else ""
+            self.tell(life, f"strongroom {' '.join([*words, line])}{ending}")
+        is_understood = done.returncode in (0, 1, 3) or "INVALID_ARGUMENT" in done.stderr
+        is_orderly = is_understood and not re.search("panicked|INTERNAL", done.stderr)
+        require(is_orderly, "every command ends in an orderly way", f"{line}: {done.stderr[-600:]}")
+        return Outcome(done.returncode, done.stdout, done.stderr)
+
+    def must(self, who, line, life=None, lang=None, is_look=False):
+        done = self.run(who, line, life, lang, is_look)
+        require(done, "what nothing forbids is done", f"{line}: {done.err[-600:]}")
+        return done
+
+    def look(self, who, line):
+        return self.must(who, line, is_look=True).json
+
+    def add_principal(self, name, rights, life=None):
+        self.must(None, f"pki issue-client {name} --authorities c/pki --to c/identities", life)
+        self.must("security", f"principal register {name} --certificate c/identities/{name}.pem {rights}", life)
+        identity = f'[identities.{name}]\ncertificate = "identities/{name}.pem"\nkey = "identities/{name}.key"\n'
+        context = (self.folder / "c/context.toml").read_text().split("[identities.")[0]
+        (self.folder / f"c/{name}.toml").write_text(context + identity)
+        self.added.add(name)
+
+    def browser(self, who):
+        """Logins end when days pass."""
+        if (who, self.days) not in self.browsers:
+            self.browsers[who, self.days] = Browser(self.console, who)
+        return self.browsers[who, self.days]
+
+    def give_up_holders(self, life=None):
+        """Two people close the folders of stations that have lost their disk or were revoked."""
+        for station in self.stations.values():
+            for holder in list(station.former_holders):
+                for who in ("legal", "head"):
+                    self.run(who, f"holder close {holder} --reason r", life)
+
+    def rot(self, item):
+        """Damages every shard of an item, by the documented format of segments."""
+        for path in self.folder.glob("c/nodes/*/disk0/segments/*.seg"):
+            with path.open("r+b") as segment:
+                at = 4096
+                while len(header := os.pread(segment.fileno(), 120, at)) == 120:
+                    payload = int.from_bytes(header[112:116], "big") if header.startswith(b"SRrecord") else 0
+                    at += -(-(192 + payload) // 4096) * 4096
+                    if payload and header[10] == 1 and header[16:32].hex() == item:
+                        os.pwrite(segment.fileno(), bytes(32), at - payload // 2)
+
+
+class Station:
+    """Station `a` clears cards and watches a share, and `b` does neither. A folder that is moved to a bay is docked."""
+
+    def __init__(self, world, name):
+        self.world, self.name, self.folder = world, name, world.folder / name
+        self.process, self.is_online, self.disk, self.holder, self.former_holders = None, True, 0, None, []
+
+    def found(self):
+        """Sets it up under a new name."""
+        self.identity = f"{self.name}{self.disk}"
+        self.world.add_principal(self.identity, "--role station --unit U1")
+        (self.folder / "bays").mkdir(parents=True, exist_ok=True)
+        (self.folder / "share").mkdir(exist_ok=True)
+        settings = 'unit = "U1"\nstate = "state"\nmounts = "bays"\nwall = "127.0.0.1:0"\n'
+        settings += f'spool-max = "{SPOOL_BYTES >> 20}MiB"\n'
+        if self.name == "a":
+            settings += 'clear = ["dcim"]\n[[folder]]\nname = "share"\npath = "share"\nscan = "1s"\nsettle = "1s"\n'
+        settings += "".join(f'[[bay]]\nname = "{bay}"\n' for bay in ["spare", *self.world.lives])
+        (self.folder / "station.toml").write_text(settings)
+        self.replace_disk()
+
+    def replace_disk(self):
+        self.kill()
+        shutil.rmtree(self.folder / "state", ignore_errors=True)
+        self.disk += 1
+        self.former_holders += filter(None, [self.holder])
+        self.start(is_online=True)
+        if self.world.has_register:
+            self.holder = eventually(self.new_holder, "a station registers its folder")
+
+    def new_holder(self):
+        names = [row["holder"] for row in self.world.look("legal", "holder list")]
+        return next((it for it in names if it.startswith(f"{self.identity}/") and it not in self.former_holders), None)
+
+    def start(self, is_online):
+        self.kill()
+        self.is_online, world = is_online, self.world
+        context = (world.folder / f"c/{self.identity}.toml").read_text()
+        if not is_online:
+            context = re.sub(r"endpoints = .*", f'endpoints = ["127.0.0.1:{world.nowhere.getsockname()[1]}"]', context)
+        (world.folder / f"c/{self.name}.toml").write_text(context)
+        (self.folder / "state/wall").unlink(missing_ok=True)
+        line = f"--context c/{self.name}.toml --as {self.identity} station run --config {self.name}/station.toml"
+        world.tell(None, f"strongroom {line} &   # {'connected' if is_online else 'cut off'}, on disk {self.disk}")
+        with (self.folder / "log").open("a") as log:
+            self.process = subprocess.Popen(
+                [world.binary, *line.split()], cwd=world.folder, env=world.environment, stdout=log, stderr=log
+            )
+        eventually((self.folder / "state/wall").exists, "a station starts")
+        eventually(lambda: self.status()["connected"] == is_online, "a station connects")
+
+    def kill(self):
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+
+    def status(self):
+        with contextlib.closing(http.client.HTTPConnection((self.folder / "state/wall").read_text())) as wall:
+            wall.request("GET", "/en/status")
+            return json.load(wall.getresponse())
+
+    def tile(self, bay):
+        return next(tile for tile in self.status()["bays"] if tile["bay"] == str(bay))
+
+    def dock(self, bay, card, life=None, waits=True):
+        """Docks a card until the station has done what it can, pulls it, and returns the tile that it had."""
+        self.world.tell(life, f"mv {card.name} {self.name}/bays/{bay}   # and back{'' if waits else ' at once'}")
+        card.rename(self.folder / f"bays/{bay}")
+
+        def is_done():
+            tile = self.tile(bay)
+            is_stopped = not self.is_online or troubles(tile) - {"unregistered"}
+            return tile["docked"] and not tile["must_stay"] and (is_stopped or tile["sealed"] == tile["files"] > 0)
+
+        try:
+            eventually(lambda: self.tile(bay)["docked"], "a station sees a card")
+            if waits:
+                eventually(is_done, "a docking ends", lambda: self.tile(bay))
+                # The card is cleared after its last receipt.
+                time.sleep(0.6)
+                eventually(is_done, "a docking ends", lambda: self.tile(bay))
+            return self.tile(bay)
+        finally:
+            (self.folder / f"bays/{bay}").rename(card)
+            eventually(lambda: not self.tile(bay)["docked"], "a station sees a card go")
+
+    def spooled(self):
+        """The lengths of its copies. No two films have the same, so a copy is known also where it is encrypted."""
+        sizes = set()
+        for path in (self.folder / "state/spool").iterdir():
+            with contextlib.suppress(FileNotFoundError):
+                sizes.add(path.stat().st_size)
+        return sizes
+
+
+def troubles(tile):
+    return {told["trouble"] for told in tile["troubles"]}
+
+
+class Browser:
+    """One person at the console."""
+
+    def __init__(self, address, who):
+        self.address, self.cookies = address, {}
+        self.post("/login/trial", "/login", who=who)
+
+    def ask(self, method, path, body=None, **cookies):
+        """The status, where it leads, and as much of the body as came."""
+        headers = {
+            "Cookie": "; ".join(map("=".join, (self.cookies | cookies).items())),
+            "Origin": f"http://{self.address}",
+            "Content-Type": "application/x-www-form-urlencoded",
+        }
+        if path.endswith("/footage"):
+            headers |= {"Sec-Fetch-Dest": "video", "Range": "bytes=0-"}
+        with contextlib.closing(http.client.HTTPConnection(self.address, timeout=PATIENCE_SECONDS)) as connection:
+            connection.request(method, path, body, headers)
+            answer = connection.getresponse()
+            self.cookies.update(it.split(";")[0].split("=", 1) for it in answer.headers.get_all("set-cookie", []))
+            try:
+                return answer.status, answer.getheader("location"), answer.read()
+            except http.client.IncompleteRead as cut:
+                return answer.status, None, cut.partial
+
+    def get(self, path):
+        return self.ask("GET", path)[2]
+
+    def post(self, path, page="/", **fields):
+        """Where a form leads; None if it is refused."""
+        key = re.search(rb'name="_key" value="([^"]*)', self.get(page))[1]
+        return self.ask("POST", path, urllib.parse.urlencode({"_key": key, **fields}))[1]
