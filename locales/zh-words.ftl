@@ -7,6 +7,7 @@
 head-holder--name = 存放处
 head-to__erase = 待清除
 head-last__change = 最近变动
+head-given__up = 已注销
 head-given__up__by = 注销人
 head-erasure__signed__by = 已签署清除
 head-copy--standing = 库内状态
@@ -946,7 +947,7 @@ values-fate = fate
     .disposed = 已销毁
     .dropped = 已移出批次
 
-values-quarantined = quarantined, clearable, important, trial, current, to settle first, votes
+values-quarantined = quarantined, given up, clearable, important, trial, current, to settle first, votes
     .yes = 是
 
 values-method = method

@@ -19,9 +19,9 @@ use crate::{
         bytes::{self, CAUGHT_UP, CaughtUp},
         tombstone::TOMBSTONES,
     },
-    keeping::standing::{self, Standing},
+    keeping::{asked, standing, twins},
     registers::decision::Decision,
-    request::{self, REQUESTS_DUE},
+    request::{self, REQUESTS_DUE, viewlist::VIEW_LISTS},
 };
 
 /// Tombstones come first, so that a removed secret is known again as early as possible.
@@ -47,7 +47,14 @@ pub(crate) fn next_page(decision: &mut Decision<'_>) -> Result<(), Stop> {
             let row = request::read(&*decision.rows, request::due_of(&key)?.1)?;
             request::open::follow(decision.rows, &row, decision.wall)?;
         }
-        at = last.map_or(CaughtUp::Items(None), |last| CaughtUp::Requests(Some(last)));
+        at = last.map_or(CaughtUp::Lists(None), |last| CaughtUp::Requests(Some(last)));
+    }
+    if let CaughtUp::Lists(after) = &at {
+        let (page, last) = page(&*decision.rows, &VIEW_LISTS, after.as_ref())?;
+        for (_, list) in page.iter().filter(|(_, list)| list.is_open(decision.wall)) {
+            asked::list(decision.rows, &list.items, list.seq, Some(list.until));
+        }
+        at = last.map_or(CaughtUp::Items(None), |last| CaughtUp::Lists(Some(last)));
     }
     if let CaughtUp::Items(after) = &at {
         let (page, last) = page(&*decision.rows, &ITEMS, after.as_ref())?;
@@ -65,16 +72,14 @@ pub(crate) fn next_page(decision: &mut Decision<'_>) -> Result<(), Stop> {
     Ok(())
 }
 
-/// Earlier rules sealed a removed secret again as an ordinary item.
+/// Earlier rules sealed a removed secret again as an ordinary item, and restricted no twin.
 fn take_in(decision: &mut Decision<'_>, id: ItemId, item: &ItemRow) -> Result<(), Stop> {
-    if bytes::are_telling(item.original.size_bytes, item.description.is_companion()) {
-        for earlier in bytes::items_with(&*decision.rows, item.original.blake3)? {
-            if let Some(Standing::Removed(_)) = standing::of(&*decision.rows, earlier)? {
-                report::sight(decision, id, &item.sent_by, Some(&item.description.device))?;
-            }
-        }
+    let is_telling = bytes::are_telling(item.original.size_bytes, item.description.is_companion());
+    if is_telling && standing::removed_with(&*decision.rows, item.original.blake3)?.is_some() {
+        report::sight(decision, id, &item.sent_by, Some(&item.description.device))?;
     }
-    bytes::add(decision.rows, id, &item.original);
+    bytes::add_sealed(decision.rows, id, item);
+    twins::share_secret(decision, id, &item.sent_by)?;
     Ok(strays::note(decision.rows, id, item)?)
 }
 

@@ -37,7 +37,6 @@ use crate::{
     field::naming::NAME_NUMBERS,
     field::{mark, strays},
     holders,
-    item::bytes,
     item::loss,
     item::{
         ITEM_KEYS, ITEMS, ITEMS_BY_UNIT, ItemRow,
@@ -47,6 +46,7 @@ use crate::{
         refuse_quarantined, sealed, sm3,
         tombstone::{self, Tombstone},
     },
+    item::{bytes, derived},
     keeping::{asked, retention},
     registers::freeze,
     registers::{
@@ -290,7 +290,7 @@ pub fn refuse_kept(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow, now:
     }
     mark::refuse_open(rows, id)?;
     retention::refuse_kept(rows, id, item, &retention::kept(rows, id, item)?, now)?;
-    asked::refuse_open(rows, id, now)
+    asked::refusal(rows, id, now)?.map_or(Ok(()), |refusal| Err(refusal.into()))
 }
 
 /// The time by which expiry is judged (rule C2), where the clock can be trusted.
@@ -793,7 +793,11 @@ pub(crate) fn take_out(
     tombstone::bury(decision.rows, id, tombstone);
     if decision.rules.knows_standings() {
         strays::forget(decision.rows, id, item)?;
-        decision.gone.extend([&item.description, &item.as_sealed()].map(recording::name));
+        if let Some(recording) = derived::recording_of(&item.description) {
+            derived::COMPANIONS.remove(decision.rows, &(recording, id));
+        }
+        item.description.activity.iter().for_each(|activity| tombstone::SENT_WITH.write(decision.rows, &id, activity));
+        decision.gone.insert(id, (item.original.size_bytes, item.original.blake3));
     }
     let mut counters = COUNTERS.read(&*decision.rows, &())?.unwrap_or_default();
     counters.items -= 1;

@@ -93,6 +93,9 @@ pub struct CopyRow {
     /// The first of the two offices that have it erased.
     #[n(5)]
     pub erasure_begun: Option<RoleStepRow>,
+    /// The executions that have found it: its bytes can come again and go again while its holder is away.
+    #[n(6)]
+    pub executions: Vec<RecordSeq>,
 }
 
 /// What a holder has to do with a copy.
@@ -198,7 +201,13 @@ fn put(
     let key = (holder.id.clone(), blake3);
     let old = COPIES.read(rows, &key)?;
     if let Some(copy) = &mut new {
-        copy.order = order_of(holder, copy, standing::of_bytes(rows, blake3)?);
+        let due = due(holder, copy, standing::of_bytes(rows, blake3)?);
+        if let Some(Order::Erase(order)) = due
+            && !copy.executions.contains(&order)
+        {
+            copy.executions.push(order);
+        }
+        copy.order = prevailing(copy.order, due);
     }
     if old == new {
         return Ok(());
@@ -209,9 +218,7 @@ fn put(
         if let Some(Order::Erase(_) | Order::Discard(_)) = copy.order {
             holder.to_erase = holder.to_erase.saturating_add_signed(sign);
         }
-        if let Some(Order::Erase(order)) = copy.order {
-            parts::count(rows, order, &holder.id, sign)?;
-        }
+        copy.executions.iter().try_for_each(|order| parts::count(rows, *order, &holder.id, sign))?;
     }
     HOLDERS.write(rows, &holder.id, holder);
     if new.as_ref().is_some_and(|copy| copy.order.is_some() || copy.erasure_begun.is_some()) {
@@ -229,11 +236,11 @@ fn put(
     Ok(())
 }
 
-fn order_of(holder: &HolderRow, copy: &CopyRow, standing: Option<(Standing, ItemId)>) -> Option<Order> {
+fn due(holder: &HolderRow, copy: &CopyRow, standing: Option<(Standing, ItemId)>) -> Option<Order> {
     let withheld = |is_suspect: bool| (is_suspect && !copy.is_released).then_some(Order::Withhold);
     let asked = copy.order.filter(|order| *order == Order::Resend);
     let unsent = withheld(copy.said.is_suspect).or(asked);
-    let due = standing.map_or(unsent, |(standing, item)| match standing {
+    standing.map_or(unsent, |(standing, item)| match standing {
         Standing::Removed(order) if order >= copy.seq || copy.said.is_telling() => Some(Order::Erase(order)),
         Standing::Disposed(order) if order >= copy.seq => Some(Order::Erase(order)),
         // It has come after the erasure. The cluster takes it, and people decide.
@@ -243,14 +250,17 @@ fn order_of(holder: &HolderRow, copy: &CopyRow, standing: Option<(Standing, Item
             Limit::Secret(_) | Limit::Restricted | Limit::None => None,
         },
         Standing::Lost(_) => Some(Order::Recover(item)),
-        Standing::Stored(Limit::Secret(_)) => withheld(true).or(asked),
+        Standing::Stored(Limit::Secret(_)) => Some(Order::Withhold),
         Standing::Stored(Limit::None | Limit::Restricted) => unsent,
-    });
-    match (copy.order, due) {
-        (Some(Order::Erase(_)), _) => copy.order,
+    })
+}
+
+const fn prevailing(given: Option<Order>, due: Option<Order>) -> Option<Order> {
+    match (given, due) {
+        (Some(Order::Erase(_)), _) => given,
         // A certificate has to name the holder, and a lost item needs its copy more than any office needs it gone.
         (Some(Order::Discard(_)), Some(Order::Erase(_) | Order::Recover(_))) => due,
-        (Some(Order::Discard(_)), _) => copy.order,
+        (Some(Order::Discard(_)), _) => given,
         (Some(Order::Recover(_) | Order::Withhold | Order::Resend) | None, _) => due,
     }
 }

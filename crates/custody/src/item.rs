@@ -178,9 +178,10 @@ pub struct ItemRow {
     #[n(9)]
     #[cbor(default, skip_if = "strongroom_types::is_default")]
     pub statements: Vec<Statement>,
-    /// The number under which it was sealed, if it has been filed under its camera since.
+    /// If it has been filed under a camera since its seal: the number that it was sealed with, and the cameras that had that before.
     #[n(10)]
-    pub sealed_under: Option<DeviceId>,
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub filed_before: Vec<DeviceId>,
 }
 
 impl ItemRow {
@@ -194,7 +195,7 @@ impl ItemRow {
     #[must_use]
     pub fn as_sealed(&self) -> Description {
         let mut now = self.description.clone();
-        now.device = self.sealed_under.clone().unwrap_or(now.device);
+        now.device = self.filed_before.first().cloned().unwrap_or(now.device);
         let Some(first) = self.statements.iter().find(|statement| statement.is_replaced) else { return now };
         Description { recorded_start: first.start, recorded_end: first.end, media_type: first.media_type, ..now }
     }
@@ -274,7 +275,7 @@ pub fn refuse_quarantined(id: ItemId, item: &ItemRow) -> Result<(), Refusal> {
     Err(Refusal::new(
         Reason::Quarantined,
         "C1",
-        match &item.sealed_under {
+        match item.filed_before.first() {
             Some(number) => msg!("item-quarantined-device-was-unknown", item = id, number),
             None => msg!("item-quarantined-device-unregistered", item = id, device = item.description.device),
         },

@@ -32,7 +32,7 @@ use crate::{
         record::{Fact, Value},
         step::Stop,
     },
-    item::{ITEMS, ItemRow, sealed},
+    item::{ITEMS, ItemRow, derived, sealed},
     keeping::transfer::within_item,
     registers::{
         access::{self, PrincipalRow},
@@ -219,15 +219,16 @@ pub fn read(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<KeepingRow, Row
     Ok(KEEPING.read(rows, &item)?.unwrap_or_default())
 }
 
-/// The same, with the restriction and the class that a derived item has from its original, also after that is gone. A lower class of
+/// The same, with the restriction and the class that a derived item or a companion has from its original, also after that is gone. A lower class of
 /// its own counts only if it was set later: the legal office may find that a masked copy shows nothing private.
 ///
 /// # Errors
 /// [`RowError`] where a row cannot be read.
 pub fn in_effect(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<KeepingRow, RowError> {
     let own = read(rows, item)?;
-    let Some(derived) = ITEMS.read(rows, &item)?.and_then(|row| row.description.derived) else { return Ok(own) };
-    let original = read(rows, derived.from)?;
+    let source = ITEMS.read(rows, &item)?.map(|row| derived::source(rows, &row.description)).transpose()?;
+    let Some(source) = source.flatten() else { return Ok(own) };
+    let original = read(rows, source)?;
     let wins =
         |theirs: &ClassRow| own.class.as_ref().is_none_or(|own| own.seq < theirs.seq && own.class < theirs.class);
     let class = original.class.filter(wins).or(own.class);

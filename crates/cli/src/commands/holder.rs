@@ -1,5 +1,7 @@
 //! `strongroom holder`: the stations and consoles that keep copies, and what people decide about those.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use clap::{Args, Subcommand};
 use serde_json::json;
@@ -76,6 +78,7 @@ impl Holder {
                     "copies",
                     "to erase",
                     "last change=reported",
+                    "given up=closed",
                     "given up by=closed_by",
                 ];
                 return shown::list(globals, &client, ListHoldersRequest::default(), usize::MAX, &columns).await;
@@ -85,6 +88,7 @@ impl Holder {
                 let columns = [
                     "blake3",
                     "device",
+                    "recorded start",
                     "size=size_bytes",
                     "item",
                     "copy.standing=standing",
@@ -125,6 +129,7 @@ impl Holder {
 
 impl Copies {
     fn fields(&self) -> (String, Vec<Bytes>, String) {
-        (self.holder.clone(), shown::ids(&self.copies), self.reason.clone())
+        let copies: Vec<_> = BTreeSet::from_iter(self.copies.iter().copied()).into_iter().collect();
+        (self.holder.clone(), shown::ids(&copies), self.reason.clone())
     }
 }

@@ -61,7 +61,7 @@ async fn copies(v: &Visit) -> Answer {
         let standing = matter::said(v, "copy.standing", &one.standing);
         cells![
             two_lines(named(v, "device", &one.device_id), html! { code { (digest) } }),
-            two_lines(parts::size(one.size_bytes), time::at(v, one.since_unix_ms)),
+            two_lines(parts::size(one.size_bytes), time::at(v, one.recorded_start_unix_ms)),
             html! { @if one.item_id.is_empty() { (standing) } @else { (parts::link(v, &parts::item_address(&one.item_id), &standing)) } },
             html! {
                 @match one.order() {
@@ -74,7 +74,7 @@ async fn copies(v: &Visit) -> Answer {
             },
         ]
     };
-    let table = table(v, "副本|大小与登记时间|库内状态|指令", "Copy|Size and time|In the cluster|Order");
+    let table = table(v, "副本|大小与录制时间|库内状态|指令", "Copy|Size and start|In the cluster|Order");
     let all = url::address("/holders/copies", &[("holder", v.get("holder")), ("all", "yes")]);
     Page::new(t!(v, "{} 的副本", "Copies at {}", v.get("holder"))).crumb("/holders", v.t("副本登记", "Copies")).show(html! {
         .box {

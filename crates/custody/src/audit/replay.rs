@@ -570,7 +570,7 @@ fn restrict(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
             kind: RestrictionKind::from_name(name)
                 .ok_or_else(|| msg!("replay-restriction-unknown", name = Message::quoted(name)))?,
             reason: said.text(Fact::ReasonGiven)?.to_owned(),
-            by: said.by()?,
+            by: said.by().or_else(|_| said.name(Fact::Principal))?,
             seq: said.seq,
         }),
     };
@@ -585,7 +585,7 @@ fn classify(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
         class: Class::from_name(name)
             .ok_or_else(|| msg!("replay-secrecy-class-unknown", name = Message::quoted(name)))?,
         basis: said.text(Fact::Basis)?.to_owned(),
-        by: said.by()?,
+        by: said.by().or_else(|_| said.name(Fact::Principal))?,
         seq: said.seq,
     });
     replay.put(&KEEPING, &item, &row)

@@ -358,7 +358,7 @@ pub fn refuse_not_secret(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(), 
 /// What was made of a secret, or has its bytes, shows it too, and must not be forgotten here. Another removal or a disposal that is
 /// only pending does not count: it can be withdrawn.
 fn refuse_derived_left(rows: &dyn Rows, id: RemovalId, original: ItemId) -> Result<(), Stop> {
-    for made in derived::made_of(rows, original)? {
+    for made in derived::showing(rows, original)? {
         if REMOVAL_ITEMS.read(rows, &(id, made))?.is_none() {
             let message = msg!("removal-derived-item-omitted", derived_item = made, original_item = original);
             let remedy = msg!("hint-include-derived-item");
@@ -717,14 +717,21 @@ pub(crate) fn handing_over(
 /// Notes that everything was handed over and verified.
 pub(crate) fn handed_over(rows: &mut dyn Rows, id: RemovalId, step: DisposalStepRow) -> Result<(), Stop> {
     let mut row = read(&*rows, id)?;
-    row.handed = Some(step);
-    write(rows, &row);
+    // The executor may have been replaced meanwhile.
+    if row.executor == step.by {
+        row.handed = Some(step);
+        write(rows, &row);
+    }
     Ok(())
 }
 
 /// Refuses to read on for a removal that is not under way any more.
-pub(crate) fn refuse_ended(rows: &(impl Rows + ?Sized), id: RemovalId) -> Result<(), Stop> {
+pub(crate) fn refuse_ended(rows: &(impl Rows + ?Sized), id: RemovalId, reader: &PrincipalId) -> Result<(), Stop> {
     let row = read(rows, id)?;
+    if row.executor != *reader {
+        let message = msg!("removal-executor-replaced", removal = id, executor = row.executor);
+        return Err(Refusal::new(Reason::GrantEnded, "B10", message, Message::none()).into());
+    }
     if matches!(row.state, RemovalState::Approved | RemovalState::Signed) {
         return Ok(());
     }

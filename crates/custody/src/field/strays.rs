@@ -1,12 +1,13 @@
 //! Footage of a camera that nobody knew yet. It is sealed under the number that the camera gave, and is filed under the camera as
-//! soon as the custodian registers that number. Its receipt keeps the number, and a hold on either name covers it.
+//! soon as the custodian registers that number. Its receipt keeps the number, and a hold on either name covers it. It follows
+//! the number to another camera too, because the first may have been a slip; holds on the first still cover it.
 
 use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
     DeviceId, ItemId, limits,
-    rows::{RowError, Rows, Table},
+    rows::{Key as _, RowError, Rows, Table},
 };
 
 use crate::{
@@ -28,8 +29,11 @@ use crate::{
 
 /// Items of unregistered devices, by the number as it would be registered.
 const STRAYS: Table<(DeviceId, ItemId), ItemId> = Table::new(198, "items_by_unknown_number");
-/// Registered numbers that have such items.
-const TO_REFILE: Table<DeviceId, DeviceId> = Table::new(199, "numbers_to_refile");
+/// Registered numbers that have such items, each with the last of them that is done.
+const TO_REFILE: Table<DeviceId, (DeviceId, Option<ItemId>)> = Table::new(199, "numbers_to_refile");
+
+/// An item is filed under no more cameras than this.
+const FILINGS_MAX: usize = 16;
 
 /// The device that a sender means: itself if it is registered, and else the one that has it as a number.
 pub(crate) fn meant(rows: &dyn Rows, said: &DeviceId) -> Result<DeviceId, RowError> {
@@ -42,16 +46,16 @@ pub(crate) fn meant(rows: &dyn Rows, said: &DeviceId) -> Result<DeviceId, RowErr
 
 /// Remembers an item if its device is not registered.
 pub(crate) fn note(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
-    let Some(number) = number(rows, &item.description.device)? else { return Ok(()) };
+    let Some(number) = number(rows, sealed_with(item))? else { return Ok(()) };
     STRAYS.write(rows, &(number.clone(), id), &id);
     if numbers::device_of(rows, &number)?.is_some() {
-        TO_REFILE.write(rows, &number, &number);
+        TO_REFILE.write(rows, &number, &(number.clone(), None));
     }
     Ok(())
 }
 
 pub(crate) fn forget(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<(), RowError> {
-    if let Some(number) = number(rows, &item.description.device)? {
+    if let Some(number) = number(rows, sealed_with(item))? {
         STRAYS.remove(rows, &(number, id));
     }
     Ok(())
@@ -60,7 +64,7 @@ pub(crate) fn forget(rows: &mut dyn Rows, id: ItemId, item: &ItemRow) -> Result<
 /// Files what has come under these numbers so far.
 pub(crate) fn registered(decision: &mut Decision<'_>, numbers: &[DeviceId]) -> Result<(), Stop> {
     if decision.rules.knows_standings() {
-        numbers.iter().for_each(|number| TO_REFILE.write(decision.rows, number, number));
+        numbers.iter().for_each(|number| TO_REFILE.write(decision.rows, number, &(number.clone(), None)));
     }
     refile_page(decision)
 }
@@ -68,15 +72,18 @@ pub(crate) fn registered(decision: &mut Decision<'_>, numbers: &[DeviceId]) -> R
 /// Files a page of items under their cameras. Every tick does.
 pub(crate) fn refile_page(decision: &mut Decision<'_>) -> Result<(), Stop> {
     let mut left = limits::PAGE_ROWS_MAX;
-    for (_, number) in TO_REFILE.scan(&*decision.rows, &(), None, left)? {
-        let page = match numbers::device_of(&*decision.rows, &number)? {
-            Some(device) => refile(decision, (&number, &device), left)?,
-            None => 0,
-        };
-        if page == left {
+    for (_, (number, after)) in TO_REFILE.scan(&*decision.rows, &(), None, left)? {
+        let after = after.map(|item| (&number, item).to_bytes());
+        let page = STRAYS.scan(&*decision.rows, &number, after.as_deref(), left)?;
+        let items: Vec<_> = page.into_iter().map(|(_, item)| item).collect();
+        if let Some(device) = numbers::device_of(&*decision.rows, &number)? {
+            refile(decision, (&number, &device), &items)?;
+        }
+        if items.len() == left {
+            TO_REFILE.write(decision.rows, &number, &(number.clone(), items.last().copied()));
             break;
         }
-        left -= page;
+        left -= items.len();
         TO_REFILE.remove(decision.rows, &number);
     }
     Ok(())
@@ -87,14 +94,12 @@ pub(crate) fn refuse_waiting(rows: &(impl Rows + ?Sized)) -> Result<(), Stop> {
     if TO_REFILE.scan(rows, &(), None, 1)?.is_empty() { Ok(()) } else { Err(bytes::behind().into()) }
 }
 
-/// Answers how many rows it has taken.
-fn refile(decision: &mut Decision<'_>, (number, device): (&DeviceId, &DeviceId), limit: usize) -> Result<usize, Stop> {
+fn refile(decision: &mut Decision<'_>, (number, device): (&DeviceId, &DeviceId), items: &[ItemId]) -> Result<(), Stop> {
     let (rows, mut refiled) = (&mut *decision.rows, Vec::new());
-    let page = STRAYS.scan(rows, number, None, limit)?;
-    for (_, id) in &page {
-        STRAYS.remove(rows, &(number.clone(), *id));
+    for id in items {
         let Some(mut item) = ITEMS.read(rows, id)? else { continue };
-        if meant(rows, &item.description.device)? != *device || item.description.device == *device {
+        let is_filed = item.description.device == *device || item.filed_before.len() >= FILINGS_MAX;
+        if is_filed || meant(rows, sealed_with(&item))? != *device {
             continue;
         }
         let content = |item: &ItemRow| recording::content(&item.description, &item.original);
@@ -104,7 +109,7 @@ fn refile(decision: &mut Decision<'_>, (number, device): (&DeviceId, &DeviceId),
         {
             RECORDINGS.remove(rows, &digest);
         }
-        item.sealed_under = Some(std::mem::replace(&mut item.description.device, device.clone()));
+        item.filed_before.push(std::mem::replace(&mut item.description.device, device.clone()));
         ITEMS.write(rows, id, &item);
         index::add(rows, *id, &item);
         if let Some(digest) = content(&item)
@@ -121,7 +126,11 @@ fn refile(decision: &mut Decision<'_>, (number, device): (&DeviceId, &DeviceId),
         let facts = BTreeMap::from([(Fact::Before, Value::from(number)), (Fact::Device, device.into())]);
         decision.record(Act::ItemRefile, "C1", refiled, facts);
     }
-    Ok(page.len())
+    Ok(())
+}
+
+fn sealed_with(item: &ItemRow) -> &DeviceId {
+    item.filed_before.first().unwrap_or(&item.description.device)
 }
 
 /// None for a registered device and for a desk. A station puts `usb-` before a serial number.

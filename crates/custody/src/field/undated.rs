@@ -44,7 +44,7 @@ pub(crate) fn of(
         return Ok(None);
     }
     let camera = device::custody(rows, &about.device)?;
-    let (mut is_docked_here, mut finished, mut read_whole_at, mut has_moved) = (false, Vec::new(), None, false);
+    let (mut is_docked_here, mut finished, mut read_whole_at, mut holders) = (false, Vec::new(), None, Vec::new());
     for number in (camera.entries.saturating_sub(ENTRIES_BACK_MAX)..camera.entries).rev() {
         let entry = history::entry(rows, &about.device, number)?;
         match &entry.what {
@@ -58,7 +58,11 @@ pub(crate) fn of(
             What::Docked(docking) => {
                 is_docked_here |= docking.at_station.is_some() && entry.by.as_ref() == Some(sender)
             }
-            _ => has_moved |= entry.moved_to.is_some(),
+            _ => {
+                if let Some(Place::Person(holder)) = &entry.moved_to {
+                    holders.push(holder.clone());
+                }
+            }
         }
     }
     if !is_docked_here {
@@ -68,8 +72,11 @@ pub(crate) fn of(
     let earliest = read_whole_at.map_or(DEVICE_TIME_MIN, |at| at.plus_ms(-TOLERANCE_MS));
     let is_possible = times.corrected(about.recorded_end.max(about.recorded_start)) >= earliest
         && (DEVICE_TIME_MIN..=now.plus_ms(TOLERANCE_MS)).contains(&times.corrected(about.recorded_start));
+    holders.extend(read_whole_at.map(|at| history::holder_at(rows, &about.device, at)).transpose()?.flatten());
     let user = match camera.place {
-        Place::Person(holder) if !has_moved || read_whole_at.is_none() => Some(holder),
+        Place::Person(holder) if holders.iter().all(|other| *other == holder) || read_whole_at.is_none() => {
+            Some(holder)
+        }
         Place::Person(_) | Place::Store | Place::Repair(_) | Place::Lost(_) | Place::Sealed(..) => None,
     };
     Ok((!is_possible).then_some(Undated { user }))

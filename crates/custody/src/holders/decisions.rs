@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use minicbor::{Decode, Encode};
 use strongroom_profile::act::Act;
-use strongroom_types::{ItemDigest, Message, Reason, RecordSeq, Refusal, limits, msg, named};
+use strongroom_types::{
+    DeviceId, ItemDigest, Message, Reason, RecordSeq, Refusal, limits, msg, named, rows::Rows, text,
+};
 
 use crate::{
     base::{
@@ -12,11 +14,17 @@ use crate::{
         record::{Fact, Value},
         step::{DisposalStepRow, RoleStepRow, Stop},
     },
-    holders::{self, COPIES, CopyRow, HOLDERS, HolderId, Order},
-    keeping::standing::{self, Standing},
+    field::strays,
+    holders::{self, COPIES, CopyRow, HOLDERS, HolderId, HolderRow, ORDERED, Order},
+    item::{bytes, query::HoldQuery},
+    keeping::{
+        hold,
+        standing::{self, Limit, Standing},
+    },
     registers::{
         access::{self, PrincipalRow},
         decision::Decision,
+        freeze,
     },
 };
 
@@ -86,14 +94,25 @@ pub(crate) fn order(decision: &mut Decision<'_>, command: &OrderCopies) -> Resul
             (_, Some(Order::Erase(record) | Order::Discard(record))) => {
                 return refuse(msg!("held-copy-to-be-erased", copy = named, record));
             }
-            (Verb::Release, Some(Order::Withhold)) => copy.is_released = true,
+            (Verb::Release, Some(Order::Withhold)) => {
+                if let Some((Standing::Stored(Limit::Secret(record)), item)) = standing {
+                    let (message, remedy) = (msg!("item-is-secret", item, record), msg!("hint-end-secrecy-of-item"));
+                    return Err(Refusal::new(Reason::WrongState, "B10", message, remedy).into());
+                }
+                bytes::SUSPECT.write(decision.rows, blake3, &false);
+                copy.is_released = true;
+            }
             (Verb::Release, _) => return refuse(msg!("held-copy-not-withheld", copy = named)),
             (Verb::Resend, Some(Order::Withhold)) => return refuse(msg!("held-copy-withheld", copy = named)),
             (Verb::Resend, _) if holder.is_console => return refuse(msg!("held-copy-at-console", copy = named)),
             (Verb::Resend, _) => copy.order = Some(Order::Resend),
             (Verb::Erase, _) => {
-                if let Some((Standing::Lost(_), item)) = standing {
-                    return refuse(msg!("held-copy-of-lost-item", copy = named, item));
+                match standing {
+                    Some((Standing::Lost(_), item)) => {
+                        return refuse(msg!("held-copy-of-lost-item", copy = named, item));
+                    }
+                    Some((Standing::Stored(_) | Standing::Removed(_), _)) => {}
+                    Some((Standing::Disposed(_), _)) | None => refuse_needed(&*decision.rows, &holder, &copy, &named)?,
                 }
                 sign_erasure(decision, &by, &mut copy)?;
             }
@@ -133,6 +152,40 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseHolder) -> Resul
         (Fact::State, if row.is_closed() { "closed" } else { "called lost" }.into()),
     ]);
     Ok(decision.record(Act::HolderClose, "C4", Vec::new(), facts))
+}
+
+/// Refuses to erase the only copy while a hold would cover its item, or while a restore may have lost that hold.
+fn refuse_needed(rows: &dyn Rows, holder: &HolderRow, copy: &CopyRow, named: &Message) -> Result<(), Stop> {
+    freeze::refuse_frozen(rows)?;
+    let camera = copy.said.device.as_ref().map(|said| strays::meant(rows, said)).transpose()?;
+    let would_cover = |query: &HoldQuery| {
+        let is_camera = |held: &DeviceId| {
+            camera.iter().chain(&copy.said.device).any(|own| text::look_alike(own.as_str(), held.as_str()))
+        };
+        query.activity.is_none()
+            && query.labels.is_empty()
+            && query.device.as_ref().is_none_or(is_camera)
+            && query.unit.as_ref().zip(holder.unit.as_ref()).is_none_or(|(held, own)| held == own)
+    };
+    let Some(hold) = hold::by_query(rows)?.into_iter().find(|hold| hold.queries.iter().any(would_cover)) else {
+        return Ok(());
+    };
+    let message = msg!("held-copy-under-hold", copy = named.clone(), hold = hold.id);
+    Err(Refusal::new(Reason::HoldActive, "G3", message, msg!("hint-release-copy-and-remove")).into())
+}
+
+/// Takes back a person's step that they have not signed.
+pub(crate) fn disown(rows: &mut dyn Rows, holder: &HolderId, step: RecordSeq) -> Result<(), Stop> {
+    let mut row = holders::read(&*rows, holder)?;
+    row.closed_by.retain(|signed| signed.seq != step);
+    HOLDERS.write(rows, holder, &row);
+    for blake3 in hold::every(|after| ORDERED.scan(&*rows, holder, after, limits::PAGE_ROWS_MAX))? {
+        let copy = COPIES.read(&*rows, &(holder.clone(), blake3))?;
+        if let Some(copy) = copy.filter(|copy| copy.erasure_begun.as_ref().is_some_and(|first| first.seq == step)) {
+            holders::put(rows, &mut row, blake3, Some(CopyRow { erasure_begun: None, ..copy }))?;
+        }
+    }
+    Ok(())
 }
 
 /// Takes one of the two steps. An office that signed long ago has to sign again.

@@ -20,8 +20,8 @@ use crate::{
     registers::{access::PrincipalRow, decision::Decision},
 };
 
-/// Where the bytes of each removed item were seen again, the last time for each sender.
-pub const SIGHTINGS: Table<(ItemId, PrincipalId), Sighting> = Table::new(210, "sightings");
+/// Where the bytes of each removed item were seen again, the last time for each sender and device.
+pub const SIGHTINGS: Table<(ItemId, PrincipalId, DeviceId), Sighting> = Table::new(210, "sightings");
 
 /// Folders that one station or console can have had.
 const FOLDERS_MAX: usize = 256;
@@ -52,6 +52,9 @@ pub struct HeldCopy {
     /// Whether its camera was sealed as a suspected state secret before it was sent.
     #[n(4)]
     pub is_suspect: bool,
+    /// By the camera's clock, so that people can tell copies apart.
+    #[n(5)]
+    pub recorded_start: Option<UnixMillis>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -105,6 +108,9 @@ pub(crate) fn report(decision: &mut Decision<'_>, command: &ReportCopies) -> Res
             }
             None => first_seen(decision, &by, said)?,
         };
+        if said.is_suspect && said.is_telling() && !copy.is_released {
+            bytes::SUSPECT.write(decision.rows, &said.blake3, &true);
+        }
         holders::put(decision.rows, &mut holder, said.blake3, Some(copy))?;
     }
     Ok(u32::try_from(count).expect("at most a page"))
@@ -122,7 +128,8 @@ pub(crate) fn sight(
     let seq = decision.record(Act::SecretSighted, "B10", vec![item], facts);
     let unit = item::unit_of(&*decision.rows, item)?;
     let row = Sighting { item, unit, by: by.clone(), device: device.cloned(), at: decision.wall, seq };
-    SIGHTINGS.write(decision.rows, &(item, by.clone()), &row);
+    let device = device.cloned().unwrap_or_else(|| DeviceId::DESK.parse().expect("it is a name"));
+    SIGHTINGS.write(decision.rows, &(item, by.clone(), device), &row);
     Ok(())
 }
 
@@ -132,14 +139,19 @@ fn first_seen(decision: &mut Decision<'_>, by: &PrincipalRow, said: &HeldCopy) -
         if let Some((Standing::Removed(_), item)) = standing::of_bytes(&*decision.rows, said.blake3)? {
             sight(decision, item, &by.id, said.device.as_ref())?;
         }
-        // What one station withholds, no other sends.
-        for other in holders::of_bytes(&*decision.rows, said.blake3)? {
-            let copy = COPIES.read(&*decision.rows, &(other, said.blake3))?;
-            is_suspect |= copy.is_some_and(|copy| copy.said.is_suspect && !copy.is_released);
-        }
+        // What one station has withheld, none sends.
+        is_suspect |= bytes::SUSPECT.read(&*decision.rows, &said.blake3)? == Some(true);
     }
     let said = HeldCopy { is_suspect, ..said.clone() };
-    Ok(CopyRow { said, since: decision.wall, seq, order: None, is_released: false, erasure_begun: None })
+    Ok(CopyRow {
+        said,
+        since: decision.wall,
+        seq,
+        order: None,
+        is_released: false,
+        erasure_begun: None,
+        executions: Vec::new(),
+    })
 }
 
 /// The caller's folder of this name. One that was given up is open again.

@@ -11,6 +11,7 @@ use crate::{
     },
     holders::{COPIES, HOLDERS, ORDERED, Order, decisions::CloseHolder, report::SIGHTINGS},
     inbox::{Desk, Entry, TYPED},
+    keeping::standing,
 };
 
 /// No step ends a sighting, so it is shown for so long.
@@ -35,7 +36,8 @@ pub(super) fn sightings(desk: &mut Desk<'_>) -> Result<(), Stop> {
     })
 }
 
-/// One entry for each holder: what it withholds is the secrecy office's, and an erasure that one office has signed is the other's.
+/// One entry for each holder: what it withholds is the secrecy office's, an erasure that one office has signed is the other's,
+/// and a removed secret that it still has is for both.
 pub(super) fn held(desk: &mut Desk<'_>) -> Result<(), Stop> {
     desk.each(&HOLDERS, &(), |desk, _, holder| {
         if holder.is_closed() || holder.check_reach(desk.who).is_err() {
@@ -50,7 +52,12 @@ pub(super) fn held(desk: &mut Desk<'_>) -> Result<(), Stop> {
                     first.by != desk.who.id
                         && Act::HolderErase.roles().iter().any(|role| *role != first.role && desk.has(*role))
                 }
-                None => copy.order == Some(Order::Withhold) && copy.said.is_suspect && desk.has(Role::Secrecy),
+                None => match copy.order {
+                    Some(Order::Withhold) => copy.said.is_suspect && desk.has(Role::Secrecy),
+                    // A removal waits for it.
+                    Some(Order::Erase(_)) => standing::removed_with(desk.rows, blake3)?.is_some(),
+                    Some(Order::Discard(_) | Order::Recover(_) | Order::Resend) | None => false,
+                },
             };
             if is_mine {
                 entry.items += 1;

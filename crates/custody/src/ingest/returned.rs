@@ -7,12 +7,16 @@ use strongroom_types::{ItemId, PrincipalId, Refusal, UnixMillis};
 
 use crate::{
     base::step::Stop,
+    field::device::{self, row::Place},
     holders::report,
     item::{
-        Description, UploadEnd, bytes,
+        Description, ItemRow, UploadEnd, bytes,
         tombstone::{self, Tombstone},
     },
-    keeping::standing::{self, Standing},
+    keeping::{
+        standing::{self, Standing},
+        twins,
+    },
     registers::decision::Decision,
 };
 
@@ -22,9 +26,39 @@ pub(super) fn turn_away(
     (about, original): (&Description, &UploadEnd),
     by: &PrincipalId,
 ) -> Result<Option<Refusal>, Stop> {
-    let Some((item, was @ Tombstone::Removed(_))) = gone(decision, about, original)? else { return Ok(None) };
+    if !is_known_by_bytes(decision, about, original) {
+        return Ok(None);
+    }
+    let Some((item, was)) = standing::removed_with(&*decision.rows, original.blake3)? else { return Ok(None) };
     report::sight(decision, item, by, Some(&about.device))?;
     Ok(Some(was.refusal(item)))
+}
+
+/// Restricts a new item if its bytes are a secret's or wait for the secrecy office, if its camera is sealed, or if it was sent as
+/// the companion of a `film` that is removed.
+pub(super) fn restrict_if_suspect(
+    decision: &mut Decision<'_>,
+    (id, item): (ItemId, &ItemRow),
+    film: Option<ItemId>,
+) -> Result<(), Stop> {
+    if !decision.rules.knows_standings() {
+        return Ok(());
+    }
+    let (rows, camera) = (&*decision.rows, &item.description.device);
+    let is_suspect = match bytes::SUSPECT.read(rows, &item.original.blake3)? {
+        Some(is_suspect) => is_suspect,
+        None => matches!(device::custody(rows, camera)?.place, Place::Sealed(..)),
+    };
+    let reason = match film.map(|film| standing::of(rows, film)).transpose()?.flatten().zip(film) {
+        Some((Standing::Removed(_), film)) => Some(format!("= {film}")),
+        Some((Standing::Disposed(_) | Standing::Stored(_) | Standing::Lost(_), _)) | None => {
+            is_suspect.then(|| format!("= {camera}"))
+        }
+    };
+    if let Some(reason) = reason {
+        twins::suspect(decision, id, &reason, &item.sent_by)?;
+    }
+    twins::share_secret(decision, id, &item.sent_by)
 }
 
 /// When the retention of these bytes began, if they were disposed of. A companion or a derived item stays as long as its footage.
@@ -33,26 +67,18 @@ pub(super) fn first_kept(
     about: &Description,
     original: &UploadEnd,
 ) -> Result<Option<UnixMillis>, Stop> {
-    Ok(match gone(decision, about, original)? {
-        Some((_, Tombstone::Disposed(was))) if !about.is_companion() && !about.device.is_desk() => {
-            Some(was.retention.start)
-        }
-        Some(_) | None => None,
-    })
-}
-
-fn gone(
-    decision: &Decision<'_>,
-    about: &Description,
-    original: &UploadEnd,
-) -> Result<Option<(ItemId, Tombstone)>, Stop> {
-    if !decision.rules.knows_standings() || !bytes::are_telling(original.size_bytes, about.is_companion()) {
+    if !is_known_by_bytes(decision, about, original) || about.is_companion() || about.device.is_desk() {
         return Ok(None);
     }
     Ok(match standing::of_bytes(&*decision.rows, original.blake3)? {
-        Some((Standing::Removed(_) | Standing::Disposed(_), item)) => {
-            tombstone::tombstone(&*decision.rows, item)?.map(|was| (item, was))
-        }
-        Some((Standing::Stored(_) | Standing::Lost(_), _)) | None => None,
+        Some((Standing::Disposed(_), item)) => match tombstone::tombstone(&*decision.rows, item)? {
+            Some(Tombstone::Disposed(was)) => Some(was.retention.start),
+            Some(Tombstone::Removed(_) | Tombstone::Expired(..)) | None => None,
+        },
+        Some((Standing::Removed(_) | Standing::Stored(_) | Standing::Lost(_), _)) | None => None,
     })
+}
+
+fn is_known_by_bytes(decision: &Decision<'_>, about: &Description, original: &UploadEnd) -> bool {
+    decision.rules.knows_standings() && bytes::are_telling(original.size_bytes, about.is_companion())
 }

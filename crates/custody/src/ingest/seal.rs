@@ -23,12 +23,12 @@ use crate::{
     },
     ingest::{derivation, returned, upload::count},
     item::{
-        DEVICE_TIME_MIN, Description, ITEMS, ITEMS_BY_UNIT, ItemRow, LabelValue, RETURNED, UploadEnd, bytes, index,
-        quota,
+        DEVICE_TIME_MIN, Description, ITEMS, ITEMS_BY_UNIT, ItemRow, LabelValue, RETURNED, UploadEnd, bytes, derived,
+        index, quota,
         recording::{self, RECORDINGS, recording},
         sm3,
     },
-    keeping::{paper, retention, twins},
+    keeping::{paper, retention},
     registers::{
         access::PrincipalRow,
         decision::Decision,
@@ -63,11 +63,12 @@ pub(super) fn seal_item(
             findings.push(found);
         }
     }
+    let film = derived::recording_of(&description);
     tie_companion(decision.rows, item, &mut description)?;
     let is_marked = mark::is_on(&description, decision.rules);
     let mut row = ItemRow {
         statements: Vec::new(),
-        sealed_under: None,
+        filed_before: Vec::new(),
         labels: first_labels(&description, station, seq),
         findings,
         retention: retention::at_seal(&profile, version, first_kept.unwrap_or_else(|| clock.start(sealed_at))),
@@ -99,7 +100,7 @@ pub(super) fn seal_item(
         );
     }
     if decision.rules.knows_standings() {
-        bytes::add(decision.rows, item, &row.original);
+        bytes::add_sealed(decision.rows, item, &row);
         strays::note(decision.rows, item, &row)?;
     }
     naming::number(decision.rows, item, &row, &profile.profile)?;
@@ -116,7 +117,7 @@ pub(super) fn seal_item(
     let texts: Vec<_> = row.description.labels.values().map(String::as_str).collect();
     long_term::look_at_item(decision, (item, &row), &texts, &profile.profile)?;
     decision.record(Act::ItemSeal, rule, vec![item], facts);
-    twins::share_secret(decision, item, &station.id)?;
+    returned::restrict_if_suspect(decision, (item, &row), film)?;
     Ok((item, seq, sealed_at))
 }
 

@@ -32,7 +32,7 @@ use crate::{
         Description, ITEM_KEYS, ITEMS, ItemRow, UploadEnd,
         manifest::{self, MANIFEST, ManifestRun, ManifestStep},
         quota,
-        recording::{self, RECORDINGS, recording},
+        recording::{RECORDINGS, recording},
         sealed,
         tombstone::{self, Tombstone},
     },
@@ -446,15 +446,34 @@ pub(crate) fn expire_those_of_gone(decision: &mut Decision<'_>) -> Result<(), St
         let Some((last, _)) = page.last() else { return Ok(()) };
         after = Some(last.clone());
         for (key, row) in page {
+            let id = erasure::last_item(UPLOADS.name, &key)?;
             let is_of_gone = match row.repeats.or(row.recovers) {
                 Some(item) => ITEMS.read(&*decision.rows, &item)?.is_none(),
-                None => decision.gone.contains(&recording::name(&row.description)),
+                None => has_only_gone_bytes(decision, id, &row)?,
             };
             if is_of_gone {
-                expire_copy(decision, erasure::last_item(UPLOADS.name, &key)?, &row)?;
+                expire_copy(decision, id, &row)?;
             }
         }
     }
+}
+
+/// A name proves nothing: a camera whose clock was reset uses it again. An unfinished upload is known by its first chunk.
+fn has_only_gone_bytes(decision: &Decision<'_>, id: ItemId, row: &UploadRow) -> Result<bool, RowError> {
+    if let Some(end) = row.end {
+        return Ok(decision.gone.values().any(|(_, blake3)| *blake3 == end.blake3));
+    }
+    let first_value = |item: ItemId| {
+        let step = MANIFEST.read(&*decision.rows, &(item, ChunkIndex(0)))?;
+        Ok::<_, RowError>(step.and_then(|step| Some(step.runs.first()?.chunks.first()?.value)))
+    };
+    let Some(own) = first_value(id)? else { return Ok(false) };
+    for (item, _) in decision.gone.iter().filter(|(_, (size_bytes, _))| *size_bytes >= row.committed_bytes) {
+        if first_value(*item)? == Some(own) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 fn expire_upload(decision: &mut Decision<'_>, item: ItemId, row: &UploadRow) -> Result<(), Stop> {

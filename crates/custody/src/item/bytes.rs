@@ -6,12 +6,19 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
-use crate::base::{rules::Rules, step::Stop};
+use crate::{
+    base::{rules::Rules, step::Stop},
+    item::derived,
+};
 
 /// No row is removed. Empty items have none.
 const ITEMS_BY_BYTES: Table<(ItemDigest, ItemId), ItemId> = Table::new(195, "items_by_bytes");
 /// How far [`crate::catch_up`] is with what was stored before rules version 5. Absent: at its beginning.
 pub const CAUGHT_UP: Table<(), CaughtUp> = Table::new(196, "caught_up");
+
+/// Bytes that a station has withheld as a suspected state secret: true until the secrecy office releases them. They stay
+/// suspect when that copy is erased.
+pub(crate) const SUSPECT: Table<ItemDigest, bool> = Table::new(217, "suspect_bytes");
 
 /// A camera can write the same short log beside every recording.
 const TELLING_BYTES_MIN: u64 = 4096;
@@ -25,6 +32,8 @@ pub enum CaughtUp {
     Requests(#[n(0)] Option<ByteVec>),
     #[n(2)]
     Items(#[n(0)] Option<ByteVec>),
+    #[n(4)]
+    Lists(#[n(0)] Option<ByteVec>),
     #[n(3)]
     All,
 }
@@ -41,6 +50,14 @@ pub const fn are_telling(size_bytes: u64, is_companion: bool) -> bool {
 /// [`RowError`] where the rows cannot be read.
 pub fn items_with(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Vec<ItemId>, RowError> {
     Ok(ITEMS_BY_BYTES.scan(rows, &blake3, None, limits::PAGE_ROWS_MAX)?.into_iter().map(|(_, item)| item).collect())
+}
+
+/// Files a sealed item by its bytes, and a companion under its recording.
+pub(crate) fn add_sealed(rows: &mut dyn Rows, id: ItemId, item: &super::ItemRow) {
+    add(rows, id, &item.original);
+    if let Some(recording) = derived::recording_of(&item.description) {
+        derived::COMPANIONS.write(rows, &(recording, id), &id);
+    }
 }
 
 pub(crate) fn add(rows: &mut dyn Rows, item: ItemId, original: &super::UploadEnd) {

@@ -9,8 +9,13 @@ use strongroom_types::{
     rows::{RowError, Rows, Table},
 };
 
+use crate::{base::rules::Rules, item::Description};
+
 /// What was made of each original, as long as it is kept.
 pub const DERIVED_ITEMS: Table<(ItemId, ItemId), ItemId> = Table::new(35, "derived_items");
+
+/// The logs and previews of each recording, from rules version 5 on.
+pub(crate) const COMPANIONS: Table<(ItemId, ItemId), ItemId> = Table::new(216, "companions");
 
 /// Of what an item was made, and how. Method and tool are its maker's word.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -34,4 +39,24 @@ pub struct Derivation {
 /// [`RowError`] where the rows cannot be read.
 pub fn made_of(rows: &(impl Rows + ?Sized), original: ItemId) -> Result<Vec<ItemId>, RowError> {
     Ok(DERIVED_ITEMS.scan(rows, &original, None, limits::PAGE_ROWS_MAX)?.into_iter().map(|(_, item)| item).collect())
+}
+
+/// The items that show what this one shows: what was made of it, and its companions; at most a page of each.
+pub(crate) fn showing(rows: &(impl Rows + ?Sized), original: ItemId) -> Result<Vec<ItemId>, RowError> {
+    let companions = COMPANIONS.scan(rows, &original, None, limits::PAGE_ROWS_MAX)?;
+    Ok(made_of(rows, original)?.into_iter().chain(companions.into_iter().map(|(_, item)| item)).collect())
+}
+
+/// The item whose restriction and class this one has.
+pub(crate) fn source(rows: &(impl Rows + ?Sized), about: &Description) -> Result<Option<ItemId>, RowError> {
+    Ok(match (&about.derived, recording_of(about)) {
+        (Some(derived), _) => Some(derived.from),
+        (None, Some(recording)) => Rules::read(rows)?.knows_standings().then_some(recording),
+        (None, None) => None,
+    })
+}
+
+/// The recording that a companion belongs to.
+pub(crate) fn recording_of(about: &Description) -> Option<ItemId> {
+    about.facts.as_ref()?.companion_of
 }

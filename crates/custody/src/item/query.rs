@@ -82,7 +82,7 @@ impl HoldQuery {
             times.fold((item.sealed_at, item.sealed_at), |(min, max), at| (min.min(at), max.max(at)));
         let covers = self.unit.as_ref().is_none_or(|unit| about.unit == *unit)
             && self.device.as_ref().is_none_or(|device| {
-                item.sealed_under.iter().chain([&about.device]).any(|own| same(own.as_str(), device.as_str()))
+                item.filed_before.iter().chain([&about.device]).any(|own| same(own.as_str(), device.as_str()))
             })
             && self
                 .activity

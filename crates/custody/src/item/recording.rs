@@ -47,10 +47,3 @@ pub fn recording(description: &Description, original: &UploadEnd) -> RecordingDi
     }
     RecordingDigest::new(*hasher.finalize().as_bytes())
 }
-
-/// The digest of a device's name for a recording. An upload has it before its bytes are known.
-#[must_use]
-pub fn name(description: &Description) -> RecordingDigest {
-    let Description { device, file_name, recorded_start, .. } = description;
-    RecordingDigest::new(*blake3::hash(&encode(&(device, file_name, recorded_start))).as_bytes())
-}

@@ -1,7 +1,7 @@
 //! What remains of an item that is gone.
 
 use strongroom_types::{
-    BatchId, DeviceId, ItemId, Message, Reason, RecordSeq, Refusal, RemovalId, UnitId, UnixMillis, msg,
+    ActivityId, BatchId, DeviceId, ItemId, Message, Reason, RecordSeq, Refusal, RemovalId, UnitId, UnixMillis, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -13,6 +13,9 @@ use crate::{
 
 /// What remains of items and uploads that are gone.
 pub const TOMBSTONES: Table<ItemId, Tombstone> = Table::new(62, "tombstones");
+
+/// The activity that an item which is gone was sent with, from rules version 5 on. A hold that names the item covers it.
+pub(crate) const SENT_WITH: Table<ItemId, ActivityId> = Table::new(218, "gone_sent_with");
 
 /// Items and uploads that are gone and whose manifests are not swept yet.
 pub const UNSWEPT: Table<ItemId, ()> = Table::new(69, "unswept");

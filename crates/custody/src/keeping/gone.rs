@@ -1,16 +1,21 @@
 //! Lists that name an item which is gone. A hold or a binding keeps the others all the same, because a series may reach them next.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    ItemId, Refusal, limits,
+    ActivityId, ItemId, Refusal, limits,
     rows::{RowError, Rows},
 };
 
 use crate::{
+    base::rules::Rules,
     item::tombstone::{self, Tombstone},
-    registers::decision::Decision,
+    keeping::{
+        hold::{HoldScope, every},
+        shared::ACTIVITIES_BY_ITEM,
+    },
+    registers::{access::PrincipalRow, decision::Decision},
 };
 
 /// Those of these items that were disposed of or removed, each with what became of it.
@@ -28,6 +33,27 @@ pub fn among(rows: &(impl Rows + ?Sized), items: &[ItemId]) -> Result<BTreeMap<I
         }
     }
     Ok(gone)
+}
+
+/// The activities of the items of a hold that are gone, as far as `who` reaches them. Their other items are held all the same.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn activities(
+    rows: &(impl Rows + ?Sized),
+    scope: &HoldScope,
+    who: Option<&PrincipalRow>,
+) -> Result<BTreeSet<ActivityId>, RowError> {
+    let mut activities = BTreeSet::new();
+    if scope.whole_activities && scope.items.len() <= limits::BATCH_ITEMS_MAX && Rules::read(rows)?.knows_standings() {
+        for item in &scope.items {
+            if tombstone::tombstone(rows, *item)?.is_some_and(|was| who.is_none_or(|who| who.covers(was.unit()))) {
+                activities.extend(tombstone::SENT_WITH.read(rows, item)?);
+                activities.extend(every(|after| ACTIVITIES_BY_ITEM.scan(rows, item, after, limits::PAGE_ROWS_MAX))?);
+            }
+        }
+    }
+    Ok(activities)
 }
 
 /// The items that are left, and the others. A list of which nothing is left stays whole, and is refused, unless the command has

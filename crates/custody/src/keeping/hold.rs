@@ -263,6 +263,7 @@ pub(crate) fn place(decision: &mut Decision<'_>, command: &PlaceHold) -> Result<
         let message = msg!("hold-name-reserved", hold = command.hold);
         return Err(Refusal::invalid(message).into());
     }
+    let of_gone = gone::activities(&*decision.rows, &command.scope, Some(&by))?;
     let keeps_more = !command.scope.cases.is_empty() || !command.scope.queries.is_empty();
     let (items, gone) = gone::set_apart(decision, &command.scope.items, keeps_more)?;
     let command = &PlaceHold { scope: HoldScope { items, ..command.scope.clone() }, ..command.clone() };
@@ -275,7 +276,7 @@ pub(crate) fn place(decision: &mut Decision<'_>, command: &PlaceHold) -> Result<
             standing(command, &by.id, by.unit.clone(), decision)
         }
     };
-    let activities = activities_of(&*decision.rows, &command.scope)?;
+    let activities = &activities_of(&*decision.rows, &command.scope)? | &of_gone;
     cover(decision, &mut row, &command.scope, &activities)?;
     let mut facts = placed_facts(command);
     if !activities.is_empty() {

@@ -73,13 +73,26 @@ pub fn of_bytes(rows: &(impl Rows + ?Sized), blake3: ItemDigest) -> Result<Optio
     Ok(greatest)
 }
 
-/// What is made of a secret is one too, whatever restriction it has of its own.
+/// A removed item that had these bytes, even if another still has them.
+pub(crate) fn removed_with(
+    rows: &(impl Rows + ?Sized),
+    blake3: ItemDigest,
+) -> Result<Option<(ItemId, Tombstone)>, RowError> {
+    for id in bytes::items_with(rows, blake3)? {
+        if let Some(was @ Tombstone::Removed(_)) = tombstone::tombstone(rows, id)? {
+            return Ok(Some((id, was)));
+        }
+    }
+    Ok(None)
+}
+
+/// What is made of a secret, or lies beside it, is one too, whatever restriction it has of its own.
 ///
 /// # Errors
 /// [`RowError`] where a row cannot be read.
 pub fn limit(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Limit, RowError> {
-    let (said, original) = match &item.description.derived {
-        Some(derived) => (keeping::in_effect(rows, id)?, keeping::read(rows, derived.from)?.restriction),
+    let (said, original) = match derived::source(rows, &item.description)? {
+        Some(source) => (keeping::in_effect(rows, id)?, keeping::read(rows, source)?.restriction),
         None => (keeping::read(rows, id)?, None),
     };
     let restricted = said.restriction.into_iter().chain(original).map(|restriction| match restriction.kind {
@@ -100,7 +113,7 @@ pub(crate) fn touched(
         let Ok(item) = ItemId::try_from(key.as_slice()) else { continue };
         items.insert(item);
         if *table == KEEPING.id {
-            items.extend(derived::made_of(before, item)?);
+            items.extend(derived::showing(before, item)?);
         }
     }
     Ok(items)

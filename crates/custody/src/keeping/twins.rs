@@ -16,8 +16,8 @@ use crate::{
     },
     item::{ITEMS, ItemRow, bytes},
     keeping::{
-        self, KEEPING, RestrictionKind, RestrictionRow,
-        standing::{self, Limit},
+        self, Class, ClassRow, KEEPING, RestrictionKind, RestrictionRow,
+        standing::{self, Standing},
     },
     registers::decision::Decision,
 };
@@ -36,29 +36,60 @@ pub(crate) fn with(rows: &dyn Rows, id: ItemId) -> Result<Vec<(ItemId, ItemRow)>
     Ok(twins)
 }
 
-/// Restricts those of an item and its twins that are no secret, if one is. Each gets a record, whose reason is that one's id.
+/// Gives an item and its twins the restriction and the class of a state secret that any item with their bytes has or had. Each
+/// gets a record that names that item.
 pub(crate) fn share_secret(decision: &mut Decision<'_>, id: ItemId, by: &PrincipalId) -> Result<(), Stop> {
-    let (twins, mut secret, mut others) = (with(&*decision.rows, id)?, None, Vec::new());
-    if twins.len() < 2 {
-        return Ok(());
-    }
-    for (twin, row) in twins {
-        match standing::limit(&*decision.rows, twin, &row)? {
-            Limit::Secret(_) => secret = Some(twin),
-            Limit::None | Limit::Restricted => others.push(twin),
+    let twins = with(&*decision.rows, id)?;
+    let Some(blake3) = twins.last().map(|(_, row)| row.original.blake3) else { return Ok(()) };
+    let all = bytes::items_with(&*decision.rows, blake3)?;
+    for source in all.iter().filter(|_| all.len() > 1) {
+        let said = keeping::in_effect(&*decision.rows, *source)?;
+        let is_classed = said.class.is_some_and(|set| set.class == Class::StateSecret);
+        let is_suspected = said.restriction.is_some_and(|set| set.kind == RestrictionKind::SuspectedSecret);
+        let is_removed = matches!(standing::of(&*decision.rows, *source)?, Some(Standing::Removed(_)));
+        let reason = format!("= {source}");
+        for (twin, _) in twins.iter().filter(|(twin, _)| twin != source) {
+            if is_classed {
+                classify(decision, *twin, &reason, by)?;
+            }
+            if is_suspected || is_removed {
+                suspect(decision, *twin, &reason, by)?;
+            }
         }
     }
-    let Some(reason) = secret.map(|secret| format!("= {secret}")) else { return Ok(()) };
-    for twin in others {
-        let (mut row, kind) = (keeping::read(&*decision.rows, twin)?, RestrictionKind::SuspectedSecret);
-        let facts = BTreeMap::from([
-            (Fact::Before, Value::from(row.restriction.map_or("none", |restriction| restriction.kind.name()))),
-            (Fact::After, kind.name().into()),
-            (Fact::ReasonGiven, reason.as_str().into()),
-        ]);
-        let seq = decision.record(Act::ItemRestrict, "B10", vec![twin], facts);
-        row.restriction = Some(RestrictionRow { kind, reason: reason.clone(), by: by.clone(), seq });
-        KEEPING.write(decision.rows, &twin, &row);
+    Ok(())
+}
+
+/// Restricts an item as a suspected state secret, unless it is already.
+pub(crate) fn suspect(decision: &mut Decision<'_>, id: ItemId, reason: &str, by: &PrincipalId) -> Result<(), Stop> {
+    let (mut row, kind) = (keeping::read(&*decision.rows, id)?, RestrictionKind::SuspectedSecret);
+    let before = row.restriction.map(|restriction| restriction.kind);
+    if before != Some(kind) {
+        let said = [
+            (Fact::Before, before.map_or("none", RestrictionKind::name)),
+            (Fact::After, kind.name()),
+            (Fact::ReasonGiven, reason),
+        ];
+        let seq = decision.record(Act::ItemRestrict, "B10", vec![id], facts(said, by));
+        row.restriction = Some(RestrictionRow { kind, reason: reason.to_owned(), by: by.clone(), seq });
+        KEEPING.write(decision.rows, &id, &row);
     }
     Ok(())
+}
+
+fn classify(decision: &mut Decision<'_>, id: ItemId, basis: &str, by: &PrincipalId) -> Result<(), Stop> {
+    let (mut row, class) = (keeping::read(&*decision.rows, id)?, Class::StateSecret);
+    let before = row.class.map_or(Class::Open, |set| set.class);
+    if before != class {
+        let said = [(Fact::Before, before.name()), (Fact::After, class.name()), (Fact::Basis, basis)];
+        let seq = decision.record(Act::ItemClassify, "G11", vec![id], facts(said, by));
+        row.class = Some(ClassRow { class, basis: basis.to_owned(), by: by.clone(), seq });
+        KEEPING.write(decision.rows, &id, &row);
+    }
+    Ok(())
+}
+
+/// The record of a tick has no person of its own.
+fn facts(said: [(Fact, &str); 3], by: &PrincipalId) -> BTreeMap<Fact, Value> {
+    said.into_iter().chain([(Fact::Principal, by.as_str())]).map(|(fact, text)| (fact, text.into())).collect()
 }

@@ -18,7 +18,9 @@ use crate::{
     disposal::{
         self, WithdrawDisposal,
         removal::{self, RemovalStep, StepRemoval},
+        replacement,
     },
+    holders,
     ingest::quarantine::QUARANTINE_RELEASES,
     keeping::{
         correction::{self, CORRECTIONS, WithdrawCorrection},
@@ -110,6 +112,15 @@ fn withdraw(decision: &mut Decision<'_>, row: &SignedRow, reason: String) -> Res
         Act::UnitApprove => {
             unit_change::withdraw(decision, &WithdrawUnitChange { proposal: RecordSeq(subject(row)?), reason })
                 .map(drop)
+        }
+        Act::HolderErase | Act::HolderClose => holders::decisions::disown(decision.rows, &subject(row)?, seq),
+        Act::DisposalReplace => {
+            for (said, _) in
+                every(&replacement::PROPOSED, &*decision.rows)?.into_iter().filter(|(_, first)| first.seq == seq)
+            {
+                replacement::PROPOSED.remove(decision.rows, &(said.matter, said.person));
+            }
+            Ok(())
         }
         Act::HoldRelease => hold::keep(decision, &subject(row)?, seq),
         Act::QuarantineRelease => {

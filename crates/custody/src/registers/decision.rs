@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    Cite, DecisionText, ItemId, KeyHash, Message, NodeId, PrincipalId, Reason, RecordSeq, RecordingDigest, Refusal,
+    Cite, DecisionText, ItemDigest, ItemId, KeyHash, Message, NodeId, PrincipalId, Reason, RecordSeq, Refusal,
     UnixMillis, msg,
     rows::{RowError, Rows},
 };
@@ -52,8 +52,8 @@ pub(crate) struct Decision<'a> {
     pub(crate) login: Option<(KeyHash, LoginRow)>,
     /// The signature, where a passkey made it.
     pub(crate) touch: Option<Touch>,
-    /// The names of the items that it has taken out, as digests.
-    pub(crate) gone: BTreeSet<RecordingDigest>,
+    /// The items that it has taken out, each with its length and digest.
+    pub(crate) gone: BTreeMap<ItemId, (u64, ItemDigest)>,
 }
 
 impl<'a> Decision<'a> {
@@ -91,7 +91,7 @@ impl<'a> Decision<'a> {
             assent: BTreeMap::new(),
             login,
             touch: None,
-            gone: BTreeSet::new(),
+            gone: BTreeMap::new(),
         })
     }
 }

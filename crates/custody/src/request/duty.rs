@@ -10,7 +10,7 @@ use crate::{
     base::step::Stop,
     field::{activity, deadline, known},
     item::{ItemRow, sealed},
-    keeping::paper,
+    keeping::{case::CASES_BY_ITEM, paper},
     registers::{access::PrincipalRow, decision::Decision},
     request::{self, RequestRow, Standing},
     rulebook::in_force::newest_profile,
@@ -71,7 +71,7 @@ pub(super) fn at_request(
 }
 
 /// Whether an item can be the signed form of this request. A transcript is footage, and a paper about other footage or an
-/// activity says what the attester may not know.
+/// activity, one in a case, or one that somebody else brought before the request says what the attester may not know.
 fn is_form(decision: &Decision<'_>, row: &RequestRow, id: ItemId) -> Result<bool, Stop> {
     let (rows, form) = (&*decision.rows, sealed(&*decision.rows, id)?);
     if !form.description.is_paper() || !decision.rules.knows_standings() {
@@ -79,7 +79,14 @@ fn is_form(decision: &Decision<'_>, row: &RequestRow, id: ItemId) -> Result<bool
     }
     let is_of_others = !paper::activities(rows, id)?.is_empty()
         || paper::footage(rows, id)?.iter().any(|about| !row.items.contains(about));
-    Ok(form.description.derived.is_none() && !form.description.is_companion() && !is_of_others)
+    let is_for_it =
+        form.sealed_at >= row.submitted_at || row.paper.as_ref().is_some_and(|paper| paper.filed_by == form.sent_by);
+    let is_evidence = !CASES_BY_ITEM.scan(rows, &id, None, 1)?.is_empty();
+    Ok(form.description.derived.is_none()
+        && !form.description.is_companion()
+        && is_for_it
+        && !is_of_others
+        && !is_evidence)
 }
 
 /// Whether the request is still to be decided.

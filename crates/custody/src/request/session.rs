@@ -581,7 +581,7 @@ pub(super) fn check_running(rows: &(impl Rows + ?Sized), id: SessionId, row: &Se
         return Err(Refusal::new(Reason::GrantEnded, "C5", message, msg!("hint-begin-another-session")).into());
     }
     if let Some(removal) = row.removal {
-        return removal::refuse_ended(rows, removal);
+        return removal::refuse_ended(rows, removal, &row.principal);
     }
     let Some(request) = row.request else { return Ok(()) };
     refuse_taken_back(rows, &request::read(rows, request)?)

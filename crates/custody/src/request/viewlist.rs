@@ -19,6 +19,7 @@ use crate::{
         step::Stop,
     },
     item::{refuse_quarantined, sealed},
+    keeping::asked,
     registers::{
         access::{self, PrincipalRow, different_person, role_refused, within_unit},
         decision::Decision,
@@ -146,6 +147,9 @@ pub(crate) fn give(decision: &mut Decision<'_>, command: &GiveList) -> Result<Re
         LISTED.write(decision.rows, &(row.viewer.clone(), *item, newest_first(seq.0)), &());
     }
     VIEW_LISTS.write(decision.rows, &(row.viewer.clone(), newest_first(seq.0)), &row);
+    if decision.rules.knows_standings() {
+        asked::list(decision.rows, &row.items, seq, Some(row.until));
+    }
     let mut facts = facts(&row);
     facts.insert(Fact::ValidUntil, row.until.into());
     decision.record(Act::ListGive, &rule, row.items.clone(), facts);
@@ -174,6 +178,9 @@ pub(crate) fn close(decision: &mut Decision<'_>, command: &CloseList) -> Result<
     let seq = decision.record(Act::ListClose, "C5", row.items.clone(), facts);
     row.closed = Some(ListClosed { by: who.id, at: decision.wall, result: command.result.clone(), seq });
     VIEW_LISTS.write(decision.rows, &key, &row);
+    if decision.rules.knows_standings() {
+        asked::list(decision.rows, &row.items, row.seq, None);
+    }
     Ok(seq)
 }
 

@@ -104,7 +104,9 @@ impl Card {
 
     /// At its seal an item has no case and no second activity. Not looking for them keeps a seal cheap.
     pub(super) fn at_seal(rows: &dyn Rows, id: ItemId, item: &ItemRow, times: &ItemTimesRow) -> Result<Self, RowError> {
-        if item.description.derived.is_some() || keeping::KEEPING.read(rows, &id)?.is_some() {
+        if crate::item::derived::source(rows, &item.description)?.is_some()
+            || keeping::KEEPING.read(rows, &id)?.is_some()
+        {
             return Self::of(rows, id, item, times);
         }
         let mut lines = own_lines(item, times);

@@ -74,7 +74,7 @@ pub fn list(
         let item = item::sealed(rows as &dyn Rows, id)?;
         if let Some(kept) = keepers.of(id, &item)?.into_iter().max_by_key(|kept| (kept.until.is_none(), kept.until))
             && let Some(until) = kept.until.filter(|until| *until <= by && (!item.quarantined || item.has_returned()))
-            && asked::open(rows as &dyn Rows, id, by.min(now))?.is_none()
+            && asked::refusal(rows as &dyn Rows, id, by.min(now))?.is_none()
         {
             due.push(Due { id, item, position, until, kept });
         }

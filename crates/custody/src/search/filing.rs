@@ -111,7 +111,7 @@ pub(crate) fn touched(
     let mut ids = BTreeSet::<[u8; 16]>::new();
     for ((table, key), value) in changes {
         if let Some(original) = key.first_chunk::<16>().filter(|_| *table == KEEPING.id) {
-            ids.extend(derived::made_of(before, ItemId::new(*original))?.iter().map(|made| *made.as_bytes()));
+            ids.extend(derived::showing(before, ItemId::new(*original))?.iter().map(|made| *made.as_bytes()));
         }
         if [ITEMS.id, KEEPING.id, CASES_BY_ITEM.id].contains(table) {
             ids.extend(key.first_chunk::<16>());

@@ -570,3 +570,18 @@ fn r_004_17_originals_are_published_by_nobody_and_that_is_said_when_it_is_asked(
     assert!(refusal.rule == "G8" && refusal.message.english().contains("only a masked copy"), "{refusal:?}");
     assert!(refusal.remedy.english().contains("--act copy"), "{refusal:?}");
 }
+
+#[test]
+fn an_attester_reads_only_a_paper_that_was_brought_for_the_request() {
+    for (sender, is_read) in [("legal-2", true), ("archivist", false)] {
+        let (mut cluster, mut scan) = (five(), small(8, "Q1"));
+        let about = &mut scan.open.description;
+        (about.device, about.activity, about.media_type) =
+            (id("desk"), None, Some(strongroom_types::MediaType::Document));
+        cluster.done(sender, scan.into());
+        cluster.pass(DAY);
+        let request = cluster.request("legal", submit(RequestAct::View, &[QIDONG], &JUDICIAL));
+        cluster.done("legal-2", file(request, 8, "head"));
+        assert_eq!(cluster.by("keeper Q1", view(1, request, 8)).is_ok(), is_read, "{sender}");
+    }
+}

@@ -572,7 +572,7 @@ fn split_followed<'a>(command: &Command, records: &'a [Record]) -> (&'a [Record]
         (Command::Seal(_) | Command::SealOriginal(_), Act::SecretSighted) => true,
         (
             Command::Seal(_) | Command::SealOriginal(_) | Command::RestrictItem(_) | Command::ClassifyItem(_),
-            Act::ItemRestrict,
+            Act::ItemRestrict | Act::ItemClassify,
         )
         | (Command::NumberDevice(_), Act::ItemRefile)
         | (Command::ExecuteDisposal(_) | Command::ExecuteRemoval(_), Act::UploadExpire)

@@ -422,7 +422,7 @@ fn upload() -> UploadRow {
 fn sealed() -> ItemRow {
     let value = |text: &str, seq| LabelValue { value: text.to_owned(), by: id("recorder"), seq: RecordSeq(seq) };
     ItemRow {
-        sealed_under: None,
+        filed_before: Vec::new(),
         statements: Vec::new(),
         description: description("U1"),
         original: end(1 << 33),

@@ -2,22 +2,26 @@
 
 use strongroom_custody::{
     Actor, Answer, Command, Fact,
-    disposal::replacement::ReplacePerson,
+    disposal::{ApproveDisposal, replacement::ReplacePerson},
     holders::{
         self, COPIES, HolderId, Order,
         decisions::{CloseHolder, OrderCopies, Verb},
+        parts::{self, PartState},
         report::{HeldCopy, ReportCopies},
     },
+    item::query::HoldQuery,
     keeping::RestrictionKind,
     loss::NoteLoss,
     organisation::register::RevokePrincipal,
+    request::session::check_read,
 };
 use strongroom_profile::{act::Act, inbox::Kind};
 use strongroom_types::{BatchId, ChunkIndex, ItemDigest, NodeId, Reason, limits};
 
 use crate::{
     disposals,
-    fixture::{Cluster, DAY, id, item},
+    fixture::{Cluster, DAY, id, item, key, session, small},
+    holds,
     inboxes::{self, told},
     removals, stations,
 };
@@ -34,6 +38,7 @@ pub(crate) fn copy(number: u8) -> HeldCopy {
         device: Some(id("D1")),
         is_companion: false,
         is_suspect: false,
+        recorded_start: None,
     }
 }
 
@@ -226,12 +231,94 @@ fn legal_and_the_head_replace_a_supervisor_who_has_not_signed() {
 
 #[test]
 fn legal_and_the_head_replace_the_executor_of_a_removal() {
-    let mut cluster = removals::signed(&[1]);
+    let mut cluster = removals::approved(&[1]);
     cluster.refused("legal-2", replace("archivist", "archivist"), Reason::SamePerson);
     cluster.refused("legal-2", replace("archivist", "recorder"), Reason::RoleNotAllowed);
+    cluster.done("archivist", removals::begin(2));
     for who in ["legal-2", "head"] {
         cluster.done(who, replace("archivist", "archivist-2"));
     }
+    check_read(&cluster.rows, &key("archivist"), session(2), item(1)).expect_err("their hand-over has ended");
+    cluster.done("archivist", removals::ended(2, true));
+    assert_eq!(removals::row(&cluster).handed, None);
+    cluster.done("archivist-2", removals::begin(3));
+    cluster.done("archivist-2", removals::ended(3, true));
+    let signature = removals::signed_by(&cluster, 7);
+    cluster.done("archivist-2", signature);
     cluster.by("archivist", removals::execute()).expect_err("is no longer the executor");
     cluster.done("archivist-2", removals::execute());
+}
+
+#[test]
+fn b10_bytes_stay_suspect_when_their_copy_is_erased_whoever_brings_them_again() {
+    let mut cluster = Cluster::with_items();
+    cluster.done("station", report(&[HeldCopy { is_suspect: true, ..copy(9) }], &[]));
+    for who in ["custodian", "secrecy"] {
+        cluster.done(who, order(Verb::Erase, 9));
+    }
+    cluster.done("station", report(&[], &[9]));
+    cluster.done("station", report(&[copy(9)], &[]));
+    assert_eq!(order_at(&cluster, "station/1", 9), Some(Order::Withhold));
+    cluster.done("station", small(9, "U1").into());
+    assert_eq!(cluster.last_record().text(Fact::After), Some("suspected-secret"));
+    cluster.refused("secrecy", order(Verb::Release, 9), Reason::WrongState);
+}
+
+#[test]
+fn b10_what_arrives_from_a_sealed_camera_is_restricted() {
+    let mut cluster = Cluster::with_items();
+    cluster.done("station", removals::seal("MF-1", None));
+    cluster.done("station", small(9, "U1").into());
+    assert_eq!(cluster.last_record().text(Fact::After), Some("suspected-secret"));
+}
+
+#[test]
+fn g3_the_only_copy_is_not_erased_under_a_hold_on_its_camera() {
+    let mut cluster = Cluster::with_items();
+    cluster.done("station", report(&[copy(1), copy(9)], &[]));
+    cluster.done("legal", holds::on_query("appeal", HoldQuery { device: Some(id("D1")), ..Default::default() }));
+    cluster.refused("custodian", order(Verb::Erase, 9), Reason::HoldActive);
+    cluster.done("custodian", order(Verb::Erase, 1));
+}
+
+#[test]
+fn a_holder_that_is_away_is_named_by_each_erasure_of_its_bytes() {
+    let mut cluster = disposals::approved(&[1]);
+    cluster.done("station", report(&[copy(1)], &[]));
+    cluster.done("custodian", disposals::execute());
+    let mut again = small(1, "U1");
+    again.open.item = item(9);
+    cluster.done("station", again.into());
+    cluster.done("archivist", disposals::propose(&[9]));
+    cluster.pass(7 * DAY);
+    for who in ["legal", "head"] {
+        cluster.done(who, ApproveDisposal { batch: BatchId(2) }.into());
+    }
+    let Command::ExecuteDisposal(mut execute) = disposals::execute() else { panic!("no execution") };
+    execute.batch = BatchId(2);
+    let Answer::Disposal(second) = cluster.done("custodian", execute.into()) else { panic!("no batch") };
+    let orders = [disposals::order(&cluster), second.execution.expect("is executed").step.seq];
+    let states = |cluster: &Cluster| orders.map(|order| parts::of(&cluster.rows, order).expect("reads")[0].1);
+    assert_eq!(states(&cluster), [PartState::Pending; 2]);
+    cluster.done("station", report(&[], &[1]));
+    assert_eq!(states(&cluster), [PartState::Erased; 2]);
+}
+
+#[test]
+fn a_first_step_that_is_disowned_counts_no_more() {
+    let mut cluster = disposals::executed(&[1]);
+    cluster.done("station", report(&[copy(2)], &[]));
+    for (first, second, step) in [
+        ("custodian", "secrecy", order(Verb::Erase, 2)),
+        ("legal", "head", close()),
+        ("legal", "head", replace("inspector", "legal-2")),
+    ] {
+        let assent = cluster.records.len();
+        cluster.done(first, step.clone());
+        cluster.done(first, crate::passkeys::disown(assent));
+        cluster.done(second, step);
+    }
+    assert_eq!(order_at(&cluster, "station/1", 2), None);
+    assert!(!holders::read(&cluster.rows, &id("station/1")).expect("reads").is_closed());
+    assert!(disposals::batch(&cluster).execution.is_some_and(|execution| execution.replaced.is_empty()));
 }

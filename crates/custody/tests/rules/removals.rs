@@ -95,7 +95,7 @@ pub(crate) fn approve() -> Command {
     step(RemovalStep::Approve)
 }
 
-fn begin(number: u8) -> Command {
+pub(crate) fn begin(number: u8) -> Command {
     Command::BeginSession(BeginSession {
         session: session(number),
         under: Under::Removal(REMOVAL),
@@ -103,7 +103,7 @@ fn begin(number: u8) -> Command {
     })
 }
 
-fn ended(number: u8, complete: bool) -> Command {
+pub(crate) fn ended(number: u8, complete: bool) -> Command {
     Command::EndSession(EndSession { session: session(number), complete })
 }
 
@@ -119,7 +119,7 @@ fn signature(bytes: &[u8]) -> Command {
     step(RemovalStep::FileSignature(bytes.to_vec().into()))
 }
 
-fn signed_by(cluster: &Cluster, seed: u8) -> Command {
+pub(crate) fn signed_by(cluster: &Cluster, seed: u8) -> Command {
     signature(pair(seed).sign(&statement(cluster)).as_ref())
 }
 
@@ -647,7 +647,7 @@ fn b10_who_has_to_finish_a_removal_does_not_leave() {
     cluster.done("security", leave("archivist", "archivist-2"));
 }
 
-fn seal(envelope: &str, activity: Option<&str>) -> Command {
+pub(crate) fn seal(envelope: &str, activity: Option<&str>) -> Command {
     Command::SealDevice(SealDevice {
         device: id("D1"),
         envelope: envelope.to_owned(),

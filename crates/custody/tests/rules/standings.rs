@@ -7,23 +7,25 @@ use strongroom_custody::{
         activity,
         device::row::{AtStation, DockDevice, Docking},
     },
-    ingest::upload::SealOriginal,
+    ingest::upload::{CommitProgress, SealOriginal},
     item::{Description, ITEMS, bytes::CAUGHT_UP, query::HoldQuery},
     keeping::{
-        Class, ClassifyItem, RestrictionKind,
+        self, Class, ClassifyItem, RestrictionKind,
+        hold::HoldScope,
         standing::{self, Limit, Standing},
     },
+    organisation::register::AddDevice,
     request::{
         WithdrawRequest,
         session::{BeginSession, Under, check_read},
     },
 };
 use strongroom_profile::{act::Act, acts::RequestAct, inbox::Kind};
-use strongroom_types::{Reason, RequestId};
+use strongroom_types::{Reason, RequestId, media_facts::MediaFacts};
 
 use crate::{
     cases, derived, devices, disposals,
-    fixture::{Cluster, DAY, HOUR, id, item, key, open, session, small, submit},
+    fixture::{Cluster, DAY, HOUR, created, id, item, key, open, progress, session, small, submit},
     holds,
     inboxes::told,
     removals, samples, stations,
@@ -164,15 +166,83 @@ fn disposed_footage_comes_back_in_quarantine_and_is_due() {
 }
 
 #[test]
-fn an_open_upload_of_the_same_recording_ends_with_its_item() {
+fn an_open_upload_ends_with_the_item_whose_bytes_it_has_and_not_with_a_namesake() {
     let mut cluster = disposals::approved(&[1]);
-    let mut other = open(8, "U1");
-    other.description.file_name = "MOV0002.mp4".to_owned();
-    for upload in [other, open(9, "U1")] {
-        cluster.done("station", upload.into());
+    for (upload, bytes) in [(8, 8), (9, 1)] {
+        cluster.done("station", open(upload, "U1").into());
+        let end = Some(small(bytes, "U1").end);
+        cluster
+            .by_node(CommitProgress { bytes: 1000, end, ..progress(upload, 0, 0, 1) }.into())
+            .expect("its gateway may");
     }
     cluster.done("custodian", disposals::execute());
     assert_eq!([8, 9].map(|number| cluster.upload(number).is_some()), [true, false]);
+}
+
+fn preview(number: u8, of: u8) -> Command {
+    again(number, number, |about| {
+        about.facts =
+            Some(Box::new(MediaFacts { is_companion: true, companion_of: Some(item(of)), ..MediaFacts::UNKNOWN }));
+    })
+}
+
+#[test]
+fn b10_a_preview_is_as_secret_as_its_film_and_leaves_with_it() {
+    let mut cluster = Cluster::with_items();
+    cluster.done("station", preview(8, 1));
+    suspect(&mut cluster, 1);
+    assert!(is_secret(&cluster, 8));
+    cluster.refused("legal", removals::propose(&[1]), Reason::WrongState);
+    cluster.done("legal", removals::propose(&[1, 8]));
+
+    let mut cluster = removals::executed(&[1]);
+    cluster.done("station", preview(8, 1));
+    assert!(is_secret(&cluster, 8));
+}
+
+#[test]
+fn g8_a_request_keeps_the_companions_of_its_film() {
+    let mut cluster = Cluster::with_items();
+    cluster.done("station", preview(8, 1));
+    cluster.pass(200 * DAY);
+    ask(&mut cluster, 1);
+    cluster.refused("archivist", disposals::propose(&[8]), Reason::RetentionActive);
+}
+
+#[test]
+fn g11_a_class_reaches_twins_and_bytes_that_come_back_after_their_disposal() {
+    let class = |cluster: &Cluster, number| {
+        keeping::read(&cluster.rows, item(number)).expect("reads").class.map(|set| set.class)
+    };
+    let mut cluster = disposals::approved(&[1]);
+    cluster.done("legal", ClassifyItem { item: item(1), class: Class::StateSecret, basis: "定密".to_owned() }.into());
+    cluster.done("custodian", disposals::execute());
+    cluster.done("station", again(1, 9, |_| {}));
+    cluster.done("station", again(1, 8, |about| about.device = id("D8")));
+    assert_eq!([8, 9].map(|number| class(&cluster, number)), [Some(Class::StateSecret); 2]);
+}
+
+#[test]
+fn a_hold_that_names_an_erased_item_covers_the_rest_of_its_activity() {
+    let mut cluster = disposals::executed(&[1]);
+    cluster.done("station", again(9, 9, |_| {}));
+    let scope = HoldScope { items: vec![item(1), item(9)], whole_activities: true, ..HoldScope::default() };
+    cluster.done("legal", holds::place("appeal", scope));
+    assert!(holds::is_held(&cluster, 2));
+}
+
+#[test]
+fn footage_follows_a_number_that_was_first_given_to_the_wrong_camera() {
+    let mut cluster = Cluster::new();
+    let other = AddDevice { device: id("D2"), ..created().devices.remove(0) };
+    cluster.done("custodian", other.into());
+    cluster.done("station", again(1, 1, |about| about.device = id("A123456")));
+    for (device, numbers) in [("D2", &["A123456"][..]), ("D2", &[]), ("D1", &["A123456"])] {
+        cluster.done("custodian", stations::number(device, numbers));
+    }
+    assert_eq!([cluster.item(1).description.device, cluster.item(1).as_sealed().device], [id("D1"), id("A123456")]);
+    cluster.done("legal", holds::on_query("appeal", HoldQuery { device: Some(id("D2")), ..Default::default() }));
+    assert!(holds::is_held(&cluster, 1), "the number may have been that camera's");
 }
 
 #[test]
@@ -223,6 +293,9 @@ fn what_earlier_rules_stored_is_taken_in_before_anything_is_erased() {
     cluster.done("station", again(1, 1, |_| {}));
     cluster.done("station", again(2, 2, |about| about.device = id("A123456")));
     cluster.done("custodian", stations::number("D1", &["A123456"]));
+    cluster.done("station", again(3, 3, |_| {}));
+    cluster.done("station", again(3, 4, |about| about.device = id("D4")));
+    suspect(&mut cluster, 3);
     cluster.pass(200 * DAY);
     ask(&mut cluster, 1);
 
@@ -231,7 +304,5 @@ fn what_earlier_rules_stored_is_taken_in_before_anything_is_erased() {
     cluster.pass(0);
     cluster.refused("archivist", disposals::propose(&[1]), Reason::RetentionActive);
     assert_eq!(ITEMS.read(&cluster.rows, &item(2)).expect("reads").map(|row| row.description.device), Some(id("D1")));
-    suspect(&mut cluster, 1);
-    cluster.done("station", again(1, 9, |about| about.device = id("D9")));
-    assert!(is_secret(&cluster, 9));
+    assert!(is_secret(&cluster, 4));
 }

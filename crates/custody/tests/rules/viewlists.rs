@@ -224,3 +224,14 @@ fn r_004_22_where_nobody_is_handed_lists_the_refusal_says_what_is_done_instead()
     let refusal = five().refused("unit-head", give("legal", &[NEIQIU], 30), Reason::RoleNotAllowed);
     assert!(refusal.remedy.english().contains("standing view needs no list"), "{refusal:?}");
 }
+
+#[test]
+fn g8_an_item_on_an_open_list_is_not_disposed_of() {
+    let mut cluster = five();
+    cluster.pass(400 * DAY);
+    let list = given(cluster.done("unit-head", give("legal", &[XIAMEN], 430)));
+    let refusal = cluster.refused("archivist", crate::disposals::propose(&[XIAMEN]), Reason::RetentionActive);
+    assert_eq!(refusal.rule, "G8");
+    cluster.done("legal", close("legal", list));
+    cluster.done("archivist", crate::disposals::propose(&[XIAMEN]));
+}

@@ -128,8 +128,9 @@ async fn counted(rows: Snapshot, mut scope: HoldScope, who: Option<PrincipalRow>
         aliases::query(&*rows, query)?;
     }
     let gone = strongroom_custody::keeping::gone::among(&*rows, &scope.items)?;
+    let of_gone = strongroom_custody::keeping::gone::activities(&*rows, &scope, who.as_ref())?;
     scope.items.retain(|item| !gone.contains_key(item));
-    let counted = tokio::task::spawn_blocking(move || Count::over(&*rows, &scope, who.as_ref())).await;
+    let counted = tokio::task::spawn_blocking(move || Count::over(&*rows, (&scope, &of_gone), who.as_ref())).await;
     let gone_item_ids = gone.into_keys().map(Into::into).collect();
     Ok(Counts { gone_item_ids, ..counted.map_err(|error| broken(&error))?? })
 }
@@ -145,13 +146,17 @@ struct Count<'a> {
 }
 
 impl<'a> Count<'a> {
-    fn over(rows: &'a dyn Rows, scope: &HoldScope, who: Option<&'a PrincipalRow>) -> Result<Counts, Stop> {
+    fn over(
+        rows: &'a dyn Rows,
+        (scope, of_gone): (&HoldScope, &BTreeSet<strongroom_types::ActivityId>),
+        who: Option<&'a PrincipalRow>,
+    ) -> Result<Counts, Stop> {
         let (seen, counts) = (BTreeSet::new(), Counts::default());
         let mut count = Self { rows, keepers: Keepers::load(rows)?, who, seen, counts };
         for item in &scope.items {
             count.item(*item)?;
         }
-        for activity in hold::activities_of(rows, scope)? {
+        for activity in &hold::activities_of(rows, scope)? | of_gone {
             for (key, _) in ACTIVITY_ITEMS.scan(rows, &activity, None, limits::ACTIVITY_ITEMS_MAX)? {
                 count.item(ItemId::new(key_end(&ACTIVITY_ITEMS, &key)?))?;
             }

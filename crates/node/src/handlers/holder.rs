@@ -28,7 +28,7 @@ use strongroom_proto::{
         holder_service_server::HolderService,
     },
 };
-use strongroom_types::{ItemDigest, Refusal, limits, msg, rows::Rows};
+use strongroom_types::{ItemDigest, Refusal, UnixMillis, limits, msg, rows::Rows};
 
 use super::{
     page::Page,
@@ -91,6 +91,7 @@ fn report(asked: ReportCopiesRequest) -> Result<ReportCopies, Refusal> {
             device: convert::optional_parsed("held.device_id", &copy.device_id)?,
             is_companion: copy.companion,
             is_suspect: copy.suspect,
+            recorded_start: Some(UnixMillis(copy.recorded_start_unix_ms)).filter(|at| at.0 != 0),
         })
     };
     Ok(ReportCopies {
@@ -176,6 +177,7 @@ fn shown(look: &ReadContext<'_>, row: &CopyRow) -> Result<RegisteredCopy, Stop> 
         order: order.into(),
         erasure_signed_by: text(row.erasure_begun.as_ref().map(|first| &first.by)),
         suspect: row.said.is_suspect,
+        recorded_start_unix_ms: row.said.recorded_start.map_or(0, |at| at.0),
     })
 }
 

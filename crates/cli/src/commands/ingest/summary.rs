@@ -111,7 +111,9 @@ fn notes_of(output: Output, asked: &Ingest, item: &IngestedItem) -> Vec<String> 
     if item.is_gone {
         notes.push(output.say(&msg!("ingest-erased-item-not-resent")).to_owned());
     }
-    if item.sealed_as.quarantined {
+    if item.sealed_as.findings.iter().any(|finding| finding == "DISPOSED_BEFORE") {
+        notes.push(output.say(&msg!("ingest-quarantined-disposed-before")));
+    } else if item.sealed_as.quarantined {
         notes.push(output.say(&msg!("ingest-quarantined-unregistered-device")).to_owned());
     }
     if item.size_bytes == 0 {

@@ -116,7 +116,7 @@ pub(crate) fn clear(decision: &mut Decision<'_>, command: &ClearDevice) -> Resul
     for id in &command.items {
         let is_lost = match standing::of(&*decision.rows, *id)? {
             // The card is one more copy of what must be gone.
-            Some(Standing::Removed(_) | Standing::Disposed(_)) if decision.rules.knows_standings() => continue,
+            Some(Standing::Removed(_)) if decision.rules.knows_standings() => continue,
             Some(Standing::Lost(_)) => true,
             Some(Standing::Removed(_) | Standing::Disposed(_) | Standing::Stored(_)) | None => false,
         };
