@@ -1,4 +1,4 @@
-//! Copies that rest on a station's or a console's disk. Each has a key of its own, so destroying 64 bytes erases it.
+//! Copies that rest on a station's or a console's disk. Each has a key of its own, so destroying a few bytes erases it.
 //!
 //! The cipher is AES-256-CTR from counter 0, which reads any range and keeps the length. It authenticates nothing: whoever reads a
 //! copy compares a digest. A key encrypts one content only.
@@ -12,10 +12,12 @@ use aws_lc_rs::cipher::{AES_256, EncryptingKey, EncryptionContext, UnboundCipher
 
 use crate::file;
 
+const FILE_BYTES: usize = 73;
 const BLOCK_BYTES: u64 = 16;
 const PIECE_BYTES: u64 = 1 << 20;
 
-/// The key of one copy. Its file holds it as hexadecimal digits.
+/// The key of one copy. Its file holds 64 hexadecimal digits, a space, and 8 more that check them: with a damaged key, a
+/// copy would read as noise without an error.
 #[derive(Clone)]
 pub struct Key([u8; 32]);
 
@@ -24,14 +26,19 @@ impl Key {
     pub fn create(path: &Path) -> io::Result<Self> {
         let key = Self(rand::random());
         destroy(path)?;
-        file::replace(path, hex::encode(key.0).as_bytes()).map(|()| key)
+        file::replace(path, key.spelled().as_bytes()).map(|()| key)
     }
 
     pub fn load(path: &Path) -> io::Result<Self> {
-        let (mut digits, mut key) = (Vec::new(), [0; 32]);
-        File::open(path)?.take(65).read_to_end(&mut digits)?;
-        hex::decode_to_slice(digits, &mut key).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?;
-        Ok(Self(key))
+        let (mut text, mut key) = (Vec::new(), Self([0; 32]));
+        File::open(path)?.take(FILE_BYTES as u64 + 1).read_to_end(&mut text)?;
+        let is_whole = hex::decode_to_slice(text.get(..64).unwrap_or_default(), &mut key.0).is_ok()
+            && key.spelled().as_bytes() == text;
+        if is_whole { Ok(key) } else { Err(io::ErrorKind::InvalidData.into()) }
+    }
+
+    fn spelled(&self) -> String {
+        format!("{} {}", hex::encode(self.0), &blake3::hash(&self.0).to_hex()[..8])
     }
 
     /// Encrypts or decrypts the bytes that stand at this offset of the copy.
@@ -80,7 +87,7 @@ impl std::fmt::Debug for Key {
 pub fn destroy(path: &Path) -> io::Result<()> {
     match File::options().write(true).open(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-        opened => opened.and_then(|key| key.write_all_at(&[b'-'; 64], 0).and_then(|()| key.sync_data()))?,
+        opened => opened.and_then(|key| key.write_all_at(&[b'-'; FILE_BYTES], 0).and_then(|()| key.sync_data()))?,
     }
     file::remove(path)
 }
@@ -113,6 +120,10 @@ mod tests {
         assert!(!plain.exists() && !stored.windows(8).any(|bytes| bytes == b"footage "));
         Key::load(&path).expect("a key").apply(0, &mut stored);
         assert_eq!(stored, footage);
+        let (damaged, mut digits) = (folder.path().join("damaged"), fs::read(&path).expect("reads"));
+        digits[5] = if digits[5] == b'0' { b'1' } else { b'0' };
+        fs::write(&damaged, digits).expect("writes");
+        Key::load(&damaged).expect_err("one digit is wrong");
         let linked = folder.path().join("linked");
         fs::hard_link(&path, &linked).expect("links");
         destroy(&path).expect("destroys");

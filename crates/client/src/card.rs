@@ -81,7 +81,7 @@ const SYSTEM: [&str; 8] = [
 ];
 
 /// Folders in which a NAS or a program that synchronises keeps previews, old versions and unfinished transfers, in lower case.
-const OF_STORAGE: [&str; 20] = [
+const OF_STORAGE: [&str; 25] = [
     "#snapshot",
     ".@__thumb",
     ".appledouble",
@@ -98,9 +98,14 @@ const OF_STORAGE: [&str; 20] = [
     ".wdmc",
     ".zfs",
     ".~tmp~",
+    "@__thumb",
     "@eadir",
     "@recently-snapshot",
+    "@sharesnap",
     "@tmp",
+    "@transcode",
+    "dfsrprivate",
+    "files_versions",
     "~snapshot",
 ];
 

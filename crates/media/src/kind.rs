@@ -14,7 +14,18 @@ const SETTINGS_AND_PROGRAMS: [&str; 18] = [
 /// In the name of a text, these say that it holds settings.
 const SETTINGS_WORDS: [&str; 7] = ["config", "passw", "setting", "setup", "wifi", "wlan", "密码"];
 /// Folders in which systems keep what was deleted, or what a repair of the file system has found.
-const BINS: [&str; 6] = ["$recycle.bin", "recycler", ".trash", "lost+found", "lost.dir", "found.0"];
+const BINS: [&str; 10] = [
+    "$recycle.bin",
+    "#recycle",
+    "@recycle",
+    ".recycle",
+    "files_trashbin",
+    "recycler",
+    ".trash",
+    "lost+found",
+    "lost.dir",
+    "found.0",
+];
 
 /// What a file on a card is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

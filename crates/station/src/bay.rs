@@ -60,10 +60,11 @@ fn dock(service: &Arc<Service>, bay: String, card: Card, progress: Shared) {
     if service.link.contact().is_revoked {
         return refuse(Trouble::Revoked, Message::none());
     }
-    let was_taken = |file: &FoundFile| {
+    let was_taken = |file: &FoundFile, asking| {
         reading::digest(&file.path, None).is_ok_and(|blake3| {
             let is_sealed = || service.runtime.block_on(service.link.look_up(blake3)).is_ok_and(|item| item.is_some());
-            service.spool.was_left(blake3) || (service.link.is_online() && is_sealed())
+            service.spool.was_left(blake3)
+                || (asking == plan::Asking::Cluster && service.link.is_online() && is_sealed())
         })
     };
     let plan = plan::of_known_card(&card.root, &card.note.usb_ids, &service.config.models, &was_taken);

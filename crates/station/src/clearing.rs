@@ -35,7 +35,7 @@ pub(crate) struct Conditions {
 pub(crate) struct Clearing(Vec<(PathBuf, FileState, ItemId)>);
 
 /// A card is cleared only if every file was read whole in this docking, and the cluster has read each back and given a
-/// receipt for those very bytes. A file whose bytes the cluster has disposed of or removed goes too.
+/// receipt for those very bytes. A secret that the cluster has removed goes too.
 pub(crate) fn decide<'a>(conditions: Conditions, files: impl Iterator<Item = Witnessed<'a>>) -> Option<Clearing> {
     let Conditions { is_switched_on: true, has_policy: true, has_trouble: false } = conditions else { return None };
     let mut clearing = Vec::new();

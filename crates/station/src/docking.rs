@@ -22,10 +22,10 @@ use crate::card::Card;
 use crate::clearing::{self, Conditions, Witnessed};
 use crate::journal::{self, DockingRow, Id};
 use crate::link::{Confirmed, Missed, logged};
-use crate::lock;
 use crate::plan::{self, Planned};
 use crate::roster::Claims;
 use crate::service::Service;
+use crate::{lock, reading};
 
 /// A file is taken again so often in one docking, where the spool or the cluster has lost it.
 const RETAKES_MAX: u8 = 2;
@@ -141,7 +141,13 @@ impl Docking {
         }
         self.assess_camera();
         if self.progress().troubles.contains_key(&Trouble::Secret) {
-            self.files.clear();
+            // The secrecy office examines a camera before it gives it back, but not the copies in a folder.
+            for file in self.files.drain(..).filter(|_| self.source.card.is_none()) {
+                logged(
+                    reading::identify(&file.planned.found, &file.claims)
+                        .and_then(|(id, _)| self.service.spool.note_suspect(&id)),
+                );
+            }
             return self.progress().enter(Phase::Waiting);
         }
         let mut files = std::mem::take(&mut self.files);
@@ -180,10 +186,11 @@ impl Docking {
         self.files = files;
         self.assess_camera();
         let is_done = self.settled_count == self.files.len() && self.clear();
-        if let Some(file) =
-            self.files.iter().find(|file| is_done && file.is_removed && file.planned.found.path.exists())
-        {
-            self.progress().note(Trouble::Removed, Message::text(&file.planned.found.within));
+        // Also when it was cleared: a deleted file can still be read from its card.
+        for file in self.files.iter().filter(|file| is_done && file.is_removed) {
+            let mut progress = self.progress();
+            progress.note(Trouble::Removed, Message::text(&file.planned.found.within));
+            progress.ids.retain(|id| file.taken.as_ref().is_none_or(|(own, _)| own != id));
         }
         self.progress().enter(Phase::Waiting);
         is_done
@@ -273,7 +280,7 @@ impl Docking {
         }
         let confirm = async {
             match link.confirm(item, reads_back).await? {
-                Confirmed::Gone { is_removed, .. } if reads_back => {
+                Confirmed::Gone { is_removed: is_removed @ true, .. } if reads_back => {
                     let gone = link.look_up(blake3).await?.filter(|(_, is_gone)| *is_gone);
                     Ok(Confirmed::Gone { is_removed, of: gone.map(|(item, _)| (item, blake3)) })
                 }
@@ -288,6 +295,8 @@ impl Docking {
                 return false;
             }
             Ok(Confirmed::Lost(recovers)) => return self.retake(file, recovers),
+            // This is the last copy of a disposed item, so people decide on it before it is cleared.
+            Ok(Confirmed::Gone { is_removed: false, .. }) if reads_back => return self.retake(file, None),
             Ok(confirmed) => {
                 file.is_removed |= matches!(confirmed, Confirmed::Gone { is_removed: true, .. });
                 file.confirmed = reads_back.then_some(confirmed);

@@ -20,7 +20,8 @@ use crate::service::Service;
 use crate::{bay, lock, reading, spawn};
 
 /// Endings under which programs write a file before they rename it.
-const TEMPORARY: [&str; 6] = ["crdownload", "filepart", "part", "partial", "temp", "tmp"];
+const TEMPORARY: [&str; 11] =
+    ["!sync", "crdownload", "downloading", "ffs_tmp", "filepart", "part", "partial", "rsls", "temp", "tmp", "xltd"];
 /// A writer may only have paused. So a file stands still so many times as long before it is deleted, and a film without an
 /// index before it is taken. What met trouble is tried again after the same time. With the usual settings that is an hour.
 const PATIENCE: u32 = 30;
@@ -132,8 +133,8 @@ impl Watch<'_> {
     fn is_ignored(&self, path: &Path) -> bool {
         let within = path.strip_prefix(&self.folder.path).unwrap_or(path);
         let is_temporary = |ending: &std::ffi::OsStr| TEMPORARY.iter().any(|known| ending.eq_ignore_ascii_case(known));
-        // rsync writes under a name that begins with a point.
-        path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."))
+        // rsync writes under a name that begins with a point, and keeps old versions under one that ends with a tilde.
+        path.file_name().is_some_and(|name| matches!(name.as_encoded_bytes(), [b'.', ..] | [.., b'~']))
             || path.extension().is_some_and(is_temporary)
             || self.folder.marker.as_deref() == Some(within)
             || self.folder.ignore.iter().any(|pattern| pattern.regex().is_match(&within.to_string_lossy()))

@@ -1,9 +1,11 @@
 //! What a station keeps on its disk. Each row is one small file of CBOR, replaced whole. Numbers are never reused.
 //!
 //! ```text
-//!  spool/ID.enc     a copy, encrypted            spool/ID.entry   what it is, written after the copy is synced
-//!  spool/ID.key     its key                      spool/ID.data    a plain copy of an earlier release, until it is encrypted
+//!  spool/encrypted/
+//!    ID.enc         a copy                       ID.entry         what it is, written after the copy is synced
+//!    ID.key         its key                      ID.data          a plain copy of an earlier release, until it is encrypted
 //!  left/DIGEST      a file that was taken, and that clearing leaves on its card
+//!  suspect/ID       a file that a watched folder had while its camera was sealed
 //!  known/ID.known   a sealed file without copy   dockings/ID.docking, until the cluster has its end
 //!  receipts/        as `ingest --receipts`       roster, lock, wall, store
 //! ```

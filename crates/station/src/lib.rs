@@ -67,6 +67,7 @@ pub async fn run(config: Config, cluster: Cluster) -> Result<Infallible, Failure
     tokio::spawn(Arc::clone(service.link.client().certificate()).watch(Duration::from_secs(60)));
     tokio::spawn(sender::send_all(Arc::clone(&service)));
     tokio::spawn(orders::follow_all(Arc::clone(&service)));
+    tokio::spawn(orders::check_all(Arc::clone(&service)));
     let migrating = Arc::clone(&service);
     spawn(move || migrating.spool.encrypt_plain());
     tokio::spawn(sender::review_daily(Arc::clone(&service)));

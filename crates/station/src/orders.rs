@@ -1,6 +1,6 @@
 //! Registers the spool's copies with the cluster, and follows its orders. No copy is sent before a round that began after it was taken.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::io;
 use std::path::Path;
 use std::sync::Arc;
@@ -13,10 +13,10 @@ use tokio::sync::Mutex;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
 
-use crate::dropping;
 use crate::journal::Id;
 use crate::link::{Missed, logged};
 use crate::service::Service;
+use crate::{dropping, lock};
 
 const PERIOD: Duration = Duration::from_secs(3);
 /// A refusal is a record, so the next round after one waits so long.
@@ -24,7 +24,11 @@ const AFTER_REFUSAL: Duration = Duration::from_secs(60);
 /// The order to recover an item stands until that has worked, and is followed once in so long.
 const RECOVERY_PAUSE: Duration = Duration::from_secs(600);
 
-pub(crate) struct Orders(Mutex<State>);
+pub(crate) struct Orders {
+    state: Mutex<State>,
+    /// Copies to check against the cluster. A read-back takes long, so no round waits for it.
+    to_check: std::sync::Mutex<BTreeSet<Id>>,
+}
 
 struct State {
     register: Register,
@@ -39,14 +43,15 @@ struct State {
 impl Orders {
     pub(crate) fn open(state: &Path) -> io::Result<Self> {
         let (register, (stopped, recovering)) = (Register::open(state)?, Default::default());
-        Ok(Self(Mutex::new(State { register, last: None, return_count: 0, stopped, recovering })))
+        let state = Mutex::new(State { register, last: None, return_count: 0, stopped, recovering });
+        Ok(Self { state, to_check: Default::default() })
     }
 }
 
 /// Whether the cluster lets a copy be sent now. Those who ask at the same time share a round.
 pub(crate) async fn may_send(service: &Service, blake3: ItemDigest) -> Result<bool, Missed> {
     let asked_at = Instant::now();
-    let mut state = service.orders.0.lock().await;
+    let mut state = service.orders.state.lock().await;
     state.round_since(service, asked_at).await?;
     Ok(!state.stopped.contains(&blake3))
 }
@@ -56,7 +61,23 @@ pub(crate) async fn follow_all(service: Arc<Service>) {
         if service.link.is_online() {
             let asked_at = Instant::now();
             // It has logged why.
-            let _ = service.orders.0.lock().await.round_since(&service, asked_at).await;
+            let _ = service.orders.state.lock().await.round_since(&service, asked_at).await;
+        }
+        sleep(PERIOD).await;
+    }
+}
+
+pub(crate) async fn check_all(service: Arc<Service>) {
+    loop {
+        let asked = std::mem::take(&mut *lock(&service.orders.to_check));
+        for id in asked {
+            match dropping::check(&service, &id).await {
+                Ok(()) => {}
+                Err(Missed::Outage) => drop(lock(&service.orders.to_check).insert(id)),
+                Err(Missed::Refused(why)) => {
+                    tracing::warn!(entry = id, error = why.english(), "the cluster did not confirm an item")
+                }
+            }
         }
         sleep(PERIOD).await;
     }
@@ -81,7 +102,7 @@ impl State {
             self.register.doubt();
         }
         let (roster, mut ids) = (link.roster().ok_or(Missed::Outage)?, HashMap::<ItemDigest, Vec<Id>>::new());
-        let held = spool.look(|slots| {
+        let mut held: Vec<_> = spool.look(|slots| {
             let held = slots.values().map(|slot| {
                 let (entry, camera) = (&slot.entry, roster.camera(&slot.entry.claims));
                 ids.entry(entry.known.blake3).or_default().push(entry.id.clone());
@@ -90,11 +111,16 @@ impl State {
                     size_bytes: entry.size_bytes,
                     device_id: camera.device.to_string(),
                     companion: entry.facts.is_companion,
+                    recorded_start_unix_ms: entry.start.0,
                     suspect: !slot.is_sealed() && (camera.is_secret || camera.sealings > entry.sealings.unwrap_or(0)),
                 }
             });
             held.collect()
         });
+        for (id, blake3, size_bytes) in spool.copies_without_entry() {
+            ids.entry(blake3).or_default().push(id);
+            held.push(HeldCopy { blake3: blake3.into(), size_bytes, ..Default::default() });
+        }
         let ordered = self.register.round(link.client(), held).await.map_err(|error| {
             tracing::warn!(%error, "the copies were not registered");
             link.doubt();
@@ -105,14 +131,14 @@ impl State {
         self.recovering.retain(|blake3, _| ordered.iter().any(|copy| copy.blake3 == blake3.as_bytes()[..]));
         for copy in &ordered {
             let Ok(blake3) = ItemDigest::try_from(&copy.blake3[..]) else { continue };
-            self.follow(service, (blake3, copy), ids.get(&blake3).map_or(&[], Vec::as_slice)).await;
+            self.follow(service, (blake3, copy), ids.get(&blake3).map_or(&[], Vec::as_slice));
         }
         let released = was_stopped.difference(&self.stopped).filter_map(|blake3| ids.get(blake3));
         released.flatten().for_each(|id| spool.release(id));
         Ok(())
     }
 
-    async fn follow(&mut self, service: &Service, (blake3, copy): (ItemDigest, &RegisteredCopy), ids: &[Id]) {
+    fn follow(&mut self, service: &Service, (blake3, copy): (ItemDigest, &RegisteredCopy), ids: &[Id]) {
         let (spool, item) = (&service.spool, ItemId::try_from(&copy.item_id[..]).ok());
         let sealed = || ids.iter().filter(|id| spool.find(id).is_some_and(|known| known.item.is_some()));
         match copy.order() {
@@ -134,11 +160,7 @@ impl State {
             }
             Order::Resend => {
                 ids.iter().for_each(|id| spool.release(id));
-                for id in sealed().collect::<Vec<_>>() {
-                    if let Err(Missed::Outage) = dropping::check(service, id).await {
-                        return;
-                    }
-                }
+                lock(&service.orders.to_check).extend(sealed().cloned());
                 self.register.note_resent(copy.blake3.clone());
             }
         }

@@ -19,6 +19,14 @@ const FILES_MAX: usize = 200_000;
 /// After so many files in a row that nobody has seen, the rest of a disk is not read.
 const STRANGERS_MAX: usize = 8;
 
+/// Who is asked whether a file was taken before.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Asking {
+    Station,
+    /// Besides the station.
+    Cluster,
+}
+
 /// A file to take.
 #[derive(Clone, Debug)]
 pub struct Planned {
@@ -51,7 +59,7 @@ pub struct Plan<'a> {
 /// with a few copies from a camera on it. No camera records a PDF, so that is a manual, and is not taken.
 #[must_use]
 pub fn of_card<'a>(root: &Path, usb_ids: &[String], models: &'a [Model]) -> Plan<'a> {
-    of_known_card(root, usb_ids, models, &|_| false)
+    of_known_card(root, usb_ids, models, &|_, _| false)
 }
 
 /// Clearing leaves what fits no model, so that can become the majority. A file that `was_taken` before counts as the camera's.
@@ -59,7 +67,7 @@ pub(crate) fn of_known_card<'a>(
     root: &Path,
     usb_ids: &[String],
     models: &'a [Model],
-    was_taken: &dyn Fn(&FoundFile) -> bool,
+    was_taken: &dyn Fn(&FoundFile, Asking) -> bool,
 ) -> Plan<'a> {
     let mut count = 0;
     let mut found = card::look_at(&[root.to_owned()], None, &mut |_, _| {
@@ -83,7 +91,9 @@ pub(crate) fn of_known_card<'a>(
     let is_enough = |(fitting, model): &(usize, &Model)| {
         let others = recordings.iter().filter(|file| model.read(&file.within).is_none());
         let (lacking, mut strangers) = ((recordings.len() / 2 + 1).saturating_sub(*fitting), 0);
-        let taken = others.map(|file| was_taken(file)).take_while(|was_taken| {
+        // Copies that were handed out do not make a stick a camera.
+        let asking = if *fitting > 0 { Asking::Cluster } else { Asking::Station };
+        let taken = others.map(|file| was_taken(file, asking)).take_while(|was_taken| {
             strangers = if *was_taken { 0 } else { strangers + 1 };
             strangers < STRANGERS_MAX
         });
@@ -92,6 +102,10 @@ pub(crate) fn of_known_card<'a>(
     };
     let model = best.filter(|best| count <= FILES_MAX && is_enough(best)).map(|(_, model)| model);
     let is_foreign = model.is_none() && !recordings.is_empty();
+    // No file names the camera, so those that were left would be taken again as another's.
+    if best.is_some_and(|(fitting, _)| fitting == 0) && model.is_some() {
+        found.files.retain(|file| !was_taken(file, Asking::Station));
+    }
     let mut files = model.map(|model| of_files(found.files, std::slice::from_ref(model))).unwrap_or_default();
     let number = most_common(files.iter().filter_map(|file| file.number.as_ref())).cloned();
     if files.iter().any(|file| file.number.is_some() && file.number != number) {

@@ -5,9 +5,9 @@
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
-use std::fs::File;
+use std::fs::{self, File};
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
@@ -20,9 +20,11 @@ use tokio::sync::Notify;
 use crate::config::Config;
 use crate::dropping::Droppable;
 use crate::journal::{self, Entry, Id, Known, Reads};
-use crate::lock;
 use crate::roster::Claims;
+use crate::{lock, reading};
 
+/// Release f714812 keeps its plain copies one folder above. It would take encrypted ones for lost, and drop their entries.
+const FOLDER: &str = "spool/encrypted";
 /// This much of the disk stays free, for the journal and the receipts.
 const RESERVE_BYTES: u64 = 256 << 20;
 /// After a start, a copy that was read once waits so long: its card may still be docked.
@@ -37,8 +39,9 @@ pub(crate) struct Spool {
     writing: [Mutex<()>; 64],
     /// Rings when something may be sent.
     pub(crate) bell: Notify,
-    /// An entry that could not be read at the start. It and its copy are left alone.
-    damaged: Option<PathBuf>,
+    /// The copies whose entries could not be read at the start, each with its digest and length if that can be read. They are
+    /// registered, and else left alone.
+    damaged: Mutex<BTreeMap<Id, Option<(ItemDigest, u64)>>>,
 }
 
 #[derive(Default)]
@@ -92,18 +95,27 @@ pub(crate) struct Room {
 impl Spool {
     /// Takes up what an earlier process left. A copy without an entry was not finished, and its card still has it.
     pub(crate) fn open(config: &Config) -> io::Result<Self> {
-        let mut spool = Self {
+        let spool = Self {
             state: config.state.clone(),
             max_bytes: config.spool_max.as_ref().map_or(u64::MAX, |size| size.bytes()),
             slots: Mutex::default(),
             writing: [const { Mutex::new(()) }; 64],
             bell: Notify::new(),
-            damaged: None,
+            damaged: Mutex::default(),
         };
-        let folder = spool.state.join("spool");
-        file::create_folder(&folder)?;
-        file::create_folder(&spool.state.join("known"))?;
-        file::create_folder(&spool.state.join("left"))?;
+        let (earlier, folder) = (spool.state.join("spool"), spool.state.join(FOLDER));
+        ["spool", FOLDER, "known", "left", "suspect"]
+            .into_iter()
+            .try_for_each(|name| file::create_folder(&spool.state.join(name)))?;
+        for path in ["entry", "data", "new"]
+            .into_iter()
+            .map(|ending| journal::list(&earlier, ending))
+            .collect::<io::Result<Vec<_>>>()?
+            .concat()
+        {
+            fs::rename(&path, folder.join(path.file_name().unwrap_or_default()))?;
+        }
+        file::sync_folder(&folder)?;
         // The earlier process may have ended between a rename and its sync.
         file::sync_folder(&folder.join("any"))?;
         let unfinished =
@@ -118,7 +130,11 @@ impl Spool {
                 Ok(entry) => entries.extend(entry),
                 Err(error) => {
                     tracing::error!(%error, path = %path.display(), "an entry of the spool cannot be read");
-                    spool.damaged = Some(path);
+                    let id = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+                    let read = spool
+                        .copy(&id)
+                        .and_then(|(path, key)| Ok((reading::digest(&path, key.as_ref())?, path.metadata()?.len())));
+                    lock(&spool.damaged).insert(id, read.ok());
                 }
             }
         }
@@ -151,7 +167,7 @@ impl Spool {
 
     /// Encrypts what an earlier release has left. The next start tries again what fails.
     pub(crate) fn encrypt_plain(&self) {
-        for path in journal::list(&self.state.join("spool"), "data").unwrap_or_default() {
+        for path in journal::list(&self.state.join(FOLDER), "data").unwrap_or_default() {
             drop(self.copy(&path.file_stem().unwrap_or_default().to_string_lossy()));
         }
     }
@@ -163,6 +179,15 @@ impl Spool {
 
     pub(crate) fn was_left(&self, blake3: ItemDigest) -> bool {
         self.state.join(format!("left/{blake3}")).exists()
+    }
+
+    /// Remembers a file that a watched folder had while its camera was sealed.
+    pub(crate) fn note_suspect(&self, id: &str) -> io::Result<()> {
+        if self.was_suspect(id) { Ok(()) } else { file::replace(&self.state.join(format!("suspect/{id}")), &[]) }
+    }
+
+    pub(crate) fn was_suspect(&self, id: &str) -> bool {
+        self.state.join(format!("suspect/{id}")).exists()
     }
 
     /// What is remembered of a file. A copy that cannot be read counts as none, so that its card is copied again.
@@ -339,6 +364,11 @@ impl Spool {
     /// Erases a copy on the cluster's order, unless it is being sent. Its file is known from then on as this item.
     pub(crate) fn erase(&self, id: &str, item: Option<ItemId>, is_removed: bool) -> io::Result<()> {
         let _writing = lock(self.writer_of(id));
+        if lock(&self.damaged).contains_key(id) {
+            self.remove(id)?;
+            lock(&self.damaged).remove(id);
+            return Ok(());
+        }
         let known = match lock(&self.slots).by_id.get_mut(id).filter(|slot| slot.turn != Turn::Sending) {
             Some(slot) => {
                 slot.turn = Turn::Held;
@@ -346,10 +376,9 @@ impl Spool {
             }
             None => return Ok(()),
         };
-        if known.item.is_some() {
-            journal::write(&self.known_of(id), &known)?;
-        }
-        self.remove(id)
+        // A full disk must not keep a secret.
+        let noted = if known.item.is_some() { journal::write(&self.known_of(id), &known) } else { Ok(()) };
+        self.remove(id).and(noted)
     }
 
     /// A copy without a receipt stays.
@@ -376,8 +405,17 @@ impl Spool {
         })
     }
 
-    pub(crate) fn damaged(&self) -> Option<&Path> {
-        self.damaged.as_deref()
+    /// An entry that cannot be read.
+    pub(crate) fn damaged(&self) -> Option<PathBuf> {
+        lock(&self.damaged).keys().next().map(|id| self.entry_of(id))
+    }
+
+    /// The copies of such entries, with their digests and lengths.
+    pub(crate) fn copies_without_entry(&self) -> Vec<(Id, ItemDigest, u64)> {
+        lock(&self.damaged)
+            .iter()
+            .filter_map(|(id, read)| read.map(|(blake3, size_bytes)| (id.clone(), blake3, size_bytes)))
+            .collect()
     }
 
     pub(crate) fn load(&self, now: UnixMillis) -> Load {
@@ -423,7 +461,7 @@ impl Spool {
     }
 
     fn file_of(&self, id: &str, ending: &str) -> PathBuf {
-        self.state.join(format!("spool/{id}.{ending}"))
+        self.state.join(format!("{FOLDER}/{id}.{ending}"))
     }
 
     /// The disk does not know yet of all that is begun.

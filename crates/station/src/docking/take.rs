@@ -225,7 +225,8 @@ impl Docking {
             taken_at: self.service.link.client().now(),
             seed: rand::random(),
             recovers: None,
-            sealings: Some(self.sealings),
+            sealings: Some(self.sealings)
+                .filter(|_| !file.look.as_ref().is_some_and(|(id, _)| self.service.spool.was_suspect(id))),
         })
     }
 

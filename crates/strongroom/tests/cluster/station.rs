@@ -1,5 +1,6 @@
 //! The service of an ingest station against a real cluster. Cards are folders here; `tests/machines/station.sh` has real ones.
 
+mod copies;
 mod cuts;
 mod day;
 mod folders;

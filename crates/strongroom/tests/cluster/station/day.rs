@@ -80,7 +80,7 @@ fn staff(cluster: &Cluster) {
 /// Waits until a station has copied a file and waits for its disk.
 pub(super) fn while_it_copies(dock: &Dock<'_>, shim: &Shim, begin: impl FnOnce(), meanwhile: impl FnOnce()) {
     let copied_count = || {
-        let files = fs::read_dir(dock.path("state/spool")).expect("a spool").flatten();
+        let files = fs::read_dir(dock.path("state/spool/encrypted")).expect("a spool").flatten();
         files
             .filter(|file| {
                 file.path().extension().is_some_and(|it| it == "enc") && file.metadata().is_ok_and(|it| it.len() > 0)

@@ -30,7 +30,7 @@ fn an_outage_with_a_full_or_failing_spool_hides_no_recording() {
     dock.kill();
     dock.pull(1);
     dock.pull(2);
-    for copy in fs::read_dir(dock.path("state/spool")).expect("a spool").flatten().map(|file| file.path()) {
+    for copy in fs::read_dir(dock.path("state/spool/encrypted")).expect("a spool").flatten().map(|file| file.path()) {
         if copy.extension().is_some_and(|ending| ending == "enc") {
             put(&copy, b"RIFF");
         }
