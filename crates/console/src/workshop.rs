@@ -199,7 +199,14 @@ impl Workshop {
             Some(register) => register,
             none => none.insert(Register::open(&self.top).map_err(failed())?),
         };
-        let with_copies = |folder: PathBuf| Ok((resting::copies(&folder)?, folder));
+        let with_copies = |folder: PathBuf| match resting::copies(&folder) {
+            // No order could reach it.
+            Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+                tracing::error!(%error, "a package is erased, because the list of its items is damaged");
+                resting::erase(&folder).map(|()| (Vec::new(), folder))
+            }
+            copies => Ok((copies?, folder)),
+        };
         let packages: Vec<_> =
             self.packages().and_then(|all| all.into_iter().map(with_copies).collect()).map_err(failed())?;
         let held: Vec<_> = packages.iter().flat_map(|(copies, _)| copies.clone()).collect();

@@ -71,7 +71,11 @@ pub(super) fn put_to_rest(folder: &Path) -> io::Result<()> {
         return Ok(());
     }
     let is_finished = !Outgoing::is_under_way(folder);
-    for entry in fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()? {
+    let (changed_at, mut entries) =
+        (lock.metadata()?.modified()?, fs::read_dir(folder)?.collect::<io::Result<Vec<_>>>()?);
+    // The bags go first, which makes the room for encrypting.
+    entries.sort_by_key(|entry| !entry.path().is_dir());
+    for entry in entries {
         let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
         let beside = |ending: &str| folder.join(format!("{name}.{ending}"));
         if entry.file_type()?.is_dir() {
@@ -83,7 +87,8 @@ pub(super) fn put_to_rest(folder: &Path) -> io::Result<()> {
             file::remove(&path)?;
         }
     }
-    Ok(())
+    // Its three days do not begin again.
+    lock.set_modified(changed_at)
 }
 
 /// The keys go first, and the list of copies last: until then the console still answers for them.
