@@ -60,13 +60,14 @@ def record_voice_note(life, _film):
 
 
 def dock_at(life, film, name, waits=True):
-    """A card without films gets one back, as if it were a clone that was made earlier."""
+    """At the other station, a card without films gets one back, as if it were a clone that was made earlier."""
     station = life.world.stations[name]
-    if all(it.is_stray for it in life.on_card()):
+    if all(it.is_stray for it in life.on_card()) and (name == "b" or not life.on_card()):
         life.write(life.card / film.path, film)
     life.see()
     films, here = life.on_card(), (station, station.disk)
     is_camera = sum(not it.is_stray or bool(it.row) for it in films) * 2 > len(films) and station.is_online
+    is_camera &= not all(it.is_stray for it in films)
     is_plain = station.is_online and waits and life.is_known and not life.is_sealed
     for it in films:
         it.is_provably_misdated |= is_plain and it.is_misdated and not it.routes and life.read_whole_at == here
@@ -78,8 +79,8 @@ def dock_at(life, film, name, waits=True):
     life.read_whole_at = here if is_plain and not troubles(tile) else None
     life.see()
     for it in films:
-        it.was_cleared |= not (life.card / it.path).exists()
-        require(it.item or not it.was_cleared, "a film is cleared only when the cluster has it", it.name)
+        is_safe = (life.card / it.path).exists() or it.fate == "removed" or (it.row and not it.row["loss"])
+        require(is_safe, "a film is cleared only when the cluster has it", it.name)
         if life.read_whole_at and it.row and len(it.data) in station.spooled():
             it.registered_at.add(here)
 
@@ -186,6 +187,7 @@ def release_from_quarantine(life, film):
 def seal_the_camera(life, _film):
     life.see()
     if life.do("station", f"secret seal-device {life.camera} --envelope E --found-by recorder --reason r"):
+        life.was_sealed = True
         life.is_sealed, cut_off = True, [it for it in life.world.stations.values() if not it.is_online]
         for film in life.films:
             is_only_there = any(set(film.routes) == {it} and len(film.data) in it.spooled() for it in cut_off)
@@ -372,7 +374,10 @@ def package(life, film):
     fields = dict.fromkeys(re.findall(r'name="(field\.[^"]+)"', browser.get(path).decode()), "x")
     if browser.post(path, carrier="zip", **fields):
         eventually(lambda: browser.get(f"{path}/progress") == b"null", "a package is finished or fails")
-        for link in re.findall(r'href="([^"]*download\?name=[^"]*\.zip)"', browser.get(f"{path}/files").decode()):
+        links = re.findall(r'href="([^"]*download\?name=[^"]*\.zip)"', page := browser.get(f"{path}/files").decode())
+        is_hindered = film.was_secret or not film.row or film.row["quarantined"]
+        require(links or is_hindered, "a package that nothing forbids is made", re.sub("<[^>]*>", " ", page)[-600:])
+        for link in links:
             came = film.marker in browser.get(link := html.unescape(link))
             require(came, "a package has the bytes that were recorded", film.name)
             require(not (film.secret and granted.is_older_than_secret), "a secret ends earlier grants", film.name)
@@ -448,6 +453,7 @@ def make_secret(life, film, how, line):
     if not life.do("legal", line):
         return
     film.secret.add(how)
+    film.was_secret = True
     film.stays_out_of_archive |= film.sent_while_away == life.world.archive_moves
     if not was_secret:
         for granted in life.requests:
@@ -498,7 +504,7 @@ def certify(life, _film):
 def rot(life, film):
     life.world.tell(life.number, f"damage every shard of {item_of(life, film)}")
     life.world.rot(film.item)
-    film.has_rotted = True
+    film.has_rotted, film.last_copies = True, life.copies(film)
     life.do("ops", "cluster scrub start --reason r")
     within(6, lambda: life.see() or not film.row or film.row["loss"] or film.row["recovered_record"])
 

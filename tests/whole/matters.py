@@ -1,6 +1,7 @@
 """Disposals and removals from their proposal to their certificate, and what must be true when a life has settled."""
 
 import contextlib
+import subprocess
 
 from model import Matter
 from world import PATIENCE_SECONDS, eventually, require, subcommands, within
@@ -99,24 +100,27 @@ def certify(life, matter, seconds):
 def check_certificate(life, matter, verified):
     """No holder has the film, unless the certificate names it or the film has come again."""
     film, [certificate] = matter.film, verified if isinstance(verified, list) else [verified]
-    if not matter.blake3 or len(film.routes) > matter.routes:
+    if not matter.routes or len(film.routes) > matter.routes:
         return
-    named = f"{certificate.get('holders_pending')} {certificate.get('holders_closed')}"
+    named = f"{certificate.get('holders_pending')} {certificate.get('holders_closed')} ".replace(";", " ")
     for station, disk in matter.copies:
-        is_kept = station.disk == disk and len(film.data) in station.spooled() and station.identity not in named
+        is_kept = station.disk == disk and len(film.data) in station.spooled() and f"{station.holder} " not in named
         require(not is_kept, "a certificate leaves out no station", f"{matter.name}: {film.name} at {station.name}")
     if "console" not in named and not film.row:
-        found = search(life.world.folder / "c/consoles", [film.marker, matter.blake3.encode()])
+        found = search(life.world.folder / "c/consoles", film.marker, decrypts=True)
         require(not found, "a certificate leaves out no console", f"{matter.name}: {found}")
 
 
-def search(folder, needles):
-    """The files that hold any of these."""
+def search(folder, marker, decrypts=False):
+    """The files that hold a marker. Copies are decrypted as the manual says."""
     found = []
     for path in folder.rglob("*"):
         with contextlib.suppress(FileNotFoundError, IsADirectoryError):
             data = path.read_bytes()
-            found += [str(path)] * any(needle in data for needle in needles)
+            if decrypts and path.suffix == ".enc":
+                cipher = ["-aes-256-ctr", "-K", path.with_suffix(".key").read_text()[:64], "-iv", "0" * 32]
+                data = subprocess.run(["openssl", "enc", "-d", *cipher], input=data, capture_output=True).stdout
+            found += [str(path)] * (marker in data)
     return found
 
 
@@ -137,18 +141,17 @@ def settle_film(life, film):
     if film.row and not film.secret and not film.row["quarantined"]:
         eventually(lambda: is_accounted_for(life, film), "a film is readable or listed as lost", lambda: film.name)
     if film.fate == "removed":
-        eventually(
-            lambda: all(len(film.data) not in station.spooled() for station in life.world.stations.values()),
-            "no spool keeps a removed secret",
-            lambda: film.name,
-        )
+        eventually(lambda: not life.copies(film), "no spool keeps a removed secret", lambda: film.name)
+    for matter in life.matters:
+        if matter.film is film and matter.routes == len(film.routes):
+            eventually(lambda it=matter: not it.copies & life.copies(film), "a spool obeys", lambda: film.name)
 
 
 def is_accounted_for(life, film):
     life.see()
     if film.row["loss"]:
         # A station that has a copy sends it again by itself.
-        return film.is_written_off or not {it for it, _ in film.last_copies} - film.discarded_at
+        return film.is_written_off or not {it for it, _ in life.copies(film)} - film.discarded_at
     name = life.must("legal", f"request submit --act copy --item {film.item} --reason r").json["request"]
     life.must("approver", f"request approve {name}")
     life.ask("archivist", f"copy-out {name} --to {name}")

@@ -34,8 +34,7 @@ class Film:
     # "disposed" or "removed".
     fate: str | None = None
     has_returned: bool = False
-    was_released: bool = False
-    was_cleared: bool = False
+    was_secret: bool = False
     # Holds, cases and extensions.
     kept_by: set = field(default_factory=set)
     # "suspected" and "classed".
@@ -49,7 +48,7 @@ class Film:
     is_provably_misdated: bool = False
     has_rotted: bool = False
     is_written_off: bool = False
-    # Stations, each with its disk, that had it when it was seen to be lost.
+    # Stations, each with its disk, that had it when it rotted.
     last_copies: set = field(default_factory=set)
     # Stations, each with its disk, that have had the time to register their copy.
     registered_at: set = field(default_factory=set)
@@ -76,7 +75,6 @@ class Request:
     is_open: bool = True
     # Its film became a secret after it was approved.
     is_older_than_secret: bool = False
-    has_package: bool = False
 
 
 @dataclass(eq=False)
@@ -91,7 +89,6 @@ class Matter:
     # What the film had for `registered_at` at the execution, and how often it had been sent.
     copies: set = field(default_factory=set)
     routes: int = 0
-    blake3: str = ""
 
     @property
     def is_removal(self):
@@ -111,6 +108,7 @@ class Life:
         self.world, self.number, self.camera = world, number, f"C{number}"
         self.own_number = f"N{number}" if number % 2 else self.camera
         self.is_known, self.is_sealed, self.is_camera_held = not number % 2, False, False
+        self.was_sealed = False
         self.card = world.folder / f"card{number}"
         self.films, self.requests, self.matters, self.views, self.side_files = [], [], [], [], set()
         self.holds, self.cases, self.dismissed, self.supervisor, self.has_visitor = {}, {}, set(), None, False
@@ -192,7 +190,7 @@ class Life:
         require(ending and ending.film is film, "only a disposal or a removal ends an item", film.name)
         for rule in [] if ending.is_removal else self.keepers(film):
             require(False, rule, f"{ending.name} has erased {film.name}")
-        ending.copies, ending.routes, ending.blake3 = set(film.registered_at), len(film.routes), film.row["blake3"]
+        ending.copies, ending.routes = set(film.registered_at), len(film.routes)
         film.row, film.fate = None, "removed" if ending.is_removal else "disposed"
 
     def see_new(self, film, row):
@@ -201,13 +199,18 @@ class Life:
         if film.fate:
             require(row["quarantined"], "disposed footage comes back only into quarantine", film.name)
             film.has_returned, film.stays_out_of_archive, film.sent_while_away = True, False, None
-            film.secret, film.has_rotted, film.transcript, film.last_copies = set(), False, None, set()
+            film.has_rotted, film.transcript, film.last_copies = False, None, set()
         elif film.is_provably_misdated:
             is_told = "CLOCK_FAULT" in row["findings"] and row["ingest"] != "late"
             require(is_told, "an impossible date is a finding, and is not late", f"{film.name}: {row['findings']}")
         # Only the cluster's clock is set forward, so from then on every camera's is wrong.
         elif not film.is_misdated and not self.world.days:
             require("CLOCK_FAULT" not in row["findings"], "a right clock is not called wrong", film.name)
+        is_secret = row["restriction"] or row["class"]
+        require(is_secret or not film.secret, "a secret that comes back is still one", film.name)
+        if is_secret and not film.secret:
+            require(self.was_sealed or film.was_secret, "nothing becomes a secret without a cause", film.name)
+            film.secret, film.was_secret = {"suspected"}, True
         film.item, film.fate, film.sealed_day = row["item"], None, min(self.world.days, film.sealed_day)
 
     def see_stored(self, film, row):
@@ -220,12 +223,14 @@ class Life:
             require("archived" not in states, "a secret is not sent to an archive", film.name)
         self.see_last_copies(film)
 
+    def copies(self, film):
+        """The stations that have it now, each with its disk."""
+        return {(it, it.disk) for it in self.world.stations.values() if len(film.data) in it.spooled()}
+
     def see_last_copies(self, film):
-        stations = self.world.stations.values()
-        there = {(station, station.disk) for station in stations if len(film.data) in station.spooled()}
-        dropped = {it for it, disk in film.last_copies - there if it.disk == disk} - film.discarded_at
+        if not film.row["loss"] or film.is_written_off:
+            return
+        dropped = {it for it, disk in film.last_copies - self.copies(film) if it.disk == disk} - film.discarded_at
         # It may have been recovered, read back and dropped since the catalogue was read.
-        if dropped and film.row["loss"] and not film.is_written_off:
-            is_lost = self.world.look("legal", f"item show {film.item}")["loss"]
-            require(not is_lost, "the last copy of a lost film is kept", film.name)
-        film.last_copies = there if film.row["loss"] else set()
+        is_lost = dropped and self.world.look("legal", f"item show {film.item}")["loss"]
+        require(not is_lost, "the last copy of a lost film is kept", film.name)

@@ -75,9 +75,7 @@ def change_world(world, lives, name):
 
 def check_at_rest(world):
     found = [
-        it
-        for folder in ("a/state", "b/state", "c/consoles")
-        for it in matters.search(world.folder / folder, [b"<film "])
+        it for folder in ("a/state", "b/state", "c/consoles") for it in matters.search(world.folder / folder, b"<film ")
     ]
     require(not found, "no footage rests in plain at a station or a console", found[:3])
 

@@ -253,7 +253,7 @@ class Station:
         def is_done():
             tile = self.tile(bay)
             is_stopped = not self.is_online or troubles(tile) - {"unregistered"}
-            return tile["docked"] and not tile["must_stay"] and (is_stopped or tile["sealed"] == tile["files"] > 0)
+            return tile["docked"] and not tile["must_stay"] and (is_stopped or tile["sealed"] == tile["files"])
 
         try:
             eventually(lambda: self.tile(bay)["docked"], "a station sees a card")
@@ -270,7 +270,7 @@ class Station:
     def spooled(self):
         """The lengths of its copies. No two films have the same, so a copy is known also where it is encrypted."""
         sizes = set()
-        for path in (self.folder / "state/spool").iterdir():
+        for path in (self.folder / "state/spool").rglob("*.*"):
             with contextlib.suppress(FileNotFoundError):
                 sizes.add(path.stat().st_size)
         return sizes
