@@ -64,7 +64,8 @@ def dock_at(life, film, name, waits=True):
     station = life.world.stations[name]
     if all(it.is_stray for it in life.on_card()) and (name == "b" or not life.on_card()):
         life.write(life.card / film.path, film)
-    life.see()
+    if any(it.is_stray for it in life.on_card()):
+        life.see()
     films, here = life.on_card(), (station, station.disk)
     is_camera = sum(not it.is_stray or bool(it.row) for it in films) * 2 > len(films) and station.is_online
     is_camera &= not all(it.is_stray for it in films)
@@ -126,7 +127,7 @@ def leave_on_the_share(life, film):
     if not film.routes:
         film.sealed_day = life.world.days
     life.note_sent(film, "share")
-    within(4, lambda: life.see() or film.item)
+    within(4 * (not film.item), lambda: life.see() or film.item, pause=2)
 
 
 @event
@@ -181,6 +182,7 @@ def release_from_quarantine(life, film):
     item = item_of(life, film)
     for who in ("custodian", "unit-head"):
         life.do(who, f"item release-quarantine {item} --reason r")
+    life.see()
 
 
 @event
@@ -250,7 +252,6 @@ def extend(life, film):
 def keep_all(life, film, name, line):
     """Names every item that the life has had, also those that are gone."""
     item_of(life, film)
-    life.see()
     films = [it for it in life.films if it.item]
     done = life.do("legal", line + "".join(f" --item {it.item}" for it in films))
     left = [it for it in films if it.row]
@@ -482,7 +483,6 @@ def clear_of_suspicion(life, film):
 def remove(life, film):
     if not film.secret:
         suspect(life, film)
-    life.see()
     if matters.remove(life, film, derived_items(life, film) if film.row else []):
         check_views_have_ended(life, film, "a removal ends open views and downloads")
 
@@ -506,7 +506,7 @@ def rot(life, film):
     life.world.rot(film.item)
     film.has_rotted, film.last_copies = True, life.copies(film)
     life.do("ops", "cluster scrub start --reason r")
-    within(6, lambda: life.see() or not film.row or film.row["loss"] or film.row["recovered_record"])
+    within(6, lambda: life.see() or not film.row or film.row["loss"] or film.row["recovered_record"], pause=2)
 
 
 @event

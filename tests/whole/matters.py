@@ -90,7 +90,7 @@ def certify(life, matter, seconds):
         done = life.ask(who, f"{sign} {name}")
         return done or "SAME_PERSON" in done.err
 
-    if within(seconds, lambda: has_signed("unit-head")) and has_signed(matter.supervisor):
+    if within(seconds, lambda: has_signed("unit-head"), pause=2) and has_signed(matter.supervisor):
         fetch = f"{noun} certificate {name} --to {name}.json"
         eventually(lambda: life.ask("archivist", fetch), "a closed matter has a certificate")
         matter.is_certified = True
@@ -148,7 +148,8 @@ def settle_film(life, film):
 
 
 def is_accounted_for(life, film):
-    life.see()
+    if film.has_rotted:
+        life.see()
     if film.row["loss"]:
         # A station that has a copy sends it again by itself.
         return film.is_written_off or not {it for it, _ in life.copies(film)} - film.discarded_at

@@ -170,10 +170,11 @@ class Life:
         }
         return [rule for rule, applies in reasons.items() if applies]
 
-    def see(self, ending=None):
+    def see(self, ending=None, catalogue=None):
         """Compares the catalogue with the model. Only the film of the matter that is `ending` may have gone."""
         devices = {self.camera, self.own_number}
-        rows = {row["item"]: row for it in devices for row in self.world.look("legal", f"item list --device {it}")}
+        listed = catalogue or [row for it in devices for row in self.world.look("legal", f"item list --device {it}")]
+        rows = {row["item"]: row for row in listed if row["device"] in devices}
         for row in rows.values():
             require(row["sha256"] not in self.side_files, "only recordings are sealed", row["media"]["path"])
         for film in self.films:

@@ -12,6 +12,7 @@ import time
 import traceback
 from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from pathlib import Path
 
 import events
@@ -102,9 +103,12 @@ def play(binary, script, keeps=False):
         each(Life.begin)
         for is_of_world, steps in itertools.groupby(script, lambda step: step[0] is None):
             steps = list(steps)
-            for _, name, _ in steps if is_of_world else []:
+            if not is_of_world:
+                each(partial(take_steps, steps=steps))
+                continue
+            for _, name, _ in steps:
                 in_world(change_world, lives, name)
-            each(Life.see if is_of_world else lambda life, steps=steps: take_steps(life, steps))
+            each(partial(Life.see, catalogue=world.look("legal", "item list --limit 100000")))
         world.tell(None, "# everything is connected again")
         if world.archive_moves % 2:
             events.the_archive_goes_or_returns(world)
@@ -184,16 +188,20 @@ def main():
         began = time.monotonic()
         lives, faults, told = play(arguments.binary, script, keeps=True)
         faults = [(None, fault) for fault in faults] + [(life.number, life.fault) for life in lives if life.fault]
-        print(f"seed {seed}: {len(lives)} lives, {len(faults)} faults, {time.monotonic() - began:.0f} s", flush=True)
+        count += len(lives)
+        for life in lives:
+            met.update(pair for film in life.films for pair in itertools.combinations(film.events, 2))
+            fates.update("removals" if it.is_removal else "disposals" for it in life.matters if it.is_certified)
+        seconds = time.monotonic() - began
+        print(
+            f"seed {seed}: {len(lives)} lives, {len(faults)} faults, {seconds:.0f} s; {len(met)} pairs so far",
+            flush=True,
+        )
         for number, fault in faults:
             print(f"  life {number}: {str(fault)[:300]}")
             broken[fault.rule] += 1
             if broken[fault.rule] == 1:
                 report(arguments, script, number, fault, told)
-        count += len(lives)
-        for life in lives:
-            met.update(pair for film in life.films for pair in itertools.combinations(film.events, 2))
-            fates.update("removals" if it.is_removal else "disposals" for it in life.matters if it.is_certified)
     unmet = sorted(set(itertools.product([*events.OF_LIVES, *events.OF_THE_WORLD], repeat=2)) - met)
     print(f"{count} lives, with {fates['disposals']} certified disposals and {fates['removals']} removals")
     print(f"{len(met)} ordered pairs of events have met on one film, and {len(unmet)} have not")

@@ -34,9 +34,9 @@ def require(holds, rule, detail=""):
         raise Broken(rule, detail)
 
 
-def within(seconds, look):
+def within(seconds, look, pause=0.15):
     """The first true answer of `look`, or its last."""
-    end, pause = time.monotonic() + seconds, 0.15
+    end = time.monotonic() + seconds
     while not (answer := look()) and time.monotonic() < end:
         time.sleep(pause)
         pause = min(pause * 1.5, 2)
@@ -99,7 +99,7 @@ class World:
         up = self.must(None, "dev up --dir c --nodes 3 --scheme 2+1 --profile profile.toml", lang="en")
         self.console = re.search(r"http://(localhost:\d+)", up.out + up.err)[1]
         (self.folder / "archive").mkdir()
-        adding = f"archive add nas {self.folder}/archive --every 5s --key-lock 10m --reason r"
+        adding = f"archive add nas {self.folder}/archive --every 15s --key-lock 10m --reason r"
         added = eventually(lambda: self.run("ops", adding), "an archive can be added")
         self.must("security", f"archive approve {added.json['record']}")
         (self.folder / "other.mp4").write_bytes(os.urandom(3000))
