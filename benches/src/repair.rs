@@ -25,8 +25,8 @@ use crate::{
 const MIB: f64 = (1 << 20) as f64;
 /// Stations that send at once, each through a node of its own that is never lost.
 const STATIONS: usize = 4;
-/// Room for metadata and for the paced ingests.
-const SPARE_BYTES: u64 = 5 << 30;
+/// Room for metadata, for the paced ingests, and for what is re-encoded.
+const SPARE_BYTES: u64 = 9 << 30;
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Without progress for this long, the run ends.
 const TIMEOUT: Duration = Duration::from_secs(90);
@@ -43,6 +43,8 @@ pub(crate) struct Repair {
     paced: Ingested,
     paced_beside: Ingested,
     rebuilt_beside_mib_s: f64,
+    /// Of originals, from 2+2 to 4+2.
+    reencoded_mib_s: f64,
 }
 
 /// From the word that a node is lost until every volume is whole.
@@ -95,6 +97,9 @@ impl Repair {
             ("repair_original_alone_s", self.paced.each_s),
             ("repair_original_beside_s", self.paced_beside.each_s),
             ("repair_beside_ingest_mib_s", self.rebuilt_beside_mib_s),
+            ("repair_reencoded_originals_mib_s", self.reencoded_mib_s),
+            // A rebuild counts the shards that it writes.
+            ("repair_reencoded_shards_mib_s", self.reencoded_mib_s * 1.5),
         ]
     }
 }
@@ -143,7 +148,16 @@ pub(crate) fn measure(binary: &Path, scale: Scale, node_mib: u32) -> Result<Repa
 
         replace(&cluster, "n7", capacity_bytes).await?;
         let (paced_beside, rebuilt_beside_mib_s) = rebuild_beside(&ops, &stations, gap).await?;
-        anyhow::Ok(Repair { alone, together_mib_s, ingest_max, paced, paced_beside, rebuilt_beside_mib_s })
+        let reencoded_mib_s = reencode(&cluster, &ops, &stations, node_mib.min(1024)).await?;
+        anyhow::Ok(Repair {
+            alone,
+            reencoded_mib_s,
+            together_mib_s,
+            ingest_max,
+            paced,
+            paced_beside,
+            rebuilt_beside_mib_s,
+        })
     })?;
     drop(cluster);
     let after = together::rebuild_mib_s(scale)?;
@@ -239,6 +253,30 @@ async fn rebuild_beside(ops: &Client, stations: &Arc<Stations>, gap: Duration) -
     let ingested = stations.send(gap, async |sent| Ok(sent == 0 || sent < 24 && !is_whole(&look().await?))).await?;
     let rebuilt = before.left_bytes.saturating_sub(look().await?.left_bytes);
     Ok((ingested, rebuilt as f64 / MIB / start.elapsed().as_secs_f64()))
+}
+
+/// Stores so many MiB while two nodes are away, and answers how many are re-encoded in a second, from the end of a pause on.
+async fn reencode(cluster: &Cluster, ops: &Client, stations: &Arc<Stations>, mib: u32) -> Result<f64> {
+    while !is_whole(&ops.ask(ShowRepairRequest {}).await?) {
+        sleep(POLL_INTERVAL).await;
+    }
+    say("repair: two nodes are away while footage comes in");
+    cluster.on("stop", &["n5", "n8"]);
+    stations.send(Duration::ZERO, async |sent| Ok(sent * stations.original_mib < mib)).await?;
+    let narrow = async || anyhow::Ok(ops.show_status().await?.reencoding.unwrap_or_default().narrow_bytes);
+    let bytes = narrow().await?;
+    cluster.done(&["cluster", "scrub", "pause", "--for", "20s", "--reason", "a bench"]);
+    let start = Instant::now() + Duration::from_secs(20);
+    cluster.on("start", &["n5", "n8"]);
+    let (mut left, mut progress_at) = (bytes, start);
+    while left > 0 {
+        sleep(POLL_INTERVAL).await;
+        if std::mem::replace(&mut left, narrow().await?) != left {
+            progress_at = Instant::now();
+        }
+        ensure!(progress_at.elapsed() < TIMEOUT, "re-encoding stands still with {left} bytes left");
+    }
+    Ok(bytes as f64 / MIB / start.elapsed().as_secs_f64())
 }
 
 fn is_whole(told: &ShowRepairResponse) -> bool {

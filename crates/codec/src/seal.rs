@@ -94,7 +94,13 @@ impl SealedChunk {
     /// Names bytes that were sealed before. Compare the name with the manifest's.
     #[must_use]
     pub fn of(ciphertext: BytesMut, tag: GcmTag) -> Self {
-        let (name, sealed_bytes) = (name_of(&ciphertext, &tag), ciphertext.len());
+        Self::named(name_of(&ciphertext, &tag), ciphertext, tag)
+    }
+
+    /// Bytes that were just verified against this name.
+    #[must_use]
+    pub fn named(name: ChunkDigest, ciphertext: BytesMut, tag: GcmTag) -> Self {
+        let sealed_bytes = ciphertext.len();
         let padded = erasure::pad_in_place(ciphertext);
         Self { name, tag, bytes: padded.slice(..sealed_bytes), padded }
     }

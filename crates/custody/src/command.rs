@@ -109,6 +109,7 @@ use crate::{
         time_stamps::{self, SetTimeAuthority, StampCheckpoint},
         witnesses::{self, NoteWitness, SetWitness},
     },
+    relocation::{self, ReencodeChunks},
     request::{
         self, ApproveRequest, RejectRequest, RequestRow, RevokeRequest, SubmitRequest, WithdrawRequest,
         approval::{self, AttestPaper, ConfirmOral, EnterOral, FilePaper},
@@ -390,6 +391,7 @@ commands! {
     410 NoteLoss(NoteLoss) since 3 ItemLose [], loss::note => Changed;
     411 RecoverChunks(RecoverChunks) since {recover => Rules(if recover.archive.is_some() { 4 } else { 3 })}
         ItemRecover [item], loss::recover => Changed;
+    470 ReencodeChunks(ReencodeChunks) since 5 ItemReencode [item], relocation::reencode => Changed;
     413 WriteOff(WriteOff) since 3 LossWriteOff [items ..PAGE_ROWS_MAX], loss::write_off => Recorded;
     415 ResumeDisposal(ResumeDisposal) since 3 DisposalResume [Entry restore], after_restore::resume => Recorded;
     416 NoteErasedAgain(NoteErasedAgain) since 3 DisposalEraseAgain [Order order], erasure::note_again => Recorded;

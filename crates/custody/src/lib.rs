@@ -30,6 +30,8 @@ pub mod request;
 
 pub mod ingest;
 
+pub mod relocation;
+
 pub mod loss;
 
 pub mod search;

@@ -11,7 +11,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
-use strongroom_types::{ChunkIndex, ItemId, Message, Reason, RecordSeq, Refusal, limits, msg};
+use strongroom_types::{ChunkIndex, ItemId, Reason, RecordSeq, Refusal, limits, msg};
 
 use crate::{
     archive::Register,
@@ -24,11 +24,12 @@ use crate::{
     item::{
         ITEMS, ItemRow,
         loss::{self, Chunks, LOSSES, LossRow, RECOVERED},
-        manifest::{self, ManifestStep},
+        manifest::ManifestStep,
         sealed,
     },
     keeping::transfer::within_item,
     registers::{decision::Decision, freeze},
+    relocation,
 };
 
 /// Items in one command.
@@ -118,29 +119,25 @@ pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteLoss) -> Result<u3
 pub(crate) fn recover(decision: &mut Decision<'_>, command: &RecoverChunks) -> Result<u32, Stop> {
     decision.node()?;
     let (id, runs) = (command.item, &command.step.runs);
+    let overtaken = if decision.rules.knows_histories() { relocation::overtaken } else { relocation::not_the_chunks };
+    if decision.rules.knows_histories() && ITEMS.read(&*decision.rows, &id)?.is_none() {
+        return Err(overtaken(id).into());
+    }
     let item = sealed(&*decision.rows, id)?;
     let copy = UPLOADS.read(&*decision.rows, &command.upload)?.filter(|copy| copy.repeats == Some(id));
-    let chunks: BTreeSet<_> = runs.iter().map(|run| run.first).collect();
-    let is_step = (1..=limits::PROGRESS_CHUNKS).contains(&runs.len())
-        && chunks.len() == runs.len()
-        && Chunks::from_iter(chunks.iter().copied()).bytes(item.original.size_bytes) == command.bytes;
+    let chunks = relocation::chunks_of((id, &item), runs, command.bytes)?;
     let source = match (command.archive, &copy) {
-        (Some(archive), _) if is_step => {
-            (Fact::Archive, Register::read(&*decision.rows)?.by_id(archive)?.name.as_str().into())
-        }
-        (None, Some(copy)) if is_step => (Fact::Principal, Value::from(&copy.opened_by)),
-        _ => return Err(not_the_chunks(id).into()),
+        (Some(archive), _) => (Fact::Archive, Register::read(&*decision.rows)?.by_id(archive)?.name.as_str().into()),
+        (None, Some(copy)) => (Fact::Principal, Value::from(&copy.opened_by)),
+        (None, None) => return Err(overtaken(id).into()),
     };
     for run in runs {
-        let old = upload::run_of(&*decision.rows, id, run.first)?.and_then(|old| old.only(run.first));
-        let is_same = old.is_some_and(|old| old.epoch == run.epoch && old.chunks == run.chunks)
-            && run.absent.iter().all(|absent| absent.chunk == run.first);
-        if !is_same || !loss::is_lost(&*decision.rows, id, run.first)? {
-            return Err(not_the_chunks(id).into());
+        relocation::volume_now(&*decision.rows, id, run)?;
+        if !loss::is_lost(&*decision.rows, id, run.first)? {
+            return Err(overtaken(id).into());
         }
     }
-    let steps = upload::manifest(&*decision.rows, id)?;
-    manifest::relocate(decision.rows, id, steps, runs);
+    let count = relocation::relocate(decision.rows, id, runs)?;
     if unmark(decision, id, &item, &chunks)? {
         let facts = BTreeMap::from([
             source,
@@ -153,7 +150,7 @@ pub(crate) fn recover(decision: &mut Decision<'_>, command: &RecoverChunks) -> R
             upload::expire_copy(decision, command.upload, &copy)?;
         }
     }
-    Ok(u32::try_from(runs.len()).expect("at most a step"))
+    Ok(count)
 }
 
 /// The first office to sign an item proposes its write-off, and the other one completes it.
@@ -223,8 +220,4 @@ fn check_count(count: usize) -> Result<(), Refusal> {
         return Ok(());
     }
     Err(Refusal::invalid(msg!("loss-item-count-invalid", max = ITEMS_MAX, count)))
-}
-
-fn not_the_chunks(item: ItemId) -> Refusal {
-    Refusal::new(Reason::OriginalImmutable, "G1", msg!("recovered-chunks-differ", item), Message::none())
 }

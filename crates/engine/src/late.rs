@@ -17,11 +17,12 @@ pub(crate) fn step(rows: &dyn Rows, step: &ManifestStep) -> Result<Result<Option
         let Some(volume) = read::volume(rows, run.volume)? else { continue };
         let slots = (0_u8..).map(ShardIndex).take(volume.slots.len());
         let moved: Vec<_> = slots.filter(|slot| volume.since(*slot) > run.placement_epoch).collect();
-        if moved.is_empty() {
+        let is_retired = topology::narrow::is_retired(rows, volume.id)?;
+        if moved.is_empty() && !is_retired {
             continue;
         }
         let run = without(run, &moved);
-        if is_short(rows, &run, &volume)? {
+        if is_retired || is_short(rows, &run, &volume)? {
             let message = msg!("volume-moved-during-write", volume = volume.id);
             let remedy = msg!("hint-send-chunks-again");
             return Ok(Err(Refusal::new(Reason::PromiseUnmet, "C4", message, remedy)));

@@ -36,6 +36,7 @@ mod puts;
 pub mod read;
 pub mod readings;
 pub mod receipt;
+pub mod reencoding;
 pub mod registrations;
 pub mod removal;
 pub mod repair;

@@ -315,8 +315,11 @@ impl Engine {
     pub async fn revive_volumes(&self) -> Result<(), Refusal> {
         let volumes = losses::abandoned(&*self.catalog.read_here()?).map_err(|error| broken(&error))?;
         for volume in volumes {
-            let is_back =
-                |rows: &dyn Rows| Ok(moves::spares(rows, volume)?.is_some() && !has_nothing_to_keep(rows, volume)?);
+            let is_back = |rows: &dyn Rows| {
+                Ok(!topology::narrow::is_retired(rows, volume)?
+                    && moves::spares(rows, volume)?.is_some()
+                    && !has_nothing_to_keep(rows, volume)?)
+            };
             if is_back(&*self.catalog.read_here()?).map_err(|error: RowError| broken(&error))? {
                 self.catalog
                     .submit(Actor::Node(self.node), topology::Command::ReviveVolume(volume).into(), None)
@@ -392,7 +395,9 @@ impl Engine {
                 continue;
             }
             let step = RecoverChunks { item, upload, step: ManifestStep { runs }, bytes, archive };
-            self.catalog.submit(Actor::Node(self.node), Command::from(step).into(), None).await?;
+            if !self.relocate(item, step.into()).await? {
+                return Ok(());
+            }
         }
         damaged.map_or(Ok(()), Err)?;
         info!(item_id = %item, "a lost item is recovered from a copy");

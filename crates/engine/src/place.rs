@@ -26,6 +26,13 @@ pub(crate) struct ChunkId {
     pub(crate) index: ChunkIndex,
 }
 
+impl ChunkId {
+    /// Chooses among several open volumes.
+    pub(crate) fn spread(self) -> u64 {
+        self.index.0.wrapping_add(u64::from(self.item.as_bytes()[15]))
+    }
+}
+
 /// Where a chunk is durable.
 #[derive(Clone, Debug)]
 pub(crate) struct Placed {
@@ -53,7 +60,7 @@ impl Engine {
     pub(crate) async fn place(&self, chunk: ChunkId, sealed: &SealedChunk) -> Result<Placed, Refusal> {
         let mut last = None;
         for attempt in 0..ATTEMPTS_MAX {
-            let spread = chunk.index.0.wrapping_add(u64::from(chunk.item.as_bytes()[15])).wrapping_add(attempt);
+            let spread = chunk.spread().wrapping_add(attempt);
             match self.volumes.open_volume(sealed.bytes.len(), spread, self.system.clock.boottime_ms()).await {
                 Ok(volume) => match self.place_in(chunk, sealed, &volume, attempt > 0).await {
                     Ok(placed) => return Ok(placed),
@@ -71,7 +78,7 @@ impl Engine {
         }))
     }
 
-    async fn place_in(
+    pub(crate) async fn place_in(
         &self,
         chunk: ChunkId,
         sealed: &SealedChunk,

@@ -430,8 +430,12 @@ fn standing(rows: &dyn Rows, disk: DiskId, address: &ShardAddress) -> Result<Sta
     }
     let goes = match tombstone::tombstone(rows, address.item)? {
         Some(gone) => erasure::followed(rows, disk)? < Some(gone.record()),
-        // The shards that a recovered item has left behind go with the item.
-        None => RECOVERED.read(rows, &address.item)?.is_some() || LOSSES.read(rows, &address.item)?.is_some(),
+        // The shards that a recovered item has left behind go with the item, and re-encoded ones with their volume.
+        None => {
+            strongroom_topology::narrow::of_volume(rows, address.volume)?.is_some()
+                || RECOVERED.read(rows, &address.item)?.is_some()
+                || LOSSES.read(rows, &address.item)?.is_some()
+        }
     };
     let comes = upload::UPLOADS.read(rows, &address.item)?.is_some();
     Ok(if goes || comes { Standing::Named } else { Standing::Extra })

@@ -22,6 +22,7 @@ mod members;
 mod orphans;
 mod pings;
 mod placement;
+pub(crate) mod reencoding;
 mod repair;
 mod rollback;
 mod rotation;
@@ -118,6 +119,7 @@ pub(crate) fn start(node: &Arc<Node>, config: &Config, jobs: &Jobs, health: Heal
     jobs.spawn("sm3", sm3::run(Arc::clone(node)));
     jobs.spawn("faults", faults::run(Arc::clone(node)));
     jobs.spawn("repair", repair::run(Arc::clone(node)));
+    jobs.spawn("re-encoding", reencoding::run(Arc::clone(node)));
     jobs.spawn("scrub", scrub::run(Arc::clone(node)));
     jobs.spawn("losses", losses::run(Arc::clone(node)));
     jobs.spawn("archives", archives::run(Arc::clone(node)));

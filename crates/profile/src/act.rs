@@ -500,6 +500,8 @@ acts! {
     444 ArchiveNote "archive.note" [];
     /// An archive no longer holds the keys of disposed or removed items.
     445 ArchiveErase "archive.erase" [];
+    /// A node stores narrow chunks in a wider scheme. Only a refusal is recorded.
+    480 ItemReencode "item.reencode" [];
     /// Something in an archive is missing or changed.
     446 ArchiveDamage "archive.damage" [];
     /// The cluster takes the next batch of a series that was executed or withdrawn.

@@ -1,4 +1,4 @@
-//! Healing rounds: the cluster scrubs, repairs, drains, rebuilds or spreads, its members change, clients work, and in the middle of it
+//! Healing rounds: the cluster scrubs, repairs, drains, rebuilds, re-encodes or spreads, its members change, clients work, and in the middle of it
 //! processes are killed or lose their power. They start again, and from there on the cluster gets no help.
 //!
 //! ```text
@@ -86,7 +86,7 @@ pub fn play(
     let (mut summary, mut town, last) = (Summary::default(), None::<Town>, *range.end());
     for round in range {
         let mut random = Random::new(Random::new(seed).number() ^ round.wrapping_mul(0x9e37_79b9_7f4a_7c15));
-        let (plan, mut founding) = (Plan::draw(&mut random), random.branch());
+        let (plan, mut founding) = (Plan::draw(round, &mut random), random.branch());
         let played = catch_unwind(AssertUnwindSafe(|| {
             if town.is_none() {
                 town.insert(Town::new(binary, founding.one_of::<&str>(&SCHEMES))).prepare(&mut founding);
@@ -128,6 +128,8 @@ struct Town {
     status: Value,
     /// Files that were made for clients.
     file_count: usize,
+    /// Shards of a chunk in the full scheme.
+    width: usize,
 }
 
 /// It ends with the value.
@@ -152,7 +154,15 @@ impl Town {
     fn new(binary: &Path, scheme: &'static str) -> Self {
         let stage = Stage::with_scheme(binary, scheme);
         let (members, disks) = (stage.cluster.names(), Disks::below(stage.cluster.file("nodes")));
-        Self { running: BTreeMap::new(), members, stage, disks, status: Value::Null, file_count: 0 }
+        Self {
+            running: BTreeMap::new(),
+            members,
+            stage,
+            disks,
+            status: Value::Null,
+            file_count: 0,
+            width: scheme.split('+').flat_map(str::parse::<usize>).sum(),
+        }
     }
 
     /// Makes every node able to vote, and stores something in volumes that are closed: only those spread.
@@ -175,6 +185,9 @@ impl Town {
 
     fn play(&mut self, plan: Plan, random: &mut Random) -> Report {
         let (start, erased) = (Instant::now(), self.disks.erased_count());
+        if plan.work == Work::Reencode {
+            self.store_narrow(&mut random.branch());
+        }
         let subject = self.subject(plan, &mut random.branch());
         let wanted = self.stage.history.some(&[], 2, &mut random.branch());
         let grant = self.grant(&wanted);
@@ -219,6 +232,18 @@ impl Town {
         Report { plan, changes, erased, new: files.len(), read, elapsed: start.elapsed() }
     }
 
+    /// Leaves narrow footage on whole disks, with re-encoding paused.
+    fn store_narrow(&mut self, random: &mut Random) {
+        self.order(&["scrub", "pause", "--for", "1h"]);
+        let away = self.nodes(|node| node["raft_role"] == "learner");
+        self.running.retain(|node, _| !away.contains(node));
+        let station = self.begin_ingest(16, random);
+        self.acknowledge(station);
+        away.iter().for_each(|node| self.start(node));
+        self.wait_until_whole();
+        assert!(self.disks.narrow_count(self.width) > 0, "nothing is narrow");
+    }
+
     /// A node that holds something, where there is one. A voter can neither be removed nor be drained while votes change.
     fn subject(&self, plan: Plan, random: &mut Random) -> String {
         let mut nodes = self.nodes(|node| plan.members == Members::Stay || node["raft_role"] == "learner");
@@ -233,6 +258,8 @@ impl Town {
         }
         match plan.work {
             Work::Scrub => {}
+            // This ends the pause.
+            Work::Reencode => self.order(&["scrub", "start"]),
             Work::Drain(_) => self.order(&["drain", subject]),
             Work::Rebuild(_) => {
                 self.running.remove(subject);
@@ -247,7 +274,7 @@ impl Town {
 
     fn end_work(&mut self, work: Work, subject: &str) {
         match work {
-            Work::Scrub => {}
+            Work::Scrub | Work::Reencode => {}
             Work::Drain(_) => self.order(&["undrain", subject]),
             Work::Rebuild(_) => self.start(subject),
             // Refused where it has ended by itself.
@@ -340,6 +367,11 @@ impl Town {
         self.wait("a healthy cluster", |town| {
             town.status = town.ask(&["cluster", "status"])?;
             if town.status["healthy"] == true { Ok(()) } else { Err(town.status.to_string()) }
+        });
+        self.wait("the full scheme", |town| {
+            town.wait_until_whole();
+            let is_told = town.status["reencoding"]["narrow_bytes"].as_u64().unwrap_or(0) == 0;
+            if is_told && town.disks.narrow_count(town.width) == 0 { Ok(()) } else { Err(town.status.to_string()) }
         });
     }
 }

@@ -162,6 +162,12 @@ pub enum Command {
     /// Counts a volume again, if it is abandoned.
     #[n(43)]
     ReviveVolume(#[n(0)] VolumeId),
+    /// Takes a narrow volume to its next stage.
+    #[n(45)]
+    AdvanceReencoding(#[n(0)] VolumeId, #[n(1)] crate::narrow::Stage),
+    /// Counts bytes of originals that have left a narrow volume.
+    #[n(46)]
+    CountReencoded(#[n(0)] VolumeId, #[n(1)] u64),
     /// Gives a disk of a lost node to another node.
     #[n(44)]
     TransferDisk {
@@ -203,6 +209,7 @@ impl Command {
             | Self::RestoreCluster
             | Self::AdoptSlots(_) => 1,
             Self::DropRepairs { .. } | Self::AbandonVolume(_) | Self::ReviveVolume(_) | Self::TransferDisk { .. } => 3,
+            Self::AdvanceReencoding(..) | Self::CountReencoded(..) => 5,
         }
     }
 }

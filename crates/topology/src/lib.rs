@@ -20,6 +20,7 @@ pub mod faults;
 pub mod losses;
 pub mod moves;
 pub mod name;
+pub mod narrow;
 pub mod read;
 pub mod rebalance;
 pub mod row;
@@ -116,6 +117,8 @@ pub fn apply(rows: &mut dyn Rows, command: &Command) -> Result<Result<Applied, R
         Command::DropRepairs { volume, item, chunks } => losses::drop_repairs(rows, *volume, *item, chunks),
         Command::AbandonVolume(volume) => losses::abandon(rows, *volume),
         Command::ReviveVolume(volume) => losses::revive(rows, *volume),
+        Command::AdvanceReencoding(volume, stage) => narrow::advance(rows, *volume, *stage),
+        Command::CountReencoded(volume, bytes) => narrow::count(rows, *volume, *bytes),
         Command::TransferDisk { disk, to } => losses::transfer_disk(rows, *disk, *to),
     };
     outcome::split(outcome)

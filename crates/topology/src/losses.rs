@@ -104,7 +104,7 @@ pub(crate) fn abandon(rows: &mut dyn Rows, id: VolumeId) -> Outcome {
 
 /// Lets a volume count again, if it is abandoned.
 pub(crate) fn revive(rows: &mut dyn Rows, id: VolumeId) -> Outcome {
-    if is_abandoned(rows, id)? {
+    if is_abandoned(rows, id)? && !crate::narrow::is_retired(rows, id)? {
         let volume = volumes::existing(rows, id)?;
         ABANDONED.remove(rows, &id);
         volume.slots.iter().try_for_each(|place| volumes::count(rows, place, volume.slot_bytes()))?;

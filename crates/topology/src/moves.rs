@@ -21,7 +21,7 @@ use strongroom_types::{
 
 use crate::{
     command::{Event, PlanMoves},
-    durability,
+    durability, narrow,
     outcome::{Outcome, done},
     place::{Avoid, Candidates, Leaving, Load},
     read,
@@ -473,7 +473,8 @@ fn is_empty(rows: &dyn Rows, place: &LeftPlace) -> Result<bool, RowError> {
         row.slot == place.slot && (is_here(&row.to) && row.new_epoch() <= place.epoch || is_here(&row.from))
     });
     let is_asked = OLD_PLACES.read(rows, place)?.is_some();
-    Ok(!lives && !comes && !is_asked)
+    let is_released = narrow::of_volume(rows, place.volume)?.is_some_and(|row| row.stage == narrow::Stage::Released);
+    Ok((!lives || is_released) && !comes && !is_asked)
 }
 
 /// A volume with slots that have to go elsewhere.

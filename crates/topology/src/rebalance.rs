@@ -204,7 +204,12 @@ impl<'a> Level<'a> {
                 return Ok(());
             }
             // The places of volumes from before a restore are never released, so moving them would make no room.
-            if row.is_open() || row.user_bytes == 0 || Some(row.id) < kept_below {
+            // One that is being re-encoded would move without the shards that backups name.
+            if row.is_open()
+                || row.user_bytes == 0
+                || Some(row.id) < kept_below
+                || crate::narrow::of_volume(rows, row.id)?.is_some()
+            {
                 return Ok(());
             }
             let class = moves::class_of(rows, &row)?;

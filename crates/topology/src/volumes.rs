@@ -242,7 +242,9 @@ pub(crate) fn adopt(rows: &mut dyn Rows, found: &[OrphanSlot]) -> Outcome {
         if !is_possible {
             return Err(not_adopted(stray));
         }
-        if stray.epoch > changed.get(&before.id).unwrap_or(&before).since(stray.slot) {
+        if !crate::narrow::is_retired(rows, before.id)?
+            && stray.epoch > changed.get(&before.id).unwrap_or(&before).since(stray.slot)
+        {
             let (after, position) = (changed.entry(before.id).or_insert(before), usize::from(stray.slot.0));
             after.since.resize(after.slots.len(), PlacementEpoch(0));
             (after.slots[position], after.since[position]) = (place, stray.epoch);

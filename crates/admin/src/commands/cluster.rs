@@ -410,8 +410,13 @@ async fn show_status(globals: &Globals, client: &Client) -> Result<(), Failure> 
                 "repairing since",
                 "left to move=left_bytes",
                 "lasts=left_ms",
+                "left to re-encode=reencoding.narrow_bytes",
+                "old shards kept of=reencoding.kept_bytes",
             ],
         );
+        if status.reencoding.is_some_and(|reencoding| reencoding.waits) {
+            page.tell(msg!("reencoding-waits"));
+        }
         for (node, status) in json["nodes"].as_array_mut().into_iter().flatten().zip(&status.nodes) {
             node["disks"] = output.say(&disks(output, status)).into();
             // A build from a source archive.

@@ -697,6 +697,7 @@ fn act_of(command: &Command) -> Act {
         Command::NoteLoss(note) if note.lost.is_empty() => Act::ItemRecover,
         Command::NoteLoss(_) => Act::ItemLose,
         Command::RecoverChunks(_) => Act::ItemRecover,
+        Command::ReencodeChunks(_) => Act::ItemReencode,
         Command::WriteOff(_) => Act::LossWriteOff,
         Command::ResumeDisposal(_) => Act::DisposalResume,
         Command::NoteErasedAgain(_) => Act::DisposalEraseAgain,
@@ -819,6 +820,7 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         Command::RecoverChunks(recover) => vec![recover.item],
         Command::WriteOff(loss) => loss.items.iter().take(limits::PAGE_ROWS_MAX).copied().collect(),
         Command::DisposeOrphans(dispose) => dispose.items.iter().take(limits::ERASE_TARGETS_MAX).copied().collect(),
+        Command::ReencodeChunks(moved) => vec![moved.item],
         Command::NoteSm3(note) => vec![note.item],
         Command::ProposeDisposal(propose) | Command::ProposeSeries(ProposeSeries { batch: propose, .. }) => {
             propose.items.iter().take(limits::DISPOSAL_ITEMS_MAX).map(|proposed| proposed.item).collect()

@@ -805,6 +805,12 @@ pub(crate) fn of_nodes() -> Vec<Command> {
             step: ManifestStep { runs: vec![] },
             bytes: 9,
         }),
+        Command::ReencodeChunks(strongroom_custody::relocation::ReencodeChunks {
+            item: item(1),
+            from: strongroom_types::VolumeId(2),
+            step: ManifestStep { runs: vec![] },
+            bytes: 9,
+        }),
         Command::NoteErasedAgain(NoteErasedAgain { disk: stray().disk, order: RecordSeq(7), shards: 2 }),
         Command::NoteOrphans(NoteOrphans {
             disk: stray().disk,
@@ -974,6 +980,7 @@ pub(crate) const fn number(command: &Command) -> u16 {
         Command::NoteSm3(_) => 404,
         Command::NoteLoss(_) => 410,
         Command::RecoverChunks(_) => 411,
+        Command::ReencodeChunks(_) => 470,
         Command::WriteOff(_) => 413,
         Command::ResumeDisposal(_) => 415,
         Command::NoteErasedAgain(_) => 416,

@@ -26,6 +26,7 @@ use strongroom_custody::{
         rotation::StepKeys,
         voters::{self, ApproveVoter, ProposeVoter, VotersNow},
     },
+    relocation::ReencodeChunks,
 };
 use strongroom_ledger::{KeyName, VerifierKey};
 use strongroom_topology::{self as topology, NodeRow, NodeState};
@@ -90,6 +91,13 @@ pub(super) fn filled_in(
     }
     if let Of::RecoverChunks(told) = command {
         let filled = |step| Of::RecoverChunks(RecoverChunks { step, ..told.clone() });
+        return Ok(late::step(rows, &told.step)?.map(|step| step.map(filled)));
+    }
+    if let Of::ReencodeChunks(told) = command {
+        if let (Actor::Node(_), Some(refusal)) = (actor, crate::reencoding::hindrance(rows, told)?) {
+            return Ok(Err(refusal));
+        }
+        let filled = |step| Of::ReencodeChunks(ReencodeChunks { step, ..told.clone() });
         return Ok(late::step(rows, &told.step)?.map(|step| step.map(filled)));
     }
     if let Of::ReleaseSlots(_) = command {

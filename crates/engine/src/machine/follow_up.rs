@@ -142,6 +142,15 @@ fn follow_losses(
                 queue_absent(rows, envelope, (recovered.item, *node), &recovered.step)?;
             }
         }
+        Of::ReencodeChunks(moved) => {
+            fill_volumes(rows, &moved.step, moved.bytes)?;
+            if let Actor::Node(node) = &envelope.actor {
+                queue_absent(rows, envelope, (moved.item, *node), &moved.step)?;
+            }
+            let chunks = moved.step.runs.iter().map(|run| run.first).collect();
+            commands.push(topology::Command::DropRepairs { volume: moved.from, item: moved.item, chunks });
+            commands.push(topology::Command::CountReencoded(moved.from, moved.bytes));
+        }
         Of::TransferDisk(transfer) if !orphans::awaits_second(rows, Act::DiskTransfer)? => {
             commands.push(topology::Command::TransferDisk { disk: transfer.disk, to: transfer.to });
         }

@@ -11,6 +11,7 @@ use strongroom_custody::{
 use strongroom_profile::act::Act;
 use strongroom_topology::{
     self as topology, Part, Reachability, ReachabilityNote, RepairReport, ScrubReport, ScrubRow, ShardFault, SlotMove,
+    narrow::{self, Stage},
 };
 use strongroom_types::{
     ItemId, Message, NodeId, Reason, Refusal, UnixMillis, msg,
@@ -52,6 +53,11 @@ pub(super) fn decide_topology(
         }
         topology::Command::NoteReachability(told) => {
             filled = topology::Command::NoteReachability(ReachabilityNote { at: machine_time(rows)?, ..*told });
+            &filled
+        }
+        topology::Command::AdvanceReencoding(volume, Stage::Retired(_)) => {
+            let now = clock::read(rows)?.bounded_wall(envelope.wall);
+            filled = topology::Command::AdvanceReencoding(*volume, Stage::Retired(now));
             &filled
         }
         topology::Command::SettleRepairs(report) => {
@@ -153,7 +159,9 @@ fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Resu
         topology::Command::ReplaceKeys(_) => {
             refusal(msg!("node-cannot-replace-node-keys"), msg!("hint-two-people-rekey-node"))
         }
-        topology::Command::AddVolumeBytes { .. } => refusal(msg!("volume-usage-from-manifests"), Message::none()),
+        topology::Command::CountReencoded(..) | topology::Command::AddVolumeBytes { .. } => {
+            refusal(msg!("volume-usage-from-manifests"), Message::none())
+        }
         topology::Command::ForgetLeft { .. } => refusal(msg!("place-release-needs-record"), Message::none()),
         topology::Command::SteerRebalance(_) => {
             refusal(msg!("node-cannot-control-rebalance"), msg!("hint-operators-start-rebalance"))
@@ -168,6 +176,9 @@ fn not_its_own(rows: &dyn Rows, by: NodeId, command: &topology::Command) -> Resu
         }
         topology::Command::AbandonVolume(volume) if !crate::loss::has_nothing_to_keep(rows, *volume)? => {
             refusal(msg!("volume-has-footage-to-keep", volume), Message::none())
+        }
+        topology::Command::AdvanceReencoding(volume, stage) => {
+            (!crate::reencoding::is_due(rows, *volume, *stage)?).then(|| narrow::not_due(*volume))
         }
         topology::Command::DropRepairs { .. } => refusal(msg!("volume-change-follows-loss"), Message::none()),
         topology::Command::TransferDisk { .. } => refusal(msg!("disk-transfer-needs-two-people"), Message::none()),
@@ -267,6 +278,8 @@ pub(super) const fn is_recorded(command: &topology::Command) -> bool {
         | topology::Command::RestoreCluster
         | topology::Command::AdoptSlots(_)
         | topology::Command::DropRepairs { .. }
+        | topology::Command::AdvanceReencoding(..)
+        | topology::Command::CountReencoded(..)
         | topology::Command::AbandonVolume(_)
         | topology::Command::ReviveVolume(_)
         | topology::Command::TransferDisk { .. }

@@ -148,12 +148,15 @@ async fn g1_a_lost_item_is_not_called_stored_and_comes_back_from_a_copy() {
     // A node cannot put other chunks in their place.
     let upload = recoverable(&cluster.catalog.state()).expect("reads")[0].1;
     let run = |of| upload::run_of(&cluster.catalog.state(), of, ChunkIndex(1)).expect("reads").expect("a run");
-    for (run, what) in [(run(upload).only(ChunkIndex(1)), "another name"), (run(item).only(ChunkIndex(0)), "not lost")]
-    {
+    for (run, what, reason) in [
+        (run(upload).only(ChunkIndex(1)), "another name", Reason::OriginalImmutable),
+        (run(item).only(ChunkIndex(0)), "not lost", Reason::ReceiptPending),
+    ] {
         let step = ManifestStep { runs: run.into_iter().collect() };
         let forged = Custody::from(RecoverChunks { item, upload, step, archive: None, bytes: CHUNK_BYTES as u64 });
         let refused = cluster.submit(Actor::Node(NodeId(1)), forged).await.expect_err(what);
-        assert_eq!(refused.reason, Reason::OriginalImmutable, "{what}");
+        // A node that was only slower than another leaves no refusal in the history of the item.
+        assert_eq!((refused.reason, refused.record_seq > 0), (reason, reason == Reason::OriginalImmutable), "{what}");
     }
 
     let offered = Offered { description: named(1), recovers: Some(item) };

@@ -6,6 +6,7 @@ mod losses;
 mod moving;
 #[path = "../people/mod.rs"]
 mod people;
+mod reencoding;
 mod repairing;
 mod slow_nodes;
 

@@ -37,13 +37,13 @@ use strongroom_proto::cluster::{
     VolumeStatus, VoterChange, WithdrawNodeRequest, WithdrawVoterRequest, cluster_service_server::ClusterService,
 };
 use strongroom_proto::cluster::{
-    ApproveKeysRequest, ListQuotasRequest, ListSamplesRequest, ProposeKeysRequest, SetQuotaRequest, ShowKeysRequest,
-    WithdrawKeysRequest,
+    ApproveKeysRequest, ListQuotasRequest, ListSamplesRequest, ProposeKeysRequest, Reencoding, SetQuotaRequest,
+    ShowKeysRequest, WithdrawKeysRequest,
 };
 use strongroom_proto::typed;
 use strongroom_topology::{
     DiskState, Hindrance, NodeRow, NodeState, RepairRow, ScrubCounts, ScrubPlace, ScrubRow, VolumeRow, VolumeState,
-    faults, read, scrubs, voters as topology_voters,
+    faults, narrow, read, scrubs, voters as topology_voters,
 };
 use strongroom_types::{
     Message, NodeId, Reason, RecordSeq, Refusal, VolumeId, argument, limits, msg,
@@ -230,9 +230,17 @@ pub(super) fn status(look: &ReadContext<'_>, _: ShowStatusRequest) -> Result<Sho
         concerns: typed::english(&concerns),
         concerns_typed: typed::all(&concerns),
         fingerprint: node.fingerprint.clone(),
+        reencoding: reencoding(node, rows)?,
         days_until_full: node.samples.days_until_full(),
         risks,
     })
+}
+
+fn reencoding(node: &Node, rows: &dyn Rows) -> Result<Option<Reencoding>, RowError> {
+    let kept = narrow::all(rows)?.into_iter().filter(|row| row.stage != narrow::Stage::Released);
+    let (narrow_bytes, kept_bytes) = (narrow::waiting_bytes(rows)?, kept.map(|row| row.moved_bytes).sum());
+    let waits = narrow_bytes > 0 && !jobs::reencoding::can_go_on(node, rows)?;
+    Ok((narrow_bytes > 0 || kept_bytes > 0).then_some(Reencoding { narrow_bytes, kept_bytes, waits }))
 }
 
 fn node_status(node: &Node, rows: &dyn Rows, row: &NodeRow, raft: &MetastoreMetrics) -> Result<NodeStatus, RowError> {
@@ -432,7 +440,7 @@ fn raft_role(node: NodeId, raft: &MetastoreMetrics) -> &'static str {
     }
 }
 
-/// The newest volumes, newest first. Ids are counted from 1 without gaps.
+/// The newest volumes that are not retired, newest first.
 fn newest_volumes(rows: &dyn Rows) -> Result<Vec<VolumeRow>, Stop> {
     let mut newest: Vec<VolumeRow> = Vec::new();
     let mut after: Option<VolumeId> = None;
@@ -440,7 +448,11 @@ fn newest_volumes(rows: &dyn Rows) -> Result<Vec<VolumeRow>, Stop> {
         let page = read::volumes(rows, after, limits::PAGE_ROWS_MAX)?;
         let last_page = page.len() < limits::PAGE_ROWS_MAX;
         after = page.last().map(|volume| volume.id);
-        newest.extend(page);
+        for volume in page {
+            if !narrow::is_retired(rows, volume.id)? {
+                newest.push(volume);
+            }
+        }
         newest.drain(..newest.len().saturating_sub(SHOWN_MAX));
         if last_page {
             newest.reverse();

@@ -32,7 +32,7 @@ fn a_cluster_that_is_struck_while_it_heals_loses_nothing_and_is_whole_again_by_i
         eprintln!("healing {round}: {report}");
         healed += report.healed_count();
     };
-    if let Err(failed) = healing::play(Path::new(BINARY), 1, 1..=3, tell) {
+    if let Err(failed) = healing::play(Path::new(BINARY), 1, 1..=4, tell) {
         panic!("seed 1 healing {}: {}; kept: {:?}", failed.round, failed.why, failed.folder);
     }
     assert!(healed > 0, "no shard was moved or mended");

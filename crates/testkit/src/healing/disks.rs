@@ -130,6 +130,12 @@ impl Disks {
         }
     }
 
+    /// Whole items with fewer shards than `width`, apart from those that are too short to be cut.
+    pub(super) fn narrow_count(&self, width: usize) -> usize {
+        let is_short = |shards: &[Shard]| shards.len() == 1 + super::PARITY && shards[0].payload.length <= 16 << 10;
+        self.whole.values().filter(|shards| shards.len() < width && !is_short(shards)).count()
+    }
+
     /// Bytes of whole items on a node.
     pub(super) fn bytes_on(&self, node: &str) -> usize {
         self.whole.values().flatten().filter(|shard| shard.node == node).map(|shard| shard.payload.length).sum()

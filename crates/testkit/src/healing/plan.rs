@@ -20,10 +20,12 @@ pub(super) struct Plan {
     pub(super) outage: Duration,
 }
 
-/// What the cluster has to do. All but a scrub are about one node, the subject.
+/// What the cluster has to do. All but the first two are about one node, the subject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Work {
     Scrub,
+    /// Footage came in while half of the nodes were away.
+    Reencode,
     Drain(End),
     /// The subject is killed, and operators say that it is lost. It is cancelled by coming back.
     Rebuild(End),
@@ -70,9 +72,10 @@ pub(super) enum Moment {
 }
 
 impl Plan {
-    pub(super) fn draw(random: &mut Random) -> Self {
+    pub(super) fn draw(round: u64, random: &mut Random) -> Self {
         let end = *random.one_of(&[End::Finished, End::Finished, End::CancelledBeforeFault, End::CancelledAfterFault]);
         let work = match random.below(8) {
+            _ if round % 5 == 4 => Work::Reencode,
             0 => Work::Scrub,
             1 => Work::Rebalance(end),
             2 | 3 => Work::Rebuild(end),
@@ -114,7 +117,7 @@ impl Plan {
 impl Work {
     pub(super) const fn end(self) -> End {
         match self {
-            Self::Scrub => End::Finished,
+            Self::Scrub | Self::Reencode => End::Finished,
             Self::Drain(end) | Self::Rebuild(end) | Self::Rebalance(end) => end,
         }
     }

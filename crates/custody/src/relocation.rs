@@ -1,0 +1,83 @@
+//! Chunks of a sealed item go to other volumes. Their names and epochs stay, so receipts and archives stay valid.
+
+use std::collections::BTreeSet;
+
+use strongroom_types::{ChunkIndex, ItemId, Message, Reason, Refusal, VolumeId, limits, msg, rows::Rows};
+
+use crate::{
+    base::step::Stop,
+    ingest::upload,
+    item::{
+        ITEMS, ItemRow,
+        loss::{self, Chunks},
+        manifest::{self, ManifestRun, ManifestStep},
+    },
+    registers::decision::Decision,
+};
+
+/// Gives chunks of a narrow volume the volumes where a node has stored them again. It leaves no record.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct ReencodeChunks {
+    #[n(0)]
+    pub item: ItemId,
+    #[n(1)]
+    pub from: VolumeId,
+    /// One run for each chunk, in order.
+    #[n(2)]
+    pub step: ManifestStep,
+    /// Plain bytes in them.
+    #[n(3)]
+    pub bytes: u64,
+}
+
+/// Another node or a disposal was faster. That is nobody's fault, so this refusal is of a kind that is not recorded.
+#[must_use]
+pub fn overtaken(item: ItemId) -> Refusal {
+    Refusal::new(Reason::ReceiptPending, "", msg!("chunks-moved-meanwhile", item), Message::none())
+}
+
+/// Answers how many chunks have moved.
+pub(crate) fn reencode(decision: &mut Decision<'_>, command: &ReencodeChunks) -> Result<u32, Stop> {
+    decision.node()?;
+    let (id, runs) = (command.item, &command.step.runs);
+    let item = ITEMS.read(&*decision.rows, &id)?.ok_or_else(|| overtaken(id))?;
+    chunks_of((id, &item), runs, command.bytes)?;
+    for run in runs {
+        if volume_now(&*decision.rows, id, run)? != command.from || loss::is_lost(&*decision.rows, id, run.first)? {
+            return Err(overtaken(id).into());
+        }
+    }
+    relocate(decision.rows, id, runs)
+}
+
+/// The chunks of runs that make one step of so many bytes.
+pub(crate) fn chunks_of(
+    (id, item): (ItemId, &ItemRow),
+    runs: &[ManifestRun],
+    bytes: u64,
+) -> Result<BTreeSet<ChunkIndex>, Refusal> {
+    let chunks: BTreeSet<_> = runs.iter().map(|run| run.first).collect();
+    let is_step = (1..=limits::PROGRESS_CHUNKS).contains(&runs.len())
+        && chunks.len() == runs.len()
+        && Chunks::from_iter(chunks.iter().copied()).bytes(item.original.size_bytes) == bytes;
+    if is_step { Ok(chunks) } else { Err(not_the_chunks(id)) }
+}
+
+/// Where the chunk of a run is now. Refuses a run that is not exactly that chunk.
+pub(crate) fn volume_now(rows: &dyn Rows, id: ItemId, run: &ManifestRun) -> Result<VolumeId, Stop> {
+    let old = upload::run_of(rows, id, run.first)?.and_then(|old| old.only(run.first));
+    let is_same = |old: &ManifestRun| {
+        old.epoch == run.epoch && old.chunks == run.chunks && run.absent.iter().all(|absent| absent.chunk == run.first)
+    };
+    Ok(old.filter(is_same).ok_or_else(|| not_the_chunks(id))?.volume)
+}
+
+pub(crate) fn relocate(rows: &mut dyn Rows, id: ItemId, runs: &[ManifestRun]) -> Result<u32, Stop> {
+    let steps = upload::manifest(rows, id)?;
+    manifest::relocate(rows, id, steps, runs);
+    Ok(u32::try_from(runs.len()).expect("at most a step"))
+}
+
+pub(crate) fn not_the_chunks(item: ItemId) -> Refusal {
+    Refusal::new(Reason::OriginalImmutable, "G1", msg!("recovered-chunks-differ", item), Message::none())
+}

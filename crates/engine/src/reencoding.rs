@@ -1,0 +1,259 @@
+//! Stores narrow footage again in its class's scheme. This needs no key, and keeps no state: a crash repeats one step.
+//!
+//! The order is that of an upload: shards durable, then the manifest. The old shards stay for as long as a backup may name them,
+//! because restored metadata would not know the new ones.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use futures::{StreamExt, stream};
+use strongroom_codec::seal::SealedChunk;
+use strongroom_custody::{
+    Actor, Command,
+    base::clock,
+    item::{
+        ITEMS, loss,
+        manifest::{self, ManifestRun, ManifestStep},
+    },
+    registers::backups,
+    relocation::{self, ReencodeChunks},
+};
+use strongroom_topology::{
+    self as topology, VolumeRow, moves,
+    narrow::{self, Stage},
+    read,
+};
+use strongroom_types::{
+    DiskId, ItemId, Message, Reason, Refusal, UnixMillis, VolumeId, limits, msg,
+    rows::{RowError, Rows},
+};
+use tokio::time::Instant;
+
+use crate::{
+    Engine, StoredChunk,
+    catalog::broken,
+    ingest::run_of,
+    place::ChunkId,
+    repair::{Busy, give_way},
+};
+
+/// Old shards stay at least this long: for reads under way, and for a restore from a node that was behind.
+pub const KEPT_MS: i64 = 24 * 3600 * 1000;
+/// Searching a volume that grows takes at most one part in so many of the time.
+const SEARCH_PARTS: u32 = 100;
+/// Chunks that an idle node works on at once.
+const AT_ONCE: usize = 2;
+
+/// What one node contributes.
+pub struct Worker<'a> {
+    /// Whether an item is this node's. Where two nodes take the same, one of them is overtaken.
+    pub takes: &'a (dyn Fn(ItemId) -> bool + Sync),
+    /// Whether these disks can take another chunk now. Otherwise the work ends.
+    pub has_room: &'a (dyn Fn(&[DiskId]) -> bool + Sync),
+    pub is_busy: &'a Busy,
+}
+
+/// The volumes of whole chunks in which no long chunk was found, each with its size then and the earliest next search.
+#[derive(Default)]
+pub struct Searched(BTreeMap<VolumeId, (u64, Instant)>);
+
+impl Engine {
+    /// Closes the narrow volumes, so that nodes empty them.
+    ///
+    /// # Errors
+    /// Why the catalog cannot be asked or told now.
+    pub async fn begin_reencoding(&self, searched: &mut Searched) -> Result<(), Refusal> {
+        for volume in self.read_rows(narrow::candidates)? {
+            let is_searched = searched
+                .0
+                .get(&volume.id)
+                .is_some_and(|(bytes, again)| *bytes == volume.user_bytes || Instant::now() < *again);
+            if is_searched || self.read_rows(|rows| narrow::of_volume(rows, volume.id))?.is_some() {
+                continue;
+            }
+            let began = Instant::now();
+            if !volume.scheme.keeps_whole_chunks() || self.has_long_chunk(&volume).await? {
+                self.advance(volume.id, Stage::Leaving).await?;
+            }
+            searched.0.insert(volume.id, (volume.user_bytes, began + began.elapsed() * SEARCH_PARTS));
+        }
+        Ok(())
+    }
+
+    /// Retires the volumes that are empty, and releases those whose shards nobody needs any more.
+    ///
+    /// # Errors
+    /// Why the catalog cannot be asked or told now.
+    pub async fn end_reencoding(&self) -> Result<(), Refusal> {
+        for row in self.read_rows(narrow::all)? {
+            let next = match row.stage {
+                Stage::Leaving => Stage::Retired(UnixMillis::default()),
+                Stage::Retired(_) => Stage::Released,
+                Stage::Released => continue,
+            };
+            if self.read_rows(|rows| is_due(rows, row.volume, next))? {
+                self.advance(row.volume, next).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Goes once through the volumes that are being emptied. A chunk that cannot be read now stays for the next time.
+    ///
+    /// # Errors
+    /// Where no wide volume takes a chunk, or the catalog cannot be asked or told now.
+    pub async fn reencode(&self, worker: &Worker<'_>) -> Result<(), Refusal> {
+        for volume in self.read_rows(narrow::candidates)? {
+            if self.read_rows(|rows| {
+                Ok(narrow::of_volume(rows, volume.id)?.is_none() || moves::spares(rows, volume.id)?.is_none())
+            })? {
+                continue;
+            }
+            let mut after = None;
+            while let Some(item) = self.read_rows(|rows| manifest::in_volume(rows, volume.id, after, 1))?.pop() {
+                after = Some(item);
+                tokio::task::yield_now().await;
+                if (worker.takes)(item) {
+                    for step in self.read_rows(|rows| movable(rows, volume.id, item))?.chunks(limits::PROGRESS_CHUNKS) {
+                        self.reencode_step(worker, step).await?;
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn reencode_step(&self, worker: &Worker<'_>, chunks: &[StoredChunk]) -> Result<(), Refusal> {
+        let (item, from, at_once) = (chunks[0].item, chunks[0].volume.id, if (worker.is_busy)() { 1 } else { AT_ONCE });
+        let stores: Vec<_> = chunks.iter().map(|chunk| self.store_wide(worker, chunk)).collect();
+        let (mut stores, mut runs, mut bytes, mut failed) =
+            (stream::iter(stores).buffered(at_once), Vec::new(), 0, Ok(()));
+        for chunk in chunks {
+            match stores.next().await.expect("each chunk has a result") {
+                Ok(Some(run)) => {
+                    runs.push(run);
+                    bytes += chunk.plain_bytes as u64;
+                }
+                Ok(None) => {}
+                Err(refusal) => {
+                    failed = Err(refusal);
+                    break;
+                }
+            }
+        }
+        drop(stores);
+        if !runs.is_empty() {
+            self.relocate(item, ReencodeChunks { item, from, step: ManifestStep { runs }, bytes }.into()).await?;
+        }
+        failed
+    }
+
+    /// Commits new places of chunks, and answers whether this node was the first to.
+    pub(crate) async fn relocate(&self, item: ItemId, command: Command) -> Result<bool, Refusal> {
+        match self.catalog.submit(Actor::Node(self.node), command.into(), None).await {
+            Err(refusal) if refusal.reason == relocation::overtaken(item).reason => Ok(false),
+            other => other.map(|_| true),
+        }
+    }
+
+    /// None where the chunk cannot be read now.
+    async fn store_wide(&self, worker: &Worker<'_>, chunk: &StoredChunk) -> Result<Option<ManifestRun>, Refusal> {
+        let (began, id) = (Instant::now(), ChunkId { item: chunk.item, epoch: chunk.upload_epoch, index: chunk.index });
+        let volume = self.volumes.open_volume(chunk.plain_bytes, id.spread(), self.system.clock.boottime_ms()).await?;
+        let has_room = (worker.has_room)(&volume.row.slots.iter().map(|slot| slot.disk).collect::<Vec<_>>());
+        if !has_room || !self.read_rows(|rows| is_better(rows, chunk, volume.row.id))? {
+            // Nodes may have joined since this node asked for volumes.
+            self.volumes.forget();
+            return Err(waits());
+        }
+        let Ok(read) = self.sealed(chunk).await else { return Ok(None) };
+        let sealed = SealedChunk::named(chunk.entry.name, read.sealed, read.tag);
+        let placed = self.place_in(id, &sealed, &volume, false).await?;
+        drop(sealed);
+        give_way(worker.is_busy, began).await;
+        Ok(Some(run_of(id.epoch, id.index, chunk.entry, &placed)))
+    }
+
+    async fn has_long_chunk(&self, volume: &VolumeRow) -> Result<bool, Refusal> {
+        let mut after = None;
+        while let Some(item) = self.read_rows(|rows| manifest::in_volume(rows, volume.id, after, 1))?.pop() {
+            let chunks = self.read_rows(|rows| StoredChunk::all_of(rows, volume, item))?;
+            if chunks.iter().any(|chunk| chunk.plain_bytes > limits::WHOLE_CHUNK_BYTES_MAX) {
+                return Ok(true);
+            }
+            after = Some(item);
+            tokio::task::yield_now().await;
+        }
+        Ok(false)
+    }
+
+    async fn advance(&self, volume: VolumeId, stage: Stage) -> Result<(), Refusal> {
+        let command = topology::Command::AdvanceReencoding(volume, stage);
+        self.catalog.submit(Actor::Node(self.node), command.into(), None).await.map(drop)
+    }
+
+    /// Reads this node's rows, and holds no snapshot afterwards.
+    pub(crate) fn read_rows<T>(&self, read: impl FnOnce(&dyn Rows) -> Result<T, RowError>) -> Result<T, Refusal> {
+        read(&*self.catalog.read_here()?).map_err(|error| broken(&error))
+    }
+}
+
+/// Whether manifests, moves and backups let a volume go to this stage.
+pub(crate) fn is_due(rows: &dyn Rows, volume: VolumeId, next: Stage) -> Result<bool, RowError> {
+    Ok(match (next, narrow::of_volume(rows, volume)?.map(|row| row.stage)) {
+        (Stage::Leaving, _) => true,
+        (Stage::Retired(_), _) => {
+            manifest::in_volume(rows, volume, None, 1)?.is_empty()
+                && moves::of_volume(rows, volume)?.is_none()
+                && moves::old_places(rows, volume)?.is_empty()
+        }
+        (Stage::Released, Some(Stage::Retired(at))) => {
+            let has_only_newer = |folder: &backups::FolderRow| {
+                !folder.holds_older
+                    && folder.complete.is_some_and(|newest| newest.at.since_ms(at) > folder.said.keep_ms)
+            };
+            clock::read(rows)?.wall.since_ms(at) >= KEPT_MS && backups::folders(rows)?.iter().all(has_only_newer)
+ && narrow::is_releasable(rows, volume)?
+ // They may be the last shards of a lost item.
+ && loss::open(rows, 1)?.is_empty()
+        }
+        (Stage::Released, Some(Stage::Leaving | Stage::Released) | None) => false,
+    })
+}
+
+/// Why chunks may not go where a command puts them, if that is so.
+pub(crate) fn hindrance(rows: &dyn Rows, told: &ReencodeChunks) -> Result<Option<Refusal>, RowError> {
+    let from = read::volume(rows, told.from)?.map(Arc::new);
+    let (Some(from), Some(_)) = (from, narrow::of_volume(rows, told.from)?) else { return Ok(Some(waits())) };
+    for run in told.step.runs.iter().take(limits::PROGRESS_CHUNKS) {
+        if let Some(chunk) = StoredChunk::one_of(rows, &from, told.item, run.first)?
+            && !is_better(rows, &chunk, run.volume)?
+        {
+            return Ok(Some(waits()));
+        }
+    }
+    Ok(None)
+}
+
+/// Whether a chunk would be wide in another volume, with as many shards to spare.
+fn is_better(rows: &dyn Rows, chunk: &StoredChunk, to: VolumeId) -> Result<bool, RowError> {
+    let (Some(to), Some(class)) = (read::volume(rows, to)?, read::class(rows, &chunk.volume.class)?) else {
+        return Ok(false);
+    };
+    Ok(narrow::of_volume(rows, to.id)?.is_none()
+        && !narrow::is_narrow(&class, &to, chunk.plain_bytes)
+        && moves::spares(rows, to.id)? >= Some(chunk.volume.scheme.parity()))
+}
+
+/// The chunks of an item in a volume. An upload waits for its seal, and a lost chunk for its recovery.
+fn movable(rows: &dyn Rows, volume: VolumeId, item: ItemId) -> Result<Vec<StoredChunk>, RowError> {
+    let (Some(volume), Some(_)) = (read::volume(rows, volume)?, ITEMS.read(rows, &item)?) else {
+        return Ok(Vec::new());
+    };
+    let (mut chunks, lost) = (StoredChunk::all_of(rows, &volume, item)?, loss::LOSSES.read(rows, &item)?);
+    chunks.retain(|chunk| lost.as_ref().is_none_or(|lost| !lost.chunks.contains(chunk.index)));
+    Ok(chunks)
+}
+
+fn waits() -> Refusal {
+    Refusal::new(Reason::PromiseUnmet, "", msg!("reencoding-waits"), Message::none())
+}

@@ -1,0 +1,131 @@
+//! What was written while nodes were away gets the full scheme, and its old shards go only when nothing can need them.
+
+use bytes::Bytes;
+use strongroom_custody::{
+    Actor, Command,
+    ingest::upload,
+    item::manifest::{ManifestRun, ManifestStep},
+    registers::backups::{self, BeginBackup, FinishBackup},
+    relocation::ReencodeChunks,
+    tick::AdvanceClock,
+};
+use strongroom_engine::{
+    Catalog as _, Engine, last_source,
+    reencoding::{KEPT_MS, Searched, Worker},
+};
+use strongroom_ledger::tree;
+use strongroom_shardstore::MemoryFault;
+use strongroom_topology::{
+    self as topology, losses, moves,
+    narrow::{self, Stage},
+};
+use strongroom_types::{
+    ChunkIndex, Clock as _, ItemId, NodeId, Reason, Refusal, Role, UnixMillis, VolumeId, limits::CHUNK_BYTES,
+};
+
+use crate::{
+    cluster::{Cluster, client, description, disk},
+    footage,
+};
+
+const WORKER: Worker<'_> = Worker { takes: &|_| true, has_room: &|_| true, is_busy: &|| false };
+
+/// An engine that takes these nodes for dead.
+fn without(cluster: &Cluster, nodes: &[u64]) -> Engine {
+    let engine = cluster.engine();
+    for node in nodes {
+        engine.health().failed(NodeId(*node), cluster.clock.boottime_ms());
+    }
+    engine
+}
+
+fn schemes(cluster: &Cluster, item: ItemId) -> Vec<String> {
+    let chunks = last_source::chunks_of(&cluster.catalog.state(), item).expect("reads");
+    chunks.iter().map(|chunk| chunk.volume.scheme.to_string()).collect()
+}
+
+async fn round(engine: &Engine) -> Result<(), Refusal> {
+    engine.begin_reencoding(&mut Searched::default()).await?;
+    // Two nodes that disagree about their shares.
+    let (one, other) = tokio::join!(engine.reencode(&WORKER), engine.reencode(&WORKER));
+    one.and(other)?;
+    engine.end_reencoding().await?;
+    engine.revive_volumes().await
+}
+
+async fn advance(cluster: &Cluster, stage: Stage) -> Result<(), Refusal> {
+    let command = topology::Command::AdvanceReencoding(VolumeId(1), stage);
+    cluster.catalog.submit(Actor::Node(NodeId(1)), command.into(), None).await.map(drop)
+}
+
+async fn by_ops(cluster: &Cluster, command: impl Into<Command>) {
+    cluster.submit(client(Role::Ops), command.into()).await.expect("ops may");
+}
+
+async fn back_up(cluster: &Cluster) {
+    let folder = || "nightly".parse().expect("a name");
+    by_ops(cluster, BeginBackup { folder: folder(), place: "nas".to_owned(), keep_ms: 3 * KEPT_MS }).await;
+    let begun = backups::folders(&cluster.catalog.state()).expect("reads")[0].begun.seq;
+    by_ops(cluster, FinishBackup { folder: folder(), begun, holds_older: false }).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn g1_narrow_footage_gets_the_full_scheme_once_the_nodes_are_back() {
+    for (away, scheme) in [(&[6][..], "3+2"), (&[3, 6], "2+2"), (&[4, 5, 6], "1+2")] {
+        let (cluster, bytes) = (Cluster::new().await, footage(2 * CHUNK_BYTES + 77));
+        let (item, ..) = cluster.ingest(&without(&cluster, away), &bytes).await.expect("ingests");
+        assert_eq!(round(&without(&cluster, away)).await.expect_err("too few nodes").reason, Reason::PromiseUnmet);
+        assert_eq!(schemes(&cluster, item), [scheme, scheme, "1+2"]);
+        assert!(narrow::waiting_bytes(&cluster.catalog.state()).expect("reads") >= 2 * CHUNK_BYTES as u64);
+
+        let (engine, before) = (cluster.engine(), cluster.catalog.state());
+        round(&engine).await.expect("re-encodes");
+        let rows = cluster.catalog.state();
+        assert_eq!(schemes(&cluster, item), ["4+2", "4+2", "1+2"]);
+        assert_eq!(narrow::waiting_bytes(&rows).expect("reads"), 0);
+        assert_eq!(tree::head(&rows).expect("reads"), tree::head(&before).expect("reads"), "the race leaves no record");
+        round(&engine).await.expect("has nothing to do");
+        assert_eq!(losses::abandoned(&cluster.catalog.state()).expect("reads").len(), 1, "short chunks stay whole");
+        cluster.disks[0].set_fault(disk(1), MemoryFault::Unreachable);
+        cluster.disks[3].set_fault(disk(4), MemoryFault::Unreachable);
+        assert!(cluster.copy_out(&engine, item).await.expect("survives a district") == bytes);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn c4_old_shards_stay_while_a_manifest_or_a_backup_names_them() {
+    let cluster = Cluster::new().await;
+    let (engine, left) = (cluster.engine(), || moves::left(&cluster.catalog.state(), 99).expect("reads").len());
+    let (item, ..) = cluster.ingest(&without(&cluster, &[6]), &footage(CHUNK_BYTES)).await.expect("ingests");
+    advance(&cluster, Stage::Leaving).await.expect("begins");
+    advance(&cluster, Stage::Retired(UnixMillis(0))).await.expect_err("an item is in it");
+    advance(&cluster, Stage::Released).await.expect_err("an item is in it");
+    let run = upload::run_of(&cluster.catalog.state(), item, ChunkIndex(0)).expect("reads").expect("a run");
+    let step = ManifestStep { runs: vec![ManifestRun { volume: VolumeId(99), ..run }] };
+    let nowhere = ReencodeChunks { item, from: VolumeId(1), step, bytes: CHUNK_BYTES as u64 };
+    cluster.submit(Actor::Node(NodeId(1)), nowhere.into()).await.expect_err("no such volume");
+    engine.reencode(&Worker { has_room: &|_| false, ..WORKER }).await.expect_err("the disks are full");
+
+    round(&engine).await.expect("re-encodes");
+    advance(&cluster, Stage::Released).await.expect_err("reads may be under way");
+    for places in [0, 5] {
+        by_ops(&cluster, AdvanceClock { by_ms: 2 * KEPT_MS, reason: "a test".to_owned() }).await;
+        back_up(&cluster).await;
+        round(&engine).await.expect("looks");
+        assert_eq!(left(), places);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn g1_a_chunk_that_was_on_its_way_to_a_retired_volume_does_not_count() {
+    let cluster = Cluster::new().await;
+    let (slow, station) = (without(&cluster, &[6]), client(Role::Station));
+    cluster.ingest(&slow, &footage(CHUNK_BYTES)).await.expect("ingests");
+    let opened = slow.open_upload(station.clone(), description(), cluster.once()).await.expect("opens");
+    let mut stream = slow.resume_upload(station, opened.item).await.expect("resumes");
+    stream.push(0, Bytes::from(footage(CHUNK_BYTES + 1))).await.expect("pushes");
+    tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+    round(&cluster.engine()).await.expect("re-encodes");
+    assert!(narrow::is_retired(&cluster.catalog.state(), VolumeId(1)).expect("reads"));
+    assert_eq!(stream.finish().await.expect_err("its shards will be erased").reason, Reason::PromiseUnmet);
+}

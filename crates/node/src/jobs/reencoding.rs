@@ -1,0 +1,97 @@
+//! Every node re-encodes its share of the narrow footage, and the leader takes the volumes through their stages.
+//!
+//! Narrow footage survives as many losses as wide footage. So this yields to rebuilds, to people, and to the room that uploads need.
+
+use std::{sync::Arc, time::Duration};
+
+use strongroom_custody::{
+    base::{clock, rules::Rules},
+    organisation::scrub,
+};
+use strongroom_engine::{
+    Catalog as _,
+    catalog::broken,
+    reencoding::{Searched, Worker},
+};
+use strongroom_topology::{MoveCause, moves, narrow};
+use strongroom_types::{
+    DiskId, ItemId, Refusal,
+    rows::{RowError, Rows},
+};
+
+use crate::node::Node;
+
+const INTERVAL: Duration = Duration::from_secs(3);
+/// A disk takes nothing once less than one part in so many of it is free: the old shards stay for days.
+const FREE_PARTS: u64 = 8;
+
+pub(super) async fn run(node: Arc<Node>) {
+    let leading = async {
+        let mut searched = Searched::default();
+        loop {
+            if node.leads() && node.settled.is_known() {
+                tell(lead(&node, &mut searched).await);
+            }
+            tokio::time::sleep(node.timing.of(INTERVAL)).await;
+        }
+    };
+    let working = async {
+        loop {
+            tokio::time::sleep(node.timing.of(INTERVAL)).await;
+            tell(Box::pin(work(&node)).await);
+        }
+    };
+    tokio::join!(leading, working);
+}
+
+/// Whether re-encoding can go on, as this node sees it.
+pub(crate) fn can_go_on(node: &Node, rows: &dyn Rows) -> Result<bool, RowError> {
+    let mut seen = super::seen(node);
+    seen.avoid_disks.extend(seen.rooms.iter().filter(|room| !has_room(room)).map(|room| room.disk));
+    let now = clock::read(rows)?.bounded_wall(node.system.clock.wall());
+    let is_rebuilt = |row: &strongroom_topology::MoveRow| {
+        row.cause == MoveCause::Lost && !row.moved && !seen.stalled.contains(&row.volume)
+    };
+    Ok(Rules::read(rows)?.knows_histories()
+        && scrub::read(rows)?.rests_until.is_none_or(|until| until <= now)
+        && !moves::under_way(rows)?.iter().any(is_rebuilt)
+        && narrow::has_width(rows, &seen)?)
+}
+
+const fn has_room(room: &strongroom_topology::DiskSpace) -> bool {
+    room.free_bytes >= room.total_bytes / FREE_PARTS
+}
+
+fn goes_on(node: &Node) -> bool {
+    node.settled.is_known() && node.catalog.read_here().is_ok_and(|rows| can_go_on(node, &*rows).unwrap_or(false))
+}
+
+async fn lead(node: &Node, searched: &mut Searched) -> Result<(), Refusal> {
+    if goes_on(node) {
+        node.engine.begin_reencoding(searched).await?;
+    }
+    node.engine.end_reencoding().await
+}
+
+async fn work(node: &Arc<Node>) -> Result<(), Refusal> {
+    let begun = narrow::all(&*node.catalog.read_here()?).map_err(|error| broken(&error))?;
+    if begun.iter().all(|row| row.stage != narrow::Stage::Leaving) || !goes_on(node) {
+        return Ok(());
+    }
+    let (members, busy) = (super::archive_members(node), Arc::clone(node));
+    let own = members.iter().position(|member| member.node == node.id);
+    let worker = Worker {
+        takes: &|item: ItemId| own.is_some_and(|own| usize::from(item.as_bytes()[14]) % members.len() == own),
+        has_room: &|disks: &[DiskId]| {
+            goes_on(node) && super::seen(node).rooms.iter().all(|room| has_room(room) || !disks.contains(&room.disk))
+        },
+        is_busy: &move || busy.engine.is_busy(),
+    };
+    node.engine.reencode(&worker).await
+}
+
+fn tell(outcome: Result<(), Refusal>) {
+    if let Err(refusal) = outcome {
+        tracing::debug!(error = %refusal, "re-encoding waits");
+    }
+}
