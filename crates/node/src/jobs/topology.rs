@@ -8,26 +8,23 @@ use crate::node::Node;
 const INTERVAL: Duration = Duration::from_millis(500);
 
 pub(super) async fn run(node: Arc<Node>) {
-    let mut applied = node.metastore.applied_watch();
+    let (mut applied, mut connected) = (node.metastore.applied_watch(), Arc::default());
     loop {
         applied.borrow_and_update();
-        refresh(&node);
+        if let Err(error) = node.directory.refresh(&*node.metastore.view().rows()) {
+            tracing::error!(%error, "rows of nodes could not be read");
+        }
+        // A call from a new node may have refreshed the directory first.
+        let nodes = node.directory.nodes();
+        if nodes != connected {
+            node.connect_shards();
+            tracing::info!(nodes = nodes.len(), "nodes changed");
+            connected = nodes;
+        }
         tokio::time::sleep(INTERVAL).await;
         if applied.changed().await.is_err() {
             // The metastore has stopped, and so will this job.
             std::future::pending::<()>().await;
         }
-    }
-}
-
-fn refresh(node: &Node) {
-    let view = node.metastore.view();
-    match node.directory.refresh(&*view.rows()) {
-        Ok(true) => {
-            node.connect_shards();
-            tracing::info!(nodes = node.directory.nodes().len(), "nodes changed");
-        }
-        Ok(false) => {}
-        Err(error) => tracing::error!(%error, "rows of nodes could not be read"),
     }
 }
