@@ -5,8 +5,8 @@
     recover.py PLACE SHARE SHARE              lists the items
     recover.py PLACE SHARE SHARE ITEM FILE    writes FILE and FILE.receipt
 
-PLACE is a folder or https://HOST/BUCKET/PREFIX. Needs blake3 and cryptography, and for a bucket boto3,
-with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment.
+PLACE is a folder, https://HOST/BUCKET/PREFIX or https://BUCKET.HOST#PREFIX. Needs blake3 and cryptography, and for
+a bucket boto3, with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_DEFAULT_REGION in the environment.
 """
 
 import hashlib
@@ -31,27 +31,38 @@ class Archive:
         self.s3: Any = None
         if url.scheme in ("http", "https"):
             import boto3
+            from botocore.config import Config
 
-            self.s3 = boto3.client("s3", endpoint_url=f"{url.scheme}://{url.netloc}")
-            self.bucket, _, self.prefix = (url.path.strip("/") + "/").partition("/")
+            host, path, style = url.netloc, url.path.strip("/"), "path"
+            if not path:
+                (path, _, host), style = host.partition("."), "virtual"
+            config = Config(s3={"addressing_style": style})
+            self.s3 = boto3.client("s3", endpoint_url=f"{url.scheme}://{host}", config=config)
+            self.bucket, _, self.prefix = re.sub("/+", "/", f"{path}/{url.fragment}/").partition("/")
 
-    def versions(self, folder: str) -> list[tuple[str, str]]:
+    def versions(self, start: str) -> list[tuple[str, str]]:
+        """The versions of one name come newest first."""
         if not self.s3:
-            return [(f"{folder}/{path.name}", "") for path in (self.folder / folder).iterdir()]
-        pages = self.s3.get_paginator("list_object_versions").paginate(Bucket=self.bucket, Prefix=self.prefix + folder)
-        return [
-            (v["Key"].removeprefix(self.prefix), v["VersionId"]) for page in pages for v in page.get("Versions", [])
-        ]
+            return [(f"{start}/{path.name}", "") for path in (self.folder / start).iterdir()]
+        where = {"Bucket": self.bucket, "Prefix": self.prefix + start}
+        try:
+            pages = list(self.s3.get_paginator("list_object_versions").paginate(**where))
+        except self.s3.exceptions.ClientError:
+            pages = list(self.s3.get_paginator("list_objects").paginate(**where))
+        listed = [one for page in pages for one in page.get("Versions", []) + page.get("Contents", [])]
+        return [(one["Key"].removeprefix(self.prefix), one.get("VersionId", "")) for one in listed]
 
     def read(self, name: str, version: str, offset: int = 0, size: int = -1) -> bytes:
         if not self.s3:
             with (self.folder / name).open("rb") as file:
                 file.seek(offset)
                 return file.read(size)
+        # A copy of the archive has versions of its own.
+        known = [other for key, other in self.versions(name) if key == name]
+        version = known[-1] if known and version not in known else version
+        where = {"Bucket": self.bucket, "Key": self.prefix + name} | ({"VersionId": version} if version else {})
         span = f"bytes={offset}-{offset + size - 1 if size > 0 else ''}"
-        return bytes(
-            self.s3.get_object(Bucket=self.bucket, Key=self.prefix + name, VersionId=version, Range=span)["Body"].read()
-        )
+        return bytes(self.s3.get_object(**where, Range=span)["Body"].read())
 
 
 def times(a: int, b: int) -> int:
@@ -80,19 +91,46 @@ def open_piece(kek: bytes, piece: bytes) -> bytes:
     return bytes(AESGCM(blake3(piece[:32], key=keys).digest()).decrypt(bytes(12), piece[32:], piece[:32]))
 
 
-def entries(archive: Archive, kek: bytes) -> Iterator[dict[str, Any]]:
-    """The items of the newest head that the key opens."""
+def opened(archive: Archive, kek: bytes, name: str, version: str) -> Any:
+    try:
+        return json.loads(open_piece(kek, archive.read(name, version)))
+    except Exception as error:  # Anybody with the credentials can add objects.
+        print(f"{name} does not open: {error!r}. It is damaged, or needs newer shares", file=sys.stderr)
+        return None
+
+
+def heads(archive: Archive, kek: bytes) -> Iterator[dict[str, Any]]:
+    """The newest head that the key opens, and that of each history which it does not descend from."""
+    covered: list[tuple[dict[str, Any], int]] = []
     for name, version in sorted(archive.versions("heads"), key=lambda head: head[0].split("-", 2)[-1], reverse=True):
-        try:
-            head = json.loads(open_piece(kek, archive.read(name, version)))
-        except Exception as error:  # Anybody with the credentials can add objects.
-            print(f"{name} does not open: {error!r}. An older head may lack items; try newer shares", file=sys.stderr)
+        if not (named := re.fullmatch(r"heads/\w+-\d+-(\d+)-(\d+)-\d+-\w{8}-?(\w{12}|)", name)):
             continue
-        if head["name"] == name:
-            for index in head["indexes"]:
-                yield from json.loads(open_piece(kek, archive.read(index["name"], index["version"])))
-            return
-    sys.exit("these shares open no head")
+        term, records, tag = int(named[1]), int(named[2]), named[3]
+        if any(term == it["term"] and tag in ("", it["tag"]) and records <= most for it, most in covered):
+            continue
+        if (head := opened(archive, kek, name, version)) and head["name"] == name:
+            if covered:
+                print(f"{name} is of another history. The items that only it has follow", file=sys.stderr)
+            covered += head.get("lineage") or [({"term": term, "tag": tag}, records)]
+            yield head
+    if not covered:
+        sys.exit("these shares open no head")
+
+
+def entries(archive: Archive, kek: bytes) -> Iterator[dict[str, Any]]:
+    seen, damaged = set(), 0
+    for head in heads(archive, kek):
+        for index in head["indexes"]:
+            copies = [index, *(it for it in head.get("spares", []) if it["id"] == index["id"] + "+spare")]
+            tried = (opened(archive, kek, copy["name"], copy["version"]) for copy in copies)
+            listed = next((it for it in tried if it is not None), None)
+            damaged += listed is None
+            for entry in listed or []:
+                if entry["item"] not in seen:
+                    seen.add(entry["item"])
+                    yield entry
+    if damaged:
+        sys.exit(f"{damaged} indexes are damaged, so items are missing")
 
 
 def chunks(archive: Archive, entry: dict[str, Any]) -> Iterator[bytes]:

@@ -34,6 +34,16 @@ def contents():
             yield name, archive.read(name, version)
 
 
+def copy_to(bucket):
+    """Heads go first, so that the copy has all that they name."""
+    for folder in ("heads", "meta", "packs"):
+        for name, version in archive.versions(folder):
+            with contextlib.suppress(ClientError):
+                source = {"Bucket": archive.bucket, "Key": archive.prefix + name, "VersionId": version}
+                body = archive.s3.get_object(**source)["Body"].read()
+                archive.s3.put_object(Bucket=bucket, Key=source["Key"], Body=body)
+
+
 def shown(*words):
     """Those of the words that any name or object holds."""
     return sorted({word for name, data in contents() for word in words if word.encode() in name.encode() + data})

@@ -14,7 +14,7 @@ use strongroom_custody::{
     },
     keeping::retention::Keepers,
 };
-use strongroom_engine::{Catalog as _, StoredChunk, last_source};
+use strongroom_engine::{StoredChunk, last_source};
 use strongroom_types::{ItemId, limits, rows::Rows};
 use tokio::{task::JoinSet, time::Instant};
 
@@ -64,6 +64,7 @@ impl Job for Copier {
         if chunks.is_empty() {
             return Ok(IDLE);
         }
+        let until = site.settings.bucket_retention_ms.map_or(until, |kept_ms| site.now().plus_ms(kept_ms));
         site.confirm().await?;
         let id = ((site.now().0 / DAY_MS).unsigned_abs(), u64::from_be_bytes(site.host.system.draw()));
         let mut upload = site.target.create(&site.names.pack(id, "").name, until).await?;

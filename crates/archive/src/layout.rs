@@ -4,27 +4,45 @@
 //!  heads/ID-…   the list of everything else in meta/      locked for the key lock
 //!  meta/ID-…    tables of the metadata, and indexes       locked while the newest head lists them
 //!  packs/ID/…   sealed chunks, and nothing else           locked while an item in them is kept
+//!  tools/…      recover.py, and that description          locked as the heads are
 //! ```
 
-use std::{fs::File, io::Write as _, path::Path};
+use std::{
+    fs::File,
+    io::{Seek as _, Write as _},
+    path::Path,
+};
 
 use bytes::BytesMut;
 use serde::{Deserialize, Serialize};
-use strongroom_codec::backup::BackupKey;
-use strongroom_custody::archive::copies::PackId;
-use strongroom_types::{ClusterId, Message, RecordSeq, Refusal, msg};
+use strongroom_codec::{
+    backup::BackupKey,
+    seal::{GcmTag, SealedChunk, TAG_BYTES},
+};
+use strongroom_custody::archive::{
+    Register,
+    copies::{Extent, PackId, PackRow},
+};
+use strongroom_engine::{StoredChunk, catalog::broken};
+use strongroom_ledger::tree;
+use strongroom_types::{ArchiveSettings, ClusterId, Message, RecordSeq, Refusal, limits, msg, rows::Rows};
 
-use crate::targets::{Object, Target, trouble};
+use crate::{
+    history::{HeadName, History, Lineage, Position},
+    targets::{Object, Source, Target, trouble},
+};
 
 pub const FORMAT: &str = "strongroom-archive/1";
 /// In a folder that [`download`] has filled, the file with [`Head::contents`]. Each table has its id as its name.
 pub const CONTENTS: &str = "contents";
 
+/// Ends the id of a second copy.
+pub(crate) const SPARE: &str = "+spare";
 const HEAD_BYTES_MAX: usize = 256 << 20;
 const RANGE_BYTES: usize = 8 << 20;
 
 /// A complete state of the metadata.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub struct Head {
     pub format: String,
     /// Of its own object, so that an old head cannot pass for a newer one.
@@ -39,6 +57,27 @@ pub struct Head {
     pub contents: String,
     pub tables: Vec<Part>,
     pub indexes: Vec<Part>,
+    /// A second copy of each table and index. Heads of f714812 lack this and what follows.
+    #[serde(default)]
+    pub spares: Vec<Part>,
+    #[serde(default)]
+    pub lineage: Lineage,
+    /// Of the ledger at `records`, in hex.
+    pub root: Option<String>,
+    pub items: Option<u64>,
+}
+
+impl Head {
+    pub fn parts(&self) -> impl Iterator<Item = &Part> {
+        self.tables.iter().chain(&self.indexes).chain(&self.spares)
+    }
+
+    /// Whether the ledger in these rows begins with this head's, as far as the head tells.
+    #[must_use]
+    pub fn is_continued_by(&self, rows: &dyn Rows) -> bool {
+        tree::root(rows, self.records)
+            .is_ok_and(|ours| self.root.as_ref().is_none_or(|root| *root == hex::encode(ours.as_bytes())))
+    }
 }
 
 /// An object below `meta/`.
@@ -73,20 +112,45 @@ impl Names {
         format!("meta/{}-", self.0)
     }
 
-    /// Heads sort from old to new. `term` is that of the last restore.
-    pub(crate) fn head(&self, (term, records, at_ms): (u64, u64, i64), random: [u8; 4]) -> String {
-        format!("{}{term:012}-{records:012}-{at_ms:013}-{}", self.heads(), hex::encode(random))
+    pub(crate) fn head(&self, Position { history, records, at }: &Position, random: [u8; 4]) -> String {
+        format!(
+            "{}{:012}-{records:012}-{:013}-{}{}",
+            self.heads(),
+            history.term,
+            at.0,
+            hex::encode(random),
+            history.suffix()
+        )
     }
 
-    /// A part that holds no key which was taken out before the record `clean`.
-    pub(crate) fn part(&self, clean: RecordSeq, random: [u8; 12]) -> String {
-        format!("{}{}-{}", self.parts(), clean.0, hex::encode(random))
+    /// A part that holds no key which was taken out before the record `clean` of this history.
+    pub(crate) fn part(&self, history: &History, clean: RecordSeq, random: [u8; 12]) -> String {
+        format!("{}{}-{}{}", self.parts(), clean.0, hex::encode(random), history.suffix())
     }
 
-    /// The `clean` in the name of a part.
-    pub(crate) fn clean_of(&self, name: &str) -> RecordSeq {
-        let number = name.strip_prefix(&self.parts()).and_then(|rest| rest.split('-').next()?.parse().ok());
-        RecordSeq(number.unwrap_or(0))
+    /// The `clean` in the name of a part. That of another history counts other records, and promises nothing.
+    pub(crate) fn clean_of(&self, history: &History, name: &str) -> RecordSeq {
+        let mut words = name.strip_prefix(&self.parts()).unwrap_or_default().split('-');
+        let number = words.next().and_then(|clean| clean.parse().ok());
+        RecordSeq(number.filter(|_| words.nth(1).unwrap_or_default() == history.tag).unwrap_or(0))
+    }
+
+    /// The chunk at one of its places, verified by its name; none where it is missing or changed.
+    pub(crate) async fn read(
+        &self,
+        target: &dyn Source,
+        chunk: &StoredChunk,
+        (pack, extent): (&PackRow, Extent),
+    ) -> Result<Option<SealedChunk>, Refusal> {
+        let offset_bytes =
+            extent.offset_bytes + (chunk.index.0 - extent.first) * (limits::CHUNK_BYTES + TAG_BYTES) as u64;
+        let read = target.read(&self.pack(pack.id, &pack.version), offset_bytes, chunk.plain_bytes + TAG_BYTES).await?;
+        let Some(mut bytes) = read else { return Ok(None) };
+        let tag = GcmTag::new(*bytes.last_chunk().expect("a tag was read"));
+        bytes.truncate(chunk.plain_bytes);
+        let sealed =
+            tokio::task::spawn_blocking(move || SealedChunk::of(bytes, tag)).await.map_err(|error| broken(&error))?;
+        Ok(Some(sealed).filter(|sealed| sealed.name == chunk.entry.name))
     }
 
     pub(crate) fn pack(&self, (day, random): PackId, version: &str) -> Object {
@@ -98,12 +162,44 @@ impl Names {
 ///
 /// # Errors
 /// Those of the target.
-pub async fn heads(target: &dyn Target, start: &str) -> Result<Vec<(Object, u64)>, Refusal> {
-    let mut heads = target.list(&format!("heads/{}", start.trim_start_matches("heads/"))).await?;
-    heads.retain(|(object, _)| !object.name.ends_with(".partial"));
-    // By what follows the cluster and the archive.
-    heads.sort_by_cached_key(|(object, _)| std::cmp::Reverse(object.name.splitn(3, '-').last().map(str::to_owned)));
+pub async fn heads(target: &dyn Source, start: &str) -> Result<Vec<(HeadName, (Object, u64))>, Refusal> {
+    let listed = target.list(&format!("heads/{}", start.trim_start_matches("heads/"))).await?;
+    let mut heads: Vec<_> = listed.into_iter().filter_map(|one| Some((HeadName::parse(&one.0.name)?, one))).collect();
+    heads.sort_by(|one, other| other.cmp(one));
     Ok(heads)
+}
+
+/// Refuses to move an archive to a place that lacks it, and to take one that has moved for another.
+///
+/// # Errors
+/// Those of the target too.
+pub async fn check_place(
+    target: &dyn Target,
+    cluster: ClusterId,
+    register: &Register,
+    (name, settings): (&str, &ArchiveSettings),
+) -> Result<(), Refusal> {
+    if register.archives.iter().any(|row| row.settings.place == settings.place) {
+        return Ok(());
+    }
+    for row in register.archives.iter().filter(|row| row.head.is_some()) {
+        let (place, archive) = (&settings.place, &row.name);
+        match (row.name == name, target.has_any(&Names::new(cluster, row.id).heads()).await?) {
+            (true, false) => return Err(trouble(msg!("archive-not-at-place", place), msg!("hint-archive-copy-first"))),
+            (false, true) => {
+                return Err(trouble(msg!("archive-place-taken", archive), msg!("hint-archive-moved", archive)));
+            }
+            (true, true) => return Ok(()),
+            (false, false) => {}
+        }
+    }
+    let place = &settings.place;
+    if !register.abandoned.values().any(|left| left == place)
+        && target.has_any(&format!("heads/{}-", hex::encode(cluster.as_bytes()))).await?
+    {
+        return Err(trouble(msg!("archive-place-of-other-history", place), msg!("hint-archive-compare-place")));
+    }
+    Ok(())
 }
 
 /// None where it is not a head of this name under this key.
@@ -111,7 +207,7 @@ pub async fn heads(target: &dyn Target, start: &str) -> Result<Vec<(Object, u64)
 /// # Errors
 /// Those of the target.
 pub async fn open_head(
-    target: &dyn Target,
+    target: &dyn Source,
     key: &BackupKey,
     (object, size_bytes): &(Object, u64),
 ) -> Result<Option<Head>, Refusal> {
@@ -125,7 +221,7 @@ pub async fn open_head(
 
 /// Reads a part range by range, and answers whether it is the one that its head names.
 pub(crate) async fn read_part(
-    target: &dyn Target,
+    target: &dyn Source,
     part: &Part,
     mut each: impl FnMut(BytesMut) -> Result<(), Refusal>,
 ) -> Result<bool, Refusal> {
@@ -143,8 +239,8 @@ pub(crate) async fn read_part(
 /// Writes the tables of a head into a folder, as they are: encrypted. `progress` gets the size of each range.
 ///
 /// # Errors
-/// Those of the target and the folder, and where a table is missing or changed.
-pub async fn download(target: &dyn Target, head: &Head, folder: &Path, progress: impl Fn(u64)) -> Result<(), Refusal> {
+/// Those of the target and the folder, and where both copies of a table are missing or changed.
+pub async fn download(target: &dyn Source, head: &Head, folder: &Path, progress: impl Fn(u64)) -> Result<(), Refusal> {
     let unwritten = |error: std::io::Error| {
         trouble(msg!("path-write-failed", path = folder).because(Message::of_error(&error)), Message::none())
     };
@@ -155,12 +251,21 @@ pub async fn download(target: &dyn Target, head: &Head, folder: &Path, progress:
         .map_err(unwritten)?;
     for part in &head.tables {
         let id = hex::decode(&part.id).map_err(|_| damaged(&head.name))?;
-        let mut file = File::create_new(folder.join(hex::encode(id))).map_err(unwritten)?;
-        let write = |bytes: BytesMut| {
-            progress(bytes.len() as u64);
-            file.write_all(&bytes).map_err(unwritten)
-        };
-        if !read_part(target, part, write).await? {
+        let spares = head.spares.iter().filter(|spare| spare.id.strip_suffix(SPARE) == Some(&part.id));
+        let (mut file, mut outcome) = (File::create_new(folder.join(hex::encode(id))).map_err(unwritten)?, Ok(false));
+        for copy in std::iter::once(part).chain(spares) {
+            // Both copies have the same length, so the second overwrites all of the first.
+            file.rewind().map_err(unwritten)?;
+            let write = |bytes: BytesMut| {
+                progress(bytes.len() as u64);
+                file.write_all(&bytes).map_err(unwritten)
+            };
+            outcome = read_part(target, copy, write).await;
+            if outcome == Ok(true) {
+                break;
+            }
+        }
+        if !outcome? {
             return Err(damaged(&part.object.name));
         }
         file.sync_all().map_err(unwritten)?;

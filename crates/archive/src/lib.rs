@@ -3,13 +3,17 @@
 //! Rows change only through `custody::archive::notes`, after the target has confirmed. Nothing here is on the path of an upload.
 
 mod copy;
+pub mod drill;
+pub mod history;
 pub mod layout;
 mod locks;
 mod metadata;
+mod prune;
 mod recover;
 mod run;
 mod site;
 pub mod targets;
 mod verify;
+pub mod voter;
 
 pub use run::{Host, Member, run};

@@ -15,7 +15,6 @@ use strongroom_custody::{
     keeping::retention::Keepers,
     registers::freeze,
 };
-use strongroom_engine::Catalog;
 use strongroom_types::{
     ItemId, UnixMillis, limits,
     rows::{RowError, Rows},
@@ -27,7 +26,7 @@ use crate::site::{DAY_MS, FAILURES_MAX, Job, Share, Site, Stop};
 const AHEAD_MS: i64 = 30 * DAY_MS;
 const AHEAD_OPEN_MS: i64 = 2 * 365 * DAY_MS;
 /// Nobody can shorten a lock, so a mistaken extension must not cost a century of storage.
-const AHEAD_MS_MAX: i64 = 10 * 365 * DAY_MS;
+pub(crate) const AHEAD_MS_MAX: i64 = 10 * 365 * DAY_MS;
 /// Between two pages.
 const PAUSE_MS_MAX: i64 = 10_000;
 
@@ -76,7 +75,9 @@ impl Job for Locker {
             for (_, pack) in page {
                 let Wanted { until, least } = wanted(rows, &keepers, &pack.items, now)?;
                 match pack.items.is_empty() {
-                    false if pack.locked_until < least => short.push((pack, until)),
+                    false if pack.locked_until < least && site.settings.bucket_retention_ms.is_none() => {
+                        short.push((pack, until))
+                    }
                     true if pack.locked_until < now && !is_frozen => unneeded.push(pack),
                     true | false => {}
                 }
@@ -97,6 +98,10 @@ impl Job for Locker {
         }
         if !locked.is_empty() {
             site.note(Note::Locked(locked)).await?;
+        }
+        // The newest head may need them still, or another history.
+        if !unneeded.is_empty() && (!site.rows()?.1.unsent.is_empty() || !crate::prune::survey(site).await?.is_alone) {
+            unneeded.clear();
         }
         for pack in unneeded {
             match site.target.delete(&site.names.pack(pack.id, &pack.version)).await {

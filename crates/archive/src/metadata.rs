@@ -1,7 +1,6 @@
-//! Writes the metadata to an archive, keeps its newest state locked, and deletes older states when their locks end.
+//! Writes the metadata to an archive, and keeps its newest state locked.
 //!
-//! Item keys are only here, never in a pack. So a key has left the archive once every part that may hold it is deleted, and this
-//! job reports an erasure only after a listing has shown that.
+//! States share their parts, so one bad sector would spoil all of them. Every part and every head is therefore written twice.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -13,6 +12,7 @@ use std::{
 use async_trait::async_trait;
 use bytes::Bytes;
 use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
 use strongroom_codec::{backup::BackupKey, wrap::WrappedKey};
 use strongroom_custody::{
     archive::{
@@ -20,40 +20,47 @@ use strongroom_custody::{
         copies::{COPIES, GROUPED, GROUPS, PACKS, QUEUE},
         notes::Note,
     },
+    base::cluster::COUNTERS,
     disposal::erasure::{self, Keeper},
     ingest::upload,
     item::{self, ITEM_KEYS},
-    organisation::restore,
-    registers::freeze,
 };
 use strongroom_engine::{
-    Catalog, Snapshot,
+    Snapshot,
     catalog::{broken, refusal_of},
 };
 use strongroom_ledger::tree;
-use strongroom_metastore::backup::{Backup, PartName};
-use strongroom_types::{ItemId, RecordSeq, UnixMillis, limits, rows::Rows};
+use strongroom_types::{ItemId, RecordSeq, UnixMillis, limits, msg, rows::Rows};
 use tokio::{sync::mpsc, time::Instant};
 use zeroize::Zeroizing;
 
 use crate::{
-    layout::{self, FORMAT, Head, Part},
-    site::{FAILURES_MAX, IDLE, Job, Share, Site, Stop},
-    targets::Object,
+    history::{History, Lineage, Position},
+    layout::{self, FORMAT, Head, Part, SPARE},
+    prune::Pruner,
+    site::{IDLE, Job, Share, Site, Stop},
+    targets::{self, Object, trouble},
+    voter::Tables,
 };
 
 /// A head under way keeps this replica from erasing keys, so it gives way. But not for good, because locks have to be extended.
 const GIVE_WAY_MAX: Duration = Duration::from_secs(600);
-const COMPACTION_TIMEOUT: Duration = Duration::from_secs(120);
+/// The same for a head with an urgent decision. A small catalogue is compacted by then.
+const URGENT_WAIT_MAX: Duration = Duration::from_secs(10);
+const TOOLS: [(&str, &str); 2] = [
+    ("recover.py", include_str!("../../../docs/formats/recover.py")),
+    ("archive.md", include_str!("../../../docs/formats/archive.md")),
+];
 
 #[derive(Default)]
 pub(crate) struct Writer {
     /// Parts that the archive has confirmed, by id; none before the newest head was read.
     parts: Option<BTreeMap<String, Part>>,
-    /// For parts that a head of ours has listed, the `clean` of the last such head.
-    clean: BTreeMap<String, RecordSeq>,
-    /// The locks of objects that wait for their deletion.
-    locks: BTreeMap<Object, UnixMillis>,
+    pruner: Pruner,
+    /// Since when an urgent decision has waited.
+    urgent_since: Option<Instant>,
+    /// No head goes out of turn before then, so that those take a quarter of the time at most.
+    rests_until: Option<Instant>,
     /// What the last head was of, and when it was done.
     last: Option<(State, Instant)>,
     /// Whether this replica is known to have compacted the keys of disposals that it had no part in.
@@ -77,6 +84,7 @@ struct Round<'a> {
     site: &'a Arc<Site>,
     share: Share,
     state: State,
+    history: &'a History,
     /// Every part is locked until then.
     least: UnixMillis,
     /// And a new lock runs until then, so that the next heads need not extend it.
@@ -90,19 +98,28 @@ impl Job for Writer {
         let (state, row) = site.rows().and_then(|(rows, row)| Ok((self.state(site, &*rows, &row)?, row)))?;
         let waited_ms = |at: Instant| i64::try_from(at.elapsed().as_millis()).unwrap_or(i64::MAX);
         let is_due = self.last.is_none_or(|(last, at)| {
-            let is_new = last != state || row.erasures.first().is_some_and(|erasure| erasure.until < site.now());
+            let is_new = last != state
+                || row.forks.values().any(|fork| fork.is_discarded())
+                || row.erasures.first().is_some_and(|erasure| erasure.until < site.now());
             waited_ms(at)
                 >= if is_new { site.settings.every_ms } else { (site.settings.key_lock_ms / 8).min(3_600_000) }
         });
         let mut erasing = self.erasing;
-        if is_due && !gives_way(site, &mut erasing) {
+        let is_urgent = !row.unsent.is_empty() && !self.pruner.is_crowded && self.rests_until < Some(Instant::now());
+        self.urgent_since = is_urgent.then(|| self.urgent_since.unwrap_or_else(Instant::now));
+        let insists = self.urgent_since.is_some_and(|since| since.elapsed() >= URGENT_WAIT_MAX);
+        if insists || ((is_due || is_urgent) && !gives_way(site, &mut erasing)) {
             let is_in_the_way = async {
-                while !gives_way(site, &mut erasing) {
+                while insists || !gives_way(site, &mut erasing) {
                     tokio::time::sleep(IDLE).await;
                 }
             };
+            let began = Instant::now();
             tokio::select! {
-                written = self.write(site, share, &row) => written?,
+                written = self.write(site, share, &row) => {
+                    written?;
+                    self.rests_until = is_urgent.then(|| began + began.elapsed() * 4);
+                }
                 () = is_in_the_way => {}
             }
         }
@@ -141,34 +158,45 @@ impl Writer {
         if before.head.is_some() {
             site.confirm().await?;
         }
-        if !self.is_compacted {
-            let (metastore, applied) = (&site.host.metastore, *site.host.metastore.applied_watch().borrow());
-            self.is_compacted =
-                before.erasures.is_empty() || metastore.forget_through(applied, COMPACTION_TIMEOUT).await.is_ok();
-        }
-        // Whoever has the credentials can make a listing too long. The locks must be extended all the same.
+        self.is_compacted = self.is_compacted || before.erasures.is_empty() || site.host.voter.compact().await;
         if self.parts.is_none() {
-            let parts = newest_head(site).await.ok().flatten().map(|head| [head.tables, head.indexes].concat());
-            self.parts = Some(parts.into_iter().flatten().map(|part| (part.id.clone(), part)).collect());
+            // Whoever has the credentials can make a listing too long. The locks must be extended all the same.
+            let newest = match newest_head(site).await {
+                Err(Stop(refusal)) if refusal == targets::too_many() => None,
+                newest => newest?,
+            };
+            // A further head would hide the one that shows it.
+            let rows = site.host.catalog.read().await?;
+            if let Some(head) = newest.as_ref().filter(|head| !head.is_continued_by(&*rows)) {
+                return Err(trouble(
+                    msg!("archive-ahead-of-cluster", records = head.records),
+                    msg!("hint-archive-ahead"),
+                )
+                .into());
+            }
+            self.parts =
+                Some(newest.iter().flat_map(Head::parts).map(|part| (part.id.clone(), part.clone())).collect());
         }
         site.host.catalog.read().await?;
         let (rows, row) = site.rows()?;
         let rows = Arc::new(rows);
-        let state = self.state(site, &**rows, &row)?;
-        let (at, term) = (site.cluster_now(&**rows)?, restore::last(&**rows)?.map_or(0, |last| last.plan.next_term));
-        let backup = Arc::new(site.host.catalog.backup(state.records).await?);
+        let (state, at, lineage) =
+            (self.state(site, &**rows, &row)?, site.cluster_now(&**rows)?, Lineage::read(&**rows)?);
+        let (backup, history) = (site.host.voter.tables(state.records).await?, lineage.own());
         let known = self.parts.get_or_insert_default();
         known.retain(|_, part| part.rewrites == state.rewrites);
         let least = site.now().plus_ms(site.settings.key_lock_ms);
-        let mut round = Round { site, share, state, least, until: least.plus_ms(site.settings.key_lock_ms / 4), known };
-        let (mut tables, mut indexes) = (round.tables(&backup).await?, round.indexes(&rows, &backup, term).await?);
-        round.confirm([&mut tables, &mut indexes]).await?;
+        let until = least.plus_ms(site.settings.key_lock_ms / 4);
+        let mut round = Round { site, share, state, history: &history, least, until, known };
+        let (mut tables, mut indexes) = (round.tables(&backup, "").await?, round.indexes(&rows, &backup, "").await?);
+        let mut spares = [round.tables(&backup, SPARE).await?, round.indexes(&rows, &backup, SPARE).await?].concat();
+        round.confirm([&mut tables, &mut indexes, &mut spares]).await?;
         if before.head.is_some() {
             site.confirm().await?;
         }
-        let head = Head {
+        let mut head = Head {
             format: FORMAT.to_owned(),
-            name: site.names.head((term, state.records, site.now().0), site.host.system.draw()),
+            name: String::new(),
             at_unix_ms: at.0,
             records: state.records,
             genesis: hex::encode(site.host.genesis.to_bytes()),
@@ -176,76 +204,52 @@ impl Writer {
             contents: hex::encode(backup.contents()),
             tables,
             indexes,
+            spares,
+            lineage,
+            root: Some(hex::encode(tree::head(&**rows)?.root.as_bytes())),
+            items: Some(COUNTERS.read(&**rows, &())?.unwrap_or_default().items),
         };
-        let mut upload = site.target.create(&head.name, round.fresh(least)).await?;
-        upload.write(backup.key().seal(&serde_json::to_vec(&head).map_err(|error| broken(&error))?).into()).await?;
-        upload.finish().await?;
+        let mut needed: BTreeSet<_> = head.parts().map(|part| part.object.name.clone()).collect();
+        let position = Position { history: history.clone(), records: state.records, at: site.now() };
+        for _ in 0..2 {
+            head.name = site.names.head(&position, site.host.system.draw());
+            let sealed = backup.key().seal(&serde_json::to_vec(&head).map_err(|error| broken(&error))?);
+            site.target.put(&head.name, sealed.into(), round.fresh(least)).await?;
+            needed.insert(head.name.clone());
+        }
         let first = QUEUE.scan(&**rows, &site.id, None, 1)?.pop();
         let first = first.map(|(_, item)| COPIES.read(&**rows, &(site.id, item))).transpose()?.flatten();
         let (records, last_copy, covers) = (state.records, state.last_copy, first.map_or(at, |first| first.since));
         drop((rows, backup));
         site.note(Note::Head(archive::Head { at, records, last_copy, covers, locked_until: least })).await?;
-        let parts: BTreeMap<_, _> =
-            head.tables.into_iter().chain(head.indexes).map(|part| (part.id.clone(), part)).collect();
-        self.clean.extend(parts.values().map(|part| (part.object.name.clone(), state.clean)));
-        let mut needed: BTreeSet<_> = parts.values().map(|part| part.object.name.clone()).collect();
-        self.parts = Some(parts);
-        needed.insert(head.name);
-        self.last = Some((state, Instant::now()));
+        self.parts = Some(head.parts().map(|part| (part.id.clone(), part.clone())).collect());
+        (self.last, self.urgent_since) = (Some((state, Instant::now())), None);
         // Its own trouble, because another voter that took over would meet the same.
-        let pruned = self.prune(site, &needed, state.clean).await;
-        site.report(Work::Prune, pruned.err()).await
+        let pruned = self.pruner.prune(site, &needed, (&history, state.clean)).await;
+        site.report(Work::Prune, pruned.and(carry_tools(site).await).err()).await
     }
+}
 
-    /// Deletes what the newest head does not need, and reports the erasures that this completes.
-    async fn prune(&mut self, site: &Site, needed: &BTreeSet<String>, mut clean: RecordSeq) -> Result<(), Stop> {
-        // After a restore, a state that was left behind may be the better one.
-        if freeze::in_force(&*site.rows()?.0)?.is_some() {
-            return Ok(());
-        }
-        let (parts, heads) =
-            (site.target.list(&site.names.parts()).await?, site.target.list(&site.names.heads()).await?);
-        let listed: Vec<_> = heads.into_iter().chain(parts).map(|(object, _)| object).collect();
-        let names: BTreeSet<_> = listed.iter().map(|object| &object.name).collect();
-        // The listing of an empty mount point would show every key as erased.
-        if !needed.iter().all(|name| names.contains(name)) {
-            return Err(site.not_here().into());
-        }
-        self.clean.retain(|name, _| names.contains(name));
-        self.locks.retain(|object, _| names.contains(&object.name));
-        let mut failures = Vec::new();
-        for object in listed.iter().filter(|object| !needed.contains(&object.name)) {
-            match self.delete(site, object).await {
-                Ok(false) if object.name.starts_with(&site.names.parts()) => {
-                    clean = clean.min(
-                        self.clean.get(&object.name).copied().unwrap_or_else(|| site.names.clean_of(&object.name)),
-                    );
-                }
-                Ok(_) => {}
-                Err(stop) => failures.push(stop),
-            }
-            if failures.len() >= FAILURES_MAX {
-                break;
+/// Keeps in the archive what reads it without this program.
+async fn carry_tools(site: &Site) -> Result<(), Stop> {
+    let until = site.now().plus_ms(site.settings.key_lock_ms);
+    for (name, text) in TOOLS {
+        let start = format!("tools/{}-", hex::encode(&Sha256::digest(text)[..8]));
+        let listed = site.target.list(&start).await?;
+        match listed
+            .iter()
+            .rfind(|(object, size_bytes)| object.name.ends_with(name) && *size_bytes == text.len() as u64)
+        {
+            Some((object, _)) => drop(site.target.lock(object, until).await?),
+            None => {
+                site.confirm().await?;
+                site.target
+                    .put(&format!("{start}{}-{name}", hex::encode(site.host.system.draw::<2>())), text.into(), until)
+                    .await?;
             }
         }
-        failures.into_iter().next().map_or(Ok(()), Err)?;
-        if site.rows()?.1.erasures.first().is_some_and(|erasure| erasure.last < clean) {
-            site.confirm().await?;
-            site.note(Note::Erased(clean)).await?;
-        }
-        Ok(())
     }
-
-    /// Whether an object is deleted now. One that has vanished counts only once a listing lacks it.
-    async fn delete(&mut self, site: &Site, object: &Object) -> Result<bool, Stop> {
-        let until = match self.locks.get(object) {
-            Some(until) if *until >= site.now() => return Ok(false),
-            Some(_) | None => site.target.locked_until(object).await?,
-        };
-        let Some(until) = until else { return Ok(false) };
-        self.locks.insert(object.clone(), until);
-        Ok(until < site.now() && site.target.delete(object).await?)
-    }
+    Ok(())
 }
 
 impl Round<'_> {
@@ -255,7 +259,7 @@ impl Round<'_> {
     }
 
     /// Refuses a head of which a part has gone meanwhile, and locks those again that a long round has left short.
-    async fn confirm(&mut self, lists: [&mut Vec<Part>; 2]) -> Result<(), Stop> {
+    async fn confirm(&mut self, lists: [&mut Vec<Part>; 3]) -> Result<(), Stop> {
         let (site, mut is_whole) = (self.site, true);
         let listed = site.target.list(&site.names.parts()).await.ok().map(BTreeSet::from_iter);
         let (least, until) = (site.now().plus_ms(site.settings.key_lock_ms / 2), self.fresh(self.until));
@@ -275,21 +279,20 @@ impl Round<'_> {
         if is_whole { Ok(()) } else { Err(site.not_here().into()) }
     }
 
-    async fn tables(&mut self, backup: &Arc<Backup>) -> Result<Vec<Part>, Stop> {
+    async fn tables(&mut self, backup: &Arc<dyn Tables>, copy: &str) -> Result<Vec<Part>, Stop> {
         let mut tables = Vec::new();
-        for name in backup.parts().map(|(name, _)| name).collect::<Vec<PartName>>() {
+        for name in backup.names() {
             let backup = Arc::clone(backup);
             let fill = move |pieces: mpsc::Sender<Vec<u8>>| {
-                let sent =
-                    backup.send(|part| *part == name, |piece| pieces.blocking_send(piece).map_err(io::Error::other));
+                let sent = backup.send(name, &mut |piece| pieces.blocking_send(piece).map_err(io::Error::other));
                 Ok(sent.map_err(|error| broken(&error))?)
             };
-            tables.push(self.part(hex::encode(name), fill).await?);
+            tables.push(self.part(hex::encode(name) + copy, fill).await?);
         }
         Ok(tables)
     }
 
-    async fn indexes(&mut self, rows: &Arc<Snapshot>, backup: &Arc<Backup>, term: u64) -> Result<Vec<Part>, Stop> {
+    async fn indexes(&mut self, rows: &Arc<Snapshot>, backup: &Arc<dyn Tables>, copy: &str) -> Result<Vec<Part>, Stop> {
         let (mut indexes, mut after) = (Vec::new(), None::<Vec<u8>>);
         loop {
             let page = GROUPS.scan(&***rows, &self.site.id, after.as_deref(), limits::PAGE_ROWS_MAX)?;
@@ -299,7 +302,7 @@ impl Round<'_> {
                 if GROUPED.scan(&***rows, &(self.site.id, group), None, 1)?.is_empty() {
                     continue;
                 }
-                let id = format!("index-{group}-{changes}-{term}-{}", backup.key().kek());
+                let id = format!("index-{group}-{changes}-{}-{}{copy}", self.history.term, backup.key().kek());
                 let (site, rows, backup) = (Arc::clone(self.site), Arc::clone(rows), Arc::clone(backup));
                 let fill = move |pieces: mpsc::Sender<Vec<u8>>| {
                     // The receiver is gone only after an error of its own.
@@ -326,7 +329,10 @@ impl Round<'_> {
                 return Ok(part.clone());
             }
         }
-        let mut upload = site.target.create(&site.names.part(self.state.clean, site.host.system.draw()), until).await?;
+        let mut upload = site
+            .target
+            .create(&site.names.part(self.history, self.state.clean, site.host.system.draw()), until)
+            .await?;
         let ((sender, mut pieces), mut hasher) = (mpsc::channel(2), blake3::Hasher::new());
         let filling = tokio::task::spawn_blocking(move || fill(sender));
         while let Some(piece) = pieces.recv().await {
@@ -349,15 +355,25 @@ impl Round<'_> {
     }
 }
 
-/// The newest head of this archive that the key in force opens.
+/// The newest head of this cluster's own history that the key in force opens.
 pub(crate) async fn newest_head(site: &Site) -> Result<Option<Head>, Stop> {
-    let (key, heads) = (site.host.catalog.backup_key()?, layout::heads(&*site.target, &site.names.heads()).await?);
-    for listed in &heads {
-        if let Some(head) = layout::open_head(&*site.target, &key, listed).await? {
-            return Ok(Some(head));
+    let (key, own) = (site.host.voter.backup_key()?, Lineage::read(&*site.rows()?.0)?.own());
+    let mut heads = layout::heads(&*site.target, &site.names.heads()).await?;
+    heads.retain(|(name, _)| own.is(&name.position.history));
+    let mut failures = Vec::new();
+    for (_, listed) in &heads {
+        match layout::open_head(&*site.target, &key, listed).await {
+            Ok(Some(head)) => return Ok(Some(head)),
+            Ok(None) => {}
+            Err(refusal) => failures.push(refusal),
+        }
+        // Two are the copies of one state.
+        if failures.len() > 1 {
+            break;
         }
     }
-    Ok(None)
+    // Heads in cold storage must not keep a new one from being written.
+    failures.pop().filter(|refusal| !targets::is_lasting(refusal)).map_or(Ok(None), |refusal| Err(refusal.into()))
 }
 
 /// The encrypted index of a group: all that a script needs to recover its items.
@@ -377,7 +393,7 @@ fn entry(site: &Site, rows: &dyn Rows, id: ItemId, receipt: &str) -> Result<Valu
     let original = item::sealed(rows, id).map_err(refusal_of)?.original;
     let wrapped: WrappedKey = minicbor::decode(&ITEM_KEYS.read(rows, &id)?.unwrap_or_else(|| Vec::new().into()))
         .map_err(|error| broken(&error))?;
-    let key = site.host.catalog.secrets()?.ring.open(rows, id, &wrapped)?;
+    let key = site.host.voter.item_key(rows, id, &wrapped)?;
     let runs = upload::manifest(rows, id)?.into_iter().flat_map(|step| step.runs);
     let mut epochs: Vec<_> = runs.map(|run| (run.first.0, run.epoch.0)).collect();
     epochs.dedup_by_key(|(_, epoch)| *epoch);

@@ -9,7 +9,10 @@ use strongroom_custody::{
         Register, Work,
         copies::{COPIES, CopyRow},
     },
-    item::loss::{LOSSES, LossRow},
+    item::{
+        ITEMS,
+        loss::{LOSSES, LossRow},
+    },
     keeping::retention::Keepers,
 };
 use strongroom_types::{ItemId, limits, rows::Rows};
@@ -85,6 +88,9 @@ fn page(site: &Site, share: Share, after: &mut Option<Vec<u8>>, order: Order) ->
     *after = page.get(PAGE - 1).map(|(key, _)| key.clone());
     let mut items = Vec::new();
     for (_, loss) in page.iter().filter(|(_, loss)| share.has(loss.item.as_bytes()[15].into())) {
+        if ITEMS.read(rows, &loss.item)?.is_some_and(|item| item.was_erased()) {
+            continue;
+        }
         // The first archive that has it and is in no trouble does it.
         for archive in &register.archives {
             let has_it = COPIES.read(rows, &(archive.id, loss.item))?.is_some_and(|copy| covers(&copy, loss));
@@ -101,5 +107,7 @@ fn page(site: &Site, share: Share, after: &mut Option<Vec<u8>>, order: Order) ->
 
 fn covers(copy: &CopyRow, loss: &LossRow) -> bool {
     let is_there = |end: u64| copy.places(end.saturating_sub(1) / limits::CHUNK_BYTES as u64).next().is_some();
-    loss.chunks.byte_ranges(copy.size_bytes).all(|(_, end)| is_there(end))
+    // A damaged copy is tried until people give the item up: it may only be incomplete so far.
+    (copy.suspect.is_empty() || !loss.is_written_off())
+        && loss.chunks.byte_ranges(copy.size_bytes).all(|(_, end)| is_there(end))
 }

@@ -9,10 +9,10 @@ use std::{
 };
 
 use async_trait::async_trait;
+use futures::future::BoxFuture;
 use strongroom_codec::seal::SealedChunk;
 use strongroom_custody::archive::{ArchiveRow, Register, Work};
 use strongroom_engine::{Catalog, Engine, Genesis, StoredChunk, System, last_source::LastSource};
-use strongroom_metastore::{Metastore, catalog::RaftCatalog};
 use strongroom_types::{ArchiveSettings, Message, NodeId, Reason, RecordSeq, Refusal, limits};
 use tokio::{
     sync::{Mutex, Semaphore},
@@ -27,8 +27,9 @@ use crate::{
     metadata::Writer,
     recover::Recoverer,
     site::{IDLE, Job, Share, Site, Stop},
-    targets,
+    targets::Target,
     verify::Verifier,
+    voter::Voter,
 };
 
 /// Pauses after failures double up to this.
@@ -41,6 +42,8 @@ const READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// A read waits so long for its turn behind other reads.
 const TURN_TIMEOUT: Duration = Duration::from_secs(5);
 
+type Open = dyn Fn(ArchiveSettings) -> BoxFuture<'static, Result<Arc<dyn Target>, Refusal>> + Send + Sync;
+
 /// The node that does the work.
 pub struct Host {
     pub node: NodeId,
@@ -48,8 +51,10 @@ pub struct Host {
     /// The certificates of the authorities of people, in PEM.
     pub client_ca: String,
     pub engine: Engine,
-    pub catalog: Arc<RaftCatalog>,
-    pub metastore: Arc<Metastore>,
+    pub catalog: Arc<dyn Catalog>,
+    pub voter: Box<dyn Voter>,
+    /// [`crate::targets::open`], outside tests.
+    pub open: Box<Open>,
     pub system: System,
     /// The nodes that answer, by id; none until this node trusts its own metadata.
     pub members: Box<dyn Fn() -> Vec<Member> + Send + Sync>,
@@ -96,7 +101,7 @@ pub async fn run(host: Host) {
                 jobs.spawn(work(Arc::clone(site), Work::Copy, Box::<Copier>::default()));
                 jobs.spawn(work(Arc::clone(site), Work::Metadata, Box::<Writer>::default()));
                 jobs.spawn(work(Arc::clone(site), Work::Lock, Box::<Locker>::default()));
-                jobs.spawn(work(Arc::clone(site), Work::Verify, Box::new(Verifier)));
+                jobs.spawn(work(Arc::clone(site), Work::Verify, Box::<Verifier>::default()));
                 jobs.spawn(work(Arc::clone(site), Work::Recover, Box::<Recoverer>::default()));
             }
             running = opened;
@@ -118,7 +123,7 @@ impl Sites {
             let mut sites = Vec::new();
             for (id, settings) in wanted.clone() {
                 let names = Names::new(host.genesis.create.cluster.cluster, id);
-                match targets::open(&settings, Arc::clone(&host.system.clock)).await {
+                match (host.open)(settings.clone()).await {
                     Ok(target) => sites.push(Arc::new(Site { host: Arc::clone(host), id, settings, names, target })),
                     Err(refusal) => tracing::error!(error = %refusal, "an archive cannot be opened"),
                 }

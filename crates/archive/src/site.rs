@@ -3,7 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use async_trait::async_trait;
-use strongroom_codec::seal::{GcmTag, SealedChunk, TAG_BYTES};
+use strongroom_codec::seal::SealedChunk;
 use strongroom_custody::{
     Actor, Command,
     archive::{
@@ -11,13 +11,13 @@ use strongroom_custody::{
         copies::{COPIES, Extent, PACKS, PackId},
         notes::{Note, NoteArchive},
     },
-    base::clock,
+    base::{clock, rules::Rules},
     item::ITEMS,
     keeping::retention::Keepers,
 };
-use strongroom_engine::{Catalog, Snapshot, StoredChunk, catalog::broken, last_source::LastSource};
+use strongroom_engine::{Snapshot, StoredChunk, catalog::broken, last_source::LastSource};
 use strongroom_types::{
-    ArchiveSettings, ItemId, Joint, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
+    ArchiveSettings, ItemId, Joint, Reason, RecordSeq, Refusal, UnixMillis, msg,
     rows::{RowError, Rows},
 };
 use tokio::time::Instant;
@@ -141,18 +141,12 @@ impl Site {
         let Some(pack) = PACKS.read(&*self.host.catalog.read_here()?, &(self.id, extent.pack))? else {
             return Ok(None);
         };
-        let offset_bytes =
-            extent.offset_bytes + (chunk.index.0 - extent.first) * (limits::CHUNK_BYTES + TAG_BYTES) as u64;
-        let read = self
-            .target
-            .read(&self.names.pack(pack.id, &pack.version), offset_bytes, chunk.plain_bytes + TAG_BYTES)
-            .await?;
-        let Some(mut bytes) = read else { return Ok(None) };
-        let tag = GcmTag::new(*bytes.last_chunk().expect("a tag was read"));
-        bytes.truncate(chunk.plain_bytes);
-        let sealed =
-            tokio::task::spawn_blocking(move || SealedChunk::of(bytes, tag)).await.map_err(|error| broken(&error))?;
-        Ok(Some(sealed).filter(|sealed| sealed.name == chunk.entry.name))
+        Ok(self.names.read(&*self.target, chunk, (&pack, extent)).await?)
+    }
+
+    /// Whether the rules in force know forks and routine read-backs.
+    pub(crate) fn knows_histories(&self) -> Result<bool, Stop> {
+        Ok(Rules::read(&*self.host.catalog.read_here()?)?.knows_histories())
     }
 
     /// Where an item lies in a pack, unless that copy is known to be damaged.
@@ -169,8 +163,15 @@ impl LastSource for Site {
             COPIES.read(&*self.host.catalog.read_here()?, &(self.id, chunk.item)).map_err(|error| broken(&error))?;
         let places: Vec<_> = row.map(|row| row.places(chunk.index.0).copied().collect()).unwrap_or_default();
         for extent in places {
-            if let Some(sealed) = self.read(chunk, extent).await.map_err(|Stop(refusal)| refusal)? {
-                return Ok(sealed);
+            // The second read makes sure that the place was not just away.
+            for _ in 0..2 {
+                if let Some(sealed) = self.read(chunk, extent).await.map_err(|Stop(refusal)| refusal)? {
+                    return Ok(sealed);
+                }
+                self.confirm().await?;
+            }
+            if self.extent_in(extent.pack, chunk.item).map_err(|Stop(refusal)| refusal)?.is_some() {
+                self.note(Note::Damaged(extent.pack, vec![chunk.item])).await?;
             }
         }
         let message = msg!("archive-chunk-damaged", item = chunk.item, chunk = chunk.index);

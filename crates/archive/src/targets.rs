@@ -15,7 +15,7 @@ use strongroom_types::{ArchiveSettings, Clock, Message, Reason, Refusal, UnixMil
 /// A target that says nothing for this long is given up.
 const SILENCE_MAX: Duration = Duration::from_secs(300);
 /// Objects in one listing.
-const LISTED_MAX: usize = 1_000_000;
+pub(crate) const LISTED_MAX: usize = 1_000_000;
 
 /// One version of an object.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -25,27 +25,41 @@ pub struct Object {
     pub version: String,
 }
 
+/// An archive for restores and drills, which cannot write.
+///
 /// Each method fails with the cause and the remedy, after the retries that are worth making at once.
 #[async_trait]
-pub trait Target: Send + Sync {
+pub trait Source: Send + Sync {
+    /// Every version whose name begins with `prefix`, with its size, in the order of names. Nothing below the prefix may be a folder.
+    async fn list(&self, prefix: &str) -> Result<Vec<(Object, u64)>, Refusal>;
+
+    /// None where the object is missing or too short. A bad sector is `CORRUPT`.
+    async fn read(&self, object: &Object, offset_bytes: u64, size_bytes: usize) -> Result<Option<BytesMut>, Refusal>;
+}
+
+#[async_trait]
+pub trait Target: Source {
     /// Whether it can be reached, and can be an archive. This writes nothing.
     async fn check(&self) -> Result<(), Refusal>;
 
-    /// Every version whose name begins with `prefix`, with its size, in the order of names. Nothing below the prefix may be a folder.
-    async fn list(&self, prefix: &str) -> Result<Vec<(Object, u64)>, Refusal>;
+    /// Tries all that an archive needs, on small objects below `probes/` with this in their names.
+    async fn probe(&self, random: &str) -> Result<(), Refusal>;
 
     /// Whether anything has such a name.
     async fn has_any(&self, prefix: &str) -> Result<bool, Refusal>;
 
     async fn create(&self, name: &str, locked_until: UnixMillis) -> Result<Box<dyn Upload>, Refusal>;
 
-    /// None where the object is missing or too short.
-    async fn read(&self, object: &Object, offset_bytes: u64, size_bytes: usize) -> Result<Option<BytesMut>, Refusal>;
+    async fn put(&self, name: &str, bytes: Bytes, locked_until: UnixMillis) -> Result<Object, Refusal> {
+        let mut upload = self.create(name, locked_until).await?;
+        upload.write(bytes).await?;
+        upload.finish().await
+    }
 
     /// None where the object is missing.
     async fn locked_until(&self, object: &Object) -> Result<Option<UnixMillis>, Refusal>;
 
-    /// Locks an object at least until then. False where it is missing.
+    /// Locks an object at least until then. False where it is missing, or where a fixed retention ends sooner.
     async fn lock(&self, object: &Object, until: UnixMillis) -> Result<bool, Refusal>;
 
     /// Deletes an object whose lock has ended. False where it is still there.
@@ -76,6 +90,23 @@ pub(crate) fn trouble(cause: Message, remedy: Message) -> Refusal {
     Refusal::new(Reason::WrongState, "", cause, remedy)
 }
 
-fn too_many() -> Refusal {
+/// Whether reading an object again is of no use: it is in cold storage, or on a bad sector.
+#[must_use]
+pub fn is_lasting(refusal: &Refusal) -> bool {
+    refusal.reason == Reason::Corrupt || *refusal == cold()
+}
+
+fn cold() -> Refusal {
+    trouble(msg!("archive-object-cold"), msg!("hint-archive-thaw"))
+}
+
+/// Puts the step of a probe before its failure.
+fn lacks(step: Message) -> impl FnOnce(Refusal) -> Refusal {
+    move |refusal| Refusal { message: msg!("archive-probe-failed", step).because(refusal.message), ..refusal }
+}
+
+/// The refusal of a listing that is too long.
+#[must_use]
+pub fn too_many() -> Refusal {
     trouble(msg!("archive-listing-too-long", max = LISTED_MAX), msg!("hint-archive-own-place"))
 }

@@ -45,6 +45,14 @@ async fn put(target: &dyn Target, name: &str, pieces: usize) -> Result<Object, R
 
 /// A server on loopback that answers each request by its number.
 async fn bucket(answer: impl Fn(usize, &Request) -> Response + Send + Sync + 'static) -> (Arc<dyn Target>, TempDir) {
+    bucket_at("/b/city", None, answer).await
+}
+
+async fn bucket_at(
+    path: &str,
+    bucket_retention_ms: Option<i64>,
+    answer: impl Fn(usize, &Request) -> Response + Send + Sync + 'static,
+) -> (Arc<dyn Target>, TempDir) {
     let (answer, count) = (Arc::new(answer), Arc::new(AtomicUsize::new(0)));
     let router = Router::new().fallback(move |request: Request| {
         let mut response = answer(count.fetch_add(1, Ordering::Relaxed), &request);
@@ -52,11 +60,17 @@ async fn bucket(answer: impl Fn(usize, &Request) -> Response + Send + Sync + 'st
         async move { axum::body::to_bytes(request.into_body(), usize::MAX).await.map(|_| response).unwrap() }
     });
     let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let (place, folder) = (format!("http://{}/b/city", listener.local_addr().unwrap()), tempfile::tempdir().unwrap());
+    let (place, folder) = (format!("http://{}{path}", listener.local_addr().unwrap()), tempfile::tempdir().unwrap());
     tokio::spawn(async move { axum::serve(listener, router).await });
     let credentials = folder.path().join("keys").display().to_string();
     std::fs::write(&credentials, "aws_access_key_id=a\naws_secret_access_key=b").unwrap();
-    let settings = ArchiveSettings { place, credentials, region: "r".to_owned(), ..ArchiveSettings::default() };
+    let settings = ArchiveSettings {
+        place,
+        credentials,
+        bucket_retention_ms,
+        region: "r".to_owned(),
+        ..ArchiveSettings::default()
+    };
     (targets::open(&settings, Arc::new(Set(NOW.0.into()))).await.unwrap(), folder)
 }
 
@@ -119,7 +133,8 @@ async fn an_answer_needs_neither_a_declaration_nor_a_namespace() {
 #[tokio::test]
 async fn faults_of_a_bucket_are_named() {
     type Answer = fn() -> Response;
-    let cases: [(Answer, &str); 7] = [
+    let cases: [(Answer, &str); 8] = [
+        (|| xml(403, "<Code>InvalidObjectState</Code>"), "cold storage"),
         (|| xml(507, "<Code>XMinioStorageFull</Code>"), "is full"),
         (|| xml(403, "<Code>QuotaExceeded</Code>"), "is full"),
         (|| xml(503, "<Code>SlowDown</Code>"), "slow down"),
@@ -180,4 +195,71 @@ async fn a_bucket_that_never_answers_is_given_up() {
     tokio::time::pause();
     let said = cause(target.check().await);
     assert!(said.contains("does not answer") && !said.contains("Signature"), "{said}");
+}
+
+/// As Aliyun OSS describes its retention policy for a bucket: no versions, no locks of objects, and a delete is a conflict.
+#[tokio::test]
+async fn a_bucket_with_a_fixed_retention_is_tried_and_no_lock_is_claimed_beyond_it() {
+    for deleted in [409, 204] {
+        let (target, _keys) = bucket_at("#city/a", Some(100_000), move |_, request| {
+            let query = request.uri().query().unwrap();
+            let is_plain = !query.contains("version") && !request.headers().contains_key("x-amz-object-lock-mode");
+            match (request.method().as_str(), request.uri().path()) {
+                _ if !is_plain => xml(501, ""),
+                ("GET", "/") if query.contains("marker=city") => xml(200, ""),
+                ("GET", "/") => xml(
+                    200,
+                    "<Contents><Key>city/a/probes/r</Key><Size>5</Size></Contents><IsTruncated>true</IsTruncated>",
+                ),
+                ("PUT", "/city/a/probes/r") => "".into_response(),
+                ("HEAD", "/city/a/probes/r") => ([("last-modified", DATE)], "probe").into_response(),
+                ("GET", "/city/a/probes/r") => (StatusCode::PARTIAL_CONTENT, "rob").into_response(),
+                ("DELETE", _) => StatusCode::from_u16(deleted).unwrap().into_response(),
+                _ => xml(404, ""),
+            }
+        })
+        .await;
+        target.check().await.unwrap();
+        match deleted {
+            409 => target.probe("r").await.unwrap(),
+            _ => assert!(cause(target.probe("r").await).contains("should protect")),
+        }
+        let (object, _) = target.list("probes/").await.unwrap().remove(0);
+        assert!(target.lock(&object, NOW.plus_ms(100_000)).await.unwrap());
+        assert!(!target.lock(&object, NOW.plus_ms(100_001)).await.unwrap() && !target.delete(&object).await.unwrap());
+    }
+}
+
+#[tokio::test]
+async fn a_probe_names_what_the_credentials_may_not_do() {
+    for (denied, words) in [
+        ("PUT /b/city/probes/r?", "write and lock"),
+        ("GET /b/city/", "read a part"),
+        ("GET /b?", "list objects"),
+        ("retention", "extend a lock"),
+        ("DELETE", "delete an object"),
+    ] {
+        let (target, _keys) = bucket(move |_, request| {
+            let lock = [
+                ("x-amz-object-lock-mode", "COMPLIANCE"),
+                ("x-amz-object-lock-retain-until-date", "2027-01-15T08:10:01Z"),
+            ];
+            match (request.method().as_str(), request.uri().path()) {
+                (method, _) if format!("{method} {}", request.uri()).contains(denied) => {
+                    xml(403, "<Code>AccessDenied</Code>")
+                }
+                ("PUT", _) => ([("x-amz-version-id", "v")], "").into_response(),
+                ("HEAD", "/b/city/probes/r") => (lock, "probe").into_response(),
+                ("HEAD", _) => "probe".into_response(),
+                ("GET", "/b") => {
+                    xml(200, "<Version><Key>city/probes/r</Key><VersionId>v</VersionId><Size>5</Size></Version>")
+                }
+                ("GET", _) => (StatusCode::PARTIAL_CONTENT, "rob").into_response(),
+                _ => xml(403, ""),
+            }
+        })
+        .await;
+        let said = cause(target.probe("r").await);
+        assert!(said.contains(words), "{denied}: {said}");
+    }
 }

@@ -12,8 +12,8 @@ use strongroom_proto::correction::mistake::Kind;
 use strongroom_proto::loss;
 use strongroom_proto::rpc::Call;
 use strongroom_proto::{
-    admin, backup, case, catalog, cluster, correction, disposal, hold, holder, identity, ledger, mandate, organisation,
-    profile, request, secret,
+    admin, archive, backup, case, catalog, cluster, correction, disposal, hold, holder, identity, ledger, mandate,
+    organisation, profile, request, secret,
 };
 use strongroom_types::{
     BatchId, DecisionText, ItemId, KeyHash, MandateTerms, MistakeTerms, NodeId, PrincipalId, RecordSeq, Refusal,
@@ -119,8 +119,10 @@ decisions! {
     );
     loss::WriteOffLossesRequest: |asked| DecisionText::write_off(
         &asked.item_ids.iter().map(|item| fixed("item_ids", item)).collect::<Result<Vec<_>, _>>()?,
+        asked.archived_too,
         &asked.reason,
     );
+    archive::DiscardHistoryRequest: |asked| DecisionText::discard_history(&asked.name, &asked.history, asked.records, &asked.reason);
     loss::ResumeDisposalRequest: |asked| DecisionText::resume_disposal(RecordSeq(asked.restore_record_seq), &asked.reason);
     loss::TransferDiskRequest: |asked| DecisionText::transfer_disk(
         fixed("disk_id", &asked.disk_id)?,

@@ -8,7 +8,7 @@ use strongroom_types::{
 
 use crate::{
     aliases,
-    archive::copies,
+    archive::{copies, lag},
     audit::digest,
     base::{context::Context, record::Record, step::Stop},
     command::{Answer, Command},
@@ -70,6 +70,7 @@ pub fn apply(rows: &mut dyn Rows, context: &Context, command: &Command) -> Resul
             copies::follow(rows, &items, (context.next_seq, wall))?;
             if has_standings {
                 holders::follow(rows, &items)?;
+                lag::follow(rows, context.next_seq, &records)?;
             }
             requests.iter().try_for_each(|row| request::open::follow(rows, row, wall))?;
             if let Some(sum) = sum {

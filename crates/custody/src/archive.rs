@@ -6,6 +6,9 @@
 //! Only nodes reach an archive. The rows hold what they have reported, which [`copies`] and [`notes`] keep.
 
 pub mod copies;
+pub mod drills;
+pub mod forks;
+pub mod lag;
 pub mod notes;
 
 use std::collections::BTreeMap;
@@ -21,10 +24,11 @@ use crate::{
     base::{
         check::check_given,
         record::{Fact, Value},
+        rules::Rules,
         step::Stop,
     },
-    item::index::Indexed,
-    registers::{access, decision::Decision},
+    item::{index::Indexed, loss},
+    registers::{access, decision::Decision, freeze},
 };
 
 /// One row, because every seal reads it.
@@ -32,6 +36,8 @@ const REGISTER: Table<(), Register> = Table::new(160, "archives");
 
 /// Archives, and apart from them proposals.
 const ARCHIVES_MAX: usize = 4;
+/// Losses that the removal of an archive looks at. With more, no archive is removed.
+const LOSSES_MAX: usize = 20_000;
 /// Abandoned places from which on no archive is added or moved.
 const ABANDONED_MAX: usize = 32;
 
@@ -89,6 +95,20 @@ pub struct ArchiveRow {
     /// Counts the times that its metadata was found damaged, and so is written anew.
     #[n(10)]
     pub rewrites: u64,
+    /// Histories in it that this cluster does not descend from, by name.
+    #[n(11)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub forks: BTreeMap<String, forks::Fork>,
+    /// Urgent decisions that its newest head lacks, oldest first.
+    #[n(12)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub unsent: Vec<lag::Unsent>,
+    #[n(13)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub drills: drills::Drills,
+    /// When damage was found last, unless a read-back has been clean since.
+    #[n(14)]
+    pub damaged_at: Option<UnixMillis>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -183,6 +203,14 @@ pub struct Verification {
     pub damaged: u64,
     #[n(4)]
     pub finished_at: Option<UnixMillis>,
+    /// Nobody asked for it, so it takes its time.
+    #[n(5)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub is_routine: bool,
+    /// Packs that the target would not give, such as from cold storage. Nothing is known of them.
+    #[n(6)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub unread: u64,
 }
 
 /// Proposes an archive, other settings for it, or its removal. It replaces an earlier proposal of this name.
@@ -214,6 +242,14 @@ pub struct WithdrawArchive {
 pub struct VerifyArchive {
     #[n(0)]
     pub name: String,
+}
+
+impl ProposeArchive {
+    pub(crate) fn first_rules(&self) -> Rules {
+        let is_new =
+            |settings: &ArchiveSettings| settings.has_marked_prefix() || settings.bucket_retention_ms.is_some();
+        Rules(if self.settings.as_ref().is_some_and(is_new) { 5 } else { 4 })
+    }
 }
 
 impl Register {
@@ -307,8 +343,14 @@ pub(crate) fn told(rows: &dyn Rows, order: RecordSeq) -> Result<BTreeMap<Fact, V
     let mut told = BTreeMap::<Fact, Vec<String>>::new();
     let register = Register::read(rows)?;
     register.abandoned.into_keys().for_each(|name| told.entry(Fact::ArchivesHolding).or_default().push(name));
+    let tells_lag = Rules::read(rows)?.knows_histories();
     for row in register.archives.into_iter().filter(|row| row.id < order) {
+        if tells_lag && row.head.is_some_and(|head| head.records <= order.0) {
+            told.entry(Fact::ArchivesBehind).or_default().push(row.name.clone());
+        }
         let (fact, text) = match row.erasures.iter().find(|erasure| (erasure.first..=erasure.last).contains(&order)) {
+            // Nobody can say until when.
+            _ if !row.forks.is_empty() => (Fact::ArchivesHolding, row.name),
             Some(Erasure { until, .. }) => (Fact::ArchivesHolding, format!("{} ({until})", row.name)),
             None => (Fact::ArchivesErased, row.name),
         };
@@ -334,10 +376,14 @@ pub(crate) fn propose(decision: &mut Decision<'_>, command: &ProposeArchive) -> 
     check_given(msg!("the-reason"), &command.reason, "C3")?;
     if let Some(settings) = &command.settings {
         ArchiveSettings::check_name(&command.name)?;
+        if settings.has_marked_prefix() && !decision.rules.knows_histories() {
+            return Err(Refusal::invalid(msg!("archive-place-invalid")).into());
+        }
         settings.check(decision.cluster()?.trial)?;
     }
     let mut register = Register::read(&*decision.rows)?;
     register.check(command)?;
+    refuse_needed(decision, &register, command)?;
     register.proposals.retain(|proposal| proposal.said.name != command.name);
     check_count(register.proposals.len())?;
     register.proposals.push(Proposal { seq: decision.next_seq(), by: by.id, said: command.clone() });
@@ -352,6 +398,7 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveArchive) -> 
     let Proposal { seq, by: proposer, said } = register.take_proposal(command.proposal)?;
     access::different_person(&by.id, &proposer, msg!("archive-approve-same-person"))?;
     register.check(&said)?;
+    refuse_needed(decision, &register, &said)?;
     let next = said.settings.as_ref().map(|settings| &settings.place);
     if let Some(left) = register.archives.iter().find(|row| row.name == said.name && Some(&row.settings.place) != next)
     {
@@ -359,6 +406,11 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveArchive) -> 
     }
     match (register.archives.iter().position(|row| row.name == said.name), said.settings.clone()) {
         (Some(at), Some(settings)) => {
+            // A copy may lack objects, and has lost its locks.
+            if decision.rules.knows_histories() && register.archives[at].settings.place != settings.place {
+                register.archives[at].verification =
+                    Some(Verification { seq: decision.next_seq(), ..Verification::default() });
+            }
             register.archives[at].settings = settings;
             register.archives[at].troubles.clear();
         }
@@ -375,6 +427,10 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveArchive) -> 
             troubles: BTreeMap::new(),
             verification: None,
             rewrites: 0,
+            forks: BTreeMap::new(),
+            unsent: Vec::new(),
+            drills: drills::Drills::default(),
+            damaged_at: None,
         }),
         (None, None) => drop(register.abandoned.remove(&said.name)),
     }
@@ -398,11 +454,38 @@ pub(crate) fn verify(decision: &mut Decision<'_>, command: &VerifyArchive) -> Re
     access::whole_agency(&decision.authorize(Act::ArchiveVerify)?)?;
     let mut register = Register::read(&*decision.rows)?;
     let verification = &mut register.named(&command.name)?.verification;
-    verification.take_if(|known| known.finished_at.is_some());
+    verification.take_if(|known| known.finished_at.is_some() || known.is_routine);
     verification.get_or_insert_with(|| Verification { seq: decision.next_seq(), ..Verification::default() });
     register.write(decision.rows);
     let facts = [(Fact::Archive, command.name.as_str().into())];
     Ok(decision.record(Act::ArchiveVerify, "C3", Vec::new(), facts.into()))
+}
+
+/// Refuses to remove an archive that may have the only copy of anything.
+fn refuse_needed(decision: &Decision<'_>, register: &Register, said: &ProposeArchive) -> Result<(), Stop> {
+    let removed = register.archives.iter().find(|row| row.name == said.name && said.settings.is_none());
+    let Some(removed) = removed.filter(|_| decision.rules.knows_histories()) else { return Ok(()) };
+    let rows = &*decision.rows;
+    if !removed.forks.values().all(forks::Fork::is_discarded) {
+        return Err(Refusal::new(
+            Reason::WrongState,
+            "G1",
+            msg!("archive-has-other-history"),
+            msg!("hint-archive-discard-first"),
+        )
+        .into());
+    }
+    let lost = loss::open(rows, LOSSES_MAX)?;
+    for item in &lost {
+        // The other archives may turn out to be damaged, so they do not count.
+        let copy = copies::COPIES.read(rows, &(removed.id, *item))?;
+        if lost.len() == LOSSES_MAX || copy.is_some_and(|copy| copy.places(0).next().is_some()) {
+            let (message, archive) = (msg!("archive-needed-by-losses", archive = removed.name), &removed.name);
+            return Err(Refusal::new(Reason::WrongState, "G1", message, msg!("hint-archive-moved", archive)).into());
+        }
+    }
+    // After a restore the losses may not be marked yet.
+    freeze::refuse_frozen(rows)
 }
 
 fn check_count(others: usize) -> Result<(), Refusal> {

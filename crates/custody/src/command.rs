@@ -8,7 +8,10 @@ use strongroom_types::{
 };
 
 use crate::{
-    archive::{self, ApproveArchive, ProposeArchive, VerifyArchive, WithdrawArchive, notes::NoteArchive},
+    archive::{
+        self, ApproveArchive, ProposeArchive, VerifyArchive, WithdrawArchive, drills::RecordDrill,
+        forks::DiscardHistory, notes::NoteArchive,
+    },
     base::{
         record::{Fact, Value},
         rules::Rules,
@@ -100,6 +103,7 @@ use crate::{
     organisation::{
         after_restore::{self, ResumeDisposal},
         disk_transfer::{self, TransferDisk},
+        erased::{self, QuarantineErased},
     },
     registers::{
         backups::{self, BeginBackup, FinishBackup, ForgetFolder},
@@ -372,12 +376,16 @@ commands! {
         [items ..BATCH_ITEMS_MAX, Device device], docking::clear => Recorded;
     432 FinishDocking(FinishDocking) since 4 DeviceFinishDocking [Device device], docking::finish => Recorded;
     433 ReportStation(Box<ReportStation>) since 4 StationReport [Unit unit], station::report => Changed;
-    440 ProposeArchive(Box<ProposeArchive>) since 4 ArchivePropose
+    440 ProposeArchive(Box<ProposeArchive>) since {propose => propose.first_rules()} ArchivePropose
         {propose => []; Archive = first(&propose.name, limits::NAME_BYTES_MAX)}, archive::propose => Recorded;
     441 ApproveArchive(ApproveArchive) since 4 ArchiveApprove [Proposal proposal], archive::approve => Recorded;
     442 WithdrawArchive(WithdrawArchive) since 4 ArchiveWithdraw [Proposal proposal], archive::withdraw => Recorded;
     443 VerifyArchive(VerifyArchive) since 4 ArchiveVerify [], archive::verify => Recorded;
-    444 NoteArchive(Box<NoteArchive>) since 4 {told => told.note.act()} [], archive::notes::note => Changed;
+    444 NoteArchive(Box<NoteArchive>) since {told => told.note.first_rules()} {told => told.note.act()} [], archive::notes::note => Changed;
+    445 DiscardHistory(DiscardHistory) since 5 ArchiveDiscard
+        {discard => []; Archive = first(&discard.archive, limits::NAME_BYTES_MAX)}, archive::forks::discard => Recorded;
+    446 RecordDrill(RecordDrill) since 5 ArchiveDrill [Entry archive], archive::drills::record => Recorded;
+    471 QuarantineErased(QuarantineErased) since 5 ItemQuarantine [items ..PAGE_ROWS_MAX], erased::quarantine => Changed;
     450 ProposeSeries(ProposeSeries) since 4 DisposalPropose
         {propose => propose.batch.items.iter().take(limits::DISPOSAL_ITEMS_MAX).map(|proposed| proposed.item);},
         series::propose => disposal;
@@ -392,7 +400,8 @@ commands! {
     411 RecoverChunks(RecoverChunks) since {recover => Rules(if recover.archive.is_some() { 4 } else { 3 })}
         ItemRecover [item], loss::recover => Changed;
     470 ReencodeChunks(ReencodeChunks) since 5 ItemReencode [item], relocation::reencode => Changed;
-    413 WriteOff(WriteOff) since 3 LossWriteOff [items ..PAGE_ROWS_MAX], loss::write_off => Recorded;
+    413 WriteOff(WriteOff) since {loss => Rules(if loss.archived_too { 5 } else { 3 })}
+        LossWriteOff [items ..PAGE_ROWS_MAX], loss::write_off => Recorded;
     415 ResumeDisposal(ResumeDisposal) since 3 DisposalResume [Entry restore], after_restore::resume => Recorded;
     416 NoteErasedAgain(NoteErasedAgain) since 3 DisposalEraseAgain [Order order], erasure::note_again => Recorded;
     417 TransferDisk(Box<TransferDisk>) since 3 DiskTransfer

@@ -201,7 +201,16 @@ fn put(
     let key = (holder.id.clone(), blake3);
     let old = COPIES.read(rows, &key)?;
     if let Some(copy) = &mut new {
-        let due = due(holder, copy, standing::of_bytes(rows, blake3)?);
+        let standing = match standing::of_bytes(rows, blake3)? {
+            // Nobody is asked to bring it back: the cluster would not take it.
+            Some((Standing::Lost(limit), item))
+                if crate::item::ITEMS.read(rows, &item)?.is_some_and(|row| row.was_erased()) =>
+            {
+                Some((Standing::Stored(limit), item))
+            }
+            standing => standing,
+        };
+        let due = due(holder, copy, standing);
         if let Some(Order::Erase(order)) = due
             && !copy.executions.contains(&order)
         {

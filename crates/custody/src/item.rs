@@ -42,6 +42,9 @@ pub const DEVICE_TIME_MIN: UnixMillis = UnixMillis(978_278_400_000);
 /// The finding of footage that comes again after its disposal.
 pub const RETURNED: &str = "DISPOSED_BEFORE";
 
+/// The finding of an item that was disposed of or removed in a history which a restore lost.
+pub const ERASED: &str = "ERASED_BEFORE_RESTORE";
+
 /// Catalogue data of an original, sent before its bytes.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct Description {
@@ -188,7 +191,13 @@ impl ItemRow {
     /// Whether its bytes had been disposed of before it came.
     #[must_use]
     pub fn has_returned(&self) -> bool {
-        self.findings.iter().any(|finding| finding == RETURNED)
+        self.findings.iter().any(|finding| finding == RETURNED || finding == ERASED)
+    }
+
+    /// Whether it is here only because a restore has undone its erasure, and nobody has decided to keep it.
+    #[must_use]
+    pub fn was_erased(&self) -> bool {
+        self.quarantined && self.findings.iter().any(|finding| finding == ERASED)
     }
 
     /// The description with the device, the times and the type that its receipt has.
@@ -269,7 +278,11 @@ pub fn refuse_quarantined(id: ItemId, item: &ItemRow) -> Result<(), Refusal> {
         return Ok(());
     }
     if item.has_returned() {
-        let (message, remedy) = (msg!("item-quarantined-disposed-before", item = id), msg!("hint-dispose-or-release"));
+        let message = match item.was_erased() {
+            true => msg!("item-erased-before-restore", item = id),
+            false => msg!("item-quarantined-disposed-before", item = id),
+        };
+        let remedy = msg!("hint-dispose-or-release");
         return Err(Refusal::new(Reason::Quarantined, "C4", message, remedy));
     }
     Err(Refusal::new(

@@ -14,7 +14,7 @@ use strongroom_profile::act::Act;
 use strongroom_types::{ChunkIndex, ItemId, Reason, RecordSeq, Refusal, limits, msg};
 
 use crate::{
-    archive::Register,
+    archive::{Register, copies},
     base::{
         check::{check_reason, names},
         record::{Fact, Value},
@@ -72,6 +72,10 @@ pub struct WriteOff {
     pub items: Vec<ItemId>,
     #[n(1)]
     pub reason: String,
+    /// The signers know that an archive has some of them, and give that up too.
+    #[n(2)]
+    #[cbor(default, skip_if = "strongroom_types::is_default")]
+    pub archived_too: bool,
 }
 
 /// Answers how many items were marked or unmarked.
@@ -167,6 +171,13 @@ pub(crate) fn write_off(decision: &mut Decision<'_>, command: &WriteOff) -> Resu
             let message = msg!("item-has-no-open-loss", item = id);
             return Err(Refusal::new(Reason::WrongState, "G1", message, msg!("hint-list-losses")).into());
         };
+        if decision.rules.knows_histories()
+            && !command.archived_too
+            && let Some(archive) = copies::complete_in(&*decision.rows, *id)?.first()
+        {
+            let message = msg!("write-off-of-archived", item = id, archive);
+            return Err(Refusal::new(Reason::WrongState, "G1", message, msg!("hint-write-off-archived")).into());
+        }
         let step = freeze::office_step(decision, &by, row.signatures.first())?;
         if row.signatures.is_empty() {
             row.reason.clone_from(&command.reason);

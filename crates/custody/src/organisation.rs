@@ -6,6 +6,7 @@ pub mod certificates;
 pub mod disk_transfer;
 pub mod disown;
 pub mod enrolment;
+pub mod erased;
 pub mod genesis;
 pub mod help;
 pub(crate) mod lapsed;

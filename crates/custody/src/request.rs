@@ -866,7 +866,7 @@ pub(crate) fn office(
 
 fn next_id(rows: &mut dyn Rows) -> Result<RequestId, RowError> {
     let mut counters = COUNTERS.read(rows, &())?.unwrap_or_default();
-    counters.requests += 1;
+    counters.requests = crate::base::cluster::number_after(rows, counters.requests)?;
     COUNTERS.write(rows, &(), &counters);
     Ok(RequestId(counters.requests))
 }

@@ -125,7 +125,10 @@ pub fn asked(rows: &(impl Rows + ?Sized), command: &Command) -> Result<Option<De
             let matter = removal.map_or_else(|| said.matter.to_string(), |row| row.id.to_string());
             DecisionText::replace_person(&matter, &said.person, &said.successor, &said.reason)
         }
-        Command::WriteOff(loss) => DecisionText::write_off(&loss.items, &loss.reason),
+        Command::WriteOff(loss) => DecisionText::write_off(&loss.items, loss.archived_too, &loss.reason),
+        Command::DiscardHistory(told) => {
+            DecisionText::discard_history(&told.archive, &told.history, told.records, &told.reason)
+        }
         Command::ResumeDisposal(resume) => DecisionText::resume_disposal(resume.restore, &resume.reason),
         Command::TransferDisk(transfer) => DecisionText::transfer_disk(transfer.disk, transfer.to, &transfer.reason),
         Command::AdoptOrphans(adopt) => DecisionText::adopt_strays(&adopt.slots, &adopt.reason),

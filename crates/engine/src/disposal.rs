@@ -182,9 +182,9 @@ pub(crate) fn erasure_step(record: &Record, batch: Option<BatchId>) -> Result<Er
         }
         Act::DisposalCloseLost if is_closed()? => ErasureStep::Lost { disk: disk(), replica: node() },
         Act::DisposalSign => {
-            let [erased, holding] =
-                [Fact::ArchivesErased, Fact::ArchivesHolding].map(|fact| record.text(fact).map(str::to_owned));
-            let archives = Archives { erased, holding };
+            let [erased, holding, behind] = [Fact::ArchivesErased, Fact::ArchivesHolding, Fact::ArchivesBehind]
+                .map(|fact| record.text(fact).map(str::to_owned));
+            let archives = Archives { erased, holding, behind };
             let facts = [Fact::HoldersErased, Fact::HoldersPending, Fact::HoldersClosed];
             let [erased, pending, closed] = facts.map(|fact| record.text(fact).map(str::to_owned));
             ErasureStep::Signed { closed: is_closed()?, archives, holders: Holders { erased, pending, closed } }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use strongroom_codec::seal::SealedChunk;
+use strongroom_codec::seal::{self, ChunkPosition, ItemKey, SealedChunk};
 use strongroom_types::{ItemId, RecordSeq, Refusal, rows::Rows};
 
 use crate::{Engine, StoredChunk, loss::Source, read::Original};
@@ -23,6 +23,13 @@ pub trait LastSource: Send + Sync {
 /// Where the item is gone, or its rows cannot be read.
 pub fn chunks_of(rows: &dyn Rows, item: ItemId) -> Result<Vec<StoredChunk>, Refusal> {
     Original::of(rows, item)?.chunks()
+}
+
+/// The plain bytes of a chunk that a source gave; none where they do not open.
+#[must_use]
+pub fn opened(chunk: &StoredChunk, key: &ItemKey, sealed: SealedChunk) -> Option<bytes::Bytes> {
+    let at = ChunkPosition { item: chunk.item, upload_epoch: chunk.upload_epoch, index: chunk.index };
+    seal::open(key, at, chunk.plain_bytes, sealed.bytes.into(), &sealed.tag).ok()
 }
 
 impl Engine {

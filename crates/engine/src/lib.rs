@@ -12,6 +12,7 @@ pub mod catalog;
 pub mod confined;
 pub mod disposal;
 pub mod draw;
+mod erased;
 pub mod faults;
 mod first_streams;
 pub mod gather;

@@ -120,10 +120,12 @@ impl Engine {
     pub(crate) async fn confirm_stored(&self, item: ItemId) -> Result<(), Refusal> {
         let deadline = tokio::time::Instant::now() + CALL_WAIT;
         loop {
+            self.refuse_erased(item)?;
             if !self.awaits_recovery(item).await? {
                 if self.check_stored(item).await? == Stored::Readable {
                     return Ok(());
                 }
+                self.refuse_erased(item)?;
                 if !self.awaits_recovery(item).await? {
                     let remedy = msg!("hint-resend-in-new-upload");
                     return Err(Refusal::new(Reason::UploadExpired, "G1", msg!("item-bytes-lost", item), remedy));
@@ -250,6 +252,9 @@ impl Engine {
             return Ok(Probe::Readable(bad));
         }
         let is_open = may_be_elsewhere || (silent > 0 && good.len() + silent >= needed);
+        if !is_open {
+            self.quarantine_if_erased(&chunk).await?;
+        }
         Ok(if is_open { Probe::Unknown } else { Probe::Lost })
     }
 
@@ -349,6 +354,12 @@ impl Engine {
             chunks.retain(|chunk| marked.contains(chunk.index));
             chunks
         };
+        if let Some(first) = lost.first() {
+            self.quarantine_if_erased(first).await?;
+        }
+        if self.refuse_erased(item).is_err() {
+            return Ok(());
+        }
         let (upload, archive) = match source {
             Source::Upload { copy, .. } => (copy.0, None),
             Source::Archive(archive, _) => (item, Some(archive)),
@@ -436,7 +447,9 @@ pub fn recoverable(rows: &dyn Rows) -> Result<Vec<(ItemId, ItemId)>, RowError> {
         let Some((last, _)) = page.last() else { break };
         after = Some(last.clone());
         for (_, (item, upload)) in page {
-            found.extend(LOSSES.read(rows, &item)?.map(|_| (item, upload)));
+            if LOSSES.read(rows, &item)?.is_some() && !ITEMS.read(rows, &item)?.is_some_and(|row| row.was_erased()) {
+                found.push((item, upload));
+            }
         }
     }
     Ok(found)

@@ -304,6 +304,9 @@ impl Engine {
         let (sealed, tag) = match self.gather_open(&chunk, &opening).await {
             Ok(Gathered::Ready(plain)) => return Ok(plain),
             Ok(Gathered::Named(decoded)) => (decoded.sealed, decoded.tag),
+            Err(refusal) if self.quarantine_if_erased(&chunk).await? => {
+                return self.refuse_erased(chunk.item).and(Err(refusal));
+            }
             Err(refusal) => self.last_copy(&chunk).await.map(|copy| (copy.bytes.into(), copy.tag)).ok_or(refusal)?,
         };
         let plain_bytes = chunk.plain_bytes;

@@ -202,7 +202,8 @@ pub fn told(text: &str) -> Vec<Message> {
             "" if one("archive").contains('@') => msg!("sign-archive-destroyed", archive = one("archive")),
             "" => msg!("sign-archive-remove", archive = one("archive")),
             address => {
-                let lock = crate::units::length_text(one("key-lock-ms").parse().unwrap_or_default());
+                let kept_ms = one("bucket-retention-ms").parse().or_else(|_| one("key-lock-ms").parse());
+                let lock = crate::units::length_text(kept_ms.unwrap_or_default());
                 msg!("sign-archive-add", archive = one("archive"), address, lock)
             }
         }),
@@ -213,8 +214,15 @@ pub fn told(text: &str) -> Vec<Message> {
             });
             reason(&mut tell);
         }
+        "archive.discard" => {
+            tell(msg!("sign-archive-discard", archive = one("archive"), history = one("history")));
+            reason(&mut tell);
+        }
         "loss.write-off" => {
             tell(msg!("sign-loss-write-off", count = lines.all("lost").len()));
+            if !one("archived-too").is_empty() {
+                tell(msg!("sign-loss-archived-too"));
+            }
             reason(&mut tell);
         }
         "disposal.resume" => {

@@ -132,6 +132,8 @@ pub struct Archives {
     pub erased: Option<String>,
     /// Each with the time until which the keys are locked at least.
     pub holding: Option<String>,
+    /// Those that did not know of the decision yet. A restore from one of them would undo it.
+    pub behind: Option<String>,
 }
 
 /// What a node signed.
@@ -155,6 +157,8 @@ impl SignedStatement {
 /// What a certificate that holds shows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CertificateVerdict {
+    /// The items that were disposed of.
+    pub items: Vec<ItemId>,
     pub cluster: ClusterId,
     pub batch: BatchId,
     /// Number of items that went.
@@ -213,6 +217,7 @@ impl Provable for Disposal {
         story.check(["legal", "head"], &parts, &checkpoint)?;
         let disposed = list.targets().len();
         Ok(CertificateVerdict {
+            items: self.items.iter().filter(|item| item.disposed).map(|item| item.item).collect(),
             cluster: parts.cluster,
             batch: self.batch,
             disposed,

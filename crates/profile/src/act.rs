@@ -502,6 +502,14 @@ acts! {
     445 ArchiveErase "archive.erase" [];
     /// A node stores narrow chunks in a wider scheme. Only a refusal is recorded.
     480 ItemReencode "item.reencode" [];
+    /// An archive holds a history that this cluster does not descend from.
+    447 ArchiveFork "archive.fork" [];
+    /// Signs that such a history may be deleted from an archive.
+    448 ArchiveDiscard "archive.discard" [Legal Head];
+    /// Reports a restore drill.
+    449 ArchiveDrill "archive.drill" [Ops Auditor];
+    /// Quarantines items that were erased in a history which a restore lost.
+    481 ItemQuarantine "item.quarantine" [Legal Secrecy];
     /// Something in an archive is missing or changed.
     446 ArchiveDamage "archive.damage" [];
     /// The cluster takes the next batch of a series that was executed or withdrawn.

@@ -134,12 +134,14 @@ impl From<crate::archive::ArchiveSettings> for ArchiveSettings {
             key_lock_ms,
             every_ms,
             rate_bytes,
+            bucket_retention_ms,
         } = sent;
         let nodes = node_ids.into_iter().map(strongroom_types::NodeId).collect();
         Self {
             place,
             region,
             credentials: credentials_file,
+            bucket_retention_ms,
             nodes,
             key_lock_ms,
             every_ms,
@@ -150,7 +152,16 @@ impl From<crate::archive::ArchiveSettings> for ArchiveSettings {
 
 impl From<ArchiveSettings> for crate::archive::ArchiveSettings {
     fn from(
-        ArchiveSettings { place, region, credentials, nodes, key_lock_ms, every_ms, bytes_per_second }: ArchiveSettings,
+        ArchiveSettings {
+            place,
+            region,
+            credentials,
+            nodes,
+            key_lock_ms,
+            every_ms,
+            bytes_per_second,
+            bucket_retention_ms,
+        }: ArchiveSettings,
     ) -> Self {
         let node_ids = nodes.iter().map(|node| node.0).collect();
         Self {
@@ -161,6 +172,7 @@ impl From<ArchiveSettings> for crate::archive::ArchiveSettings {
             key_lock_ms,
             every_ms,
             rate_bytes: bytes_per_second,
+            bucket_retention_ms,
         }
     }
 }

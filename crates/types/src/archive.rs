@@ -7,7 +7,7 @@ use crate::{NodeId, Refusal, limits, msg};
 const DAY_MS: i64 = 24 * 3600 * 1000;
 const NAME_BYTES_MAX: usize = 32;
 const PLACE_BYTES_MAX: usize = 512;
-/// Each head brings about ten objects, and all of them are listed before any is deleted.
+/// Each head brings about twenty objects, and all of them are listed before any is deleted.
 const HEADS_MAX: i64 = 30_000;
 const RATE_MIN: u64 = 1 << 20;
 
@@ -33,12 +33,29 @@ pub struct ArchiveSettings {
     /// Of all nodes together; 0 for no limit.
     #[n(6)]
     pub bytes_per_second: u64,
+    /// For a bucket without Object Lock, how long it keeps every object by a policy of its own.
+    #[n(7)]
+    pub bucket_retention_ms: Option<i64>,
 }
 
 impl ArchiveSettings {
     #[must_use]
     pub fn is_bucket(&self) -> bool {
         self.place.starts_with("https://") || self.place.starts_with("http://")
+    }
+
+    /// Whether the address is `https://BUCKET.HOST#PREFIX`, which rules version 4 refuses.
+    #[must_use]
+    pub fn has_marked_prefix(&self) -> bool {
+        self.is_bucket() && self.place.contains('#')
+    }
+
+    /// What people should know before they rely on it.
+    #[must_use]
+    pub fn cautions(&self) -> Vec<crate::Message> {
+        let plain = self.place.starts_with("http://").then(|| msg!("archive-without-tls"));
+        let fixed = self.bucket_retention_ms.map(|ms| msg!("archive-fixed-retention", days = ms / DAY_MS));
+        plain.into_iter().chain(fixed).collect()
     }
 
     /// Whether this node reaches it.
@@ -66,7 +83,7 @@ impl ArchiveSettings {
         let is_path = |text: &str| is_text(text) && text.starts_with('/');
         if self.is_bucket() {
             // The address stands in records, so it holds no password.
-            let is_plain = self.place.bytes().all(|byte| byte.is_ascii_graphic() && !b"@?#%".contains(&byte));
+            let is_plain = self.place.bytes().all(|byte| byte.is_ascii_graphic() && !b"@?%".contains(&byte));
             require(is_plain && is_text(&self.place), msg!("archive-place-invalid"))?;
             require(is_path(&self.credentials), msg!("archive-credentials-needed"))?;
             require(Self::check_name(&self.region).is_ok(), msg!("archive-region-invalid"))?;
@@ -78,6 +95,9 @@ impl ArchiveSettings {
         let are_times = (lock_min..=366 * DAY_MS).contains(&self.key_lock_ms)
             && (every_min.max(self.key_lock_ms / HEADS_MAX)..=self.key_lock_ms / 8).contains(&self.every_ms);
         require(are_times, msg!("archive-times-invalid"))?;
+        let fits =
+            |kept_ms: i64| self.is_bucket() && (2 * self.key_lock_ms..=self.every_ms * HEADS_MAX).contains(&kept_ms);
+        require(self.bucket_retention_ms.is_none_or(fits), msg!("archive-retention-invalid"))?;
         require(self.bytes_per_second == 0 || self.bytes_per_second >= RATE_MIN, msg!("archive-rate-too-low"))?;
         require(self.nodes.len() <= limits::PAGE_ROWS_MAX, msg!("archive-note-invalid"))
     }

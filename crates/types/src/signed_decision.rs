@@ -361,6 +361,17 @@ impl DecisionText {
             .about("key-lock-ms", settings.key_lock_ms)
             .about("every-ms", settings.every_ms)
             .about("bytes-per-second", settings.bytes_per_second)
+            .about_all("bucket-retention-ms", settings.bucket_retention_ms.as_slice())
+    }
+
+    /// Lets the cluster delete another history's metadata from an archive, as far as it has so many records.
+    #[must_use]
+    pub fn discard_history(archive: &str, history: &str, records: u64, reason: &str) -> Self {
+        Self::of("archive.discard")
+            .about("archive", archive)
+            .about("history", history)
+            .about("records", records)
+            .about("reason", reason)
     }
 
     /// Names the time-stamp authority, by its address and the digest of its certificate; none where the address is empty.
@@ -383,8 +394,11 @@ impl DecisionText {
 
     /// Writes off the loss of these items.
     #[must_use]
-    pub fn write_off(items: &[ItemId], reason: &str) -> Self {
-        Self::of("loss.write-off").about_all("lost", items).about("reason", reason)
+    pub fn write_off(items: &[ItemId], archived_too: bool, reason: &str) -> Self {
+        Self::of("loss.write-off")
+            .about_all("lost", items)
+            .about_all("archived-too", archived_too.then_some("yes").as_slice())
+            .about("reason", reason)
     }
 
     /// Confirms that holds, cases and revocations are entered again after this restore.

@@ -1,6 +1,8 @@
 //! `strongroom archive`: off-site archives are proposed, approved, watched and read back.
 
+mod drill;
 pub(super) mod restore;
+mod states;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -11,7 +13,8 @@ use strongroom_client::{Client, Failure};
 use strongroom_i18n::json;
 use strongroom_i18n::units::length;
 use strongroom_proto::archive::{
-    ApproveArchiveRequest, ListArchivesRequest, ProposeArchiveRequest, VerifyArchiveRequest, WithdrawArchiveRequest,
+    ApproveArchiveRequest, DiscardHistoryRequest, ListArchivesRequest, ProposeArchiveRequest, VerifyArchiveRequest,
+    WithdrawArchiveRequest,
 };
 use strongroom_proto::typed;
 use strongroom_terminal::session::{Globals, Usual};
@@ -62,6 +65,30 @@ pub(crate) enum Archive {
         #[arg(long)]
         no_wait: bool,
     },
+    /// Restores the metadata on this machine, decrypts and compares the items, and writes a report. It only reads the archive
+    ///
+    /// Example: strongroom archive drill /mnt/nas/evidence --share share-1.txt --share share-3.txt --sample 1000 --to drill.json
+    Drill(Box<drill::Drill>),
+    /// Enters the report of a drill into the ledger and the status (role: ops)
+    RecordDrill {
+        /// Report from `strongroom archive drill`
+        #[arg(value_name = "FILE")]
+        report: PathBuf,
+    },
+    /// Gives up another history in an archive, with the footage that only it has the keys of; legal and the head must both sign
+    Discard {
+        /// Name of the archive
+        name: String,
+        /// The history, as shown by `strongroom archive status`
+        #[arg(long, value_name = "NAME")]
+        history: String,
+        /// Its records, as shown there
+        #[arg(long, value_name = "COUNT")]
+        records: u64,
+        /// Reason
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+    },
     /// Plans a new cluster on new machines from an archive and two recovery shares; two people then sign the plan
     ///
     /// Example: strongroom archive restore /mnt/nas/evidence --share share-1.txt --share share-3.txt --node a.request --node b.request --node c.request --reason 机房火灾 --to restore
@@ -71,7 +98,7 @@ pub(crate) enum Archive {
 /// Where an archive is.
 #[derive(Debug, Args)]
 struct Place {
-    /// A folder, or a bucket with Object Lock as https://HOST/BUCKET
+    /// A folder, or a bucket as https://HOST/BUCKET/PREFIX or https://BUCKET.HOST#PREFIX
     #[arg(value_name = "PLACE")]
     place: String,
     /// File with the bucket's aws_access_key_id and aws_secret_access_key
@@ -97,6 +124,9 @@ pub(crate) struct Add {
     /// How often new metadata is written there
     #[arg(long = "every", value_name = "LENGTH", value_parser = length, default_value = "5m")]
     every_ms: i64,
+    /// For a bucket without Object Lock: how long its own policy keeps every object
+    #[arg(long = "bucket-retention", value_name = "LENGTH", value_parser = length)]
+    bucket_retention_ms: Option<i64>,
     /// Most MiB a second, for all nodes together (default: no limit)
     #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u32).range(1..))]
     rate: Option<u32>,
@@ -109,9 +139,17 @@ impl Archive {
     pub(crate) async fn run(self, globals: &Globals) -> Result<(), Failure> {
         match self {
             Self::Add(add) => {
-                let Add { name, place, nodes, key_lock_ms, every_ms, rate, reason } = *add;
+                let Add { name, place, nodes, key_lock_ms, every_ms, bucket_retention_ms, rate, reason } = *add;
                 let bytes_per_second = u64::from(rate.unwrap_or(0)) << 20;
-                let settings = ArchiveSettings { nodes, key_lock_ms, every_ms, bytes_per_second, ..place.settings()? };
+                let settings = ArchiveSettings {
+                    nodes,
+                    key_lock_ms,
+                    every_ms,
+                    bytes_per_second,
+                    bucket_retention_ms,
+                    ..place.settings()?
+                };
+                caution(globals, &settings);
                 propose(
                     globals,
                     ProposeArchiveRequest { name, settings: Some(settings.into()), reason, ..Default::default() },
@@ -136,6 +174,16 @@ impl Archive {
                     follow(globals, &client, &name).await
                 }
             }
+            Self::Drill(drill) => drill.run(globals).await,
+            Self::RecordDrill { report } => drill::record(globals, &report).await,
+            Self::Discard { name, history, records, reason } => {
+                let request = DiscardHistoryRequest { name, history, records, reason, ..Default::default() };
+                let json = json::of(&globals.client(Usual::Legal)?.decide(request).await?);
+                globals.output().show(&json, |page| {
+                    page.thing(&json, &["record"]);
+                    page.tell(msg!("archive-discard-signed"));
+                })
+            }
             Self::Restore(restore) => restore.run(globals).await,
         }
     }
@@ -159,11 +207,19 @@ impl Place {
     }
 }
 
+fn caution(globals: &Globals, settings: &ArchiveSettings) {
+    settings.cautions().iter().for_each(|caution| globals.output().talk(globals.output().say(caution)));
+}
+
 async fn propose(globals: &Globals, request: ProposeArchiveRequest) -> Result<(), Failure> {
+    let has_place = request.settings.is_some();
     let proposed = globals.client(Usual::Ops)?.ask(request).await?;
     let json = json::of(&proposed);
     globals.output().show(&json, |page| {
         page.thing(&json, &["record"]);
+        if has_place && !proposed.tried {
+            page.tell(msg!("archive-not-tried"));
+        }
         page.tell(msg!("hint-approve-archive", record = proposed.record_seq));
     })
 }
@@ -173,7 +229,8 @@ async fn approve(globals: &Globals, record: RecordSeq) -> Result<(), Failure> {
     let proposals = client.ask(ListArchivesRequest::default()).await?.proposals;
     let found = proposals.into_iter().find(|proposal| proposal.record_seq == record.0);
     let found = found.ok_or_else(|| Refusal::not_found(msg!("the-archive-proposal", record)))?;
-    let text = DecisionText::approve_archive(record, &found.name, found.settings.map(Into::into).as_ref());
+    let settings = found.settings.map(ArchiveSettings::from).inspect(|settings| caution(globals, settings));
+    let text = DecisionText::approve_archive(record, &found.name, settings.as_ref());
     let approved =
         client.agree(&text, ApproveArchiveRequest { proposal_record_seq: record.0, ..Default::default() }).await?;
     shown::done(globals, "proposal", record.0, approved.record_seq)
@@ -193,14 +250,21 @@ async fn status(globals: &Globals, queue_of: String) -> Result<(), Failure> {
                     "size=copied_bytes",
                     "not archived yet=waiting",
                     "lag=lag_ms",
+                    "decisions waiting",
                     "lost before their copy=lost",
                     "secrets withheld=withheld",
                     "metadata of=metadata_at",
                     "keys locked until",
                     "disposals with keys there=erasures_pending",
                     "read back at=verification.finished_at",
+                    "drill passed at",
                 ],
             );
+            page.things(&shown["forks"], &["other history=history", "records", "written at", "given up by"]);
+            ArchiveSettings::from(archive.settings.clone().unwrap_or_default())
+                .cautions()
+                .into_iter()
+                .for_each(|caution| page.tell(caution));
             typed::read_all(&archive.concerns, &archive.concerns_typed)
                 .into_iter()
                 .for_each(|concern| page.tell(concern));
@@ -245,6 +309,9 @@ async fn follow(globals: &Globals, client: &Client, name: &str) -> Result<(), Fa
     let json: Value = json::of(&found);
     output.thing(&json, &["verified=verified_bytes", "missing or changed=damaged"])?;
     match found.damaged {
+        0 if found.unread > 0 => {
+            Err(Failure::failed(msg!("archive-packs-unread", archive = name, count = found.unread)))
+        }
         0 => Ok(()),
         count => Err(Failure::failed(msg!("archive-damage-found", archive = name, count))),
     }

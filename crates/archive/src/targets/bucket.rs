@@ -1,8 +1,9 @@
-//! A bucket with Object Lock as a target.
+//! A bucket with Object Lock, or with a fixed retention of its own, as a target.
 //!
-//! Every object is locked in compliance mode before it counts, and is read by its version. So neither a later
+//! With Object Lock, every object is locked in compliance mode before it counts, and is read by its version. So neither a later
 //! version nor a delete marker hides it. The bucket checks each part against its MD5, the one checksum that all of them know.
 
+mod probe;
 mod request;
 
 use std::{collections::VecDeque, fmt::Write as _, sync::Arc};
@@ -14,12 +15,14 @@ use serde::Deserialize;
 use strongroom_types::{ArchiveSettings, Clock, Refusal, UnixMillis, msg};
 use tokio::task::JoinHandle;
 
-use super::{LISTED_MAX, Object, Target, Upload, too_many, trouble};
-use request::{Endpoint, Request, unexpected};
+use super::{LISTED_MAX, Object, Source, Target, Upload, too_many, trouble};
+use request::{Answer, Endpoint, Request, unexpected};
 
 /// Every part but the last has at least 5 MiB.
 const PART_BYTES_MIN: usize = 8 << 20;
 const PARTS_AT_ONCE: usize = 2;
+/// Of one name.
+const VERSIONS_MAX: usize = 10_000;
 
 const MODE: &str = "x-amz-object-lock-mode";
 const UNTIL: &str = "x-amz-object-lock-retain-until-date";
@@ -51,12 +54,14 @@ struct Elements {
     next_key_marker: String,
     next_version_id_marker: String,
     version: Vec<Listed>,
+    contents: Vec<Listed>,
 }
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct Listed {
     key: String,
+    #[serde(default)]
     version_id: String,
     size: u64,
 }
@@ -66,35 +71,107 @@ impl Bucket {
         Ok(Self(Arc::new(Endpoint::open(settings, clock).await?)))
     }
 
-    /// Follows the pages of a listing until it has `enough` versions.
+    /// Follows the pages of a listing until it has `enough` versions. Those of one name come newest first.
     async fn versions(&self, prefix: &str, enough: usize) -> Result<Vec<(Object, u64)>, Refusal> {
-        let (mut found, mut marker) = (Vec::new(), None::<(String, String)>);
+        let (mut found, mut marker, mut has_versions) =
+            (Vec::new(), None::<(String, String)>, self.0.retention_ms().is_none());
         while found.len() < enough {
-            let mut request =
-                Request::new(Method::Get, "").query("versions", "").query("prefix", self.0.key_of(prefix));
+            let mut request = Request::new(Method::Get, "").query("prefix", self.0.key_of(prefix));
             request = request.query("max-keys", enough.min(1000).to_string());
-            if let Some((key, version)) = marker.clone() {
-                request = request.query("key-marker", key).query("version-id-marker", version);
+            request = match (has_versions, marker.clone()) {
+                (true, Some((key, version))) => {
+                    request.query("versions", "").query("key-marker", key).query("version-id-marker", version)
+                }
+                (true, None) => request.query("versions", ""),
+                (false, Some((key, _))) => request.query("marker", key),
+                (false, None) => request,
+            };
+            let answer = self.0.ask(request).await?;
+            // A restore does not know what kind of bucket it reads.
+            if answer.status == 501 && std::mem::take(&mut has_versions) {
+                continue;
             }
-            let page = self.0.ask(request).await?.done()?.elements()?;
-            for Listed { key, version_id: version, size } in page.version {
+            let page = answer.done()?.elements()?;
+            let next = Some((
+                page.contents.last().map_or(page.next_key_marker, |last| last.key.clone()),
+                page.next_version_id_marker,
+            ));
+            for Listed { key, version_id: version, size } in page.version.into_iter().chain(page.contents) {
                 found.push((Object { name: self.0.name_of(&key).ok_or_else(unexpected)?.to_owned(), version }, size));
             }
-            let next = Some((page.next_key_marker, page.next_version_id_marker));
             match page.is_truncated {
                 true if next == marker => return Err(unexpected()),
                 true => marker = next,
                 false => break,
             }
         }
-        found.sort();
         Ok(found)
+    }
+
+    /// The version that stands for one which the bucket does not know. A copy of an archive has versions of its own, and of those
+    /// the first is the copy: a later one may be anybody's.
+    async fn copy_of(&self, object: &Object) -> Result<Option<Object>, Refusal> {
+        let versions = self.versions(&object.name, VERSIONS_MAX).await?;
+        if versions.iter().any(|(listed, _)| listed == object) {
+            return Ok(Some(object.clone()));
+        }
+        Ok(versions.into_iter().map(|(listed, _)| listed).rfind(|listed| listed.name == object.name))
+    }
+
+    /// Asks about an object, or else about its copy; none where there is neither.
+    async fn ask_about(
+        &self,
+        object: &Object,
+        request: impl Fn(&Object) -> Request,
+    ) -> Result<Option<(Object, Answer)>, Refusal> {
+        if !object.version.is_empty() || self.0.retention_ms().is_some() {
+            let answer = self.0.ask(request(object)).await?;
+            // Another server's version is no valid argument.
+            if !answer.is_missing() && answer.status != 400 {
+                return Ok(Some((object.clone(), answer)));
+            }
+        }
+        let Some(copy) = self.copy_of(object).await? else { return Ok(None) };
+        let answer = self.0.ask(request(&copy)).await?;
+        Ok((!answer.is_missing()).then_some((copy, answer)))
+    }
+
+    /// An object as this bucket names it, and the end of its lock.
+    async fn find(&self, object: &Object) -> Result<Option<(Object, UnixMillis)>, Refusal> {
+        let found = self.ask_about(object, |object| Request::of(Method::Head, object)).await?;
+        found.map(|(object, answer)| Ok((object, facts_in(&self.0, answer)?.1))).transpose()
+    }
+}
+
+#[async_trait]
+impl Source for Bucket {
+    async fn list(&self, prefix: &str) -> Result<Vec<(Object, u64)>, Refusal> {
+        let mut found = self.versions(prefix, LISTED_MAX).await?;
+        found.sort();
+        Some(found).filter(|found| found.len() < LISTED_MAX).ok_or_else(too_many)
+    }
+
+    async fn read(&self, object: &Object, offset_bytes: u64, size_bytes: usize) -> Result<Option<BytesMut>, Refusal> {
+        let range = format!("bytes={offset_bytes}-{}", offset_bytes + size_bytes.max(1) as u64 - 1);
+        let request = |object: &Object| Request::of(Method::Get, object).header("range", &range).expecting(size_bytes);
+        let Some((_, answer)) = self.ask_about(object, request).await?.filter(|(_, answer)| answer.status != 416)
+        else {
+            return Ok(None);
+        };
+        let answer = answer.done()?;
+        if answer.status != 206 && offset_bytes > 0 {
+            return Err(unexpected());
+        }
+        Ok(Some(answer.body).filter(|body| body.len() == size_bytes))
     }
 }
 
 #[async_trait]
 impl Target for Bucket {
     async fn check(&self) -> Result<(), Refusal> {
+        if self.0.retention_ms().is_some() {
+            return self.has_any("heads/").await.map(drop);
+        }
         let answer = self.0.ask(Request::new(Method::Get, "").query("object-lock", "")).await?;
         let lacks = answer.status == 501 || answer.code().starts_with("ObjectLockConfigurationNotFound");
         if lacks || answer.done()?.elements()?.object_lock_enabled != "Enabled" {
@@ -103,8 +180,8 @@ impl Target for Bucket {
         Ok(())
     }
 
-    async fn list(&self, prefix: &str) -> Result<Vec<(Object, u64)>, Refusal> {
-        Some(self.versions(prefix, LISTED_MAX).await?).filter(|found| found.len() < LISTED_MAX).ok_or_else(too_many)
+    async fn probe(&self, random: &str) -> Result<(), Refusal> {
+        probe::run(self, random).await
     }
 
     async fn has_any(&self, prefix: &str) -> Result<bool, Refusal> {
@@ -125,48 +202,47 @@ impl Target for Bucket {
         }))
     }
 
-    async fn read(&self, object: &Object, offset_bytes: u64, size_bytes: usize) -> Result<Option<BytesMut>, Refusal> {
-        let range = format!("bytes={offset_bytes}-{}", offset_bytes + size_bytes.max(1) as u64 - 1);
-        let answer = self.0.ask(Request::of(Method::Get, object).header("range", range).expecting(size_bytes)).await?;
-        if answer.is_missing() || answer.status == 416 {
-            return Ok(None);
-        }
-        let answer = answer.done()?;
-        if answer.status != 206 && offset_bytes > 0 {
-            return Err(unexpected());
-        }
-        Ok(Some(answer.body).filter(|body| body.len() == size_bytes))
-    }
-
     async fn locked_until(&self, object: &Object) -> Result<Option<UnixMillis>, Refusal> {
-        Ok(facts(&self.0, object).await?.map(|(_, until)| until))
+        Ok(self.find(object).await?.map(|(_, until)| until))
     }
 
     async fn lock(&self, object: &Object, until: UnixMillis) -> Result<bool, Refusal> {
-        lock(&self.0, object, until).await
+        // A bucket refuses a time before the one that it has.
+        let object = match self.find(object).await? {
+            Some((_, known)) if known >= until => return Ok(true),
+            Some((object, _)) if self.0.retention_ms().is_none() => object,
+            Some(_) | None => return Ok(false),
+        };
+        let body =
+            format!("<Retention><Mode>COMPLIANCE</Mode><RetainUntilDate>{}</RetainUntilDate></Retention>", date(until));
+        self.0.ask(Request::of(Method::Put, &object).query("retention", "").body(body.into()).await).await?.done()?;
+        Ok(true)
     }
 
     async fn delete(&self, object: &Object) -> Result<bool, Refusal> {
-        let Some(until) = self.locked_until(object).await? else { return Ok(true) };
+        let Some((object, until)) = self.find(object).await? else { return Ok(true) };
         let over_ms = self.0.clock.wall().since_ms(until);
         if over_ms <= 0 {
             return Ok(false);
         }
-        let answer = self.0.ask(Request::of(Method::Delete, object)).await?;
+        let answer = self.0.ask(Request::of(Method::Delete, &object)).await?;
         match answer.status {
             // Its clock may be behind.
-            400 | 403 if over_ms.unsigned_abs() <= 1000 * request::SKEW_SECONDS_MAX => return Ok(false),
-            400 | 403 => return Err(trouble(msg!("archive-delete-refused"), msg!("hint-archive-check-rights"))),
+            400 | 403 | 409 if over_ms.unsigned_abs() <= 1000 * request::SKEW_SECONDS_MAX => return Ok(false),
+            400 | 403 | 409 => return Err(trouble(msg!("archive-delete-refused"), msg!("hint-archive-check-rights"))),
             _ => {}
         }
         answer.done()?;
-        Ok(self.locked_until(object).await?.is_none())
+        Ok(facts(&self.0, &object).await?.is_none())
     }
 }
 
 impl Sending {
     fn locked(&self, method: Method) -> Request {
-        Request::new(method, &self.name).header(MODE, "COMPLIANCE").header(UNTIL, date(self.until))
+        match self.endpoint.retention_ms() {
+            Some(_) => Request::new(method, &self.name),
+            None => Request::new(method, &self.name).header(MODE, "COMPLIANCE").header(UNTIL, date(self.until)),
+        }
     }
 
     /// Begins to send what is unsent as the next part, and answers the id of the upload.
@@ -229,13 +305,23 @@ impl Upload for Sending {
         let version = self.endpoint.ask(request).await?.done()?.header(VERSION).filter(|version| version != "null");
         let had_parts = self.id.take().is_some();
         let unconfirmed = || trouble(msg!("archive-write-unconfirmed"), msg!("hint-archive-create-locked-bucket"));
-        let object = Object { name: self.name.clone(), version: version.ok_or_else(unconfirmed)? };
+        let is_fixed = self.endpoint.retention_ms().is_some();
+        // With versions, a delete would only hide the keys.
+        if is_fixed && version.is_some() {
+            return Err(trouble(msg!("archive-fixed-with-versions"), msg!("hint-archive-create-locked-bucket")));
+        }
+        let object = Object {
+            name: self.name.clone(),
+            version: version.or_else(|| is_fixed.then(String::new)).ok_or_else(unconfirmed)?,
+        };
         // Ceph 16 takes the lock of a multipart upload and does not apply it.
         if had_parts {
-            lock(&self.endpoint, &object, self.until).await?;
+            Bucket(Arc::clone(&self.endpoint)).lock(&object, self.until).await?;
         }
         match facts(&self.endpoint, &object).await? {
-            Some((size_bytes, until)) if size_bytes == self.size_bytes && until >= self.until => Ok(object),
+            Some((size_bytes, until)) if size_bytes == self.size_bytes && (is_fixed || until >= self.until) => {
+                Ok(object)
+            }
             Some(_) | None => Err(unconfirmed()),
         }
     }
@@ -252,31 +338,24 @@ impl Drop for Sending {
     }
 }
 
-async fn lock(endpoint: &Endpoint, object: &Object, until: UnixMillis) -> Result<bool, Refusal> {
-    // A bucket refuses a time before the one that it has.
-    match facts(endpoint, object).await? {
-        None => return Ok(false),
-        Some((_, known)) if known >= until => return Ok(true),
-        Some(_) => {}
-    }
-    let body =
-        format!("<Retention><Mode>COMPLIANCE</Mode><RetainUntilDate>{}</RetainUntilDate></Retention>", date(until));
-    endpoint.ask(Request::of(Method::Put, object).query("retention", "").body(body.into()).await).await?.done()?;
-    Ok(true)
-}
-
-/// The size of an object and the end of its compliance lock; none where it is missing.
+/// Of exactly this version; none where it is missing.
 async fn facts(endpoint: &Endpoint, object: &Object) -> Result<Option<(u64, UnixMillis)>, Refusal> {
     let answer = endpoint.ask(Request::of(Method::Head, object)).await?;
-    if answer.is_missing() {
-        return Ok(None);
-    }
+    (!answer.is_missing()).then(|| facts_in(endpoint, answer)).transpose()
+}
+
+/// The size of an object, and the end of its compliance lock or of the bucket's retention.
+fn facts_in(endpoint: &Endpoint, answer: Answer) -> Result<(u64, UnixMillis), Refusal> {
     let answer = answer.done()?;
-    let until = answer.header(UNTIL).filter(|_| answer.header(MODE).as_deref() == Some("COMPLIANCE"));
-    let until =
-        until.and_then(|until| until.parse::<jiff::Timestamp>().ok()).map_or(0, jiff::Timestamp::as_millisecond);
+    let until_ms = match endpoint.retention_ms() {
+        Some(kept_ms) => answer.time("last-modified").ok_or_else(unexpected)?.as_millisecond() + kept_ms,
+        None => {
+            let until = answer.header(UNTIL).filter(|_| answer.header(MODE).as_deref() == Some("COMPLIANCE"));
+            until.and_then(|until| until.parse().ok()).map_or(0, jiff::Timestamp::as_millisecond)
+        }
+    };
     let size_bytes = answer.header("content-length").and_then(|size| size.parse().ok()).ok_or_else(unexpected)?;
-    Ok(Some((size_bytes, UnixMillis(until))))
+    Ok((size_bytes, UnixMillis(until_ms)))
 }
 
 /// In whole seconds, rounded up.

@@ -14,15 +14,17 @@ use std::{
 
 use async_trait::async_trait;
 use bytes::{Bytes, BytesMut};
-use strongroom_types::{Clock, Message, Refusal, UnixMillis, msg};
+use strongroom_types::{Clock, Message, Reason, Refusal, UnixMillis, msg};
 use tokio::sync::Semaphore;
 
-use super::{LISTED_MAX, Object, SILENCE_MAX, Target, Upload, too_many, trouble};
+use super::{LISTED_MAX, Object, SILENCE_MAX, Source, Target, Upload, lacks, too_many, trouble};
 
 /// A share that hangs keeps its threads, and must not take those of the node's own disks.
 const THREADS_MAX: usize = 8;
 /// Written bytes are synced this often, so that no single call waits for a gigabyte.
 const UNSYNCED_BYTES_MAX: u64 = 64 << 20;
+/// `EIO`, and what file systems answer for a failed checksum: `EBADMSG` and `EUCLEAN`.
+const BAD_MEDIUM: [i32; 3] = [5, 74, 117];
 /// FAT keeps times in steps of two seconds.
 const TIME_STEP_MS: i64 = 2000;
 
@@ -69,18 +71,19 @@ impl Folder {
             }
             _ => {
                 let cause = msg!("archive-folder-failed", path = self.root, error = Message::of_error(&error));
-                trouble(cause, msg!("hint-archive-mount-folder"))
+                let refusal = trouble(cause, msg!("hint-archive-mount-folder"));
+                if error.raw_os_error().is_some_and(|code| BAD_MEDIUM.contains(&code)) {
+                    Refusal { reason: Reason::Corrupt, ..refusal }
+                } else {
+                    refusal
+                }
             }
         })
     }
 }
 
 #[async_trait]
-impl Target for Folder {
-    async fn check(&self) -> Result<(), Refusal> {
-        self.at("", |root| fs::read_dir(root).map(drop)).await
-    }
-
+impl Source for Folder {
     async fn list(&self, prefix: &str) -> Result<Vec<(Object, u64)>, Refusal> {
         let (folder, start) =
             prefix.rsplit_once('/').map(|(folder, start)| (folder.to_owned(), start.to_owned())).unwrap_or_default();
@@ -103,6 +106,35 @@ impl Target for Folder {
             Ok(found)
         });
         Some(listing.await?).filter(|found| found.len() < LISTED_MAX).ok_or_else(too_many)
+    }
+
+    async fn read(&self, object: &Object, offset_bytes: u64, size_bytes: usize) -> Result<Option<BytesMut>, Refusal> {
+        let reading = self.at(&object.name, move |path| {
+            let mut bytes = BytesMut::zeroed(size_bytes);
+            let read = File::open(path).and_then(|file| file.read_exact_at(&mut bytes, offset_bytes));
+            Ok(unless_missing(read)?.map(|()| bytes))
+        });
+        let read = reading.await?;
+        if read.is_none() {
+            self.check().await?;
+        }
+        Ok(read)
+    }
+}
+
+#[async_trait]
+impl Target for Folder {
+    async fn check(&self) -> Result<(), Refusal> {
+        self.at("", |root| fs::read_dir(root).map(drop)).await
+    }
+
+    async fn probe(&self, random: &str) -> Result<(), Refusal> {
+        // A file system may keep tomorrow's time and not that of a long retention.
+        let (name, until) = (format!("probes/{random}"), self.clock.wall().plus_ms(crate::locks::AHEAD_MS_MAX));
+        let written =
+            self.put(&name, Bytes::from_static(b"probe"), until).await.map_err(lacks(msg!("to-write-and-lock-object")));
+        let deleted = self.at(&name, |path| fs::remove_file(path)).await.map_err(lacks(msg!("to-delete-object")));
+        written.and(deleted)
     }
 
     async fn has_any(&self, prefix: &str) -> Result<bool, Refusal> {
@@ -131,15 +163,6 @@ impl Target for Folder {
         });
         let draft = Arc::new(draft.await?);
         Ok(Box::new(Writing { folder: self.clone(), name: name.to_owned(), until, draft, size_bytes: 0 }))
-    }
-
-    async fn read(&self, object: &Object, offset_bytes: u64, size_bytes: usize) -> Result<Option<BytesMut>, Refusal> {
-        let reading = self.at(&object.name, move |path| {
-            let mut bytes = BytesMut::zeroed(size_bytes);
-            let read = File::open(path).and_then(|file| file.read_exact_at(&mut bytes, offset_bytes));
-            Ok(unless_missing(read)?.map(|()| bytes))
-        });
-        reading.await
     }
 
     async fn locked_until(&self, object: &Object) -> Result<Option<UnixMillis>, Refusal> {

@@ -1,5 +1,7 @@
 //! `strongroom loss`: items that cannot be read any more, their recovery from copies, and their write-off.
 
+mod compare;
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs::{self, File},
@@ -24,7 +26,7 @@ use strongroom_terminal::{
 use strongroom_types::{CaseId, DeviceId, HoldId, ItemId, UnitId, UnixMillis, limits, msg, with_causes};
 use strongroom_verify::receipts;
 
-const COLUMNS: [&str; 9] = [
+const COLUMNS: [&str; 10] = [
     "item",
     "loss.state=state",
     "unit",
@@ -34,6 +36,7 @@ const COLUMNS: [&str; 9] = [
     "holds",
     "found at",
     "written off",
+    "archived in",
 ];
 
 /// What can be done about losses.
@@ -57,6 +60,17 @@ pub(crate) enum Loss {
         #[arg(required = true, value_name = "PATH")]
         paths: Vec<PathBuf>,
     },
+    /// After a restore: quarantines what certificates call erased, and lists receipts of items that the cluster does not know
+    ///
+    /// Example: strongroom loss compare /media/stick/proofs
+    Compare {
+        /// Certificates and receipts, or folders of them
+        #[arg(required = true, value_name = "PATH")]
+        paths: Vec<PathBuf>,
+        /// Verification policy, if voters or keys changed after the restored state
+        #[arg(long, value_name = "FILE")]
+        policy: Option<PathBuf>,
+    },
     /// Signs that lost items will not come back; legal and the head must both sign. Erases nothing
     ///
     /// Example: strongroom loss write-off --all --reason 机房火灾，无副本
@@ -67,6 +81,9 @@ pub(crate) enum Loss {
         /// Every lost item that the filters match
         #[arg(long)]
         all: bool,
+        /// Also items that an archive has; use this only if that archive is gone for good
+        #[arg(long)]
+        archived_too: bool,
         #[command(flatten)]
         filter: Filter,
         /// Reason
@@ -105,9 +122,10 @@ impl Loss {
             Self::List { filter, written_off } => {
                 shown::list(globals, &client, filter.request(written_off), usize::MAX, &COLUMNS).await
             }
+            Self::Compare { paths, policy } => compare::run(globals, &client, paths, policy.as_deref()).await,
             Self::Recover { paths } => recover(globals, &client, &paths).await,
-            Self::WriteOff { items, filter, reason, .. } => {
-                write_off(globals, &client, (&items, filter.request(false)), &reason).await
+            Self::WriteOff { items, filter, reason, archived_too, .. } => {
+                write_off(globals, &client, (&items, filter.request(false)), archived_too, &reason).await
             }
         }
     }
@@ -122,6 +140,7 @@ async fn write_off(
     globals: &Globals,
     client: &Client,
     (named, request): (&[ItemId], ListLossesRequest),
+    archived_too: bool,
     reason: &str,
 ) -> Result<(), Failure> {
     let (named, mut losses) = (shown::ids(named), all(client, request).await?);
@@ -130,6 +149,16 @@ async fn write_off(
         return Err(
             Failure::failed(msg!("item-has-no-open-loss", item = hex::encode(item))).hint(msg!("hint-list-losses"))
         );
+    }
+    if named.is_empty()
+        && !archived_too
+        && let count @ 1.. = losses.extract_if(.., |loss| !loss.archived_in.is_empty()).count()
+    {
+        let told = Failure::failed(msg!("write-off-leaves-archived", count)).hint(msg!("hint-write-off-archived"));
+        if losses.is_empty() {
+            return Err(told);
+        }
+        globals.output().talk(told.told(globals.output().lang));
     }
     let me = client.ask(strongroom_proto::identity::WhoAmIRequest {}).await?.person.unwrap_or_default().principal_id;
     let is_mine = |loss: &LostItem| loss.signatures.iter().any(|signed| signed.principal_id == me);
@@ -146,7 +175,7 @@ async fn write_off(
     let (mut records, mut done) = (Vec::new(), 0);
     for batch in [&second, &first].into_iter().flat_map(|losses| losses.chunks(limits::PAGE_ROWS_MAX)) {
         let item_ids = batch.iter().map(|loss| loss.item_id.clone()).collect();
-        let request = WriteOffLossesRequest { item_ids, reason: reason.to_owned(), ..Default::default() };
+        let request = WriteOffLossesRequest { item_ids, archived_too, reason: reason.to_owned(), ..Default::default() };
         records.push(
             client.decide(request).await.map_err(|error| Failure::from(error).after(done, losses.len()))?.record_seq,
         );

@@ -159,8 +159,13 @@ fn off_site(v: &Visit, archives: Option<&[Archive]>) -> Markup {
             parts::count(one.archived),
             parts::count(one.waiting),
             lag,
+            parts::count(one.decisions_waiting),
             time::at(v, one.metadata_at_unix_ms),
-            read_back
+            read_back,
+            match one.drill_passed_at_unix_ms {
+                0 => html! { (v.t("从未", "never")) },
+                at => time::at(v, at),
+            }
         ]
     });
     let table = Table::new(&[
@@ -168,8 +173,10 @@ fn off_site(v: &Visit, archives: Option<&[Archive]>) -> Markup {
         v.t("已归档", "Archived"),
         v.t("尚未归档", "Not yet"),
         v.t("滞后", "Lag"),
+        v.t("未送出的决定", "Decisions waiting"),
         v.t("元数据时间", "Metadata of"),
         v.t("回读", "Read back"),
+        v.t("演练通过", "Drill passed"),
     ]);
     let none = match archives {
         Some(_) => v.t(
@@ -178,7 +185,7 @@ fn off_site(v: &Visit, archives: Option<&[Archive]>) -> Markup {
         ),
         None => v.t("未知：节点没有给出异地归档的情况。", "Unknown: the node did not list its archives."),
     };
-    parts::section(v.t("异地归档", "Off-site archives"), table.numbers(&[1, 2, 3]).rows(rows).show(none))
+    parts::section(v.t("异地归档", "Off-site archives"), table.numbers(&[1, 2, 3, 4]).rows(rows).show(none))
 }
 
 fn capacity(v: &Visit, status: &ShowStatusResponse, now: &Sample) -> Markup {

@@ -66,8 +66,11 @@ async fn write_off(v: &Visit) -> Answer {
     let title = v.t("核销灭失资料", "Write off lost items");
     let about = |losses: &[Loss]| html! { p { (explanation(v)) } (rows(v, losses).show("")) };
     let choices = losses.iter().map(|loss| (hex::encode(&loss.item_id), name(loss))).collect();
-    // A held item is written off only where somebody ticks it.
-    let free = losses.iter().filter(|loss| loss.hold_ids.is_empty()).map(|loss| hex::encode(&loss.item_id));
+    // A held item is written off only where somebody ticks it, and the cluster refuses one that an archive has.
+    let free = losses
+        .iter()
+        .filter(|loss| loss.hold_ids.is_empty() && loss.archived_in.is_empty())
+        .map(|loss| hex::encode(&loss.item_id));
     Form::new(title, "/losses")
         .about(about(&losses))
         .about(html! { @if is_cut { (parts::note(Tone::Plain, v.t(

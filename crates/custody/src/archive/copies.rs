@@ -144,6 +144,23 @@ impl Counts {
     }
 }
 
+/// The names of the archives that have all chunks of an item, or had them: what was missing once may be back.
+///
+/// # Errors
+/// [`RowError`] where the rows cannot be read.
+pub fn complete_in(rows: &dyn Rows, item: ItemId) -> Result<Vec<String>, RowError> {
+    let mut names = Vec::new();
+    for archive in Register::read(rows)?.archives {
+        let copy = COPIES.read(rows, &(archive.id, item))?;
+        // Chunks are copied in order.
+        names.extend(
+            copy.filter(|copy| copy.places(copy.chunks_needed().saturating_sub(1)).next().is_some())
+                .map(|_| archive.name),
+        );
+    }
+    Ok(names)
+}
+
 /// The items that a command may have sealed, lost, recovered or taken out. From rules version 5 on, any change of standing counts.
 pub(crate) fn touched(changes: &BTreeMap<(TableId, Vec<u8>), Option<Vec<u8>>>) -> BTreeSet<ItemId> {
     let of_items = changes.keys().filter(|(table, _)| [ITEMS.id, LOSSES.id].contains(table));
@@ -167,7 +184,8 @@ pub(crate) fn follow(
         }
         // Its metadata holds the key of every item, copied or not.
         if is_any_gone {
-            let until = archive.head.map_or(wall, |head| head.locked_until);
+            let beyond_ms = archive.settings.bucket_retention_ms.map_or(0, |ms| ms - archive.settings.key_lock_ms);
+            let until = archive.head.map_or(wall, |head| head.locked_until.plus_ms(beyond_ms));
             match archive.erasures.get_mut(ERASURES_MAX - 1) {
                 Some(newest) => newest.last = seq,
                 None => archive.erasures.push(Erasure { first: seq, last: seq, until }),

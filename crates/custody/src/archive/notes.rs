@@ -1,4 +1,4 @@
-//! What nodes report of an archive. Only an erasure, damage and the end of a read-back leave a record: the rest is housekeeping.
+//! What nodes report of an archive. Only an erasure, damage, another history and the end of a read-back leave a record: the rest is housekeeping.
 
 use std::collections::BTreeMap;
 
@@ -9,10 +9,12 @@ use strongroom_types::{ItemId, Message, RecordSeq, Refusal, UnixMillis, limits, 
 use super::{
     ArchiveRow, Head, Register, Verification, Work,
     copies::{self, COPIES, CopyRow, Extent, PACKS, PackId, PackRow},
+    forks::{self, FORKS_MAX, Tip},
 };
 use crate::{
     base::{
         record::{Fact, Value},
+        rules::Rules,
         step::Stop,
     },
     registers::decision::Decision,
@@ -57,9 +59,21 @@ pub enum Note {
     /// How far a read-back is.
     #[n(8)]
     Verified(#[n(0)] Verification),
+    /// The other histories that a listing shows.
+    #[n(9)]
+    Forks(#[n(0)] BTreeMap<String, Tip>),
+    /// A routine read-back begins, unless one is under way.
+    #[n(10)]
+    ReadBackDue,
 }
 
 impl Note {
+    pub(crate) const fn first_rules(&self) -> Rules {
+        let is_new =
+            matches!(self, Self::Forks(_) | Self::ReadBackDue | Self::Verified(Verification { unread: 1.., .. }));
+        Rules(if is_new { 5 } else { 4 })
+    }
+
     /// The act of its record, or of its refusal.
     pub(crate) const fn act(&self) -> Act {
         match self {
@@ -70,7 +84,9 @@ impl Note {
             | Self::Deleted(_)
             | Self::Head(_)
             | Self::Trouble(..)
+            | Self::ReadBackDue
             | Self::Verified(_) => Act::ArchiveNote,
+            Self::Forks(_) => Act::ArchiveFork,
         }
     }
 
@@ -84,7 +100,8 @@ impl Note {
             Self::Locked(packs) => packs.len(),
             Self::Deleted(packs) => packs.len(),
             Self::Damaged(_, items) => items.len(),
-            Self::Head(_) | Self::Erased(_) | Self::MetadataDamaged | Self::Verified(_) => 0,
+            Self::Head(_) | Self::Erased(_) | Self::MetadataDamaged | Self::ReadBackDue | Self::Verified(_) => 0,
+            Self::Forks(tips) => return tips.len() <= FORKS_MAX && encode(tips).len() <= TEXT_BYTES_MAX,
         };
         count <= limits::PAGE_ROWS_MAX
     }
@@ -102,6 +119,9 @@ pub(crate) fn note(decision: &mut Decision<'_>, command: &NoteArchive) -> Result
     let archive = register.by_id(command.archive)?;
     if let Some((items, facts)) = take(decision, archive, &command.note)? {
         let facts = BTreeMap::from_iter(facts.into_iter().chain([(Fact::Archive, archive.name.as_str().into())]));
+        if command.note.act() == Act::ArchiveDamage && decision.rules.knows_histories() {
+            archive.damaged_at = Some(decision.wall);
+        }
         decision.record(command.note.act(), "C4", items, facts);
     }
     register.write(decision.rows);
@@ -133,8 +153,19 @@ fn take(decision: &mut Decision<'_>, archive: &mut ArchiveRow, note: &Note) -> R
             let is_newer = archive.head.is_none_or(|known| known.last_copy <= head.last_copy);
             if is_newer && head.last_copy <= archive.counts.last_copy {
                 archive.head = Some(*head);
+                archive.unsent.retain(|unsent| unsent.last.0 >= head.records);
             }
         }
+        Note::Forks(tips) => {
+            let new = forks::note(archive, tips);
+            return Ok((!new.is_empty()).then(|| (Vec::new(), vec![(Fact::History, new.join(" ").into())])));
+        }
+        Note::ReadBackDue => {
+            archive.verification.take_if(|known| known.finished_at.is_some());
+            let routine = Verification { seq: decision.next_seq(), is_routine: true, ..Verification::default() };
+            archive.verification.get_or_insert(routine);
+        }
+        Note::Erased(_) if !archive.forks.is_empty() => {}
         Note::Erased(before) => {
             let erased = archive.erasures.iter().map(|erasure| erasure.last).rfind(|last| last < before);
             archive.erasures.retain(|erasure| erasure.last >= *before);
@@ -153,10 +184,14 @@ fn take(decision: &mut Decision<'_>, archive: &mut ArchiveRow, note: &Note) -> R
             return Ok(Some((Vec::new(), Vec::new())));
         }
         Note::Verified(now) => {
-            let is_open = |known: &Verification| known.seq == now.seq && known.finished_at.is_none();
+            let is_open = |known: &Verification| {
+                (known.seq, known.is_routine) == (now.seq, now.is_routine) && known.finished_at.is_none()
+            };
             let Some(known) = archive.verification.as_mut().filter(|known| is_open(known)) else { return Ok(None) };
             *known = Verification { finished_at: now.finished_at.map(|_| decision.wall), ..*now };
-            let facts = vec![(Fact::SizeBytes, now.bytes.into()), (Fact::Count, now.damaged.into())];
+            archive.damaged_at.take_if(|_| now.finished_at.is_some() && now.damaged == 0 && now.unread == 0);
+            let mut facts = vec![(Fact::SizeBytes, now.bytes.into()), (Fact::Count, now.damaged.into())];
+            facts.extend((now.unread > 0).then(|| (Fact::Dropped, now.unread.into())));
             return Ok(now.finished_at.map(|_| (Vec::new(), facts)));
         }
     }

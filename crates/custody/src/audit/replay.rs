@@ -101,6 +101,7 @@ const STEPS: &[(Act, Step)] = &[
     (Act::ItemSeal, seal),
     (Act::ItemLabel, label),
     (Act::QuarantineRelease, release_quarantine),
+    (Act::ItemQuarantine, quarantine),
     (Act::ItemExtend, extend),
     (Act::ItemTrigger, trigger),
     (Act::ActivityTrigger, trigger),
@@ -478,6 +479,15 @@ fn label(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
     for item in &said.record.items {
         let mut row = replay.known(&ITEMS, item, msg!("the-item", item))?;
         row.labels.push(KeptLabel { seq: said.seq, name: name.clone(), value: value.clone() });
+        replay.put(&ITEMS, item, &row)?;
+    }
+    Ok(())
+}
+
+fn quarantine(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
+    for item in &said.record.items {
+        let mut row = replay.known(&ITEMS, item, msg!("the-item", item))?;
+        row.quarantined = true;
         replay.put(&ITEMS, item, &row)?;
     }
     Ok(())

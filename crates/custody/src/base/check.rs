@@ -113,7 +113,8 @@ pub(crate) fn fields_missing<'a>(names: &[&str], rule: impl Into<Cite<'a>>) -> R
     }
 }
 
-pub(crate) fn sha256(bytes: &[u8]) -> [u8; 32] {
+#[must_use]
+pub fn sha256(bytes: &[u8]) -> [u8; 32] {
     Sha256::digest(bytes).into()
 }
 

@@ -1,6 +1,9 @@
 //! What the cluster is, and its counters.
 
-use strongroom_types::{ClusterId, UnixMillis, rows::Table};
+use strongroom_types::{
+    ClusterId, UnixMillis,
+    rows::{RowError, Rows, Table},
+};
 
 pub const COUNTERS: Table<(), CountersRow> = Table::new(17, "counters");
 
@@ -9,6 +12,14 @@ pub const CLUSTER: Table<(), ClusterRow> = Table::new(18, "cluster");
 
 /// Present where uses and incidents of devices were indexed from the genesis on. An older state has to be searched for them.
 pub const RECORDS_INDEXED: Table<(), ()> = Table::new(249, "records_indexed");
+
+/// Numbers up to this one may have been given in a history that a restore lost.
+pub(crate) const NUMBERS_LEFT_OUT: Table<(), u64> = Table::new(116, "numbers_left_out");
+
+/// The number of the next request, batch, removal, correction or draw. No two papers of a cluster share one.
+pub(crate) fn number_after(rows: &(impl Rows + ?Sized), newest: u64) -> Result<u64, RowError> {
+    Ok(newest.max(NUMBERS_LEFT_OUT.read(rows, &())?.unwrap_or(0)) + 1)
+}
 
 /// A key part that sorts the greatest number first.
 #[must_use]

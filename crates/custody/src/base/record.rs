@@ -357,6 +357,10 @@ named! {
         441 ArchivesErased = "archives_erased",
         /// Those that do, each with the time until which the keys are locked at least.
         442 ArchivesHolding = "archives_holding",
+        /// Archives whose newest metadata is older than the disposal or removal: a restore from them would undo it.
+        443 ArchivesBehind = "archives_behind",
+        /// A history of the cluster, as the names in an archive give it.
+        444 History = "history",
         /// The series that a batch of disposal belongs to.
         450 Series = "series",
         /// Bytes that a principal or a unit may store.

@@ -461,7 +461,7 @@ pub(crate) fn order_removal(rows: &mut dyn Rows, seq: RecordSeq, removal: Remova
 pub(crate) fn next_number(rows: &dyn Rows) -> Result<u64, RowError> {
     let batch = DISPOSALS.scan(rows, &(), None, 1)?.first().map_or(0, |(_, row)| row.id.0);
     let removal = REMOVALS.scan(rows, &(), None, 1)?.first().map_or(0, |(_, row)| row.id.0);
-    Ok(batch.max(removal) + 1)
+    crate::base::cluster::number_after(rows, batch.max(removal))
 }
 
 /// Lists the disks and replicas that have a part in a batch, and counts those that it waits for. It does not wait for

@@ -321,7 +321,8 @@ pub(crate) fn record(decision: &mut Decision<'_>, command: &RecordDraw) -> Resul
         return Err(Refusal::invalid(msg!("draw-no-voters")).into());
     }
     let newest = DRAWS.scan(decision.rows, &(), None, 1)?;
-    let id = DrawId(newest.first().map_or(1, |(_, row)| row.id.0 + 1));
+    let id =
+        DrawId(crate::base::cluster::number_after(&*decision.rows, newest.first().map_or(0, |(_, row)| row.id.0))?);
     let until = clock::read(decision.rows)?.t.plus_ms(limits::DRAW_COMMIT_MS);
     let population = sample::population(&plan.items);
     let mut facts = BTreeMap::from([

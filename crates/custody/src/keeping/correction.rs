@@ -561,5 +561,5 @@ pub(crate) fn write(rows: &mut dyn Rows, row: &CorrectionRow) {
 
 fn next_id(rows: &dyn Rows) -> Result<CorrectionId, RowError> {
     let newest = CORRECTIONS.scan(rows, &(), None, 1)?;
-    Ok(CorrectionId(newest.first().map_or(0, |(_, row)| row.id.0) + 1))
+    Ok(CorrectionId(crate::base::cluster::number_after(rows, newest.first().map_or(0, |(_, row)| row.id.0))?))
 }

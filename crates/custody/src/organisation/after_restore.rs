@@ -6,11 +6,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::act::Act;
-use strongroom_types::{PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg, rows::Table};
+use strongroom_types::{
+    PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
+    rows::{Rows, Table},
+};
 
 use crate::{
     base::{
         check::{check_reason, every, names},
+        cluster::{COUNTERS, NUMBERS_LEFT_OUT},
         record::{Fact, Value},
         step::Stop,
     },
@@ -71,6 +75,15 @@ pub(super) fn void(
         }
         decision.rows.write(MANDATES.id, &key, strongroom_types::rows::encode(&row));
     }
+    Ok(())
+}
+
+/// Lets numbers go on at a later million, at least half a million ahead: papers of the lost histories carry those between.
+pub(super) fn leave_numbers_out(rows: &mut dyn Rows, lost_histories: u8) -> Result<(), Stop> {
+    const MILLION: u64 = 1_000_000;
+    // Corrections and draws are far fewer than either.
+    let newest = disposal::erasure::next_number(rows)?.max(COUNTERS.read(rows, &())?.unwrap_or_default().requests);
+    NUMBERS_LEFT_OUT.write(rows, &(), &(((newest + MILLION / 2) / MILLION + u64::from(lost_histories)) * MILLION));
     Ok(())
 }
 

@@ -39,7 +39,8 @@ const FIRST_STEPS: [Act; 7] = [
 ];
 
 /// Acts that change the machines, or erase without a disposal.
-const BY_CERTIFICATE: [Act; 11] = [
+const BY_CERTIFICATE: [Act; 12] = [
+    Act::ArchiveDiscard,
     Act::HolderErase,
     Act::DiskTransfer,
     Act::ConsoleSet,

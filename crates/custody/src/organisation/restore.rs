@@ -230,6 +230,10 @@ struct Known {
 }
 
 impl Known {
+    fn is_new(&self, at: UnixMillis) -> bool {
+        self.since.is_some_and(|since| at.0.saturating_sub(since.0) < KNOWN_MS)
+    }
+
     fn has(&self, role: Role) -> bool {
         self.roles.contains(role.name())
     }
@@ -272,7 +276,7 @@ impl People {
         if !signature::is_signed(&key, &plan.assent().text(cluster, &plan.key, signature.at), signature) {
             return Err(msg!("restore-signature-mismatch", signer = who));
         }
-        if known.since.is_some_and(|since| signature.at.0.saturating_sub(since.0) < KNOWN_MS) {
+        if known.is_new(signature.at) {
             return Err(msg!("restore-signer-key-too-new", signer = who));
         }
         if !known.has(Role::Security) && !known.has(Role::Ops) {
@@ -280,6 +284,15 @@ impl People {
         }
         Ok((who, known))
     }
+}
+
+/// Who could sign an order at this time, by these records of who they are; nobody where they would not be enough.
+#[must_use]
+pub fn possible_signers(records: &[Record], at: UnixMillis) -> Vec<PrincipalId> {
+    let People(mut people) = People::of(records);
+    people.retain(|_, known| !known.is_new(at) && (known.has(Role::Security) || known.has(Role::Ops)));
+    let are_enough = people.len() >= SIGNERS_LEAST && people.values().any(|known| known.has(Role::Security));
+    people.into_keys().filter(|_| are_enough).collect()
 }
 
 impl RestoreOrder {
@@ -360,6 +373,10 @@ pub(crate) fn restore(decision: &mut Decision<'_>, command: &RestoreCluster) -> 
         (Fact::RestoreOrder, encode(order).as_slice().into()),
     ]);
     decision.record(Act::ClusterRestore, "C3", Vec::new(), facts);
+    if decision.rules.knows_histories() {
+        after_restore::leave_numbers_out(decision.rows, plan.lost_histories())?;
+        crate::archive::forks::void(decision.rows)?;
+    }
     if decision.rules.tracks_losses() {
         after_restore::void(decision, (seq, clock.wall), &row.decided_by[0])?;
     }

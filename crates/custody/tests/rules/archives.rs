@@ -5,6 +5,8 @@ use strongroom_custody::{
     archive::{
         ApproveArchive, ArchiveRow, Head, ProposeArchive, Register, WithdrawArchive,
         copies::{COPIES, Extent, PACKS, PackRow, QUEUE},
+        drills::RecordDrill,
+        forks::{DiscardHistory, Tip},
         notes::{Note, NoteArchive},
     },
     disposal::{
@@ -12,7 +14,7 @@ use strongroom_custody::{
         erasure::{self, CloseLost},
     },
     item::loss::Chunks,
-    loss::NoteLoss,
+    loss::{NoteLoss, WriteOff},
 };
 use strongroom_profile::act::Act;
 use strongroom_types::{ArchiveSettings, BatchId, ChunkIndex, Reason, RecordSeq, Role, UnixMillis, limits};
@@ -126,6 +128,8 @@ fn wrong_settings_are_refused() {
         bucket("https://key:secret@s3/bucket"),
         ArchiveSettings { every_ms: 7 * DAY_MS, ..settings("/mnt/nas") },
         ArchiveSettings { key_lock_ms: i64::MAX, ..settings("/mnt/nas") },
+        ArchiveSettings { bucket_retention_ms: Some(30 * DAY_MS), ..settings("/mnt/nas") },
+        ArchiveSettings { bucket_retention_ms: Some(DAY_MS), ..bucket("https://b.s3#city") },
         ArchiveSettings { bytes_per_second: 1, ..settings("/mnt/nas") },
     ] {
         cluster.refused("ops", proposed("offsite", Some(wrong)), Reason::InvalidArgument);
@@ -178,8 +182,8 @@ fn g1_damage_queues_an_item_again_and_what_is_left_stays_until_it_is_copied() {
     assert_eq!(cluster.counted(), [0, 4, 1]);
 }
 
-#[test]
-fn c4_the_signatures_of_a_disposal_say_whether_each_archive_has_the_keys() {
+/// A disposal of an archived item that only lacks its signatures.
+fn executed() -> Cluster {
     let mut cluster = Cluster::with_archive();
     cluster.tell(packed(1, &[(1, 0, 1)]));
     cluster.tell_head();
@@ -198,6 +202,80 @@ fn c4_the_signatures_of_a_disposal_say_whether_each_archive_has_the_keys() {
             cluster.done(person, CloseLost { keeper, reason: "burnt".to_owned() }.into());
         }
     }
+    cluster
+}
+
+#[test]
+fn c4_no_archive_is_called_clean_while_it_has_another_history_or_lacks_the_decision() {
+    let mut cluster = executed();
+    let sign = |cluster: &mut Cluster, person| {
+        cluster.done(person, SignDisposal { batch: BatchId(1) }.into());
+        [Fact::ArchivesErased, Fact::ArchivesHolding, Fact::ArchivesBehind]
+            .map(|fact| cluster.last_record().text(fact).is_some())
+    };
+    assert_eq!(sign(&mut cluster, "inspector"), [false, true, true]);
+    let ArchiveRow { unsent, head, .. } = cluster.archive();
+    let records = unsent[0].last.0 + 1;
+    cluster.tell(Note::Head(Head { records, ..head.expect("a head") }));
+    assert_eq!(cluster.archive().unsent, []);
+    cluster.tell(Note::Erased(RecordSeq(records)));
+    cluster.tell(Note::Forks([("other".to_owned(), Tip { records: 9, at: UnixMillis(1), is_later: true })].into()));
+    let discard = || {
+        DiscardHistory {
+            archive: "offsite".to_owned(),
+            history: "other".to_owned(),
+            records: 9,
+            reason: "演练".to_owned(),
+        }
+        .into()
+    };
+    cluster.done("legal", discard());
+    cluster.refused("legal", discard(), Reason::SamePerson);
+    cluster.refused("ops", proposed("offsite", None), Reason::WrongState);
+    cluster.done("head", discard());
+    assert_eq!(sign(&mut cluster, "unit-head"), [false, true, false], "it is given up, and not deleted yet");
+}
+
+#[test]
+fn g1_the_only_copy_is_neither_removed_nor_written_off_unawares() {
+    let mut cluster = Cluster::with_archive();
+    cluster.tell(packed(1, &[(1, 0, 1)]));
+    cluster.done("ops", proposed("offsite", None));
+    let lost = vec![(item(1), Chunks::from_iter([ChunkIndex(0)]))];
+    cluster.by_node(NoteLoss { lost, readable: Vec::new() }.into()).expect("marks");
+    let approval = ApproveArchive { proposal: cluster.archives().proposals[0].seq };
+    cluster.refused("security", approval.clone().into(), Reason::WrongState);
+    // Its pack was not found once, as while a folder is being copied.
+    let pack =
+        COPIES.read(&cluster.rows, &(cluster.archive().id, item(1))).expect("reads").expect("a copy").extents[0].pack;
+    cluster.tell(Note::Damaged(pack, vec![item(1)]));
+    let write_off = |archived_too| WriteOff { items: vec![item(1)], reason: "火灾".to_owned(), archived_too }.into();
+    for person in ["legal", "head"] {
+        cluster.refused(person, write_off(false), Reason::WrongState);
+        cluster.done(person, write_off(true));
+    }
+    cluster.done("security", approval.into());
+}
+
+#[test]
+fn a_drill_counts_by_its_own_time() {
+    let mut cluster = Cluster::with_archive();
+    cluster.pass(1000);
+    let (archive, now, report) =
+        (cluster.archive().id, cluster.machine_wall(), strongroom_types::Sha256Digest::new([7; 32]));
+    let drill = |ms, has_passed| RecordDrill { archive, at: now.plus_ms(ms), has_passed, checked: 1, report }.into();
+    cluster.refused("ops", drill(9 * DAY_MS, true), Reason::InvalidArgument);
+    for (ms, has_passed) in [(-1, true), (0, false), (-2, true)] {
+        cluster.done("ops", drill(ms, has_passed));
+    }
+    let drills = cluster.archive().drills;
+    assert_eq!((drills.passed_at, drills.failed_at), (Some(now.plus_ms(-1)), Some(now)));
+}
+
+#[test]
+fn c4_the_signatures_of_a_disposal_say_whether_each_archive_has_the_keys() {
+    let mut cluster = executed();
+    let (archive, batch) = (cluster.archive(), BatchId(1));
     let sign = |cluster: &mut Cluster, person| {
         cluster.done(person, SignDisposal { batch }.into());
         [Fact::ArchivesErased, Fact::ArchivesHolding].map(|fact| cluster.last_record().text(fact).map(str::to_owned))

@@ -689,6 +689,9 @@ fn act_of(command: &Command) -> Act {
         Command::ApproveArchive(_) => Act::ArchiveApprove,
         Command::WithdrawArchive(_) => Act::ArchiveWithdraw,
         Command::VerifyArchive(_) => Act::ArchiveVerify,
+        Command::DiscardHistory(_) => Act::ArchiveDiscard,
+        Command::RecordDrill(_) => Act::ArchiveDrill,
+        Command::QuarantineErased(_) => Act::ItemQuarantine,
         Command::NoteArchive(_) => command.act(),
         Command::NoteWitness(_) => Act::WitnessNote,
         Command::SetTimeAuthority(_) => Act::StampAuthority,
@@ -876,6 +879,9 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         | Command::ApproveArchive(_)
         | Command::WithdrawArchive(_)
         | Command::VerifyArchive(_)
+        | Command::DiscardHistory(_)
+        | Command::RecordDrill(_)
+        | Command::QuarantineErased(_)
         | Command::CarryOutSeries(_)
         | Command::SetQuota(_)
         | Command::ReportCopies(_)

@@ -72,7 +72,7 @@ use strongroom_custody::{
         unit_change::{ApproveUnitChange, Moved, ProposeUnitChange, Subject, UnitChange, WithdrawUnitChange},
         voters::{ApproveVoter, ProposeVoter, VotersNow, WithdrawVoter},
     },
-    organisation::{after_restore::ResumeDisposal, disk_transfer::TransferDisk},
+    organisation::{after_restore::ResumeDisposal, disk_transfer::TransferDisk, erased},
     registers::backups::{BeginBackup, FinishBackup, ForgetFolder},
     registers::console::{Console, SetConsoles},
     registers::equipment::DeviceAsset,
@@ -268,6 +268,23 @@ pub(crate) fn of_clients() -> Vec<Command> {
         crate::archives::proposal("offsite", "/mnt/nas"),
         Command::ApproveArchive(archive::ApproveArchive { proposal: RecordSeq(3) }),
         Command::WithdrawArchive(archive::WithdrawArchive { proposal: RecordSeq(3) }),
+        Command::DiscardHistory(archive::forks::DiscardHistory {
+            archive: "offsite".to_owned(),
+            history: "first".to_owned(),
+            records: 9,
+            reason: "a drill".to_owned(),
+        }),
+        Command::RecordDrill(archive::drills::RecordDrill {
+            archive: RecordSeq(3),
+            at: UnixMillis(5),
+            has_passed: true,
+            checked: 2,
+            report: strongroom_types::Sha256Digest::new([7; 32]),
+        }),
+        Command::QuarantineErased(erased::QuarantineErased {
+            items: vec![item(1)],
+            shown_by: erased::Proof::Disposal(strongroom_types::BatchId(4)),
+        }),
         Command::VerifyArchive(archive::VerifyArchive { name: "offsite".to_owned() }),
         Command::SetWitness(Box::new(SetWitness {
             key: "w1+key".to_owned(),
@@ -288,7 +305,7 @@ pub(crate) fn of_clients() -> Vec<Command> {
             impossible: None,
         })),
         Command::DisposeOrphans(DisposeOrphans { items: vec![item(9)], reason: "sent again".to_owned() }),
-        Command::WriteOff(WriteOff { items: vec![item(1)], reason: "burnt".to_owned() }),
+        Command::WriteOff(WriteOff { items: vec![item(1)], reason: "burnt".to_owned(), archived_too: false }),
         Command::ResumeDisposal(ResumeDisposal { restore: RecordSeq(7), reason: "compared".to_owned() }),
         Command::TransferDisk(Box::new(TransferDisk {
             disk: stray().disk,
@@ -966,6 +983,9 @@ pub(crate) const fn number(command: &Command) -> u16 {
         Command::WithdrawArchive(_) => 442,
         Command::VerifyArchive(_) => 443,
         Command::NoteArchive(_) => 444,
+        Command::DiscardHistory(_) => 445,
+        Command::RecordDrill(_) => 446,
+        Command::QuarantineErased(_) => 471,
         Command::ProposeSeries(_) => 450,
         Command::CarryOutSeries(_) => 451,
         Command::SetQuota(_) => 452,
@@ -1051,9 +1071,10 @@ fn there_is_a_sample_of_every_command() {
             .chain(400..=404)
             .chain([410, 411, 413, 415, 416, 417, 420])
             .chain(430..=433)
-            .chain(440..=444)
+            .chain(440..=446)
             .chain(450..=453)
             .chain(460..=463)
+            .chain(470..=471)
             .collect::<Vec<_>>()
     );
 }

@@ -72,6 +72,7 @@ fn what_is_signed_is_what_ends_retention_opens_footage_or_says_who_may() {
         Act::PasskeyConfirm,
         Act::PasskeyRegister,
         Act::LossWriteOff,
+        Act::ArchiveDiscard,
         Act::DisposalResume,
         Act::DiskTransfer,
     ];

@@ -57,6 +57,8 @@ pub(crate) struct Cluster {
     pub(crate) disks: Vec<Arc<MemoryShards>>,
     pub(crate) system: System,
     pub(crate) clock: Arc<TestClock>,
+    #[allow(dead_code, reason = "the tests of archives read it")]
+    pub(crate) genesis: Genesis,
     shards: Arc<Shards>,
     calls: AtomicU64,
 }
@@ -133,7 +135,7 @@ impl Cluster {
         for (node, store) in (1..).zip(&disks) {
             shards.set(NodeId(node), Arc::clone(store) as Arc<dyn ShardStore>);
         }
-        Self { catalog, disks, system, clock, shards, calls: AtomicU64::new(0) }
+        Self { genesis, catalog, disks, system, clock, shards, calls: AtomicU64::new(0) }
     }
 
     pub(crate) fn engine(&self) -> Engine {

@@ -65,7 +65,7 @@ async fn burn(cluster: &Cluster, node: u64) {
 }
 
 async fn write_off(cluster: &Cluster, role: Role, items: &[ItemId]) -> Result<(), Refusal> {
-    let command = WriteOff { items: items.to_vec(), reason: "火灾".to_owned() };
+    let command = WriteOff { items: items.to_vec(), reason: "火灾".to_owned(), archived_too: false };
     cluster.submit(client(role), command.into()).await.map(drop)
 }
 

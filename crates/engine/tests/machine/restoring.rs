@@ -125,6 +125,26 @@ fn a_login_does_not_come_back_with_restored_rows() {
     assert_eq!(LOGINS.read(&cluster.rows, &key).expect("reads"), None);
 }
 
+#[test]
+fn c4_a_certificate_quarantines_only_what_a_restore_has_brought_back() {
+    use strongroom_custody::{
+        keeping::standing::{self, Limit, Standing},
+        organisation::erased::{Proof, QuarantineErased},
+    };
+    let mut cluster = cluster();
+    let shown = |cluster: &mut Cluster| {
+        let shown_by = Proof::Removal(strongroom_types::RemovalId(1));
+        let command = strongroom_custody::Command::from(QuarantineErased { items: vec![item(1), item(9)], shown_by });
+        cluster.done(&client(Role::Legal), command.into(), None);
+        let is_secret = matches!(standing::of(&cluster.rows, item(1)), Ok(Some(Standing::Stored(Limit::Secret(_)))));
+        [ITEMS.read(&cluster.rows, &item(1)).expect("reads").expect("sealed").was_erased(), is_secret]
+    };
+    assert_eq!(shown(&mut self::cluster()), [false; 2]);
+    let order = signed(plan(&cluster), &[Role::Ops, Role::Security]);
+    Machine.apply(&mut cluster.rows, &restore::command(&order)).expect("reads").into_result().expect("granted");
+    assert_eq!(shown(&mut cluster), [true; 2]);
+}
+
 /// Whoever registers people could draw up the second one.
 #[test]
 fn c3_whom_a_security_officer_has_just_given_a_key_begins_nothing_anew() {

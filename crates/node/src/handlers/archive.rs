@@ -2,25 +2,29 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use strongroom_archive::targets;
+use strongroom_archive::{layout, targets};
 use strongroom_custody::{
     archive::{
-        ApproveArchive, ArchiveRow, Proposal, ProposeArchive, Register, VerifyArchive, WithdrawArchive,
+        self, ApproveArchive, ArchiveRow, Proposal, ProposeArchive, Register, VerifyArchive, WithdrawArchive,
         copies::{COPIES, PACKS, QUEUE},
+        drills::RecordDrill,
+        forks::DiscardHistory,
     },
     base::step::Stop,
-    registers::access,
+    item::loss,
+    registers::{access, freeze},
 };
 use strongroom_engine::policies;
+use strongroom_ledger::tree;
 use strongroom_profile::act::Act;
 use strongroom_proto::{
     archive::{
-        ApproveArchiveRequest, Archive, ArchiveProposal, ListArchivesRequest, ListArchivesResponse,
-        ProposeArchiveRequest, Verification, VerifyArchiveRequest, WithdrawArchiveRequest,
-        archive_service_server::ArchiveService,
+        ApproveArchiveRequest, Archive, ArchiveProposal, DiscardHistoryRequest, Fork, ListArchivesRequest,
+        ListArchivesResponse, ProposeArchiveRequest, RecordDrillRequest, Verification, VerifyArchiveRequest,
+        WithdrawArchiveRequest, archive_service_server::ArchiveService,
     },
     catalog::ArchivedCopy,
-    typed,
+    convert, typed,
 };
 use strongroom_types::{
     ArchiveSettings, ItemId, Joint, Message, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
@@ -37,9 +41,22 @@ use crate::{
 const CHECK_TIMEOUT: Duration = Duration::from_secs(7);
 /// An item or the metadata that waits this much longer than it should is a concern.
 const LATE_MS: i64 = 3600 * 1000;
+/// So is a hold, a removal or a disposal that is not off-site after this long.
+const DECISION_LATE_MS: i64 = 5 * 60 * 1000;
 
 service! { ArchiveService, caller, asked;
-    propose_archive(ProposeArchiveRequest) records Box::new(checked(&caller, asked).await?);
+    propose_archive(ProposeArchiveRequest) => {
+        let command = checked(&caller, asked).await?;
+        let tried = command.settings.as_ref().is_some_and(|settings| settings.is_for(caller.edge.node.id));
+        Response { record_seq: caller.record(Box::new(command)).await?, tried }
+    };
+    discard_history(DiscardHistoryRequest) records DiscardHistory {
+        archive: asked.name,
+        history: asked.history,
+        records: asked.records,
+        reason: asked.reason,
+    };
+    record_drill(RecordDrillRequest) records drilled(&caller, asked).await?;
     approve_archive(ApproveArchiveRequest) records ApproveArchive { proposal: RecordSeq(asked.proposal_record_seq) };
     withdraw_archive(WithdrawArchiveRequest) records WithdrawArchive { proposal: RecordSeq(asked.proposal_record_seq) };
     verify_archive(VerifyArchiveRequest) records VerifyArchive { name: asked.name };
@@ -64,7 +81,14 @@ async fn checked(caller: &Caller, asked: ProposeArchiveRequest) -> Result<Propos
             let target = targets::open(settings, Arc::clone(&node.system.clock)).await?;
             let late =
                 |_| Refusal::new(Reason::WrongState, "", msg!("archive-silent"), msg!("hint-archive-check-address"));
-            let checked = tokio::time::timeout(CHECK_TIMEOUT, target.check()).await.map_err(late).flatten();
+            let register = Register::read(&*caller.rows().await?)?;
+            let trying = async {
+                target.check().await?;
+                layout::check_place(&*target, node.genesis.create.cluster.cluster, &register, (&asked.name, settings))
+                    .await?;
+                target.probe(&hex::encode(node.system.draw::<8>())).await
+            };
+            let checked = tokio::time::timeout(CHECK_TIMEOUT, trying).await.map_err(late).flatten();
             checked.map_err(|refusal| Refusal {
                 message: Joint::Colon.of([Message::text(node.id), refusal.message]),
                 ..refusal
@@ -72,6 +96,23 @@ async fn checked(caller: &Caller, asked: ProposeArchiveRequest) -> Result<Propos
         }
     }
     Ok(ProposeArchive { name: asked.name, settings, reason: asked.reason })
+}
+
+/// A drill of another cluster or history says nothing of this one.
+async fn drilled(caller: &Caller, asked: RecordDrillRequest) -> Result<RecordDrill, Stop> {
+    let rows = caller.rows().await?;
+    let is_ours =
+        asked.records > 0 && tree::root(&*rows, asked.records).is_ok_and(|root| root.as_bytes()[..] == asked.root);
+    if !is_ours && access::authorize(&*rows, &caller.key, Act::ArchiveDrill).is_ok() {
+        return Err(Refusal::invalid(msg!("drill-of-other-history")).into());
+    }
+    Ok(RecordDrill {
+        archive: RecordSeq(asked.archive_record_seq),
+        at: UnixMillis(asked.began_at_unix_ms),
+        has_passed: asked.passed,
+        checked: asked.checked,
+        report: convert::fixed("report_sha256", &asked.report_sha256)?,
+    })
 }
 
 fn list(look: &ReadContext<'_>, asked: ListArchivesRequest) -> Result<ListArchivesResponse, Stop> {
@@ -87,7 +128,7 @@ fn list(look: &ReadContext<'_>, asked: ListArchivesRequest) -> Result<ListArchiv
         reason: said.reason,
         proposed_by: by.to_string(),
     };
-    let (concerns, rotated) = (abandoned(&register), policies::last_rotation(look.rows)?);
+    let (concerns, rotated) = (abandoned(look.rows, &register)?, policies::last_rotation(look.rows)?);
     Ok(ListArchivesResponse {
         concerns: typed::english(&concerns),
         concerns_typed: typed::all(&concerns),
@@ -109,11 +150,24 @@ fn shown(node: &Node, row: ArchiveRow, now: UnixMillis, rotated: Option<RecordSe
         lag_ms: row.lag_ms(now) / 1000 * 1000,
         metadata_at_unix_ms: row.head.map_or(0, |head| head.at.0),
         keys_locked_until_unix_ms: row.head.map_or(0, |head| head.locked_until.0),
+        decisions_waiting: row.unsent.iter().map(|unsent| unsent.count).sum(),
+        drill_passed_at_unix_ms: row.drills.passed_at.map_or(0, |at| at.0),
+        forks: row
+            .forks
+            .into_iter()
+            .map(|(history, fork)| Fork {
+                history,
+                records: fork.tip.records,
+                written_at_unix_ms: fork.tip.at.0,
+                given_up_by: fork.signatures.iter().map(|step| step.by.to_string()).collect(),
+            })
+            .collect(),
         erasures_pending: row.erasures.len() as u64,
         verification: row.verification.map(|known| Verification {
             record_seq: known.seq.0,
             verified_bytes: known.bytes,
             damaged: known.damaged,
+            unread: known.unread,
             finished_at_unix_ms: known.finished_at.map_or(0, |at| at.0),
         }),
         concerns: typed::english(&concerns),
@@ -130,12 +184,22 @@ pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError>
         .archives
         .iter()
         .flat_map(|row| concerns_of(look.node, row, now, rotated))
-        .chain(abandoned(&register))
+        .chain(abandoned(look.rows, &register)?)
         .collect())
 }
 
-fn abandoned(register: &Register) -> Vec<Message> {
-    register.abandoned.iter().map(|(archive, place)| msg!("archive-abandoned", archive, place)).collect()
+/// Nobody is told to destroy a place while it may have the only copy of anything.
+fn abandoned(rows: &dyn Rows, register: &Register) -> Result<Vec<Message>, RowError> {
+    let is_read_back =
+        |known: archive::Verification| known.unread == 0 && (known.is_routine || known.finished_at.is_some());
+    let is_needed = !loss::open(rows, 1)?.is_empty()
+        || freeze::in_force(rows)?.is_some()
+        || register.archives.iter().any(|row| row.damaged_at.is_some() || !row.verification.is_none_or(is_read_back));
+    let told = register.abandoned.iter().map(|(archive, place)| match is_needed {
+        true => msg!("archive-abandoned-keep", archive, place),
+        false => msg!("archive-abandoned", archive, place),
+    });
+    Ok(told.collect())
 }
 
 pub(crate) fn concerns_of(node: &Node, row: &ArchiveRow, now: UnixMillis, rotated: Option<RecordSeq>) -> Vec<Message> {
@@ -148,7 +212,24 @@ pub(crate) fn concerns_of(node: &Node, row: &ArchiveRow, now: UnixMillis, rotate
         nodes.dedup();
         msg!("archive-trouble", archive, nodes = Joint::Comma.of(nodes.into_iter().map(Message::text)), trouble = why)
     });
-    let mut concerns: Vec<_> = told.collect();
+    let forks = row.forks.iter().filter(|(_, fork)| !fork.is_discarded()).map(|(history, fork)| {
+        let (records, time) = (fork.tip.records, fork.tip.at);
+        match fork.tip.is_later {
+            true => msg!("archive-cluster-replaced", archive, history, records, time),
+            false => msg!("archive-history-left-behind", archive, history, records, time),
+        }
+    });
+    let mut concerns: Vec<_> = forks.chain(told).collect();
+    if let Some(oldest) = row.unsent.first().filter(|oldest| now.since_ms(oldest.since) > DECISION_LATE_MS) {
+        let count: u64 = row.unsent.iter().map(|unsent| unsent.count).sum();
+        concerns.push(msg!("archive-decisions-wait", archive, count, time = oldest.since));
+    }
+    if let Some(time) = row.drills.failed_at.filter(|at| Some(*at) > row.drills.passed_at) {
+        concerns.push(msg!("archive-drill-failed", archive, time));
+    }
+    if let Some(found) = row.verification.filter(|known| known.unread > 0) {
+        concerns.push(msg!("archive-packs-unread", archive, count = found.unread));
+    }
     if !members.iter().any(|member| member.votes && row.settings.is_for(member.node)) {
         concerns.push(msg!("archive-without-voter", archive));
     }
@@ -172,6 +253,8 @@ pub(crate) fn concerns_of(node: &Node, row: &ArchiveRow, now: UnixMillis, rotate
     }
     if let Some(found) = row.verification.filter(|known| known.damaged > 0) {
         concerns.push(msg!("archive-damage-found", archive, count = found.damaged));
+    } else if let Some(time) = row.damaged_at {
+        concerns.push(msg!("archive-damage-met", archive, time));
     }
     concerns
 }

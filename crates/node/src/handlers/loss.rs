@@ -2,6 +2,8 @@
 
 use bytes::Bytes;
 use strongroom_custody::{
+    Answer,
+    archive::copies,
     base::step::{RoleStepRow, Stop},
     item::{
         self, ItemRow,
@@ -9,15 +11,19 @@ use strongroom_custody::{
     },
     keeping::{self, case, hold, retention::Keepers, transfer::within_item},
     loss::WriteOff,
-    organisation::{after_restore::ResumeDisposal, disk_transfer::TransferDisk},
+    organisation::{
+        after_restore::ResumeDisposal,
+        disk_transfer::TransferDisk,
+        erased::{Proof, QuarantineErased},
+    },
     registers::{freeze, unit::UNITS},
 };
 use strongroom_profile::act::Act;
 use strongroom_proto::{
     convert,
     loss::{
-        ByteRange, ListLossesRequest, ListLossesResponse, Loss, OfficeSignature, ResumeDisposalRequest,
-        ShowFreezeRequest, ShowFreezeResponse, TransferDiskRequest, WriteOffLossesRequest,
+        ByteRange, ListLossesRequest, ListLossesResponse, Loss, OfficeSignature, QuarantineErasedRequest,
+        ResumeDisposalRequest, ShowFreezeRequest, ShowFreezeResponse, TransferDiskRequest, WriteOffLossesRequest,
         loss_service_server::LossService,
     },
 };
@@ -28,7 +34,7 @@ use strongroom_types::{
 };
 
 use super::{page::Page, service::service, wire::texts};
-use crate::edge::ReadContext;
+use crate::edge::{ReadContext, unexpected};
 
 /// Lost items that a status counts.
 pub(crate) const COUNTED_MAX: usize = 20_000;
@@ -40,6 +46,18 @@ service! { LossService, caller, asked;
     write_off_losses(WriteOffLossesRequest) records WriteOff {
         items: asked.item_ids.iter().map(|item| convert::fixed("item_ids", item)).collect::<Result<_, _>>()?,
         reason: asked.reason,
+        archived_too: asked.archived_too,
+    };
+    quarantine_erased(QuarantineErasedRequest) => {
+        let items = asked.item_ids.iter().map(|item| convert::fixed("item_ids", item)).collect::<Result<_, _>>()?;
+        let shown_by = match asked.matter.starts_with("RMV") {
+            true => Proof::Removal(convert::parsed("matter", &asked.matter)?),
+            false => Proof::Disposal(convert::parsed("matter", &asked.matter)?),
+        };
+        match caller.submit(QuarantineErased { items, shown_by }).await? {
+            Answer::Changed(quarantined) => Response { quarantined },
+            other => return Err(unexpected(&other)),
+        }
     };
     show_freeze(ShowFreezeRequest) => caller.look(Act::LossList, asked, frozen).await?;
     resume_disposal(ResumeDisposalRequest) records ResumeDisposal {
@@ -78,6 +96,7 @@ fn list(look: &ReadContext<'_>, asked: ListLossesRequest) -> Result<ListLossesRe
             return Ok(None);
         }
         let mut loss = message(&row, &item);
+        loss.archived_in = copies::complete_in(look.rows, row.item)?;
         if sees_items {
             let is_hidden = keeping::in_effect(look.rows, row.item)?.restriction.is_some()
                 && !keeping::sees_restricted(&look.principal);

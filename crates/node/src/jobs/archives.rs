@@ -2,19 +2,24 @@
 
 use std::sync::Arc;
 
-use strongroom_archive::{Host, Member};
+use strongroom_archive::{Host, Member, targets, voter::RaftVoter};
 use strongroom_topology::NodeState;
 
 use crate::node::Node;
 
 pub(super) async fn run(node: Arc<Node>) {
+    let clock = Arc::clone(&node.system.clock);
     let host = Host {
         node: node.id,
         genesis: node.genesis.clone(),
         client_ca: String::from_utf8_lossy(&node.renewing.clients_pem).into_owned(),
         engine: node.engine.clone(),
-        catalog: Arc::clone(&node.catalog),
-        metastore: Arc::clone(&node.metastore),
+        catalog: Arc::clone(node.engine.catalog()),
+        voter: Box::new(RaftVoter { catalog: Arc::clone(&node.catalog), metastore: Arc::clone(&node.metastore) }),
+        open: Box::new(move |settings| {
+            let clock = Arc::clone(&clock);
+            Box::pin(async move { targets::open(&settings, clock).await })
+        }),
         system: node.system.clone(),
         members: Box::new(move || if node.settled.is_known() { members(&node) } else { Vec::new() }),
     };

@@ -11,7 +11,7 @@ use anyhow::Context;
 use strongroom_archive::layout::CONTENTS;
 use strongroom_codec::{backup::BackupKey, wrap::KeyEncryptionKey};
 use strongroom_custody::{
-    archive::Register,
+    archive::{ArchiveRow, Register},
     base::cluster::{CLUSTER, COUNTERS},
     organisation::{
         admission,
@@ -33,6 +33,10 @@ pub struct Wanted<'a> {
     pub voters: &'a [usize],
     pub kek: &'a KeyEncryptionKey,
     pub reason: &'a str,
+    /// The most records that any state of the same history has.
+    pub known: u64,
+    /// The latest term with which any other history began.
+    pub term: u64,
 }
 
 /// A plan, and what people want to know of it.
@@ -40,8 +44,7 @@ pub struct Planned {
     /// Nobody has signed it yet.
     pub order: RestoreOrder,
     pub items: u64,
-    /// Each archive, with the number of items whose chunks it has.
-    pub copied: Vec<(String, u64)>,
+    pub archives: Vec<ArchiveRow>,
 }
 
 /// The metadata in a folder that `strongroom_archive::layout::download` has filled.
@@ -61,21 +64,29 @@ pub fn source(
     })
 }
 
-/// Verifies the `metadata` in the empty folder `scratch`, where it then lies unencrypted, and makes the plan.
+/// Verifies the `metadata` in the empty folder `scratch`, where it then lies unencrypted, and looks at it.
 ///
 /// # Errors
-/// Where it is not what the voters signed, or the machines cannot be registered.
-pub fn plan(metadata: &Path, genesis: &Path, scratch: &Path, wanted: &Wanted<'_>) -> anyhow::Result<Planned> {
+/// Where it is not what the voters signed, or the key opens no items.
+pub fn examine<T>(
+    (metadata, genesis): (&Path, &Path),
+    scratch: &Path,
+    kek: &KeyEncryptionKey,
+    look: impl FnOnce(&mut dyn Rows, Held) -> T,
+) -> anyhow::Result<T> {
     let (node, absent) = (NodeId(1), || msg!("node-metadata-absent").into_error());
-    source(metadata, wanted.kek)?.unpack(genesis, node, scratch)?;
+    source(metadata, kek)?.unpack(genesis, node, scratch)?;
     let replica =
         Replica::open(&super::backup::settings_in(scratch, node), Arc::new(MachineApplier))?.with_context(absent)?;
     let newest = super::held(&replica)?.with_context(absent)?;
-    replica.at_end(|rows| planned(rows, newest, wanted))?
+    replica.at_end(|rows| super::opens_items(rows, kek).map(|()| look(rows, newest)))?
 }
 
-fn planned(rows: &mut dyn Rows, newest: Held, wanted: &Wanted<'_>) -> anyhow::Result<Planned> {
-    super::opens_items(rows, wanted.kek)?;
+/// Makes the plan from rows that [`examine`] shows.
+///
+/// # Errors
+/// Where the machines cannot be registered.
+pub fn plan(rows: &mut dyn Rows, newest: Held, wanted: &Wanted<'_>) -> anyhow::Result<Planned> {
     let no_cluster = || msg!("metadata-without-cluster").into_error();
     let last = read::nodes(rows)?.iter().map(|node| node.id.0).fold(admission::last_number(rows)?, u64::max);
     let machines: Vec<_> =
@@ -91,6 +102,9 @@ fn planned(rows: &mut dyn Rows, newest: Held, wanted: &Wanted<'_>) -> anyhow::Re
     }
     let key = RestorePlan::key_of(&machines, &head.root);
     let log = restore::log_key(before.origin(), wanted.kek, key.as_str()).map_err(refused)?;
+    // Numbers are left out for each step of terms, so every history that is known takes a whole one.
+    let known_terms =
+        wanted.term.saturating_sub(newest.end.term).div_ceil(TERMS_LEFT_OUT).saturating_mul(TERMS_LEFT_OUT);
     let plan = RestorePlan {
         key,
         node: voters[0],
@@ -98,17 +112,17 @@ fn planned(rows: &mut dyn Rows, newest: Held, wanted: &Wanted<'_>) -> anyhow::Re
         index: newest.end.index,
         size: head.size,
         root: head.root,
-        known: head.size,
+        known: head.size.max(wanted.known),
         policy: restore::policy_of(rows, log.verifier().clone(), &voters).map_err(refused)?.to_string(),
         voters,
         before: *before.fingerprint().as_bytes(),
         reason: wanted.reason.to_owned(),
-        next_term: newest.term.max(newest.end.term).saturating_add(TERMS_LEFT_OUT),
+        next_term: newest.term.max(newest.end.term.saturating_add(known_terms)).saturating_add(TERMS_LEFT_OUT),
         machines,
     };
     Ok(Planned {
         order: RestoreOrder { plan, signatures: Vec::new(), people },
         items: COUNTERS.read(rows, &())?.unwrap_or_default().items,
-        copied: Register::read(rows)?.archives.into_iter().map(|row| (row.name, row.counts.copied)).collect(),
+        archives: Register::read(rows)?.archives,
     })
 }

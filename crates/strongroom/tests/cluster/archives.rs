@@ -1,7 +1,9 @@
 //! Off-site archives in a folder and in a real bucket: what is there, what a thief and a disposal can do, and the way back.
 
 mod disasters;
+mod histories;
 mod place;
+pub(crate) mod site;
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
@@ -185,6 +187,24 @@ fn g1_a_bucket_outlasts_a_thief_of_its_credentials_and_forgets_what_is_disposed_
     losses::images(&cluster, &IMAGED, false);
     let [large, small, due] = filled(&cluster, &place);
     locks_follow_retention(&cluster, &place, &large);
+
+    // A copy in another bucket has other versions, and no locks.
+    place.ask(&["copy_to", "plain"]);
+    let (copy, report) = (place.address.replace("evidence", "plain"), text(&cluster.path("drill.json")));
+    let drill = [
+        "archive",
+        "drill",
+        &copy,
+        "--credentials",
+        &right,
+        "--share",
+        &place.shares[0],
+        "--share",
+        &place.shares[1],
+        "--to",
+        &report,
+    ];
+    assert_eq!(cluster.json(&drill)["checked"], 3);
 
     assert_eq!(place.ask(&["vandalise"]), 0);
     assert_eq!(cluster.json(&["archive", "verify", "offsite"])["damaged"], 0);

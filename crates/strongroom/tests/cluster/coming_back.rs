@@ -152,7 +152,11 @@ pub(crate) fn voters(cluster: &Cluster) -> Vec<String> {
 
 /// Plays a runbook: `left` are the machines that are left, the first of them a voter where there is one.
 pub(crate) fn play(machines: &Machines<'_>, heading: &str, left: &[&str]) {
-    for Step { place, commands } in steps(heading) {
+    play_steps(machines, steps(heading), left);
+}
+
+pub(crate) fn play_steps(machines: &Machines<'_>, steps: impl IntoIterator<Item = Step>, left: &[&str]) {
+    for Step { place, commands } in steps {
         match place.as_str() {
             "1. On every machine that is left" => left.iter().for_each(|machine| machines.done(machine, &commands)),
             "2. On the voter that is left" | "2. On any machine that is left" => {

@@ -144,7 +144,7 @@ pub(crate) fn hold(cluster: &Cluster, film: &Film) {
 }
 
 /// How many shards the running nodes have together.
-fn shards(cluster: &Cluster) -> u64 {
+pub(crate) fn shards(cluster: &Cluster) -> u64 {
     let status = cluster.status();
     let disks = status["nodes"].as_array().expect("nodes").iter().flat_map(|node| node["disks"].as_array()).flatten();
     disks.filter_map(|disk| disk["shards"].as_u64()).sum()

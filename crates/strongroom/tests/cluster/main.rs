@@ -38,6 +38,7 @@ mod overload;
 mod parsers;
 mod profiles;
 mod python_client;
+mod reencoding;
 mod registers;
 mod regulations;
 mod releases;

@@ -71,9 +71,7 @@ fn a_cluster_of_9df72f9_goes_on() {
 
 #[test]
 fn a_cluster_of_f714812_goes_on_with_its_archive_and_its_station() {
-    let folder = unpack("f714812");
-    archive_gives_a_restore(folder.path());
-    let stored = Stored::up(folder);
+    let stored = Stored::up(unpack("f714812"));
     stored.reads();
     stored.say("verify out/package/REQ-4 --policy cluster/policy.tlog-policy");
     stored.backup_loads();
@@ -84,19 +82,28 @@ fn a_cluster_of_f714812_goes_on_with_its_archive_and_its_station() {
     stored.is_whole();
 }
 
-/// Loads the archive's metadata as it was stored, and plans a cluster of new machines from it.
-fn archive_gives_a_restore(root: &Path) {
-    let say = |line: &str| say(BINARY.as_ref(), root, line);
-    let mut restore = "archive restore nas --reason 火灾 --to restore --passphrase-file passphrase".to_owned();
-    for number in 1..=4 {
-        let place = format!("--district new{number} --address 127.0.42.{number}");
-        say(&format!("node init {place} --to new{number} --disk new{number}/disk"));
-        restore += &format!(" --node new{number}/node.request");
-    }
-    fs::write(root.join("passphrase"), "five words that nobody guesses").expect("writes");
+#[test]
+fn an_archive_of_f714812_passes_a_drill_restores_onto_new_machines_and_goes_on() {
+    use crate::archives::site::{Site, words};
+
+    let (stored, untouched) = (Stored::up(unpack("f714812")), extract("f714812"));
+    let (cluster, nas) = (&stored.cluster, format!("{}/nas", untouched.path().display()));
+    cluster.on("kill", &NODES);
     let shares = "--share cluster/recovery-shares/share-1.txt --share cluster/recovery-shares/share-2.txt";
-    let plan = say(&format!("{restore} {shares}").replace(" nas ", &format!(" {}/nas ", root.display())));
+    assert_eq!(stored.say(&format!("archive drill {nas} {shares} --to drill.json"))["checked"], KEPT.len() + 1);
+    let mut site = Site::new(cluster, 5..=8);
+    let plan = cluster.json(&words(&site.planning(&nas, "restore")));
     assert_eq!((&plan["items"], &plan["archives"][0]["items"]), (&json!(KEPT.len() + 1), &plan["items"]), "{plan:#}");
+    site.start(&plan);
+    let moved = stored.say(&format!("archive add nas {nas} --every 2s --key-lock 1h --reason 火灾"));
+    stored.say(&format!("archive approve {}", moved["record"]));
+    for name in KEPT {
+        let copy = cluster.copy_out(stored.item(name), &format!("copy-{name}"));
+        assert!(fs::read(copy).expect("reads") == stored.file(&format!("files/{name}")), "{name} differs");
+    }
+    let _ = cluster.ingest_bytes("after", &bytes(90_000, 9));
+    wait_for("a new item in the archive", || stored.say("archive status")["archives"][0]["archived"] == KEPT.len() + 2);
+    assert_eq!(stored.say("archive status")["archives"][0]["forks"], json!([]));
 }
 
 /// The cluster of an archive, run by today's binary.

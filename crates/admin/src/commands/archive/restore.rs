@@ -7,16 +7,15 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::json;
-use strongroom_archive::layout::{self, Head};
-use strongroom_archive::targets::{self, Target};
+use strongroom_archive::layout::Head;
 use strongroom_bootstrap::admission::{Admission, Admitting, VoterKeys};
-use strongroom_bootstrap::home::{make_folder, of_node, read_request, write_over};
+use strongroom_bootstrap::home::{make_folder, of_node, read_request};
 use strongroom_bootstrap::restore::RestoreFile;
 use strongroom_bootstrap::shares::key_of;
 use strongroom_bootstrap::{clock, plan, welcome};
 use strongroom_client::Failure;
-use strongroom_codec::backup::BackupKey;
 use strongroom_codec::wrap::KeyEncryptionKey;
+use strongroom_custody::archive::ArchiveRow;
 use strongroom_custody::organisation::restore::RestorePlan;
 use strongroom_engine::{Genesis, NodeRequest, System, restore};
 use strongroom_net::pki::{self, Authority, AuthorityKind, Renewal};
@@ -24,10 +23,11 @@ use strongroom_node::offline::archive::{self as offline, Planned, Wanted};
 use strongroom_terminal::session::Globals;
 use strongroom_terminal::signals;
 use strongroom_topology::DurabilityPolicy;
-use strongroom_types::{Message, UnixMillis, msg};
+use strongroom_types::rows::Rows;
+use strongroom_types::{ArchiveSettings, Message, UnixMillis, msg};
 
 use super::Place;
-use crate::commands::backup::in_private_folder;
+use super::states::{self, Chosen, State, States};
 use crate::commands::cluster::create::{refuse_alike, refuse_other_versions, write_authority};
 use crate::passphrase::Passphrase;
 
@@ -36,15 +36,25 @@ pub(in crate::commands) const METADATA: &str = "metadata";
 
 #[derive(Debug, Args)]
 pub(crate) struct Restore {
-    #[command(flatten)]
-    place: Place,
+    /// Every archive that is left: folders, and buckets as https://HOST/BUCKET
+    #[arg(value_name = "PLACE", required = true)]
+    places: Vec<String>,
+    /// File with aws_access_key_id and aws_secret_access_key: one for all buckets, or one for each in their order
+    #[arg(long, value_name = "FILE")]
+    credentials: Vec<PathBuf>,
+    /// Region: one for all buckets, or one for each in their order
+    #[arg(long = "region", value_name = "NAME", default_value = "us-east-1")]
+    regions: Vec<String>,
+    /// Folder of backups; its newest is taken if it has more than the archives (repeatable)
+    #[arg(long = "backup", value_name = "DIR")]
+    backups: Vec<PathBuf>,
     /// File with a recovery share (twice)
     #[arg(long = "share", value_name = "FILE", required = true)]
     shares: Vec<PathBuf>,
     /// Request file of a new machine, from `strongroom node init` (repeatable)
     #[arg(long = "node", value_name = "FILE", required = true, num_args = 1..)]
     requests: Vec<PathBuf>,
-    /// Restore this state of the metadata and not the newest: the name of an object below heads/, or its beginning
+    /// Take this state, whatever the others have: a history, or the beginning of a name below heads/
     #[arg(long, value_name = "NAME")]
     head: Option<String>,
     /// Reason
@@ -79,9 +89,9 @@ impl Restore {
         let requests = self.requests.iter().map(|path| read_request(path)).collect::<Result<Vec<_>, _>>()?;
         refuse_alike(&self.requests, &requests)?;
         refuse_other_versions(&requests)?;
-        let target = targets::open(&self.place.settings()?, system.clock.clone()).await?;
-        let head = newest(&*target, &BackupKey::of(&kek), &self.head.unwrap_or_default()).await?;
-        let genesis = Genesis::from_bytes(&hex::decode(&head.genesis).unwrap_or_default()).map_err(Failure::failed)?;
+        let places = settings_of(self.places, &self.credentials, &self.regions)?;
+        let mut states = States::find(places, self.head, &kek, output).await?;
+        let genesis = states.genesis.clone();
         let (voters, passphrase) = (voters(&genesis, &requests)?, self.passphrase.choose(output)?);
 
         let parent = to.parent().unwrap_or(&to);
@@ -89,20 +99,26 @@ impl Restore {
             .prefix(".strongroom-")
             .tempdir_in(parent)
             .map_err(Failure::file("write", parent))?;
-        let (metadata, genesis_file) = (draft.path().join(METADATA), draft.path().join("genesis.cbor"));
-        std::fs::create_dir(&metadata).map_err(Failure::file("create", &metadata))?;
-        write_over(&genesis_file, &genesis.to_bytes())?;
-        let bar = output.bar("", head.tables.iter().map(|part| part.size_bytes).sum());
-        layout::download(&*target, &head, &metadata, |bytes| bar.inc(bytes)).await?;
-        bar.finish_and_clear();
-        let (asked, key, reason) = (requests.clone(), kek.clone(), self.reason);
-        let planning = in_private_folder(move |scratch| {
-            let wanted = Wanted { requests: &asked, voters: &voters, kek: &key, reason: &reason };
-            offline::plan(&metadata, &genesis_file, scratch, &wanted).map_err(of_node)
-        });
-        let Planned { order, items, copied } = signals::unless_ended(planning).await?;
+        for backup in &self.backups {
+            signals::unless_ended(states.add_backup(backup, draft.path())).await?;
+        }
+        let (asked, key, reason, mut all) = (requests.clone(), kek.clone(), self.reason, states.all.clone());
+        // Anybody with the credentials can write a name.
+        all.retain(|state| state.head.is_some() || state.archive.is_none());
+        let planning = move |own: &State, rows: &mut dyn Rows, held| {
+            let same = all.iter().filter(|other| other.position.history == own.position.history);
+            let known = same.map(|other| other.position.records).max().unwrap_or(0);
+            let term = all.iter().map(|other| other.position.history.term).max().unwrap_or(0);
+            let wanted = Wanted { requests: &asked, voters: &voters, kek: &key, reason: &reason, known, term };
+            offline::plan(rows, held, &wanted).map_err(of_node)
+        };
+        let Chosen { state, metadata, leaves_behind, made } = states.choose(draft.path(), planning).await?;
+        std::fs::rename(metadata.path(), draft.path().join(METADATA)).map_err(Failure::file("write", &to))?;
+        let (Planned { order, items, archives }, head) = (made, state.head.as_ref().unwrap_or(&states.newest));
+        let is_given =
+            |id| states.all.iter().any(|state| state.archive.as_ref().is_some_and(|(given, _)| *given == id));
         let plan = order.plan.clone();
-        let made = Made { head: &head, genesis: &genesis, plan: &plan, requests: &requests, kek: &kek };
+        let made = Made { head, genesis: &genesis, plan: &plan, requests: &requests, kek: &kek };
         let fingerprint = made.write(draft.path(), passphrase, &system)?;
         RestoreFile::new(genesis.create.cluster.cluster, order, &kek, &[])?
             .write(&draft.path().join("restore.order"))?;
@@ -117,20 +133,35 @@ impl Restore {
                 "fingerprint": request.fingerprint(),
             })
         };
+        let archive =
+            |row: &ArchiveRow| json!({ "name": row.name, "items": row.counts.copied, "compared": is_given(row.id) });
         let json = json!({
-            "head": head.name,
-            "taken_at": UnixMillis(head.at_unix_ms).to_string(),
+            "head": state.name,
+            "history": state.position.history.to_string(),
+            "states": states.json(),
+            "leaves_behind": leaves_behind,
+            "taken_at": state.head.as_ref().map_or(state.position.at, |head| UnixMillis(head.at_unix_ms)).to_string(),
             "records": plan.size,
             "items": items,
-            "archives": copied.iter().map(|(name, copied)| json!({ "name": name, "items": copied })).collect::<Vec<_>>(),
+            "archives": archives.iter().map(archive).collect::<Vec<_>>(),
             "nodes": plan.machines.iter().zip(&requests).map(node).collect::<Vec<_>>(),
             "fingerprint": fingerprint,
             "folder": to.display().to_string(),
         });
         output.show(&json, |page| {
+            page.things(&json["states"], &states::COLUMNS);
             page.things(&json["nodes"], &["node", "district", "address", "votes", "fingerprint"]);
-            page.thing(&json, &["metadata of=taken_at", "items", "cluster fingerprint=fingerprint", "data=folder"]);
+            page.thing(
+                &json,
+                &["history", "metadata of=taken_at", "items", "cluster fingerprint=fingerprint", "data=folder"],
+            );
             page.things(&json["archives"], &["off-site archive=name", "items"]);
+            for row in archives.iter().filter(|row| !is_given(row.id)) {
+                page.tell(msg!("archive-not-compared", archive = row.name, place = row.settings.place));
+            }
+            if leaves_behind {
+                page.tell(msg!("archive-restore-leaves-behind"));
+            }
             page.tell(msg!("archive-restore-loses-later"));
             page.tell(msg!("restore-voids-approvals"));
             page.tell(msg!("hint-archive-restore-next"));
@@ -138,25 +169,24 @@ impl Restore {
     }
 }
 
-/// The newest head that these shares open. A newer one under a later key must not be passed over unseen.
-async fn newest(target: &dyn Target, key: &BackupKey, start: &str) -> Result<Head, Failure> {
-    target.check().await?;
-    let heads = layout::heads(target, start).await?;
-    let Some((first, _)) = heads.first() else {
-        return Err(Failure::failed(msg!("archive-has-no-head")).hint(msg!("hint-archive-check-address")));
-    };
-    for listed in &heads {
-        match layout::open_head(target, key, listed).await? {
-            Some(head) if head.name == first.name => return Ok(head),
-            Some(head) => {
-                let passed =
-                    msg!("archive-newer-head-unopened", newer = Message::quoted(&first.name), head = head.name);
-                return Err(Failure::failed(passed).hint(msg!("hint-archive-newer-shares")));
-            }
-            None => {}
-        }
+/// Gives each bucket its credentials and region: one for all, or one for each in their order.
+fn settings_of(
+    places: Vec<String>,
+    credentials: &[PathBuf],
+    regions: &[String],
+) -> Result<Vec<ArchiveSettings>, Failure> {
+    let buckets = places.iter().filter(|place| place.contains("://")).count();
+    if credentials.len() > buckets
+        || [credentials.len(), regions.len()].iter().any(|count| *count > 1 && *count != buckets)
+    {
+        return Err(Failure::usage(msg!("archive-credentials-for-each")));
     }
-    Err(Failure::failed(msg!("archive-shares-open-nothing", key = key.kek())).hint(msg!("hint-use-shares-of-backup")))
+    let (mut credentials, mut regions) = (credentials.iter().cycle().cloned(), regions.iter().cycle().cloned());
+    let settings = |place: String| match place.contains("://") {
+        true => Place { place, credentials: credentials.next(), region: regions.next().unwrap_or_default() }.settings(),
+        false => Place { place, credentials: None, region: String::new() }.settings(),
+    };
+    places.into_iter().map(settings).collect()
 }
 
 /// Who votes, where the machines can keep the cluster's durability policy.

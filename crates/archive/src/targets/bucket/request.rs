@@ -16,7 +16,7 @@ use strongroom_types::{ArchiveSettings, Clock, Message, Refusal, msg};
 use zeroize::Zeroizing;
 
 use super::Elements;
-use crate::targets::{Object, SILENCE_MAX, trouble};
+use crate::targets::{Object, SILENCE_MAX, cold, trouble};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// After each attempt but the last.
@@ -66,7 +66,8 @@ impl Request {
     }
 
     pub(super) fn of(method: Method, object: &Object) -> Self {
-        Self::new(method, &object.name).query("versionId", &object.version)
+        let request = Self::new(method, &object.name);
+        if object.version.is_empty() { request } else { request.query("versionId", &object.version) }
     }
 
     pub(super) fn query(mut self, name: &'static str, value: impl Into<String>) -> Self {
@@ -93,20 +94,28 @@ impl Request {
 }
 
 impl Endpoint {
-    /// The address is `HOST/BUCKET/PREFIX`, or `BUCKET.HOST` alone.
+    /// The address is `HOST/BUCKET/PREFIX`, or `BUCKET.HOST#PREFIX`.
     pub(super) async fn open(settings: &ArchiveSettings, clock: Arc<dyn Clock>) -> Result<Self, Refusal> {
         let mut bucket = Url::parse(&settings.place).map_err(|_| Refusal::invalid(msg!("archive-place-invalid")))?;
-        let path = bucket.path().to_owned();
-        let mut parts = path.split('/').filter(|part| !part.is_empty()).map(|part| format!("{part}/"));
+        let folders =
+            |path: &str| Vec::from_iter(path.split('/').filter(|part| !part.is_empty()).map(|part| format!("{part}/")));
+        let (mut parts, marked) = (folders(bucket.path()).into_iter(), folders(bucket.fragment().unwrap_or_default()));
         bucket.set_path(&parts.next().unwrap_or_default());
-        let prefix: String = parts.collect();
-        if !prefix.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte)) {
+        bucket.set_fragment(None);
+        let prefix: String = parts.chain(marked).collect();
+        if prefix.split('/').any(|part| part == "." || part == "..")
+            || !prefix.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./".contains(&byte))
+        {
             return Err(Refusal::invalid(msg!("archive-place-invalid")));
         }
         let client = web::client_for(&bucket).await.map_err(|error| silent(&*error))?;
         let client =
             client.connect_timeout(CONNECT_TIMEOUT).timeout(SILENCE_MAX).build().map_err(|error| silent(&error))?;
         Ok(Self { client, bucket, prefix, settings: settings.clone(), clock })
+    }
+
+    pub(super) const fn retention_ms(&self) -> Option<i64> {
+        self.settings.bucket_retention_ms
     }
 
     pub(super) fn key_of(&self, name: &str) -> String {
@@ -193,9 +202,7 @@ impl Endpoint {
     }
 
     fn in_time(&self, answer: Answer) -> Result<Answer, Refusal> {
-        let theirs =
-            answer.header("date").and_then(|date| jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(date).ok());
-        match theirs.map(|theirs| theirs.as_second().abs_diff(self.clock.wall().0 / 1000)) {
+        match answer.time("date").map(|theirs| theirs.as_second().abs_diff(self.clock.wall().0 / 1000)) {
             Some(seconds) if seconds > SKEW_SECONDS_MAX => {
                 Err(trouble(msg!("archive-clock-skewed", seconds), msg!("hint-archive-set-clocks")))
             }
@@ -207,6 +214,10 @@ impl Endpoint {
 impl Answer {
     pub(super) fn header(&self, name: &str) -> Option<String> {
         Some(self.headers.get(name)?.to_str().ok()?.to_owned())
+    }
+
+    pub(super) fn time(&self, header: &str) -> Option<jiff::Timestamp> {
+        jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(self.header(header)?).ok()
     }
 
     pub(super) fn elements(&self) -> Result<Elements, Refusal> {
@@ -237,6 +248,10 @@ impl Answer {
         let (cause, remedy) = match (self.status, code.as_str()) {
             _ if self.status == 507 || code.contains("Quota") => (msg!("archive-full"), msg!("hint-archive-make-room")),
             (_, "NoSuchBucket") => (msg!("archive-bucket-missing"), msg!("hint-archive-create-locked-bucket")),
+            (_, "InvalidObjectState") => return Err(cold()),
+            (_, "SecondLevelDomainForbidden" | "PathStyleDomainForbidden" | "VirtualHostDomainRequired") => {
+                (msg!("archive-request-refused"), msg!("hint-archive-bucket-in-host"))
+            }
             (401 | 403, _) => (msg!("archive-access-denied"), msg!("hint-archive-check-rights")),
             (429 | 503, _) => (msg!("archive-throttled"), msg!("hint-archive-lower-rate")),
             _ => (msg!("archive-request-refused"), msg!("hint-archive-check-address")),

@@ -11,6 +11,7 @@ use super::{Place, add, is_archived, status, wait_until_archived};
 use crate::BINARY;
 use crate::coming_back::{Machines, Step, play, steps, voters};
 use crate::losses::{Film, add_node, burn, declare_lost, hold, listed, text};
+use crate::reencoding::wait_until_wide;
 
 #[test]
 fn g1_after_two_districts_burn_under_load_every_archived_item_is_read_and_stored_again() {
@@ -60,6 +61,7 @@ fn g1_after_two_districts_burn_under_load_every_archived_item_is_read_and_stored
         let lost = listed(&cluster, &[]);
         lost.len() as u64 == status(&cluster)["lost"] && !lost.iter().any(|item| is_archived(&cluster, item))
     });
+    wait_until_wide(&cluster, &films.each_ref());
     fs::rename(&place.address, cluster.path("away")).expect("renames");
     assert!(films.iter().all(|film| film.is_readable(&cluster)), "without the archive");
 }
@@ -134,6 +136,7 @@ fn all_nodes_burn(place: fn(&Cluster) -> Place) {
     wait_for("the recovery", || {
         listed(&cluster, &[]) == [late.item.clone()] && recovered(&cluster, &other) && recovered(&cluster, &held)
     });
+    wait_until_wide(&cluster, &[&held]);
     assert_eq!(cluster.json(&["item", "show", &held.item])["holds"][0], "appeal");
     let after = Film::ingest(&cluster, "after", 9);
     wait_for("the archive of the new cluster", || is_archived(&cluster, &after.item));

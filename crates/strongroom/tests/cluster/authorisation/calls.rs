@@ -910,6 +910,19 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         row("/strongroom.archive.v1.ArchiveService/VerifyArchive", Act::ArchiveVerify, |key| {
             strongroom_proto::archive::VerifyArchiveRequest { idempotency_key: key, ..Default::default() }
         }),
+        row("/strongroom.archive.v1.ArchiveService/DiscardHistory", Act::ArchiveDiscard, |key| {
+            strongroom_proto::archive::DiscardHistoryRequest { idempotency_key: key, ..Default::default() }
+        }),
+        row("/strongroom.archive.v1.ArchiveService/RecordDrill", Act::ArchiveDrill, |key| {
+            strongroom_proto::archive::RecordDrillRequest {
+                idempotency_key: key,
+                report_sha256: vec![0; 32].into(),
+                ..Default::default()
+            }
+        }),
+        row("/strongroom.loss.v1.LossService/QuarantineErased", Act::ItemQuarantine, |key| {
+            loss::QuarantineErasedRequest { idempotency_key: key, matter: "DSP-1".to_owned(), ..Default::default() }
+        }),
         row("/strongroom.cluster.v1.ClusterService/SetQuota", Act::QuotaSet, |key| {
             use strongroom_proto::cluster::{SetQuotaRequest, set_quota_request::Holder};
             SetQuotaRequest { idempotency_key: key, holder: Some(Holder::UnitId("*".to_owned())), ..Default::default() }

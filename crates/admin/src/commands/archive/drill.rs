@@ -1,0 +1,200 @@
+//! `strongroom archive drill`: a restore as far as one machine can take it. No node starts, so no second history begins.
+
+use std::fs::File;
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use serde::{Deserialize, Serialize};
+use strongroom_archive::drill;
+use strongroom_bootstrap::clock;
+use strongroom_bootstrap::home::of_node;
+use strongroom_bootstrap::shares::key_of;
+use strongroom_client::Failure;
+use strongroom_codec::wrap::KeyEncryptionKey;
+use strongroom_custody::Record;
+use strongroom_custody::archive::Register;
+use strongroom_custody::base::check::sha256;
+use strongroom_custody::base::cluster::COUNTERS;
+use strongroom_custody::organisation::restore::possible_signers;
+use strongroom_engine::restore;
+use strongroom_i18n::{json, text_file};
+use strongroom_ledger::tree;
+use strongroom_proto::archive::RecordDrillRequest;
+use strongroom_terminal::output::Output;
+use strongroom_terminal::session::{Globals, Usual};
+use strongroom_types::rows::Rows;
+use strongroom_types::{Message, UnixMillis, msg};
+use tokio::runtime::Handle;
+
+use super::Place;
+use super::states::{State, States};
+
+const FORMAT: &str = "strongroom-drill/1";
+
+#[derive(Debug, Args)]
+pub(crate) struct Drill {
+    #[command(flatten)]
+    place: Place,
+    /// File with a recovery share (twice)
+    #[arg(long = "share", value_name = "FILE", required = true)]
+    shares: Vec<PathBuf>,
+    /// Read so many items, drawn at random (default: all)
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
+    sample: Option<u64>,
+    /// Take this state, whatever the others have: a history, or the beginning of a name below heads/
+    #[arg(long, value_name = "NAME")]
+    head: Option<String>,
+    /// File for the report; it must not exist
+    #[arg(long, value_name = "FILE")]
+    to: PathBuf,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Report {
+    format: String,
+    passed: bool,
+    began_at: String,
+    name: String,
+    archive_record: u64,
+    place: String,
+    head: String,
+    taken_at: String,
+    records: u64,
+    root: String,
+    items: u64,
+    /// Items that a restore would list as lost.
+    not_archived: u64,
+    checked: u64,
+    checked_bytes: u64,
+    failed: u64,
+    failed_items: Vec<String>,
+    damaged_parts: u64,
+    /// Who could sign a restore today; empty if they are too few.
+    signers: Vec<String>,
+}
+
+/// What the thread with the rows needs.
+#[derive(Clone)]
+struct Check {
+    kek: KeyEncryptionKey,
+    sample: Option<u64>,
+    output: Output,
+    runtime: Handle,
+}
+
+impl Drill {
+    pub(super) async fn run(self, globals: &Globals) -> Result<(), Failure> {
+        let (output, kek, to) = (globals.output(), key_of(&self.shares)?, &self.to);
+        if to.exists() {
+            return Err(Failure::failed(msg!("path-already-exists", path = to)));
+        }
+        // A drill can take days, so the report's folder is tried first.
+        tempfile::tempfile_in(to.with_file_name(".")).map_err(Failure::file("write", to))?;
+        let scratch = tempfile::tempdir().map_err(Failure::file("write", &std::env::temp_dir()))?;
+        let states = States::find(vec![self.place.settings()?], self.head, &kek, output).await?;
+        let check = Check { kek, sample: self.sample, output, runtime: Handle::current() };
+        let report = states.choose(scratch.path(), move |state, rows, _| check.run(state, rows)).await?.made;
+        let json = serde_json::to_value(&report).map_err(of_node)?;
+        let written =
+            File::create_new(to).and_then(|mut file| writeln!(file, "{json:#}").and_then(|()| file.sync_all()));
+        output.show(&json, |page| {
+            page.thing(
+                &json,
+                &[
+                    "off-site archive=name",
+                    "metadata of=taken_at",
+                    "items",
+                    "not archived yet=not_archived",
+                    "items checked=checked",
+                    "size=checked_bytes",
+                    "missing or changed=failed",
+                    "damaged metadata=damaged_parts",
+                    "can sign a restore=signers",
+                ],
+            );
+            report.failed_items.iter().for_each(|item| page.line(format!("✗ {item}")));
+            if report.passed {
+                page.tell(msg!("drill-passed"));
+            }
+            page.tell(msg!("hint-record-drill", path = to));
+        })?;
+        written.map_err(Failure::file("write", to))?;
+        match (report.passed, report.signers.is_empty()) {
+            (true, _) => Ok(()),
+            (false, true) => {
+                Err(Failure::failed(msg!("drill-without-signers")).hint(msg!("hint-restore-eligible-signers")))
+            }
+            (false, false) => {
+                Err(Failure::failed(msg!("drill-failed")).hint(msg!("hint-drill-failed", archive = report.name)))
+            }
+        }
+    }
+}
+
+impl Check {
+    fn run(self, state: &State, rows: &dyn Rows) -> Result<Report, Failure> {
+        let ((id, source), head) = state.archive.as_ref().zip(state.head.as_deref()).expect("a drill takes no backups");
+        let (system, archive) = (clock::system()?, Register::read(rows).map_err(of_node)?.by_id(*id)?.clone());
+        let (began_at, mut left) = (system.clock.wall(), archive.counts.copied);
+        let mut wanted = self.sample.map_or(left, |sample| sample.min(left));
+        let bar = self.output.counter("items", wanted);
+        // Each item is taken with the chance that leaves every sample equally likely.
+        let takes = &mut || {
+            let is_taken = u64::from_be_bytes(system.draw()) % left.max(1) < wanted;
+            (left, wanted) = (left.saturating_sub(1), wanted - u64::from(is_taken));
+            bar.inc(is_taken.into());
+            is_taken
+        };
+        let found = self
+            .runtime
+            .block_on(drill::Drill { target: &**source, archive: *id, head, kek: &self.kek, takes }.run(rows))?;
+        bar.finish_and_clear();
+        let people: Vec<_> =
+            restore::people(rows)?.iter().filter_map(|shown| Record::from_bytes(&shown.record).ok()).collect();
+        let (signers, ledger) = (possible_signers(&people, began_at), tree::head(rows).map_err(of_node)?);
+        let items = COUNTERS.read(rows, &()).map_err(of_node)?.unwrap_or_default().items;
+        Ok(Report {
+            format: FORMAT.to_owned(),
+            passed: found.failed == 0
+                && found.damaged_parts == 0
+                && !signers.is_empty()
+                && (found.checked > 0 || items == 0),
+            began_at: began_at.to_string(),
+            name: archive.name,
+            archive_record: id.0,
+            place: state.place.clone(),
+            head: state.name.clone(),
+            taken_at: UnixMillis(head.at_unix_ms).to_string(),
+            records: ledger.size,
+            root: hex::encode(ledger.root.as_bytes()),
+            items,
+            not_archived: items.saturating_sub(archive.counts.copied),
+            checked: found.checked,
+            checked_bytes: found.checked_bytes,
+            failed: found.failed,
+            failed_items: found.failed_items.iter().map(ToString::to_string).collect(),
+            damaged_parts: found.damaged_parts,
+            signers: signers.iter().map(ToString::to_string).collect(),
+        })
+    }
+}
+
+/// `strongroom archive record-drill`.
+pub(super) async fn record(globals: &Globals, path: &Path) -> Result<(), Failure> {
+    let text = text_file::read(path).map_err(Failure::file("read", path))?;
+    let unusable = || Failure::caused_by(Message::text(path.display()), msg!("drill-report-unusable"));
+    let report =
+        serde_json::from_str::<Report>(&text).ok().filter(|report| report.format == FORMAT).ok_or_else(unusable)?;
+    let request = RecordDrillRequest {
+        archive_record_seq: report.archive_record,
+        began_at_unix_ms: strongroom_terminal::parse::moment(&report.began_at).map_err(|_| unusable())?.0,
+        passed: report.passed,
+        checked: report.checked,
+        report_sha256: sha256(text.as_bytes()).to_vec().into(),
+        records: report.records,
+        root: hex::decode(report.root).map_err(|_| unusable())?.into(),
+        ..Default::default()
+    };
+    globals.output().thing(&json::of(&globals.client(Usual::Ops)?.ask(request).await?), &["record"])
+}

@@ -1,0 +1,103 @@
+//! Checks, from restored metadata, that an archive would give its items back. It only ever reads the archive.
+
+use sha2::{Digest as _, Sha256};
+use strongroom_codec::wrap::{KeyEncryptionKey, WrappedKey};
+use strongroom_custody::{
+    archive::copies::{COPIES, CopyRow, CopyState, PACKS},
+    base::cluster::CLUSTER,
+    item::{self, ITEM_KEYS},
+};
+use strongroom_engine::{
+    catalog::{broken, refusal_of},
+    key_ring::KeyRing,
+    last_source,
+};
+use strongroom_types::{ItemId, Message, RecordSeq, Refusal, limits, rows::Rows};
+
+use crate::{
+    layout::{self, Head, Names},
+    site::Stop,
+    targets::{self, Source},
+};
+
+/// Items that a report names.
+const NAMED_MAX: usize = 1000;
+
+pub struct Drill<'a> {
+    pub target: &'a dyn Source,
+    pub archive: RecordSeq,
+    pub head: &'a Head,
+    pub kek: &'a KeyEncryptionKey,
+    /// Whether the next item is read.
+    pub takes: &'a mut dyn FnMut() -> bool,
+}
+
+#[derive(Debug, Default)]
+pub struct Findings {
+    pub checked: u64,
+    pub checked_bytes: u64,
+    pub failed: u64,
+    pub failed_items: Vec<ItemId>,
+    /// Tables and indexes of which a copy is bad.
+    pub damaged_parts: u64,
+}
+
+impl Drill<'_> {
+    /// # Errors
+    /// Where the target does not answer. What it lacks, or keeps in cold storage, is a finding.
+    pub async fn run(mut self, rows: &dyn Rows) -> Result<Findings, Refusal> {
+        self.check(rows).await.map_err(|Stop(refusal)| refusal)
+    }
+
+    async fn check(&mut self, rows: &dyn Rows) -> Result<Findings, Stop> {
+        let cluster = CLUSTER.read(rows, &())?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?.cluster;
+        let (names, ring) = (Names::new(cluster, self.archive), KeyRing::new(self.kek.clone()));
+        let (mut found, mut after) = (Findings::default(), None::<Vec<u8>>);
+        for part in self.head.parts() {
+            let read = layout::read_part(self.target, part, |_| Ok(())).await;
+            found.damaged_parts += u64::from(!is_good(read.map_err(Stop))?);
+        }
+        loop {
+            let page = COPIES.scan(rows, &self.archive, after.as_deref(), limits::PAGE_ROWS_MAX)?;
+            let Some((last, _)) = page.last() else { return Ok(found) };
+            after = Some(last.clone());
+            for (key, copy) in page {
+                if !matches!(copy.state, CopyState::Copied(_)) || !(self.takes)() {
+                    continue;
+                }
+                let id = ItemId::try_from(&key[size_of::<RecordSeq>()..]).map_err(|error| broken(&error))?;
+                (found.checked, found.checked_bytes) = (found.checked + 1, found.checked_bytes + copy.size_bytes);
+                if !is_good(self.comes_back(rows, (&names, &ring), (id, &copy)).await)? {
+                    found.failed += 1;
+                    found.failed_items.extend((found.failed_items.len() < NAMED_MAX).then_some(id));
+                }
+            }
+        }
+    }
+
+    /// Whether the packs and the key give the bytes that were sealed.
+    async fn comes_back(
+        &self,
+        rows: &dyn Rows,
+        (names, ring): (&Names, &KeyRing),
+        (id, copy): (ItemId, &CopyRow),
+    ) -> Result<bool, Stop> {
+        let wrapped = ITEM_KEYS.read(rows, &id)?.and_then(|wrapped| minicbor::decode::<WrappedKey>(&wrapped).ok());
+        let Some(key) = wrapped.and_then(|wrapped| ring.open(rows, id, &wrapped).ok()) else { return Ok(false) };
+        let mut hasher = Sha256::new();
+        for chunk in last_source::chunks_of(rows, id)? {
+            let Some(extent) = copy.places(chunk.index.0).next() else { return Ok(false) };
+            let Some(pack) = PACKS.read(rows, &(self.archive, extent.pack))? else { return Ok(false) };
+            let sealed = names.read(self.target, &chunk, (&pack, *extent)).await?;
+            let Some(plain) = sealed.and_then(|sealed| last_source::opened(&chunk, &key, sealed)) else {
+                return Ok(false);
+            };
+            hasher.update(plain);
+        }
+        Ok(hasher.finalize()[..] == item::sealed(rows, id).map_err(refusal_of)?.original.sha256.as_bytes()[..])
+    }
+}
+
+fn is_good(read: Result<bool, Stop>) -> Result<bool, Stop> {
+    read.or_else(|stop| if targets::is_lasting(&stop.0) { Ok(false) } else { Err(stop) })
+}

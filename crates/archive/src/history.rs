@@ -1,0 +1,149 @@
+//! The histories of a cluster. Each restore begins one, and every head's name says which wrote it and how far it was.
+//!
+//! ```text
+//!  first ──●──────●──────●      left behind: it has records that the restored state lacked
+//!          └─ 5c1e… ──●──●      descends from the first head only
+//! ```
+//! Names decide, because a head under a later key cannot be opened. A forged name can hold deletions up, and never cause one.
+
+use std::{collections::BTreeMap, fmt};
+
+use serde::{Deserialize, Serialize};
+use strongroom_custody::{archive::forks::Tip, organisation::restore::RESTORES};
+use strongroom_ledger::tree;
+use strongroom_types::{
+    RecordSeq, UnixMillis, limits,
+    rows::{RowError, Rows},
+};
+
+const TAG_DIGITS: usize = 12;
+
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct History {
+    /// The first Raft term after its restore; 0 for the first history.
+    pub term: u64,
+    /// Tells two restores of one state apart. Empty for the first history, and in the names that f714812 wrote.
+    pub tag: String,
+}
+
+/// A state of the metadata. States sort from old to new.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Position {
+    pub history: History,
+    pub records: u64,
+    pub at: UnixMillis,
+}
+
+/// What the name of a head says.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct HeadName {
+    pub position: Position,
+    /// In hex.
+    pub cluster: String,
+    pub archive: RecordSeq,
+}
+
+/// The histories that a state descends from, its own first, each with the number of records that it has of them.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Lineage(Vec<(History, u64)>);
+
+impl History {
+    /// Whether a name means this history.
+    #[must_use]
+    pub fn is(&self, named: &Self) -> bool {
+        self.term == named.term && (named.tag.is_empty() || self.tag == named.tag)
+    }
+
+    /// How the names of its heads and parts end.
+    pub(crate) fn suffix(&self) -> String {
+        if self.tag.is_empty() { String::new() } else { format!("-{}", self.tag) }
+    }
+}
+
+impl fmt::Display for History {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (self.term, self.tag.as_str()) {
+            (0, "") => f.write_str("first"),
+            (term, "") => write!(f, "term-{term}"),
+            (_, tag) => f.write_str(tag),
+        }
+    }
+}
+
+impl HeadName {
+    /// None for a name that no node writes.
+    #[must_use]
+    pub fn parse(name: &str) -> Option<Self> {
+        let is_hex = |text: &str, digits| text.len() == digits && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let words: Vec<_> = name.strip_prefix("heads/")?.split('-').collect();
+        let (&[cluster, archive, term, records, at, random], tag) = words.split_first_chunk()?;
+        let tag = tag.join("-");
+        if !is_hex(cluster, 32) || !is_hex(random, 8) || !(tag.is_empty() || is_hex(&tag, TAG_DIGITS)) || at.len() > 13
+        {
+            return None;
+        }
+        let history = History { term: term.parse().ok()?, tag };
+        let position = Position { history, records: records.parse().ok()?, at: UnixMillis(at.parse().ok()?) };
+        Some(Self { position, cluster: cluster.to_owned(), archive: RecordSeq(archive.parse().ok()?) })
+    }
+}
+
+impl Lineage {
+    /// # Errors
+    /// [`RowError`] where the rows cannot be read.
+    pub fn read(rows: &dyn Rows) -> Result<Self, RowError> {
+        let (mut histories, mut records) = (Vec::new(), tree::size(rows)?);
+        for (_, restore) in RESTORES.scan(rows, &(), None, limits::PAGE_ROWS_MAX)? {
+            let tag = blake3::hash(restore.plan.key.as_str().as_bytes()).to_hex()[..TAG_DIGITS].to_owned();
+            histories.push((History { term: restore.plan.next_term, tag }, records));
+            records = restore.plan.size;
+        }
+        histories.push((History::default(), records));
+        Ok(Self(histories))
+    }
+
+    #[must_use]
+    pub fn own(&self) -> History {
+        self.0.first().map(|(history, _)| history.clone()).unwrap_or_default()
+    }
+
+    #[must_use]
+    pub fn descends_from(&self, state: &Position) -> bool {
+        self.0.iter().any(|(history, records)| history.is(&state.history) && state.records <= *records)
+    }
+
+    /// The newest state of each history among these that it does not descend from.
+    pub(crate) fn forks(&self, states: impl Iterator<Item = Position>) -> BTreeMap<String, Tip> {
+        let mut states: Vec<_> = states.filter(|state| !self.descends_from(state)).collect();
+        states.sort();
+        let own = self.own();
+        let tip = |Position { history, records, at }| {
+            (history.to_string(), Tip { records, at, is_later: history.term > own.term })
+        };
+        states.into_iter().map(tip).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_state_descends_from_what_it_was_restored_of_and_from_no_other_restore_of_that() {
+        let own = History { term: 7, tag: "a".repeat(12) };
+        let lineage = Lineage(vec![(own, 90), (History::default(), 50)]);
+        for (name, fork) in [
+            ("0-50-1-00000000", None),
+            ("0-51-1-00000000", Some(("first", false))),
+            ("7-90-1-00000000-aaaaaaaaaaaa", None),
+            ("7-60-1-00000000", None),
+            ("7-60-1-00000000-bbbbbbbbbbbb", Some(("bbbbbbbbbbbb", false))),
+            ("9-10-1-00000000", Some(("term-9", true))),
+            ("9-10-1-00000000.partial", None),
+        ] {
+            let named = HeadName::parse(&format!("heads/{}-3-{name}", "c".repeat(32)));
+            let forks = lineage.forks(named.into_iter().map(|named| named.position));
+            assert_eq!(forks.iter().next().map(|(history, tip)| (history.as_str(), tip.is_later)), fork, "{name}");
+        }
+    }
+}

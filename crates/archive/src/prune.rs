@@ -1,0 +1,126 @@
+//! Deletes older states of the metadata when their locks end, unless another history may need them.
+//!
+//! Item keys are only in those, never in a pack. So a key has left the archive once every part that may hold it is deleted, and an
+//! erasure is reported only after a listing has shown that.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use strongroom_custody::{
+    archive::{forks::FORKS_MAX, notes::Note},
+    registers::freeze,
+};
+use strongroom_types::{RecordSeq, UnixMillis, msg};
+
+use crate::{
+    history::{HeadName, History, Lineage},
+    site::{FAILURES_MAX, Site, Stop},
+    targets::{LISTED_MAX, Object, trouble},
+};
+
+#[derive(Default)]
+pub(crate) struct Pruner {
+    /// For parts that a head of ours has listed, the `clean` of the last such head.
+    clean: BTreeMap<String, RecordSeq>,
+    /// The locks of objects that wait for their deletion.
+    locks: BTreeMap<Object, UnixMillis>,
+    /// Whether heads out of turn could make a listing too long.
+    pub(crate) is_crowded: bool,
+}
+
+/// The heads in an archive.
+pub(crate) struct Survey {
+    heads: Vec<Object>,
+    /// Those of histories that legal and the head have given up.
+    discarded: Vec<Object>,
+    /// Whether this cluster descends from all others.
+    pub(crate) is_alone: bool,
+}
+
+/// Lists the heads, and commits which other histories they show.
+pub(crate) async fn survey(site: &Site) -> Result<Survey, Stop> {
+    let heads: Vec<_> = site.target.list(&site.names.heads()).await?.into_iter().map(|(object, _)| object).collect();
+    if heads.is_empty() {
+        return Err(site.not_here().into());
+    }
+    // After the listing, so that these rows know every record of a head that another voter wrote.
+    let lineage = Lineage::read(&*site.host.catalog.read().await?)?;
+    let states = || heads.iter().filter_map(|head| Some((head, HeadName::parse(&head.name)?.position)));
+    let tips: BTreeMap<_, _> = lineage.forks(states().map(|(_, state)| state)).into_iter().take(FORKS_MAX).collect();
+    let known = site.rows()?.1.forks;
+    if known.iter().map(|(history, fork)| (history, &fork.tip)).ne(&tips) {
+        if !site.knows_histories()? {
+            return Err(trouble(msg!("archive-has-other-history"), msg!("hint-upgrade-every-node")).into());
+        }
+        site.note(Note::Forks(tips)).await?;
+    }
+    let (mut discarded, mut is_alone, known) = (Vec::new(), true, site.rows()?.1.forks);
+    for (head, state) in states().filter(|(_, state)| !lineage.descends_from(state)) {
+        match known.get(&state.history.to_string()) {
+            Some(fork) if fork.is_discarded() && fork.covers(state.records, state.at) => discarded.push(head.clone()),
+            Some(_) | None => is_alone = false,
+        }
+    }
+    Ok(Survey { heads, discarded, is_alone })
+}
+
+impl Pruner {
+    /// Deletes all but what the newest head has `needed`, and reports the erasures that this completes.
+    pub(crate) async fn prune(
+        &mut self,
+        site: &Site,
+        needed: &BTreeSet<String>,
+        (history, mut clean): (&History, RecordSeq),
+    ) -> Result<(), Stop> {
+        self.clean.extend(needed.iter().map(|name| (name.clone(), clean)));
+        // Parts first: one that another history writes meanwhile is then either unlisted, or locked.
+        let (parts, survey) = (site.target.list(&site.names.parts()).await?, survey(site).await?);
+        self.is_crowded = parts.len() > LISTED_MAX / 4 * 3;
+        let listed: Vec<_> = survey.heads.into_iter().chain(parts.into_iter().map(|(object, _)| object)).collect();
+        let names: BTreeSet<_> = listed.iter().map(|object| &object.name).collect();
+        // The listing of an empty mount point would show every key as erased.
+        if !needed.iter().all(|name| names.contains(name)) {
+            return Err(site.not_here().into());
+        }
+        self.clean.retain(|name, _| names.contains(name));
+        self.locks.retain(|object, _| names.contains(&object.name));
+        // After a restore, people first make sure that it was the right one.
+        if freeze::in_force(&*site.rows()?.0)?.is_some() {
+            return Ok(());
+        }
+        // Histories share parts, and those under another key cannot be told apart.
+        let (deletable, mut failures) = (if survey.is_alone { &listed } else { &survey.discarded }, Vec::new());
+        for object in deletable.iter().filter(|object| !needed.contains(&object.name)) {
+            match self.delete(site, object).await {
+                Ok(false) if object.name.starts_with(&site.names.parts()) => {
+                    let known = self.clean.get(&object.name).copied();
+                    clean = clean.min(known.unwrap_or_else(|| site.names.clean_of(history, &object.name)));
+                }
+                Ok(_) => {}
+                Err(stop) => failures.push(stop),
+            }
+            if failures.len() >= FAILURES_MAX {
+                break;
+            }
+        }
+        failures.into_iter().next().map_or(Ok(()), Err)?;
+        if survey.is_alone
+            && survey.discarded.is_empty()
+            && site.rows()?.1.erasures.first().is_some_and(|erasure| erasure.last < clean)
+        {
+            site.confirm().await?;
+            site.note(Note::Erased(clean)).await?;
+        }
+        Ok(())
+    }
+
+    /// Whether an object is deleted now. One that has vanished counts only once a listing lacks it.
+    async fn delete(&mut self, site: &Site, object: &Object) -> Result<bool, Stop> {
+        let until = match self.locks.get(object) {
+            Some(until) if *until >= site.now() => return Ok(false),
+            Some(_) | None => site.target.locked_until(object).await?,
+        };
+        let Some(until) = until else { return Ok(false) };
+        self.locks.insert(object.clone(), until);
+        Ok(until < site.now() && site.target.delete(object).await?)
+    }
+}

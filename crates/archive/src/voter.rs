@@ -1,0 +1,89 @@
+//! What only a voter can give an archive: the signed metadata, and the keys. Tests have one in memory.
+
+use std::{io, sync::Arc, time::Duration};
+
+use async_trait::async_trait;
+use strongroom_codec::{backup::BackupKey, seal::ItemKey, wrap::WrappedKey};
+use strongroom_metastore::{
+    Metastore,
+    backup::{Backup, PartName},
+    catalog::RaftCatalog,
+};
+use strongroom_types::{ItemId, Refusal, rows::Rows};
+
+const COMPACTION_TIMEOUT: Duration = Duration::from_secs(120);
+
+#[async_trait]
+pub trait Voter: Send + Sync {
+    /// A state with at least so many records.
+    async fn tables(&self, records: u64) -> Result<Arc<dyn Tables>, Refusal>;
+
+    /// Whether its tables now hold no key that was deleted.
+    async fn compact(&self) -> bool;
+
+    /// # Errors
+    /// Where it lacks the key in force.
+    fn backup_key(&self) -> Result<BackupKey, Refusal>;
+
+    /// # Errors
+    /// Where it lacks the key in force.
+    fn item_key(&self, rows: &dyn Rows, item: ItemId, wrapped: &WrappedKey) -> Result<ItemKey, Refusal>;
+}
+
+/// A state of the metadata, encrypted: see [`Backup`].
+pub trait Tables: Send + Sync {
+    fn key(&self) -> &BackupKey;
+
+    fn contents(&self) -> Vec<u8>;
+
+    fn names(&self) -> Vec<PartName>;
+
+    /// Gives one table to `send`, piece by piece. Blocks.
+    ///
+    /// # Errors
+    /// Those of `send`, and where the table is damaged.
+    fn send(&self, name: PartName, send: &mut dyn FnMut(Vec<u8>) -> io::Result<()>) -> io::Result<()>;
+}
+
+pub struct RaftVoter {
+    pub catalog: Arc<RaftCatalog>,
+    pub metastore: Arc<Metastore>,
+}
+
+#[async_trait]
+impl Voter for RaftVoter {
+    async fn tables(&self, records: u64) -> Result<Arc<dyn Tables>, Refusal> {
+        Ok(Arc::new(self.catalog.backup(records).await?))
+    }
+
+    async fn compact(&self) -> bool {
+        let applied = *self.metastore.applied_watch().borrow();
+        self.metastore.forget_through(applied, COMPACTION_TIMEOUT).await.is_ok()
+    }
+
+    fn backup_key(&self) -> Result<BackupKey, Refusal> {
+        self.catalog.backup_key()
+    }
+
+    fn item_key(&self, rows: &dyn Rows, item: ItemId, wrapped: &WrappedKey) -> Result<ItemKey, Refusal> {
+        self.catalog.secrets()?.ring.open(rows, item, wrapped)
+    }
+}
+
+impl Tables for Backup {
+    fn key(&self) -> &BackupKey {
+        Self::key(self)
+    }
+
+    fn contents(&self) -> Vec<u8> {
+        Self::contents(self)
+    }
+
+    fn names(&self) -> Vec<PartName> {
+        self.parts().map(|(name, _)| name).collect()
+    }
+
+    fn send(&self, name: PartName, send: &mut dyn FnMut(Vec<u8>) -> io::Result<()>) -> io::Result<()> {
+        Self::send(self, |part| *part == name, send)
+    }
+}

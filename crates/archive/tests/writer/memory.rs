@@ -1,0 +1,141 @@
+//! A target in memory that keeps its locks, and in which one call can be made to fail.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard},
+};
+
+use async_trait::async_trait;
+use bytes::{Bytes, BytesMut};
+use strongroom_archive::targets::{Object, Source, Target, Upload};
+use strongroom_types::{Clock, Message, Reason, Refusal, UnixMillis};
+
+pub(crate) type Objects = BTreeMap<String, (Vec<u8>, UnixMillis)>;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Fault {
+    /// The call, and the folder that it is about.
+    pub(crate) step: (&'static str, &'static str),
+    /// Which of those calls fails first, and how many do.
+    pub(crate) calls: (usize, usize),
+    /// The call has its effect, and only its answer is lost.
+    pub(crate) is_late: bool,
+}
+
+#[derive(Default)]
+pub(crate) struct State {
+    pub(crate) objects: Objects,
+    pub(crate) calls: BTreeMap<(&'static str, &'static str), usize>,
+    pub(crate) fault: Option<Fault>,
+}
+
+#[derive(Clone)]
+pub(crate) struct Memory {
+    state: Arc<Mutex<State>>,
+    clock: Arc<dyn Clock>,
+}
+
+struct Writing(Memory, String, Vec<u8>, UnixMillis);
+
+fn object(name: &str) -> Object {
+    Object { name: name.to_owned(), version: String::new() }
+}
+
+impl Memory {
+    pub(crate) fn new(clock: Arc<dyn Clock>, fault: Option<Fault>) -> Self {
+        Self { state: Arc::new(Mutex::new(State { fault, ..State::default() })), clock }
+    }
+
+    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap()
+    }
+
+    /// What a restore would find now.
+    pub(crate) fn copy(&self) -> Self {
+        let copy = Self::new(Arc::clone(&self.clock), None);
+        copy.state().objects = self.state().objects.clone();
+        copy
+    }
+
+    fn call<T>(&self, verb: &'static str, name: &str, effect: impl FnOnce(&mut Objects) -> T) -> Result<T, Refusal> {
+        let folder = ["heads", "meta", "packs", "tools"].into_iter().find(|folder| name.starts_with(folder));
+        let (mut state, step) = (self.state(), (verb, folder.unwrap_or_default()));
+        let number = *state.calls.entry(step).and_modify(|count| *count += 1).or_insert(1);
+        let hits =
+            |fault: &Fault| fault.step == step && (fault.calls.0..fault.calls.0 + fault.calls.1).contains(&number);
+        let Some(fault) = state.fault.filter(hits) else { return Ok(effect(&mut state.objects)) };
+        if fault.is_late {
+            effect(&mut state.objects);
+        }
+        Err(Refusal::new(Reason::WrongState, "", Message::text("slow down"), Message::none()))
+    }
+}
+
+#[async_trait]
+impl Source for Memory {
+    async fn list(&self, prefix: &str) -> Result<Vec<(Object, u64)>, Refusal> {
+        self.call("list", prefix, |objects| {
+            objects
+                .iter()
+                .filter(|(name, _)| name.starts_with(prefix))
+                .map(|(name, (bytes, _))| (object(name), bytes.len() as u64))
+                .collect()
+        })
+    }
+
+    async fn read(&self, Object { name, .. }: &Object, offset: u64, size: usize) -> Result<Option<BytesMut>, Refusal> {
+        self.call("read", name, |objects| {
+            Some(objects.get(name)?.0.get(usize::try_from(offset).unwrap()..)?.get(..size)?.into())
+        })
+    }
+}
+
+#[async_trait]
+impl Target for Memory {
+    async fn check(&self) -> Result<(), Refusal> {
+        self.call("check", "", |_| ())
+    }
+
+    async fn probe(&self, _: &str) -> Result<(), Refusal> {
+        self.check().await
+    }
+
+    async fn has_any(&self, prefix: &str) -> Result<bool, Refusal> {
+        self.call("has_any", prefix, |objects| objects.keys().any(|name| name.starts_with(prefix)))
+    }
+
+    async fn create(&self, name: &str, until: UnixMillis) -> Result<Box<dyn Upload>, Refusal> {
+        self.call("create", name, |_| {
+            Box::new(Writing(self.clone(), name.to_owned(), Vec::new(), until)) as Box<dyn Upload>
+        })
+    }
+
+    async fn locked_until(&self, Object { name, .. }: &Object) -> Result<Option<UnixMillis>, Refusal> {
+        self.call("locked_until", name, |objects| Some(objects.get(name)?.1))
+    }
+
+    async fn lock(&self, Object { name, .. }: &Object, until: UnixMillis) -> Result<bool, Refusal> {
+        self.call("lock", name, |objects| objects.get_mut(name).map(|(_, lock)| *lock = until.max(*lock)).is_some())
+    }
+
+    async fn delete(&self, Object { name, .. }: &Object) -> Result<bool, Refusal> {
+        self.call("delete", name, |objects| {
+            objects.retain(|other, (_, until)| other != name || *until >= self.clock.wall());
+            !objects.contains_key(name)
+        })
+    }
+}
+
+#[async_trait]
+impl Upload for Writing {
+    async fn write(&mut self, bytes: Bytes) -> Result<(), Refusal> {
+        self.0.call("write", &self.1, |_| self.2.extend(bytes))
+    }
+
+    async fn finish(self: Box<Self>) -> Result<Object, Refusal> {
+        let Self(memory, name, bytes, until) = *self;
+        let before = memory.call("finish", &name, |objects| objects.insert(name.clone(), (bytes, until)))?;
+        assert!(before.is_none(), "{name} is written twice");
+        Ok(object(&name))
+    }
+}

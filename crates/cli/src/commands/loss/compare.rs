@@ -1,0 +1,145 @@
+//! `strongroom loss compare`: certificates and receipts from outside show what happened after the state that was restored.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+use serde_json::{Value, json};
+use strongroom_client::{Client, Failure};
+use strongroom_engine::{receipt::CustodyRecords, succession};
+use strongroom_ledger::Policy;
+use strongroom_proto::{ingest::FetchReceiptRequest, ledger::FetchPolicyRequest, loss::QuarantineErasedRequest};
+use strongroom_terminal::{session::Globals, shown};
+use strongroom_types::{ClusterId, ItemId, Reason, limits, msg, with_causes};
+use strongroom_verify::{
+    paths::{Found, Verification},
+    receipts,
+};
+
+const FILES_MAX: usize = 1_000_000;
+
+/// What a file proves.
+enum Proved {
+    Sealed(ItemId, Value),
+    Erased(String, Vec<ItemId>),
+}
+
+pub(super) async fn run(
+    globals: &Globals,
+    client: &Client,
+    paths: Vec<PathBuf>,
+    policy: Option<&Path>,
+) -> Result<(), Failure> {
+    let policy = match policy {
+        Some(path) => receipts::read_policy(path)?,
+        None => policies(client).await?,
+    };
+    let (output, files) = (globals.output(), files_below(paths)?);
+    let (mut certificates, mut unknown, mut known, mut failed) = (Vec::new(), Vec::new(), 0_usize, 0_usize);
+    let bar = output.counter("files", files.len() as u64);
+    for file in &files {
+        match proved(globals, file, &policy, client.cluster()) {
+            Ok(Proved::Erased(matter, items)) => {
+                let mut quarantined = 0;
+                for items in items.chunks(limits::PAGE_ROWS_MAX) {
+                    let request = QuarantineErasedRequest {
+                        item_ids: shown::ids(items),
+                        matter: matter.clone(),
+                        ..Default::default()
+                    };
+                    quarantined += client.ask(request).await?.quarantined;
+                }
+                certificates.push(json!({ "matter": matter, "items": items.len(), "came_back": quarantined }));
+            }
+            Ok(Proved::Sealed(item, told)) => {
+                match client.ask(FetchReceiptRequest { item_id: item.into(), check_stored: false }).await {
+                    Err(error) if error.is(Reason::NotFound) => unknown.push(told),
+                    Err(error)
+                        if ![Reason::Disposed, Reason::Removed, Reason::Restricted]
+                            .into_iter()
+                            .any(|reason| error.is(reason)) =>
+                    {
+                        return Err(error.into());
+                    }
+                    Ok(_) | Err(_) => known += 1,
+                }
+            }
+            Err(failure) => {
+                failed += 1;
+                bar.suspend(|| output.talk(format!("✗ {}", failure.told(output.lang).trim_end())));
+            }
+        }
+        bar.inc(1);
+    }
+    bar.finish_and_clear();
+    let json = json!({ "certificates": certificates, "known": known, "unknown": unknown, "failed": failed });
+    output.show(&json, |page| {
+        page.things(&json["certificates"], &["certificate of=matter", "items", "back and quarantined=came_back"]);
+        if certificates.iter().any(|one| one["came_back"] != 0) {
+            page.tell(msg!("hint-erase-again"));
+        }
+        page.things(&json["unknown"], &["item", "file=file_name", "device", "sealed at"]);
+        page.tell(msg!("receipts-compared", known, unknown = unknown.len()));
+    })?;
+    if failed > 0 {
+        Err(Failure::failed(msg!("verify-failure-count", count = failed, total = files.len())))
+    } else {
+        Ok(())
+    }
+}
+
+/// Every policy that the cluster has had.
+async fn policies(client: &Client) -> Result<String, Failure> {
+    let told = client.ask(FetchPolicyRequest { history: true }).await?;
+    let unproved = |cause| Failure::caused_by(msg!("policy-history-unproved"), cause);
+    let first = Policy::parse_canonical(&String::from_utf8_lossy(&told.first_policy))
+        .map_err(|error| unproved(with_causes!(error)))?;
+    let policies = succession::history(first, &told.successions).map_err(|error| unproved(with_causes!(error)))?;
+    Ok(policies.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n"))
+}
+
+/// A link to a folder is followed only where it was named.
+fn files_below(paths: Vec<PathBuf>) -> Result<Vec<PathBuf>, Failure> {
+    let (mut folders, mut files): (Vec<_>, Vec<_>) = paths.into_iter().partition(|path| path.is_dir());
+    while let Some(folder) = folders.pop() {
+        for entry in fs::read_dir(&folder).map_err(Failure::file("read", &folder))? {
+            let path = entry.map_err(Failure::file("read", &folder))?.path();
+            if path.is_dir() && !path.is_symlink() {
+                folders.push(path);
+            } else if !receipts::path_of(&path).exists() {
+                files.push(path);
+            }
+            if files.len() + folders.len() > FILES_MAX {
+                return Err(Failure::usage(msg!("compare-too-many-files", max = FILES_MAX)));
+            }
+        }
+    }
+    files.sort();
+    Ok(files)
+}
+
+fn proved(globals: &Globals, path: &Path, policy: &str, cluster: ClusterId) -> Result<Proved, Failure> {
+    let asked = Verification { paths: vec![path.to_owned()], policy: Some(policy.to_owned()), ..Default::default() };
+    match asked.run(&globals.output(), &CustodyRecords)?.pop().map(|checked| checked.outcome).transpose()? {
+        Some(Found::Receipt(verdict)) if verdict.facts.cluster == cluster => {
+            let facts = verdict.facts;
+            let told = json!({
+                "item": facts.item.to_string(),
+                "file_name": facts.file_name,
+                "device": facts.device.as_str(),
+                "sealed_at": facts.sealed_at.to_string(),
+                "sha256": facts.sha256.to_string(),
+            });
+            Ok(Proved::Sealed(facts.item, told))
+        }
+        Some(Found::Certificate(of)) if of.verdict.cluster == cluster => {
+            Ok(Proved::Erased(of.verdict.batch.to_string(), of.verdict.items))
+        }
+        Some(Found::Removal(of)) if of.verdict.execution.parts.cluster == cluster => Ok(Proved::Erased(
+            of.verdict.removal.to_string(),
+            of.verdict.execution.items.iter().map(|(item, ..)| *item).collect(),
+        )),
+        Some(_) | None => Err(Failure::failed(msg!("compare-proves-nothing", path))),
+    }
+}

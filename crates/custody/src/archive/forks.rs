@@ -1,0 +1,118 @@
+//! Histories in an archive that this cluster does not descend from: what a restore left behind, or another restored cluster.
+//!
+//! They may hold the only keys of footage, and the keys of what is disposed of. So while an archive has one, nothing in it is
+//! deleted and no certificate calls it clean. Only legal and the head can give one up.
+
+use std::collections::BTreeMap;
+
+use minicbor::{Decode, Encode};
+use strongroom_profile::act::Act;
+use strongroom_types::{Message, RecordSeq, Refusal, UnixMillis, msg, rows::Rows};
+
+use super::{ArchiveRow, Register};
+use crate::{
+    base::{
+        check::{check_reason, names},
+        record::{Fact, Value},
+        step::{RoleStepRow, Stop},
+    },
+    registers::{access, decision::Decision, freeze},
+};
+
+/// Histories of one archive that the rows name. Further ones follow when these are gone.
+pub const FORKS_MAX: usize = 16;
+
+/// The newest state of another history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Tip {
+    #[n(0)]
+    pub records: u64,
+    #[n(1)]
+    pub at: UnixMillis,
+    /// It comes of a later restore than this cluster does, so it may have replaced it.
+    #[n(2)]
+    pub is_later: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Fork {
+    #[n(0)]
+    pub tip: Tip,
+    /// Under giving it up: none, the first office's, or both. They lapse when it goes on.
+    #[n(1)]
+    pub signatures: Vec<RoleStepRow>,
+}
+
+/// Signs that another history may be deleted from an archive.
+#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct DiscardHistory {
+    #[n(0)]
+    pub archive: String,
+    #[n(1)]
+    pub history: String,
+    /// Of its newest state, as the signer saw it.
+    #[n(2)]
+    pub records: u64,
+    #[n(3)]
+    pub reason: String,
+}
+
+impl Fork {
+    #[must_use]
+    pub const fn is_discarded(&self) -> bool {
+        self.signatures.len() == 2
+    }
+
+    /// Whether a state with so many records, of this time, is none that came after this.
+    #[must_use]
+    pub fn covers(&self, records: u64, at: UnixMillis) -> bool {
+        (records, at) <= (self.tip.records, self.tip.at)
+    }
+}
+
+/// Takes what a listing showed, and answers the histories that are new.
+pub(super) fn note(archive: &mut ArchiveRow, tips: &BTreeMap<String, Tip>) -> Vec<String> {
+    let new = tips.keys().filter(|history| !archive.forks.contains_key(*history)).cloned().collect();
+    archive.forks.retain(|history, known| tips.get(history).is_some_and(|tip| known.covers(tip.records, tip.at)));
+    for (history, tip) in tips {
+        archive.forks.entry(history.clone()).or_insert_with(|| Fork { tip: *tip, signatures: Vec::new() }).tip = *tip;
+    }
+    new
+}
+
+/// A restore voids these signatures, as it does all approvals.
+pub(crate) fn void(rows: &mut dyn Rows) -> Result<(), Stop> {
+    let mut register = Register::read(rows)?;
+    if register.archives.iter().any(|row| !row.forks.is_empty()) {
+        register.archives.iter_mut().flat_map(|row| row.forks.values_mut()).for_each(|fork| fork.signatures.clear());
+        register.write(rows);
+    }
+    Ok(())
+}
+
+pub(crate) fn discard(decision: &mut Decision<'_>, command: &DiscardHistory) -> Result<RecordSeq, Stop> {
+    let by = decision.authorize(Act::ArchiveDiscard)?;
+    access::whole_agency(&by)?;
+    check_reason(&command.reason)?;
+    let mut register = Register::read(&*decision.rows)?;
+    let fork = register.named(&command.archive)?.forks.get_mut(&command.history);
+    let Some(fork) = fork.filter(|fork| fork.tip.records == command.records && !fork.is_discarded()) else {
+        return Err(Refusal::not_found(msg!(
+            "the-archive-history",
+            history = Message::quoted(&command.history).shortened(64)
+        ))
+        .into());
+    };
+    fork.signatures.push(freeze::office_step(decision, &by, fork.signatures.first())?);
+    let mut facts = BTreeMap::from([
+        (Fact::Archive, Value::from(command.archive.as_str())),
+        (Fact::History, command.history.as_str().into()),
+        (Fact::Count, command.records.into()),
+        (Fact::ReasonGiven, command.reason.as_str().into()),
+    ]);
+    if let [first, second] = &fork.signatures[..] {
+        facts.insert(Fact::DecidedBy, names(&[first.by.clone(), second.by.clone()]).into());
+    }
+    register.write(decision.rows);
+    Ok(decision.record(Act::ArchiveDiscard, "C4", Vec::new(), facts))
+}

@@ -1,0 +1,55 @@
+//! Decisions that a fire must not undo. They go off-site at once, and are counted until they are there.
+
+use minicbor::{Decode, Encode};
+use strongroom_profile::act::Act;
+use strongroom_types::{
+    RecordSeq, UnixMillis,
+    rows::{RowError, Rows},
+};
+
+use super::Register;
+use crate::base::record::Record;
+
+const URGENT: [Act; 10] = [
+    Act::HoldPlace,
+    Act::ItemRestrict,
+    Act::ItemClassify,
+    Act::ItemQuarantine,
+    Act::DisposalExecute,
+    Act::SecretExecute,
+    Act::PrincipalRevoke,
+    Act::PasskeyRevoke,
+    Act::MandateRevoke,
+    Act::ArchiveDiscard,
+];
+/// Entries that are told apart. The newest takes all further decisions.
+const UNSENT_MAX: usize = 32;
+
+/// Decisions up to a record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct Unsent {
+    #[n(0)]
+    pub last: RecordSeq,
+    #[n(1)]
+    pub since: UnixMillis,
+    #[n(2)]
+    pub count: u64,
+}
+
+/// Done after a command. `seq` is the first of its records.
+pub(crate) fn follow(rows: &mut dyn Rows, seq: RecordSeq, records: &[Record]) -> Result<(), RowError> {
+    let Some(urgent) = records.iter().find(|record| record.refused.is_none() && URGENT.contains(&record.act)) else {
+        return Ok(());
+    };
+    let mut register = Register::read(rows)?;
+    for archive in &mut register.archives {
+        match archive.unsent.get_mut(UNSENT_MAX - 1) {
+            Some(newest) => (newest.last, newest.count) = (seq, newest.count + 1),
+            None => archive.unsent.push(Unsent { last: seq, since: urgent.wall, count: 1 }),
+        }
+    }
+    if !register.archives.is_empty() {
+        register.write(rows);
+    }
+    Ok(())
+}

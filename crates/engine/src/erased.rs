@@ -1,0 +1,56 @@
+//! Items that the disks erased under a permit which a restore has lost. No disk takes them back, and no archive may serve them.
+
+use strongroom_custody::{
+    Actor, Command,
+    base::rules::Rules,
+    item::{self, ITEMS},
+    organisation::{
+        erased::{Proof, QuarantineErased},
+        restore,
+    },
+};
+use strongroom_shardstore::{GetError, ShardAddress};
+use strongroom_topology::{Slot, moves};
+use strongroom_types::{ItemId, Refusal, ShardIndex, UploadEpoch, VolumeId};
+
+use crate::{Engine, StoredChunk, gather::GET_DEADLINE};
+
+impl Engine {
+    /// Asks the disks why a chunk cannot be read, and quarantines its item if they erased it. Answers whether it did.
+    pub(crate) async fn quarantine_if_erased(&self, chunk: &StoredChunk) -> Result<bool, Refusal> {
+        let slots = self.read_rows(|rows| {
+            let both = ITEMS.read(rows, &chunk.item)?.zip(restore::last(rows)?);
+            match both.is_some_and(|(item, restore)| item.seq < restore.seq && !item.was_erased())
+                && Rules::read(rows)?.knows_histories()
+            {
+                true => moves::alive_slots(rows, &chunk.volume),
+                false => Ok(Vec::new()),
+            }
+        })?;
+        // Only the erasure of the whole item covers this address.
+        let address =
+            ShardAddress { upload_epoch: UploadEpoch(u32::MAX), volume: VolumeId(0), ..chunk.address(ShardIndex(0)) };
+        let asked: Vec<_> = slots.into_iter().map(|slot| self.has_erased(slot, address)).collect();
+        // One node's word is not enough.
+        if futures::future::join_all(asked).await.into_iter().filter(|has| *has).count() < 2 {
+            return Ok(false);
+        }
+        let command = Command::from(QuarantineErased { items: vec![chunk.item], shown_by: Proof::Disks });
+        self.catalog.submit(Actor::Node(self.node), command.into(), None).await?;
+        self.catalog.read().await.map(|_| true)
+    }
+
+    /// Refuses an item that is in quarantine for that.
+    pub(crate) fn refuse_erased(&self, id: ItemId) -> Result<(), Refusal> {
+        let item = self.read_rows(|rows| ITEMS.read(rows, &id))?.filter(item::ItemRow::was_erased);
+        item.map_or(Ok(()), |item| item::refuse_quarantined(id, &item))
+    }
+
+    async fn has_erased(&self, slot: Slot, address: ShardAddress) -> bool {
+        let Some(store) = self.shards.of(slot.node) else { return false };
+        matches!(
+            tokio::time::timeout(GET_DEADLINE, store.get(slot.disk, &address)).await,
+            Ok(Err(GetError::Erased { .. }))
+        )
+    }
+}
