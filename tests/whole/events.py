@@ -1,5 +1,6 @@
 """What can happen. An event of a life gets the film that it is aimed at, and tries it whatever its state."""
 
+import contextlib
 import hashlib
 import html
 import os
@@ -9,7 +10,7 @@ import time
 
 import matters
 from model import Request
-from world import SPOOL_BYTES, eventually, require, troubles, within
+from world import NARROW_BYTES, SHARES, SPOOL_BYTES, eventually, require, troubles, within
 
 OF_LIVES, OF_THE_WORLD = {}, {}
 # The films that a camera records in one life.
@@ -535,10 +536,53 @@ def months_pass(world):
 
 @world_event
 def the_archive_goes_or_returns(world):
-    names = ["archive", "archive.away"][:: -1 if world.archive_moves % 2 else 1]
+    names = [world.archive.name, "archive.away"][:: -1 if world.archive_moves % 2 else 1]
     world.tell(None, f"mv {' '.join(names)}")
     (world.folder / names[0]).rename(world.folder / names[1])
     world.archive_moves += 1
+
+
+def is_archive_there(world):
+    return not world.archive_moves % 2 and eventually(lambda: world.archive_status()["archived"], "an archive fills")
+
+
+@world_event
+def the_archive_moves(world):
+    if is_archive_there(world):
+        world.archive = world.archive.rename(world.folder / f"archive{next(world.serial)}")
+        world.add_archive()
+
+
+@world_event
+def a_disk_of_the_archive_goes_into_the_safe(world):
+    """The restore at the world's end takes this older state."""
+    if is_archive_there(world):
+        for folder in ("heads", "meta"):
+            (world.folder / "safe" / folder).mkdir(parents=True, exist_ok=True)
+            for path in list((world.archive / folder).iterdir()):
+                with contextlib.suppress(FileNotFoundError):
+                    shutil.copy(path, world.folder / "safe" / folder)
+
+
+@world_event
+def a_drill_is_run(world):
+    """After the first, one byte of the metadata rots."""
+    if not is_archive_there(world):
+        return
+    name = f"drill{next(world.serial)}.json"
+    done = world.run(None, f"archive drill {world.archive} {SHARES} --to {name}")
+    require((world.folder / name).exists(), "one bad object stops no restore", done.err[-400:])
+    require(not done.json["failed"], "what is called archived comes back", done.out)
+    require(done or world.has_rotten_metadata, "the drill of a sound archive passes", done.err[-400:])
+    world.must("ops", f"archive record-drill {name}")
+    status = world.archive_status()
+    require(not status["forks"] and status["drill_passed_at"], "a drill begins no history, and is shown", status)
+    if not world.has_rotten_metadata:
+        world.has_rotten_metadata = True
+        path = max(world.archive.glob("meta/*[0-9a-f]"), key=lambda it: it.stat().st_size)
+        lock, data = path.stat().st_mtime, path.read_bytes()
+        path.write_bytes(data[:99] + bytes([data[99] ^ 1]) + data[100:])
+        os.utime(path, (lock, lock))
 
 
 @world_event
@@ -583,6 +627,9 @@ def a_spool_fills(world):
 def a_node_crashes(world):
     node = f"n{next(world.serial) % 3 + 1}"
     world.must(None, f"dev kill {node} --dir c")
+    # This lies among the short films until all of them are re-encoded.
+    (world.folder / (name := f"narrow{next(world.serial)}.mp4")).write_bytes(os.urandom(NARROW_BYTES))
+    world.must("station", f"ingest {name} --device D1 --unit U1")
     world.must(None, f"dev start {node} --dir c")
 
 

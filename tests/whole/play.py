@@ -16,6 +16,7 @@ from functools import partial
 from pathlib import Path
 
 import events
+import fire
 import matters
 from model import Life
 from world import CHECKOUT, Broken, World, require, subcommands
@@ -117,6 +118,8 @@ def play(binary, script, keeps=False):
         world.give_up_holders()
         each(matters.settle)
         in_world(check_at_rest)
+        if not faults and "drill" in subcommands(binary, "archive"):
+            in_world(fire.play, [life for life in lives if not life.fault])
     finally:
         world.stop()
     if keeps and (faults or any(life.fault for life in lives)):

@@ -19,6 +19,9 @@ CHECKOUT = Path(__file__).resolve().parents[2]
 # Only something that never happens takes so long.
 PATIENCE_SECONDS = 90
 SPOOL_BYTES = 8 << 20
+# More than all short films of a world together.
+NARROW_BYTES = 4 << 20
+SHARES = "--share c/recovery-shares/share-1.txt --share c/recovery-shares/share-3.txt"
 
 
 class Broken(Exception):
@@ -79,6 +82,7 @@ class World:
         self.cores, self.browsers = threading.Semaphore(os.cpu_count() + 1), {}
         # Counts how often the archive has gone away or come back; it is away while this is odd.
         self.archive_moves = 0
+        self.archive, self.has_rotten_metadata = folder / "archive", False
         self.has_register = "holder" in subcommands(binary)
         self.stations = {"a": Station(self, "a"), "b": Station(self, "b")}
         # Stations are cut off by sending them to a port that is ours, and where nothing listens.
@@ -87,6 +91,8 @@ class World:
         self.environment = {name: value for name, value in os.environ.items() if not name.startswith("STRONGROOM_")}
         self.environment |= {
             "STRONGROOM_CONTEXT": "c/context.toml",
+            # Otherwise each command starts twice on AMD.
+            "GLIBC_TUNABLES": "glibc.cpu.x86_rep_movsb_threshold=0x10000000",
             "STRONGROOM_PATIENCE": f"{PATIENCE_SECONDS}s",
             "STRONGROOM_TRIAL_SPEED": "3",
             "XDG_CONFIG_HOME": str(folder / "home"),
@@ -98,15 +104,21 @@ class World:
         (self.folder / "profile.toml").write_text(profile)
         up = self.must(None, "dev up --dir c --nodes 3 --scheme 2+1 --profile profile.toml", lang="en")
         self.console = re.search(r"http://(localhost:\d+)", up.out + up.err)[1]
-        (self.folder / "archive").mkdir()
-        adding = f"archive add nas {self.folder}/archive --every 15s --key-lock 10m --reason r"
-        added = eventually(lambda: self.run("ops", adding), "an archive can be added")
-        self.must("security", f"archive approve {added.json['record']}")
+        self.archive.mkdir()
+        self.add_archive()
         (self.folder / "other.mp4").write_bytes(os.urandom(3000))
         self.other_item = self.must("station", "ingest other.mp4 --device D1 --unit U1").json[0]["item"]
         self.must(None, "secret key receiver --to keys")
         for station in self.stations.values():
             station.found()
+
+    def add_archive(self):
+        adding = f"archive add nas {self.archive} --every 15s --key-lock 10m --reason r"
+        added = eventually(lambda: self.run("ops", adding), "an archive can be added")
+        self.must("security", f"archive approve {added.json['record']}")
+
+    def archive_status(self):
+        return self.look("ops", "archive status")["archives"][0]
 
     def stop(self):
         for station in self.stations.values():
