@@ -3213,3 +3213,5 @@ compare-proves-nothing = { $path } is no receipt or certificate of this cluster
 hint-archive-discard-first = it may have the only keys of footage, so legal and the head give it up first: see `strongroom archive status`
 archive-place-of-other-history = { $place } has an archive of this cluster that the cluster does not know: it may be newer than the state that was restored
 hint-archive-compare-place = look at it with `strongroom archive drill`, and give a new archive an empty folder or prefix
+clock-awaits-tick = most voters have not agreed on the time since { $time }, so nothing can be dated; start the missing voters and set their clocks
+node-time-unknown = { $node } does not know the time: it reaches too few voters whose clocks agree; start the missing voters and set their clocks

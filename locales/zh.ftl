@@ -3189,3 +3189,5 @@ compare-proves-nothing = { $path } 不是本集群的回执或证明
 hint-archive-discard-first = 其中可能存有某些音像仅存的密钥，须先由法制部门和负责人放弃该历史：见 `strongroom archive status`
 archive-place-of-other-history = { $place } 存有本集群的一个异地归档，但集群并不知道它：它可能比已恢复的状态更新
 hint-archive-compare-place = 请用 `strongroom archive drill` 查看，并为新归档指定空文件夹或空前缀
+clock-awaits-tick = 自 { $time } 起多数投票节点未能确认时间，暂不能记录；请启动缺席的投票节点并校准时钟
+node-time-unknown = { $node } 无法确定时间：可连通且时钟一致的投票节点太少；请启动缺席的投票节点并校准时钟

@@ -18,7 +18,7 @@ use strongroom_codec::{
 };
 use strongroom_custody::{
     Actor,
-    base::record::Record,
+    base::{clock, record::Record},
     ingest::upload,
     item::{ITEM_KEYS, sm3},
     request::session,
@@ -42,8 +42,8 @@ use strongroom_proto::{
     status,
 };
 use strongroom_types::{
-    CommandDigest, ItemId, Message, NodeId, Reason, RecordSeq, Refusal, SessionId, TreeHash, UploadEpoch, argument,
-    msg,
+    CommandDigest, ItemId, Message, NodeId, Reason, RecordSeq, Refusal, SessionId, TreeHash, UnixMillis, UploadEpoch,
+    argument, msg,
     rows::{RowError, Rows, StoredRow, TableId, encode},
 };
 use tokio::{sync::watch, time::Instant};
@@ -61,6 +61,9 @@ const SUBMIT_DEADLINE: Duration = Duration::from_secs(30);
 /// A snapshot is written and signed within this.
 const BACKUP_TIMEOUT: Duration = Duration::from_secs(60);
 const BACKUP_CHECKPOINT_TIMEOUT_MS: u64 = 20_000;
+/// A command waits this long for a right date: a round of pings, and a tick.
+const TIME_TIMEOUT: Duration = Duration::from_secs(2);
+const TIME_INTERVAL: Duration = Duration::from_millis(50);
 /// One call to another node.
 const CALL_DEADLINE: Duration = Duration::from_secs(3);
 /// The leader looks this often for records without a checkpoint, besides being told.
@@ -153,6 +156,34 @@ impl RaftCatalog {
         let (sender, checkpoint) = watch::channel(0);
         tokio::spawn(follow_checkpoints(Arc::clone(&metastore), sender));
         Arc::new(Self { node, metastore, system, secrets, channels, checkpoint })
+    }
+
+    /// Whether a command of this node would be recorded at the right time.
+    ///
+    /// # Errors
+    /// `NO_LEADER`, with what it waits for.
+    pub fn check_time(&self) -> Result<(), Refusal> {
+        let clock = clock::read(&*self.read_here()?).map_err(|error| broken(&error))?;
+        if clock.is_current(self.confirmed_time()?) {
+            return Ok(());
+        }
+        Err(no_leader(msg!("clock-awaits-tick", time = clock.wall)))
+    }
+
+    fn confirmed_time(&self) -> Result<UnixMillis, Refusal> {
+        let unknown = || no_leader(msg!("node-time-unknown", node = self.node));
+        self.system.clock.is_confirmed().then(|| self.system.clock.wall()).ok_or_else(unknown)
+    }
+
+    async fn await_time(&self) -> Result<(), Refusal> {
+        let deadline = Instant::now() + TIME_TIMEOUT;
+        while let Err(refusal) = self.check_time() {
+            if Instant::now() >= deadline {
+                return Err(refusal);
+            }
+            tokio::time::sleep(TIME_INTERVAL).await;
+        }
+        Ok(())
     }
 
     // --- What this node does for others ---
@@ -307,7 +338,7 @@ impl RaftCatalog {
         self.metastore.record_cosigned(size, *root.as_bytes()).await.map_err(|error| {
             Refusal::new(Reason::RollbackSuspected, "C3", argument!(error), msg!("hint-operator-inspect-voter"))
         })?;
-        secrets.cosigner.cosign(signed.checkpoint(), self.system.clock.wall()).map_err(|error| broken(&error))
+        secrets.cosigner.cosign(signed.checkpoint(), self.confirmed_time()?).map_err(|error| broken(&error))
     }
 
     /// Whether a checkpoint is signed by the log's key and of this node's own tree; the root that both have.
@@ -544,6 +575,13 @@ impl RaftCatalog {
         if let Some(needed @ 2..) = asked.iter().map(|asked| asked.command.rules_version()).max() {
             let version = strongroom_engine::rules::version(&*self.read().await?).map_err(|error| broken(&error))?;
             strongroom_engine::rules::refuse_newer(version, needed)?;
+        }
+        // A node's own commands go on after the wait, because a tick may need them: they found the cluster and bring voters back.
+        if asked.iter().any(|asked| !matches!(asked.command, Command::Tick(_) | Command::PublishCheckpoint(_)))
+            && let Err(refusal) = self.await_time().await
+            && asked.iter().any(|asked| matches!(asked.actor, Actor::Client(_)))
+        {
+            return Err(refusal);
         }
         let envelopes = asked.map(|asked| self.envelope(asked));
         let may_repeat = envelopes.iter().all(|envelope| envelope.idempotency.is_some());

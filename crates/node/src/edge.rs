@@ -227,7 +227,7 @@ impl Edge {
     }
 
     fn refuse_ended(&self, identity: &PeerIdentity) -> Result<(), Status> {
-        if identity.certificate_not_after < self.node.system.clock.wall() {
+        if identity.certificate_not_after < self.node.clock.for_certificates() {
             self.refusals.unauthenticated(identity.address.ip(), "the certificate has ended");
             return Err(status_of(&Refusal::new(
                 Reason::Unauthenticated,

@@ -13,7 +13,7 @@ use strongroom_types::NodeId;
 /// State digests that are remembered of each node: more than are made between two comparisons.
 const DIGESTS_MAX: usize = 64;
 /// A node that has not answered for this long counts as unreachable.
-const REACHABLE_MS: i64 = 4000;
+pub(crate) const REACHABLE_MS: i64 = 4000;
 
 /// What every node last said.
 #[derive(Default)]

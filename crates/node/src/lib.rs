@@ -30,6 +30,7 @@ mod unknown;
 mod jobs;
 mod node;
 
+mod agreed_clock;
 mod bodies;
 mod budget;
 mod directory;

@@ -26,6 +26,7 @@ use strongroom_types::{DiskId, NodeId, msg, rows::RowError};
 use tonic::Status;
 
 use crate::{
+    agreed_clock::AgreedClock,
     budget::Budget,
     directory::Directory,
     draw_shares::DrawShares,
@@ -48,6 +49,8 @@ pub(crate) struct Node {
     /// Whether this node voted before the cluster began anew, and begins without what it had.
     pub(crate) begins_anew: bool,
     pub(crate) system: System,
+    /// The clock of `system`.
+    pub(crate) clock: Arc<AgreedClock>,
     pub(crate) timing: strongroom_types::Timing,
     pub(crate) metastore: Arc<Metastore>,
     pub(crate) catalog: Arc<RaftCatalog>,
@@ -213,14 +216,23 @@ impl Node {
         })
     }
 
+    /// Brings this node's time in line with what the voters have said lately.
+    pub(crate) fn follow_clocks(&self) {
+        let voters: Vec<_> = self.directory.nodes().iter().filter(|row| row.voter).map(|row| row.id).collect();
+        let passed = strongroom_engine::machine::machine_time(&*self.metastore.view().rows()).unwrap_or_default();
+        self.clock.hear(self.id, Some(self.clock.machine_wall().0), self.boottime_ms());
+        self.clock.follow(&voters, passed);
+    }
+
     /// Ticks of the compliance clock, as far as this node knows.
     pub(crate) fn ticks(&self) -> Result<u64, RowError> {
         Ok(clock::read(&*self.metastore.view().rows())?.ticks)
     }
 
-    /// What this node's clocks say for the next tick, signed; nothing where it cannot know which one that is.
+    /// What this node's clocks say for the next tick, signed; nothing where it knows neither which one that is, nor the time.
     pub(crate) fn reading(&self) -> Bytes {
         match self.ticks() {
+            Ok(_) if !self.system.clock.is_confirmed() => Bytes::new(),
             Ok(tick) => self.clock_key.read(self.id, &self.system, tick).into(),
             Err(error) => {
                 tracing::error!(%error, "could not read the clock's row");
@@ -269,6 +281,7 @@ impl Node {
             disks: disks.iter().map(|stat| self.told(stat)).collect(),
             state_digest: digest.map_or_else(Bytes::new, |digest| Bytes::copy_from_slice(&digest)),
             digest_index,
+            wall_unix_ms: Some(self.clock.machine_wall().0),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             commit: crate::version::commit().to_owned(),
             data_version: Some(strongroom_metastore::DATA_VERSION),

@@ -107,7 +107,7 @@ async fn who_is_it(
 
 /// The node whose key this is, while its certificate is good: a connection may outlive that.
 fn node_of(node: &Node, identity: &PeerIdentity) -> Option<NodeId> {
-    if identity.certificate_not_after < node.system.clock.wall() {
+    if identity.certificate_not_after < node.clock.for_certificates() {
         tracing::warn!(subject = identity.subject, ended = %identity.certificate_not_after, "a peer's certificate has ended");
         return None;
     }

@@ -35,6 +35,7 @@ use tokio_util::task::TaskTracker;
 use tonic::service::Routes;
 
 use crate::{
+    agreed_clock::{AgreedClock, ForCertificates},
     budget::{self, Budget},
     clock,
     config::{Config, VoterKeyPaths},
@@ -133,9 +134,8 @@ async fn run_until(config: Config, listeners: Listeners, shutdown: BoxFuture<'_,
     let on_fatal: strongroom_metastore::FatalHook = Arc::new(strongroom_metastore::abort_process);
     let metrics_handle = metrics::install();
     let (refusals, waiting) = Refusals::new();
-    let time = TlsTime::system();
-    let opened = Box::pin(open(&config, time.clone())).await?;
-    let Opened { node, disks, client_ca, peer_ca } = opened;
+    let opened = Box::pin(open(&config)).await?;
+    let Opened { node, disks, client_ca, peer_ca, time } = opened;
 
     let jobs = Jobs::new(stopped.clone(), on_fatal);
     let recorder = refusals::record(node.catalog(), node.id, Arc::clone(&refusals), waiting, stopped.clone());
@@ -251,6 +251,7 @@ struct Opened {
     disks: Arc<LocalShards>,
     client_ca: TrustedAuthority,
     peer_ca: TrustedAuthority,
+    time: TlsTime,
 }
 
 /// Only a trial cluster can shorten its timers.
@@ -262,13 +263,16 @@ fn timing(is_trial: bool, speed: Option<std::ffi::OsString>) -> anyhow::Result<T
     Ok(Timing::of_trial(speed)?)
 }
 
-async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
+async fn open(config: &Config) -> anyhow::Result<Opened> {
     // Before anything is written: the old release has to find all as it left it.
     ensure!(
         !offline::migration::is_due(config),
         FormatError::Version1 { path: config.meta_dir.clone() }.to_message().into_error()
     );
-    let system = clock::system().context("could not read this machine's clocks")?;
+    let mut system = clock::system().context("could not read this machine's clocks")?;
+    let clock = AgreedClock::new(system.clock);
+    system.clock = Arc::clone(&clock) as _;
+    let time = TlsTime::of(Arc::new(ForCertificates(Arc::clone(&clock))));
     let genesis = read_genesis(&config.genesis)?;
     let registration = config.registration.as_deref().map(read_registration).transpose()?;
     let own = own_row(config, &genesis, registration.as_ref())?;
@@ -297,7 +301,7 @@ async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
     let directory = Arc::new(Directory::new(&genesis, new_machines(config, &genesis)?));
     let known = Arc::clone(&directory);
     let registered: RegisteredKeys = Arc::new(move |name, key| known.is_key_of(name, key));
-    let tls = tls::peer_client(Arc::clone(&peer_files), &peer_ca, time, registered)?;
+    let tls = tls::peer_client(Arc::clone(&peer_files), &peer_ca, time.clone(), registered)?;
     let channels = |tls| Channels::new(tls, NetTuning::LAN).with_moved(config.peer_addresses.clone());
     // Raft gives a peer a quarter of a second to answer, so its messages do not queue behind shards: they have connections of their own.
     let raft_channels = Arc::new(RaftChannels(channels(Arc::clone(&tls))));
@@ -323,6 +327,7 @@ async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
         timing: timing(genesis.create.cluster.trial, std::env::var_os(Timing::VARIABLE))?,
         genesis,
         system,
+        clock,
         metastore,
         catalog,
         engine,
@@ -350,7 +355,8 @@ async fn open(config: &Config, time: TlsTime) -> anyhow::Result<Opened> {
     });
     node.directory.refresh(&*node.metastore.view().rows()).context("could not read the rows of nodes")?;
     node.connect_shards();
-    Ok(Opened { node, disks, client_ca, peer_ca })
+    node.follow_clocks();
+    Ok(Opened { node, disks, client_ca, peer_ca, time })
 }
 
 /// Reads a genesis file.

@@ -12,4 +12,9 @@ pub trait Clock: Send + Sync {
 
     /// The kernel's random id of this boot (`/proc/sys/kernel/random/boot_id`).
     fn boot_id(&self) -> [u8; 16];
+
+    /// False while a node does not know the time of most voters. It dates nothing by this clock then.
+    fn is_confirmed(&self) -> bool {
+        true
+    }
 }

@@ -108,6 +108,14 @@ impl ClockRow {
         self.wall.since_ms(self.t).saturating_sub(self.explained_ms())
     }
 
+    /// Whether the newest tick is near enough to this time for [`Self::bounded_wall`] to let it stand. It is not after an outage, a
+    /// restore or a step of most clocks, until the next tick.
+    #[must_use]
+    pub fn is_current(&self, wall: UnixMillis) -> bool {
+        let ahead_ms = wall.plus_ms(self.trial_ms).since_ms(self.wall);
+        self.ticks == 0 || (-limits::CLOCK_GAP_MS_MAX..WALL_AHEAD_MS_MAX).contains(&ahead_ms)
+    }
+
     /// The wall time that a command is recorded at: the proposer's, held between the newest tick and a little
     /// after it, so that one bad clock moves nothing.
     #[must_use]

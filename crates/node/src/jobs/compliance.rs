@@ -22,11 +22,19 @@ pub(super) async fn run(node: Arc<Node>) {
     let mut ticked = Instant::now();
     loop {
         tokio::time::sleep(LOOK).await;
-        if node.leads() && (ticked.elapsed() >= INTERVAL || is_first_reading_due(&node)) {
+        if node.leads() && (ticked.elapsed() >= INTERVAL || is_awaited(&node) || is_first_reading_due(&node)) {
             tick(&node).await;
             ticked = Instant::now();
         }
     }
+}
+
+/// Whether commands wait for a tick, and it can be made.
+fn is_awaited(node: &Node) -> bool {
+    let nodes = node.directory.nodes();
+    let voters = || nodes.iter().filter(|row| row.voter);
+    node.catalog.check_time().is_err()
+        && 2 * voters().filter_map(|voter| reading(node, voter)).count() > voters().count()
 }
 
 fn is_first_reading_due(node: &Node) -> bool {

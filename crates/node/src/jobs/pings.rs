@@ -21,6 +21,7 @@ const ATTEMPTS: usize = 2;
 pub(super) async fn run(node: Arc<Node>) {
     let mut pace = tokio::time::interval(INTERVAL);
     pace.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut was_out = false;
     loop {
         pace.tick().await;
         match node.directory.node(node.id) {
@@ -30,6 +31,15 @@ pub(super) async fn run(node: Arc<Node>) {
             None => {}
         }
         join_all(node.directory.others(node.id).iter().map(|other| ask(&node, other))).await;
+        node.follow_clocks();
+        match (std::mem::replace(&mut was_out, node.clock.is_out()), was_out) {
+            (false, true) => tracing::error!(
+                offset_ms = node.clock.offset_ms(),
+                "this machine's clock is out; the node goes by the voters' time"
+            ),
+            (true, false) => tracing::info!("this machine's clock agrees with the voters' again"),
+            (false, false) | (true, true) => {}
+        }
         let nodes = node.directory.nodes();
         let said = |voter: &NodeRow| {
             let answer = node.beats.fresh(voter.id, node.boottime_ms());
@@ -52,9 +62,11 @@ pub(crate) async fn unanswered(node: &Node) -> Vec<NodeId> {
 /// Whether it answers.
 async fn ask(node: &Node, other: &NodeRow) -> bool {
     let Some(mut client) = node.meta_client(other) else { return false };
+    let asked_at_ms = node.boottime_ms();
     let (answer, follows) = match tokio::time::timeout(DEADLINE, client.ping(PingRequest::default())).await {
         Ok(Ok(answer)) => {
             let answer = answer.into_inner();
+            node.clock.hear(other.id, answer.wall_unix_ms, asked_at_ms);
             let follows = answer.follows_caller;
             (Some(answer), follows)
         }

@@ -1,0 +1,203 @@
+//! The time that a node goes by: its machine's while that is near the median of the voters' clocks, and else that median.
+//!
+//! Each clock is kept as its *origin*: what it showed when this machine booted. The boot clock cannot be set, so a step of the own
+//! clock shows in the very next reading, and the voters' time runs on while they do not answer.
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+};
+
+use strongroom_types::{Clock, NodeId, UnixMillis};
+
+use crate::heartbeats::REACHABLE_MS;
+
+/// A clock that is further from the voters' time is out. A ping measures it to half a second.
+pub(crate) const OFFSET_MS_MAX: u64 = 5000;
+/// A node that has just started knows no time while the missing voters could move the median by more than this.
+const DOUBT_MS_MAX: u64 = 5 * 60 * 1000;
+
+pub(crate) struct AgreedClock {
+    machine: Arc<dyn Clock>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    heard: BTreeMap<NodeId, Heard>,
+    /// The origin of the voters' time; none until it is first known.
+    agreed: Option<i64>,
+    hears_majority: bool,
+    /// An instant that has certainly passed.
+    passed: UnixMillis,
+}
+
+struct Heard {
+    at_ms: i64,
+    /// None from a release that does not tell its time.
+    origin: Option<i64>,
+}
+
+/// The time by which a node judges certificates. It must never keep the node from hearing the voters, who would correct it.
+pub(crate) struct ForCertificates(pub(crate) Arc<AgreedClock>);
+
+impl AgreedClock {
+    pub(crate) fn new(machine: Arc<dyn Clock>) -> Arc<Self> {
+        Arc::new(Self { machine, state: Mutex::default() })
+    }
+
+    pub(crate) fn machine_wall(&self) -> UnixMillis {
+        self.machine.wall()
+    }
+
+    /// Notes what a node's clock showed in the answer to a question of the boot time `asked_at_ms`.
+    pub(crate) fn hear(&self, node: NodeId, wall_unix_ms: Option<i64>, asked_at_ms: i64) {
+        let at_ms = self.boottime_ms();
+        // A process that was frozen meanwhile cannot tell when the other one read its clock.
+        if at_ms - asked_at_ms <= REACHABLE_MS {
+            let origin = wall_unix_ms.map(|wall| wall.saturating_sub(asked_at_ms.midpoint(at_ms)));
+            self.lock().heard.insert(node, Heard { at_ms, origin });
+        }
+    }
+
+    /// Follows what the voters have said lately.
+    pub(crate) fn follow(&self, voters: &[NodeId], passed: UnixMillis) {
+        let (now_ms, own, mut state) = (self.boottime_ms(), self.own_origin(), self.lock());
+        let heard = voters.iter().filter_map(|voter| state.heard.get(voter));
+        let mut origins: Vec<_> = heard
+            .filter(|heard| now_ms - heard.at_ms <= REACHABLE_MS)
+            .map(|heard| heard.origin.unwrap_or(own))
+            .collect();
+        origins.sort_unstable();
+        let middle = voters.len() / 2;
+        (state.hears_majority, state.passed) = (origins.len() > middle, passed);
+        if state.hears_majority {
+            // The median lies between these, whatever the missing voters' clocks show.
+            let (low, high) = (origins[origins.len() - 1 - middle], origins[middle]);
+            let before = state.agreed.or_else(|| (low.abs_diff(high) <= DOUBT_MS_MAX).then_some(own));
+            state.agreed = before.map(|origin| origin.clamp(low, high));
+        }
+    }
+
+    /// How far this machine's clock is ahead of the voters' time; none while that is unknown.
+    pub(crate) fn offset_ms(&self) -> Option<i64> {
+        self.lock().agreed.map(|agreed| self.own_origin().saturating_sub(agreed))
+    }
+
+    pub(crate) fn is_out(&self) -> bool {
+        self.offset_ms().is_some_and(|offset_ms| offset_ms.unsigned_abs() > OFFSET_MS_MAX)
+    }
+
+    /// See [`ForCertificates`].
+    pub(crate) fn for_certificates(&self) -> UnixMillis {
+        let (agreed, state) = (self.wall(), self.lock());
+        if state.hears_majority { agreed } else { self.machine.wall() }.max(state.passed)
+    }
+
+    fn own_origin(&self) -> i64 {
+        self.machine.wall().0.saturating_sub(self.boottime_ms())
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Clock for AgreedClock {
+    fn wall(&self) -> UnixMillis {
+        let agreed = self.lock().agreed.map(|origin| UnixMillis(origin).plus_ms(self.boottime_ms()));
+        let own = self.machine.wall();
+        agreed.filter(|agreed| agreed.0.abs_diff(own.0) > OFFSET_MS_MAX).unwrap_or(own)
+    }
+
+    fn boottime_ms(&self) -> i64 {
+        self.machine.boottime_ms()
+    }
+
+    fn boot_id(&self) -> [u8; 16] {
+        self.machine.boot_id()
+    }
+
+    fn is_confirmed(&self) -> bool {
+        self.lock().agreed.is_some()
+    }
+}
+
+impl Clock for ForCertificates {
+    fn wall(&self) -> UnixMillis {
+        self.0.for_certificates()
+    }
+
+    fn boottime_ms(&self) -> i64 {
+        self.0.boottime_ms()
+    }
+
+    fn boot_id(&self) -> [u8; 16] {
+        self.0.boot_id()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicI64, Ordering::Relaxed};
+
+    use super::*;
+
+    const YEAR: i64 = 365 * 86_400_000;
+    const START: i64 = 50 * YEAR;
+
+    #[derive(Default)]
+    struct Machine {
+        up_ms: AtomicI64,
+        off_ms: AtomicI64,
+    }
+
+    impl Clock for Machine {
+        fn wall(&self) -> UnixMillis {
+            UnixMillis(START + self.boottime_ms() + self.off_ms.load(Relaxed))
+        }
+
+        fn boottime_ms(&self) -> i64 {
+            self.up_ms.load(Relaxed)
+        }
+
+        fn boot_id(&self) -> [u8; 16] {
+            [0; 16]
+        }
+    }
+
+    /// Each round has the errors of the voters that answer, the own first. Gives the errors of records and of certificates' time.
+    fn after(voters: u64, rounds: &[&[i64]]) -> (Option<i64>, i64) {
+        let machine = Arc::new(Machine::default());
+        let (clock, voters) = (AgreedClock::new(Arc::clone(&machine) as _), Vec::from_iter((1..=voters).map(NodeId)));
+        for errors in rounds {
+            machine.up_ms.fetch_add(60_000, Relaxed);
+            machine.off_ms.store(errors[0], Relaxed);
+            let up_ms = machine.boottime_ms();
+            voters.iter().zip(*errors).for_each(|(voter, off)| clock.hear(*voter, Some(START + up_ms + off), up_ms));
+            clock.follow(&voters, UnixMillis(START + up_ms - 9));
+        }
+        let error = |time: UnixMillis| time.0 - START - machine.boottime_ms();
+        (clock.is_confirmed().then(|| error(clock.wall())), error(clock.for_certificates()))
+    }
+
+    #[test]
+    fn a_node_goes_by_most_voters_and_no_minority_moves_its_time() {
+        assert_eq!(after(3, &[&[900, 0, 0]]), (Some(900), 900), "its own clock is near enough");
+        assert_eq!(after(3, &[&[YEAR, 0, 0]]), (Some(0), 0));
+        assert_eq!(after(5, &[&[YEAR, YEAR, 0, 0, 0]]), (Some(0), 0));
+        assert_eq!(after(3, &[&[-YEAR, 0, YEAR]]), (Some(0), 0), "no two agree");
+        for two in [[0, YEAR], [YEAR, 0], [0, -YEAR], [-YEAR, 0]] {
+            assert_eq!(after(3, &[&[0, 0, 0], &two]), (Some(0), 0), "it remembers the time");
+            assert_eq!(after(3, &[&two]).0, None, "it has just started");
+        }
+        assert_eq!(after(3, &[&[0, 0, 0], &[YEAR, YEAR]]), (Some(YEAR), YEAR));
+        assert_eq!(after(1, &[&[YEAR], &[0]]), (Some(0), 0));
+    }
+
+    #[test]
+    fn a_node_alone_can_connect_once_its_clock_is_right_or_only_behind() {
+        assert_eq!(after(3, &[&[YEAR, YEAR, YEAR], &[0]]), (Some(YEAR), 0));
+        assert_eq!(after(3, &[&[-30 * YEAR]]), (None, -9));
+    }
+}
