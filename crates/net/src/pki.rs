@@ -28,7 +28,7 @@ pub use certificate::{
 };
 pub use files::{write_private, write_public, write_secret};
 pub use own_key::{Asked, OwnKey, asked};
-pub use renewal::{RENEWED_BEFORE_MS, Renewal, SERVER_DAYS, check_renewed};
+pub use renewal::{RENEWED_BEFORE_MS, Renewal, SERVER_DAYS, check_renewed, is_misdated};
 pub use statement::{StatementKey, statement_key_of};
 
 /// How long an authority is good for, in days: twenty years, for what it signed must be explicable for as long as footage is kept.

@@ -8,10 +8,7 @@ use strongroom_custody::{self as custody, Actor, base::clock, organisation::cert
 use strongroom_engine::{Catalog, catalog::broken};
 use strongroom_i18n::text_file;
 use strongroom_net::pki::{self, Renewal};
-use strongroom_types::{
-    NodeId, Reason, Refusal, UnixMillis, argument, msg,
-    rows::{RowError, Rows},
-};
+use strongroom_types::{NodeId, Reason, Refusal, UnixMillis, argument, msg};
 
 use crate::node::Node;
 
@@ -53,10 +50,9 @@ impl Node {
                 msg!("hint-ask-voter-for-renewal"),
             )
         })?;
-        let now = {
-            let rows = self.catalog.read().await?;
-            real_time(&*rows, self.system.clock.wall()).map_err(|error| broken(&error))?
-        };
+        let clock = clock::read(&*self.catalog.read().await?).map_err(|error| broken(&error))?;
+        // Compliance time is never ahead, whatever the wall clocks show.
+        let now = clock.t.plus_ms(-clock.trial_ms)..=self.real_time()?;
         let renewed = voter.renew(shown, key, node, &self.renewing.clients_pem, now);
         let renewed = renewed.map_err(|error| Refusal::invalid(argument!(error)))?;
         let facts = pki::inspect(renewed.as_bytes()).map_err(|error| broken(&error))?;
@@ -67,13 +63,13 @@ impl Node {
 
     /// What most voters' clocks say: by a clock of its own that is wrong, a node would take a good certificate for one that ends.
     pub(crate) fn real_time(&self) -> Result<UnixMillis, Refusal> {
-        let view = self.metastore.view();
-        real_time(&*view.rows(), self.system.clock.wall()).map_err(|error| broken(&error))
+        self.catalog.check_time()?;
+        let clock = self.clock_row()?;
+        // Certificates know nothing of time that a trial let pass at once.
+        Ok(clock.bounded_wall(self.system.clock.wall()).plus_ms(-clock.trial_ms))
     }
-}
 
-fn real_time(rows: &dyn Rows, wall: UnixMillis) -> Result<UnixMillis, RowError> {
-    let clock = clock::read(rows)?;
-    // Certificates know nothing of time that a trial let pass at once.
-    Ok(clock.bounded_wall(wall).plus_ms(-clock.trial_ms))
+    pub(crate) fn clock_row(&self) -> Result<clock::ClockRow, Refusal> {
+        clock::read(&*self.metastore.view().rows()).map_err(|error| broken(&error))
+    }
 }

@@ -5,6 +5,8 @@
 //! key here is good for nodes' certificates for clients and for nothing else: whoever calls with another one that it
 //! signed is turned away.
 
+use std::ops::RangeInclusive;
+
 use rcgen::{
     BasicConstraints, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose, PKCS_ECDSA_P256_SHA256,
     SubjectPublicKeyInfo,
@@ -82,6 +84,7 @@ impl Renewal {
 
     /// The next certificate of a node: for a key that it has drawn anew (SubjectPublicKeyInfo in DER) and the names of the one that it
     /// shows clients, which the authority in `clients_pem` signed, or a voter for it. It comes with what proves it to clients.
+    /// It is good at every instant that `now` may be, so that clocks which are ahead lock no client out.
     ///
     /// # Errors
     /// [`PkiError::IssuedByAnother`] where it is not so, or is another node's.
@@ -91,7 +94,7 @@ impl Renewal {
         key: &[u8],
         node: NodeId,
         clients_pem: &[u8],
-        now: UnixMillis,
+        now: RangeInclusive<UnixMillis>,
     ) -> Result<String, PkiError> {
         let old = certificate::parse(shown.as_bytes())?;
         let is_its_own = old.facts.usage == CertificateUse::Server && old.facts.subject == node.to_string();
@@ -99,8 +102,8 @@ impl Renewal {
             return Err(PkiError::IssuedByAnother { subject: old.facts.subject });
         }
         let key = SubjectPublicKeyInfo::from_der(key)?;
-        let mut validity = Validity::days_from(now, SERVER_DAYS);
-        validity.not_after = validity.not_after.min(self.not_after);
+        let not_after = Validity::days_from(*now.end(), SERVER_DAYS).not_after.min(self.not_after);
+        let validity = Validity { not_after, ..Validity::days_from(*now.start(), 0) };
         let usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
         let leaf = super::signed(&self.issuer, &old.facts.subject, usages, &old.hosts, validity, &key)?;
         Ok(leaf + &self.certificate_pem)
@@ -113,17 +116,33 @@ impl std::fmt::Debug for Renewal {
     }
 }
 
+/// Whether a certificate was made under clocks that were ahead: it has not begun, or voters gave it longer than they ever do.
+#[must_use]
+pub fn is_misdated(shown: &str, now: UnixMillis) -> bool {
+    let is_of_voters = shown.matches("-----BEGIN CERTIFICATE").count() > 1;
+    let latest = Validity::days_from(now, SERVER_DAYS + 1).not_after;
+    certificate::inspect(shown.as_bytes())
+        .is_ok_and(|facts| facts.not_before > now || is_of_voters && facts.not_after > latest)
+}
+
 /// Refuses what a voter gave in place of `shown`, unless it is for this key and the same names and use, clients of the authority in
-/// `clients_pem` take it, and it ends later.
+/// `clients_pem` take it, and it ends later or mends a wrong date.
 ///
 /// # Errors
 /// [`PkiError::NotRenewed`].
-pub fn check_renewed(shown: &str, renewed: &str, key: &[u8], clients_pem: &[u8]) -> Result<(), PkiError> {
+pub fn check_renewed(
+    shown: &str,
+    renewed: &str,
+    key: &[u8],
+    clients_pem: &[u8],
+    now: UnixMillis,
+) -> Result<(), PkiError> {
     let [old, new] = [shown, renewed].map(|pem| certificate::parse(pem.as_bytes()));
     let (old, new) = (old?, new?);
     let is_the_same = new.spki == key
         && (&old.facts.subject, old.facts.usage, &old.hosts) == (&new.facts.subject, new.facts.usage, &new.hosts);
-    let is_later = new.facts.not_after > old.facts.not_after;
+    let end_before = if is_misdated(shown, now) { now } else { old.facts.not_after };
+    let is_later = new.facts.not_after > end_before && !is_misdated(renewed, now);
     if is_the_same && is_later && certificate::is_proved_by(&new, renewed, clients_pem)? {
         return Ok(());
     }
@@ -161,16 +180,29 @@ mod tests {
         for days in [400, 800] {
             // Long after the last one has ended.
             let (key, now) = (key(), NOW.plus_ms(days * super::super::DAY_MS));
-            let next = renewal.renew(&shown, &key, NodeId(1), ca, now).expect("renewed");
-            check_renewed(&shown, &next, &key, ca).expect("takes its place");
+            let next = renewal.renew(&shown, &key, NodeId(1), ca, now..=now).expect("renewed");
+            check_renewed(&shown, &next, &key, ca, now).expect("takes its place");
             let before = certificate::public_key_of_certificate(shown.as_bytes()).expect("a certificate");
             for (old, new, key) in [(&next, &shown, &before), (&shown, &next, &before)] {
-                assert!(matches!(check_renewed(old, new, key, ca), Err(PkiError::NotRenewed { .. })));
+                assert!(matches!(check_renewed(old, new, key, ca, now), Err(PkiError::NotRenewed { .. })));
             }
             shown = next;
         }
         let facts = inspect(shown.as_bytes()).expect("a certificate");
         assert_eq!(facts.not_after, NOW.plus_ms((800 + i64::from(SERVER_DAYS)) * super::super::DAY_MS));
+    }
+
+    #[test]
+    fn what_was_renewed_under_clocks_that_were_ahead_is_replaced() {
+        let clients = authority(AuthorityKind::Client);
+        let (renewal, key) = (Renewal::create(&clients, NOW).expect("made"), key());
+        let (ca, ahead) = (clients.certificate_pem().as_bytes(), NOW.plus_ms(365 * super::super::DAY_MS));
+        let renewed = |now| renewal.renew(&server(&clients, "n1"), &key, NodeId(1), ca, now).expect("renewed");
+        assert!(inspect(renewed(NOW..=ahead).as_bytes()).expect("a certificate").not_before < NOW);
+        for wrong in [renewed(NOW..=ahead), renewed(ahead..=ahead)] {
+            check_renewed(&wrong, &renewed(NOW..=NOW), &key, ca, NOW).expect("takes its place");
+            check_renewed(&renewed(NOW..=NOW), &wrong, &key, ca, NOW).expect_err("is misdated");
+        }
     }
 
     #[test]
@@ -184,13 +216,17 @@ mod tests {
             ("of another authority of the same name", server(&other, "n1")),
             ("a person's", person),
         ] {
-            let refused = renewal.renew(&shown, &key(), NodeId(1), ca, NOW);
+            let refused = renewal.renew(&shown, &key(), NodeId(1), ca, NOW..=NOW);
             assert!(matches!(refused, Err(PkiError::IssuedByAnother { .. })), "{what}: {refused:?}");
         }
         assert!(Renewal::create(&authority(AuthorityKind::Peer), NOW).is_err(), "nodes need none");
         let foreign = Renewal::create(&other, NOW).expect("made");
         let (shown, key) = (server(&clients, "n1"), key());
-        let forged = foreign.renew(&server(&other, "n1"), &key, NodeId(1), other.certificate_pem().as_bytes(), NOW);
-        assert!(matches!(check_renewed(&shown, &forged.expect("made"), &key, ca), Err(PkiError::NotRenewed { .. })));
+        let forged =
+            foreign.renew(&server(&other, "n1"), &key, NodeId(1), other.certificate_pem().as_bytes(), NOW..=NOW);
+        assert!(matches!(
+            check_renewed(&shown, &forged.expect("made"), &key, ca, NOW),
+            Err(PkiError::NotRenewed { .. })
+        ));
     }
 }

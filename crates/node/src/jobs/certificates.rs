@@ -1,11 +1,15 @@
 //! Has the certificate renewed in time that this node shows clients, and takes up renewed ones without a restart.
 //! While the authority of nodes is replaced, it tells the cluster how far this node is.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 use futures::future::join_all;
 use strongroom_custody::{
     Actor, Command,
+    base::clock,
     organisation::certificates::{AUTHORITIES_MAX, NoteAuthorities, PEER_AUTHORITIES},
 };
 use strongroom_engine::Catalog;
@@ -14,12 +18,15 @@ use strongroom_net::{
     tls::{CertificateFiles, Reloaded},
 };
 use strongroom_proto::{peer::RenewCertificateRequest, status};
+use strongroom_types::UnixMillis;
 
 use crate::node::Node;
 
 const INTERVAL: Duration = Duration::from_secs(60);
 /// After an attempt that failed, while the certificate is still good.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+/// Clocks that have jumped are most often set right soon. After this long they may be right, and the certificate may really end.
+const DOUBTED_FOR: Duration = Duration::from_secs(3600);
 const DEADLINE: Duration = Duration::from_secs(10);
 
 pub(super) async fn run(node: Arc<Node>) {
@@ -57,9 +64,28 @@ async fn note_authorities(node: &Node) -> anyhow::Result<()> {
 
 async fn renew_in_time(node: &Node) {
     let [shown, _] = &node.certificates;
-    let mut told = String::new();
+    let (mut told, mut trusted_at) = (String::new(), Instant::now());
     loop {
-        let pause = match renew(node, shown).await {
+        let Ok((now, clock)) = node.real_time().and_then(|now| Ok((now, node.clock_row()?))) else {
+            tokio::time::sleep(node.timing.of(RETRY_INTERVAL)).await;
+            continue;
+        };
+        let is_trusted = clock::trusted(&clock).is_ok();
+        if is_trusted {
+            trusted_at = Instant::now();
+        }
+        let ends_soon = shown.facts().not_after.since_ms(now) <= pki::RENEWED_BEFORE_MS;
+        // Clocks that are behind compliance time are certainly wrong.
+        let outcome = if clock.wall >= clock.t && pki::is_misdated(&shown.certificate_pem(), now) {
+            renew(node, shown, now).await
+        } else if !ends_soon {
+            Ok(())
+        } else if is_trusted || trusted_at.elapsed() >= DOUBTED_FOR {
+            renew(node, shown, now).await
+        } else {
+            Err("the voters' clocks have jumped, and may be wrong".to_owned())
+        };
+        let pause = match outcome {
             Ok(()) => {
                 told.clear();
                 node.timing.of(INTERVAL)
@@ -76,16 +102,13 @@ async fn renew_in_time(node: &Node) {
     }
 }
 
-/// Puts the next certificate in place, where the present one ends before long.
-async fn renew(node: &Node, files: &Arc<CertificateFiles>) -> Result<(), String> {
-    let now = node.real_time().map_err(|refusal| refusal.to_string())?;
-    if files.facts().not_after.since_ms(now) > pki::RENEWED_BEFORE_MS {
-        return Ok(());
-    }
+/// Puts the next certificate in place.
+async fn renew(node: &Node, files: &Arc<CertificateFiles>, now: UnixMillis) -> Result<(), String> {
     let said = |error: &dyn std::error::Error| error.to_string();
     let (shown, key) = (files.certificate_pem(), OwnKey::create().map_err(|error| said(&error))?);
     let renewed = ask(node, &shown, &key.public()).await?;
-    pki::check_renewed(&shown, &renewed, &key.public(), &node.renewing.clients_pem).map_err(|error| said(&error))?;
+    pki::check_renewed(&shown, &renewed, &key.public(), &node.renewing.clients_pem, now)
+        .map_err(|error| said(&error))?;
     let files = Arc::clone(files);
     let replaced = tokio::task::spawn_blocking(move || files.replace(&renewed, &key.private_pem())).await;
     if let Reloaded::Renewed(facts) = replaced.map_err(|error| said(&error))?.map_err(|error| said(&error))? {
