@@ -3215,3 +3215,5 @@ archive-place-of-other-history = { $place } has an archive of this cluster that 
 hint-archive-compare-place = look at it with `strongroom archive drill`, and give a new archive an empty folder or prefix
 clock-awaits-tick = most voters have not agreed on the time since { $time }, so nothing can be dated; start the missing voters and set their clocks
 node-time-unknown = { $node } does not know the time: it reaches too few voters whose clocks agree; start the missing voters and set their clocks
+verify-cosigners-apart = the voters dated one checkpoint from { $first } to { $last }, so a clock was wrong; the contents are proved all the same
+verify-cosigned-before-seal = a seal is dated { $sealed_at }, but { $signer } signed for it at { $time }, so a clock was wrong; the contents are proved all the same

@@ -65,6 +65,11 @@ function show(report) {
     ["外部见证方", "Witnesses", witnesses.length ? element("div", {}, ...witnesses) : both("无：仅有该机关自己的签名", "none: only the agency itself has signed")],
     ["时间戳", "Time-stamps", stamps ? both(`${stamps} 个，本页未验证；请用 strongroom verify`, `${stamps}, not verified by this page; use strongroom verify`) : both("无", "none")],
   ];
+  // As `verify::times` has it.
+  const sealed = record.fact("trial") ? 0 : items.reduce((last, { seal }) => Math.max(last, seal.fact("sealedAt")), 0);
+  if (cosigners.some((by) => sealed - by.time > 60000) || voters.some((by) => voters.some((other) => by.time - other.time > 60000))) {
+    facts.push(["时间矛盾", "Times disagree", both("签名时间与入库时间不能同时成立，当时有时钟不准；内容核验不受影响", "a clock was wrong at a seal or a signature; the contents are proved all the same")]);
+  }
   fill("facts", facts.map(([zh, en, value]) => element("tr", {}, element("th", {}, both(zh, en)), element("td", {}, value))));
   fill("fingerprint", [grouped(policies[0].fingerprint)]);
   fill("digest", [grouped(record.digest)]);

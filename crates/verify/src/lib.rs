@@ -11,4 +11,5 @@ pub mod receipts;
 mod ledger;
 
 pub mod auditor;
+pub mod times;
 pub mod witness;

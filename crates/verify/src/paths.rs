@@ -86,7 +86,7 @@ pub enum Found {
 }
 
 impl Found {
-    fn checkpoints(&self) -> Vec<&VerifiedCheckpoint> {
+    pub(crate) fn checkpoints(&self) -> Vec<&VerifiedCheckpoint> {
         match self {
             Self::Receipt(verdict) => vec![&verdict.checkpoint],
             Self::Certificate(certified) => vec![&certified.verdict.checkpoint],

@@ -18,7 +18,7 @@ use strongroom_terminal::output::Output;
 use strongroom_terminal::session::Globals;
 use strongroom_types::{ItemDigest, ItemId, Joint, Message, PrincipalId, RecordSeq, Sha256Digest, UnixMillis, msg};
 use strongroom_verify::paths::{Certified, Checked, Found, Verification};
-use strongroom_verify::receipts;
+use strongroom_verify::{receipts, times};
 
 use crate::proofs::cosigned_json;
 use crate::station::StationFolder;
@@ -82,10 +82,17 @@ impl Verify {
         };
         let all = asked.run(&output, &CustodyRecords)?;
         let bad = all.iter().filter(|checked| checked.outcome.is_err()).count();
-        output.show(&all.iter().map(json).collect(), |page| {
+        let remarks = |checked: &Checked| checked.outcome.as_ref().map(times::remarks).unwrap_or_default();
+        let with_remarks = |checked| {
+            let mut json = json(checked);
+            json["time_remarks"] = remarks(checked).iter().map(Message::english).collect();
+            json
+        };
+        output.show(&all.iter().map(with_remarks).collect(), |page| {
             // Of one everything is told; of many which they are, and how many.
             for checked in &all {
                 show(checked, page, output, all.len() == 1);
+                remarks(checked).iter().for_each(|remark| page.line(format!("! {}", output.say(remark))));
             }
             if all.len() > 1 {
                 let (good, bad) = (all.len() - bad, bad);
