@@ -3217,3 +3217,4 @@ clock-awaits-tick = most voters have not agreed on the time since { $time }, so 
 node-time-unknown = { $node } does not know the time: it reaches too few voters whose clocks agree; start the missing voters and set their clocks
 verify-cosigners-apart = the voters dated one checkpoint from { $first } to { $last }, so a clock was wrong; the contents are proved all the same
 verify-cosigned-before-seal = a seal is dated { $sealed_at }, but { $signer } signed for it at { $time }, so a clock was wrong; the contents are proved all the same
+quota-too-small = { $holder } has { $left_bytes } bytes of quota left, and the original has { $size_bytes }

@@ -3193,3 +3193,4 @@ clock-awaits-tick = 自 { $time } 起多数投票节点未能确认时间，暂�
 node-time-unknown = { $node } 无法确定时间：可连通且时钟一致的投票节点太少；请启动缺席的投票节点并校准时钟
 verify-cosigners-apart = 各投票节点对同一校验点的签名时间从 { $first } 到 { $last } 不等，当时有时钟不准；内容核验不受影响
 verify-cosigned-before-seal = 入库时间记为 { $sealed_at }，而 { $signer } 在 { $time } 已为其签名，当时有时钟不准；内容核验不受影响
+quota-too-small = { $holder } 的配额只剩 { $left_bytes } 字节，而原件有 { $size_bytes } 字节

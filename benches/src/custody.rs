@@ -167,6 +167,7 @@ fn seal(station: KeyHash, item: ItemId) -> Result<ByteVec> {
     let open = OpenUpload {
         item,
         recovers: None,
+        size_bytes: None,
         description: Description {
             device: "D1".parse()?,
             unit: "U1".parse()?,

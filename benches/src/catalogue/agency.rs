@@ -104,6 +104,7 @@ pub(super) fn seal(number: u64, random: &mut Random) -> Result<(ItemId, Command)
     let open = OpenUpload {
         item,
         recovers: None,
+        size_bytes: None,
         description,
         wrapped_key: drawn::<72>(random).to_vec().into(),
         gateway: NodeId(1),

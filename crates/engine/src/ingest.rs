@@ -54,11 +54,13 @@ pub struct Offered {
     pub description: Description,
     /// The lost item that it is a copy of.
     pub recovers: Option<ItemId>,
+    /// Its length, where that is announced.
+    pub size_bytes: Option<u64>,
 }
 
 impl From<Description> for Offered {
     fn from(description: Description) -> Self {
-        Self { description, recovers: None }
+        Self { description, recovers: None, size_bytes: None }
     }
 }
 
@@ -388,6 +390,7 @@ impl Engine {
                 wrapped_key,
                 gateway: self.node,
                 recovers: offered.recovers,
+                size_bytes: offered.size_bytes,
             },
         ))
     }
@@ -402,7 +405,14 @@ impl Engine {
         let (Actor::Client(key), None) = (actor, offered.recovers) else { return Ok(()) };
         let rows = self.catalog.read_here()?;
         let Ok(sender) = custody::registers::access::identify(&*rows, key) else { return Ok(()) };
-        let check = |now| custody::item::quota::check(&*rows, (&sender.id, &offered.description), 0, now);
+        let check = |now| {
+            custody::item::quota::check(
+                &*rows,
+                (&sender.id, &offered.description),
+                custody::item::quota::Coming::Announced(0),
+                now,
+            )
+        };
         self.now_in(&*rows).and_then(check).map_err(refusal_of)
     }
 }

@@ -373,7 +373,14 @@ fn open(number: u8) -> OpenUpload {
         facts: None,
         file_name_bytes: None,
     };
-    OpenUpload { item: item(number), recovers: None, description, wrapped_key: vec![number].into(), gateway: NodeId(1) }
+    OpenUpload {
+        item: item(number),
+        recovers: None,
+        size_bytes: None,
+        description,
+        wrapped_key: vec![number].into(),
+        gateway: NodeId(1),
+    }
 }
 
 /// A disk of node 1 that believes the world's voters and holds a shard of each of three items.

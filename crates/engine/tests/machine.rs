@@ -178,8 +178,14 @@ fn seal(number: u8) -> Command {
         file_name_bytes: None,
     };
     let end = UploadEnd { size_bytes: 9, blake3: ItemDigest::new([number; 32]), sha256: Sha256Digest::new([6; 32]) };
-    let open =
-        OpenUpload { item: item(number), recovers: None, description, wrapped_key: vec![1].into(), gateway: NodeId(1) };
+    let open = OpenUpload {
+        item: item(number),
+        recovers: None,
+        size_bytes: None,
+        description,
+        wrapped_key: vec![1].into(),
+        gateway: NodeId(1),
+    };
     strongroom_custody::Command::SealOriginal(SealOriginal { open, step: ManifestStep { runs: vec![run] }, end }).into()
 }
 

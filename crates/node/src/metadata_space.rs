@@ -308,8 +308,14 @@ mod tests {
             facts: None,
             file_name_bytes: None,
         };
-        let open =
-            Act::OpenUpload(OpenUpload { item, recovers: None, description, wrapped_key: Vec::new().into(), gateway });
+        let open = Act::OpenUpload(OpenUpload {
+            item,
+            recovers: None,
+            size_bytes: None,
+            description,
+            wrapped_key: Vec::new().into(),
+            gateway,
+        });
         let resume = Act::ResumeUpload(ResumeUpload { item, gateway });
         let label = Act::LabelItem(LabelItem { item, name: "place".to_owned(), value: "东街".to_owned() });
         let end = Act::EndSession(EndSession { session: SessionId::new([1; 16]), complete: true });

@@ -111,6 +111,9 @@ pub struct OpenUpload {
     /// The lost item that the original is a copy of, whatever its description says.
     #[n(4)]
     pub recovers: Option<ItemId>,
+    /// The original's length, where its sender has announced it.
+    #[n(5)]
+    pub size_bytes: Option<u64>,
 }
 
 /// Gives an upload to a new stream.
@@ -574,10 +577,10 @@ fn check_open(decision: &Decision<'_>, station: &PrincipalRow, command: &OpenUpl
     }
     check_description(description)?;
     if command.recovers.is_some() {
-        Ok(())
-    } else {
-        quota::check(&*decision.rows, (&station.id, description), 0, decision.wall)
+        return Ok(());
     }
+    let announced_bytes = command.size_bytes.filter(|_| decision.rules.fits_quotas()).unwrap_or(0);
+    quota::check(&*decision.rows, (&station.id, description), quota::Coming::Announced(announced_bytes), decision.wall)
 }
 
 /// Refuses more bytes of an upload whose sender has used up a quota. The copy of a lost item is always taken.
@@ -588,7 +591,7 @@ pub fn check_quota(rows: &dyn Rows, row: &UploadRow, now: UnixMillis) -> Result<
     if row.recovers.is_some() || row.end.is_some() {
         return Ok(());
     }
-    quota::check(rows, (&row.opened_by, &row.description), row.committed_bytes, now)
+    quota::check(rows, (&row.opened_by, &row.description), quota::Coming::After(row.committed_bytes), now)
 }
 
 /// A station may go on with any upload of its unit. People go on only with their own, so that nobody adds bytes to an

@@ -35,8 +35,10 @@ pub const COUNTED: Table<(), Indexed> = Table::new(156, "quota_counted");
 
 /// A sender may take one of so many parts of the free room in a day.
 const ROOM_PARTS: u64 = 20;
-/// And this much in any case: a full day of a large station.
+/// And a full day of a large station, unless that is more than half of the room.
 const DAILY_BYTES_MIN: u64 = 100 << 30;
+/// And this much in any case, so that full disks are not taken for a quota.
+const DAILY_BYTES_LEAST: u64 = 64 << 20;
 /// From this share of a quota on, its holder is a concern.
 const WARN_PERCENT: u128 = 80;
 const DAY_MS: i64 = 24 * 3600 * 1000;
@@ -87,6 +89,9 @@ pub struct DefaultsRow {
     /// Of all disks, as a node said last.
     #[n(2)]
     pub free_bytes: Option<u64>,
+    /// The default daily quota, where the room is too small for the usual one.
+    #[n(3)]
+    pub tight_daily_bytes: Option<u64>,
 }
 
 /// Replaces a quota.
@@ -113,6 +118,15 @@ pub struct Standing {
     pub account: AccountRow,
     pub today_bytes: u64,
     pub quota: Quota,
+}
+
+/// What a sender wants to add.
+#[derive(Clone, Copy, Debug)]
+pub enum Coming {
+    /// A new original of this length; 0 where it is unknown.
+    Announced(u64),
+    /// More of an upload that has brought so many bytes.
+    After(u64),
 }
 
 impl Key for Holder {
@@ -147,9 +161,10 @@ impl DefaultsRow {
     #[must_use]
     pub fn quota(&self, holder: &Holder, own: Quota) -> Quota {
         let (usual, share) = match holder {
-            Holder::Principal(_) => {
-                (self.principals, self.free_bytes.map(|free| DAILY_BYTES_MIN.max(free / ROOM_PARTS)))
-            }
+            Holder::Principal(_) => (
+                self.principals,
+                self.tight_daily_bytes.or_else(|| self.free_bytes.map(|free| DAILY_BYTES_MIN.max(free / ROOM_PARTS))),
+            ),
             Holder::Unit(_) => (self.units, None),
         };
         Quota {
@@ -171,6 +186,15 @@ impl Standing {
     #[must_use]
     pub fn concern(&self) -> Option<Message> {
         self.beyond(WARN_PERCENT, 0)
+    }
+
+    /// An original that is longer than the daily quota may begin a day, or it would never come in.
+    fn too_small_for(&self, size_bytes: u64) -> Option<Message> {
+        let stored = self.quota.stored_bytes.map(|max| max.saturating_sub(self.account.stored_bytes));
+        let daily =
+            self.quota.daily_bytes.filter(|_| self.today_bytes > 0).map(|max| max.saturating_sub(self.today_bytes));
+        let left_bytes = stored.into_iter().chain(daily).min().filter(|left| *left < size_bytes)?;
+        Some(msg!("quota-too-small", holder = self.account.holder.to_message(), left_bytes, size_bytes))
     }
 
     fn beyond(&self, percent_max: u128, unsealed_bytes: u64) -> Option<Message> {
@@ -200,20 +224,25 @@ pub fn standings(rows: &dyn Rows, now: UnixMillis) -> Result<Vec<Standing>, RowE
         .collect())
 }
 
-/// Refuses more bytes from a sender who, or whose unit, has used up a quota. `unsealed_bytes` have come of this upload so far.
+/// Refuses more bytes from a sender who, or whose unit, has no quota left for them.
 ///
 /// # Errors
 /// [`Stop`] with `QUOTA_EXCEEDED`.
 pub fn check(
     rows: &dyn Rows,
     (sender, about): (&PrincipalId, &Description),
-    unsealed_bytes: u64,
+    coming: Coming,
     now: UnixMillis,
 ) -> Result<(), Stop> {
     let defaults = DEFAULTS.read(rows, &())?.unwrap_or_default();
     // A unit whose cameras are over its quota can still file its papers.
     for holder in holders(sender, about).into_iter().take(if about.device.is_desk() { 1 } else { 2 }) {
-        if let Some(message) = account(rows, holder)?.standing(&defaults, now).beyond(100, unsealed_bytes) {
+        let standing = account(rows, holder)?.standing(&defaults, now);
+        let refused = match coming {
+            Coming::Announced(size_bytes) => standing.beyond(100, 0).or_else(|| standing.too_small_for(size_bytes)),
+            Coming::After(unsealed_bytes) => standing.beyond(100, unsealed_bytes),
+        };
+        if let Some(message) = refused {
             return Err(Refusal::new(Reason::QuotaExceeded, "", message, msg!("hint-quota-raise")).into());
         }
     }
@@ -251,7 +280,13 @@ pub(crate) fn set(decision: &mut Decision<'_>, command: &SetQuota) -> Result<Rec
 pub(crate) fn note_room(decision: &mut Decision<'_>, command: &NoteRoom) -> Result<u32, Stop> {
     decision.node()?;
     let defaults = DEFAULTS.read(&*decision.rows, &())?.unwrap_or_default();
-    DEFAULTS.write(decision.rows, &(), &DefaultsRow { free_bytes: Some(command.free_bytes), ..defaults });
+    let half = DAILY_BYTES_LEAST.max(command.free_bytes / 2);
+    let tight_daily_bytes = (decision.rules.fits_quotas() && half < DAILY_BYTES_MIN).then_some(half);
+    DEFAULTS.write(
+        decision.rows,
+        &(),
+        &DefaultsRow { free_bytes: Some(command.free_bytes), tight_daily_bytes, ..defaults },
+    );
     Ok(0)
 }
 

@@ -112,6 +112,7 @@ pub(crate) fn open(number: u8, unit: &str) -> OpenUpload {
     OpenUpload {
         item: item(number),
         recovers: None,
+        size_bytes: None,
         description: description(unit),
         wrapped_key: vec![number; 4].into(),
         gateway: GATEWAY,

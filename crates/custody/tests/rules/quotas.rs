@@ -2,6 +2,7 @@
 
 use strongroom_custody::{
     Command,
+    ingest::upload::OpenUpload,
     item::quota::{self, Holder, NoteRoom, Quota, SetQuota, Standing},
 };
 use strongroom_types::{Reason, limits};
@@ -55,6 +56,20 @@ fn an_upload_that_never_ends_is_stopped_and_goes_on_when_the_quota_is_raised() {
 }
 
 #[test]
+fn an_announced_length_must_fit_what_is_left() {
+    let of = |number, size| Command::OpenUpload(OpenUpload { size_bytes: Some(size), ..open(number, "U1") });
+    let mut cluster = Cluster::new();
+    cluster.done("ops", of_station(Some(9000), Some(3000)));
+    cluster.pass(1000);
+    cluster.done("station", clip(1, "U1"));
+    cluster.refused("station", of(2, 2001), Reason::QuotaExceeded);
+    cluster.done("station", of(2, 2000));
+    cluster.pass(DAY);
+    cluster.refused("station", of(3, 8001), Reason::QuotaExceeded);
+    cluster.done("station", of(3, 8000));
+}
+
+#[test]
 fn a_full_unit_keeps_no_other_unit_out() {
     let mut cluster = Cluster::new();
     cluster.done("ops", set(Holder::Unit(None), Some(1000), None));
@@ -79,7 +94,8 @@ fn a_disposal_gives_the_room_back() {
 #[test]
 fn without_a_quota_a_sender_gets_a_twentieth_of_the_free_room_a_day() {
     let mut cluster = Cluster::with_items();
-    for (free_bytes, daily_bytes) in [(20 << 40, 1 << 40), (1 << 30, 100 << 30)] {
+    for (free_bytes, daily_bytes) in [(20 << 40, 1 << 40), (1 << 40, 100 << 30), (384 << 20, 192 << 20), (0, 64 << 20)]
+    {
         cluster.by_node(Command::NoteRoom(NoteRoom { free_bytes })).expect("is noted");
         assert_eq!(station(&cluster).quota, Quota { stored_bytes: None, daily_bytes: Some(daily_bytes) });
     }

@@ -159,7 +159,7 @@ async fn g1_a_lost_item_is_not_called_stored_and_comes_back_from_a_copy() {
         assert_eq!((refused.reason, refused.record_seq > 0), (reason, reason == Reason::OriginalImmutable), "{what}");
     }
 
-    let offered = Offered { description: named(1), recovers: Some(item) };
+    let offered = Offered { description: named(1), recovers: Some(item), size_bytes: None };
     let other = engine.ingest_original(
         client(Role::Station),
         offered,

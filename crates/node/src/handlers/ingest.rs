@@ -70,7 +70,7 @@ async fn open(caller: Caller, asked: OpenUploadRequest) -> Result<OpenUploadResp
         let told = msg!("upload-size-field-too-large", max = limits::ORIGINAL_BYTES_MAX);
         return Err(Refusal::invalid(told).into());
     }
-    let description = offered(&caller, asked.original).await?;
+    let description = Offered { size_bytes: asked.size_bytes, ..offered(&caller, asked.original).await? };
     let opened = caller.engine().open_upload(caller.actor(), description, caller.idempotency()?).await?;
     Ok(OpenUploadResponse {
         item_id: opened.item.into(),
@@ -321,7 +321,8 @@ fn within_message(data: UploadData) -> Result<UploadData, Status> {
 
 async fn offered(caller: &Caller, original: Option<OriginalDescription>) -> Result<Offered, Refusal> {
     let recovers = original.as_ref().map(|sent| convert::optional_fixed("recovers_item_id", &sent.recovers_item_id));
-    let mut offered = Offered { recovers: recovers.transpose()?.flatten(), description: description(original)? };
+    let mut offered =
+        Offered { recovers: recovers.transpose()?.flatten(), description: description(original)?, size_bytes: None };
     // Nodes of earlier releases would store the item without its facts, and the replicas would differ.
     let is_stored = |rows: Snapshot| Rules::read(&*rows).map(Rules::knows_media).map_err(|error| broken(&error));
     if offered.description.facts.is_some() && !is_stored(caller.rows_here()?)? && !is_stored(caller.rows().await?)? {

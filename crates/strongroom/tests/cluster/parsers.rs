@@ -252,8 +252,14 @@ fn machine_and_commands() -> (MemoryRows, Vec<Vec<u8>>) {
         file_name_bytes: None,
     };
     let item = strongroom_types::ItemId::new([9; 16]);
-    let open =
-        upload::OpenUpload { item, recovers: None, description, wrapped_key: vec![1; 60].into(), gateway: NodeId(1) };
+    let open = upload::OpenUpload {
+        item,
+        recovers: None,
+        size_bytes: None,
+        description,
+        wrapped_key: vec![1; 60].into(),
+        gateway: NodeId(1),
+    };
     let submit = request::SubmitRequest {
         act: RequestAct::Copy,
         items: vec![item],
