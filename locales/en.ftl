@@ -3218,3 +3218,5 @@ node-time-unknown = { $node } does not know the time: it reaches too few voters 
 verify-cosigners-apart = the voters dated one checkpoint from { $first } to { $last }, so a clock was wrong; the contents are proved all the same
 verify-cosigned-before-seal = a seal is dated { $sealed_at }, but { $signer } signed for it at { $time }, so a clock was wrong; the contents are proved all the same
 quota-too-small = { $holder } has { $left_bytes } bytes of quota left, and the original has { $size_bytes }
+cluster-name-unusable = "{ $name }" cannot name a cluster: the name is part of the ledger's keys, which take short ASCII without spaces or "+"
+hint-cluster-name = use a domain name or pinyin, such as xiamen-chengguan; forms take the agency's Chinese name from its profile

@@ -3194,3 +3194,5 @@ node-time-unknown = { $node } 无法确定时间：可连通且时钟一致的�
 verify-cosigners-apart = 各投票节点对同一校验点的签名时间从 { $first } 到 { $last } 不等，当时有时钟不准；内容核验不受影响
 verify-cosigned-before-seal = 入库时间记为 { $sealed_at }，而 { $signer } 在 { $time } 已为其签名，当时有时钟不准；内容核验不受影响
 quota-too-small = { $holder } 的配额只剩 { $left_bytes } 字节，而原件有 { $size_bytes } 字节
+cluster-name-unusable = “{ $name }”不能用作集群名称：名称是日志密钥的一部分，只能用较短的 ASCII 字符，且不含空格和“+”
+hint-cluster-name = 请用域名或拼音，如 xiamen-chengguan；文书上的机关中文名称取自其规则文件

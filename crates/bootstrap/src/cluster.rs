@@ -65,7 +65,8 @@ impl FirstNode {
             clients,
             peers: Authority::create(AuthorityKind::Peer, cluster, now)?,
             now,
-            origin: KeyName::of_cluster(name, cluster).map_err(key_failure)?,
+            origin: KeyName::of_cluster(name, cluster)
+                .map_err(|_| Failure::usage(msg!("cluster-name-unusable", name)).hint(msg!("hint-cluster-name")))?,
             keys: VoterKeys { key_encryption_key: system.draw(), log_seed: system.draw(), renewal, later: Vec::new() },
         })
     }

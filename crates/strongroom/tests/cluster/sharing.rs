@@ -85,6 +85,7 @@ fn an_inventory_with_a_mistake_is_refused_before_any_machine_is_asked() {
     let example = example.replace("/usr/share/strongroom", concat!(env!("CARGO_MANIFEST_DIR"), "/../.."));
     for (right, wrong, cause) in [
         ("n2.example.org", "n1.example.org", "n1.example.org"),
+        ("\"city\"", "\"厦门城管\"", "pinyin"),
         ("district", "distrikt", "distrikt"),
         ("\"bwc\"", "\"drone\"", "bwc"),
         ("\"/srv/a/", "\"srv/a/", "n1.example.org"),
