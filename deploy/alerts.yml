@@ -18,6 +18,36 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} knows no leader", what_to_do: "start the voters that are missing; nothing else helps"}
+      - alert: StrongroomNotReady
+        expr: strongroom_ready == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} runs and serves nobody", what_to_do: "docs/operate/troubleshooting.md#a-node-is-not-ready"}
+      - alert: StrongroomLineCut
+        expr: strongroom_peer_reachable == 0 and on (peer) strongroom_peer_reachable == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} does not reach {{ $labels.peer }}, which runs", what_to_do: "docs/operate/troubleshooting.md#a-line-is-cut"}
+      - alert: StrongroomClockOut
+        expr: abs(strongroom_clock_offset_seconds) > 5
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "the clock of {{ $labels.instance }} is out", what_to_do: "docs/operate/troubleshooting.md#one-clock-is-out"}
+      - alert: StrongroomClocksJumped
+        expr: min(abs(strongroom_clock_unexplained_seconds)) > 600
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "most voters' clocks have jumped, and records carry their time", what_to_do: "docs/operate/troubleshooting.md#most-clocks-are-wrong-or-clock_untrusted"}
+      - alert: StrongroomReceiptsPending
+        expr: min(strongroom_checkpoint_lag_seconds and on (instance) strongroom_ready == 1) > 15
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "receipts wait for cosignatures", what_to_do: "docs/operate/troubleshooting.md#receipts-are-pending"}
+      - alert: StrongroomQuotaNearlyUsed
+        expr: min by (kind, holder, limit) (strongroom_quota_used_bytes / strongroom_quota_limit_bytes) >= 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.holder }} has used most of its {{ $labels.limit }} quota", what_to_do: "docs/operate/troubleshooting.md#quota_exceeded"}
       - alert: StrongroomMetadataDiskNearlyFull
         expr: strongroom_metadata_free_bytes < 2 * 1024 * 1024 * 1024
         for: 1m

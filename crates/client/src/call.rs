@@ -214,6 +214,12 @@ impl Client {
         (0..count).map(|at| Self { only: Some((first + at) % count), patience_max: patience, ..self.clone() }).collect()
     }
 
+    /// The address of the node that is asked next.
+    #[must_use]
+    pub fn address(&self) -> String {
+        self.endpoint().map(|endpoint| endpoint.address).unwrap_or_default()
+    }
+
     /// This client for one upload, which stays with the node whose turn it is.
     pub(crate) async fn for_upload(&self) -> Self {
         if self.gateways().has_to_ask() {

@@ -36,6 +36,7 @@ mod search;
 mod secret;
 mod service;
 mod station;
+mod stopping;
 mod wire;
 mod witnesses;
 
@@ -69,7 +70,7 @@ use strongroom_types::limits;
 use tonic::service::Routes;
 use tonic_health::pb::health_server::{Health, HealthServer};
 
-pub(crate) use samples::sample;
+pub(crate) use samples::{checkpoint_lag_ms, sample};
 
 use crate::{edge::Edge, node::Node, unknown};
 

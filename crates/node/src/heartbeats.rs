@@ -23,6 +23,8 @@ pub(crate) struct Heartbeats {
 
 struct Heartbeat {
     answered_at_ms: i64,
+    /// Since when it has been reachable without a break.
+    since_ms: i64,
     answer: PingResponse,
     digests: VecDeque<(u64, StateDigest)>,
 }
@@ -33,8 +35,10 @@ impl Heartbeats {
         let digest =
             StateDigest::try_from(answer.state_digest.as_ref()).ok().map(|digest| (answer.digest_index, digest));
         let mut nodes = self.lock();
+        let unbroken = nodes.get(&node).filter(|beat| boottime_ms - beat.answered_at_ms <= REACHABLE_MS);
+        let since_ms = unbroken.map_or(boottime_ms, |beat| beat.since_ms);
         let digests = nodes.remove(&node).map(|beat| beat.digests).unwrap_or_default();
-        let mut beat = Heartbeat { answered_at_ms: boottime_ms, answer, digests };
+        let mut beat = Heartbeat { answered_at_ms: boottime_ms, since_ms, answer, digests };
         if let Some(digest) = digest
             && beat.digests.back() != Some(&digest)
         {
@@ -56,6 +60,14 @@ impl Heartbeats {
     /// Whether a node has answered lately.
     pub(crate) fn answers(&self, node: NodeId, boottime_ms: i64) -> bool {
         self.answered_at_ms(node).is_some_and(|at_ms| boottime_ms - at_ms <= REACHABLE_MS)
+    }
+
+    /// Whether a node has just come or may just have gone, so that others need not have noticed.
+    pub(crate) fn is_changing(&self, node: NodeId, boottime_ms: i64) -> bool {
+        self.lock().get(&node).is_some_and(|beat| {
+            let silent_ms = boottime_ms - beat.answered_at_ms;
+            boottime_ms - beat.since_ms <= REACHABLE_MS || (REACHABLE_MS / 2..2 * REACHABLE_MS).contains(&silent_ms)
+        })
     }
 
     /// How far a node had applied the log when it answered last, however long ago.

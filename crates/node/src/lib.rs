@@ -46,6 +46,7 @@ mod refusals;
 mod renewal;
 mod rotation;
 mod samples;
+mod views;
 mod voter_history;
 
 pub mod clock;

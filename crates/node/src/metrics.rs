@@ -11,6 +11,7 @@ use axum::{Router, routing};
 use metrics::{counter, gauge, histogram};
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle};
 use strongroom_custody::field::station::{Concern, StationRow};
+use strongroom_custody::item::quota::Standing;
 use strongroom_metastore::{MetastoreMetrics, RaftRole};
 use strongroom_shardstore::{DiskStat, DiskState};
 use strongroom_topology::{FaultKind, ScrubRow};
@@ -193,6 +194,36 @@ pub(crate) fn station(row: &StationRow, holds: impl Fn(Concern) -> bool) {
 
 pub(crate) fn undocked_cameras(count: u32) {
     gauge!("strongroom_undocked_cameras").set(count);
+}
+
+pub(crate) fn ready(is_ready: bool) {
+    gauge!("strongroom_ready").set(u8::from(is_ready));
+}
+
+pub(crate) fn clocks(offset_ms: Option<i64>, unexplained_ms: i64) {
+    gauge!("strongroom_clock_offset_seconds").set(offset_ms.map_or(f64::NAN, |ms| ms as f64 / 1000.0));
+    gauge!("strongroom_clock_unexplained_seconds").set(unexplained_ms as f64 / 1000.0);
+}
+
+pub(crate) fn checkpoint_lag(lag_ms: i64) {
+    gauge!("strongroom_checkpoint_lag_seconds").set(lag_ms as f64 / 1000.0);
+}
+
+/// None for a node that was removed.
+pub(crate) fn peer(peer: NodeId, answers: Option<bool>) {
+    gauge!("strongroom_peer_reachable", "peer" => peer.to_string()).set(answers.map_or(f64::NAN, f64::from));
+}
+
+pub(crate) fn quota(Standing { account, today_bytes, quota }: &Standing) {
+    let (kind, holder) = account.holder.kind_and_name();
+    for (limit, used, max) in
+        [("stored", account.stored_bytes, quota.stored_bytes), ("daily", *today_bytes, quota.daily_bytes)]
+    {
+        let labels =
+            [("kind", kind), ("holder", holder), ("limit", limit)].map(|(name, value)| (name, value.to_owned()));
+        gauge!("strongroom_quota_used_bytes", &labels).set(used as f64);
+        gauge!("strongroom_quota_limit_bytes", &labels).set(max.map_or(f64::INFINITY, |max| max as f64));
+    }
 }
 
 /// Counts a stream while it lasts.

@@ -216,6 +216,12 @@ impl Node {
         })
     }
 
+    /// The other nodes that have not answered lately.
+    pub(crate) fn unreached(&self) -> Vec<NodeId> {
+        let others = self.directory.others(self.id).into_iter().map(|row| row.id);
+        others.filter(|id| !self.beats.answers(*id, self.boottime_ms())).collect()
+    }
+
     /// Brings this node's time in line with what the voters have said lately.
     pub(crate) fn follow_clocks(&self) {
         let voters: Vec<_> = self.directory.nodes().iter().filter(|row| row.voter).map(|row| row.id).collect();
@@ -281,6 +287,8 @@ impl Node {
             disks: disks.iter().map(|stat| self.told(stat)).collect(),
             state_digest: digest.map_or_else(Bytes::new, |digest| Bytes::copy_from_slice(&digest)),
             digest_index,
+            clock_offset_ms: self.clock.offset_ms(),
+            unreached_node_ids: self.unreached().iter().map(|id| id.0).collect(),
             wall_unix_ms: Some(self.clock.machine_wall().0),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             commit: crate::version::commit().to_owned(),

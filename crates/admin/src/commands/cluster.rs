@@ -12,6 +12,7 @@ mod quota;
 mod restore;
 mod risks;
 mod transfer;
+mod views;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -68,7 +69,7 @@ pub(crate) enum Cluster {
     /// Admission of proposed nodes
     #[command(subcommand)]
     Admission(Admission),
-    /// Nodes, disks, volumes, Raft, ledger and bad shards as one node sees them
+    /// Nodes, disks, volumes, Raft, ledger and bad shards as the nodes see them; without a quorum, each node's own view
     Status,
     /// Shows the compliance clock, its offset from the wall clocks, and the cause
     Clock,
@@ -379,7 +380,7 @@ fn names(nodes: &[u64]) -> Vec<String> {
 }
 
 async fn show_status(globals: &Globals, client: &Client) -> Result<(), Failure> {
-    let status = client.show_status().await?;
+    let status = views::status_or_views(globals.output(), client).await?;
     let mut json = json::of(&status);
     if !status.concerns.is_empty()
         && let Ok(Ok(repair)) = tokio::time::timeout(REPAIR_TIMEOUT, client.ask(ShowRepairRequest {})).await
@@ -391,6 +392,9 @@ async fn show_status(globals: &Globals, client: &Client) -> Result<(), Failure> 
     let output = globals.output();
     output.show(&json.clone(), |page| {
         page.line(health(output, &status));
+        if status.checkpoint_lag_ms == 0 {
+            json["checkpoint_lag_ms"] = Value::Null;
+        }
         page.thing(
             &json,
             &[
@@ -405,6 +409,7 @@ async fn show_status(globals: &Globals, client: &Client) -> Result<(), Failure> 
                 "days until full",
                 "ledger=ledger_size",
                 "checkpoint=checkpoint_size",
+                "receipts wait=checkpoint_lag_ms",
                 "compliance clock=clock",
                 "repair queue",
                 "repairing since",
@@ -419,6 +424,13 @@ async fn show_status(globals: &Globals, client: &Client) -> Result<(), Failure> 
         }
         for (node, status) in json["nodes"].as_array_mut().into_iter().flatten().zip(&status.nodes) {
             node["disks"] = output.say(&disks(output, status)).into();
+            let unknown = || output.say(&msg!("label-view-unknown")).into();
+            if !status.view_known {
+                node["unreached_nodes"] = unknown();
+            }
+            node["clock_offset_ms"] = status
+                .clock_offset_ms
+                .map_or_else(unknown, |ms| (ms.saturating_add(ms.signum() * 500) / 1000 * 1000).into());
             // A build from a source archive.
             if status.commit == "unknown" {
                 node["commit"] = Value::Null;
@@ -427,7 +439,18 @@ async fn show_status(globals: &Globals, client: &Client) -> Result<(), Failure> 
         let columns =
             ["node=name", "district", "state", "raft role", "applied=applied_index", "bad shards", "disks", "address"];
         page.things(&json["nodes"], &columns);
-        page.things(&json["nodes"], &["node=name", "version", "commit", "data version", "rules version"]);
+        page.things(
+            &json["nodes"],
+            &[
+                "node=name",
+                "clock offset=clock_offset_ms",
+                "does not reach=unreached_nodes",
+                "version",
+                "commit",
+                "data version",
+                "rules version",
+            ],
+        );
         show_risks(page, &status.risks);
         let idle = status.nodes.iter().flat_map(idle_disks).collect();
         page.things(&idle, &["disk", "node", "state", "disk.reason=why"]);

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use futures::future::try_join_all;
 use maud::{Markup, html};
+use strongroom_i18n::units::length_text;
 use strongroom_proto::archive::{Archive, ListArchivesRequest};
 use strongroom_proto::cluster::{
     ListSamplesRequest, NodeStatus, PlanStopRequest, Sample, ShowRepairRequest, ShowRepairResponse, ShowStatusRequest,
@@ -122,7 +123,10 @@ fn nodes(v: &Visit, status: &ShowStatusResponse, repair: &ShowRepairResponse) ->
                 format!("{}/{count}", disks().filter(|disk| disk.why.is_empty()).count()),
             ),
         };
-        cells![node.district, node.name, v.value("raft role", &node.raft_role), full, good, state]
+        let unknown = || v.t("未知", "unknown").to_owned();
+        let offset = node.clock_offset_ms.map_or_else(unknown, |ms| v.value("clock offset", &length_text(ms)));
+        let unreached = if node.view_known { v.join(node.unreached_nodes.clone()) } else { unknown() };
+        cells![node.district, node.name, v.value("raft role", &node.raft_role), full, good, offset, unreached, state]
     };
     let heads = [
         v.t("机房区域", "District"),
@@ -130,9 +134,11 @@ fn nodes(v: &Visit, status: &ShowStatusResponse, repair: &ShowRepairResponse) ->
         v.t("角色", "Role"),
         v.t("磁盘使用", "Disk use"),
         v.t("在用磁盘", "Good disks"),
+        v.t("时钟偏差", "Clock offset"),
+        v.t("连不通", "Does not reach"),
         v.t("状态", "State"),
     ];
-    Table::new(&heads).numbers(&[3, 4]).rows(nodes.into_iter().map(row)).show("")
+    Table::new(&heads).numbers(&[3, 4, 5]).rows(nodes.into_iter().map(row)).show("")
 }
 
 fn moves(v: &Visit, repair: &ShowRepairResponse) -> Markup {
@@ -228,6 +234,9 @@ async fn stop(v: &Visit) -> Answer {
                 b { (t!(v, "现在不要停 {nodes}。否则：", "Do not stop {nodes} now. Otherwise:")) }
                 ul { @for concern in v.tell_all(&plan.concerns, &plan.concerns_typed) { li { (concern) } } }
             })) }
+            @if !plan.unknown_nodes.is_empty() {
+                p.dim { (t!(v, "{} 的连通情况未知；无应答的节点按已停止计。", "The view of {} is unknown; a node that does not answer counts as stopped.", v.join(plan.unknown_nodes))) }
+            }
         }
         form.box.form method="get" action="/health/stop" {
             (Field::several("node", v.t("要同时停止的节点", "Nodes to stop at the same time"), choices).show(v))

@@ -38,7 +38,7 @@ use strongroom_proto::cluster::{
 };
 use strongroom_proto::cluster::{
     ApproveKeysRequest, ListQuotasRequest, ListSamplesRequest, ProposeKeysRequest, Reencoding, SetQuotaRequest,
-    ShowKeysRequest, WithdrawKeysRequest,
+    ShowKeysRequest, ShowViewRequest, ShowViewResponse, WithdrawKeysRequest,
 };
 use strongroom_proto::typed;
 use strongroom_topology::{
@@ -50,11 +50,17 @@ use strongroom_types::{
     rows::{RowError, Rows},
 };
 
-use super::{keys, machines, quota, samples, service::service, wire::text};
+use super::{
+    keys, machines, quota, samples,
+    service::service,
+    stopping,
+    wire::{text, texts},
+};
 use crate::{
     edge::{Caller, ReadContext},
     jobs,
     node::Node,
+    views::Views,
 };
 
 /// Volumes and bad shards in one answer.
@@ -94,8 +100,10 @@ service! { ClusterService, caller, asked;
     apply_plan(ApplyPlanRequest) records machines::asked_plan(&caller, asked)?;
     plan_machine(PlanMachineRequest) => caller.look(Act::ClusterStatus, asked, machines::plan).await?;
     plan_stop(PlanStopRequest) => {
-        let unanswered = jobs::unanswered(&caller.edge.node).await;
-        caller.look(Act::ClusterStatus, asked, |look, asked| machines::stop(look, asked, unanswered)).await?
+        // Only those who may ask set all nodes to work.
+        caller.look(Act::ClusterStatus, (), |_, ()| Ok(())).await?;
+        let views = Views::probed(&caller.edge.node).await;
+        caller.look(Act::ClusterStatus, asked, |look, asked| stopping::plan(look, asked, &views)).await?
     };
     show_repair(ShowRepairRequest) => {
         caller.look(Act::ClusterStatus, asked, |look, _| machines::repair(look.node, look.rows)).await?
@@ -121,6 +129,7 @@ service! { ClusterService, caller, asked;
     };
     list_admissions(ListAdmissionsRequest) => caller.look(Act::ClusterStatus, asked, admissions).await?;
     show_status(ShowStatusRequest) => caller.look(Act::ClusterStatus, asked, status).await?;
+    show_view(ShowViewRequest) => view(&caller, asked).await?;
     show_clock(ShowClockRequest) => caller.look(Act::ClockShow, asked, shown_clock).await?;
     advance_clock(AdvanceClockRequest) records AdvanceClock { by_ms: asked.advance_ms, reason: asked.reason };
 }
@@ -231,8 +240,27 @@ pub(super) fn status(look: &ReadContext<'_>, _: ShowStatusRequest) -> Result<Sho
         concerns_typed: typed::all(&concerns),
         fingerprint: node.fingerprint.clone(),
         reencoding: reencoding(node, rows)?,
+        checkpoint_lag_ms: super::checkpoint_lag_ms(node, rows)?,
         days_until_full: node.samples.days_until_full(),
         risks,
+    })
+}
+
+async fn view(caller: &Caller, _: ShowViewRequest) -> Result<ShowViewResponse, Stop> {
+    if access::authorize(&*caller.rows_here()?, &caller.key, Act::ClusterStatus).is_err() {
+        // This node may be behind, and a refusal becomes a record.
+        caller.look(Act::ClusterStatus, (), |_, ()| Ok(())).await?;
+    }
+    let node = &caller.edge.node;
+    let raft = node.metastore.metrics();
+    Ok(ShowViewResponse {
+        node: node.id.to_string(),
+        leader: text(raft.leader),
+        term: raft.term,
+        applied_index: raft.last_applied,
+        voters: texts(&raft.members.voters),
+        unreached_nodes: texts(node.unreached()),
+        wall_unix_ms: node.clock.machine_wall().0,
     })
 }
 
@@ -269,6 +297,9 @@ fn node_status(node: &Node, rows: &dyn Rows, row: &NodeRow, raft: &MetastoreMetr
         commit: text(answer.as_ref().map(|answer| &answer.commit)),
         data_version: answer.as_ref().and_then(|answer| answer.data_version),
         rules_version: Some(rules::known(rows, row.id)?),
+        clock_offset_ms: answer.as_ref().and_then(|answer| answer.clock_offset_ms),
+        view_known: answer.as_ref().is_some_and(|answer| answer.wall_unix_ms.is_some()),
+        unreached_nodes: texts(answer.iter().flat_map(|answer| &answer.unreached_node_ids).map(|id| NodeId(*id))),
         version: text(answer.map(|answer| answer.version)),
         bad_shards: faults::bad_on_node(rows, row.id)?,
     })

@@ -17,8 +17,7 @@ use strongroom_proto::typed;
 use strongroom_proto::{
     cluster::{
         ApplyPlanRequest, AwayMachine, ChangeMachineRequest, ClassRisk, MovingSlot, PlanMachineRequest,
-        PlanMachineResponse, PlanStopRequest, PlanStopResponse, PlannedChange as WireChange, PlannedClass as WireClass,
-        PlannedNodes, ShowRepairResponse,
+        PlanMachineResponse, PlannedChange as WireChange, PlannedClass as WireClass, PlannedNodes, ShowRepairResponse,
     },
     convert,
     peer::{PingDisk, PingResponse},
@@ -36,11 +35,12 @@ use strongroom_types::{
     rows::{Overlay, RowError, Rows},
 };
 
-use super::wire::{text, texts};
+use super::wire::text;
 use crate::{
     edge::{Caller, ReadContext},
     jobs,
     node::{FAILED, Node, REBUILDING, REMOVED},
+    views::Views,
 };
 
 /// Nodes that are planned at once at most.
@@ -309,78 +309,8 @@ fn away_machine(row: &UnreachableRow) -> AwayMachine {
     }
 }
 
-/// What would not go on without these nodes, and those that do not answer anyway.
-pub(super) fn stop(
-    look: &ReadContext<'_>,
-    asked: PlanStopRequest,
-    unanswered: Vec<NodeId>,
-) -> Result<PlanStopResponse, Stop> {
-    let ReadContext { rows, node, .. } = *look;
-    let nodes = read::nodes(rows)?;
-    let named = |row: &&NodeRow| {
-        asked.node_ids.contains(&row.id.0) || (!asked.district.is_empty() && row.district.as_str() == asked.district)
-    };
-    let living: Vec<_> = nodes.iter().filter(|row| row.state != NodeState::Removed).collect();
-    if let Some(id) = asked.node_ids.iter().find(|id| living.iter().all(|row| row.id.0 != **id)) {
-        return Err(Refusal::not_found(msg!("the-node", node = NodeId(*id))).into());
-    }
-    if !asked.district.is_empty() && living.iter().all(|row| row.district.as_str() != asked.district) {
-        return Err(Refusal::not_found(msg!("the-district", district = asked.district)).into());
-    }
-    let stopped: BTreeSet<_> = living.iter().copied().filter(named).map(|row| row.id).collect();
-    let gone: BTreeSet<_> = silent(node, &nodes).into_iter().chain(unanswered).chain(stopped.iter().copied()).collect();
-    let whole = gone.iter().map(|node| Part { node: *node, disk: None });
-    let parts: Vec<_> = whole.chain(out_now(node, &nodes)).collect();
-    let risks = risks(node, rows, &parts)?;
-    let mut concerns = concerns_of(&risks);
-    // Those on nodes that are gone are counted with their nodes already.
-    let mut bad_shards = 0;
-    for row in living.iter().filter(|row| !gone.contains(&row.id)) {
-        bad_shards += faults::bad_on_node(rows, row.id)?;
-        concerns.extend(being_searched(rows, row)?);
-    }
-    if bad_shards > 0 {
-        concerns.push(msg!("bad-shards-await-repair", count = bad_shards));
-    }
-    let voters: Vec<_> = nodes.iter().filter(|row| row.voter).map(|row| row.id).collect();
-    let left = voters.iter().filter(|voter| !gone.contains(voter)).count();
-    if 2 * left <= voters.len() {
-        let message = msg!("voter-quorum-lost", remaining = left, voters = voters.len());
-        concerns.insert(0, message);
-    } else {
-        let staying = voters.iter().filter(|voter| !gone.contains(voter));
-        let answers: Vec<_> = staying.filter_map(|voter| node.beats.fresh(*voter, node.boottime_ms())).collect();
-        let unfit = unfit_voters(&answers, node.metastore.metrics().last_applied);
-        if 2 * (left - unfit.len()) <= voters.len() {
-            concerns.extend(unfit.into_iter().map(|node| msg!("voter-cannot-stand-in", node)));
-        }
-    }
-    let possible = concerns.is_empty();
-    if !possible {
-        concerns.extend(gone.difference(&stopped).map(|id| msg!("health-node-unreachable", node = id)));
-    }
-    Ok(PlanStopResponse {
-        possible,
-        nodes: texts(&stopped),
-        concerns: typed::english(&concerns),
-        concerns_typed: typed::all(&concerns),
-        risks,
-    })
-}
-
-/// Voters that answer, but would hold up commits or uploads if a majority needed them.
-fn unfit_voters(answers: &[PingResponse], applied_index: u64) -> Vec<NodeId> {
-    /// An answer is some seconds old.
-    const BEHIND_ENTRIES_MAX: u64 = 10_000;
-    let is_unfit = |answer: &&PingResponse| {
-        (1..limits::METADATA_ROOM_FOR_UPLOADS).contains(&answer.metadata_free_bytes)
-            || applied_index.saturating_sub(answer.applied_index) > BEHIND_ENTRIES_MAX
-    };
-    answers.iter().filter(is_unfit).map(|answer| NodeId(answer.node_id)).collect()
-}
-
 /// Disks that are known to lack shards, while the repair queue does not have all of those yet.
-fn being_searched(rows: &dyn Rows, node: &NodeRow) -> Result<Vec<Message>, RowError> {
+pub(super) fn being_searched(rows: &dyn Rows, node: &NodeRow) -> Result<Vec<Message>, RowError> {
     let mut concerns = Vec::new();
     for disk in &node.disks {
         let pass = scrubs::of_disk(rows, disk.id)?;
@@ -480,7 +410,7 @@ pub(super) fn concerns(
     nodes: &[NodeRow],
     risks: &[ClassRisk],
     bad_shards: u64,
-) -> Result<Vec<Message>, RowError> {
+) -> Result<Vec<Message>, Stop> {
     let ReadContext { rows, node, .. } = *look;
     let mut concerns = [super::loss::concerns(rows)?, concerns_of(risks)].concat();
     for row in nodes {
@@ -517,6 +447,10 @@ pub(super) fn concerns(
             if is_lost(&id) { msg!("health-node-lost", node = id) } else { msg!("health-node-unreachable", node = id) };
         concerns.push(message);
     }
+    let views = Views::lately(node);
+    concerns.extend(receipts_pending(node, rows)?);
+    concerns.extend(views.cut_concerns(|id| nodes.iter().any(|row| row.id == id && row.state != NodeState::Removed)));
+    concerns.extend(views.clock_concerns());
     for NodeRow { id, .. } in nodes.iter().filter(|row| row.voter && row.state == NodeState::Draining) {
         let message = msg!("leaving-node-still-voter", node = id);
         concerns.push(message);
@@ -560,6 +494,13 @@ pub(super) fn concerns(
     Ok(concerns)
 }
 
+/// Says so where receipts have waited for much longer than a checkpoint takes.
+pub(super) fn receipts_pending(node: &Node, rows: &dyn Rows) -> Result<Option<Message>, Stop> {
+    const LAG_MS_MAX: i64 = 15_000;
+    let lag_ms = super::checkpoint_lag_ms(node, rows)?;
+    Ok((lag_ms > LAG_MS_MAX).then(|| msg!("health-receipts-pending", seconds = lag_ms / 1000)))
+}
+
 /// What will stop a node soon unless somebody acts.
 fn running_out(id: NodeId, answer: &PingResponse, now: UnixMillis) -> Vec<Message> {
     let mut concerns = Vec::new();
@@ -596,19 +537,6 @@ fn mixed_releases(node: &Node, nodes: &[NodeRow]) -> Option<Message> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_voter_that_is_full_or_far_behind_cannot_stand_in_for_another() {
-        let room = limits::METADATA_ROOM_FOR_UPLOADS;
-        let answers = [(1, room, 49_000), (2, room - 1, 50_000), (3, room, 1), (4, 0, 50_000)];
-        let answers = answers.map(|(node_id, metadata_free_bytes, applied_index)| PingResponse {
-            node_id,
-            metadata_free_bytes,
-            applied_index,
-            ..Default::default()
-        });
-        assert_eq!(unfit_voters(&answers, 50_000), [NodeId(2), NodeId(3)]);
-    }
 
     #[test]
     fn a_node_is_not_healthy_when_its_room_or_its_certificate_runs_out() {

@@ -34,8 +34,6 @@ pub(crate) fn sample(node: &Node, rows: &dyn Rows) -> Result<Sample, Stop> {
     let answers = living.filter_map(|row| node.beats.fresh(row.id, node.boottime_ms()));
     let disks: Vec<_> = answers.flat_map(|answer| answer.disks).filter(|disk| disk.state != REMOVED).collect();
     let sum = |bytes: fn(&PingDisk) -> u64| disks.iter().map(bytes).fold(0, u64::saturating_add);
-    let cosigned = CHECKPOINT.read(rows, &())?.map_or(0, |row| row.size);
-    let waiting = record::read(rows, RecordSeq(cosigned))?;
     Ok(Sample {
         at_unix_ms: now.0,
         used_bytes: sum(|disk| disk.used_bytes),
@@ -45,9 +43,16 @@ pub(crate) fn sample(node: &Node, rows: &dyn Rows) -> Result<Sample, Stop> {
         moving_bytes: machines::repair(node, rows)?.left_bytes,
         bad_shards: faults::queued(rows)?,
         clock_lag_ms: clock.unexplained_ms(),
-        checkpoint_lag_ms: waiting.map_or(0, |(_, record)| now.since_ms(record.wall).max(0)),
+        checkpoint_lag_ms: checkpoint_lag_ms(node, rows)?,
         silent_nodes: machines::silent(node, &nodes).len() as u64,
     })
+}
+
+/// How long the oldest record without a cosigned checkpoint has waited.
+pub(crate) fn checkpoint_lag_ms(node: &Node, rows: &dyn Rows) -> Result<i64, Stop> {
+    let now = node.system.clock.wall().plus_ms(clock::read(rows)?.trial_ms);
+    let cosigned = CHECKPOINT.read(rows, &())?.map_or(0, |row| row.size);
+    Ok(record::read(rows, RecordSeq(cosigned))?.map_or(0, |(_, record)| now.since_ms(record.wall).max(0)))
 }
 
 fn ingested_bytes(rows: &dyn Rows) -> Result<u64, RowError> {

@@ -9,10 +9,10 @@ use strongroom_custody::{
     registers::equipment::DEVICES,
 };
 use strongroom_custody::{
-    item::loss,
+    item::{loss, quota},
     registers::{backups, freeze},
 };
-use strongroom_topology::{faults, scrubs};
+use strongroom_topology::{NodeState, faults, scrubs};
 
 use crate::{metrics, node::Node};
 
@@ -35,6 +35,8 @@ pub(super) async fn run(node: Arc<Node>) {
         newest_backup(&node);
         // Counting cameras reads the whole register of devices.
         if let Err(error) = archives(&node, &mut named)
+            .and_then(|()| health(&node))
+            .and_then(|()| if round % 5 == 0 { quotas(&node) } else { Ok(()) })
             .and_then(|()| stations(&node))
             .and_then(|()| if round % 30 == 0 { cameras(&node) } else { Ok(()) })
         {
@@ -43,6 +45,31 @@ pub(super) async fn run(node: Arc<Node>) {
         metrics::upkeep();
         tokio::time::sleep(INTERVAL).await;
     }
+}
+
+fn health(node: &Node) -> Result<(), Stop> {
+    let view = node.metastore.view();
+    let rows = view.rows();
+    let clock = clock::read(&*rows)?;
+    metrics::clocks(node.clock.offset_ms(), clock.unexplained_ms());
+    metrics::checkpoint_lag(crate::handlers::checkpoint_lag_ms(node, &*rows)?);
+    for row in node.directory.nodes().iter() {
+        metrics::peer(
+            row.id,
+            (row.state != NodeState::Removed)
+                .then(|| row.id == node.id || node.beats.answers(row.id, node.boottime_ms())),
+        );
+    }
+    Ok(())
+}
+
+fn quotas(node: &Node) -> Result<(), Stop> {
+    let view = node.metastore.view();
+    let rows = view.rows();
+    quota::standings(&*rows, clock::read(&*rows)?.bounded_wall(node.system.clock.wall()))?
+        .iter()
+        .for_each(metrics::quota);
+    Ok(())
 }
 
 fn repair_queue(node: &Node) {

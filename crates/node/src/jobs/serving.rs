@@ -1,22 +1,36 @@
 //! Says on the health service whether this node can serve: it has the cluster's state, no older one than its disks know of,
-//! and knows a leader.
+//! reaches a leader with a majority, knows the time, and shows clients a certificate that is good now.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
-use strongroom_custody::base::cluster::CLUSTER;
+use strongroom_custody::base::{clock, cluster::CLUSTER};
 use strongroom_types::{Message, msg};
 use tonic_health::{ServingStatus, server::HealthReporter};
 
 use crate::node::Node;
 
 const INTERVAL: Duration = Duration::from_millis(200);
+/// The clock adds an entry every five seconds. A node that has applied none for longer asks whether there is a majority.
+const QUIET: Duration = Duration::from_secs(6);
+const ASK_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(super) async fn run(node: Arc<Node>, health: HealthReporter) {
     let mut said = None;
+    let (mut applied, mut confirmed_at) = (node.metastore.metrics().last_applied, None::<Instant>);
     loop {
-        let waits_for = waits_for(&node);
+        if std::mem::replace(&mut applied, node.metastore.metrics().last_applied) != applied {
+            confirmed_at = Some(Instant::now());
+        } else if confirmed_at.is_none_or(|at| at.elapsed() > QUIET) && waits_for(&node).is_none() {
+            let asked = tokio::time::timeout(ASK_TIMEOUT, node.metastore.view_linearizable()).await;
+            confirmed_at = matches!(asked, Ok(Ok(_))).then(Instant::now);
+        }
+        let waits_for = waits_for(&node).or_else(|| confirmed_at.is_none().then(|| msg!("node-without-quorum")));
         let serving = waits_for.is_none();
         node.ready.waits_for(waits_for.as_ref().map(Message::frozen));
+        crate::metrics::ready(serving);
         if said != Some(serving) {
             health.set_service_status("", status(serving)).await;
             tracing::info!(node_id = %node.id, serving, "node's health");
@@ -47,5 +61,16 @@ fn waits_for(node: &Node) -> Option<Message> {
     if !CLUSTER.read(&*view.rows(), &()).is_ok_and(|row| row.is_some()) {
         return Some(msg!("startup-receiving-metadata"));
     }
-    (!node.settled.is_known()).then(|| msg!("startup-checking-metadata"))
+    if !node.settled.is_known() {
+        return Some(msg!("startup-checking-metadata"));
+    }
+    let (now, facts) = match node.real_time() {
+        Ok(now) => (now, node.certificates[0].facts()),
+        Err(refusal) => return Some(refusal.message),
+    };
+    // Clocks that have jumped say nothing about what clients make of a certificate.
+    let is_trusted = node.clock_row().is_ok_and(|clock| clock::trusted(&clock).is_ok());
+    let (name, not_before, not_after) = (facts.subject, facts.not_before, facts.not_after);
+    (is_trusted && !(not_before..=not_after).contains(&now))
+        .then(|| msg!("certificate-outside-validity", name, not_before, not_after))
 }

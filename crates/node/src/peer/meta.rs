@@ -113,6 +113,9 @@ impl MetaService for Meta {
         // Take the applied index first: what is read after it is at least as new.
         let mut answer = self.node.ping();
         answer.follows_caller = self.follows(caller(&request)?);
+        if request.get_ref().probe {
+            answer.unreached_node_ids = crate::jobs::unanswered(&self.node).await.iter().map(|id| id.0).collect();
+        }
         if request.get_ref().with_voters {
             answer.voters = Some(self.node.known_voters().await?);
             answer.have_voted = self.node.have_voted().map_err(|error| status_of(&broken(&error)))?;

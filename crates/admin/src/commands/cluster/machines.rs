@@ -10,7 +10,7 @@ use strongroom_client::{Client, Failure};
 use strongroom_i18n::json;
 use strongroom_i18n::units::{length, length_text, short_size};
 use strongroom_proto::cluster::{
-    ChangeMachineRequest, PlanMachineRequest, PlanMachineResponse, PlanStopRequest, ShowRepairRequest,
+    ChangeMachineRequest, PlanMachineRequest, PlanMachineResponse, PlanStopRequest, PlanStopResponse, ShowRepairRequest,
 };
 use strongroom_proto::typed;
 use strongroom_terminal::output::Output;
@@ -251,30 +251,54 @@ async fn repair(globals: &Globals, client: &Client) -> Result<(), Failure> {
     })
 }
 
-async fn ok_to_stop(globals: &Globals, client: &Client, what: &[String], wait: Duration) -> Result<(), Failure> {
+/// Nodes, and at most one district.
+pub(super) fn to_stop(what: &[String]) -> Result<PlanStopRequest, Failure> {
     let nodes: Vec<_> = what.iter().filter_map(|name| name.parse::<NodeId>().ok()).collect();
     let districts: Vec<_> = what.iter().filter(|name| name.parse::<NodeId>().is_err()).collect();
     let ([] | [_]) = districts.as_slice() else {
         return Err(Failure::usage(msg!("hint-name-nodes-or-district")));
     };
     let district = districts.first().map_or_else(String::new, |name| (*name).clone());
-    let request = PlanStopRequest { node_ids: nodes.iter().map(|node| node.0).collect(), district };
-    let (output, began) = (globals.output(), Instant::now());
-    let mut planned = client.ask(request.clone()).await?;
-    let mut told = Vec::new();
-    while !planned.possible && began.elapsed() < wait {
-        if told != planned.concerns {
-            told.clone_from(&planned.concerns);
-            typed::read_all(&told, &planned.concerns_typed).iter().for_each(|concern| output.talk(output.say(concern)));
-        }
+    Ok(PlanStopRequest { node_ids: nodes.iter().map(|node| node.0).collect(), district })
+}
+
+/// Asks until nodes can be stopped or the time is over, and says what it waits for.
+pub(super) async fn await_stop(
+    output: Output,
+    client: &Client,
+    request: PlanStopRequest,
+    wait: Duration,
+) -> Result<PlanStopResponse, Failure> {
+    let (began, mut told) = (Instant::now(), Vec::new());
+    loop {
+        let concerns = match client.ask(request.clone()).await {
+            Ok(planned) if planned.possible || began.elapsed() >= wait => return Ok(planned),
+            Ok(planned) => typed::read_all(&planned.concerns, &planned.concerns_typed),
+            Err(error) if error.is_outage() && began.elapsed() < wait => vec![msg!("stop-verdict-unknown")],
+            Err(error) => {
+                if error.is_outage() {
+                    output.talk(output.say(&msg!("stop-verdict-unknown")));
+                }
+                return Err(error.into());
+            }
+        };
+        concerns.iter().filter(|concern| !told.contains(*concern)).for_each(|concern| output.talk(output.say(concern)));
+        told = concerns;
         tokio::time::sleep(POLL_INTERVAL).await;
-        planned = client.ask(request.clone()).await?;
     }
+}
+
+async fn ok_to_stop(globals: &Globals, client: &Client, what: &[String], wait: Duration) -> Result<(), Failure> {
+    let output = globals.output();
+    let planned = await_stop(output, client, to_stop(what)?, wait).await?;
     output.show(&json::of(&planned), |page| {
         if planned.possible {
             page.tell(msg!("nodes-safe-to-stop"));
         }
         typed::read_all(&planned.concerns, &planned.concerns_typed).into_iter().for_each(|concern| page.tell(concern));
+        if !planned.unknown_nodes.is_empty() {
+            page.tell(msg!("stop-views-unknown", nodes = Joint::Comma.of(&planned.unknown_nodes)));
+        }
         show_risks(page, &planned.risks);
     })?;
     if planned.possible { Ok(()) } else { Err(Failure::failed(msg!("hint-keep-nodes-running"))) }

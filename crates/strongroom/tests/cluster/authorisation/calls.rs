@@ -943,6 +943,9 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
         row("/strongroom.ledger.v1.LedgerService/ListDigests", Act::LedgerProve, |_| ListDigestsRequest::default()),
         row("/strongroom.ledger.v1.LedgerService/ListRetained", Act::LedgerRecords, |_| ListRetainedRequest::default()),
         row("/strongroom.cluster.v1.ClusterService/ShowStatus", Act::ClusterStatus, |_| ShowStatusRequest {}),
+        row("/strongroom.cluster.v1.ClusterService/ShowView", Act::ClusterStatus, |_| {
+            strongroom_proto::cluster::ShowViewRequest {}
+        }),
         row("/strongroom.cluster.v1.ClusterService/PlanVoter", Act::ClusterStatus, |_| PlanVoterRequest::default()),
         row("/strongroom.cluster.v1.ClusterService/PlanMachine", Act::ClusterStatus, |_| PlanMachineRequest {
             node_id: 99,

@@ -1,0 +1,109 @@
+//! Whether nodes can be stopped, by what every node sees at this moment.
+
+use std::collections::BTreeSet;
+
+use strongroom_custody::base::step::Stop;
+use strongroom_proto::{
+    cluster::{PlanStopRequest, PlanStopResponse},
+    peer::PingResponse,
+    typed,
+};
+use strongroom_topology::{NodeRow, NodeState, Part, faults, read};
+use strongroom_types::{NodeId, Refusal, limits, msg};
+
+use super::{
+    machines::{being_searched, concerns_of, out_now, receipts_pending, risks},
+    wire::texts,
+};
+use crate::{edge::ReadContext, views::Views};
+
+/// What would not go on without these nodes, and those that do not answer anyway.
+pub(super) fn plan(look: &ReadContext<'_>, asked: PlanStopRequest, views: &Views) -> Result<PlanStopResponse, Stop> {
+    let ReadContext { rows, node, .. } = *look;
+    let nodes = read::nodes(rows)?;
+    let named = |row: &&NodeRow| {
+        asked.node_ids.contains(&row.id.0) || (!asked.district.is_empty() && row.district.as_str() == asked.district)
+    };
+    let living: Vec<_> = nodes.iter().filter(|row| row.state != NodeState::Removed).collect();
+    if let Some(id) = asked.node_ids.iter().find(|id| living.iter().all(|row| row.id.0 != **id)) {
+        return Err(Refusal::not_found(msg!("the-node", node = NodeId(*id))).into());
+    }
+    if !asked.district.is_empty() && living.iter().all(|row| row.district.as_str() != asked.district) {
+        return Err(Refusal::not_found(msg!("the-district", district = asked.district)).into());
+    }
+    let stopped: BTreeSet<_> = living.iter().copied().filter(named).map(|row| row.id).collect();
+    let others: Vec<_> = living.iter().map(|row| row.id).filter(|id| !stopped.contains(id)).collect();
+    let silent: Vec<_> = others.iter().copied().filter(|id| !views.answers.contains_key(id)).collect();
+    let gone: BTreeSet<_> = silent.iter().chain(&stopped).copied().collect();
+    let whole = gone.iter().map(|node| Part { node: *node, disk: None });
+    let parts: Vec<_> = whole.chain(out_now(node, &nodes)).collect();
+    let risks = risks(node, rows, &parts)?;
+    let mut concerns = concerns_of(&risks);
+    // Who leads across a cut line, and whose clients are served, cannot be foreseen.
+    concerns.extend(views.cut_concerns(|id| others.contains(&id)));
+    concerns.extend(receipts_pending(node, rows)?);
+    // Those on nodes that are gone are counted with their nodes already.
+    let mut bad_shards = 0;
+    for row in living.iter().filter(|row| !gone.contains(&row.id)) {
+        bad_shards += faults::bad_on_node(rows, row.id)?;
+        concerns.extend(being_searched(rows, row)?);
+    }
+    if bad_shards > 0 {
+        concerns.push(msg!("bad-shards-await-repair", count = bad_shards));
+    }
+    let voters: Vec<_> = nodes.iter().filter(|row| row.voter).map(|row| row.id).collect();
+    let left = voters.iter().filter(|voter| !gone.contains(voter)).count();
+    if 2 * left <= voters.len() {
+        let message = msg!("voter-quorum-lost", remaining = left, voters = voters.len());
+        concerns.insert(0, message);
+    } else {
+        let staying = voters.iter().filter(|voter| !gone.contains(voter));
+        let answers: Vec<_> = staying.filter_map(|voter| views.answers.get(voter).cloned()).collect();
+        let unfit = unfit_voters(&answers, node.metastore.metrics().last_applied);
+        if 2 * (left - unfit.len()) <= voters.len() {
+            concerns.extend(unfit.into_iter().map(|node| msg!("voter-cannot-stand-in", node)));
+        }
+    }
+    let possible = concerns.is_empty();
+    if !possible {
+        concerns.extend(silent.iter().map(|id| msg!("health-node-unreachable", node = id)));
+    }
+    Ok(PlanStopResponse {
+        possible,
+        unknown_nodes: texts(others.iter().filter(|id| views.known().all(|(known, _)| known != **id))),
+        nodes: texts(&stopped),
+        concerns: typed::english(&concerns),
+        concerns_typed: typed::all(&concerns),
+        risks,
+    })
+}
+
+/// Voters that answer, but would hold up commits or uploads if a majority needed them.
+fn unfit_voters(answers: &[PingResponse], applied_index: u64) -> Vec<NodeId> {
+    /// An answer is some seconds old.
+    const BEHIND_ENTRIES_MAX: u64 = 10_000;
+    let is_unfit = |answer: &&PingResponse| {
+        (1..limits::METADATA_ROOM_FOR_UPLOADS).contains(&answer.metadata_free_bytes)
+            || answer.wall_unix_ms.is_some() && answer.clock_offset_ms.is_none()
+            || applied_index.saturating_sub(answer.applied_index) > BEHIND_ENTRIES_MAX
+    };
+    answers.iter().filter(is_unfit).map(|answer| NodeId(answer.node_id)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_voter_that_is_full_or_far_behind_cannot_stand_in_for_another() {
+        let room = limits::METADATA_ROOM_FOR_UPLOADS;
+        let answers = [(1, room, 49_000), (2, room - 1, 50_000), (3, room, 1), (4, 0, 50_000)];
+        let answers = answers.map(|(node_id, metadata_free_bytes, applied_index)| PingResponse {
+            node_id,
+            metadata_free_bytes,
+            applied_index,
+            ..Default::default()
+        });
+        assert_eq!(unfit_voters(&answers, 50_000), [NodeId(2), NodeId(3)]);
+    }
+}

@@ -1,0 +1,117 @@
+//! Health from every node's view: whom each one reaches, and how its clock stands. A node that does not answer has no view.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use futures::future::join_all;
+use strongroom_i18n::units::length_text;
+use strongroom_proto::peer::{PingRequest, PingResponse};
+use strongroom_topology::NodeRow;
+use strongroom_types::{Joint, Message, NodeId, msg};
+
+use crate::{agreed_clock::OFFSET_MS_MAX, jobs, node::Node};
+
+/// A node that is probed may wait two seconds for others.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// The answers of the nodes, this one's included.
+pub(crate) struct Views {
+    pub(crate) answers: BTreeMap<NodeId, PingResponse>,
+    /// Nodes that have just come or gone. Views differ about them for a moment although no line is cut.
+    changing: BTreeSet<NodeId>,
+}
+
+impl Views {
+    /// As the nodes have said it in the last seconds.
+    pub(crate) fn lately(node: &Node) -> Self {
+        let (nodes, now_ms) = (node.directory.others(node.id), node.boottime_ms());
+        let ids = || nodes.iter().map(|row| row.id).chain([node.id]);
+        Self {
+            answers: ids().filter_map(|id| Some((id, node.beats.fresh(id, now_ms)?))).collect(),
+            changing: ids().filter(|id| node.beats.is_changing(*id, now_ms)).collect(),
+        }
+    }
+
+    /// Has every node ask every other now.
+    pub(crate) async fn probed(node: &Node) -> Self {
+        let unanswered = jobs::unanswered(node).await;
+        let others = node.directory.others(node.id).into_iter().filter(|row| !unanswered.contains(&row.id));
+        let asked: Vec<_> = others.map(|row| probe(node, row)).collect();
+        let mut answers: BTreeMap<_, _> = join_all(asked).await.into_iter().flatten().collect();
+        answers.insert(
+            node.id,
+            PingResponse { unreached_node_ids: unanswered.iter().map(|id| id.0).collect(), ..node.ping() },
+        );
+        Self { answers, changing: BTreeSet::new() }
+    }
+
+    /// The answers of releases that tell their view.
+    pub(crate) fn known(&self) -> impl Iterator<Item = (NodeId, &PingResponse)> {
+        self.answers.iter().filter(|(_, answer)| answer.wall_unix_ms.is_some()).map(|(id, answer)| (*id, answer))
+    }
+
+    /// Pairs of which the first does not reach the second, although the second runs.
+    pub(crate) fn cuts(&self) -> Vec<(NodeId, NodeId)> {
+        let steady = || self.known().filter(|(id, _)| !self.changing.contains(id));
+        let runs = |to: &NodeId| {
+            !self.changing.contains(to) && steady().any(|(_, any)| !any.unreached_node_ids.contains(&to.0))
+        };
+        let unreached =
+            steady().flat_map(|(from, answer)| answer.unreached_node_ids.iter().map(move |to| (from, NodeId(*to))));
+        unreached.filter(|(_, to)| runs(to)).collect()
+    }
+
+    /// The cut lines between nodes that stay, one sentence for each node.
+    pub(crate) fn cut_concerns(&self, stays: impl Fn(NodeId) -> bool) -> Vec<Message> {
+        let cuts: Vec<_> = self.cuts().into_iter().filter(|(from, to)| stays(*from) && stays(*to)).collect();
+        let told = |cuts: &[(NodeId, NodeId)]| {
+            msg!(
+                "health-line-cut",
+                node = cuts[0].0,
+                others = Joint::Comma.of(cuts.iter().map(|(_, to)| to.to_string()))
+            )
+        };
+        cuts.chunk_by(|one, next| one.0 == next.0).map(told).collect()
+    }
+
+    pub(crate) fn clock_concerns(&self) -> impl Iterator<Item = Message> {
+        self.known().filter_map(|(node, answer)| match answer.clock_offset_ms {
+            None => (!self.changing.contains(&node)).then(|| msg!("node-time-unknown", node)),
+            Some(ms) if ms.unsigned_abs() <= OFFSET_MS_MAX => None,
+            Some(ms) => {
+                Some(msg!("health-clock-out", node, offset = length_text(ms.saturating_add(ms.signum() * 500))))
+            }
+        })
+    }
+}
+
+async fn probe(node: &Node, other: NodeRow) -> Option<(NodeId, PingResponse)> {
+    let (mut client, request) = (node.meta_client(&other)?, PingRequest { probe: true, with_voters: false });
+    Some((other.id, tokio::time::timeout(PROBE_TIMEOUT, client.ping(request)).await.ok()?.ok()?.into_inner()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_is_cut_only_to_a_node_that_runs() {
+        let cuts = |unreached: &[&[u64]]| {
+            let answer = |ids: &&[u64]| PingResponse {
+                wall_unix_ms: Some(1),
+                unreached_node_ids: ids.to_vec(),
+                ..Default::default()
+            };
+            let views = Views {
+                answers: (1..).map(NodeId).zip(unreached.iter().map(answer)).collect(),
+                changing: BTreeSet::new(),
+            };
+            views.cuts().iter().map(|(from, to)| (from.0, to.0)).collect::<Vec<_>>()
+        };
+        assert_eq!(cuts(&[&[], &[3], &[2]]), [(2, 3), (3, 2)]);
+        assert_eq!(cuts(&[&[3], &[]]), [(1, 3)]);
+        assert_eq!(cuts(&[&[3], &[3]]), []);
+    }
+}
