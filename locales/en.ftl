@@ -3231,3 +3231,6 @@ hint-start-missing-voters = Next: start { $voters }, or mend the lines to them; 
 hint-mend-lines-of-voters = Next: enough voters run ({ $voters }), so restore nothing. Mend the lines between the nodes, compare their clocks, and ask again.
 stop-verdict-unknown = It is unknown whether they can be stopped, because the cluster does not answer. `strongroom cluster status` shows each node's own view.
 stop-views-unknown = The view of { $nodes } is unknown. A node that does not answer counts as stopped; one of an earlier release does not tell whom it reaches.
+maintenance-time-invalid = a maintenance begins within 90 days, lasts at most a week, and ends in the future; drain a node that is off for longer
+health-node-in-maintenance = node { $node } is in maintenance until { $time }
+maintenance-would-interrupt = It is announced, but they could not be stopped now without harm: { $concerns }

@@ -3207,3 +3207,6 @@ hint-start-missing-voters = 下一步：启动 { $voters }，或修复通往它�
 hint-mend-lines-of-voters = 下一步：运行中的投票节点（{ $voters }）已过半数，不要重建集群。请修复节点之间的线路、核对时钟后再查看。
 stop-verdict-unknown = 集群无应答，能否停止未知。`strongroom cluster status` 可显示各节点自己所见。
 stop-views-unknown = { $nodes } 的连通情况未知。无应答的节点按已停止计；早期版本的节点不报告连通情况。
+maintenance-time-invalid = 停机维护须在 90 天内开始，最长一周，且结束时间晚于现在；停机更久的节点请先迁空
+health-node-in-maintenance = 节点 { $node } 停机维护至 { $time }
+maintenance-would-interrupt = 已登记，但现在停止这些节点会影响服务：{ $concerns }

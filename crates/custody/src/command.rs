@@ -90,6 +90,7 @@ use crate::{
         help::{self, AskHelp, CloseHelp},
         leave::{self, LeavePrincipal, StayPrincipal},
         machines::{self, ChangeMachine},
+        maintenance::{self, AnnounceMaintenance},
         orphans::{self, AdoptOrphans, DisposeOrphans, NoteOrphans},
         plans::{self, ApplyPlan},
         proposal::{self, ApproveProfile, ProposeProfile, WithdrawProfile},
@@ -385,6 +386,7 @@ commands! {
     445 DiscardHistory(DiscardHistory) since 5 ArchiveDiscard
         {discard => []; Archive = first(&discard.archive, limits::NAME_BYTES_MAX)}, archive::forks::discard => Recorded;
     446 RecordDrill(RecordDrill) since 5 ArchiveDrill [Entry archive], archive::drills::record => Recorded;
+    472 AnnounceMaintenance(AnnounceMaintenance) since 5 NodeMaintenance [], maintenance::announce => Recorded;
     471 QuarantineErased(QuarantineErased) since 5 ItemQuarantine [items ..PAGE_ROWS_MAX], erased::quarantine => Changed;
     450 ProposeSeries(ProposeSeries) since 4 DisposalPropose
         {propose => propose.batch.items.iter().take(limits::DISPOSAL_ITEMS_MAX).map(|proposed| proposed.item);},

@@ -12,6 +12,7 @@ pub mod help;
 pub(crate) mod lapsed;
 pub mod leave;
 pub mod machines;
+pub mod maintenance;
 pub mod orphans;
 pub mod place;
 pub mod plans;

@@ -760,6 +760,41 @@ fn a_slot_moves_on_the_word_of_its_new_node_and_operators_alone_say_what_is_lost
 }
 
 #[test]
+fn silence_counts_only_outside_an_announced_maintenance() {
+    use strongroom_custody::organisation::maintenance::AnnounceMaintenance;
+
+    let announce = |node, from, length_ms| {
+        let told = AnnounceMaintenance {
+            nodes: vec![NodeId(node)],
+            from,
+            length_ms,
+            reason: "换风扇".to_owned(),
+            unknown: None,
+        };
+        strongroom_custody::Command::from(told).into()
+    };
+    let counts = |cluster: &mut Cluster, node| {
+        let part = topology::Part { node: NodeId(node), disk: None };
+        let note = topology::ReachabilityNote { part, says: topology::Reachability::Silent, at: START };
+        cluster.done(&Actor::Node(NodeId(1)), topology::Command::NoteReachability(note).into(), None);
+        topology::unreachable::away(&cluster.rows).expect("reads").iter().any(|row| row.part == part)
+    };
+    let (mut cluster, ops) = (Cluster::new(), client(Role::Ops));
+    cluster.refused(&ops, announce(99, None, Some(DAY)), None, Reason::NotFound);
+    for (from, length_ms) in [(0, 0), (0, 8 * DAY), (-2 * DAY, DAY), (91 * DAY, DAY)] {
+        cluster.refused(&ops, announce(2, Some(START.plus_ms(from)), Some(length_ms)), None, Reason::InvalidArgument);
+    }
+    for (node, from) in [(1, Some(START.plus_ms(DAY))), (2, None), (3, None)] {
+        cluster.done(&ops, announce(node, from, Some(DAY)), None);
+    }
+    assert_eq!([1, 2, 3].map(|node| counts(&mut cluster, node)), [true, false, false]);
+    cluster.done(&ops, announce(2, None, None), None);
+    assert!(counts(&mut cluster, 2), "it was ended");
+    cluster.pass(2 * DAY);
+    assert!(counts(&mut cluster, 3), "it ends by itself");
+}
+
+#[test]
 fn a_plan_is_carried_out_as_a_whole_while_the_cluster_is_what_it_was_planned_for() {
     let mut cluster = Cluster::new();
     let shape = |cluster: &Cluster| topology::read::shape(&cluster.rows).expect("reads");

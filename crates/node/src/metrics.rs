@@ -214,6 +214,10 @@ pub(crate) fn peer(peer: NodeId, answers: Option<bool>) {
     gauge!("strongroom_peer_reachable", "peer" => peer.to_string()).set(answers.map_or(f64::NAN, f64::from));
 }
 
+pub(crate) fn maintenance(node: NodeId, is_in: bool) {
+    gauge!("strongroom_node_maintenance", "node" => node.to_string()).set(u8::from(is_in));
+}
+
 pub(crate) fn quota(Standing { account, today_bytes, quota }: &Standing) {
     let (kind, holder) = account.holder.kind_and_name();
     for (limit, used, max) in

@@ -510,6 +510,8 @@ acts! {
     449 ArchiveDrill "archive.drill" [Ops Auditor];
     /// Quarantines items that were erased in a history which a restore lost.
     481 ItemQuarantine "item.quarantine" [Legal Secrecy];
+    /// Announces or ends the maintenance of nodes.
+    490 NodeMaintenance "node.maintenance" [Ops];
     /// Something in an archive is missing or changed.
     446 ArchiveDamage "archive.damage" [];
     /// The cluster takes the next batch of a series that was executed or withdrawn.

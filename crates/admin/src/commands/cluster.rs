@@ -5,6 +5,7 @@ pub(super) mod create;
 mod deploy;
 mod keys;
 mod machines;
+mod maintenance;
 mod orphans;
 mod outsiders;
 mod plans;
@@ -85,6 +86,11 @@ pub(crate) enum Cluster {
     Quota {
         #[command(subcommand)]
         step: Option<quota::Quota>,
+    },
+    /// Lists announced maintenance, during which a stopped node starts no rebuild
+    Maintenance {
+        #[command(subcommand)]
+        step: Option<maintenance::Maintenance>,
     },
     /// Shows each disk's scrub progress and findings
     ///
@@ -247,6 +253,7 @@ impl Cluster {
             Self::Voter(voter) => voter.run(globals, &client).await,
             Self::Machine(machine) => machine.run(globals, &client).await,
             Self::Quota { step } => quota::run(globals, &client, step).await,
+            Self::Maintenance { step } => maintenance::run(globals, &client, step).await,
             Self::Status => show_status(globals, &client).await,
             Self::Clock => show_clock(globals, &client.ask(ShowClockRequest {}).await?),
             Self::Samples { span_ms } => {
@@ -451,6 +458,7 @@ async fn show_status(globals: &Globals, client: &Client) -> Result<(), Failure> 
                 "rules version",
             ],
         );
+        page.things(&json["maintenances"], &maintenance::COLUMNS);
         show_risks(page, &status.risks);
         let idle = status.nodes.iter().flat_map(idle_disks).collect();
         page.things(&idle, &["disk", "node", "state", "disk.reason=why"]);

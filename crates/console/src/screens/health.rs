@@ -114,6 +114,9 @@ fn nodes(v: &Visit, status: &ShowStatusResponse, repair: &ShowRepairResponse) ->
         let away = repair.away.iter().find(|away| away.node == node.name && away.disk_id.is_empty());
         let state = html! {
             (parts::tag(if node.state == "healthy" { Tone::Green } else { Tone::Amber }, v.value("state", &node.state)))
+            @for one in status.maintenances.iter().filter(|one| one.node == node.name) {
+                span.small.dim { (v.t("停机维护：", "maintenance: ")) (time::at(v, one.from_unix_ms)) " – " (time::at(v, one.until_unix_ms)) " " (one.reason) }
+            }
             @if let Some(away) = away { span.small.dim { (v.t("按灭失处理的起始时间：", "counts as lost from ")) (time::at(v, away.lost_unix_ms)) } }
         };
         let (full, good) = match disks().count() {

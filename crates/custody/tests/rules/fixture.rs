@@ -682,6 +682,7 @@ fn act_of(command: &Command) -> Act {
         Command::WithdrawCorrection(_) => Act::CorrectionWithdraw,
         Command::AdvanceClock(_) => Act::ClockAdvance,
         Command::SteerScrub(_) => Act::ScrubSteer,
+        Command::AnnounceMaintenance(_) => Act::NodeMaintenance,
         Command::BeginBackup(_) => Act::BackupBegin,
         Command::FinishBackup(_) => Act::BackupFinish,
         Command::ForgetFolder(_) => Act::BackupForget,
@@ -896,6 +897,7 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         | Command::StampCheckpoint(_)
         | Command::NoteOrphans(_)
         | Command::AdoptOrphans(_)
+        | Command::AnnounceMaintenance(_)
         | Command::SteerScrub(_) => Vec::new(),
         Command::OfferDevice(_)
         | Command::AnswerOffer(_)

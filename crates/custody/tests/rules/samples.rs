@@ -62,6 +62,7 @@ use strongroom_custody::{
         help::{AskHelp, CloseHelp},
         leave::{LeavePrincipal, StayPrincipal},
         machines::{ChangeMachine, MachineChange},
+        maintenance::AnnounceMaintenance,
         orphans::{AdoptOrphans, DisposeOrphans, NoteOrphans},
         plans::{ApplyPlan, PlannedChange, PlannedClass},
         proposal::{ApproveProfile, ProposeProfile, WithdrawProfile},
@@ -261,6 +262,13 @@ pub(crate) fn of_clients() -> Vec<Command> {
             reason: "it was right".to_owned(),
         }),
         Command::AdvanceClock(AdvanceClock { by_ms: 1000, reason: "a trial".to_owned() }),
+        Command::AnnounceMaintenance(AnnounceMaintenance {
+            nodes: vec![NodeId(2)],
+            from: None,
+            length_ms: Some(1000),
+            reason: "new fans".to_owned(),
+            unknown: None,
+        }),
         Command::SteerScrub(SteerScrub { rest_ms: 1000, reason: "a move of racks".to_owned() }),
         Command::BeginBackup(BeginBackup { folder: id("f1"), place: "desk:/srv/backup".to_owned(), keep_ms: 1000 }),
         Command::FinishBackup(FinishBackup { holds_older: false, folder: id("f1"), begun: RecordSeq(3) }),
@@ -986,6 +994,7 @@ pub(crate) const fn number(command: &Command) -> u16 {
         Command::DiscardHistory(_) => 445,
         Command::RecordDrill(_) => 446,
         Command::QuarantineErased(_) => 471,
+        Command::AnnounceMaintenance(_) => 472,
         Command::ProposeSeries(_) => 450,
         Command::CarryOutSeries(_) => 451,
         Command::SetQuota(_) => 452,
@@ -1074,7 +1083,7 @@ fn there_is_a_sample_of_every_command() {
             .chain(440..=446)
             .chain(450..=453)
             .chain(460..=463)
-            .chain(470..=471)
+            .chain(470..=472)
             .collect::<Vec<_>>()
     );
 }

@@ -20,6 +20,7 @@ use strongroom_custody::{
     organisation::{
         admission::{self, ApproveNode, Candidate, ProposeNode},
         machines::ChangeMachine,
+        maintenance::AnnounceMaintenance,
         orphans::AdoptOrphans,
         plans::ApplyPlan,
         restore::RestoreCluster,
@@ -71,6 +72,11 @@ pub(super) fn filled_in(
             None => change_machine(&mut Overlay::new(rows), told)?.err(),
         };
         return Ok(Ok(Some(Of::ChangeMachine(Box::new(ChangeMachine { impossible, ..(**told).clone() })))));
+    }
+    if let Of::AnnounceMaintenance(told) = command {
+        let living = living(rows)?;
+        let unknown = told.nodes.iter().copied().find(|node| living.iter().all(|row| row.id != *node));
+        return Ok(Ok(Some(AnnounceMaintenance { unknown, ..told.clone() }.into())));
     }
     if let Of::ApplyPlan(told) = command {
         let impossible = match &told.impossible {

@@ -7,6 +7,7 @@ use strongroom_custody::{
     base::{clock, rules::Rules},
     ingest::upload,
     item::manifest::ManifestRun,
+    organisation::maintenance,
 };
 use strongroom_profile::act::Act;
 use strongroom_topology::{
@@ -52,6 +53,13 @@ pub(super) fn decide_topology(
             &filled
         }
         topology::Command::NoteReachability(told) => {
+            let now = clock::read(rows)?.bounded_wall(envelope.wall);
+            if told.says == Reachability::Silent
+                && told.part.disk.is_none()
+                && maintenance::end_of(rows, told.part.node, now)?.is_some()
+            {
+                return Ok(Outcome::Done(Answer::Topology(topology::Answer::Done)));
+            }
             filled = topology::Command::NoteReachability(ReachabilityNote { at: machine_time(rows)?, ..*told });
             &filled
         }

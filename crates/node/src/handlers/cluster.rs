@@ -13,6 +13,7 @@ use strongroom_custody::{
     keeping::outage::{OUTAGE_CORRECTION, OUTAGES, OutageRow},
     organisation::{
         admission::{ADMISSIONS, AdmissionRow, ApproveNode, Candidate, ProposeNode, WithdrawNode},
+        maintenance::{AnnounceMaintenance, MAINTENANCES},
         rotation::{ApproveKeys, WithdrawKeys},
         scrub::{self, SteerScrub},
         voters::{self, ApproveVoter, ProposeVoter, VOTER_CHANGES, VoterChangeRow, VotersNow, WithdrawVoter},
@@ -37,8 +38,9 @@ use strongroom_proto::cluster::{
     VolumeStatus, VoterChange, WithdrawNodeRequest, WithdrawVoterRequest, cluster_service_server::ClusterService,
 };
 use strongroom_proto::cluster::{
-    ApproveKeysRequest, ListQuotasRequest, ListSamplesRequest, ProposeKeysRequest, Reencoding, SetQuotaRequest,
-    ShowKeysRequest, ShowViewRequest, ShowViewResponse, WithdrawKeysRequest,
+    AnnounceMaintenanceRequest, ApproveKeysRequest, ListQuotasRequest, ListSamplesRequest, Maintenance,
+    ProposeKeysRequest, Reencoding, SetQuotaRequest, ShowKeysRequest, ShowViewRequest, ShowViewResponse,
+    WithdrawKeysRequest,
 };
 use strongroom_proto::typed;
 use strongroom_topology::{
@@ -46,7 +48,7 @@ use strongroom_topology::{
     faults, narrow, read, scrubs, voters as topology_voters,
 };
 use strongroom_types::{
-    Message, NodeId, Reason, RecordSeq, Refusal, VolumeId, argument, limits, msg,
+    Message, NodeId, Reason, RecordSeq, Refusal, UnixMillis, VolumeId, argument, limits, msg,
     rows::{RowError, Rows},
 };
 
@@ -104,6 +106,13 @@ service! { ClusterService, caller, asked;
         caller.look(Act::ClusterStatus, (), |_, ()| Ok(())).await?;
         let views = Views::probed(&caller.edge.node).await;
         caller.look(Act::ClusterStatus, asked, |look, asked| stopping::plan(look, asked, &views)).await?
+    };
+    announce_maintenance(AnnounceMaintenanceRequest) records AnnounceMaintenance {
+        nodes: asked.node_ids.into_iter().map(NodeId).collect(),
+        from: asked.from_unix_ms.map(UnixMillis),
+        length_ms: asked.length_ms,
+        reason: asked.reason,
+        unknown: None,
     };
     show_repair(ShowRepairRequest) => {
         caller.look(Act::ClusterStatus, asked, |look, _| machines::repair(look.node, look.rows)).await?
@@ -241,6 +250,7 @@ pub(super) fn status(look: &ReadContext<'_>, _: ShowStatusRequest) -> Result<Sho
         fingerprint: node.fingerprint.clone(),
         reencoding: reencoding(node, rows)?,
         checkpoint_lag_ms: super::checkpoint_lag_ms(node, rows)?,
+        maintenances: maintenances(look, &nodes)?,
         days_until_full: node.samples.days_until_full(),
         risks,
     })
@@ -262,6 +272,20 @@ async fn view(caller: &Caller, _: ShowViewRequest) -> Result<ShowViewResponse, S
         unreached_nodes: texts(node.unreached()),
         wall_unix_ms: node.clock.machine_wall().0,
     })
+}
+
+fn maintenances(look: &ReadContext<'_>, nodes: &[NodeRow]) -> Result<Vec<Maintenance>, RowError> {
+    let (now, mut found) = (look.now()?, Vec::new());
+    for node in nodes.iter().filter(|row| row.state != NodeState::Removed) {
+        found.extend(MAINTENANCES.read(look.rows, &node.id)?.filter(|row| row.until > now).map(|row| Maintenance {
+            node: node.id.to_string(),
+            from_unix_ms: row.from.0,
+            until_unix_ms: row.until.0,
+            announced_by: row.by.to_string(),
+            reason: row.reason,
+        }));
+    }
+    Ok(found)
 }
 
 fn reencoding(node: &Node, rows: &dyn Rows) -> Result<Option<Reencoding>, RowError> {

@@ -9,6 +9,7 @@ use strongroom_custody::{
     item::manifest,
     organisation::{
         machines::{ChangeMachine, MachineChange},
+        maintenance,
         plans::{ApplyPlan, PlannedChange, PlannedClass},
     },
 };
@@ -443,9 +444,11 @@ pub(super) fn concerns(
         concerns.push(message);
     }
     for id in silent {
-        let message =
-            if is_lost(&id) { msg!("health-node-lost", node = id) } else { msg!("health-node-unreachable", node = id) };
-        concerns.push(message);
+        concerns.push(match maintenance::end_of(rows, id, look.now()?)? {
+            _ if is_lost(&id) => msg!("health-node-lost", node = id),
+            Some(time) => msg!("health-node-in-maintenance", node = id, time),
+            None => msg!("health-node-unreachable", node = id),
+        });
     }
     let views = Views::lately(node);
     concerns.extend(receipts_pending(node, rows)?);

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use strongroom_custody::base::step::Stop;
+use strongroom_custody::{base::step::Stop, organisation::maintenance};
 use strongroom_proto::{
     cluster::{PlanStopRequest, PlanStopResponse},
     peer::PingResponse,
@@ -34,7 +34,14 @@ pub(super) fn plan(look: &ReadContext<'_>, asked: PlanStopRequest, views: &Views
     let stopped: BTreeSet<_> = living.iter().copied().filter(named).map(|row| row.id).collect();
     let others: Vec<_> = living.iter().map(|row| row.id).filter(|id| !stopped.contains(id)).collect();
     let silent: Vec<_> = others.iter().copied().filter(|id| !views.answers.contains_key(id)).collect();
-    let gone: BTreeSet<_> = silent.iter().chain(&stopped).copied().collect();
+    let (mut gone, mut announced) = (silent.iter().chain(&stopped).copied().collect::<BTreeSet<_>>(), Vec::new());
+    for id in &others {
+        // Another team may switch it off at any moment.
+        if let Some(time) = maintenance::end_of(rows, *id, look.now()?)? {
+            gone.insert(*id);
+            announced.push(msg!("health-node-in-maintenance", node = id, time));
+        }
+    }
     let whole = gone.iter().map(|node| Part { node: *node, disk: None });
     let parts: Vec<_> = whole.chain(out_now(node, &nodes)).collect();
     let risks = risks(node, rows, &parts)?;
@@ -66,6 +73,7 @@ pub(super) fn plan(look: &ReadContext<'_>, asked: PlanStopRequest, views: &Views
     }
     let possible = concerns.is_empty();
     if !possible {
+        concerns.extend(announced);
         concerns.extend(silent.iter().map(|id| msg!("health-node-unreachable", node = id)));
     }
     Ok(PlanStopResponse {

@@ -10,6 +10,7 @@ use strongroom_custody::{
 };
 use strongroom_custody::{
     item::{loss, quota},
+    organisation::maintenance,
     registers::{backups, freeze},
 };
 use strongroom_topology::{NodeState, faults, scrubs};
@@ -53,7 +54,10 @@ fn health(node: &Node) -> Result<(), Stop> {
     let clock = clock::read(&*rows)?;
     metrics::clocks(node.clock.offset_ms(), clock.unexplained_ms());
     metrics::checkpoint_lag(crate::handlers::checkpoint_lag_ms(node, &*rows)?);
+    // Without a majority there are no ticks, and a maintenance ends all the same.
+    let now = node.system.clock.wall().plus_ms(clock.trial_ms);
     for row in node.directory.nodes().iter() {
+        metrics::maintenance(row.id, maintenance::end_of(&*rows, row.id, now)?.is_some());
         metrics::peer(
             row.id,
             (row.state != NodeState::Removed)

@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use strongroom_custody::{Actor, disposal::erasure::ReleaseSlots};
+use strongroom_custody::{Actor, base::clock, disposal::erasure::ReleaseSlots, organisation::maintenance};
 use strongroom_engine::{Catalog, Command, machine};
 use strongroom_topology::{
     self as topology, DiskSpace, MoveCause, NodeReturn, NodeRow, NodeState, Part, PlanMoves, Reachability,
@@ -200,6 +200,9 @@ fn proposals(node: &Node, watch: &mut Watch) -> Result<Vec<Command>, RowError> {
 fn notes(rows: &dyn Rows, watch: &mut Watch, now_ms: i64) -> Result<Vec<Command>, RowError> {
     watch.note_away(unreachable::away(rows)?, now_ms);
     let now = machine::machine_time(rows)?;
+    let wall = clock::read(rows)?.now();
+    let is_excused =
+        |part: &Part| part.disk.is_none() && matches!(maintenance::end_of(rows, part.node, wall), Ok(Some(_)));
     let note = |(part, well): (&Part, &Instant)| {
         let known = watch.away.get(part).map(|(row, _)| row);
         let is_back = watch.has_answered_since_away(part);
@@ -212,7 +215,9 @@ fn notes(rows: &dyn Rows, watch: &mut Watch, now_ms: i64) -> Result<Vec<Command>
                 return Some(topology::Command::NoteReturn(note).into());
             }
             true if is_back => Reachability::Back,
-            false if well.elapsed() >= SILENT && unreachable::is_news(known, now) => Reachability::Silent,
+            false if well.elapsed() >= SILENT && unreachable::is_news(known, now) && !is_excused(part) => {
+                Reachability::Silent
+            }
             true | false => return None,
         };
         Some(topology::Command::NoteReachability(ReachabilityNote { part: *part, says, at: now }).into())

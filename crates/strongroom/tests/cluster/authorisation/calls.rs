@@ -1029,6 +1029,14 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
             rest_ms: 1,
             reason: "a test".to_owned(),
         }),
+        row("/strongroom.cluster.v1.ClusterService/AnnounceMaintenance", Act::NodeMaintenance, |key| {
+            strongroom_proto::cluster::AnnounceMaintenanceRequest {
+                idempotency_key: key,
+                node_ids: vec![1],
+                reason: "a test".to_owned(),
+                ..Default::default()
+            }
+        }),
         row("/strongroom.backup.v1.BackupService/TakeBackup", Act::BackupBegin, |_| TakeBackupRequest::default()),
         row("/strongroom.backup.v1.BackupService/FinishBackup", Act::BackupFinish, |key| FinishBackupRequest {
             idempotency_key: key,

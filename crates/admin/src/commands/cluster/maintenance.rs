@@ -1,0 +1,64 @@
+//! `strongroom cluster maintenance`: times in which nodes may be off without a rebuild.
+
+use clap::{Args, Subcommand};
+use serde_json::json;
+use strongroom_client::{Client, Failure};
+use strongroom_i18n::{json, units::length};
+use strongroom_proto::{cluster::AnnounceMaintenanceRequest, typed};
+use strongroom_terminal::{parse::moment, session::Globals};
+use strongroom_types::{Joint, UnixMillis, msg};
+
+use super::machines::to_stop;
+
+pub(super) const COLUMNS: [&str; 5] = ["maintenance=node", "from", "until", "announced by", "reason"];
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum Maintenance {
+    /// Announces that nodes may be off for up to a week; this replaces what was announced for them
+    ///
+    /// Example: strongroom cluster maintenance announce d2 --for 4h --reason 机房停电
+    Announce {
+        #[command(flatten)]
+        which: Which,
+        /// How long it lasts, such as 4h
+        #[arg(long = "for", value_name = "LENGTH", value_parser = length)]
+        length_ms: i64,
+        /// When it begins (default: now)
+        #[arg(long, value_name = "TIME", value_parser = moment)]
+        from: Option<UnixMillis>,
+    },
+    /// Ends or cancels the maintenance of nodes
+    End(Which),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Which {
+    /// Nodes such as n3, or a district such as d1
+    #[arg(required = true, value_name = "NODE|DISTRICT")]
+    what: Vec<String>,
+    /// Reason
+    #[arg(long, value_name = "TEXT")]
+    reason: String,
+}
+
+pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Maintenance>) -> Result<(), Failure> {
+    let output = globals.output();
+    let (Which { what, reason }, from_unix_ms, length_ms) = match step {
+        Some(Maintenance::Announce { which, length_ms, from }) => (which, from.map(|from| from.0), Some(length_ms)),
+        Some(Maintenance::End(which)) => (which, None, None),
+        None => {
+            return output
+                .things(&client.show_status().await?.maintenances.iter().map(json::of).collect::<Vec<_>>(), &COLUMNS);
+        }
+    };
+    let planned = client.ask(to_stop(&what)?).await?;
+    let node_ids = to_stop(&planned.nodes)?.node_ids;
+    let request = AnnounceMaintenanceRequest { node_ids, from_unix_ms, length_ms, reason, ..Default::default() };
+    let record = client.ask(request).await?.record_seq;
+    // A power cut comes whether the cluster can bear it or not.
+    if length_ms.is_some() && !planned.possible {
+        let concerns = Joint::Semicolon.of(typed::read_all(&planned.concerns, &planned.concerns_typed));
+        output.talk(output.say(&msg!("maintenance-would-interrupt", concerns)));
+    }
+    output.thing(&json!({ "nodes": planned.nodes, "record": record }), &["nodes", "record"])
+}
