@@ -6,6 +6,7 @@ mod cluster;
 mod console;
 mod demo;
 mod dev;
+mod doctor;
 mod fsck;
 mod identity;
 mod node;
@@ -80,6 +81,10 @@ pub enum Maintenance {
     /// Runs a witness 见证方 on another agency's machine, which cosigns the ledger as long as it stays append-only
     #[command(subcommand)]
     Witness(witness::Witness),
+    /// Checks this machine's clock, ports, disks, certificates, swap and programs, and names each remedy
+    ///
+    /// Example: strongroom doctor --bundle support.json
+    Doctor(doctor::Doctor),
     /// Checks stopped disks, nodes or a whole cluster; needs no key and repairs nothing
     ///
     /// Example: strongroom fsck /var/lib/strongroom
@@ -94,6 +99,7 @@ impl Maintenance {
             Self::Backup(command) => on_threads(command.run(globals)),
             Self::Archive(command) => on_threads(command.run(globals)),
             Self::Witness(command) => on_one_thread(command.run(globals)),
+            Self::Doctor(command) => on_one_thread(command.run(globals)),
             Self::Fsck(command) => command.run(globals),
         }
     }

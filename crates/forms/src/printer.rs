@@ -59,6 +59,12 @@ pub struct Printer {
 }
 
 impl Printer {
+    /// Where the typesetter is.
+    #[must_use]
+    pub fn program(&self) -> &Path {
+        &self.typst
+    }
+
     /// Looks for everything that a PDF needs. Files in `templates`, or else in the folder that `STRONGROOM_TEMPLATES` names,
     /// replace ours.
     ///

@@ -13,7 +13,7 @@ use strongroom_types::{Clock, NodeId, UnixMillis};
 use crate::heartbeats::REACHABLE_MS;
 
 /// A clock that is further from the voters' time is out. A ping measures it to half a second.
-pub(crate) const OFFSET_MS_MAX: u64 = 5000;
+pub const OFFSET_MS_MAX: u64 = 5000;
 /// A node that has just started knows no time while the missing voters could move the median by more than this.
 const DOUBT_MS_MAX: u64 = 5 * 60 * 1000;
 

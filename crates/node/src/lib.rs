@@ -55,6 +55,7 @@ pub mod offline;
 pub mod remote_shards;
 pub mod version;
 
+pub use agreed_clock::OFFSET_MS_MAX;
 pub use check::check;
 pub use config::{Config, ConfigError, RawConfig};
 pub use run::{Listeners, run, run_on};

@@ -1,7 +1,7 @@
 //! `strongroom node`: a machine becomes a node, and the node itself. Everything that it does then is in the `node` crate.
 
 mod disks;
-mod service;
+pub(super) mod service;
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -344,7 +344,7 @@ fn everywhere(host: &str) -> IpAddr {
 }
 
 /// Pairs of disks that one broken drive takes both.
-fn on_one_device(disks: &[PathBuf]) -> Vec<(&Path, &Path)> {
+pub(super) fn on_one_device(disks: &[PathBuf]) -> Vec<(&Path, &Path)> {
     let mut known = BTreeMap::new();
     let device = |path: &Path| path.ancestors().find_map(|path| std::fs::metadata(path).ok()).map(|found| found.dev());
     disks

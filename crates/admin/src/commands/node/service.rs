@@ -15,6 +15,7 @@ use strongroom_types::{Message, msg, with_causes};
 use tokio::time::{Instant, sleep};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
+const PAGE_BYTES_MAX: u64 = 64 << 20;
 const LOOK_DEADLINE: Duration = Duration::from_secs(2);
 /// A process that was just started may take this long to listen.
 const START_TIMEOUT: Duration = Duration::from_secs(30);
@@ -49,7 +50,7 @@ pub(crate) async fn wait(home: &Home, output: Output) -> Result<(), Failure> {
     let folder = NodeFolder { path, node: &node };
     let (mut told, started) = (String::new(), Instant::now());
     loop {
-        match look(address) {
+        match look(address, "/health/ready") {
             Some((true, _)) => return Ok(()),
             Some((false, waits_for)) if waits_for != told => {
                 output.talk(
@@ -78,13 +79,13 @@ pub(crate) async fn wait(home: &Home, output: Output) -> Result<(), Failure> {
     }
 }
 
-/// Whether the node is in service, and what it waits for; nothing where it does not answer.
-fn look(address: SocketAddr) -> Option<(bool, String)> {
+/// Whether a page of the metrics port says 200, and its text; nothing where the node does not answer.
+pub(crate) fn look(address: SocketAddr, path: &str) -> Option<(bool, String)> {
     let mut stream = TcpStream::connect_timeout(&address, LOOK_DEADLINE).ok()?;
     stream.set_read_timeout(Some(LOOK_DEADLINE)).ok()?;
-    stream.write_all(b"GET /health/ready HTTP/1.0\r\n\r\n").ok()?;
+    stream.write_all(format!("GET {path} HTTP/1.0\r\n\r\n").as_bytes()).ok()?;
     let mut answer = String::new();
-    stream.read_to_string(&mut answer).ok()?;
+    stream.take(PAGE_BYTES_MAX).read_to_string(&mut answer).ok()?;
     let (head, body) = answer.split_once("\r\n\r\n")?;
     Some((head.split(' ').nth(1) == Some("200"), body.trim().to_owned()))
 }
