@@ -3262,3 +3262,7 @@ doctor-disk-good = { $path } has { $free } free
 doctor-disk-unusable = { $path } cannot be written: { $error }; mount it for writing, and give it to the user strongroom
 doctor-disk-idle = disk { $disk } takes no shards: `strongroom cluster status` says why
 doctor-port-taken = the node could not listen on { $address }: { $error }; `ss -ltnp` names the program that does
+deploy-script-not-run = its login did not run the command
+deploy-machine-unreached = ssh does not get into { $machine }: { $said }
+deploy-machines-left-out = these machines were left out, because ssh does not get into them: { $machines }
+restart-node-needed = { $node } was not restarted, because without it: { $concerns }

@@ -3238,3 +3238,7 @@ doctor-disk-good = { $path } 剩余 { $free }
 doctor-disk-unusable = { $path } 不可写入：{ $error }；请以可写方式挂载，并把属主改为 strongroom
 doctor-disk-idle = 磁盘 { $disk } 不接收分片：原因见 `strongroom cluster status`
 doctor-port-taken = 节点无法监听 { $address }：{ $error }；可用 `ss -ltnp` 查看占用端口的程序
+deploy-script-not-run = 登录后未执行命令
+deploy-machine-unreached = ssh 无法登录 { $machine }：{ $said }
+deploy-machines-left-out = ssh 无法登录以下机器，已将其跳过：{ $machines }
+restart-node-needed = 未重启 { $node }，因为停止它之后：{ $concerns }

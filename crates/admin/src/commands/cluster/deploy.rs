@@ -6,11 +6,11 @@
 mod host;
 mod inventory;
 mod release;
+mod restart;
 mod survey;
 pub(super) mod upgrade;
 
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use clap::Args;
 use serde_json::{Value, json};
@@ -26,17 +26,14 @@ use strongroom_proto::cluster::{ListAdmissionsRequest, ProposeNodeRequest};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::{Message, NodeId, Role, msg};
-use tokio::time::Instant;
 
 use super::create::{Person, read_person};
 use crate::passphrase::Passphrase;
 use crate::pasted;
 use host::on_each;
 use inventory::Inventory;
+use restart::await_node;
 use survey::{Found, Part};
-
-/// Nodes that were started are in service within this.
-const START_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// With district, address and disks. Prints the request. A folder that exists is left to `node init`, which checks it.
 const INIT: &str = r#"district=$1 address=$2; shift 2
@@ -371,21 +368,4 @@ fn person(one: &Found<'_>, request: &Path) -> Result<Person, Failure> {
         person = one.part.name(),
         other = person.id
     )))
-}
-
-/// Waits until the cluster counts a node as reachable.
-async fn await_node(client: &Client, node: &inventory::Node) -> Result<(), Failure> {
-    let deadline = Instant::now() + START_TIMEOUT;
-    loop {
-        let nodes = client.show_status().await.map(|status| status.nodes);
-        if nodes.iter().flatten().any(|known| node.is_at(&known.address) && known.state != "unreachable") {
-            return Ok(());
-        }
-        if Instant::now() >= deadline {
-            nodes?;
-            return Err(Failure::failed(msg!("deploy-node-not-in-service", address = node.address))
-                .hint(msg!("hint-deploy-node-log")));
-        }
-        tokio::time::sleep(Duration::from_secs(1)).await;
-    }
 }

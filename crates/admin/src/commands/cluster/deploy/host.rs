@@ -8,10 +8,13 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use strongroom_client::Failure;
-use strongroom_types::{Message, msg};
+use strongroom_types::{Joint, Message, msg};
 
 /// Characters of what a failed script has said that are shown, from its end.
 const SAID_CHARS_MAX: usize = 1500;
+
+/// Stands before and after what a script prints, because a login may print anything.
+const MARK: &str = "\n-- strongroom --\n";
 
 #[derive(Clone)]
 pub(super) enum Host {
@@ -33,7 +36,8 @@ impl Host {
         let failed = |said| Failure::failed(msg!("deploy-machine-failed", machine = self.name(), said));
         // Scripts call this very program here, and the installed one elsewhere.
         let own = std::env::current_exe().map_err(|error| failed(Message::prose(error)))?.display().to_string();
-        let shell = |program| [&["sh", "-ec", script, program], words].concat();
+        let script = format!("printf '{0}'\n({script}\n)\nprintf '{0}'", MARK.escape_default());
+        let shell = |program| [&["sh", "-ec", script.as_str(), program], words].concat();
         let mut command = match self {
             Self::Here => {
                 let mut command = Command::new("sh");
@@ -61,17 +65,34 @@ impl Host {
         let ran = command.stdin(input.map_or_else(Stdio::null, Stdio::from)).output();
         let ran = ran.map_err(|error| failed(Message::prose(error)).hint(msg!("hint-deploy-ssh")))?;
         if ran.status.success() {
-            return Ok(String::from_utf8_lossy(&ran.stdout).into_owned());
+            return match String::from_utf8_lossy(&ran.stdout).split(MARK).collect::<Vec<_>>()[..] {
+                [_, printed, _] => Ok(printed.to_owned()),
+                _ => Err(failed(msg!("deploy-script-not-run")).hint(msg!("hint-deploy-ssh"))),
+            };
         }
         let said: Vec<char> = String::from_utf8_lossy(&ran.stderr).trim().chars().collect();
         let said = Message::text(said[said.len().saturating_sub(SAID_CHARS_MAX)..].iter().collect::<String>());
         // With this code `ssh` says that the failure is its own.
-        Err(failed(said).hint(if ran.status.code() == Some(255) {
-            msg!("hint-deploy-ssh")
-        } else {
-            msg!("hint-deploy-again")
-        }))
+        Err(match ran.status.code() {
+            Some(255) => Failure::failed(msg!("deploy-machine-unreached", machine = self.name(), said))
+                .hint(msg!("hint-deploy-ssh")),
+            _ => failed(said).hint(msg!("hint-deploy-again")),
+        })
     }
+}
+
+/// Whether `ssh` did not get into the machine at all.
+pub(super) fn is_unreached(failure: &Failure) -> bool {
+    failure.message().id() == Some("deploy-machine-unreached")
+}
+
+/// The end of a run that went on without some machines.
+pub(super) fn left_out(machines: &[String]) -> Result<(), Failure> {
+    if machines.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::failed(msg!("deploy-machines-left-out", machines = Joint::Comma.of(machines)))
+        .hint(msg!("hint-deploy-again")))
 }
 
 /// Works on several machines at once, and answers in their order.

@@ -3,7 +3,6 @@
 //! A package of an earlier release is installed only on request, and only if it knows the cluster's rules.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use clap::Args;
 use serde_json::json;
@@ -12,13 +11,10 @@ use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
 use strongroom_types::{msg, with_causes};
 
-use super::await_node;
-use super::host::{Host, on_each};
-use super::inventory::{Inventory, Node};
+use super::host::{Host, is_unreached, left_out, on_each};
+use super::inventory::Inventory;
 use super::release::{INSTALLED, Release};
-
-/// By then the other nodes have forgotten the answers of the process that ended.
-const NOTICED_AFTER: Duration = Duration::from_secs(8);
+use super::restart::{NOTICED_AFTER, Restarts, await_node};
 
 /// With the package's digest and the service.
 const IS_DONE: &str = r#"sudo -n true; if ! systemctl is-active "$2" > /dev/null; then echo down
@@ -37,7 +33,6 @@ sudo -n rm -f "/var/lib/$1.package"
 sudo -n apt-get install --yes --quiet --reinstall --allow-downgrades --no-install-recommends "$folder/strongroom.deb" < /dev/null
 sudo -n systemctl restart "$1""#;
 const NOTE_DONE: &str = r#"systemctl is-active "$2" >&2; echo "$1" | sudo -n tee "/var/lib/$2.package""#;
-const OK_TO_STOP: &str = r#""$0" --context "$2" --as "$3" cluster ok-to-stop "$1" --wait "$4" >&2"#;
 
 #[derive(Debug, Args)]
 pub(crate) struct Upgrade {
@@ -45,9 +40,8 @@ pub(crate) struct Upgrade {
     inventory: PathBuf,
     /// Debian package to install
     package: PathBuf,
-    /// Restart nodes even if uploads must pause for it, as in a cluster of three
-    #[arg(long)]
-    pause_uploads: bool,
+    #[command(flatten)]
+    restarts: Restarts,
     /// Also install a release that is earlier than a machine's
     #[arg(long)]
     allow_downgrade: bool,
@@ -70,10 +64,20 @@ impl Upgrade {
             .collect();
         let look = [INSTALLED, IS_DONE].concat();
         let done = on_each(&all, |(host, service, _)| host.run(&look, &[&digest, service], None));
-        let done = done.into_iter().collect::<Result<Vec<_>, _>>()?;
-        let release = self.release_on(all.first().map_or(&Host::Here, |(host, ..)| host))?;
+        let (mut open, mut unreached) = (Vec::new(), Vec::new());
+        for (machine, said) in all.iter().zip(done) {
+            match said {
+                Err(failure) if is_unreached(&failure) => {
+                    output.talk(output.say(failure.message()));
+                    unreached.push(machine.0.name().to_owned());
+                }
+                said => open.push((machine, said?)),
+            }
+        }
+        let Some(((first, ..), _)) = open.first() else { return left_out(&unreached) };
+        let release = self.release_on(first)?;
         let is_done = |said: &str| has_line(said, "done") && Release::in_output(said).as_ref() == Some(&release);
-        let mut open: Vec<_> = all.iter().zip(done).filter(|(_, said)| !is_done(said)).collect();
+        open.retain(|(_, said)| !is_done(said));
         // What the last run left broken comes first: no other node can be spared before it is back.
         open.sort_by_key(|(_, said)| !has_line(said, "down"));
         let installed: Vec<_> = open.iter().map(|((host, ..), said)| (host.name(), Release::in_output(said))).collect();
@@ -84,23 +88,22 @@ impl Upgrade {
             json!({ "machine": machine, "from": installed.as_ref().map(Release::to_string), "to": release.to_string() })
         });
         let steps: Vec<_> = steps.collect();
-        let json =
-            json!({ "machines": installed.iter().map(|(machine, _)| machine).collect::<Vec<_>>(), "steps": steps });
+        let json = json!({ "machines": installed.iter().map(|(machine, _)| machine).collect::<Vec<_>>(), "steps": steps, "left_out": unreached });
         output.talk_page(|page| {
-            if open.is_empty() {
+            if open.is_empty() && unreached.is_empty() {
                 page.tell(msg!("deploy-nothing-to-do"))
             } else {
                 page.things(&json["steps"], &["machine", "installed version=from", "new version=to"])
             }
         });
         if self.dry_run || open.is_empty() {
-            return output.show(&json, |_| {});
+            return output.show(&json, |_| {}).and(left_out(&unreached));
         }
         globals.agree(&output.say(&msg!("confirm-upgrade")))?;
-        for ((host, service, node), said) in open {
+        for ((host, service, node), _) in open {
             output.talk(output.lang.pair(host.name(), output.say(&msg!("upgrade-begins"))));
-            if let Some(node) = node.filter(|_| !has_line(&said, "down")) {
-                self.await_spare(globals, &client, node).await?;
+            if let Some(node) = node {
+                self.restarts.await_spare(output, &client, node).await?;
             }
             host.run(INSTALL, &[service], Some(&self.package))?;
             if Release::in_output(&host.run(INSTALLED, &[], None)?).as_ref() != Some(&release) {
@@ -113,7 +116,12 @@ impl Upgrade {
             }
             host.run(NOTE_DONE, &[&digest, service], None)?;
         }
-        output.show(&json, |page| page.tell(msg!("upgrade-done")))
+        output.show(&json, |page| {
+            if unreached.is_empty() {
+                page.tell(msg!("upgrade-done"));
+            }
+        })?;
+        left_out(&unreached)
     }
 
     /// The package's version. A machine reads it, because this one may have no `dpkg-deb`.
@@ -146,25 +154,6 @@ impl Upgrade {
         let Some((machine, later)) = later else { return Ok(()) };
         let message = msg!("upgrade-package-earlier", version, machine, installed = later.to_string());
         Err(Failure::failed(message).hint(msg!("hint-upgrade-downgrade")))
-    }
-
-    /// Waits until a node may be restarted.
-    async fn await_spare(&self, globals: &Globals, client: &Client, node: &Node) -> Result<(), Failure> {
-        let nodes = client.show_status().await?.nodes;
-        let known = nodes.iter().find(|known| node.is_at(&known.address));
-        let known = known.ok_or_else(|| Failure::failed(msg!("upgrade-node-unknown", address = node.address)))?;
-        if known.state == "unreachable" {
-            return Ok(());
-        }
-        if self.pause_uploads {
-            let away = nodes.iter().find(|other| other.state == "unreachable");
-            return away.map_or(Ok(()), |away| Err(Failure::failed(msg!("upgrade-other-node-down", node = away.name))));
-        }
-        let (context, path) = (globals.context()?, globals.context.clone().unwrap_or_default().display().to_string());
-        let identity = context.identity(globals.identity_in(&context, Usual::Ops))?.0;
-        let wait = if nodes.len() > 3 { "30m" } else { "0s" };
-        let asked = Host::Here.run(OK_TO_STOP, &[&known.name, &path, identity, wait], None);
-        asked.map(drop).map_err(|failure| failure.hint(msg!("hint-upgrade-pause")))
     }
 }
 

@@ -1,0 +1,96 @@
+//! Restarts one node while the cluster can spare it, by what every node sees.
+
+use std::time::Duration;
+
+use clap::Args;
+use strongroom_client::{Client, Failure};
+use strongroom_proto::{cluster::NodeStatus, typed};
+use strongroom_terminal::output::Output;
+use strongroom_types::{Joint, msg};
+use tokio::time::{Instant, sleep};
+
+use super::inventory::Node;
+use crate::commands::cluster::machines::{await_stop, to_stop};
+
+/// By then the other nodes have forgotten the answers of the process that ended.
+pub(super) const NOTICED_AFTER: Duration = Duration::from_secs(8);
+/// Nodes that were started are in service within this.
+const START_TIMEOUT: Duration = Duration::from_secs(180);
+/// The node before has repaired what it missed within this.
+const REPAIR_TIMEOUT: Duration = Duration::from_secs(30 * 60);
+/// Concerns that pass by themselves.
+const REPAIRS: [&str; 2] = ["bad-shards-await-repair", "disk-lacks-shards-scrub-unfinished"];
+
+const IS_DOWN: &str = "systemctl is-active strongroom > /dev/null || echo down";
+
+#[derive(Debug, Args)]
+pub(super) struct Restarts {
+    /// Restart nodes even if uploads must pause for it, as in a cluster of three
+    #[arg(long)]
+    pause_uploads: bool,
+}
+
+impl Restarts {
+    /// Waits until a node may be restarted. One that the asked node does not reach may still serve others.
+    pub(super) async fn await_spare(&self, output: Output, client: &Client, node: &Node) -> Result<(), Failure> {
+        if is_down(node)? {
+            return Ok(());
+        }
+        let nodes = client.show_status().await?.nodes;
+        let known = nodes.iter().rfind(|known| node.is_at(&known.address));
+        let known = known.ok_or_else(|| Failure::failed(msg!("upgrade-node-unknown", address = node.address)))?;
+        let mut others = nodes.iter().filter(|other| other.name != known.name);
+        let misses_it = |other: &NodeStatus| other.unreached_nodes.contains(&known.name);
+        if known.state == "unreachable" && others.clone().all(misses_it) {
+            return Ok(());
+        }
+        if let Some(away) = others.find(|other| self.pause_uploads && other.state == "unreachable") {
+            return Err(Failure::failed(msg!("upgrade-other-node-down", node = away.name)));
+        }
+        let request = to_stop(std::slice::from_ref(&known.name))?;
+        let mut planned = await_stop(output, client, request.clone(), Duration::ZERO).await?;
+        let only_repairs = typed::read_all(&planned.concerns, &planned.concerns_typed)
+            .iter()
+            .all(|one| REPAIRS.contains(&one.id().unwrap_or_default()));
+        if !planned.possible && !self.pause_uploads && (nodes.len() > 3 || only_repairs) {
+            planned = await_stop(output, client, request, REPAIR_TIMEOUT).await?;
+        }
+        if !planned.unknown_nodes.is_empty() {
+            output.talk(output.say(&msg!("stop-views-unknown", nodes = Joint::Comma.of(&planned.unknown_nodes))));
+        }
+        let mut concerns = typed::read_all(&planned.concerns, &planned.concerns_typed);
+        concerns.retain(|one| {
+            !self.pause_uploads
+                || matches!(
+                    one.id(),
+                    Some("health-line-cut" | "health-node-in-maintenance" | "health-node-unreachable")
+                )
+        });
+        if concerns.is_empty() {
+            return Ok(());
+        }
+        let message = msg!("restart-node-needed", node = known.name, concerns = Joint::Semicolon.of(concerns));
+        Err(Failure::failed(message).hint(msg!("hint-upgrade-pause")))
+    }
+}
+
+/// Waits until the cluster counts a node as reachable.
+pub(super) async fn await_node(client: &Client, node: &Node) -> Result<(), Failure> {
+    let deadline = Instant::now() + START_TIMEOUT;
+    loop {
+        let nodes = client.show_status().await.map(|status| status.nodes);
+        if nodes.iter().flatten().any(|known| node.is_at(&known.address) && known.state != "unreachable") {
+            return Ok(());
+        }
+        if Instant::now() >= deadline || is_down(node)? {
+            nodes?;
+            return Err(Failure::failed(msg!("deploy-node-not-in-service", address = node.address))
+                .hint(msg!("hint-deploy-node-log")));
+        }
+        sleep(Duration::from_secs(2)).await;
+    }
+}
+
+fn is_down(node: &Node) -> Result<bool, Failure> {
+    Ok(!node.host().run(IS_DOWN, &[], None)?.is_empty())
+}
