@@ -123,6 +123,7 @@ head-does__not__reach = 连不通
 head-no__view = 未能查看
 head-maintenance = 停机维护
 head-announced__by = 登记人
+head-difference = 差异
 head-off-site__archive = 异地归档
 head-archived__items = 已归档资料
 head-not__archived__yet = 尚未归档

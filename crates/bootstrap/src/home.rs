@@ -366,7 +366,10 @@ impl Home {
             Err(MarkerError::AlreadyFormatted { .. })
                 if Disk::read_marker(&whole).is_ok_and(|found| found.disk == disk) => {}
             outcome => outcome.map_err(|error| {
-                let hint = msg!("hint-name-empty-disk-folder");
+                let hint = Disk::read_marker(&whole).map_or_else(
+                    |_| msg!("hint-name-empty-disk-folder"),
+                    |found| msg!("hint-keep-disk-of-node", node = found.node),
+                );
                 Failure::caused_by(msg!("disk-folder-unusable", path = whole.display()), with_causes!(error)).hint(hint)
             })?,
         }

@@ -5,6 +5,7 @@ use strongroom_custody::{
     Actor,
     base::{
         cluster::{self, CLUSTER},
+        rules::Rules,
         step::Stop,
     },
     disposal::{
@@ -215,13 +216,15 @@ pub(super) const fn taking_in(registration: topology::Registration, renews: bool
 }
 
 /// Why a machine cannot have its names: with a certificate for another node's, it could answer clients in that node's place. The
-/// nodes of a trial cluster are one machine.
+/// nodes of a trial cluster are one machine, and a lost node leaves its names to the machine that replaces it.
 fn taken_name(rows: &dyn Rows, new: &topology::Registration) -> Result<Option<Refusal>, RowError> {
     if CLUSTER.read(rows, &())?.is_some_and(|cluster| cluster.trial) {
         return Ok(None);
     }
     let hosts = Hosts::of(&new.client_address, &new.labels);
-    let others = living(rows)?.into_iter().filter(|node| node.id != new.id);
+    let away = if Rules::read(rows)?.frees_lost_names() { topology::unreachable::away(rows)? } else { Vec::new() };
+    let is_lost = |node| away.iter().any(|row| row.lost && row.part == topology::Part { node, disk: None });
+    let others = living(rows)?.into_iter().filter(|node| node.id != new.id && !is_lost(node.id));
     let mut taken = others.filter_map(|node| {
         let name = hosts.shared(&Hosts::of(&node.client_address, &node.labels))?;
         let message = msg!("admission-name-taken", node = node.id, name);

@@ -3,10 +3,13 @@
 //! It keeps no state of its own. Each run asks the machines how far they are, so it can be repeated after any interruption. It signs
 //! nothing in anybody's name: where an officer must decide, it prints the command.
 
+mod compare;
 mod host;
 mod inventory;
 mod release;
 mod restart;
+mod settings;
+mod steps;
 mod survey;
 pub(super) mod upgrade;
 
@@ -25,14 +28,16 @@ use strongroom_net::pki::{self, Authority, AuthorityKind};
 use strongroom_proto::cluster::{ListAdmissionsRequest, ProposeNodeRequest};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::{Globals, Usual};
-use strongroom_types::{Message, NodeId, Role, msg};
+use strongroom_types::{ClusterId, Message, NodeId, Role, msg};
 
 use super::create::{Person, read_person};
 use crate::passphrase::Passphrase;
 use crate::pasted;
-use host::on_each;
+use compare::{Comparison, Known};
+use host::{left_out, on_each};
 use inventory::Inventory;
-use restart::await_node;
+use restart::{Restarts, await_node};
+use steps::Steps;
 use survey::{Found, Part};
 
 /// With district, address and disks. Prints the request. A folder that exists is left to `node init`, which checks it.
@@ -55,6 +60,8 @@ const AS_CONSOLE: &str = r#"script=$1; shift; cd / && sudo -n -H -u strongroom-c
 const CONSOLE_SETTINGS: &str = r#"printf 'ORIGIN=%s\nLISTEN=0.0.0.0:%s\n' "$1" "$2" > "$HOME/console.env""#;
 const ENABLE: &str = r#"sudo -n systemctl enable --now "$1""#;
 
+const DIFFERENCES: [&str; 2] = ["name", "difference"];
+
 #[derive(Debug, Args)]
 pub(crate) struct Deploy {
     /// Inventory file
@@ -67,6 +74,8 @@ pub(crate) struct Deploy {
     dry_run: bool,
     #[command(flatten)]
     passphrase: Passphrase,
+    #[command(flatten)]
+    restarts: Restarts,
 }
 
 /// One run, once the cluster's folder exists.
@@ -78,6 +87,8 @@ struct Run<'a> {
     fingerprint: String,
     /// What people have to do now.
     next_steps: Vec<Message>,
+    /// What still differs from the inventory.
+    differences: Value,
 }
 
 impl Deploy {
@@ -85,29 +96,48 @@ impl Deploy {
         let (output, inventory) = (globals.output(), Inventory::read(&self.inventory)?);
         let is_new = !self.to.exists();
         let warnings = if is_new { inventory.rehearse()? } else { Vec::new() };
-        let found = survey::survey(&inventory, output)?;
+        let (found, unreached) = survey::survey(&inventory, output)?;
+        if is_new && !unreached.is_empty() {
+            return Err(Failure::failed(msg!("deploy-problem-count", count = unreached.len())));
+        }
         if let Some(old) = found.iter().find(|one| is_new && (one.is_done || one.has_joined)) {
             let message = msg!("deploy-folder-missing", name = old.part.name(), path = self.to.display());
             return Err(Failure::failed(message).hint(msg!("hint-deploy-name-folder")));
         }
         let is_welcomed = |one: &Found<'_>| one.host.is_none() && self.welcome_of(one.part.name()).exists();
         let open: Vec<_> = found.iter().filter(|one| !one.is_done && !is_welcomed(one)).collect();
+        let before = if is_new { None } else { Some(Run::open(&self, globals)?) };
+        let known = match &before {
+            Some(run) if found.iter().any(|one| one.is_done && one.node().is_some()) => run.known().await,
+            _ => None,
+        };
+        let compared = Comparison::of(&inventory, &found, known.as_ref())?;
         tell_plan(output, &open, warnings);
-        if self.dry_run {
-            return output.show(&open.iter().map(|one| planned(output, one)).collect(), |_| {});
+        if self.dry_run || !compared.steps.is_empty() {
+            output.talk_page(|page| page.things(&compared.json(output), &DIFFERENCES));
         }
-        if !open.is_empty() {
+        if open.is_empty() && compared.differences.is_empty() && unreached.is_empty() {
+            output.talk(output.say(&msg!("deploy-nothing-to-do")));
+        }
+        if self.dry_run {
+            return output
+                .show(&open.iter().map(|one| planned(output, one)).collect(), |_| {})
+                .and(left_out(&unreached));
+        }
+        let cluster = before.map(|run| run.place.cluster);
+        if !open.is_empty() || !compared.steps.is_empty() {
             globals.agree(&output.say(&msg!("confirm-deploy")))?;
         }
         let requests = tempfile::tempdir().map_err(Failure::file("create", &std::env::temp_dir()))?;
-        let asked =
-            on_each(&open, |one| request_of(one, requests.path())).into_iter().collect::<Result<Vec<_>, _>>()?;
+        let asked = on_each(&open, |one| request_of(one, cluster, requests.path()))
+            .into_iter()
+            .collect::<Result<Vec<_>, _>>()?;
         let open: Vec<_> = open.into_iter().zip(asked).collect();
         if is_new {
             self.found(globals, &inventory, &open)?;
         }
         let mut run = Run::open(&self, globals)?;
-        if let Err(failure) = run.set_up(&inventory, &found, &open).await {
+        if let Err(failure) = run.set_up(&inventory, &open, &compared).await {
             // The next run finds these parts done, and would not say it.
             output.talk_page(|page| run.next_steps.into_iter().for_each(|step| page.tell(step)));
             return Err(failure);
@@ -116,7 +146,7 @@ impl Deploy {
         if self.to.join("recovery-shares").exists() {
             run.next_steps.extend([msg!("hint-after-create-shares"), msg!("hint-after-create-folder")]);
         }
-        run.finish(&inventory)
+        run.finish(&inventory).and(left_out(&unreached))
     }
 
     fn found(&self, globals: &Globals, inventory: &Inventory, open: &[(&Found<'_>, PathBuf)]) -> Result<(), Failure> {
@@ -141,28 +171,33 @@ impl<'a> Run<'a> {
             .map_err(Failure::failed)?;
         let peers = text_file::read(&peers).map_err(Failure::file("read", &peers))?;
         let place = welcome::Cluster::of(&Context::load(&deploy.to.join("context.toml"))?, &genesis, &peers)?;
-        Ok(Self { deploy, globals, genesis, fingerprint: place.fingerprint()?, place, next_steps: Vec::new() })
+        Ok(Self {
+            deploy,
+            globals,
+            genesis,
+            fingerprint: place.fingerprint()?,
+            place,
+            next_steps: Vec::new(),
+            differences: json!([]),
+        })
     }
 
     async fn set_up(
         &mut self,
         inventory: &Inventory,
-        found: &[Found<'_>],
         open: &[(&Found<'_>, PathBuf)],
+        compared: &Comparison<'_>,
     ) -> Result<(), Failure> {
         // The operator's own identity comes first: a new node is proposed with it.
         for (one, request) in open.iter().filter(|(one, _)| matches!(one.part, Part::Person(_))) {
             self.welcome(one, request)?;
         }
-        let client = self.globals.clone().or_own_context().client(Usual::Ops)?;
-        if client.cluster() != self.place.cluster {
-            return Err(Failure::usage(msg!("node-cluster-differs-from-context")).hint(msg!("hint-deploy-name-folder")));
-        }
-        let mut started: Vec<_> =
-            inventory.nodes.iter().zip(found).filter(|(_, one)| one.is_done).map(|(node, _)| node).collect();
+        let (client, mut started) = (self.client()?, Vec::new());
         for (one, request) in open {
             match one.part {
-                Part::Node(node) => started.extend(self.join(&client, (one, node), request).await?.then_some(node)),
+                Part::Node(node) => {
+                    started.extend(self.join(&client, (one, node), request, inventory).await?.then_some(node))
+                }
                 Part::Console(_) => self.welcome(one, request)?,
                 Part::Person(_) => {}
             }
@@ -171,7 +206,50 @@ impl<'a> Run<'a> {
         for node in started {
             await_node(&client, node).await?;
         }
+        self.bring_in_line(&client, inventory, compared).await
+    }
+
+    /// Takes the steps of the plan. A node that has just joined may need further ones, which get a plan of their own.
+    async fn bring_in_line(
+        &mut self,
+        client: &Client,
+        inventory: &Inventory,
+        planned: &Comparison<'_>,
+    ) -> Result<(), Failure> {
+        let output = self.globals.output();
+        let steps = Steps { output, client, restarts: &self.deploy.restarts, settings: &inventory.settings };
+        steps.take_all(planned).await?;
+        for is_last in [false, true] {
+            let found = survey::again(inventory);
+            let compared = Comparison::of(inventory, &found, Some(&Known::ask(client).await?))?;
+            self.differences = compared.json(output);
+            if is_last || compared.steps.is_empty() {
+                break;
+            }
+            output.talk_page(|page| page.things(&self.differences, &DIFFERENCES));
+            self.globals.agree(&output.say(&msg!("confirm-deploy")))?;
+            steps.take_all(&compared).await?;
+        }
         Ok(())
+    }
+
+    fn client(&self) -> Result<Client, Failure> {
+        let client = self.globals.clone().or_own_context().client(Usual::Ops)?;
+        if client.cluster() != self.place.cluster {
+            return Err(Failure::usage(msg!("node-cluster-differs-from-context")).hint(msg!("hint-deploy-name-folder")));
+        }
+        Ok(client)
+    }
+
+    /// A first run that broke off may have left no cluster that answers.
+    async fn known(&self) -> Option<Known> {
+        let (output, asked) = (self.globals.output(), async { Known::ask(&self.client()?).await });
+        asked
+            .await
+            .inspect_err(|failure| {
+                output.talk(output.say(&msg!("deploy-cluster-not-compared", error = failure.message())))
+            })
+            .ok()
     }
 
     fn authority(&self, kind: AuthorityKind) -> Result<Authority, Failure> {
@@ -223,6 +301,7 @@ impl<'a> Run<'a> {
         client: &Client,
         (one, node): (&Found<'_>, &inventory::Node),
         file: &Path,
+        inventory: &Inventory,
     ) -> Result<bool, Failure> {
         if !one.has_joined {
             let request = read_request(file)?;
@@ -230,7 +309,7 @@ impl<'a> Run<'a> {
                 match self.genesis.nodes.iter().find(|first| first.peer_key == pki::key_hash(&request.peer_key)) {
                     Some(first) => self.deploy.to.join(format!("admissions/{}.admission", first.id)),
                     None => {
-                        let Some(id) = self.admitted(client, &request).await? else { return Ok(false) };
+                        let Some(id) = self.admitted(client, node, &request).await? else { return Ok(false) };
                         let (clients, peers) =
                             (self.authority(AuthorityKind::Client)?, self.authority(AuthorityKind::Peer)?);
                         let admitting =
@@ -242,20 +321,34 @@ impl<'a> Run<'a> {
                 };
             node.host().run(JOIN, &[&self.fingerprint], Some(&admission))?;
         }
+        if !one.has_joined || restart::is_down(node)? {
+            steps::configure(node, &inventory.settings)?;
+        }
         node.host().run(ENABLE, &["strongroom"], None)?;
         self.tell(one, &msg!("node-started-awaiting-service"));
         Ok(true)
     }
 
     /// The number of a later node, once security has approved it. It is proposed where it is not yet.
-    async fn admitted(&mut self, client: &Client, request: &NodeRequest) -> Result<Option<NodeId>, Failure> {
+    async fn admitted(
+        &mut self,
+        client: &Client,
+        node: &inventory::Node,
+        request: &NodeRequest,
+    ) -> Result<Option<NodeId>, Failure> {
         let (bytes, listed) = (request.to_bytes(), client.ask(ListAdmissionsRequest {}).await?.admissions);
         let record = match listed.into_iter().find(|one| one.request == bytes && one.state != "withdrawn") {
             Some(one) if one.state == "approved" => {
                 return Ok(Some(strongroom_proto::convert::parsed("node", &one.node)?));
             }
             Some(one) => one.record_seq,
-            None => client.ask(ProposeNodeRequest { request: bytes.into(), ..Default::default() }).await?.record_seq,
+            None => {
+                if let Some(old) = Known::ask(client).await?.holder_of_name(node) {
+                    self.next_steps.push(msg!("hint-deploy-declare-lost", address = node.address, old));
+                    return Ok(None);
+                }
+                client.ask(ProposeNodeRequest { request: bytes.into(), ..Default::default() }).await?.record_seq
+            }
         };
         self.next_steps.push(msg!(
             "hint-deploy-approve-node",
@@ -291,10 +384,12 @@ impl<'a> Run<'a> {
             "fingerprint": self.fingerprint,
             "folder": self.deploy.to.display().to_string(),
             "consoles": inventory.consoles.iter().map(|console| console.origin.as_str()).collect::<Vec<_>>(),
+        "differences": self.differences,
             "next_steps": self.next_steps.iter().map(Message::english).collect::<Vec<_>>(),
         });
         self.globals.output().show(&json, |page| {
             page.thing(&json, &["cluster", "cluster fingerprint=fingerprint", "data=folder", "console=consoles"]);
+            page.things(&self.differences, &DIFFERENCES);
             page.line("");
             self.next_steps.into_iter().for_each(|step| page.tell(step));
         })
@@ -308,7 +403,7 @@ fn planned(output: Output, one: &Found<'_>) -> Value {
         (Part::Person(_), Some(_)) => msg!("deploy-step-person"),
         (Part::Person(_), None) => msg!("deploy-step-request"),
     };
-    let node = if let Part::Node(node) = one.part { Some(node) } else { None };
+    let node = one.node();
     json!({
         "name": one.part.name(),
         "machine": one.host.as_ref().map(host::Host::name),
@@ -328,24 +423,29 @@ fn tell_plan(output: Output, open: &[&Found<'_>], warnings: Vec<Message>) {
         for warning in open.iter().flat_map(|one| one.warnings.clone()).chain(warnings) {
             page.tell(msg!("cluster-create-warning", warning));
         }
-        if open.is_empty() {
-            page.tell(msg!("deploy-nothing-to-do"));
-        } else if open.iter().any(is_shared) {
+        if open.iter().any(is_shared) {
             page.tell(msg!("cluster-create-warning", warning = msg!("deploy-accounts-shared")));
         }
     });
 }
 
 /// Has the machine generate its keys, and answers with the file of its request.
-fn request_of(one: &Found<'_>, folder: &Path) -> Result<PathBuf, Failure> {
+fn request_of(one: &Found<'_>, cluster: Option<ClusterId>, folder: &Path) -> Result<PathBuf, Failure> {
     let name = one.part.name();
     let request = match (one.part, &one.host) {
         (Part::Person(person), None) => return Ok(person.request.clone().unwrap_or_default()),
         (Part::Person(_), Some(host)) => host.run(IDENTITY, &[name], None)?,
         (Part::Console(console), _) => console.host().run(AS_CONSOLE, &[IDENTITY, name], None)?,
         (Part::Node(_), _) if one.has_joined => String::new(),
+        // A join that broke off may have formatted disks, and its request must stay the same.
+        (Part::Node(node), _) if one.is_joining => node.host().run(steps::REQUEST, &[], None)?,
         (Part::Node(node), _) => {
-            let words = [node.district.0.as_str(), name].into_iter().chain(node.disks.iter().map(String::as_str));
+            // Disks of the node that this machine was before come back by a transfer, with their shards.
+            let is_free =
+                |disk: &&String| !one.markers.iter().any(|(at, marker)| at == *disk && Some(marker.cluster) == cluster);
+            let words = [node.district.0.as_str(), name]
+                .into_iter()
+                .chain(node.disks.iter().filter(is_free).map(String::as_str));
             node.host().run(INIT, &words.collect::<Vec<_>>(), None)?
         }
     };

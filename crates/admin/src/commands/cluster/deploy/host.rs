@@ -31,6 +31,11 @@ impl Host {
         }
     }
 
+    /// As [`Self::run`], with a text as the input.
+    pub(super) fn feed(&self, script: &str, words: &[&str], input: &str) -> Result<String, Failure> {
+        self.run(script, words, Some(file_with(input)?.path()))
+    }
+
     /// Runs a script with `words` as its arguments and a file as its input, and answers what it prints. Values are never part of the script.
     pub(super) fn run(&self, script: &str, words: &[&str], input: Option<&Path>) -> Result<String, Failure> {
         let failed = |said| Failure::failed(msg!("deploy-machine-failed", machine = self.name(), said));
@@ -79,6 +84,11 @@ impl Host {
             _ => failed(said).hint(msg!("hint-deploy-again")),
         })
     }
+}
+
+pub(super) fn file_with(text: &str) -> Result<tempfile::NamedTempFile, Failure> {
+    let written = tempfile::NamedTempFile::new().and_then(|file| std::fs::write(&file, text).map(|()| file));
+    written.map_err(Failure::file("write", &std::env::temp_dir()))
 }
 
 /// Whether `ssh` did not get into the machine at all.

@@ -15,6 +15,7 @@ use strongroom_profile::equipment::DeviceType;
 use strongroom_types::{DeviceId, DistrictName, ErasureScheme, Message, PrincipalId, Role, UnitId, msg};
 
 use super::host::Host;
+use super::settings::Settings;
 use crate::commands::cluster::create::{self, Founding};
 
 /// Machines, people and cameras of one inventory. Longer lists of cameras are for `strongroom import`.
@@ -30,6 +31,8 @@ pub(super) struct Inventory {
     /// For nodes that name none.
     #[serde(default)]
     disks: Vec<String>,
+    #[serde(default)]
+    pub(super) settings: Settings,
     /// The domain that passkeys are bound to.
     pub(super) console_domain: Option<String>,
     pub(super) nodes: Vec<Node>,

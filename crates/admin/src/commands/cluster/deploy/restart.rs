@@ -91,6 +91,6 @@ pub(super) async fn await_node(client: &Client, node: &Node) -> Result<(), Failu
     }
 }
 
-fn is_down(node: &Node) -> Result<bool, Failure> {
+pub(super) fn is_down(node: &Node) -> Result<bool, Failure> {
     Ok(!node.host().run(IS_DOWN, &[], None)?.is_empty())
 }

@@ -2,10 +2,11 @@
 
 use strongroom_bootstrap::clock;
 use strongroom_client::Failure;
+use strongroom_shardstore::DiskMarker;
 use strongroom_terminal::output::Output;
 use strongroom_types::{Message, msg};
 
-use super::host::{Host, on_each};
+use super::host::{Host, is_unreached, on_each};
 use super::inventory::{Console, Inventory, Node, Person};
 use super::release::INSTALLED;
 
@@ -17,15 +18,20 @@ const ANY: &str = r#"echo "time $(date +%s)"
 "#;
 const SERVICE: &str = r#"sudo -n true 2> /dev/null || { echo no-sudo; exit; }
 if systemctl is-enabled --quiet "$1" 2> /dev/null; then echo done; fi
+systemctl is-active "$1" > /dev/null || echo down
 "#;
 /// With the disks, `--`, and the addresses of all nodes.
 const NODE: &str = r#"shift
-if sudo -n grep -qs '^node-id = [1-9]' /var/lib/strongroom/node.toml; then echo joined; fi
+if sudo -n grep -qs '^node-id = [1-9]' /var/lib/strongroom/node.toml; then
+    echo joined; sudo -n sed 's/^/config /' /var/lib/strongroom/node.toml; echo
+fi
+if sudo -n test -e /var/lib/strongroom/genesis.cbor; then echo joining; fi
 taken=" $(stat -c %d /) "
 while [ "$1" != -- ]; do
     device=$(sudo -n stat -Lc %d "$1" 2> /dev/null || sudo -n stat -Lc %d "$(dirname "$1")") || echo "no-disk $1"
     case $taken in *" $device "*) echo "shared $1" ;; esac
     case $1 in /srv/*) ;; *) echo "outside $1" ;; esac
+    echo "marker $(sudo -n od -An -v -tx1 -N4096 "$1/strongroom-disk.cbor" 2> /dev/null | tr -d ' \n') $1"
     taken="$taken$device "; shift
 done; shift
 for name; do getent ahosts "$name" > /dev/null || echo "no-name $name"; done"#;
@@ -50,8 +56,40 @@ pub(super) struct Found<'a> {
     pub(super) is_done: bool,
     /// Of a node: it has taken its admission.
     pub(super) has_joined: bool,
+    /// It has begun to take it.
+    pub(super) is_joining: bool,
     /// What may be meant so, and is shown with the plan.
     pub(super) warnings: Vec<Message>,
+    /// Of a machine that is set up: what is not as the inventory wants it.
+    pub(super) differences: Vec<Message>,
+    /// Of a node that has joined: its `node.toml`.
+    pub(super) config: String,
+    /// The inventory's disks that are formatted, by this node or an earlier one.
+    pub(super) markers: Vec<(String, DiskMarker)>,
+}
+
+impl<'a> Found<'a> {
+    const fn nothing_of(part: Part<'a>) -> Self {
+        Self {
+            part,
+            host: None,
+            is_done: false,
+            has_joined: false,
+            is_joining: false,
+            warnings: Vec::new(),
+            differences: Vec::new(),
+            config: String::new(),
+            markers: Vec::new(),
+        }
+    }
+
+    pub(super) const fn node(&self) -> Option<&'a Node> {
+        if let Part::Node(node) = self.part { Some(node) } else { None }
+    }
+
+    pub(super) fn raw_config(&self) -> Option<strongroom_node::RawConfig> {
+        toml::from_str(&self.config).ok()
+    }
 }
 
 impl Part<'_> {
@@ -64,21 +102,34 @@ impl Part<'_> {
     }
 }
 
-/// Nodes first, in the order of the file.
-pub(super) fn survey(inventory: &Inventory, output: Output) -> Result<Vec<Found<'_>>, Failure> {
-    let (nodes, consoles) = (inventory.nodes.iter().map(Part::Node), inventory.consoles.iter().map(Part::Console));
-    let parts: Vec<_> = nodes.chain(consoles).chain(inventory.people.iter().map(Part::Person)).collect();
-    let (mut found, mut count) = (Vec::new(), 0);
-    for looked in on_each(&parts, |part| look(inventory, *part)) {
+/// Nodes first, in the order of the file; and the names of those that `ssh` does not get into.
+pub(super) fn survey(inventory: &Inventory, output: Output) -> Result<(Vec<Found<'_>>, Vec<String>), Failure> {
+    let parts = parts(inventory);
+    let (mut found, mut unreached, mut count) = (Vec::new(), Vec::new(), 0);
+    for (part, looked) in parts.iter().zip(on_each(&parts, |part| look(inventory, *part))) {
         match looked {
             Ok(one) => found.push(one),
             Err(problems) => {
-                count += problems.len();
+                if problems.iter().all(is_unreached) {
+                    unreached.push(part.name().to_owned());
+                } else {
+                    count += problems.len();
+                }
                 problems.iter().for_each(|problem| output.talk(problem.told(output.lang).trim_end()));
             }
         }
     }
-    if count == 0 { Ok(found) } else { Err(Failure::failed(msg!("deploy-problem-count", count))) }
+    if count == 0 { Ok((found, unreached)) } else { Err(Failure::failed(msg!("deploy-problem-count", count))) }
+}
+
+/// The machines after a run, without what [`survey`] has told already.
+pub(super) fn again(inventory: &Inventory) -> Vec<Found<'_>> {
+    on_each(&parts(inventory), |part| look(inventory, *part).ok()).into_iter().flatten().collect()
+}
+
+fn parts(inventory: &Inventory) -> Vec<Part<'_>> {
+    let (nodes, consoles) = (inventory.nodes.iter().map(Part::Node), inventory.consoles.iter().map(Part::Console));
+    nodes.chain(consoles).chain(inventory.people.iter().map(Part::Person)).collect()
 }
 
 fn look<'a>(inventory: &Inventory, part: Part<'a>) -> Result<Found<'a>, Vec<Failure>> {
@@ -97,12 +148,13 @@ fn look<'a>(inventory: &Inventory, part: Part<'a>) -> Result<Found<'a>, Vec<Fail
         }
         Part::Person(person) => match person.host() {
             Some(host) => (host, [INSTALLED, ANY, PERSON].concat(), vec![person.name.0.as_str()]),
-            None => return Ok(Found { part, host: None, is_done: false, has_joined: false, warnings: Vec::new() }),
+            None => return Ok(Found::nothing_of(part)),
         },
     };
     let said = host.run(&script, &words, None).map_err(|failure| vec![failure])?;
     let now = clock::now().map_err(|failure| vec![failure])?.0 / 1000;
-    let [is_done, has_joined] = ["done", "joined"].map(|word| said.lines().any(|line| line == word));
+    let [is_done, has_joined, is_joining] =
+        ["done", "joined", "joining"].map(|word| said.lines().any(|line| line == word));
     let problem = |line: &str| match line.split_once(' ').unwrap_or((line, "")) {
         ("version", "") => Some(msg!("deploy-not-installed")),
         ("version", said) => {
@@ -112,6 +164,7 @@ fn look<'a>(inventory: &Inventory, part: Part<'a>) -> Result<Found<'a>, Vec<Fail
         ("time", time) if time.parse::<i64>().is_ok_and(|time| time.abs_diff(now) > CLOCK_APART_SECONDS_MAX) => {
             Some(msg!("deploy-clock-apart"))
         }
+        ("down", _) if is_done => Some(msg!("deploy-service-down")),
         ("no-sudo", _) => Some(msg!("deploy-no-sudo")),
         ("no-disk", disk) => Some(msg!("deploy-no-disk", disk)),
         ("no-name", name) => Some(msg!("deploy-no-name", name)),
@@ -132,8 +185,15 @@ fn look<'a>(inventory: &Inventory, part: Part<'a>) -> Result<Found<'a>, Vec<Fail
         .filter_map(warning)
         .map(|said| msg!("deploy-machine-failed", machine = host.name(), said))
         .collect();
+    let differences = said.lines().filter_map(problem).collect();
+    let config = said.lines().filter_map(|line| line.strip_prefix("config ")).collect::<Vec<_>>().join("\n");
+    let marker = |line: &str| {
+        let (digits, disk) = line.strip_prefix("marker ")?.split_once(' ')?;
+        Some((disk.to_owned(), minicbor::decode(&hex::decode(digits).ok()?).ok()?))
+    };
+    let markers = said.lines().filter_map(marker).collect();
     if problems.is_empty() {
-        Ok(Found { part, host: Some(host), is_done, has_joined, warnings })
+        Ok(Found { part, host: Some(host), is_done, has_joined, is_joining, warnings, differences, config, markers })
     } else {
         Err(problems)
     }
