@@ -34,8 +34,7 @@ struct State {
 
 struct Heard {
     at_ms: i64,
-    /// None from a release that does not tell its time.
-    origin: Option<i64>,
+    origin: i64,
 }
 
 /// The time by which a node judges certificates. It must never keep the node from hearing the voters, who would correct it.
@@ -54,8 +53,8 @@ impl AgreedClock {
     pub(crate) fn hear(&self, node: NodeId, wall_unix_ms: Option<i64>, asked_at_ms: i64) {
         let at_ms = self.boottime_ms();
         // A process that was frozen meanwhile cannot tell when the other one read its clock.
-        if at_ms - asked_at_ms <= REACHABLE_MS {
-            let origin = wall_unix_ms.map(|wall| wall.saturating_sub(asked_at_ms.midpoint(at_ms)));
+        if let Some(wall) = wall_unix_ms.filter(|_| at_ms - asked_at_ms <= REACHABLE_MS) {
+            let origin = wall.saturating_sub(asked_at_ms.midpoint(at_ms));
             self.lock().heard.insert(node, Heard { at_ms, origin });
         }
     }
@@ -64,10 +63,8 @@ impl AgreedClock {
     pub(crate) fn follow(&self, voters: &[NodeId], passed: UnixMillis) {
         let (now_ms, own, mut state) = (self.boottime_ms(), self.own_origin(), self.lock());
         let heard = voters.iter().filter_map(|voter| state.heard.get(voter));
-        let mut origins: Vec<_> = heard
-            .filter(|heard| now_ms - heard.at_ms <= REACHABLE_MS)
-            .map(|heard| heard.origin.unwrap_or(own))
-            .collect();
+        let mut origins: Vec<_> =
+            heard.filter(|heard| now_ms - heard.at_ms <= REACHABLE_MS).map(|heard| heard.origin).collect();
         origins.sort_unstable();
         let middle = voters.len() / 2;
         (state.hears_majority, state.passed) = (origins.len() > middle, passed);

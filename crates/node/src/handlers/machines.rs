@@ -24,7 +24,7 @@ use strongroom_proto::{
     peer::{PingDisk, PingResponse},
 };
 use strongroom_topology::{
-    DiskSpace, MoveCause, MoveRow, NodeRow, NodeState, Part, PlanMoves, Registration, UnreachableRow, faults,
+    DiskSpace, MoveCause, MoveRow, NodeRow, NodeState, Part, PlanMoves, Registration, UnreachableRow,
     moves::{self, Waiting},
     read,
     rebalance::{self, Ahead},

@@ -93,6 +93,8 @@ fn roster(look: &ReadContext<'_>, asked: ListRosterRequest) -> Result<ListRoster
             sealings: device::SEALINGS.read(look.rows, &row.id)?.unwrap_or(0),
         }))
     })?;
+    // A station dates its dockings by this time.
+    look.node.catalog.check_time()?;
     Ok(ListRosterResponse { devices, next_page_token, now_unix_ms: look.node.system.clock.wall().0 })
 }
 

@@ -74,13 +74,13 @@ async fn renew_in_time(node: &Node) {
         if is_trusted {
             trusted_at = Instant::now();
         }
-        let ends_soon = shown.facts().not_after.since_ms(now) <= pki::RENEWED_BEFORE_MS;
+        let ends_soon = |now| shown.facts().not_after.since_ms(now) <= pki::RENEWED_BEFORE_MS;
         // Clocks that are behind compliance time are certainly wrong.
         let outcome = if clock.wall >= clock.t && pki::is_misdated(&shown.certificate_pem(), now) {
             renew(node, shown, now).await
-        } else if !ends_soon {
+        } else if !ends_soon(now) {
             Ok(())
-        } else if is_trusted || trusted_at.elapsed() >= DOUBTED_FOR {
+        } else if is_trusted || ends_soon(clock.t.plus_ms(-clock.trial_ms)) || trusted_at.elapsed() >= DOUBTED_FOR {
             renew(node, shown, now).await
         } else {
             Err("the voters' clocks have jumped, and may be wrong".to_owned())

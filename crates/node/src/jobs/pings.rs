@@ -66,7 +66,7 @@ async fn ask(node: &Node, other: &NodeRow) -> bool {
     let (answer, follows) = match tokio::time::timeout(DEADLINE, client.ping(PingRequest::default())).await {
         Ok(Ok(answer)) => {
             let answer = answer.into_inner();
-            node.clock.hear(other.id, answer.wall_unix_ms, asked_at_ms);
+            node.clock.hear(other.id, answer.wall_unix_ms.or_else(|| wall_in_reading(other, &answer)), asked_at_ms);
             let follows = answer.follows_caller;
             (Some(answer), follows)
         }
@@ -85,6 +85,12 @@ async fn ask(node: &Node, other: &NodeRow) -> bool {
         introduce(node, client, other.id).await;
     }
     answers
+}
+
+/// A voter of an earlier release tells its time only in its reading for the next tick.
+fn wall_in_reading(voter: &NodeRow, answer: &PingResponse) -> Option<i64> {
+    let reading = strongroom_engine::readings::verify(voter.id, &voter.clock_vkey.parse().ok()?, &answer.reading_cbor);
+    Some(reading.ok()?.wall.0)
 }
 
 /// Shows another node that this one votes, where it does.

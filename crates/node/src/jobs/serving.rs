@@ -29,7 +29,7 @@ pub(super) async fn run(node: Arc<Node>, health: HealthReporter) {
         }
         let waits_for = waits_for(&node).or_else(|| confirmed_at.is_none().then(|| msg!("node-without-quorum")));
         let serving = waits_for.is_none();
-        node.ready.waits_for(waits_for.as_ref().map(Message::frozen));
+        node.ready.waits_for(waits_for.as_ref().map(sentence));
         crate::metrics::ready(serving);
         if said != Some(serving) {
             health.set_service_status("", status(serving)).await;
@@ -38,6 +38,12 @@ pub(super) async fn run(node: Arc<Node>, health: HealthReporter) {
         }
         tokio::time::sleep(INTERVAL).await;
     }
+}
+
+/// The released wording where there is one, because `node join` translates that.
+fn sentence(message: &Message) -> String {
+    let frozen = message.frozen();
+    if message.id().is_some_and(|id| frozen.starts_with(id)) { message.english() } else { frozen }
 }
 
 pub(crate) const fn status(serving: bool) -> ServingStatus {
