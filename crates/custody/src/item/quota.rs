@@ -188,11 +188,11 @@ impl Standing {
         self.beyond(WARN_PERCENT, 0)
     }
 
-    /// An original that is longer than the daily quota may begin a day, or it would never come in.
+    /// An original that is longer than the daily quota would never fit, so it comes in over several days.
     fn too_small_for(&self, size_bytes: u64) -> Option<Message> {
         let stored = self.quota.stored_bytes.map(|max| max.saturating_sub(self.account.stored_bytes));
         let daily =
-            self.quota.daily_bytes.filter(|_| self.today_bytes > 0).map(|max| max.saturating_sub(self.today_bytes));
+            self.quota.daily_bytes.filter(|max| size_bytes <= *max).map(|max| max.saturating_sub(self.today_bytes));
         let left_bytes = stored.into_iter().chain(daily).min().filter(|left| *left < size_bytes)?;
         Some(msg!("quota-too-small", holder = self.account.holder.to_message(), left_bytes, size_bytes))
     }
