@@ -122,7 +122,7 @@ impl Deploy {
         if self.dry_run {
             return output
                 .show(&open.iter().map(|one| planned(output, one)).collect(), |_| {})
-                .and(left_out(&unreached));
+                .and_then(|()| left_out(&unreached));
         }
         let cluster = before.map(|run| run.place.cluster);
         if !open.is_empty() || !compared.steps.is_empty() {
@@ -146,7 +146,7 @@ impl Deploy {
         if self.to.join("recovery-shares").exists() {
             run.next_steps.extend([msg!("hint-after-create-shares"), msg!("hint-after-create-folder")]);
         }
-        run.finish(&inventory).and(left_out(&unreached))
+        run.finish(&inventory).and_then(|()| left_out(&unreached))
     }
 
     fn found(&self, globals: &Globals, inventory: &Inventory, open: &[(&Found<'_>, PathBuf)]) -> Result<(), Failure> {

@@ -29,7 +29,7 @@ pub(super) enum Step<'a> {
     /// Opens a disk that was transferred from this node.
     TakeDisk(&'a str, NodeId),
     /// Brings the voters' keys from this machine, and restarts the node.
-    TakeKeys(&'a Node),
+    TakeKeys(&'a Node, NodeId),
     ProposeVoter {
         old: NodeId,
         new: NodeId,
@@ -135,10 +135,11 @@ impl<'a> Comparison<'a> {
                 said.extend((here.state == "unreachable").then(|| msg!("health-node-unreachable", node = new)));
                 continue;
             };
-            let change = known
-                .changes
-                .iter()
-                .find(|change| change.old_node_id == old.0 && ["waits", "approved"].contains(&change.state.as_str()));
+            // What security has withdrawn is not proposed again.
+            let change = known.changes.iter().find(|change| {
+                change.old_node_id == old.0
+                    && (change.new_node_id == new.0 || ["waits", "approved"].contains(&change.state.as_str()))
+            });
             match change {
                 _ if here.state != "unreachable" || old > new => {}
                 Some(change) if change.state == "waits" => {
@@ -151,7 +152,7 @@ impl<'a> Comparison<'a> {
                         })
                     };
                     let giver = found.iter().filter_map(Found::node).find(votes);
-                    self.steps.extend(giver.map(|giver| (node, Step::TakeKeys(giver))));
+                    self.steps.extend(giver.map(|giver| (node, Step::TakeKeys(giver, new))));
                     self.steps.push((node, Step::ProposeVoter { old, new }));
                     said.push(msg!("deploy-vote-of-former", old, new));
                 }

@@ -4,6 +4,7 @@
 //! people compare when files are carried.
 
 use std::fs::File;
+use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -87,7 +88,7 @@ impl Host {
 }
 
 pub(super) fn file_with(text: &str) -> Result<tempfile::NamedTempFile, Failure> {
-    let written = tempfile::NamedTempFile::new().and_then(|file| std::fs::write(&file, text).map(|()| file));
+    let written = tempfile::NamedTempFile::new().and_then(|mut file| file.write_all(text.as_bytes()).map(|()| file));
     written.map_err(Failure::file("write", &std::env::temp_dir()))
 }
 

@@ -40,7 +40,8 @@ impl Restarts {
         let known = nodes.iter().rfind(|known| node.is_at(&known.address));
         let known = known.ok_or_else(|| Failure::failed(msg!("upgrade-node-unknown", address = node.address)))?;
         let mut others = nodes.iter().filter(|other| other.name != known.name);
-        let misses_it = |other: &NodeStatus| other.unreached_nodes.contains(&known.name);
+        let misses_it =
+            |other: &NodeStatus| other.state == "unreachable" || other.unreached_nodes.contains(&known.name);
         if known.state == "unreachable" && others.clone().all(misses_it) {
             return Ok(());
         }
@@ -53,12 +54,21 @@ impl Restarts {
             .iter()
             .all(|one| REPAIRS.contains(&one.id().unwrap_or_default()));
         if !planned.possible && !self.pause_uploads && (nodes.len() > 3 || only_repairs) {
-            planned = await_stop(output, client, request, REPAIR_TIMEOUT).await?;
+            planned = await_stop(output, client, request.clone(), REPAIR_TIMEOUT).await?;
         }
         if !planned.unknown_nodes.is_empty() {
             output.talk(output.say(&msg!("stop-views-unknown", nodes = Joint::Comma.of(&planned.unknown_nodes))));
         }
         let mut concerns = typed::read_all(&planned.concerns, &planned.concerns_typed);
+        if nodes.iter().any(|one| one.state != "unreachable" && !one.view_known) {
+            // A node of an earlier release tells its view only to those who ask it.
+            for one in client.each_node(NOTICED_AFTER) {
+                let own = one.ask(request.clone()).await.unwrap_or_default();
+                let mut more = typed::read_all(&own.concerns, &own.concerns_typed);
+                more.retain(|one| !concerns.contains(one));
+                concerns.extend(more);
+            }
+        }
         concerns.retain(|one| {
             !self.pause_uploads
                 || matches!(

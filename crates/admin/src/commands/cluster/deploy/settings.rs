@@ -8,9 +8,10 @@ use strongroom_node::{RawConfig, config::RawRaft};
 use strongroom_types::{Message, argument, msg};
 use toml_edit::{DocumentMut, Item, TableLike};
 
-/// With the checksum of the file as it was read, and the new one as its input.
+/// With the checksum of the file as it was read and the length of the new one, which is its input and may be cut off.
 pub(super) const WRITE: &str = r#"cd / && sudo -n -u strongroom sh -ec 'file=/var/lib/strongroom/node.toml
-echo "$0  $file" | sha256sum --check >&2; cp -p $file $file.new; cat > $file.new; sync $file.new; mv $file.new $file; sync ${file%/*}' "$1"
+echo "$0  $file" | sha256sum --check >&2; cp -p $file $file.new; cat > $file.new; [ "$(wc -c < $file.new)" = "$1" ]
+sync $file.new; mv $file.new $file; sync ${file%/*}' "$1" "$2"
 "#;
 /// Prints the checksum on a line, and the file.
 pub(super) const READ: &str =

@@ -3,7 +3,7 @@
 use strongroom_client::{Client, Failure};
 use strongroom_proto::cluster::ProposeVoterRequest;
 use strongroom_terminal::output::Output;
-use strongroom_types::msg;
+use strongroom_types::{NodeId, msg};
 
 use super::compare::{Comparison, Step};
 use super::inventory::Node;
@@ -48,9 +48,9 @@ impl Steps<'_> {
                 configure(node, self.settings)?
             }
             Step::TakeDisk(path, from) => node.host().run(TAKE_DISK, &[path, &from.to_string()], None)?,
-            Step::TakeKeys(giver) => {
+            Step::TakeKeys(giver, id) => {
                 let request = node.host().run(REQUEST, &[], None)?;
-                self.refuse_unapproved(&request).await?;
+                self.refuse_unapproved(*id, &request).await?;
                 // It stands in for a node that is gone, so the cluster is no worse off without it than it was.
                 node.host().feed(&[TAKE_KEYS, RESTART].concat(), &[], &giver.host().feed(SHARE_KEYS, &[], &request)?)?
             }
@@ -71,10 +71,13 @@ impl Steps<'_> {
     }
 
     /// The voters' keys go only to keys whose fingerprint security has compared.
-    async fn refuse_unapproved(&self, request: &str) -> Result<(), Failure> {
+    async fn refuse_unapproved(&self, node: NodeId, request: &str) -> Result<(), Failure> {
         let request = strongroom_bootstrap::home::read_request(super::host::file_with(request)?.path())?;
         let listed = self.client.ask(strongroom_proto::cluster::ListAdmissionsRequest {}).await?.admissions;
-        if listed.iter().any(|one| one.request == request.to_bytes() && one.state == "approved") {
+        if listed
+            .iter()
+            .any(|one| one.request == request.to_bytes() && one.state == "approved" && one.node == node.to_string())
+        {
             return Ok(());
         }
         Err(Failure::failed(msg!("node-admission-pending", node = request.client_address))
@@ -88,6 +91,8 @@ pub(super) fn configure(node: &Node, settings: &Settings) -> Result<String, Fail
     let (checksum, config) = read.split_once('\n').unwrap_or_default();
     match settings.applied_to(config)? {
         (_, changes) if changes.is_empty() => Ok(String::new()),
-        (config, _) => node.host().feed(&[settings::WRITE, RESTART].concat(), &[checksum], &config),
+        (config, _) => {
+            node.host().feed(&[settings::WRITE, RESTART].concat(), &[checksum, &config.len().to_string()], &config)
+        }
     }
 }

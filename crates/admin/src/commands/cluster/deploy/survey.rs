@@ -155,6 +155,8 @@ fn look<'a>(inventory: &Inventory, part: Part<'a>) -> Result<Found<'a>, Vec<Fail
     let now = clock::now().map_err(|failure| vec![failure])?.0 / 1000;
     let [is_done, has_joined, is_joining] =
         ["done", "joined", "joining"].map(|word| said.lines().any(|line| line == word));
+    // A machine can lose the node's folder and keep its service.
+    let is_done = is_done && (has_joined || !matches!(part, Part::Node(_)));
     let problem = |line: &str| match line.split_once(' ').unwrap_or((line, "")) {
         ("version", "") => Some(msg!("deploy-not-installed")),
         ("version", said) => {

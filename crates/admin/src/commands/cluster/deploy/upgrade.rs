@@ -97,7 +97,7 @@ impl Upgrade {
             }
         });
         if self.dry_run || open.is_empty() {
-            return output.show(&json, |_| {}).and(left_out(&unreached));
+            return output.show(&json, |_| {}).and_then(|()| left_out(&unreached));
         }
         globals.agree(&output.say(&msg!("confirm-upgrade")))?;
         for ((host, service, node), _) in open {
