@@ -1,6 +1,6 @@
 #!/bin/bash
 # From installed packages to a film that is copied out, with one inventory over a real sshd, as docs/operate/install.md says. Then the
-# same file adds a node and upgrades all. The machines are those of town.sh.
+# same file adds a node, replaces two machines, changes a setting, and upgrades all. The machines are those of town.sh.
 #
 # sudo tests/machines/deploy.sh PACKAGE.deb
 #
@@ -92,6 +92,51 @@ own chen "$(manual 1)"
 await "seven healthy nodes" healthy_nodes 7
 say "a seventh node has joined"
 
+# advised PEOPLE PATTERN: they run each command of this kind that the last run of deploy has printed.
+advised() {
+    local lines line person
+    lines=$(grep -o "strongroom cluster $2[^\`]*" "$town/advice" | sort -u) || fail "nothing was said of $2"
+    while read -r line; do for person in $1; do own "$person" "$line"; done; done <<< "$lines"
+}
+
+as_chen() { at chen env STRONGROOM_PASSPHRASE_FILE="$town/passphrase" setpriv --reuid chen --regid chen --clear-groups strongroom --yes "$@"; }
+deploy() { as_chen cluster deploy inventory.toml | tee "$town/advice"; }
+
+# reinstall NAME FOLDER...: the machine loses the node's folder, and these too.
+reinstall() {
+    at "$1" systemctl stop strongroom
+    at "$1" find /var/lib/strongroom "${@:2}" -mindepth 1 -delete
+    at "$1" rm /run/strongroom.enabled
+    await "the silence of $1" healthy_nodes 6
+    deploy
+    advised chen lost
+    deploy
+    own wang "$(grep -o 'strongroom cluster admission approve [0-9]*' "$town/advice")"
+    deploy
+}
+
+reinstall n2
+advised 'chen wang' transfer-disk
+advised wang 'voter approve'
+deploy
+[ "$(at n2 grep -c '^path = "/srv/' /var/lib/strongroom/node.toml)" = 2 ] || fail "the old disks are not in use"
+await "the removal of n2" as_chen cluster remove n2 --reason reinstalled
+say "a voter was reinstalled, and has its name, its disks and its vote again"
+reinstall n5 /srv/a /srv/b
+await "the removal of n5" as_chen cluster remove n5 --reason replaced
+say "a machine was replaced without its disks"
+
+# Five nodes have the setting already, and ssh does not get into n6.
+for number in 1 2 3 4 5; do at "n$number" sed -i '1i memory-budget = "2GiB"' /var/lib/strongroom/node.toml; done
+printf '[settings]\nmemory-budget = "2GiB"\n' >> "$town/chen/inventory.toml"
+at n6 usermod --lock chen
+before=$(at n7 cat /run/strongroom.pid)
+refused 'n7.example.org.*memory-budget changes' 'left out.*n6.example.org'
+at n6 usermod --unlock chen
+at n7 grep 2GiB /var/lib/strongroom/node.toml || fail "n7 lacks the setting"
+[ "$(at n7 cat /run/strongroom.pid)" != "$before" ] || fail "n7 was not restarted for its setting"
+say "a setting was applied while one machine was out of reach"
+
 # The program in this package only says that it is the first one that had a package.
 mkdir -p "$town/old/usr/bin"
 dpkg-deb --control "$package" "$town/old/DEBIAN"
@@ -103,8 +148,17 @@ if at chen setpriv --reuid chen --regid chen --clear-groups strongroom cluster u
 fi
 grep 'no node would start' "$town/said" || fail "$(cat "$town/said")"
 
+# A later release whose node ends at once.
+sed -i "s/0.1.0/'99.0.0 (rules version 99)'/" "$town/old/usr/bin/strongroom"
+dpkg-deb --extract "$package" "$town/files"
+cp -r "$town/files/usr/lib" "$town/old/usr/"
+dpkg-deb -Znone --build "$town/old" "$town/broken.deb"
+if as_chen cluster upgrade inventory.toml "$town/broken.deb"; then fail "a broken release went unnoticed"; fi
+healthy_nodes 6 || fail "a broken release did not stop exactly one node"
+say "a broken release stopped the upgrade at the first node"
+
 before=$(at n7 cat /run/strongroom.pid)
-own chen "strongroom cluster upgrade inventory.toml $town/strongroom.deb"
+own chen "strongroom cluster upgrade inventory.toml $town/strongroom.deb --allow-downgrade"
 [ "$(at n7 cat /run/strongroom.pid)" != "$before" ] || fail "n7 was not restarted"
 await "seven healthy nodes" healthy_nodes 7
-say "every machine is upgraded; all of it works"
+say "that node was rolled back, and every machine has the package; all of it works"

@@ -634,5 +634,16 @@ def a_node_crashes(world):
 
 
 @world_event
+def a_node_is_serviced(world):
+    node = f"n{next(world.serial) % 3 + 1}"
+    world.must("ops", f"cluster maintenance announce {node} --for 1h --reason r")
+    world.must(None, f"dev stop {node} --dir c")
+    found = world.run(None, f"doctor --config c/nodes/{node}/node.toml")
+    require(not found and "does not run" in found.out, "the doctor finds a stopped node", found.out)
+    world.must(None, f"dev start {node} --dir c")
+    world.must("ops", f"cluster maintenance end {node} --reason r")
+
+
+@world_event
 def lost_holders_are_given_up(world):
     world.give_up_holders()

@@ -37,6 +37,7 @@ fn faketime() -> Option<PathBuf> {
 /// Where a node's folder cannot be written.
 pub fn set(cluster: &Cluster, nodes: &[&str], offset: &str) {
     for node in nodes {
-        fs::write(cluster.file(&format!("nodes/{node}/clock-offset")), offset).expect("writes an offset");
+        let [draft, file] = ["next-offset", "clock-offset"].map(|name| cluster.file(&format!("nodes/{node}/{name}")));
+        fs::write(&draft, offset).and_then(|()| fs::rename(&draft, file)).expect("writes an offset");
     }
 }

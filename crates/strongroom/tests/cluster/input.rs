@@ -11,7 +11,7 @@ use crate::BINARY;
 
 const DEV_PROFILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../profiles/dev.toml");
 /// As `scripts/tools.sh` installs it.
-const PROMTOOL: &str = ".cache/strongroom/prometheus/bin/promtool";
+pub(crate) const PROMTOOL: &str = ".cache/strongroom/prometheus/bin/promtool";
 
 fn words(line: &str) -> Vec<&str> {
     line.split(' ').collect()

@@ -23,7 +23,11 @@ impl Town {
     fn up() -> Self {
         let town = Self(Cluster::up(BINARY, Shape::three()));
         for (name, text) in [
-            ("ssh", r#"while [ "$1" != -- ]; do shift; done; PATH=$PWD/$2:$PATH exec sh -c "$3""#),
+            (
+                "ssh",
+                r#"while [ "$1" != -- ]; do shift; done; [ ! -e "$2/off" ] || exit 255
+printf 'done\ndown\nDo not shut down'; PATH=$PWD/$2:$PATH exec sh -c "$3""#,
+            ),
             ("sudo", r#"shift; for word; do shift; set -- "$@" "${word#/var/lib/}"; done; exec "$@""#),
             ("systemctl", r#"[ "$1" = restart ]"#),
             ("dpkg", "echo mock"),
@@ -121,6 +125,21 @@ fn another_build_is_not_deployed_to_and_an_earlier_one_is_installed_only_on_requ
     assert_eq!(plan["steps"][2], json!({ "machine": MACHINES[2], "from": later, "to": own }));
     let chinese = String::from_utf8(town.upgrade(&later, "--dry-run --lang zh").stderr).expect("text");
     assert!([&*sibling, &*later, "现有版本"].iter().all(|words| chinese.contains(words)), "{chinese}");
+
+    put(&town.0.path("127.0.0.2/off"), b"");
+    let planned = town.upgrade(&later, "--dry-run --output json");
+    fails(&planned, "left out");
+    assert_eq!(
+        serde_json::from_slice::<Value>(&planned.stdout).expect("JSON")["machines"],
+        json!([MACHINES[0], MACHINES[2]])
+    );
+    fs::remove_file(town.0.path("127.0.0.2/off")).expect("removes");
+
+    // Whatever a login prints, a node that runs and cannot be spared stays as it is.
+    script(&town.0.path("bin/systemctl"), "true");
+    fails(&town.upgrade(&later, "--yes"), "was not restarted");
+    assert!(!town.0.path("installed").exists());
+    script(&town.0.path("bin/systemctl"), r#"[ "$1" = restart ]"#);
 
     // This `apt-get` leaves the old program in place.
     fails(&town.upgrade(&later, "--yes"), &format!("on {} does not print {later}", MACHINES[0]));

@@ -23,6 +23,7 @@ mod faults;
 mod founding;
 mod growing;
 mod guide;
+mod health;
 mod input;
 mod interface;
 mod inventories;

@@ -1,0 +1,96 @@
+//! Day two: what status, readiness, alerts and the doctor say while clocks are wrong and nodes are off.
+
+mod rounds;
+mod town;
+
+use std::fs;
+
+use serde_json::{Value, json};
+use strongroom_net::{pki, tls::TlsTime};
+use strongroom_testkit::{boots, clocks, wait_for};
+
+use crate::archives::site::words;
+use town::{NODES, Town};
+
+#[test]
+fn clocks_that_are_all_a_year_ahead_lock_no_client_out() {
+    let town = Town::up();
+    let cluster = &town.cluster;
+    let is_misdated = |node: &&str| {
+        pki::is_misdated(
+            &fs::read_to_string(cluster.file(&format!("nodes/{node}/tls/server.pem"))).expect("reads"),
+            TlsTime::system().now(),
+        )
+    };
+    wait_for("a first tick", || cluster.json(&["cluster", "clock"])["behind_ms"] != 0);
+    clocks::set(cluster, &NODES, "+365d");
+    wait_for("the alert", || town.fires("ClocksJumped", &NODES));
+    assert!(!NODES.iter().any(is_misdated));
+
+    // After a reboot nothing tells this from an outage, so the nodes renew.
+    cluster.on("kill", &NODES);
+    NODES.iter().for_each(|node| boots::set_boot(cluster, node, 1));
+    cluster.bring_up();
+    wait_for("certificates until next year", || NODES.iter().all(is_misdated));
+    cluster.done(&["item", "list"]);
+    clocks::set(cluster, &NODES, "+0");
+    wait_for("right certificates", || !NODES.iter().any(is_misdated));
+    town.takes_footage();
+}
+
+#[test]
+fn nodes_go_off_one_by_one_and_each_state_is_told() {
+    let town = Town::up();
+    let cluster = &town.cluster;
+    town.takes_footage();
+    cluster.done(&words("cluster quota set --principal station --daily 100KB --reason 计划"));
+    wait_for("the quota's alert", || town.fires("QuotaNearlyUsed", &NODES));
+    let doctor = |node: &str| format!("doctor --config {}", cluster.file(&format!("nodes/{node}/node.toml")).display());
+    cluster.done(&words(&format!("{} --bundle {}", doctor("n1"), cluster.path("bundle").display())));
+    let bundle = fs::read_to_string(cluster.path("bundle")).expect("reads");
+    assert!(
+        bundle.contains("strongroom_ready 1") && !bundle.contains("station") && !bundle.contains(&cluster.dir()),
+        "{bundle}"
+    );
+
+    cluster.done(&words("cluster maintenance announce d3 --for 4h --reason 停电"));
+    assert!(
+        String::from_utf8_lossy(&cluster.run(&words("cluster ok-to-stop n2")).stdout).contains("n3 is in maintenance")
+    );
+    cluster.on("stop", &["n3"]);
+    let two = &NODES[..2];
+    wait_for("an excuse", || {
+        cluster.status().to_string().contains("n3 is in maintenance") && !town.fires("NodeDown", two)
+    });
+    cluster.done(&words("cluster maintenance end n3 --reason 完工"));
+    wait_for("the usual alert", || town.fires("NodeDown", two) && !town.fires("LineCut", two));
+    let squatter = std::net::TcpListener::bind(town.address("n3", "peer")).expect("binds");
+    let found = cluster.run(&words(&doctor("n3")));
+    assert!(
+        !found.status.success() && String::from_utf8_lossy(&found.stdout).contains("could not listen"),
+        "{found:?}"
+    );
+    drop(squatter);
+
+    // A voter that starts now cannot tell which of two clocks is right, and cosigns nothing.
+    cluster.on("stop", &["n2"]);
+    clocks::set(cluster, &["n2"], "+2h");
+    cluster.on("start", &["n2"]);
+    wait_for("a record", || town.through("n1", "cluster scrub start --reason 试").status.success());
+    wait_for("both alerts", || town.fires("ReceiptsPending", two) && town.fires("NotReady", two));
+    assert!(town.page("n2", "/health/ready").contains("does not know the time"));
+    assert!(cluster.status().to_string().contains("receipts have waited"));
+    clocks::set(cluster, &["n2"], "+0");
+    wait_for("receipts", || town.is_ready("n2") && cluster.status()["checkpoint_lag_ms"] == 0);
+
+    cluster.on("stop", &["n2"]);
+    let told = cluster.run(&words("cluster status --output json"));
+    let views: Value = serde_json::from_slice(&told.stdout).expect("JSON");
+    assert_eq!(
+        (told.status.code(), &views["own_views"][0]["unreached_nodes"]),
+        (Some(1), &json!(["n2", "n3"])),
+        "{views:#}"
+    );
+    assert!(views["next_step"].to_string().contains("start n2, n3"), "{views:#}");
+    wait_for("no readiness", || !town.is_ready("n1"));
+}
