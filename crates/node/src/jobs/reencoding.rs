@@ -47,7 +47,7 @@ pub(super) async fn run(node: Arc<Node>) {
 /// Whether re-encoding can go on, as this node sees it.
 pub(crate) fn can_go_on(node: &Node, rows: &dyn Rows) -> Result<bool, RowError> {
     let mut seen = super::seen(node);
-    seen.avoid_disks.extend(seen.rooms.iter().filter(|room| !has_room(room)).map(|room| room.disk));
+    seen.avoid_disks.extend(tight_disks(node));
     let now = clock::read(rows)?.bounded_wall(node.system.clock.wall());
     let is_rebuilt = |row: &strongroom_topology::MoveRow| {
         row.cause == MoveCause::Lost && !row.moved && !seen.stalled.contains(&row.volume)
@@ -58,8 +58,13 @@ pub(crate) fn can_go_on(node: &Node, rows: &dyn Rows) -> Result<bool, RowError> 
         && narrow::has_width(rows, &seen)?)
 }
 
-const fn has_room(room: &strongroom_topology::DiskSpace) -> bool {
-    room.free_bytes >= room.total_bytes / FREE_PARTS
+/// It goes by the room that footage has, because a disk may share its file system.
+fn tight_disks(node: &Node) -> Vec<DiskId> {
+    let nodes = node.directory.nodes();
+    let disks =
+        nodes.iter().filter_map(|row| node.beats.fresh(row.id, node.boottime_ms())).flat_map(|answer| answer.disks);
+    let tight = disks.filter(|disk| disk.free_bytes < disk.used_bytes / (FREE_PARTS - 1));
+    tight.filter_map(|disk| DiskId::try_from(&disk.disk_id[..]).ok()).collect()
 }
 
 fn goes_on(node: &Node) -> bool {
@@ -82,9 +87,7 @@ async fn work(node: &Arc<Node>) -> Result<(), Refusal> {
     let own = members.iter().position(|member| member.node == node.id);
     let worker = Worker {
         takes: &|item: ItemId| own.is_some_and(|own| usize::from(item.as_bytes()[14]) % members.len() == own),
-        has_room: &|disks: &[DiskId]| {
-            goes_on(node) && super::seen(node).rooms.iter().all(|room| has_room(room) || !disks.contains(&room.disk))
-        },
+        has_room: &|disks: &[DiskId]| goes_on(node) && tight_disks(node).iter().all(|disk| !disks.contains(disk)),
         is_busy: &move || busy.engine.is_busy(),
     };
     node.engine.reencode(&worker).await
