@@ -446,18 +446,8 @@ async fn show_status(globals: &Globals, client: &Client) -> Result<(), Failure> 
         let columns =
             ["node=name", "district", "state", "raft role", "applied=applied_index", "bad shards", "disks", "address"];
         page.things(&json["nodes"], &columns);
-        page.things(
-            &json["nodes"],
-            &[
-                "node=name",
-                "clock offset=clock_offset_ms",
-                "does not reach=unreached_nodes",
-                "version",
-                "commit",
-                "data version",
-                "rules version",
-            ],
-        );
+        page.things(&json["nodes"], &["node=name", "clock offset=clock_offset_ms", "does not reach=unreached_nodes"]);
+        page.things(&json["nodes"], &["node=name", "version", "commit", "data version", "rules version"]);
         page.things(&json["maintenances"], &maintenance::COLUMNS);
         show_risks(page, &status.risks);
         let idle = status.nodes.iter().flat_map(idle_disks).collect();

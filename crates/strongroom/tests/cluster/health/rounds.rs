@@ -14,6 +14,7 @@ fn health_is_true_under_wrong_clocks_and_cut_lines() {
     (0..count).for_each(|round| play(&town, round));
 }
 
+#[expect(clippy::print_stderr, reason = "the test runner shows it beside a failure")]
 fn play(town: &Town, round: usize) {
     let mut random = Random::new(round as u64);
     let (cluster, first, wrong) = (&town.cluster, random.position(3), *random.one_of(&NODES));
