@@ -22,7 +22,12 @@ fn clocks_that_are_all_a_year_ahead_lock_no_client_out() {
             TlsTime::system().now(),
         )
     };
-    wait_for("a first tick", || cluster.json(&["cluster", "clock"])["behind_ms"] != 0);
+    // Before every voter's clock was read once, a jump looks like an outage.
+    let wall = || cluster.json(&["cluster", "clock"])["wall"].clone();
+    for _ in 0..3 {
+        let before = wall();
+        wait_for("a tick", || wall() != before);
+    }
     clocks::set(cluster, &NODES, "+365d");
     wait_for("the alert", || town.fires("ClocksJumped", &NODES));
     assert!(!NODES.iter().any(is_misdated));
