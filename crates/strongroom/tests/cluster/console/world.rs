@@ -5,7 +5,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use strongroom_client::{Client, Context};
-use strongroom_testkit::{Cluster, Shape, bytes, passkey};
+use strongroom_testkit::{Cluster, Shape, bytes, passkey, wait_for};
 use tokio::runtime::Runtime;
 
 use crate::BINARY;
@@ -48,8 +48,12 @@ impl World {
             .to_owned()
     }
 
+    /// Returns after the next tick of the clock, which puts in force what has come due.
     pub(crate) fn let_pass(&self, days: u32) {
         self.cluster.done(&["cluster", "advance-clock", "--days", &days.to_string(), "--reason", "a test"]);
+        let at_last_tick = || self.cluster.json(&["cluster", "clock"])["wall"].take();
+        let before = at_last_tick();
+        wait_for("a tick", || at_last_tick() != before);
     }
 
     /// The acts that were done to an item, each with who did it: `item.seal station`.
