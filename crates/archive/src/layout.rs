@@ -154,7 +154,11 @@ impl Names {
     }
 
     pub(crate) fn pack(&self, (day, random): PackId, version: &str) -> Object {
-        Object { name: format!("packs/{}/{day}/{random:016x}", self.0), version: version.to_owned() }
+        Object { name: format!("{}{random:016x}", self.packs_of(day)), version: version.to_owned() }
+    }
+
+    pub(crate) fn packs_of(&self, day: u64) -> String {
+        format!("packs/{}/{day}/", self.0)
     }
 }
 

@@ -12,6 +12,7 @@ mod prune;
 mod recover;
 mod run;
 mod site;
+mod stock;
 pub mod targets;
 mod verify;
 pub mod voter;

@@ -89,7 +89,7 @@ impl Job for Locker {
         for (pack, until) in short {
             match site.target.lock(&site.names.pack(pack.id, &pack.version), until).await {
                 Ok(true) => locked.push((pack.id, until)),
-                Ok(false) => missing(site, pack).await?,
+                Ok(false) => missing(site, &pack).await?,
                 Err(refusal) => failures.push(refusal),
             }
             if failures.len() >= FAILURES_MAX {
@@ -122,14 +122,20 @@ impl Job for Locker {
 }
 
 /// Reports the items of a pack that is gone, once.
-async fn missing(site: &Site, pack: PackRow) -> Result<(), Stop> {
-    let mut items = Vec::new();
-    for item in pack.items {
-        items.extend(site.extent_in(pack.id, item)?.map(|_| item));
-    }
+pub(crate) async fn missing(site: &Site, pack: &PackRow) -> Result<(), Stop> {
+    let items = items_in(site, pack)?;
     if !items.is_empty() {
         site.confirm().await?;
         site.note(Note::Damaged(pack.id, items)).await?;
     }
     Ok(())
+}
+
+/// The items of a pack, without those that are known to be damaged there.
+pub(crate) fn items_in(site: &Site, pack: &PackRow) -> Result<Vec<ItemId>, Stop> {
+    let mut items = Vec::new();
+    for item in &pack.items {
+        items.extend(site.extent_in(pack.id, *item)?.map(|_| *item));
+    }
+    Ok(items)
 }

@@ -39,6 +39,7 @@ use crate::{
     layout::{self, FORMAT, Head, Part, SPARE},
     prune::Pruner,
     site::{IDLE, Job, Share, Site, Stop},
+    stock,
     targets::{self, Object, trouble},
     voter::Tables,
 };
@@ -63,6 +64,8 @@ pub(crate) struct Writer {
     rests_until: Option<Instant>,
     /// What the last head was of, and when it was done.
     last: Option<(State, Instant)>,
+    /// When the place was last compared with the rows.
+    stock_taken_at: Option<Instant>,
     /// Whether this replica is known to have compacted the keys of disposals that it had no part in.
     is_compacted: bool,
     /// The erasure that this replica works at, and since when.
@@ -97,6 +100,10 @@ impl Job for Writer {
     async fn step(&mut self, site: &Arc<Site>, share: Share) -> Result<Duration, Stop> {
         let (state, row) = site.rows().and_then(|(rows, row)| Ok((self.state(site, &*rows, &row)?, row)))?;
         let waited_ms = |at: Instant| i64::try_from(at.elapsed().as_millis()).unwrap_or(i64::MAX);
+        // A head does this too. Without one for so long, nothing else would notice an older copy.
+        if self.stock_taken_at.is_some_and(|at| waited_ms(at) >= 2 * site.settings.every_ms) {
+            self.take_stock(site, &row).await?;
+        }
         let is_due = self.last.is_none_or(|(last, at)| {
             let is_new = last != state
                 || row.forks.values().any(|fork| fork.is_discarded())
@@ -153,14 +160,24 @@ impl Writer {
         Ok(State { records, last_copy: row.counts.last_copy, rewrites: row.rewrites, clean })
     }
 
+    /// Where the place lacks the newest state, this forgets what was written, so that a whole new one is due.
+    async fn take_stock(&mut self, site: &Site, row: &ArchiveRow) -> Result<(), Stop> {
+        match stock::take(site, row).await {
+            Ok(true) => {}
+            Ok(false) => (self.parts, self.last) = (None, None),
+            // Whoever has the credentials can make a listing too long. The locks must be extended all the same.
+            Err(Stop(refusal)) if refusal == targets::too_many() => {}
+            Err(stop) => return Err(stop),
+        }
+        self.stock_taken_at = Some(Instant::now());
+        Ok(())
+    }
+
     async fn write(&mut self, site: &Arc<Site>, share: Share, before: &ArchiveRow) -> Result<(), Stop> {
         site.target.check().await?;
-        if before.head.is_some() {
-            site.confirm().await?;
-        }
+        self.take_stock(site, before).await?;
         self.is_compacted = self.is_compacted || before.erasures.is_empty() || site.host.voter.compact().await;
         if self.parts.is_none() {
-            // Whoever has the credentials can make a listing too long. The locks must be extended all the same.
             let newest = match newest_head(site).await {
                 Err(Stop(refusal)) if refusal == targets::too_many() => None,
                 newest => newest?,
