@@ -1373,6 +1373,7 @@ values-act = act, request act, call
     .node--change = 节点变更
     .clock--tick = 推进合规时钟
     .clock--outage = 记录时钟中断
+    .clock--jump = 记录多数时钟跳变
     .clock--advance = 拨快试验时钟
     .clock--show = 查看合规时钟
     .clock--correct = 更正时钟中断

@@ -9,6 +9,7 @@ pub mod confidentiality;
 pub mod correction;
 pub mod gone;
 pub mod hold;
+pub mod jump;
 pub mod outage;
 pub mod paper;
 pub mod retention;

@@ -19,7 +19,7 @@ use crate::{
     field::activity::ACTIVITIES,
     inspection::{self, draw},
     item::{index, quota},
-    keeping::{case::CASES, hold::HOLDS, outage},
+    keeping::{case::CASES, hold::HOLDS, jump, outage},
     organisation::{lapsed, leave, proposal, unit_change},
     registers::{access::PRINCIPALS, decision::Decision, equipment::DEVICES, unit::UNITS},
     request,
@@ -51,12 +51,14 @@ pub struct AdvanceClock {
 pub(crate) fn tick(decision: &mut Decision<'_>, command: &Tick) -> Result<UnixMillis, Stop> {
     decision.node()?;
     let voters = usize::try_from(command.voters).unwrap_or(usize::MAX);
+    let before = clock::read(decision.rows)?;
     let outage_ms = clock::tick(decision.rows, &command.readings, voters)?;
     // The wall time of this record is near what the voters say now, not near what they said before the outage.
     decision.rebound_wall()?;
     digest::record_hourly(decision)?;
-    if let Some(outage_ms) = outage_ms {
-        outage::found(decision, outage_ms)?;
+    match outage_ms {
+        Some(outage_ms) => outage::found(decision, outage_ms)?,
+        None => jump::follow(decision, &before)?,
     }
     outage::take_effect(decision)?;
     proposal::take_effect(decision)?;

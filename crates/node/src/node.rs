@@ -22,7 +22,10 @@ use strongroom_proto::peer::{
 };
 use strongroom_shardstore::{DiskStat, DiskState};
 use strongroom_topology::{NodeRow, read};
-use strongroom_types::{DiskId, NodeId, msg, rows::RowError};
+use strongroom_types::{
+    DiskId, NodeId, UnixMillis, msg,
+    rows::{RowError, Rows},
+};
 use tonic::Status;
 
 use crate::{
@@ -117,6 +120,14 @@ impl Settled {
 impl Node {
     pub(crate) fn leads(&self) -> bool {
         self.metastore.metrics().role == RaftRole::Leader
+    }
+
+    /// The time for alarms, as machines count it. A node that does not know the time goes by the newest tick.
+    pub(crate) fn known_wall(&self, rows: &dyn Rows) -> Result<UnixMillis, RowError> {
+        if self.system.clock.is_confirmed() {
+            return Ok(self.system.clock.wall());
+        }
+        clock::read(rows).map(|clock| clock.now().plus_ms(-clock.trial_ms))
     }
 
     pub(crate) fn boottime_ms(&self) -> i64 {

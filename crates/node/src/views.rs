@@ -6,6 +6,7 @@ use std::{
 };
 
 use futures::future::join_all;
+use strongroom_custody::keeping::jump::{JUMP_MS_MIN, JumpRow};
 use strongroom_i18n::units::length_text;
 use strongroom_proto::peer::{PingRequest, PingResponse};
 use strongroom_topology::NodeRow;
@@ -76,15 +77,29 @@ impl Views {
         cuts.chunk_by(|one, next| one.0 == next.0).map(told).collect()
     }
 
-    pub(crate) fn clock_concerns(&self) -> impl Iterator<Item = Message> {
-        self.known().filter_map(|(node, answer)| match answer.clock_offset_ms {
+    /// After a jump of most clocks, the one that stayed may be the right one.
+    pub(crate) fn clock_concerns(&self, jump: Option<JumpRow>) -> impl Iterator<Item = Message> {
+        let has_stayed = move |offset_ms: i64| {
+            jump.is_some_and(|jump| {
+                jump.back.is_none() && offset_ms.saturating_add(jump.by_ms).unsigned_abs() < JUMP_MS_MIN / 2
+            })
+        };
+        let jumped = jump.map(|JumpRow { seq, by_ms, back, .. }| match back {
+            None => msg!("health-clocks-jumped", offset = offset_text(by_ms), record = seq.0),
+            Some(back) => msg!("health-clocks-jumped-back", offset = offset_text(by_ms), first = seq.0, last = back.0),
+        });
+        jumped.into_iter().chain(self.known().filter_map(move |(node, answer)| match answer.clock_offset_ms {
             None => (!self.changing.contains(&node)).then(|| msg!("node-time-unknown", node)),
             Some(ms) if ms.unsigned_abs() <= OFFSET_MS_MAX => None,
-            Some(ms) => {
-                Some(msg!("health-clock-out", node, offset = length_text(ms.saturating_add(ms.signum() * 500))))
-            }
-        })
+            Some(ms) if has_stayed(ms) => Some(msg!("health-clock-stayed", node)),
+            Some(ms) => Some(msg!("health-clock-out", node, offset = offset_text(ms))),
+        }))
     }
+}
+
+/// To the nearest second.
+fn offset_text(ms: i64) -> String {
+    length_text(ms.saturating_add(ms.signum() * 500))
 }
 
 async fn probe(node: &Node, other: NodeRow) -> Option<(NodeId, PingResponse)> {

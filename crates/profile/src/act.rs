@@ -512,6 +512,8 @@ acts! {
     481 ItemQuarantine "item.quarantine" [Legal Secrecy];
     /// Announces or ends the maintenance of nodes.
     490 NodeMaintenance "node.maintenance" [Ops];
+    /// Records a jump of most voters' wall clocks.
+    491 ClockJump "clock.jump" [];
     /// Something in an archive is missing or changed.
     446 ArchiveDamage "archive.damage" [];
     /// The cluster takes the next batch of a series that was executed or withdrawn.

@@ -522,6 +522,8 @@ fn show_clock(globals: &Globals, clock: &ShowClockResponse) -> Result<(), Failur
         page.line("");
         if !clock.trusted {
             page.line(output.say(&msg!("clock-untrusted-disposal-frozen")));
+        }
+        if unexplained_ms.unsigned_abs() >= strongroom_custody::keeping::jump::JUMP_MS_MIN {
             page.line(what_fixes(output, clock, behind_ms, unexplained_ms));
         }
         page.line(output.say(&msg!("clock-never-ahead-of-majority")));

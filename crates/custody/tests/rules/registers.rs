@@ -293,6 +293,32 @@ fn an_outage_of_the_clock_is_one_record_with_its_length() {
 }
 
 #[test]
+fn c2_a_jump_of_most_clocks_is_recorded_and_so_is_its_end() {
+    let mut cluster = Cluster::new();
+    let mut tick = |minutes: i64, off: [i64; 3]| {
+        let (wall, tick) = (START.plus_ms(minutes * MINUTE), clock::read(&cluster.rows).expect("reads").ticks);
+        let reading = |(node, off): (u64, i64)| Reading {
+            node: NodeId(node),
+            boot_id: [1; 16],
+            boottime_ms: minutes * MINUTE,
+            wall: wall.plus_ms(off * MINUTE),
+            tick,
+        };
+        cluster.wall = wall.plus_ms(off[0] * MINUTE);
+        let readings = (1..).zip(off).map(reading).collect();
+        cluster.by_node(Command::Tick(Tick { readings, voters: 3 })).expect("ticks");
+        let recorded = cluster.records.iter().filter(|record| record.act == Act::ClockJump).count();
+        let row = strongroom_custody::keeping::jump::recent(&cluster.rows).expect("reads");
+        (recorded, row.map(|row| (row.by_ms / MINUTE, row.back.is_some())))
+    };
+    assert_eq!(tick(1, [0, 0, 9000]), (0, None), "one clock");
+    assert_eq!(tick(2, [9000, 0, 9000]), (1, Some((9000, false))));
+    assert_eq!(tick(3, [9000, 0, 9000]), (1, Some((9000, false))));
+    assert_eq!(tick(4, [0, 0, 9000]), (2, Some((9000, true))));
+    assert_eq!(tick(5, [2, 2, 2]), (2, Some((9000, true))), "a small step");
+}
+
+#[test]
 fn ticks_below_a_majority_change_nothing() {
     let mut cluster = Cluster::new();
     let before = cluster.rows.clone();

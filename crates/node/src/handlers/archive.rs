@@ -129,17 +129,18 @@ fn list(look: &ReadContext<'_>, asked: ListArchivesRequest) -> Result<ListArchiv
         proposed_by: by.to_string(),
     };
     let (concerns, rotated) = (abandoned(look.rows, &register)?, policies::last_rotation(look.rows)?);
+    let times = [now, look.node.known_wall(look.rows)?];
     Ok(ListArchivesResponse {
         concerns: typed::english(&concerns),
         concerns_typed: typed::all(&concerns),
-        archives: register.archives.into_iter().map(|row| shown(look.node, row, now, rotated)).collect(),
+        archives: register.archives.into_iter().map(|row| shown(look.node, row, times, rotated)).collect(),
         proposals: register.proposals.into_iter().map(proposal).collect(),
         queued_item_ids,
     })
 }
 
-fn shown(node: &Node, row: ArchiveRow, now: UnixMillis, rotated: Option<RecordSeq>) -> Archive {
-    let concerns = concerns_of(node, &row, now, rotated);
+fn shown(node: &Node, row: ArchiveRow, [now, wall]: [UnixMillis; 2], rotated: Option<RecordSeq>) -> Archive {
+    let concerns = concerns_of(node, &row, [now, wall], rotated);
     Archive {
         archived: row.archived(),
         waiting: row.waiting(),
@@ -180,10 +181,11 @@ fn shown(node: &Node, row: ArchiveRow, now: UnixMillis, rotated: Option<RecordSe
 /// What `cluster status` has to say of archives.
 pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {
     let (register, now, rotated) = (Register::read(look.rows)?, look.now()?, policies::last_rotation(look.rows)?);
+    let wall = look.node.known_wall(look.rows)?;
     Ok(register
         .archives
         .iter()
-        .flat_map(|row| concerns_of(look.node, row, now, rotated))
+        .flat_map(|row| concerns_of(look.node, row, [now, wall], rotated))
         .chain(abandoned(look.rows, &register)?)
         .collect())
 }
@@ -202,8 +204,14 @@ fn abandoned(rows: &dyn Rows, register: &Register) -> Result<Vec<Message>, RowEr
     Ok(told.collect())
 }
 
-pub(crate) fn concerns_of(node: &Node, row: &ArchiveRow, now: UnixMillis, rotated: Option<RecordSeq>) -> Vec<Message> {
-    let (archive, members, wall) = (&row.name, crate::jobs::archive_members(node), node.system.clock.wall());
+/// `now` is the time as rows count it, and `wall` as locks do.
+pub(crate) fn concerns_of(
+    node: &Node,
+    row: &ArchiveRow,
+    [now, wall]: [UnixMillis; 2],
+    rotated: Option<RecordSeq>,
+) -> Vec<Message> {
+    let (archive, members) = (&row.name, crate::jobs::archive_members(node));
     let mut troubles = BTreeMap::<String, (&Message, Vec<_>)>::new();
     for ((id, _), why) in row.troubles.iter().filter(|((id, _), _)| members.iter().any(|member| member.node == *id)) {
         troubles.entry(why.english()).or_insert_with(|| (why, Vec::new())).1.push(*id);

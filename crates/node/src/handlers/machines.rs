@@ -7,6 +7,7 @@ use strongroom_custody::disposal::erasure::{self, Keeper};
 use strongroom_custody::{
     base::{clock, step::Stop},
     item::manifest,
+    keeping::jump,
     organisation::{
         machines::{ChangeMachine, MachineChange},
         maintenance,
@@ -14,6 +15,7 @@ use strongroom_custody::{
     },
 };
 use strongroom_engine::machine;
+use strongroom_i18n::units::length_text;
 use strongroom_proto::typed;
 use strongroom_proto::{
     cluster::{
@@ -453,7 +455,7 @@ pub(super) fn concerns(
     let views = Views::lately(node);
     concerns.extend(receipts_pending(node, rows)?);
     concerns.extend(views.cut_concerns(|id| nodes.iter().any(|row| row.id == id && row.state != NodeState::Removed)));
-    concerns.extend(views.clock_concerns());
+    concerns.extend(views.clock_concerns(jump::recent(rows)?));
     for NodeRow { id, .. } in nodes.iter().filter(|row| row.voter && row.state == NodeState::Draining) {
         let message = msg!("leaving-node-still-voter", node = id);
         concerns.push(message);
@@ -465,7 +467,7 @@ pub(super) fn concerns(
             let message = msg!("node-disks-not-writable", count = idle, node = row.id);
             concerns.push(message);
         }
-        concerns.extend(running_out(row.id, &answer, node.system.clock.wall()));
+        concerns.extend(running_out(row.id, &answer, node.known_wall(rows)?));
         if !answer.old_metadata.is_empty() && !erasure::pending(rows, Keeper::Replica(row.id), 1)?.is_empty() {
             concerns.push(msg!("old-metadata-keeps-keys", node = row.id, folders = answer.old_metadata.join(", ")));
         }
@@ -501,7 +503,7 @@ pub(super) fn concerns(
 pub(super) fn receipts_pending(node: &Node, rows: &dyn Rows) -> Result<Option<Message>, Stop> {
     const LAG_MS_MAX: i64 = 15_000;
     let lag_ms = super::checkpoint_lag_ms(node, rows)?;
-    Ok((lag_ms > LAG_MS_MAX).then(|| msg!("health-receipts-pending", seconds = lag_ms / 1000)))
+    Ok((lag_ms > LAG_MS_MAX).then(|| msg!("health-receipts-pending", length = length_text(lag_ms))))
 }
 
 /// What will stop a node soon unless somebody acts.

@@ -29,7 +29,7 @@ pub(super) fn list(look: &ReadContext<'_>, asked: ListSamplesRequest) -> Result<
 pub(crate) fn sample(node: &Node, rows: &dyn Rows) -> Result<Sample, Stop> {
     let (clock, nodes) = (clock::read(rows)?, read::nodes(rows)?);
     // Not held to the newest tick: there are no ticks while there is no majority, and that time is to be seen.
-    let now = node.system.clock.wall().plus_ms(clock.trial_ms);
+    let now = node.known_wall(rows)?.plus_ms(clock.trial_ms);
     let living = nodes.iter().filter(|row| row.state != NodeState::Removed);
     let answers = living.filter_map(|row| node.beats.fresh(row.id, node.boottime_ms()));
     let disks: Vec<_> = answers.flat_map(|answer| answer.disks).filter(|disk| disk.state != REMOVED).collect();
@@ -50,7 +50,7 @@ pub(crate) fn sample(node: &Node, rows: &dyn Rows) -> Result<Sample, Stop> {
 
 /// How long the oldest record without a cosigned checkpoint has waited.
 pub(crate) fn checkpoint_lag_ms(node: &Node, rows: &dyn Rows) -> Result<i64, Stop> {
-    let now = node.system.clock.wall().plus_ms(clock::read(rows)?.trial_ms);
+    let now = node.known_wall(rows)?.plus_ms(clock::read(rows)?.trial_ms);
     let cosigned = CHECKPOINT.read(rows, &())?.map_or(0, |row| row.size);
     Ok(record::read(rows, RecordSeq(cosigned))?.map_or(0, |(_, record)| now.since_ms(record.wall).max(0)))
 }

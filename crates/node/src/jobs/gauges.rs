@@ -55,7 +55,7 @@ fn health(node: &Node) -> Result<(), Stop> {
     metrics::clocks(node.clock.offset_ms(), clock.unexplained_ms());
     metrics::checkpoint_lag(crate::handlers::checkpoint_lag_ms(node, &*rows)?);
     // Without a majority there are no ticks, and a maintenance ends all the same.
-    let now = node.system.clock.wall().plus_ms(clock.trial_ms);
+    let now = node.known_wall(&*rows)?.plus_ms(clock.trial_ms);
     for row in node.directory.nodes().iter() {
         metrics::maintenance(row.id, maintenance::end_of(&*rows, row.id, now)?.is_some());
         metrics::peer(
@@ -127,13 +127,13 @@ fn archives(node: &Node, named: &mut Vec<String>) -> Result<(), Stop> {
     for gone in named.iter().filter(|name| register.archives.iter().all(|row| row.name != **name)) {
         metrics::archive(gone, [0; 4]);
     }
-    let rotated = strongroom_engine::policies::last_rotation(&*rows)?;
+    let (rotated, times) = (strongroom_engine::policies::last_rotation(&*rows)?, [now, node.known_wall(&*rows)?]);
     for row in &register.archives {
         let age_ms = now.since_ms(row.head.map_or(row.waiting_since, |head| head.at)).max(0);
         let [lag, age] = [row.lag_ms(now), age_ms].map(|ms| ms.unsigned_abs() / 1000);
         metrics::archive(
             &row.name,
-            [row.waiting(), lag, age, crate::handlers::archive::concerns_of(node, row, now, rotated).len() as u64],
+            [row.waiting(), lag, age, crate::handlers::archive::concerns_of(node, row, times, rotated).len() as u64],
         );
     }
     *named = register.archives.into_iter().map(|row| row.name).collect();
@@ -148,7 +148,8 @@ fn newest_backup(node: &Node) {
 }
 
 fn scrub_ages(node: &Node) {
-    let (view, wall) = (node.metastore.view(), node.system.clock.wall());
+    let view = node.metastore.view();
+    let Ok(wall) = node.known_wall(&*view.rows()) else { return };
     for stat in node.local.stat().iter().filter(|stat| !node.is_removed(stat.disk)) {
         match scrubs::of_disk(&*view.rows(), stat.disk) {
             Ok(Some(row)) => metrics::scrubbed(&row, wall.since_ms(row.finished.map_or(row.began, |last| last.at))),

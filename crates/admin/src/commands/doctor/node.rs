@@ -2,12 +2,14 @@
 
 use std::net::TcpListener;
 use std::path::Path;
+use std::time::Duration;
 
 use rustix::fs::{Access, access};
-use strongroom_i18n::units::short_size;
+use strongroom_custody::keeping::jump::JUMP_MS_MIN;
+use strongroom_i18n::units::{length_text, short_size};
 use strongroom_node::{Config, OFFSET_MS_MAX};
 use strongroom_shardstore::{Disk, space};
-use strongroom_types::{Joint, Message, limits, msg, with_causes};
+use strongroom_types::{Joint, Message, NodeId, limits, msg, with_causes};
 
 use super::Report;
 use super::Verdict::{Good, Problem, Unknown, Warning};
@@ -38,6 +40,7 @@ pub(super) fn check(report: &mut Report, file: &Path) {
             } else {
                 report.note("node", Problem, msg!("doctor-node-waits", what = Message::prose(waits_for)));
             }
+            clock(report, &metrics, config.node, is_ready);
             running(report, &metrics);
             report.metrics = metrics;
         }
@@ -72,17 +75,30 @@ fn disks(report: &mut Report, config: &Config) {
     }
 }
 
-fn running(report: &mut Report, metrics: &str) {
-    let offset =
-        metrics.lines().find_map(|line| line.strip_prefix("strongroom_clock_offset_seconds ")?.parse::<f64>().ok());
-    let limit = std::time::Duration::from_millis(OFFSET_MS_MAX).as_secs_f64();
-    match offset.filter(|seconds| seconds.is_finite()) {
-        Some(seconds) if seconds.abs() > limit => {
-            report.note("clock", Problem, msg!("doctor-clock-out", seconds = format!("{seconds:+.0}")))
-        }
-        Some(_) => report.note("clock", Good, msg!("doctor-clock-agrees")),
-        None => report.note("clock", Unknown, msg!("doctor-offset-unknown")),
+fn clock(report: &mut Report, metrics: &str, node: NodeId, is_ready: bool) {
+    let ms = |name: &str| {
+        let seconds = metrics.lines().find_map(|line| line.strip_prefix(name)?.trim().parse::<f64>().ok())?;
+        let ms = i64::try_from(Duration::try_from_secs_f64(seconds.abs().round()).ok()?.as_millis()).ok()?;
+        Some(if seconds < 0.0 { -ms } else { ms })
+    };
+    let jumped_ms = ms("strongroom_clock_unexplained_seconds ").filter(|ms| ms.unsigned_abs() >= JUMP_MS_MIN);
+    if let Some(jumped_ms) = jumped_ms {
+        report.note("clock", Warning, msg!("doctor-clocks-jumped", offset = length_text(jumped_ms)));
     }
+    match ms("strongroom_clock_offset_seconds ") {
+        Some(ms) if jumped_ms.is_some_and(|jumped| ms.saturating_add(jumped).unsigned_abs() < JUMP_MS_MIN / 2) => {
+            report.note("clock", Problem, msg!("health-clock-stayed", node))
+        }
+        Some(ms) if ms.unsigned_abs() > OFFSET_MS_MAX => {
+            report.note("clock", Problem, msg!("doctor-clock-out", offset = length_text(ms)))
+        }
+        // Without a majority the node only remembers the voters' time.
+        Some(_) if is_ready => report.note("clock", Good, msg!("doctor-clock-agrees")),
+        Some(_) | None => report.note("clock", Unknown, msg!("doctor-offset-unknown")),
+    }
+}
+
+fn running(report: &mut Report, metrics: &str) {
     let at_zero = |name: &str| -> Vec<_> {
         metrics.lines().filter_map(|line| line.strip_prefix(name)?.strip_suffix("\"} 0")?.rsplit('"').next()).collect()
     };

@@ -1,0 +1,70 @@
+//! Jumps of most voters' wall clocks. Records follow those clocks, so the ledger says where their time broke.
+//!
+//! Nothing here can tell whether the time before a jump was right, or the time after it.
+
+use std::collections::BTreeMap;
+
+use strongroom_profile::act::Act;
+use strongroom_types::{
+    RecordSeq, UnixMillis,
+    rows::{RowError, Rows, Table},
+};
+
+use crate::{
+    base::{
+        clock::{self, ClockRow},
+        record::Fact,
+    },
+    registers::decision::Decision,
+};
+
+const JUMP: Table<(), JumpRow> = Table::new(224, "clock_jump");
+
+/// A shorter step is no event.
+pub const JUMP_MS_MIN: u64 = 10 * 60 * 1000;
+/// A jump is news over a weekend.
+const NEWS_MS: i64 = 3 * 24 * 3600 * 1000;
+
+/// The newest jump.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct JumpRow {
+    #[n(0)]
+    pub seq: RecordSeq,
+    #[n(1)]
+    pub by_ms: i64,
+    /// The record of the jump that undid it.
+    #[n(2)]
+    pub back: Option<RecordSeq>,
+    /// Compliance time at the later of the two.
+    #[n(3)]
+    t: UnixMillis,
+}
+
+/// The jump of the last days, if there was one.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn recent(rows: &dyn Rows) -> Result<Option<JumpRow>, RowError> {
+    let t = clock::read(rows)?.t;
+    Ok(JUMP.read(rows, &())?.filter(|row| t.since_ms(row.t) < NEWS_MS))
+}
+
+/// Done after a tick that found no outage, with the clock as it was before.
+pub(crate) fn follow(decision: &mut Decision<'_>, before: &ClockRow) -> Result<(), RowError> {
+    let after = clock::read(decision.rows)?;
+    let by_ms = after.unexplained_ms().saturating_sub(before.unexplained_ms());
+    if !decision.rules.records_jumps() || before.ticks == 0 || by_ms.unsigned_abs() < JUMP_MS_MIN {
+        return Ok(());
+    }
+    let facts = BTreeMap::from([(Fact::From, before.wall.into()), (Fact::To, after.wall.into())]);
+    let seq = decision.record(Act::ClockJump, "C2", Vec::new(), facts);
+    let is_undone = |row: &JumpRow| {
+        row.back.is_none() && row.by_ms.saturating_add(by_ms).unsigned_abs() < row.by_ms.unsigned_abs() / 2
+    };
+    let row = match JUMP.read(&*decision.rows, &())?.filter(is_undone) {
+        Some(row) => JumpRow { back: Some(seq), t: after.t, ..row },
+        None => JumpRow { seq, by_ms, back: None, t: after.t },
+    };
+    JUMP.write(decision.rows, &(), &row);
+    Ok(())
+}
