@@ -3287,3 +3287,6 @@ health-clocks-jumped = most voters' clocks jumped by { $offset } at record { $re
 health-clocks-jumped-back = most voters' clocks were out by { $offset } between the records { $first } and { $last }: tell the legal office that the receipts of that time carry wrong dates
 health-clock-stayed = the clock of { $node } has not jumped with most voters', and may be the right one: check the time server before you set it
 doctor-clocks-jumped = most voters' clocks differ by { $offset } from the time that has passed, and receipts carry their time: check the time server, and see `strongroom cluster clock`
+maintenance-not-announced = no maintenance is announced for { $nodes }
+hint-see-maintenance = `strongroom cluster maintenance` lists those that are
+maintenance-replaced = This replaces the maintenance of { $node } from { $from } until { $until }, which { $person } had announced: { $reason }

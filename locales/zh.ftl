@@ -3263,3 +3263,6 @@ health-clocks-jumped = 多数表决节点的时钟在记录 { $record } 处跳�
 health-clocks-jumped-back = 记录 { $first } 至 { $last } 之间，多数表决节点的时钟偏差 { $offset }：请告知法制部门，这段时间的回执日期有误
 health-clock-stayed = { $node } 的时钟没有随多数表决节点跳变，可能只有它是准的：请先检查时间服务器，再决定是否校准
 doctor-clocks-jumped = 多数表决节点的时钟与实际经过的时间相差 { $offset }，回执按它们的时间填写：请检查时间服务器，并查看 `strongroom cluster clock`
+maintenance-not-announced = { $nodes } 没有已登记的停机维护
+hint-see-maintenance = `strongroom cluster maintenance` 列出已登记的停机维护
+maintenance-replaced = 这取代了 { $person } 为 { $node } 登记的停机维护（{ $from } 至 { $until }）：{ $reason }

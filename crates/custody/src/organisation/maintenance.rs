@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use strongroom_profile::act::Act;
 use strongroom_types::{
-    NodeId, PrincipalId, RecordSeq, Refusal, UnixMillis, limits, msg,
+    NodeId, PrincipalId, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows, Table},
 };
 
@@ -92,6 +92,14 @@ pub(crate) fn announce(decision: &mut Decision<'_>, command: &AnnounceMaintenanc
         command.nodes.iter().for_each(|node| MAINTENANCES.write(decision.rows, node, &row));
         facts.extend([(Fact::From, from.into()), (Fact::To, until.into())]);
     } else {
+        let mut ends = Vec::new();
+        for node in &command.nodes {
+            ends.extend(MAINTENANCES.read(&*decision.rows, node)?.map(|row| row.until));
+        }
+        if ends.iter().all(|until| *until <= decision.wall) {
+            let message = msg!("maintenance-not-announced", nodes = names.join(" "));
+            return Err(Refusal::new(Reason::WrongState, "", message, msg!("hint-see-maintenance")).into());
+        }
         command.nodes.iter().for_each(|node| MAINTENANCES.remove(decision.rows, node));
         facts.insert(Fact::To, decision.wall.into());
     }

@@ -6,7 +6,7 @@ use strongroom_client::{Client, Failure};
 use strongroom_i18n::{json, units::length};
 use strongroom_proto::{cluster::AnnounceMaintenanceRequest, typed};
 use strongroom_terminal::{parse::moment, session::Globals};
-use strongroom_types::{Joint, UnixMillis, msg};
+use strongroom_types::{Joint, Message, UnixMillis, msg};
 
 use super::machines::to_stop;
 
@@ -53,8 +53,15 @@ pub(super) async fn run(globals: &Globals, client: &Client, step: Option<Mainten
     };
     let planned = client.ask(to_stop(&what)?).await?;
     let node_ids = to_stop(&planned.nodes)?.node_ids;
+    let mut replaced = client.show_status().await?.maintenances;
+    replaced.retain(|old| length_ms.is_some() && planned.nodes.contains(&old.node));
     let request = AnnounceMaintenanceRequest { node_ids, from_unix_ms, length_ms, reason, ..Default::default() };
     let record = client.ask(request).await?.record_seq;
+    for old in replaced {
+        let (from, until) = (UnixMillis(old.from_unix_ms), UnixMillis(old.until_unix_ms));
+        let (node, person, reason) = (old.node, old.announced_by, Message::quoted(old.reason));
+        output.talk(output.say(&msg!("maintenance-replaced", node, from, until, person, reason)));
+    }
     // A power cut comes whether the cluster can bear it or not.
     if length_ms.is_some() && !planned.possible {
         let concerns = Joint::Semicolon.of(typed::read_all(&planned.concerns, &planned.concerns_typed));
