@@ -194,7 +194,8 @@ impl Standing {
         let daily =
             self.quota.daily_bytes.filter(|max| size_bytes <= *max).map(|max| max.saturating_sub(self.today_bytes));
         let left_bytes = stored.into_iter().chain(daily).min().filter(|left| *left < size_bytes)?;
-        Some(msg!("quota-too-small", holder = self.account.holder.to_message(), left_bytes, size_bytes))
+        let (left_mib, size_mib) = (left_bytes >> 20, size_bytes.div_ceil(1 << 20));
+        Some(msg!("quota-too-small", holder = self.account.holder.to_message(), left_mib, size_mib))
     }
 
     fn beyond(&self, percent_max: u128, unsealed_bytes: u64) -> Option<Message> {

@@ -1,6 +1,9 @@
 //! Notes the cluster's figures once a minute. The leader also commits the free room, from which daily quotas follow.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 use strongroom_custody::{
     Actor, Command,
@@ -11,14 +14,24 @@ use strongroom_proto::cluster::Sample;
 
 use crate::{handlers, node::Node};
 
-/// By then the other nodes have answered, if they run.
+/// By then the other nodes have answered, if they run. The leader begins as soon as all have, so that a new cluster has its quotas.
 const FIRST: Duration = Duration::from_secs(15);
+const LOOK: Duration = Duration::from_millis(500);
 const INTERVAL: Duration = Duration::from_secs(60);
 /// The room is committed again when it has changed by one part in so many.
 const CHANGE_PARTS: u64 = 20;
 
 pub(super) async fn run(node: Arc<Node>) {
-    tokio::time::sleep(node.timing.of(FIRST)).await;
+    let (began, now_ms) = (Instant::now(), || node.boottime_ms());
+    while began.elapsed() < node.timing.of(FIRST) {
+        tokio::time::sleep(LOOK).await;
+        let nodes = node.directory.nodes();
+        let is_whole = !nodes.is_empty() && nodes.iter().all(|row| node.beats.fresh(row.id, now_ms()).is_some());
+        if is_whole && node.leads() && node.settled.is_known() && node.clocks_read().is_ok_and(|read| !read.is_empty())
+        {
+            break;
+        }
+    }
     loop {
         if node.settled.is_known()
             && let Some(sample) = tokio::task::block_in_place(|| note(&node))

@@ -26,7 +26,7 @@ fn a_quota_warns_then_refuses_and_the_file_goes_in_once_it_is_raised() {
     wait_for("a warning", || cluster.status().to_string().contains("stored 87 %"));
     fs::write(cluster.path("long.mp4"), bytes(5 << 20, 4)).expect("writes");
     let said = cluster.refused(3, &words(&format!("ingest {} {FACTS}", cluster.path("long.mp4").display())));
-    assert!(said.contains("bytes of quota left"), "{said}");
+    assert!(said.contains("MiB of quota left"), "{said}");
     let _ = cluster.ingest_bytes("second", &bytes(300 << 10, 2));
     for size in [100, 5 << 20] {
         let file = cluster.path("third.mp4");
