@@ -403,11 +403,11 @@ impl Client {
         let patience = (self.inner.settings.patience + sending).min(self.patience_max);
         let mut attempts = Attempts::new(patience, self.endpoint_count());
         let longest = self.inner.settings.call_deadline + sending;
-        let mut said: Option<Status> = None;
+        let mut said: Option<(String, Status)> = None;
         loop {
             let endpoint = self.endpoint()?;
             let deadline = longest.min(attempts.time_left());
-            let said_before = said.take().filter(|_| deadline < longest);
+            let said_before = said.take().filter(|(by, _)| deadline < longest && *by == endpoint.address);
             let status = match tokio::time::timeout(deadline, send(endpoint.channel.clone())).await {
                 Ok(Ok(response)) => {
                     self.notice(response.metadata());
@@ -421,12 +421,13 @@ impl Client {
                     self.notice(status.metadata());
                     status
                 }
-                // An attempt that the end of patience breaks off says less than the answer before it.
-                Err(_) => said_before.unwrap_or_else(|| {
-                    broken::timed_out(msg!("call-unanswered-within", deadline = format!("{deadline:?}")))
-                }),
+                // An attempt that the end of patience breaks off says less than that node's answer before it.
+                Err(_) => said_before.map_or_else(
+                    || broken::timed_out(msg!("call-unanswered-within", deadline = format!("{deadline:.0?}"))),
+                    |(_, said)| said,
+                ),
             };
-            said = Some(status.clone());
+            said = Some((endpoint.address.clone(), status.clone()));
             self.recover(&mut attempts, &endpoint, &status).await?;
         }
     }
@@ -479,11 +480,16 @@ impl Client {
                 return Err(ClientError::NotTrusted { endpoint: endpoint.address.clone(), detail });
             }
             Verdict::Elsewhere => self.gateways().note_silence(&endpoint.address, self.now()),
-            Verdict::NotTrusted(_) | Verdict::Later => {}
+            Verdict::Later => attempts.put_off = Some((Instant::now(), status.clone())),
+            Verdict::NotTrusted(_) => {}
         }
         self.turn_from(endpoint);
         if attempts.pause(verdict != Verdict::Later).await {
             return Ok(());
+        }
+        // What a node that runs has said explains more than the silence of another.
+        if let Some((_, said)) = attempts.put_off.as_ref().filter(|(at, _)| at.elapsed() < PUT_OFF_HOLDS) {
+            return Err(ClientError::Refused(status::to_refusal(said)));
         }
         // In TLS 1.3 a node refuses a client's certificate after the handshake, which looks like a broken connection.
         let verdict = match (verdict, self.own_certificate_fault()) {
@@ -575,8 +581,12 @@ pub(crate) struct Attempts {
     pub(crate) pause_longest: Duration,
     /// Nodes whose certificate was not good, or that took ours for that.
     distrusted: BTreeSet<String>,
+    /// The last answer that asked to try again, and when it came.
+    put_off: Option<(Instant, Status)>,
 }
 
+/// An older answer may be from a node that has stopped since.
+const PUT_OFF_HOLDS: Duration = Duration::from_secs(15);
 const PAUSE_FIRST: Duration = Duration::from_millis(50);
 pub(crate) const PAUSE_LONGEST: Duration = Duration::from_secs(2);
 /// The last attempt has this long.
@@ -591,6 +601,7 @@ impl Attempts {
             next_pause: PAUSE_FIRST,
             pause_longest: PAUSE_LONGEST,
             distrusted: BTreeSet::new(),
+            put_off: None,
         }
     }
 
@@ -598,6 +609,7 @@ impl Attempts {
     pub(crate) fn refresh(&mut self) {
         self.started = Instant::now();
         self.next_pause = PAUSE_FIRST;
+        self.put_off = None;
     }
 
     pub(crate) fn waited(&self) -> Duration {
