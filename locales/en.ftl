@@ -3290,3 +3290,5 @@ doctor-clocks-jumped = most voters' clocks differ by { $offset } from the time t
 maintenance-not-announced = no maintenance is announced for { $nodes }
 hint-see-maintenance = `strongroom cluster maintenance` lists those that are
 maintenance-replaced = This replaces the maintenance of { $node } from { $from } until { $until }, which { $person } had announced: { $reason }
+verify-seals-out-of-order = this seal is dated { $sealed_at }, but the later record { $record } is dated { $time }, so a clock was wrong; the contents are proved all the same
+verify-dated-in-future = it is dated { $time }, and this machine's clock says { $now }, so one of the two is wrong; the contents are proved all the same

@@ -67,8 +67,8 @@ function show(report) {
   ];
   // As `verify::times` has it.
   const sealed = record.fact("trial") ? 0 : items.reduce((last, { seal }) => Math.max(last, seal.fact("sealedAt")), 0);
-  if (cosigners.some((by) => sealed - by.time > 60000) || voters.some((by) => voters.some((other) => by.time - other.time > 60000))) {
-    facts.push(["时间矛盾", "Times disagree", both("签名时间与入库时间不能同时成立，当时有时钟不准；内容核验不受影响", "a clock was wrong at a seal or a signature; the contents are proved all the same")]);
+  if (cosigners.some((by) => sealed - by.time > 60000 || by.time - Date.now() > 3600000) || voters.some((by) => voters.some((other) => by.time - other.time > 60000))) {
+    facts.push(["时间矛盾", "Times disagree", both("签名时间、入库时间与本机时间不能同时成立，有时钟不准；内容核验不受影响", "a clock was wrong at a seal or a signature, or this computer's is; the contents are proved all the same")]);
   }
   fill("facts", facts.map(([zh, en, value]) => element("tr", {}, element("th", {}, both(zh, en)), element("td", {}, value))));
   fill("fingerprint", [grouped(policies[0].fingerprint)]);

@@ -1,16 +1,47 @@
 //! Remarks on times that cannot all be true. They fail no verification: bytes and order are proved without any clock.
 
 use strongroom_ledger::CosignedBy;
-use strongroom_types::{Message, UnixMillis, msg};
+use strongroom_types::{ClusterId, Message, RecordSeq, UnixMillis, msg};
 
-use crate::paths::Found;
+use crate::paths::{Checked, Found};
 
 /// Voters cosign within seconds of each other.
 const APART_MS_MAX: i64 = 60 * 1000;
+/// A machine without a time service may be so far out.
+const FUTURE_MS_MAX: i64 = 3600 * 1000;
 
-/// What contradicts itself in the times of something that was found good.
+/// For each of `all`, what contradicts its times: itself, another receipt among them, or this machine's clock.
 #[must_use]
-pub fn remarks(found: &Found) -> Vec<Message> {
+pub fn remarks(all: &[Checked], now: UnixMillis) -> Vec<Vec<Message>> {
+    let found = || all.iter().map(|checked| checked.outcome.as_ref().ok());
+    let mut remarks: Vec<_> = found().map(|found| found.map(|found| of_one(found, now)).unwrap_or_default()).collect();
+    let seals = found().enumerate().filter_map(|(index, found)| {
+        let Some(Found::Receipt(verdict)) = found else { return None };
+        Some((verdict.facts.cluster, verdict.seq, verdict.facts.sealed_at, index))
+    });
+    for (index, remark) in out_of_order(seals.collect()) {
+        remarks[index].push(remark);
+    }
+    remarks
+}
+
+/// Seals that are dated after a later seal of their ledger.
+fn out_of_order(mut seals: Vec<(ClusterId, RecordSeq, UnixMillis, usize)>) -> Vec<(usize, Message)> {
+    seals.sort_unstable();
+    let mut remarks = Vec::new();
+    for ledger in seals.chunk_by(|one, next| one.0 == next.0) {
+        let mut earliest = None::<(UnixMillis, RecordSeq)>;
+        for &(_, seq, sealed_at, index) in ledger.iter().rev() {
+            if let Some((time, later)) = earliest.filter(|(time, _)| sealed_at.since_ms(*time) > APART_MS_MAX) {
+                remarks.push((index, msg!("verify-seals-out-of-order", sealed_at, record = later.0, time)));
+            }
+            earliest = earliest.into_iter().chain([(sealed_at, seq)]).min();
+        }
+    }
+    remarks
+}
+
+fn of_one(found: &Found, now: UnixMillis) -> Vec<Message> {
     let seals = match found {
         Found::Receipt(verdict) => vec![&verdict.facts],
         Found::Package(report) => report.items.iter().map(|(_, facts)| facts).collect(),
@@ -18,7 +49,11 @@ pub fn remarks(found: &Found) -> Vec<Message> {
     };
     // A trial cluster's records can be set ahead on purpose.
     let sealed_at = seals.iter().filter(|facts| !facts.trial).map(|facts| facts.sealed_at).max();
-    found.checkpoints().iter().flat_map(|checkpoint| contradictions(checkpoint.cosigned_by(), sealed_at)).collect()
+    let checkpoints = found.checkpoints();
+    let cosigned = checkpoints.iter().flat_map(|checkpoint| checkpoint.cosigned_by()).map(|by| by.time);
+    let future = cosigned.chain(sealed_at).max().filter(|time| time.since_ms(now) > FUTURE_MS_MAX);
+    let told = checkpoints.iter().flat_map(|checkpoint| contradictions(checkpoint.cosigned_by(), sealed_at));
+    told.chain(future.map(|time| msg!("verify-dated-in-future", time, now))).collect()
 }
 
 fn contradictions(cosigners: &[CosignedBy], sealed_at: Option<UnixMillis>) -> Vec<Message> {
@@ -41,6 +76,15 @@ fn contradictions(cosigners: &[CosignedBy], sealed_at: Option<UnixMillis>) -> Ve
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_seal_that_is_dated_after_a_later_one_of_its_ledger_is_remarked_on() {
+        let seals = [(1, 7, 9000), (1, 9, 1000), (1, 8, 1030), (2, 1, 9000), (1, 3, 900)].into_iter().enumerate();
+        let seals = seals.map(|(index, (cluster, seq, seconds))| {
+            (ClusterId::new([cluster; 16]), RecordSeq(seq), UnixMillis(seconds * 1000), index)
+        });
+        assert_eq!(out_of_order(seals.collect()).iter().map(|(index, _)| *index).collect::<Vec<_>>(), [0]);
+    }
 
     #[test]
     fn only_times_that_cannot_all_be_true_are_remarked_on() {

@@ -13,6 +13,7 @@ use strongroom_engine::receipt::CustodyRecords;
 use strongroom_i18n::table::Page;
 use strongroom_i18n::units::size;
 use strongroom_i18n::visible_line;
+use strongroom_net::tls::TlsTime;
 use strongroom_package::{CertificateVerdict, ReceiptVerdict, RemovalVerdict, Trust};
 use strongroom_terminal::output::Output;
 use strongroom_terminal::session::Globals;
@@ -82,17 +83,17 @@ impl Verify {
         };
         let all = asked.run(&output, &CustodyRecords)?;
         let bad = all.iter().filter(|checked| checked.outcome.is_err()).count();
-        let remarks = |checked: &Checked| checked.outcome.as_ref().map(times::remarks).unwrap_or_default();
-        let with_remarks = |checked| {
+        let remarks = times::remarks(&all, TlsTime::system().now());
+        let with_remarks = |(checked, remarks): (_, &Vec<_>)| {
             let mut json = json(checked);
-            json["time_remarks"] = remarks(checked).iter().map(Message::english).collect();
+            json["time_remarks"] = remarks.iter().map(Message::english).collect();
             json
         };
-        output.show(&all.iter().map(with_remarks).collect(), |page| {
+        output.show(&all.iter().zip(&remarks).map(with_remarks).collect(), |page| {
             // Of one everything is told; of many which they are, and how many.
-            for checked in &all {
+            for (checked, remarks) in all.iter().zip(&remarks) {
                 show(checked, page, output, all.len() == 1);
-                remarks(checked).iter().for_each(|remark| page.line(format!("! {}", output.say(remark))));
+                remarks.iter().for_each(|remark| page.line(format!("! {}", output.say(remark))));
             }
             if all.len() > 1 {
                 let (good, bad) = (all.len() - bad, bad);

@@ -28,6 +28,26 @@ fn clocks_that_are_all_a_year_ahead_lock_no_client_out() {
         let before = wall();
         wait_for("a tick", || wall() != before);
     }
+    town.takes_footage();
+    let doctor = |node: &str| {
+        let config = cluster.file(&format!("nodes/{node}/node.toml"));
+        String::from_utf8_lossy(&cluster.run(&words(&format!("doctor --config {}", config.display()))).stdout)
+            .into_owned()
+    };
+    clocks::set(cluster, &NODES[..2], "+365d");
+    for says in [&(|| cluster.status().to_string()) as &dyn Fn() -> String, &|| doctor("n3")] {
+        wait_for("a word for the one right clock", || says().contains("n3 has not jumped"));
+        assert!(says().contains("receipts carry their time") && !says().contains("set it;"), "{}", says());
+    }
+    let (early, _) = cluster.ingest_bytes("early", b"sealed next year");
+    clocks::set(cluster, &NODES[..2], "+0");
+    wait_for("a word afterwards", || cluster.status().to_string().contains("carry wrong dates"));
+    let (late, _) = cluster.ingest_bytes("late", b"sealed this year");
+    let remarks = cluster.json(&words(&format!("verify {} {}", early.display(), late.display())));
+    let remarks = [0, 1].map(|index| remarks[index]["time_remarks"].to_string());
+    assert!(remarks[0].contains("the later record") && remarks[0].contains("this machine's clock"), "{remarks:?}");
+    assert_eq!(remarks[1], "[]");
+
     clocks::set(cluster, &NODES, "+365d");
     wait_for("the alert", || town.fires("ClocksJumped", &NODES));
     assert!(!NODES.iter().any(is_misdated));
@@ -58,7 +78,10 @@ fn nodes_go_off_one_by_one_and_each_state_is_told() {
         "{bundle}"
     );
 
-    cluster.done(&words("cluster maintenance announce d3 --for 4h --reason 停电"));
+    assert_eq!(cluster.run(&words("cluster maintenance end n3 --reason 完工")).status.code(), Some(3));
+    cluster.done(&words("cluster maintenance announce n3 --for 1h --reason 换盘"));
+    let again = cluster.run(&words("cluster maintenance announce d3 --for 4h --reason 停电"));
+    assert!(again.status.success() && String::from_utf8_lossy(&again.stderr).contains("换盘"), "{again:?}");
     assert!(
         String::from_utf8_lossy(&cluster.run(&words("cluster ok-to-stop n2")).stdout).contains("n3 is in maintenance")
     );
@@ -85,6 +108,8 @@ fn nodes_go_off_one_by_one_and_each_state_is_told() {
     wait_for("both alerts", || town.fires("ReceiptsPending", two) && town.fires("NotReady", two));
     assert!(town.page("n2", "/health/ready").contains("does not know the time"));
     assert!(cluster.status().to_string().contains("receipts have waited"));
+    let lag_ms = town.status("n2")["checkpoint_lag_ms"].as_i64().expect("its own status");
+    assert!(lag_ms < 3_600_000, "no alarm goes by a clock that may be wrong: {lag_ms}");
     clocks::set(cluster, &["n2"], "+0");
     wait_for("receipts", || town.is_ready("n2") && cluster.status()["checkpoint_lag_ms"] == 0);
 
@@ -98,4 +123,7 @@ fn nodes_go_off_one_by_one_and_each_state_is_told() {
     );
     assert!(views["next_step"].to_string().contains("start n2, n3"), "{views:#}");
     wait_for("no readiness", || !town.is_ready("n1"));
+    assert!(!String::from_utf8_lossy(&cluster.run(&words(&doctor("n1"))).stdout).contains("agrees"));
+    let asked = String::from_utf8_lossy(&cluster.run(&words("cluster ok-to-stop n1")).stderr).into_owned();
+    assert!(asked.contains("NO_LEADER") && !asked.contains("Connection refused"), "{asked}");
 }
