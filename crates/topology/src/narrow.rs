@@ -60,7 +60,12 @@ pub fn is_narrow(class: &ClassRow, volume: &VolumeRow, chunk_bytes: usize) -> bo
 pub fn candidates(rows: &dyn Rows) -> Result<Vec<VolumeRow>, RowError> {
     let mut found = Vec::new();
     read::each_volume(rows, |volume| {
-        if volume.user_bytes > 0 && is_narrow(&moves::class_of(rows, &volume)?, &volume, limits::CHUNK_BYTES) {
+        let class = moves::class_of(rows, &volume)?;
+        if volume.user_bytes > 0
+            && is_narrow(&class, &volume, limits::CHUNK_BYTES)
+            // Where the old shards must stay, only more parity is worth a second copy.
+            && (is_releasable(rows, volume.id)? || volume.scheme.parity() < class.widest.parity() || of_volume(rows, volume.id)?.is_some())
+        {
             found.push(volume);
         }
         Ok(())
