@@ -1409,6 +1409,7 @@ values-act = act, request act, call
     .archive--withdraw = 撤回异地归档提议
     .archive--verify = 发起异地归档回读
     .archive--note = 报告异地归档情况
+    .archive--copy = 资料复制到异地归档
     .archive--erase = 异地归档已清除密钥
     .item--reencode = 重新编码资料
     .archive--fork = 发现异地归档中有另一支历史

@@ -64,6 +64,8 @@ pub(crate) struct Writer {
     rests_until: Option<Instant>,
     /// What the last head was of, and when it was done.
     last: Option<(State, Instant)>,
+    /// The last copy that this writer has left a record after.
+    recorded_copy: u64,
     /// When the place was last compared with the rows.
     stock_taken_at: Option<Instant>,
     /// Whether this replica is known to have compacted the keys of disposals that it had no part in.
@@ -195,7 +197,15 @@ impl Writer {
                 Some(newest.iter().flat_map(Head::parts).map(|part| (part.id.clone(), part.clone())).collect());
         }
         site.host.catalog.read().await?;
-        let (rows, row) = site.rows()?;
+        // A state that lacks these copies must have fewer records than this head, or a restore of it would prune this one.
+        let (copied, claimed) =
+            site.rows().map(|(_, row)| (row.counts.last_copy, row.head.map_or(0, |head| head.last_copy)))?;
+        if copied > claimed.max(self.recorded_copy) && site.knows_histories()? {
+            site.note(Note::Copied(copied - claimed)).await?;
+            self.recorded_copy = copied;
+        }
+        let (rows, mut row) = site.rows()?;
+        row.counts.last_copy = copied;
         let rows = Arc::new(rows);
         let (state, at, lineage) =
             (self.state(site, &**rows, &row)?, site.cluster_now(&**rows)?, Lineage::read(&**rows)?);
@@ -252,12 +262,17 @@ async fn carry_tools(site: &Site) -> Result<(), Stop> {
     let until = site.now().plus_ms(site.settings.key_lock_ms);
     for (name, text) in TOOLS {
         let start = format!("tools/{}-", hex::encode(&Sha256::digest(text)[..8]));
-        let listed = site.target.list(&start).await?;
-        match listed
-            .iter()
-            .rfind(|(object, size_bytes)| object.name.ends_with(name) && *size_bytes == text.len() as u64)
-        {
-            Some((object, _)) => drop(site.target.lock(object, until).await?),
+        let mut good = None;
+        for (object, size_bytes) in site.target.list(&start).await? {
+            if good.is_none() && object.name.ends_with(name) && size_bytes == text.len() as u64 {
+                good = match site.target.read(&object, 0, text.len()).await {
+                    Err(refusal) if targets::is_lasting(&refusal) => None,
+                    read => read?.filter(|bytes| bytes == text.as_bytes()).map(|_| object),
+                };
+            }
+        }
+        match good {
+            Some(object) => drop(site.target.lock(&object, until).await?),
             None => {
                 site.confirm().await?;
                 site.target

@@ -6,7 +6,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_custody::{
-    archive::{forks::FORKS_MAX, notes::Note},
+    archive::{
+        forks::{self, FORKS_MAX},
+        notes::Note,
+    },
     registers::freeze,
 };
 use strongroom_types::{RecordSeq, UnixMillis, msg};
@@ -47,13 +50,15 @@ pub(crate) async fn survey(site: &Site) -> Result<Survey, Stop> {
     let states = || heads.iter().filter_map(|head| Some((head, HeadName::parse(&head.name)?.position)));
     let tips: BTreeMap<_, _> = lineage.forks(states().map(|(_, state)| state)).into_iter().take(FORKS_MAX).collect();
     let known = site.rows()?.1.forks;
-    if known.iter().map(|(history, fork)| (history, &fork.tip)).ne(&tips) {
+    if forks::after(&known, &tips) != known {
         if !site.knows_histories()? {
             return Err(trouble(msg!("archive-has-other-history"), msg!("hint-upgrade-every-node")).into());
         }
         site.note(Note::Forks(tips)).await?;
     }
-    let (mut discarded, mut is_alone, known) = (Vec::new(), true, site.rows()?.1.forks);
+    let (mut discarded, known) = (Vec::new(), site.rows()?.1.forks);
+    // The parts and packs of a history whose heads have vanished may still be of use.
+    let mut is_alone = known.values().all(forks::Fork::is_discarded);
     for (head, state) in states().filter(|(_, state)| !lineage.descends_from(state)) {
         match known.get(&state.history.to_string()) {
             Some(fork) if fork.is_discarded() && fork.covers(state.records, state.at) => discarded.push(head.clone()),

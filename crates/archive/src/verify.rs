@@ -23,6 +23,8 @@ use crate::{
 
 /// Progress is committed this often.
 const STEP: Duration = Duration::from_secs(2);
+/// A node that restarts every day reads the metadata too.
+const FIRST_PAUSE_MAX: Duration = Duration::from_secs(3600);
 /// A routine read-back begins this long after the last one, and is spread over as long again.
 const ROUTINE_MS: i64 = 90 * DAY_MS;
 const ROUTINE_BYTES_PER_SECOND_MIN: u64 = 4 << 20;
@@ -30,6 +32,7 @@ const ROUTINE_BYTES_PER_SECOND_MIN: u64 = 4 << 20;
 #[derive(Default)]
 pub(crate) struct Verifier {
     metadata_read_at: Option<Instant>,
+    has_read_metadata: bool,
     /// A routine read-back keeps its pace by resting until then.
     rests_until: Option<Instant>,
     /// Attempts at the next pack that have failed.
@@ -43,13 +46,14 @@ impl Job for Verifier {
         let open = row.verification.filter(|known| known.finished_at.is_none());
         if open.is_none_or(|open| open.is_routine) {
             let pause = Duration::from_millis(site.settings.key_lock_ms.unsigned_abs() / 4);
+            let pause = if self.has_read_metadata { pause } else { pause.min(FIRST_PAUSE_MAX) };
             if self.metadata_read_at.get_or_insert_with(Instant::now).elapsed() >= pause {
                 let read = verify_metadata(site, share).await;
                 // A read-back under way goes on, and counts what is in cold storage.
                 if open.is_none() || !read.as_ref().is_err_and(|stop| targets::is_lasting(&stop.0)) {
                     read?;
                 }
-                self.metadata_read_at = None;
+                (self.metadata_read_at, self.has_read_metadata) = (None, true);
             }
             if self.rests_until.is_some_and(|until| Instant::now() < until) {
                 return Ok(IDLE);

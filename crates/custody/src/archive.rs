@@ -411,6 +411,12 @@ pub(crate) fn approve(decision: &mut Decision<'_>, command: &ApproveArchive) -> 
                 register.archives[at].verification =
                     Some(Verification { seq: decision.next_seq(), ..Verification::default() });
             }
+            // An archive that goes back to a place takes care of it again.
+            if decision.rules.knows_histories() {
+                let (own, id) = (format!("{}@", said.name), register.archives[at].id.0);
+                let is_own = |name: &str| name.strip_prefix(&own).and_then(|seq| seq.parse::<u64>().ok()) > Some(id);
+                register.abandoned.retain(|name, place| !is_own(name) || *place != settings.place);
+            }
             register.archives[at].settings = settings;
             register.archives[at].troubles.clear();
         }

@@ -178,6 +178,12 @@ pub(crate) fn write_off(decision: &mut Decision<'_>, command: &WriteOff) -> Resu
             let message = msg!("write-off-of-archived", item = id, archive);
             return Err(Refusal::new(Reason::WrongState, "G1", message, msg!("hint-write-off-archived")).into());
         }
+        if !command.archived_too
+            && let Some(archive) = crate::archive::forks::standing(&*decision.rows)?
+        {
+            let message = msg!("write-off-beside-other-history", item = id, archive);
+            return Err(Refusal::new(Reason::WrongState, "G1", message, msg!("hint-write-off-other-history")).into());
+        }
         let step = freeze::office_step(decision, &by, row.signatures.first())?;
         if row.signatures.is_empty() {
             row.reason.clone_from(&command.reason);

@@ -514,6 +514,8 @@ acts! {
     490 NodeMaintenance "node.maintenance" [Ops];
     /// Records a jump of most voters' wall clocks.
     491 ClockJump "clock.jump" [];
+    /// Records that an archive has new copies of items.
+    492 ArchiveCopy "archive.copy" [];
     /// Something in an archive is missing or changed.
     446 ArchiveDamage "archive.damage" [];
     /// The cluster takes the next batch of a series that was executed or withdrawn.

@@ -321,6 +321,33 @@ async fn c4_nothing_is_deleted_beside_another_history_until_both_offices_give_it
 }
 
 #[tokio::test(start_paused = true)]
+async fn c4_a_history_that_vanishes_stays_known_until_it_is_given_up() {
+    let world = World::new(1000, None).await;
+    let name = format!("heads/{}-{}-1048577-70-5-00000000-abcdefabcdef", hex::encode([9; 16]), world.row().id.0);
+    world.target.state().objects.insert(name.clone(), (vec![7], UnixMillis(0)));
+    world.until("the fork", |row| !row.forks.is_empty()).await;
+    world.target.state().objects.remove(&name);
+    world.pass(10).await;
+    for office in [Role::Legal, Role::Head] {
+        let (archive, history, reason) = ("nas".to_owned(), "abcdefabcdef".to_owned(), "r".to_owned());
+        world.by(office, DiscardHistory { archive, history, records: 70, reason }).await;
+    }
+    world.until("its end", |row| row.forks.is_empty()).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn g1_a_head_with_a_new_copy_has_more_records_than_any_state_without_it() {
+    let world = World::new(10_000, None).await;
+    let (item, ..) = world.cluster.ingest(&world.cluster.engine(), b"later footage").await.unwrap();
+    let seq = strongroom_custody::item::sealed(&world.cluster.catalog.state(), item).unwrap().seq;
+    world.cluster.engine().receipt(item, seq).await.unwrap();
+    world.by(Role::Ops, AdvanceClock { by_ms: 3600 * 1000, reason: "r".to_owned() }).await;
+    let without = strongroom_ledger::tree::size(&world.cluster.catalog.state()).unwrap();
+    world.until("the second copy", |row| row.archived() == 2).await;
+    assert!(world.row().head.unwrap().records > without);
+}
+
+#[tokio::test(start_paused = true)]
 async fn c4_a_cluster_that_was_set_back_writes_no_head_over_its_own_future() {
     let (ahead, mut behind) = (World::new(1000, None).await, World::new(1000, None).await);
     ahead.restrict().await;

@@ -7,7 +7,10 @@ use std::collections::BTreeMap;
 
 use minicbor::{Decode, Encode};
 use strongroom_profile::act::Act;
-use strongroom_types::{Message, RecordSeq, Refusal, UnixMillis, msg, rows::Rows};
+use strongroom_types::{
+    Message, RecordSeq, Refusal, UnixMillis, msg,
+    rows::{RowError, Rows},
+};
 
 use super::{ArchiveRow, Register};
 use crate::{
@@ -70,14 +73,38 @@ impl Fork {
     }
 }
 
+/// The forks after a listing that showed these. One that is no longer there stays until it is given up: it was deleted, or lies at
+/// a place that the archive has left, and people have to know that.
+#[must_use]
+pub fn after(known: &BTreeMap<String, Fork>, tips: &BTreeMap<String, Tip>) -> BTreeMap<String, Fork> {
+    let mut forks = known.clone();
+    forks.retain(|history, fork| match tips.get(history) {
+        Some(tip) => fork.covers(tip.records, tip.at),
+        None => !fork.is_discarded(),
+    });
+    for (history, tip) in tips {
+        if forks.len() < 2 * FORKS_MAX || known.contains_key(history) {
+            forks.entry(history.clone()).or_insert_with(|| Fork { tip: *tip, signatures: Vec::new() });
+        }
+    }
+    forks
+}
+
 /// Takes what a listing showed, and answers the histories that are new.
 pub(super) fn note(archive: &mut ArchiveRow, tips: &BTreeMap<String, Tip>) -> Vec<String> {
-    let new = tips.keys().filter(|history| !archive.forks.contains_key(*history)).cloned().collect();
-    archive.forks.retain(|history, known| tips.get(history).is_some_and(|tip| known.covers(tip.records, tip.at)));
-    for (history, tip) in tips {
-        archive.forks.entry(history.clone()).or_insert_with(|| Fork { tip: *tip, signatures: Vec::new() }).tip = *tip;
-    }
+    let forks = after(&archive.forks, tips);
+    let new = forks.keys().filter(|history| !archive.forks.contains_key(*history)).cloned().collect();
+    archive.forks = forks;
     new
+}
+
+/// An archive with a history that is not given up.
+///
+/// # Errors
+/// [`RowError`] where the row cannot be read.
+pub fn standing(rows: &dyn Rows) -> Result<Option<String>, RowError> {
+    let mut archives = Register::read(rows)?.archives.into_iter();
+    Ok(archives.find(|row| !row.forks.values().all(Fork::is_discarded)).map(|row| row.name))
 }
 
 /// A restore voids these signatures, as it does all approvals.

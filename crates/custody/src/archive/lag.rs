@@ -10,8 +10,13 @@ use strongroom_types::{
 use super::Register;
 use crate::base::record::Record;
 
-const URGENT: [Act; 10] = [
+const URGENT: [Act; 15] = [
     Act::HoldPlace,
+    Act::CaseBind,
+    Act::CaseReopen,
+    Act::ItemExtend,
+    Act::ItemTrigger,
+    Act::ActivityTrigger,
     Act::ItemRestrict,
     Act::ItemClassify,
     Act::ItemQuarantine,

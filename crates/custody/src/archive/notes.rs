@@ -1,4 +1,4 @@
-//! What nodes report of an archive. Only an erasure, damage, another history and the end of a read-back leave a record: the rest is housekeeping.
+//! What nodes report of an archive. Only new copies, an erasure, damage, another history and the end of a read-back leave a record: the rest is housekeeping.
 
 use std::collections::BTreeMap;
 
@@ -65,12 +65,17 @@ pub enum Note {
     /// A routine read-back begins, unless one is under way.
     #[n(10)]
     ReadBackDue,
+    /// So many copies are about to go into a head. States are told apart by their records, and a pack leaves none.
+    #[n(11)]
+    Copied(#[n(0)] u64),
 }
 
 impl Note {
     pub(crate) const fn first_rules(&self) -> Rules {
-        let is_new =
-            matches!(self, Self::Forks(_) | Self::ReadBackDue | Self::Verified(Verification { unread: 1.., .. }));
+        let is_new = matches!(
+            self,
+            Self::Forks(_) | Self::ReadBackDue | Self::Copied(_) | Self::Verified(Verification { unread: 1.., .. })
+        );
         Rules(if is_new { 5 } else { 4 })
     }
 
@@ -87,6 +92,7 @@ impl Note {
             | Self::ReadBackDue
             | Self::Verified(_) => Act::ArchiveNote,
             Self::Forks(_) => Act::ArchiveFork,
+            Self::Copied(_) => Act::ArchiveCopy,
         }
     }
 
@@ -100,7 +106,12 @@ impl Note {
             Self::Locked(packs) => packs.len(),
             Self::Deleted(packs) => packs.len(),
             Self::Damaged(_, items) => items.len(),
-            Self::Head(_) | Self::Erased(_) | Self::MetadataDamaged | Self::ReadBackDue | Self::Verified(_) => 0,
+            Self::Head(_)
+            | Self::Erased(_)
+            | Self::MetadataDamaged
+            | Self::ReadBackDue
+            | Self::Copied(_)
+            | Self::Verified(_) => 0,
             Self::Forks(tips) => return tips.len() <= FORKS_MAX && encode(tips).len() <= TEXT_BYTES_MAX,
         };
         count <= limits::PAGE_ROWS_MAX
@@ -160,6 +171,7 @@ fn take(decision: &mut Decision<'_>, archive: &mut ArchiveRow, note: &Note) -> R
             let new = forks::note(archive, tips);
             return Ok((!new.is_empty()).then(|| (Vec::new(), vec![(Fact::History, new.join(" ").into())])));
         }
+        Note::Copied(count) => return Ok(Some((Vec::new(), vec![(Fact::Count, (*count).into())]))),
         Note::ReadBackDue => {
             archive.verification.take_if(|known| known.finished_at.is_some());
             let routine = Verification { seq: decision.next_seq(), is_routine: true, ..Verification::default() };

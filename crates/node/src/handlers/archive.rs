@@ -106,6 +106,18 @@ async fn drilled(caller: &Caller, asked: RecordDrillRequest) -> Result<RecordDri
     if !is_ours && access::authorize(&*rows, &caller.key, Act::ArchiveDrill).is_ok() {
         return Err(Refusal::invalid(msg!("drill-of-other-history")).into());
     }
+    // What came next after the drilled state has long been in the archive.
+    let lacks = super::record::read(&*rows, RecordSeq(asked.records))?.map(|(_, next)| next.wall);
+    let archive = Register::read(&*rows)?.archives.into_iter().find(|row| row.id.0 == asked.archive_record_seq);
+    let is_behind = |time: &UnixMillis| {
+        archive.as_ref().is_some_and(|row| {
+            row.head.is_some_and(|head| head.records > asked.records)
+                && UnixMillis(asked.began_at_unix_ms).since_ms(*time) > LATE_MS + 2 * row.settings.every_ms
+        })
+    };
+    if let Some(time) = lacks.filter(is_behind).filter(|_| is_ours && asked.passed) {
+        return Err(Refusal::invalid(msg!("drill-of-older-copy", time)).into());
+    }
     Ok(RecordDrill {
         archive: RecordSeq(asked.archive_record_seq),
         at: UnixMillis(asked.began_at_unix_ms),
@@ -196,8 +208,12 @@ fn abandoned(rows: &dyn Rows, register: &Register) -> Result<Vec<Message>, RowEr
         |known: archive::Verification| known.unread == 0 && (known.is_routine || known.finished_at.is_some());
     let is_needed = !loss::open(rows, 1)?.is_empty()
         || freeze::in_force(rows)?.is_some()
+        || archive::forks::standing(rows)?.is_some()
         || register.archives.iter().any(|row| row.damaged_at.is_some() || !row.verification.is_none_or(is_read_back));
     let told = register.abandoned.iter().map(|(archive, place)| match is_needed {
+        _ if register.archives.iter().any(|row| row.settings.place == *place) => {
+            msg!("archive-abandoned-in-use", archive, place)
+        }
         true => msg!("archive-abandoned-keep", archive, place),
         false => msg!("archive-abandoned", archive, place),
     });
