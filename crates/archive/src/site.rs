@@ -17,7 +17,7 @@ use strongroom_custody::{
 };
 use strongroom_engine::{Snapshot, StoredChunk, catalog::broken, last_source::LastSource};
 use strongroom_types::{
-    ArchiveSettings, ItemId, Joint, Reason, RecordSeq, Refusal, UnixMillis, msg,
+    ArchiveSettings, ItemId, Joint, Reason, RecordSeq, Refusal, UnixMillis, limits, msg,
     rows::{RowError, Rows},
 };
 use tokio::time::Instant;
@@ -86,9 +86,14 @@ impl Site {
         Ok((rows, row))
     }
 
-    /// By this machine's clock, as locks count.
+    /// The time as locks count. A bucket refuses a clock that is wrong. A folder cannot, so clocks that have jumped ahead would
+    /// end all its locks and set new ones for years: it goes by the time that the voters have measured then.
     pub(crate) fn now(&self) -> UnixMillis {
-        self.host.system.clock.wall()
+        let wall = self.host.system.clock.wall();
+        let clock = self.host.catalog.read_here().ok().and_then(|rows| clock::read(&*rows).ok());
+        let measured = clock.map(|clock| clock.t.plus_ms(clock.explained_ms() - clock.trial_ms));
+        let has_jumped = |measured: &UnixMillis| wall.since_ms(*measured) > limits::CLOCK_APART_MS_MAX;
+        measured.filter(|measured| !self.settings.is_bucket() && has_jumped(measured)).unwrap_or(wall)
     }
 
     /// As rows count, which is ahead in a trial cluster.

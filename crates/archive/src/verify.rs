@@ -120,7 +120,8 @@ fn is_due(site: &Site) -> Result<bool, Stop> {
         .and_then(|last| last.finished_at)
         .or_else(|| oldest.map(|day| UnixMillis(day.saturating_mul(DAY_MS))));
     let now = site.cluster_now(&*rows)?;
-    Ok(since.is_some_and(|since| now.since_ms(since) >= ROUTINE_MS) && site.knows_histories()?)
+    // One that is dated in the future was dated by wrong clocks.
+    Ok(since.is_some_and(|since| !(-DAY_MS..ROUTINE_MS).contains(&now.since_ms(since))) && site.knows_histories()?)
 }
 
 /// Answers the bytes that are good, and the number of items that are not.

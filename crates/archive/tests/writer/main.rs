@@ -321,6 +321,21 @@ async fn c4_nothing_is_deleted_beside_another_history_until_both_offices_give_it
 }
 
 #[tokio::test(start_paused = true)]
+async fn c2_a_clock_that_jumps_ahead_ends_no_lock_and_sets_none_for_years() {
+    const YEAR_MS: i64 = 365 * 24 * 3600 * 1000;
+    let world = World::new(60_000, None).await;
+    let (before, too_late) = (world.names(""), world.cluster.system.clock.wall().plus_ms(YEAR_MS / 2));
+    world.cluster.clock.advance(YEAR_MS);
+    world.restrict().await;
+    world.until("a further head", |row| row.unsent.is_empty()).await;
+    world.pass(3).await;
+    assert!(world.names("").is_superset(&before));
+    assert!(
+        world.target.state().objects.iter().all(|(name, (_, until))| name.starts_with("packs/") || *until < too_late)
+    );
+}
+
+#[tokio::test(start_paused = true)]
 async fn c4_a_history_that_vanishes_stays_known_until_it_is_given_up() {
     let world = World::new(1000, None).await;
     let name = format!("heads/{}-{}-1048577-70-5-00000000-abcdefabcdef", hex::encode([9; 16]), world.row().id.0);
