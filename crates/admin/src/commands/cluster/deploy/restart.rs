@@ -4,9 +4,12 @@ use std::time::Duration;
 
 use clap::Args;
 use strongroom_client::{Client, Failure};
-use strongroom_proto::{cluster::NodeStatus, typed};
+use strongroom_proto::{
+    cluster::{NodeStatus, ShowRepairRequest},
+    typed,
+};
 use strongroom_terminal::output::Output;
-use strongroom_types::{Joint, msg};
+use strongroom_types::{Joint, Message, msg};
 use tokio::time::{Instant, sleep};
 
 use super::inventory::Node;
@@ -45,7 +48,12 @@ impl Restarts {
         if known.state == "unreachable" && others.clone().all(misses_it) {
             return Ok(());
         }
-        if let Some(away) = others.find(|other| self.pause_uploads && other.state == "unreachable") {
+        // Otherwise a node that is gone for good would keep a cluster of three from ever being upgraded.
+        let away = client.ask(ShowRepairRequest {}).await?.away.into_iter();
+        let lost: Vec<_> =
+            away.filter(|one| one.disk_id.is_empty() && one.state == "lost").map(|one| one.node).collect();
+        let is_awaited = |other: &&NodeStatus| other.state == "unreachable" && !lost.contains(&other.name);
+        if let Some(away) = others.find(is_awaited).filter(|_| self.pause_uploads) {
             return Err(Failure::failed(msg!("upgrade-other-node-down", node = away.name)));
         }
         let request = to_stop(std::slice::from_ref(&known.name))?;
@@ -53,7 +61,11 @@ impl Restarts {
         let only_repairs = typed::read_all(&planned.concerns, &planned.concerns_typed)
             .iter()
             .all(|one| REPAIRS.contains(&one.id().unwrap_or_default()));
-        if !planned.possible && !self.pause_uploads && (nodes.len() > 3 || only_repairs) {
+        // Waiting brings no voter back.
+        let lacks_voters = typed::read_all(&planned.concerns, &planned.concerns_typed)
+            .iter()
+            .any(|one| one.id() == Some("voter-quorum-lost"));
+        if !planned.possible && !self.pause_uploads && !lacks_voters && (nodes.len() > 3 || only_repairs) {
             planned = await_stop(output, client, request.clone(), REPAIR_TIMEOUT).await?;
         }
         if !planned.unknown_nodes.is_empty() {
@@ -69,12 +81,15 @@ impl Restarts {
                 concerns.extend(more);
             }
         }
+        let is_of_lost =
+            |one: &Message| lost.iter().any(|node| one.english() == msg!("health-node-unreachable", node).english());
         concerns.retain(|one| {
             !self.pause_uploads
-                || matches!(
-                    one.id(),
-                    Some("health-line-cut" | "health-node-in-maintenance" | "health-node-unreachable")
-                )
+                || !is_of_lost(one)
+                    && matches!(
+                        one.id(),
+                        Some("health-line-cut" | "health-node-in-maintenance" | "health-node-unreachable")
+                    )
         });
         if concerns.is_empty() {
             return Ok(());
@@ -84,12 +99,14 @@ impl Restarts {
     }
 }
 
-/// Waits until the cluster counts a node as reachable.
+/// Waits until the cluster counts a node as reachable, and the node knows the time.
 pub(super) async fn await_node(client: &Client, node: &Node) -> Result<(), Failure> {
     let deadline = Instant::now() + START_TIMEOUT;
     loop {
         let nodes = client.show_status().await.map(|status| status.nodes);
-        if nodes.iter().flatten().any(|known| node.is_at(&known.address) && known.state != "unreachable") {
+        let serves =
+            |known: &NodeStatus| known.state != "unreachable" && (!known.view_known || known.clock_offset_ms.is_some());
+        if nodes.iter().flatten().any(|known| node.is_at(&known.address) && serves(known)) {
             return Ok(());
         }
         if Instant::now() >= deadline || is_down(node)? {

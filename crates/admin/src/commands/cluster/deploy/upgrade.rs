@@ -100,10 +100,23 @@ impl Upgrade {
             return output.show(&json, |_| {}).and_then(|()| left_out(&unreached));
         }
         globals.agree(&output.say(&msg!("confirm-upgrade")))?;
+        let mut needed = None;
         for ((host, service, node), _) in open {
+            // A console needs the nodes of its release.
+            if needed.is_some() && node.is_none() {
+                continue;
+            }
             output.talk(output.lang.pair(host.name(), output.say(&msg!("upgrade-begins"))));
             if let Some(node) = node {
-                self.restarts.await_spare(output, &client, node).await?;
+                match self.restarts.await_spare(output, &client, node).await {
+                    // While a machine is off, the cluster may need this node and still spare the next.
+                    Err(failure) if !unreached.is_empty() && failure.message().id() == Some("restart-node-needed") => {
+                        output.talk(output.say(failure.message()));
+                        needed = Some(failure);
+                        continue;
+                    }
+                    spared => spared?,
+                }
             }
             host.run(INSTALL, &[service], Some(&self.package))?;
             if Release::in_output(&host.run(INSTALLED, &[], None)?).as_ref() != Some(&release) {
@@ -121,7 +134,7 @@ impl Upgrade {
                 page.tell(msg!("upgrade-done"));
             }
         })?;
-        left_out(&unreached)
+        needed.map_or_else(|| left_out(&unreached), Err)
     }
 
     /// The package's version. A machine reads it, because this one may have no `dpkg-deb`.
