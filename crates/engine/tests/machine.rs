@@ -790,6 +790,8 @@ fn silence_counts_only_outside_an_announced_maintenance() {
     assert_eq!([1, 2, 3].map(|node| counts(&mut cluster, node)), [true, false, false]);
     cluster.done(&ops, announce(2, None, None), None);
     assert!(counts(&mut cluster, 2), "it was ended");
+    cluster.done(&ops, announce(2, None, Some(DAY)), None);
+    assert!(!counts(&mut cluster, 2), "it went off before the announcement");
     cluster.pass(2 * DAY);
     assert!(counts(&mut cluster, 3), "it ends by itself");
 }

@@ -53,6 +53,14 @@ impl Lost {
     }
 }
 
+impl UnreachableRow {
+    /// Whether it is not lost yet, and no operator has set when it will be.
+    #[must_use]
+    pub fn is_counting_down(&self) -> bool {
+        !self.lost && self.lost_at == self.since.plus_ms(LOST_AFTER_MS)
+    }
+}
+
 pub(crate) fn note(rows: &mut dyn Rows, note: &ReachabilityNote) -> Outcome {
     refuse_unknown(rows, &note.part)?;
     let known = UNREACHABLE.read(rows, &note.part)?;

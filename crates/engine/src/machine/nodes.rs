@@ -54,13 +54,19 @@ pub(super) fn decide_topology(
         }
         topology::Command::NoteReachability(told) => {
             let now = clock::read(rows)?.bounded_wall(envelope.wall);
-            if told.says == Reachability::Silent
+            let mut says = told.says;
+            if says == Reachability::Silent
                 && told.part.disk.is_none()
                 && maintenance::end_of(rows, told.part.node, now)?.is_some()
             {
-                return Ok(Outcome::Done(Answer::Topology(topology::Answer::Done)));
+                if !topology::unreachable::away(rows)?.iter().any(|row| row.part == told.part && row.is_counting_down())
+                {
+                    return Ok(Outcome::Done(Answer::Topology(topology::Answer::Done)));
+                }
+                // It went off before its maintenance, and its time begins anew after that.
+                says = Reachability::Back;
             }
-            filled = topology::Command::NoteReachability(ReachabilityNote { at: machine_time(rows)?, ..*told });
+            filled = topology::Command::NoteReachability(ReachabilityNote { at: machine_time(rows)?, says, ..*told });
             &filled
         }
         topology::Command::AdvanceReencoding(volume, Stage::Retired(_)) => {

@@ -218,6 +218,7 @@ fn notes(rows: &dyn Rows, watch: &mut Watch, now_ms: i64) -> Result<Vec<Command>
             false if well.elapsed() >= SILENT && unreachable::is_news(known, now) && !is_excused(part) => {
                 Reachability::Silent
             }
+            false if known.is_some_and(UnreachableRow::is_counting_down) && is_excused(part) => Reachability::Silent,
             true | false => return None,
         };
         Some(topology::Command::NoteReachability(ReachabilityNote { part: *part, says, at: now }).into())
