@@ -34,7 +34,7 @@ groups:
         labels: {severity: warning}
         annotations: {summary: "the clock of {{ $labels.instance }} is out", what_to_do: "docs/operate/troubleshooting.md#one-clock-is-out"}
       - alert: StrongroomClocksJumped
-        expr: min(abs(strongroom_clock_unexplained_seconds)) > 600
+        expr: min(abs(strongroom_clock_unexplained_seconds)) > 600 unless max(strongroom_clock_jump_undone) == 1
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "most voters' clocks have jumped, and records carry their time", what_to_do: "docs/operate/troubleshooting.md#most-clocks-are-wrong-or-clock_untrusted"}

@@ -35,6 +35,8 @@ struct State {
 struct Heard {
     at_ms: i64,
     origin: i64,
+    /// The origin of the voters' time as that node knows it.
+    agreed: Option<i64>,
 }
 
 /// The time by which a node judges certificates. It must never keep the node from hearing the voters, who would correct it.
@@ -49,13 +51,16 @@ impl AgreedClock {
         self.machine.wall()
     }
 
-    /// Notes what a node's clock showed in the answer to a question of the boot time `asked_at_ms`.
-    pub(crate) fn hear(&self, node: NodeId, wall_unix_ms: Option<i64>, asked_at_ms: i64) {
+    /// Notes what a node's clock showed in the answer to a question of the boot time `asked_at_ms`, and how far it
+    /// says that this is ahead of the voters' time.
+    pub(crate) fn hear(&self, node: NodeId, (wall_unix_ms, offset_ms): (Option<i64>, Option<i64>), asked_at_ms: i64) {
         let at_ms = self.boottime_ms();
         // A process that was frozen meanwhile cannot tell when the other one read its clock.
         if let Some(wall) = wall_unix_ms.filter(|_| at_ms - asked_at_ms <= REACHABLE_MS) {
             let origin = wall.saturating_sub(asked_at_ms.midpoint(at_ms));
-            self.lock().heard.insert(node, Heard { at_ms, origin });
+            self.lock()
+                .heard
+                .insert(node, Heard { at_ms, origin, agreed: offset_ms.map(|ms| origin.saturating_sub(ms)) });
         }
     }
 
@@ -63,15 +68,17 @@ impl AgreedClock {
     pub(crate) fn follow(&self, voters: &[NodeId], passed: UnixMillis) {
         let (now_ms, own, mut state) = (self.boottime_ms(), self.own_origin(), self.lock());
         let heard = voters.iter().filter_map(|voter| state.heard.get(voter));
-        let mut origins: Vec<_> =
-            heard.filter(|heard| now_ms - heard.at_ms <= REACHABLE_MS).map(|heard| heard.origin).collect();
+        let heard = heard.filter(|heard| now_ms - heard.at_ms <= REACHABLE_MS);
+        // A voter that has been running remembers the time of the one that is missing now.
+        let told = heard.clone().find_map(|heard| heard.agreed);
+        let mut origins: Vec<_> = heard.map(|heard| heard.origin).collect();
         origins.sort_unstable();
         let middle = voters.len() / 2;
         (state.hears_majority, state.passed) = (origins.len() > middle, passed);
         if state.hears_majority {
             // The median lies between these, whatever the missing voters' clocks show.
             let (low, high) = (origins[origins.len() - 1 - middle], origins[middle]);
-            let before = state.agreed.or_else(|| (low.abs_diff(high) <= DOUBT_MS_MAX).then_some(own));
+            let before = state.agreed.or(told).or_else(|| (low.abs_diff(high) <= DOUBT_MS_MAX).then_some(own));
             state.agreed = before.map(|origin| origin.clamp(low, high));
         }
     }
@@ -171,7 +178,10 @@ mod tests {
             machine.up_ms.fetch_add(60_000, Relaxed);
             machine.off_ms.store(errors[0], Relaxed);
             let up_ms = machine.boottime_ms();
-            voters.iter().zip(*errors).for_each(|(voter, off)| clock.hear(*voter, Some(START + up_ms + off), up_ms));
+            voters
+                .iter()
+                .zip(*errors)
+                .for_each(|(voter, off)| clock.hear(*voter, (Some(START + up_ms + off), None), up_ms));
             clock.follow(&voters, UnixMillis(START + up_ms - 9));
         }
         let error = |time: UnixMillis| time.0 - START - machine.boottime_ms();
@@ -190,6 +200,18 @@ mod tests {
         }
         assert_eq!(after(3, &[&[0, 0, 0], &[YEAR, YEAR]]), (Some(YEAR), YEAR));
         assert_eq!(after(1, &[&[YEAR], &[0]]), (Some(0), 0));
+    }
+
+    #[test]
+    fn a_node_that_starts_while_a_voter_is_missing_learns_the_time_from_one_that_knows_it() {
+        for (own, other) in [(240_000, 0), (YEAR, 0), (0, YEAR)] {
+            let machine = Arc::new(Machine { off_ms: own.into(), ..Machine::default() });
+            let (clock, voters) = (AgreedClock::new(machine), [1, 2, 3].map(NodeId));
+            clock.hear(voters[0], (Some(START + own), None), 0);
+            clock.hear(voters[1], (Some(START + other), Some(other)), 0);
+            clock.follow(&voters, UnixMillis(0));
+            assert_eq!((clock.wall(), clock.offset_ms()), (UnixMillis(START), Some(own)));
+        }
     }
 
     #[test]

@@ -200,7 +200,8 @@ pub(crate) fn ready(is_ready: bool) {
     gauge!("strongroom_ready").set(u8::from(is_ready));
 }
 
-pub(crate) fn clocks(offset_ms: Option<i64>, unexplained_ms: i64) {
+pub(crate) fn clocks(offset_ms: Option<i64>, unexplained_ms: i64, is_jump_undone: bool) {
+    gauge!("strongroom_clock_jump_undone").set(u8::from(is_jump_undone));
     gauge!("strongroom_clock_offset_seconds").set(offset_ms.map_or(f64::NAN, |ms| ms as f64 / 1000.0));
     gauge!("strongroom_clock_unexplained_seconds").set(unexplained_ms as f64 / 1000.0);
 }

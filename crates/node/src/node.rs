@@ -237,7 +237,7 @@ impl Node {
     pub(crate) fn follow_clocks(&self) {
         let voters: Vec<_> = self.directory.nodes().iter().filter(|row| row.voter).map(|row| row.id).collect();
         let passed = strongroom_engine::machine::machine_time(&*self.metastore.view().rows()).unwrap_or_default();
-        self.clock.hear(self.id, Some(self.clock.machine_wall().0), self.boottime_ms());
+        self.clock.hear(self.id, (Some(self.clock.machine_wall().0), None), self.boottime_ms());
         self.clock.follow(&voters, passed);
     }
 

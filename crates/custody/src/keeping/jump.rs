@@ -15,10 +15,11 @@ use crate::{
         clock::{self, ClockRow},
         record::Fact,
     },
+    keeping::outage::OUTAGES,
     registers::decision::Decision,
 };
 
-const JUMP: Table<(), JumpRow> = Table::new(224, "clock_jump");
+pub const JUMP: Table<(), JumpRow> = Table::new(224, "clock_jump");
 
 /// A shorter step is no event.
 pub const JUMP_MS_MIN: u64 = 10 * 60 * 1000;
@@ -61,9 +62,16 @@ pub(crate) fn follow(decision: &mut Decision<'_>, before: &ClockRow) -> Result<(
     let is_undone = |row: &JumpRow| {
         row.back.is_none() && row.by_ms.saturating_add(by_ms).unsigned_abs() < row.by_ms.unsigned_abs() / 2
     };
-    let row = match JUMP.read(&*decision.rows, &())?.filter(is_undone) {
-        Some(row) => JumpRow { back: Some(seq), t: after.t, ..row },
-        None => JumpRow { seq, by_ms, back: None, t: after.t },
+    // Voters that boot with their clocks ahead record that as an outage, and setting them right is the first jump.
+    let outage = OUTAGES.scan(&*decision.rows, &(), None, 1)?.pop().map(|(_, outage)| outage).filter(|outage| {
+        by_ms < 0
+            && after.t.since_ms(outage.t) < NEWS_MS
+            && outage.right_ms.unsigned_abs() + JUMP_MS_MIN > by_ms.unsigned_abs()
+    });
+    let row = match (JUMP.read(&*decision.rows, &())?.filter(is_undone), outage) {
+        (Some(row), _) => JumpRow { back: Some(seq), t: after.t, ..row },
+        (None, Some(outage)) => JumpRow { seq: outage.seq, by_ms: by_ms.saturating_neg(), back: Some(seq), t: after.t },
+        (None, None) => JumpRow { seq, by_ms, back: None, t: after.t },
     };
     JUMP.write(decision.rows, &(), &row);
     Ok(())

@@ -319,6 +319,20 @@ fn c2_a_jump_of_most_clocks_is_recorded_and_so_is_its_end() {
 }
 
 #[test]
+fn c2_clocks_that_were_ahead_at_a_reboot_and_are_set_right_mark_the_records_between() {
+    let mut cluster = Cluster::new();
+    for (boot, minutes, off) in [(1, 1, 0), (2, 2, 480), (2, 3, 480), (2, 4, 0)] {
+        let (wall, tick) = (START.plus_ms((minutes + off) * MINUTE), clock::read(&cluster.rows).expect("reads").ticks);
+        let reading =
+            |node| Reading { node: NodeId(node), boot_id: [boot; 16], boottime_ms: minutes * MINUTE, wall, tick };
+        cluster.wall = wall;
+        cluster.by_node(Command::Tick(Tick { readings: (1..=3).map(reading).collect(), voters: 3 })).expect("ticks");
+    }
+    let jump = strongroom_custody::keeping::jump::recent(&cluster.rows).expect("reads").expect("a jump");
+    assert!(jump.by_ms == 480 * MINUTE && jump.back > Some(jump.seq), "{jump:?}");
+}
+
+#[test]
 fn ticks_below_a_majority_change_nothing() {
     let mut cluster = Cluster::new();
     let before = cluster.rows.clone();

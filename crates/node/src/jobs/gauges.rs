@@ -52,7 +52,8 @@ fn health(node: &Node) -> Result<(), Stop> {
     let view = node.metastore.view();
     let rows = view.rows();
     let clock = clock::read(&*rows)?;
-    metrics::clocks(node.clock.offset_ms(), clock.unexplained_ms());
+    let is_undone = strongroom_custody::keeping::jump::JUMP.read(&*rows, &())?.is_some_and(|jump| jump.back.is_some());
+    metrics::clocks(node.clock.offset_ms(), clock.unexplained_ms(), is_undone);
     metrics::checkpoint_lag(crate::handlers::checkpoint_lag_ms(node, &*rows)?);
     // Without a majority there are no ticks, and a maintenance ends all the same.
     let now = node.known_wall(&*rows)?.plus_ms(clock.trial_ms);

@@ -66,7 +66,8 @@ async fn ask(node: &Node, other: &NodeRow) -> bool {
     let (answer, follows) = match tokio::time::timeout(DEADLINE, client.ping(PingRequest::default())).await {
         Ok(Ok(answer)) => {
             let answer = answer.into_inner();
-            node.clock.hear(other.id, answer.wall_unix_ms.or_else(|| wall_in_reading(other, &answer)), asked_at_ms);
+            let wall = answer.wall_unix_ms.or_else(|| wall_in_reading(other, &answer));
+            node.clock.hear(other.id, (wall, answer.clock_offset_ms), asked_at_ms);
             let follows = answer.follows_caller;
             (Some(answer), follows)
         }

@@ -21,7 +21,10 @@ pub(super) async fn run(node: Arc<Node>, health: HealthReporter) {
     let mut said = None;
     let (mut applied, mut confirmed_at) = (node.metastore.metrics().last_applied, None::<Instant>);
     loop {
-        if std::mem::replace(&mut applied, node.metastore.metrics().last_applied) != applied {
+        let raft = node.metastore.metrics();
+        // Entries also come over a line that is cut in the other direction, and no call gets through then.
+        let reaches_leader = raft.leader.is_some_and(|id| id == node.id || node.beats.answers(id, node.boottime_ms()));
+        if std::mem::replace(&mut applied, raft.last_applied) != applied && reaches_leader {
             confirmed_at = Some(Instant::now());
         } else if confirmed_at.is_none_or(|at| at.elapsed() > QUIET) && waits_for(&node).is_none() {
             let asked = tokio::time::timeout(ASK_TIMEOUT, node.metastore.view_linearizable()).await;

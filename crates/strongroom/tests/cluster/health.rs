@@ -100,14 +100,20 @@ fn nodes_go_off_one_by_one_and_each_state_is_told() {
     );
     drop(squatter);
 
-    // A voter that starts now cannot tell which of two clocks is right, and cosigns nothing.
+    // A voter that starts now learns the time from the one that has been running.
     cluster.on("stop", &["n2"]);
     clocks::set(cluster, &["n2"], "+2h");
     cluster.on("start", &["n2"]);
-    wait_for("a record", || town.through("n1", "cluster scrub start --reason 试").status.success());
-    wait_for("both alerts", || town.fires("ReceiptsPending", two) && town.fires("NotReady", two));
-    assert!(town.page("n2", "/health/ready").contains("does not know the time"));
-    assert!(cluster.status().to_string().contains("receipts have waited"));
+    wait_for("a word of its clock", || {
+        town.is_ready("n2") && town.status("n2").to_string().contains("n2 is out by 2h")
+    });
+
+    // Where both start, neither can tell which of two clocks is right, and nothing is cosigned.
+    cluster.on("stop", two);
+    cluster.on("start", two);
+    wait_for("its alert", || town.fires("NotReady", two));
+    wait_for("its reason", || town.page("n2", "/health/ready").contains("does not know the time"));
+    wait_for("its own status", || town.status("n2")["checkpoint_lag_ms"].is_i64());
     let lag_ms = town.status("n2")["checkpoint_lag_ms"].as_i64().expect("its own status");
     assert!(lag_ms < 3_600_000, "no alarm goes by a clock that may be wrong: {lag_ms}");
     clocks::set(cluster, &["n2"], "+0");

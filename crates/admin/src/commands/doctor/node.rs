@@ -81,7 +81,8 @@ fn clock(report: &mut Report, metrics: &str, node: NodeId, is_ready: bool) {
         let ms = i64::try_from(Duration::try_from_secs_f64(seconds.abs().round()).ok()?.as_millis()).ok()?;
         Some(if seconds < 0.0 { -ms } else { ms })
     };
-    let jumped_ms = ms("strongroom_clock_unexplained_seconds ").filter(|ms| ms.unsigned_abs() >= JUMP_MS_MIN);
+    let jumped_ms = ms("strongroom_clock_unexplained_seconds ")
+        .filter(|ms| ms.unsigned_abs() >= JUMP_MS_MIN && !metrics.contains("strongroom_clock_jump_undone 1"));
     if let Some(jumped_ms) = jumped_ms {
         report.note("clock", Warning, msg!("doctor-clocks-jumped", offset = length_text(jumped_ms)));
     }
