@@ -1,5 +1,7 @@
 //! Checks, from restored metadata, that an archive would give its items back. It only ever reads the archive.
 
+use std::collections::BTreeSet;
+
 use sha2::{Digest as _, Sha256};
 use strongroom_codec::wrap::{KeyEncryptionKey, WrappedKey};
 use strongroom_custody::{
@@ -50,8 +52,7 @@ impl Drill<'_> {
     }
 
     async fn check(&mut self, rows: &dyn Rows) -> Result<Findings, Stop> {
-        let cluster = CLUSTER.read(rows, &())?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?.cluster;
-        let (names, ring) = (Names::new(cluster, self.archive), KeyRing::new(self.kek.clone()));
+        let (names, ring) = (names_of(rows, self.archive)?, KeyRing::new(self.kek.clone()));
         let (mut found, mut after) = (Findings::default(), None::<Vec<u8>>);
         for part in self.head.parts() {
             let read = layout::read_part(self.target, part, |_| Ok(())).await;
@@ -96,6 +97,39 @@ impl Drill<'_> {
         }
         Ok(hasher.finalize()[..] == item::sealed(rows, id).map_err(refusal_of)?.original.sha256.as_bytes()[..])
     }
+}
+
+/// Counts the items that need a pack which the place does not list, as in a copy that was interrupted. It reads no pack.
+///
+/// # Errors
+/// Where the target does not answer.
+pub async fn absent(target: &dyn Source, archive: RecordSeq, rows: &dyn Rows) -> Result<usize, Refusal> {
+    let count = async {
+        let (names, mut items) = (names_of(rows, archive)?, BTreeSet::new());
+        let (mut after, mut listed) = (None::<Vec<u8>>, (None, BTreeSet::new()));
+        loop {
+            let page = PACKS.scan(rows, &archive, after.as_deref(), limits::PAGE_ROWS_MAX)?;
+            if page.is_empty() {
+                return Ok(items.len());
+            }
+            for (key, pack) in page {
+                if listed.0 != Some(pack.id.0) {
+                    let objects = target.list(&names.packs_of(pack.id.0)).await?;
+                    listed = (Some(pack.id.0), objects.into_iter().map(|(object, _)| object.name).collect());
+                }
+                if !listed.1.contains(&names.pack(pack.id, &pack.version).name) {
+                    items.extend(pack.items);
+                }
+                after = Some(key);
+            }
+        }
+    };
+    count.await.map_err(|Stop(refusal)| refusal)
+}
+
+fn names_of(rows: &dyn Rows, archive: RecordSeq) -> Result<Names, Stop> {
+    let cluster = CLUSTER.read(rows, &())?.ok_or_else(|| Refusal::not_found(Message::term("cluster")))?.cluster;
+    Ok(Names::new(cluster, archive))
 }
 
 fn is_good(read: Result<bool, Stop>) -> Result<bool, Stop> {

@@ -251,7 +251,7 @@ async fn status(globals: &Globals, queue_of: String) -> Result<(), Failure> {
                     "not archived yet=waiting",
                     "lag=lag_ms",
                     "decisions waiting",
-                    "lost before their copy=lost",
+                    "lost without a good copy=lost",
                     "secrets withheld=withheld",
                     "metadata of=metadata_at",
                     "keys locked until",
@@ -293,6 +293,9 @@ async fn follow(globals: &Globals, client: &Client, name: &str) -> Result<(), Fa
         let archive = archive.ok_or_else(|| Refusal::not_found(msg!("the-archive", archive = name)))?;
         let progress = archive.verification.unwrap_or_default();
         if progress.finished_at_unix_ms != 0 {
+            if archive.lost > 0 {
+                bar.suspend(|| output.talk(output.say(&msg!("archive-lacks-lost-items", count = archive.lost))));
+            }
             break progress;
         }
         bar.set_length(archive.copied_bytes);

@@ -117,6 +117,9 @@ impl Drill {
             if report.passed {
                 page.tell(msg!("drill-passed"));
             }
+            if report.not_archived > 0 {
+                page.tell(msg!("drill-leaves-items-out", count = report.not_archived));
+            }
             page.tell(msg!("hint-record-drill", path = to));
         })?;
         written.map_err(Failure::file("write", to))?;

@@ -3,11 +3,12 @@
 //! It reads the archive and changes nothing there. The authorities are new, because their keys are in no archive. The old
 //! authority of people stays trusted, so that their certificates go on working.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use serde_json::json;
-use strongroom_archive::layout::Head;
+use strongroom_archive::{drill, layout::Head};
 use strongroom_bootstrap::admission::{Admission, Admitting, VoterKeys};
 use strongroom_bootstrap::home::{make_folder, of_node, read_request};
 use strongroom_bootstrap::restore::RestoreFile;
@@ -105,16 +106,24 @@ impl Restore {
         let (asked, key, reason, mut all) = (requests.clone(), kek.clone(), self.reason, states.all.clone());
         // Anybody with the credentials can write a name.
         all.retain(|state| state.head.is_some() || state.archive.is_none());
+        let runtime = tokio::runtime::Handle::current();
         let planning = move |own: &State, rows: &mut dyn Rows, held| {
             let same = all.iter().filter(|other| other.position.history == own.position.history);
             let known = same.map(|other| other.position.records).max().unwrap_or(0);
             let term = all.iter().map(|other| other.position.history.term).max().unwrap_or(0);
             let wanted = Wanted { requests: &asked, voters: &voters, kek: &key, reason: &reason, known, term };
-            offline::plan(rows, held, &wanted).map_err(of_node)
+            let places: BTreeMap<_, _> =
+                all.iter().filter_map(|one| Some((&one.place, one.archive.as_ref()?))).collect();
+            let mut absent = BTreeMap::new();
+            for (place, (id, source)) in places {
+                absent.insert(place.clone(), runtime.block_on(drill::absent(&**source, *id, rows))?);
+            }
+            Ok((offline::plan(rows, held, &wanted).map_err(of_node)?, absent))
         };
         let Chosen { state, metadata, leaves_behind, made } = states.choose(draft.path(), planning).await?;
         std::fs::rename(metadata.path(), draft.path().join(METADATA)).map_err(Failure::file("write", &to))?;
-        let (Planned { order, items, archives }, head) = (made, state.head.as_ref().unwrap_or(&states.newest));
+        let ((Planned { order, items, archives }, absent), head) =
+            (made, state.head.as_ref().unwrap_or(&states.newest));
         let is_given =
             |id| states.all.iter().any(|state| state.archive.as_ref().is_some_and(|(given, _)| *given == id));
         let plan = order.plan.clone();
@@ -144,6 +153,7 @@ impl Restore {
             "records": plan.size,
             "items": items,
             "archives": archives.iter().map(archive).collect::<Vec<_>>(),
+            "absent_items": absent,
             "nodes": plan.machines.iter().zip(&requests).map(node).collect::<Vec<_>>(),
             "fingerprint": fingerprint,
             "folder": to.display().to_string(),
@@ -153,11 +163,14 @@ impl Restore {
             page.things(&json["nodes"], &["node", "district", "address", "votes", "fingerprint"]);
             page.thing(
                 &json,
-                &["history", "metadata of=taken_at", "items", "cluster fingerprint=fingerprint", "data=folder"],
+                &["history", "metadata of=taken_at", "items", "cluster fingerprint=fingerprint", "folder"],
             );
             page.things(&json["archives"], &["off-site archive=name", "items"]);
             for row in archives.iter().filter(|row| !is_given(row.id)) {
                 page.tell(msg!("archive-not-compared", archive = row.name, place = row.settings.place));
+            }
+            for (place, count) in absent.iter().filter(|(_, count)| **count > 0) {
+                page.tell(msg!("archive-copy-incomplete", place, count = *count));
             }
             if leaves_behind {
                 page.tell(msg!("archive-restore-leaves-behind"));

@@ -91,6 +91,8 @@ fn g1_a_restore_from_the_older_disk_keeps_the_newer_and_both_clusters_learn_of_e
     {
         let plan = cluster.json(&words(&site.planning(&from, to)));
         assert_eq!((&plan["states"][0]["place"], &plan["states"][0]["head"]), (&json!(taken), &plan["head"]));
+        let absent = if to == "both" { json!({ &older: 1, &moved: 0 }) } else { json!({ &moved: 0 }) };
+        assert_eq!(plan["absent_items"], absent);
     }
     site.start(&cluster.json(&words(&site.planning(&older, "older"))));
     let [compare] = &steps("Certificates and receipts from outside")[..] else { panic!("the page has one step") };
