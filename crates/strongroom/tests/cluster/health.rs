@@ -7,7 +7,7 @@ use std::fs;
 
 use serde_json::{Value, json};
 use strongroom_net::{pki, tls::TlsTime};
-use strongroom_testkit::{boots, clocks, wait_for};
+use strongroom_testkit::{Link, boots, clocks, wait_for};
 
 use crate::archives::site::words;
 use town::{NODES, Town};
@@ -100,13 +100,23 @@ fn nodes_go_off_one_by_one_and_each_state_is_told() {
     );
     drop(squatter);
 
-    // A voter that starts now learns the time from the one that has been running.
+    // A voter that starts now and hears no other does not know the time, and cosigns nothing.
     cluster.on("stop", &["n2"]);
     clocks::set(cluster, &["n2"], "+2h");
+    town.network.set(&["n2"], &["n1"], Link::Reset);
     cluster.on("start", &["n2"]);
+    wait_for("a record", || town.through("n1", "cluster scrub start --reason 试").status.success());
+    wait_for("both alerts", || town.fires("ReceiptsPending", two) && town.fires("NotReady", two));
+    assert!(town.status("n1").to_string().contains("receipts have waited"));
+
+    // It learns the time from the one that has been running, and is ready only while it can call that leader.
+    town.network.heal();
     wait_for("a word of its clock", || {
         town.is_ready("n2") && town.status("n2").to_string().contains("n2 is out by 2h")
     });
+    town.network.set(&["n2"], &["n1"], Link::Reset);
+    wait_for("no readiness behind a one-way cut", || !town.is_ready("n2"));
+    town.network.heal();
 
     // Where both start, neither can tell which of two clocks is right, and nothing is cosigned.
     cluster.on("stop", two);
