@@ -7,8 +7,8 @@ use serde_json::json;
 use strongroom_client::{Client, Failure};
 use strongroom_i18n::text_file;
 use strongroom_import::{Plan, Register, State};
-use strongroom_terminal::session::Globals;
-use strongroom_types::{UnitId, msg};
+use strongroom_terminal::{parse, session::Globals};
+use strongroom_types::{Joint, UnitId, msg};
 
 #[derive(Debug, Args)]
 pub(crate) struct Import {
@@ -17,6 +17,9 @@ pub(crate) struct Import {
     /// Unit of the rows that name none
     #[arg(long)]
     unit: Option<UnitId>,
+    /// What a word in the file means, such as 队员=recorder or 一中队=U1 (repeatable)
+    #[arg(long = "map", value_name = "WORD=CODE", value_parser = parse::pair)]
+    meanings: Vec<(String, String)>,
     /// Enter the new rows; without this, only the plan is shown
     #[arg(long)]
     apply: bool,
@@ -26,9 +29,15 @@ impl Import {
     pub(crate) async fn run(self, globals: &Globals, client: &Client, register: Register) -> Result<(), Failure> {
         let bytes = text_file::read_bytes(&self.file).map_err(Failure::file("read", &self.file))?;
         let (output, unit) = (globals.output(), self.unit.as_ref().map_or("", UnitId::as_str));
-        let Plan { mut rows, note } = Box::pin(strongroom_import::plan(client, register, &bytes, unit)).await?;
+        let meanings = parse::once(self.meanings.clone())?;
+        let planned = strongroom_import::plan(client, register, bytes.to_vec(), (unit, &meanings));
+        let Plan { mut rows, note, unknown } = Box::pin(planned).await?;
         let (bar, mut ended) = (output.counter("rows", rows.len() as u64), Ok(()));
-        for row in rows.iter_mut().filter(|_| self.apply) {
+        if self.apply {
+            ended = Box::pin(strongroom_import::enter_lists(client, &mut rows)).await;
+        }
+        let goes_on = self.apply && ended.is_ok();
+        for row in rows.iter_mut().filter(|_| goes_on) {
             ended = Box::pin(row.enter(client)).await;
             bar.inc(1);
             if ended.is_err() {
@@ -42,11 +51,15 @@ impl Import {
         });
         output.things(&shown.collect::<Vec<_>>(), &["row", "name", "details", "plan", "problem"])?;
         note.iter().for_each(|note| output.talk(output.say(note)));
+        if let Some((word, choices)) = unknown.first_key_value() {
+            let (code, words) = (choices.first().map_or("", |(code, _)| code), Joint::Comma.of(unknown.keys()));
+            output.talk(output.say(&msg!("hint-import-meanings", word, code, words)));
+        }
         ended?;
         if rows.iter().any(|row| matches!(row.state, State::New(_))) {
             output.talk(output.say(&msg!("hint-import-apply")));
         }
-        match rows.iter().filter(|row| row.state.problem().is_some()).count() {
+        match rows.iter().filter(|row| matches!(row.state, State::Bad(_))).count() {
             0 => Ok(()),
             count => Err(Failure::failed(msg!("import-bad-rows", count)).hint(msg!("hint-import-again"))),
         }

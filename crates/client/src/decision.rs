@@ -107,6 +107,19 @@ decisions! {
         &asked.roles.iter().map(|role| parsed("roles", role)).collect::<Result<Vec<_>, _>>()?,
         optional_parsed("unit_id", &asked.unit_id)?.as_ref(),
     );
+    admin::RegisterPeopleRequest: |asked| {
+        let mut people = Vec::new();
+        for one in &asked.people {
+            let text = DecisionText::register_principal(
+                &parsed("principal_id", &one.principal_id)?,
+                &key_hash_without_certificate(&one.principal_id),
+                &one.roles.iter().map(|role| parsed("roles", role)).collect::<Result<Vec<_>, _>>()?,
+                optional_parsed("unit_id", &one.unit_id)?.as_ref(),
+            );
+            people.push((text, one.officer_number.as_str()));
+        }
+        DecisionText::register_people(people)
+    };
     admin::RotatePrincipalRequest: |asked| DecisionText::rotate_principal(
         &parsed("principal_id", &asked.principal_id)?,
         &key_of(&asked.certificate)?,

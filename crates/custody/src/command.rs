@@ -94,7 +94,9 @@ use crate::{
         orphans::{self, AdoptOrphans, DisposeOrphans, NoteOrphans},
         plans::{self, ApplyPlan},
         proposal::{self, ApproveProfile, ProposeProfile, WithdrawProfile},
-        register::{self, AddDevice, AddUnit, NoteRefusal, RegisterPrincipal, RevokePrincipal, RotatePrincipal},
+        register::{
+            self, AddDevice, AddUnit, NoteRefusal, RegisterPeople, RegisterPrincipal, RevokePrincipal, RotatePrincipal,
+        },
         restore::{self, RestoreCluster, ReturnNode},
         rotation::{self, ApproveKeys, ProposeKeys, StepKeys, WithdrawKeys},
         scrub::{self, SteerScrub},
@@ -227,12 +229,15 @@ commands! {
         {receive => []; Digest = receive.digest.as_bytes().as_slice()}, package::receive => Recorded;
     11 RegisterPrincipal(RegisterPrincipal) since 1 PrincipalRegister
         [Principal principal], register::register_principal => Recorded;
+    473 RegisterPeople(RegisterPeople) since 5 PrincipalRegister
+        {list => []; Count = list.people.len() as u64}, register::register_people => Recorded;
     12 RotatePrincipal(RotatePrincipal) since 1 PrincipalRotate
         [Principal principal], register::rotate_principal => Recorded;
     13 RevokePrincipal(RevokePrincipal) since 1 PrincipalRevoke
         [Principal principal], register::revoke_principal => Recorded;
     14 AddUnit(AddUnit) since 1 UnitAdd [Unit unit], register::add_unit => Recorded;
-    15 AddDevice(AddDevice) since 1 DeviceAdd [Device device, Unit unit], register::add_device => Recorded;
+    15 AddDevice(AddDevice) since {add => add.first_rules()} DeviceAdd
+        [Device device, Unit unit], register::add_device => Recorded;
     16 Tick(Tick) since 1 ClockTick [], tick::tick => Ticked;
     17 NoteRefusal(NoteRefusal) since 1 {note => note.act} {note => note.item;}, register::note_refusal => Recorded;
     18 ExpireUploads(ExpireUploads) since 1 UploadExpire [], upload::expire => Expired;

@@ -62,6 +62,9 @@ pub fn asked(rows: &(impl Rows + ?Sized), command: &Command) -> Result<Option<De
         Command::RegisterPrincipal(new) => {
             DecisionText::register_principal(&new.principal, &new.key, &new.roles, new.unit.as_ref())
         }
+        Command::RegisterPeople(list) => DecisionText::register_people(list.people.iter().map(|(new, number)| {
+            (DecisionText::register_principal(&new.principal, &new.key, &new.roles, new.unit.as_ref()), number.as_str())
+        })),
         Command::RotatePrincipal(rotate) => DecisionText::rotate_principal(&rotate.principal, &rotate.key),
         Command::SetConsoles(set) => DecisionText::set_consoles(
             &set.rp_id,

@@ -122,6 +122,24 @@ pub fn told(text: &str) -> Vec<Message> {
             tell(msg!("sign-approve-profile-version", profile = one("profile"), record = one("record")));
             tell(msg!("sign-profile-waiting-period"));
         }
+        "principal.register" if lines.all("principal").len() > 1 || !one("card").is_empty() => {
+            tell(msg!("sign-register-people", count = lines.all("principal").len()));
+            for person in
+                lines.0.chunk_by(|_, (name, _)| *name != "principal").skip(1).map(|lines| Lines(lines.to_vec()))
+            {
+                let (principal, roles) = (person.one("principal"), Joint::Comma.terms(person.all("role")));
+                let scope = match person.one("unit") {
+                    EVERY => msg!("sign-scope-whole-agency"),
+                    unit => msg!("sign-scope-unit", unit),
+                };
+                let card = Some(person.one("card")).filter(|number| !number.is_empty());
+                let card = card.map(|number| msg!("sign-officer-number", number));
+                tell(
+                    Joint::Semicolon
+                        .of([msg!("sign-register-principal", principal, roles), scope].into_iter().chain(card)),
+                );
+            }
+        }
         "principal.register" => {
             let (who, roles, unit) = (one("principal"), Joint::Comma.terms(lines.all("role")), one("unit"));
             tell(msg!("sign-register-principal", principal = who, roles));

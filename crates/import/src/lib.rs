@@ -9,19 +9,24 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures::{StreamExt as _, TryStreamExt as _};
 use strongroom_client::{Client, ClientError, Failure};
-use strongroom_proto::admin::{AddDeviceRequest, RegisterPrincipalRequest};
+use strongroom_proto::admin::{AddDeviceRequest, ListedPerson, RegisterPeopleRequest, RegisterPrincipalRequest};
 use strongroom_proto::case::OpenCaseRequest;
-use strongroom_types::{Joint, Message, msg, text::folded};
+use strongroom_proto::device::IssueDeviceRequest;
+use strongroom_types::{Joint, Message, Reason, limits, msg, text::folded};
+use tokio::sync::Semaphore;
 
-pub use register::Register;
 use register::{Headings, Known};
+pub use register::{Meanings, Register, Unknown};
 
 const LOOKUPS_AT_ONCE: usize = 16;
+/// A console reads one file at a time, so that files leave it a processor for its pages.
+static READING: Semaphore = Semaphore::const_new(1);
 
 pub struct Plan {
     pub rows: Vec<Row>,
     /// Names the columns that are not read.
     pub note: Option<Message>,
+    pub unknown: Unknown,
 }
 
 pub struct Row {
@@ -35,7 +40,8 @@ pub struct Row {
 
 pub enum State {
     New(Entry),
-    Entered,
+    /// With what could not be entered of it.
+    Entered(Option<Message>),
     /// The register, or an earlier row, has it just so.
     Present,
     Bad(Message),
@@ -43,25 +49,62 @@ pub enum State {
 
 #[derive(Clone, PartialEq)]
 pub enum Entry {
-    Device(AddDeviceRequest),
+    /// With its user, who may be empty.
+    Device(AddDeviceRequest, String),
     Case(OpenCaseRequest),
-    Person(RegisterPrincipalRequest),
+    Person(ListedPerson),
 }
 
 /// What would become of each row. `unit` stands for an empty cell.
 ///
 /// # Errors
 /// Where the file is no spreadsheet with the register's headings, or the cluster does not answer.
-pub async fn plan(client: &Client, register: Register, file: &[u8], unit: &str) -> Result<Plan, Failure> {
-    let known = Known::read(client, register, unit).await?;
-    let Plan { rows, note } = read(&known, file)?;
+pub async fn plan(
+    client: &Client,
+    register: Register,
+    file: Vec<u8>,
+    (unit, meanings): (&str, &Meanings),
+) -> Result<Plan, Failure> {
+    let known = Known::read(client, register, unit, meanings).await?;
+    let turn = READING.acquire().await.expect("it is never closed");
+    let reading = tokio::task::spawn_blocking(move || (read(&known, &file), known, drop(turn)));
+    let (plan, known, ()) =
+        reading.await.map_err(|error| Failure::failed(msg!("import-unreadable", error = error.to_string())))?;
+    let Plan { rows, note, unknown } = plan?;
     let lookups: Vec<_> = rows.into_iter().map(|row| Box::pin(compared(client, &known, row))).collect();
-    Ok(Plan { rows: futures::stream::iter(lookups).buffered(LOOKUPS_AT_ONCE).try_collect().await?, note })
+    Ok(Plan { rows: futures::stream::iter(lookups).buffered(LOOKUPS_AT_ONCE).try_collect().await?, note, unknown })
+}
+
+/// The next new people that one signature registers; none where there are no more.
+pub fn next_list<'a>(rows: impl IntoIterator<Item = &'a mut Row>) -> Option<(RegisterPeopleRequest, Vec<&'a mut Row>)> {
+    let person = |row: &'a mut Row| match &row.state {
+        State::New(Entry::Person(person)) => Some((person.clone(), row)),
+        _ => None,
+    };
+    let (people, rows): (Vec<_>, _) = rows.into_iter().filter_map(person).take(limits::PEOPLE_LISTED_MAX).unzip();
+    (!people.is_empty()).then(|| (RegisterPeopleRequest { people, ..Default::default() }, rows))
+}
+
+/// Registers the new people by the list. Those of a list that is refused stay new, for [`Row::enter`] to name the row.
+///
+/// # Errors
+/// What would stop each row too, and a signature that is not given.
+pub async fn enter_lists(client: &Client, rows: &mut [Row]) -> Result<(), ClientError> {
+    while let Some((request, listed)) = next_list(&mut *rows) {
+        match Box::pin(client.decide(request)).await {
+            Ok(_) => listed.into_iter().for_each(|row| row.state = State::Entered(None)),
+            Err(error) if error.is(Reason::AssentMissing) => return Err(error),
+            Err(error) => return of_one_row(error).map(drop),
+        }
+    }
+    Ok(())
 }
 
 /// The plan as if the register were empty.
 fn read(known: &Known, file: &[u8]) -> Result<Plan, Failure> {
-    let (sheets, mut rows, mut first) = (sheet::read(file)?, Vec::new(), BTreeMap::new());
+    let unread = |sheet::Unread(cause, remedy)| remedy.into_iter().fold(Failure::failed(cause), Failure::hint);
+    let (sheets, mut rows, mut first) = (sheet::read(file).map_err(unread)?, Vec::new(), BTreeMap::new());
+    let mut unknown = Unknown::new();
     let found: Vec<_> = sheets.iter().map(|sheet| Headings::find(known.register, sheet)).collect::<Result<_, _>>()?;
     let no_headings = |found: Option<&Result<Headings, Message>>| {
         let lacks = found.and_then(|found| found.as_ref().err()).cloned();
@@ -90,8 +133,9 @@ fn read(known: &Known, file: &[u8]) -> Result<Plan, Failure> {
                 continue;
             };
             let (name, details) = headings.shown(cells, &known.usual_unit);
-            let state =
-                headings.values(cells).and_then(|values| known.entry(&values)).map_or_else(State::Bad, |entry| {
+            let state = headings.values(cells).and_then(|values| known.entry(&values, &mut unknown)).map_or_else(
+                State::Bad,
+                |entry| {
                     match first.entry(folded(&name)).or_insert_with(|| (place.clone(), entry.clone())) {
                         (row, _) if *row == place => State::New(entry),
                         // Two people can have one name, office and unit.
@@ -101,13 +145,14 @@ fn read(known: &Known, file: &[u8]) -> Result<Plan, Failure> {
                         (_, earlier) if *earlier == entry => State::Present,
                         (row, _) => State::Bad(msg!("import-row-repeats", row = row.as_str())),
                     }
-                });
+                },
+            );
             rows.push(Row { place, name, details, state });
         }
     }
     let unread: BTreeSet<_> = all.iter().flat_map(|headings| &headings.unread).map(String::as_str).collect();
     let headings = Vec::from_iter(unread).join(", ");
-    Ok(Plan { rows, note: (!headings.is_empty()).then(|| msg!("import-headings-unread", headings)) })
+    Ok(Plan { rows, unknown, note: (!headings.is_empty()).then(|| msg!("import-headings-unread", headings)) })
 }
 
 impl Row {
@@ -118,16 +163,44 @@ impl Row {
     pub async fn enter(&mut self, client: &Client) -> Result<(), ClientError> {
         let State::New(entry) = &self.state else { return Ok(()) };
         let entered = match entry.clone() {
-            Entry::Device(request) => Box::pin(client.ask(request)).await.map(drop),
-            Entry::Case(request) => Box::pin(client.ask(request)).await.map(drop),
-            Entry::Person(request) => Box::pin(client.decide(request)).await.map(drop),
+            Entry::Device(request, user) => Box::pin(add_device(client, request, user)).await,
+            Entry::Case(request) => Box::pin(client.ask(request)).await.map(|_| None),
+            Entry::Person(person) => Box::pin(register(client, person)).await,
         };
         self.state = match entered {
-            Ok(()) => State::Entered,
+            Ok(left_out) => State::Entered(left_out),
             Err(error) => State::Bad(of_one_row(error)?),
         };
         Ok(())
     }
+}
+
+/// Issues it to its user, who still has to accept it. The device counts without that.
+async fn add_device(client: &Client, request: AddDeviceRequest, user: String) -> Result<Option<Message>, ClientError> {
+    let device_id = request.device.clone().unwrap_or_default().device_id;
+    client.ask(request).await?;
+    if user.is_empty() {
+        return Ok(None);
+    }
+    match client.ask(IssueDeviceRequest { device_id, to: user.clone(), ..Default::default() }).await {
+        Ok(_) => Ok(None),
+        Err(error) => Ok(Some(msg!("import-device-not-issued", user, why = of_one_row(error)?))),
+    }
+}
+
+/// Without the number of the card where the cluster takes no list, as during an upgrade.
+async fn register(client: &Client, person: ListedPerson) -> Result<Option<Message>, ClientError> {
+    let ListedPerson { principal_id, roles, unit_id, officer_number } = person.clone();
+    let mut left_out = None;
+    if !officer_number.is_empty() {
+        match client.decide(RegisterPeopleRequest { people: vec![person], ..Default::default() }).await {
+            Ok(_) => return Ok(None),
+            Err(error) if error.is(Reason::AssentMissing) => return Err(error),
+            Err(error) => left_out = Some(msg!("import-number-not-entered", why = of_one_row(error)?)),
+        }
+    }
+    let request = RegisterPrincipalRequest { principal_id, roles, unit_id, passkey_only: true, ..Default::default() };
+    client.decide(request).await.map(|_| left_out)
 }
 
 impl State {
@@ -135,7 +208,7 @@ impl State {
     pub const fn name(&self) -> &'static str {
         match self {
             Self::New(_) => "new",
-            Self::Entered => "entered",
+            Self::Entered(_) => "entered",
             Self::Present => "present",
             Self::Bad(_) => "bad",
         }
@@ -143,7 +216,7 @@ impl State {
 
     #[must_use]
     pub const fn problem(&self) -> Option<&Message> {
-        if let Self::Bad(problem) = self { Some(problem) } else { None }
+        if let Self::Bad(problem) | Self::Entered(Some(problem)) = self { Some(problem) } else { None }
     }
 }
 
@@ -166,6 +239,6 @@ fn namesake(problem: Message, name: &str) -> Message {
 }
 
 fn of_one_row(error: ClientError) -> Result<Message, ClientError> {
-    let is_of_all = error.is_outage() || error.is(strongroom_types::Reason::RoleNotAllowed);
+    let is_of_all = error.is_outage() || error.is(Reason::RoleNotAllowed);
     error.refusal().filter(|_| !is_of_all).map(|refusal| refusal.message.clone()).ok_or(error)
 }

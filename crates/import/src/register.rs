@@ -7,8 +7,8 @@ use strongroom_client::{Client, ClientError, Failure};
 use strongroom_i18n::{chinese, offices};
 use strongroom_profile::equipment::DeviceType;
 use strongroom_proto::admin::{
-    AddDeviceRequest, Device, ListDevicesRequest, ListPrincipalsRequest, ListUnitsRequest, Principal,
-    RegisterPrincipalRequest, Unit,
+    AddDeviceRequest, Device, ListDevicesRequest, ListPrincipalsRequest, ListUnitsRequest, ListedPerson, Principal,
+    Unit,
 };
 use strongroom_proto::case::{Case, OpenCaseRequest, ShowCaseRequest};
 use strongroom_types::text::folded;
@@ -26,7 +26,19 @@ pub enum Register {
 
 const UNIT: &str = "单位|unit|所属单位|所在单位|工作单位|单位名称|部门|所属部门|所在部门|使用部门|使用单位|承办单位|承办部门|办案单位|承办机构|\
     中队|所属中队|所在中队|使用中队|承办中队|办案中队|大队|所属大队|所在大队|科室|所属科室|所在科室";
-const COLUMN_COUNT: usize = 7;
+const COLUMN_COUNT: usize = 8;
+/// What offices write for a kind of device or a role, beside the glossary's words.
+const USUAL_WORDS: [(&str, &str); 9] = [
+    ("bwc", "执法仪|记录仪|单警执法记录仪|单警执法视音频记录仪|4G执法记录仪|5G执法记录仪"),
+    ("collection_station", "采集站|数据采集站|采集工作站|采集器"),
+    ("camera", "数码相机|数码照相机|相机"),
+    ("camcorder", "数码摄像机|DV"),
+    ("vehicle_camera", "车载视频|车载记录仪|车载摄像头|行车记录仪|车载取证设备"),
+    ("drone", "执法无人机|航拍无人机"),
+    ("handheld_terminal", "执法终端|移动执法终端|城管通"),
+    ("surveillance", "监控|监控摄像头|布控球"),
+    ("recorder", "城管执法人员|执法人员|行政执法人员|执法队员"),
+];
 /// What a person's unit is called where their rights reach the whole agency. An empty cell never means that.
 const AGENCY: [&str; 2] = ["全机关", "agency"];
 
@@ -42,9 +54,10 @@ impl Register {
                 "资产编号|asset|固定资产编号",
                 "配件|accessories",
                 "品牌|brand",
+                "使用人|user",
             ],
-            Self::Cases => ["案号|case|案件编号|立案号", "案由|title|案件名称", UNIT, "", "", "", ""],
-            Self::People => ["姓名|name|人员", "岗位|role|roles|角色|职责", UNIT, "", "", "", ""],
+            Self::Cases => ["案号|case|案件编号|立案号", "案由|title|案件名称", UNIT, "", "", "", "", ""],
+            Self::People => ["姓名|name|人员", "岗位|role|roles|角色|职责", UNIT, "执法证号|card", "", "", "", ""],
         }
     }
 
@@ -121,13 +134,24 @@ impl Headings {
 pub(crate) struct Known {
     pub(crate) register: Register,
     pub(crate) usual_unit: String,
+    meanings: Meanings,
     units: Vec<Unit>,
     devices: BTreeMap<String, Device>,
     people: BTreeMap<String, Principal>,
 }
 
+/// What people have said that words of their file mean: a unit's id, a kind of device or a role.
+pub type Meanings = BTreeMap<String, String>;
+/// Words that mean nothing yet, each with the codes that it could mean and their names.
+pub type Unknown = BTreeMap<String, Vec<(String, String)>>;
+
 impl Known {
-    pub(crate) async fn read(client: &Client, register: Register, unit: &str) -> Result<Self, ClientError> {
+    pub(crate) async fn read(
+        client: &Client,
+        register: Register,
+        unit: &str,
+        meanings: &Meanings,
+    ) -> Result<Self, ClientError> {
         let (mut units, mut devices, mut people) =
             (Box::pin(client.ask(ListUnitsRequest {})).await?.units, Vec::new(), Vec::new());
         units.retain(|unit| unit.ended_unix_ms.is_none());
@@ -138,23 +162,33 @@ impl Known {
         }
         let devices = devices.into_iter().map(|one| (folded(&one.device_id), one)).collect();
         let people = people.into_iter().map(|one| (folded(&one.principal_id), one)).collect();
-        Ok(Self { register, usual_unit: unit.to_owned(), units, devices, people })
+        Ok(Self { register, usual_unit: unit.to_owned(), meanings: meanings.clone(), units, devices, people })
     }
 
-    pub(crate) fn entry(&self, values: &[String; COLUMN_COUNT]) -> Result<Entry, Message> {
-        let [name, what, unit, model, asset_no, accessories, brand] = values.clone();
-        let brand_model = if model.contains(&brand) { model } else { format!("{brand} {model}").trim().to_owned() };
-        let unit_id = self.unit(if unit.is_empty() { &self.usual_unit } else { &unit })?;
+    pub(crate) fn entry(&self, values: &[String; COLUMN_COUNT], unknown: &mut Unknown) -> Result<Entry, Message> {
+        let [name, what, unit, model, asset_no, accessories, brand, user] = values.clone();
+        // A row may have an unknown unit and an unknown kind, and people are asked for both at once.
+        let unit_id = self.unit(if unit.is_empty() { &self.usual_unit } else { &unit }, unknown);
         Ok(match self.register {
             Register::Devices => {
-                let (device_id, device_type, custodian) =
-                    (id::<DeviceId>(name)?, code(&DeviceType::ALL.map(DeviceType::name), &what)?, String::new());
-                let device = Device { device_id, unit_id, device_type, brand_model, asset_no, accessories, custodian };
-                Entry::Device(AddDeviceRequest { device: Some(device), ..Default::default() })
+                let device = Device {
+                    device_type: self.code(&DeviceType::ALL.map(DeviceType::name), &what, unknown)?,
+                    device_id: id::<DeviceId>(name)?,
+                    unit_id: unit_id?,
+                    brand_model: if model.contains(&brand) {
+                        model
+                    } else {
+                        format!("{brand} {model}").trim().to_owned()
+                    },
+                    asset_no,
+                    accessories,
+                    custodian: String::new(),
+                };
+                Entry::Device(AddDeviceRequest { device: Some(device), ..Default::default() }, user)
             }
             Register::Cases => Entry::Case(OpenCaseRequest {
                 case_id: id::<CaseId>(name)?,
-                unit_id,
+                unit_id: unit_id?,
                 title: what,
                 ..Default::default()
             }),
@@ -165,17 +199,12 @@ impl Known {
                     .map(Role::name)
                     .collect();
                 let said = what.split(['、', '，', ',', '；', ';', '/', ' ']).filter(|said| !said.is_empty());
-                let mut roles = said.map(|said| code(&of_people, said)).collect::<Result<Vec<_>, _>>()?;
+                let roles: Vec<_> = said.map(|said| self.code(&of_people, said, unknown)).collect();
+                let mut roles = roles.into_iter().collect::<Result<Vec<_>, _>>()?;
                 roles.sort();
                 roles.dedup();
                 let principal_id = id::<PrincipalId>(name)?;
-                Entry::Person(RegisterPrincipalRequest {
-                    principal_id,
-                    roles,
-                    unit_id,
-                    passkey_only: true,
-                    ..Default::default()
-                })
+                Entry::Person(ListedPerson { principal_id, roles, unit_id: unit_id?, officer_number: model })
             }
         })
     }
@@ -183,7 +212,7 @@ impl Known {
     /// None if the register lacks its name; else whether it says the same.
     pub(crate) async fn has_same(&self, client: &Client, entry: &Entry) -> Result<Option<bool>, ClientError> {
         Ok(match entry {
-            Entry::Device(AddDeviceRequest { device, .. }) => {
+            Entry::Device(AddDeviceRequest { device, .. }, _) => {
                 let new = device.clone().unwrap_or_default();
                 let old = self.devices.get(&folded(&new.device_id));
                 old.map(|old| {
@@ -201,7 +230,29 @@ impl Known {
         })
     }
 
-    fn unit(&self, said: &str) -> Result<String, Message> {
+    /// The code that has just this word. A part of one is not enough: it would grant an office by a guess.
+    fn code(&self, known: &[&str], said: &str, unknown: &mut Unknown) -> Result<String, Message> {
+        let meant = self.meanings.get(said).map_or(said, String::as_str);
+        let is_usual = |code: &str| {
+            USUAL_WORDS.iter().any(|(of, words)| *of == code && words.split('|').any(|word| word == meant))
+        };
+        let is_it = |code: &&&str| {
+            **code == meant
+                || chinese::word_for(code) == meant
+                || offices::OFFICES.contains(&(meant, **code))
+                || is_usual(code)
+        };
+        known.iter().find(is_it).map(|code| (*code).to_owned()).ok_or_else(|| {
+            let choices: Vec<_> =
+                known.iter().map(|code| ((*code).to_owned(), chinese::word_for(code).to_owned())).collect();
+            let known = choices.iter().map(|(_, word)| word.as_str()).collect::<Vec<_>>().join("、");
+            unknown.insert(said.to_owned(), choices);
+            msg!("import-word-unknown", word = said, known)
+        })
+    }
+
+    fn unit(&self, word: &str, unknown: &mut Unknown) -> Result<String, Message> {
+        let said = self.meanings.get(word).map_or(word, String::as_str);
         if self.register == Register::People && AGENCY.contains(&said) {
             return Ok(String::new());
         }
@@ -212,7 +263,11 @@ impl Known {
         match named.next().filter(|_| named.next().is_none()) {
             _ if said.is_empty() => Err(msg!("import-cell-empty", heading = "单位")),
             Some(unit) => Ok(unit.unit_id.clone()),
-            None => Err(msg!("import-unit-unknown", unit = said)),
+            None => {
+                let choices = self.units.iter().map(|unit| (unit.unit_id.clone(), unit.full_name.clone()));
+                unknown.entry(word.to_owned()).or_insert_with(|| choices.collect());
+                Err(msg!("import-unit-unknown", unit = said))
+            }
         }
     }
 }
@@ -234,16 +289,6 @@ fn id<T: FromStr<Err: ToMessage>>(name: String) -> Result<String, Message> {
     Ok(name)
 }
 
-/// The code that has just this word. A part of one is not enough: it would grant an office by a guess.
-fn code(known: &[&str], said: &str) -> Result<String, Message> {
-    let is_it =
-        |code: &&&str| **code == said || chinese::word_for(code) == said || offices::OFFICES.contains(&(said, **code));
-    known.iter().find(is_it).map(|code| (*code).to_owned()).ok_or_else(|| {
-        let known = known.iter().map(|code| chinese::word_for(code)).collect::<Vec<_>>().join("、");
-        msg!("import-word-unknown", word = said, known)
-    })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -251,16 +296,30 @@ mod tests {
     fn read(register: Register, file: &str) -> Result<crate::Plan, Failure> {
         let units = ["U1", "U2"].map(|id| Unit { unit_id: id.to_owned(), ..Unit::default() }).into();
         let (devices, people) = Default::default();
-        crate::read(&Known { register, usual_unit: "U1".to_owned(), units, devices, people }, file.as_bytes())
+        let meanings =
+            [("二中队", "U2"), ("协管", "recorder")].map(|(word, code)| (word.to_owned(), code.to_owned())).into();
+        crate::read(&Known { register, usual_unit: "U1".to_owned(), meanings, units, devices, people }, file.as_bytes())
     }
 
     #[test]
     fn a_brand_joins_its_model_and_a_missing_heading_is_named() {
         let plan = read(Register::Devices, "编号,种类,品牌,型号,所在中队\nD1,bwc,警翼,G7,U2").expect("reads");
-        let crate::State::New(Entry::Device(added)) = &plan.rows[0].state else { panic!("it is new") };
+        let crate::State::New(Entry::Device(added, _)) = &plan.rows[0].state else { panic!("it is new") };
         assert!(added.device.as_ref().is_some_and(|one| one.brand_model == "警翼 G7" && one.unit_id == "U2"));
         let refused = read(Register::People, "姓名,职务,所属部门\n刘洋,队长,U1").err().expect("is refused");
         assert!(refused.told(strongroom_i18n::Lang::Zh).contains("缺少“岗位/role”"));
+    }
+
+    #[test]
+    fn usual_words_are_known_and_others_are_asked_for_once() {
+        let kinds = "执法仪 采集站 数码相机 车载视频 无人机".split(' ').enumerate();
+        let file: String = kinds.map(|(index, kind)| format!("\nD{index},{kind}")).collect();
+        let plan = read(Register::Devices, &format!("编号,种类{file}")).expect("reads");
+        assert!(plan.rows.iter().all(|row| row.state.name() == "new") && plan.rows.len() == 5);
+        let file = "姓名,岗位,单位\n甲,城管执法人员,二中队\n乙,协管,\n丙,内勤,三中队\n丁,内勤、司机,";
+        let plan = read(Register::People, file).expect("reads");
+        assert_eq!(plan.rows.iter().map(|row| row.state.name()).collect::<Vec<_>>(), ["new", "new", "bad", "bad"]);
+        assert_eq!(plan.unknown.keys().collect::<Vec<_>>(), ["三中队", "内勤", "司机"]);
     }
 
     #[test]

@@ -25,10 +25,17 @@ named! {
         7 CollectionStation = "collection_station",
         /// 存储节点: keeps what others recorded (R-001-2).
         8 StorageNode = "storage_node",
+        /// 车载视频设备.
+        9 VehicleCamera = "vehicle_camera",
+        /// 无人机.
+        10 Drone = "drone",
     }
 }
 
 impl DeviceType {
+    /// Every node reads a profile, so it names only the kinds that the first release knew.
+    const IN_PROFILES: [Self; 9] = *Self::ALL.first_chunk().expect("there are more");
+
     /// Whether it records. What only collects or stores is equipment as well, and no original is of it.
     #[must_use]
     pub const fn records(self) -> bool {
@@ -71,7 +78,7 @@ impl Ratio {
 pub(super) fn read(root: &Section<'_>) -> Vec<Ratio> {
     let ratio = |section: Section<'_>| {
         let ratio = Ratio {
-            kinds: section.some_of("kinds", &DeviceType::ALL, DeviceType::name),
+            kinds: section.some_of("kinds", &DeviceType::IN_PROFILES, DeviceType::name),
             officers: section.maybe_number("officers", &(1..=1000), "officers"),
             each_unit: section.maybe_number("each-unit", &(1..=1000), "devices"),
             source: section.source(),

@@ -76,6 +76,8 @@ pub const SWEEP_ROWS_MAX: usize = 1000;
 pub const PROFILE_VERSIONS_MAX: usize = 200;
 /// Most rows in one page of a list.
 pub const PAGE_ROWS_MAX: usize = 1000;
+/// People who are registered under one signature.
+pub const PEOPLE_LISTED_MAX: usize = 200;
 /// Texts by which one item can be found.
 pub const CARD_LINES_MAX: usize = 160;
 /// Characters at the beginning of a text that are searched.

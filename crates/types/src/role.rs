@@ -77,6 +77,12 @@ impl Role {
         !matches!(self, Self::Station | Self::Console)
     }
 
+    /// Whether it ends retention, or decides who does and where. No passkey gives it a certificate.
+    #[must_use]
+    pub const fn is_guarded(self) -> bool {
+        matches!(self, Self::Legal | Self::Head | Self::Secrecy | Self::Security | Self::Console)
+    }
+
     /// The name used in profiles, on the wire and on the command line.
     #[must_use]
     pub const fn name(self) -> &'static str {

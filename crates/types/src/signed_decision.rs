@@ -233,6 +233,16 @@ impl DecisionText {
             .about("unit", unit.map_or(EVERY, UnitId::as_str))
     }
 
+    /// Registers several people: the lines of each, and then the number of their card. It is the act of registering one, so
+    /// that the rules on who may be registered at a console hold.
+    #[must_use]
+    pub fn register_people<'a>(people: impl IntoIterator<Item = (Self, &'a str)>) -> Self {
+        people.into_iter().fold(Self::of("principal.register"), |mut all, (one, number)| {
+            all.lines.extend(one.about("card", number).lines);
+            all
+        })
+    }
+
     /// Gives a principal another key.
     #[must_use]
     pub fn rotate_principal(principal: &PrincipalId, key: &KeyHash) -> Self {

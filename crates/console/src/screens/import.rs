@@ -2,7 +2,8 @@
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use maud::html;
-use strongroom_import::{Entry, Plan, Register, Row, State};
+use strongroom_import::{Entry, Meanings, Plan, Register, Row, State};
+use strongroom_types::{Role, limits};
 
 use crate::form::{Field, Form};
 use crate::handler::routes;
@@ -22,6 +23,8 @@ routes! {
 
 /// One press enters so many.
 const STEP_ROWS: usize = 500;
+/// So many unknown words are asked for at once.
+const WORDS_MAX: usize = 40;
 
 async fn import(v: &Visit) -> Answer {
     let (back, title) = (v.path().trim_end_matches("/import"), v.t("从表格导入", "Import a spreadsheet"));
@@ -58,30 +61,40 @@ async fn import(v: &Visit) -> Answer {
             );
         }
     };
-    let planned = Box::pin(strongroom_import::plan(&v.client, register, &file, v.get("unit"))).await;
-    let Plan { mut rows, note } = planned.map_err(|failure| v.failed(&failure))?;
+    let said = v.input.iter().filter(|(_, code)| !code.is_empty());
+    let meanings: Meanings =
+        said.filter_map(|(name, code)| Some((name.strip_prefix("means.")?.to_owned(), code.clone()))).collect();
+    let planned = Box::pin(strongroom_import::plan(&v.client, register, file, (v.get("unit"), &meanings))).await;
+    let Plan { mut rows, note, unknown } = planned.map_err(|failure| v.failed(&failure))?;
     let is_new = |row: &Row| matches!(row.state, State::New(_));
-    let is_asked = |row: &Row| matter::is_confirmed(v) && ["yes", &row.place].contains(&v.get(matter::CONFIRMED));
+    // One person whom no console may register must not hold up the list.
+    let is_listed = |row: &Row| match &row.state {
+        State::New(Entry::Person(person)) => !person.roles.iter().any(|role| role.parse().is_ok_and(Role::is_guarded)),
+        state => matches!(state, State::New(_)),
+    };
+    let chosen = Some(v.get(matter::CONFIRMED)).filter(|_| matter::is_confirmed(v));
+    let is_asked = |row: &Row| chosen == Some(&row.place) || (chosen == Some("yes") && is_listed(row));
     let asked: Vec<_> = rows.iter_mut().filter(|row| is_new(row) && is_asked(row)).take(STEP_ROWS).collect();
-    for row in asked {
-        if let State::New(Entry::Person(request)) = &row.state {
-            Signing::new(v.t("登记人员", "Register somebody"), v.path()).decide(v, request.clone()).await?;
-            row.state = State::Entered;
-            break;
+    if register != Register::People {
+        for row in asked {
+            Box::pin(row.enter(&v.client)).await?;
         }
-        Box::pin(row.enter(&v.client)).await?;
+    } else if let Some((request, listed)) = strongroom_import::next_list(asked) {
+        Signing::new(v.t("登记人员", "Register people"), v.path()).decide(v, request).await?;
+        listed.into_iter().for_each(|row| row.state = State::Entered(None));
     }
     let new_count = rows.iter().filter(|row| is_new(row)).count();
+    let listed_count = rows.iter().filter(|row| is_listed(row)).count();
     rows.sort_by_key(|row| (row.state.problem().is_none(), !is_new(row)));
     let lines = rows.iter().map(|row| {
         let state = match &row.state {
             State::New(Entry::Person(_)) => {
-                html! { button.btn.sign name=(matter::CONFIRMED) value=(row.place) { (v.t("签署登记", "Sign")) } }
+                html! { button.btn name=(matter::CONFIRMED) value=(row.place) { (v.t("单独签署", "Sign it alone")) } }
             }
             State::New(_) => parts::tag(Tone::Blue, v.t("将登记", "to be entered")),
-            State::Entered => parts::tag(Tone::Green, v.t("已登记", "entered")),
+            State::Entered(None) => parts::tag(Tone::Green, v.t("已登记", "entered")),
             State::Present => parts::tag(Tone::Plain, v.t("已有", "there already")),
-            State::Bad(problem) => html! { span.late { (v.say(problem)) } },
+            State::Bad(problem) | State::Entered(Some(problem)) => html! { span.late { (v.say(problem)) } },
         };
         cells![row.place, parts::typed(&row.name), parts::typed(&row.details), state]
     });
@@ -90,8 +103,16 @@ async fn import(v: &Visit) -> Answer {
             (v.key_field())
             @for (name, value) in [("file", v.get("file")), ("cells", pasted), ("unit", v.get("unit"))] { input type="hidden" name=(name) value=(value); }
             @if let Some(note) = &note { (parts::note(Tone::Amber, v.say(note))) }
+            @for (word, code) in meanings.iter().filter(|(word, _)| !unknown.contains_key(*word)) { input type="hidden" name={ "means." (word) } value=(code); }
+            @if !unknown.is_empty() { fieldset {
+                legend { (v.t("这些词指什么？每个词只需选择一次。", "What do these words mean? Choose once for each.")) }
+                .line { @for (word, choices) in unknown.into_iter().take(WORDS_MAX) { (Field::choice(&format!("means.{word}"), &word, choices).optional().show(v)) } }
+                button.btn { (v.t("按所选重新核对", "Plan again with these")) }
+            } }
             .buttons {
-                @if new_count > 0 && register != Register::People {
+                @if listed_count > 0 && register == Register::People {
+                    button.btn.sign name=(matter::CONFIRMED) value="yes" { (t!(v, "签署登记 {} 人", "Sign for {} people", listed_count.min(limits::PEOPLE_LISTED_MAX))) }
+                } @else if listed_count > 0 {
                     button.btn.go name=(matter::CONFIRMED) value="yes" { (t!(v, "登记 {} 行", "Enter {} rows", new_count.min(STEP_ROWS))) }
                 }
                 a.btn href=(back) { (v.t("返回", "Back")) }

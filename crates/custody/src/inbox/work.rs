@@ -26,7 +26,6 @@ use crate::{
         enrolment::{ConfirmPasskey, RegisterPasskey},
         help::HELP_NOTES,
         leave::LEAVES_DUE,
-        place::GUARDED_ROLES,
     },
     registers::{
         access,
@@ -305,7 +304,7 @@ fn one_passkey(desk: &mut Desk<'_>, row: PasskeyRow) -> Result<(), Stop> {
 /// New certificates of people who end retention or confirm the keys of others: is there such a person, and is it theirs?
 pub(super) fn certificates(desk: &mut Desk<'_>) -> Result<(), Stop> {
     let Some(role) = watcher(desk) else { return Ok(()) };
-    let is_office = |role: &Role| *role == Role::UnitHead || (role.is_person() && GUARDED_ROLES.contains(role));
+    let is_office = |role: &Role| *role == Role::UnitHead || (role.is_person() && role.is_guarded());
     desk.each(&SPONSORS, &(), |desk, key, row| {
         if let Some(id) =
             name_in::<PrincipalId>(key).filter(|id| row.is_new(desk.now) && ![id, &row.by].contains(&&desk.who.id))

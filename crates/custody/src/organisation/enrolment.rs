@@ -17,7 +17,6 @@ use crate::{
         step::Stop,
     },
     field::notice,
-    organisation::place::GUARDED_ROLES,
     registers::{
         access::{self, PRINCIPALS, PrincipalRow},
         assertion::PART_BYTES_MAX,
@@ -227,7 +226,7 @@ pub(crate) fn confirm(decision: &mut Decision<'_>, command: &ConfirmPasskey) -> 
 /// `NOT_YOUR_STEP` or `OUTSIDE_UNIT`.
 pub fn may_confirm(by: &PrincipalRow, person: &PrincipalRow) -> Result<(), Refusal> {
     let has = |role| by.roles.contains(&role);
-    let is_guarded = person.roles.iter().any(|role| GUARDED_ROLES.contains(role));
+    let is_guarded = person.roles.iter().any(|role| role.is_guarded());
     if by.id == person.id || has(Role::Head) || has(Role::Security) || (has(Role::UnitHead) && !is_guarded) {
         return access::reaches(by, person.unit.as_ref());
     }

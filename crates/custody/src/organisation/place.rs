@@ -54,9 +54,6 @@ const BY_CERTIFICATE: [Act; 12] = [
     Act::StampAuthority,
 ];
 
-/// Roles that end retention, or decide who does and where. No passkey gives them a certificate.
-pub(crate) const GUARDED_ROLES: [Role; 5] = [Role::Legal, Role::Head, Role::Secrecy, Role::Security, Role::Console];
-
 /// Where a passkey may sign a decision. A certificate always may.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Place {
@@ -110,7 +107,7 @@ impl Place {
 
 /// Revoking and leaving are final and not signed: a lying console could lock out everybody who can put an end to it.
 pub(crate) fn refuse_ending_by_console(decision: &Decision<'_>, whom: &PrincipalRow) -> Result<(), Refusal> {
-    let is_guarded = whom.roles.iter().any(|role| GUARDED_ROLES.contains(role));
+    let is_guarded = whom.roles.iter().any(|role| role.is_guarded());
     if decision.login.is_some() && is_guarded { Err(Place::Nowhere.refusal()) } else { Ok(()) }
 }
 
@@ -127,7 +124,7 @@ pub fn of(rows: &dyn Rows, act: &str, subject: &str, roles: &[String]) -> Result
         }
         _ => Vec::new(),
     };
-    if BY_CERTIFICATE.contains(&act) || given.iter().any(|role| GUARDED_ROLES.contains(role)) {
+    if BY_CERTIFICATE.contains(&act) || given.iter().any(|role| role.is_guarded()) {
         return Ok(Place::Nowhere);
     }
     let Some(first) = first_step(rows, act, subject)? else { return Ok(Place::Anywhere) };

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strongroom_profile::{act::Act, equipment::DeviceType, topic::Topic};
 use strongroom_types::{
-    DeviceId, ItemId, KeyHash, Message, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Role, UnitId, msg,
+    DeviceId, ItemId, KeyHash, Message, PrincipalId, ProfileName, Reason, RecordSeq, Refusal, Role, UnitId, limits,
+    msg, rows::Table,
 };
 
 use crate::base::names;
@@ -40,6 +41,17 @@ pub struct RegisterPrincipal {
     #[n(3)]
     pub unit: Option<UnitId>,
 }
+
+/// Registers people without certificates under one signature: all of them, or none.
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct RegisterPeople {
+    /// Each with the number of their law-enforcement card 执法证号, which may be empty.
+    #[n(0)]
+    pub people: Vec<(RegisterPrincipal, String)>,
+}
+
+/// The numbers of law-enforcement cards, which the form of a visit offers.
+pub const OFFICER_NUMBERS: Table<PrincipalId, String> = Table::new(227, "officer_numbers");
 
 /// Replaces a principal's key.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
@@ -84,6 +96,13 @@ pub struct AddDevice {
     pub asset: Option<DeviceAsset>,
 }
 
+impl AddDevice {
+    pub(crate) const fn first_rules(&self) -> crate::base::rules::Rules {
+        let is_new = matches!(self.device_type, DeviceType::VehicleCamera | DeviceType::Drone);
+        crate::base::rules::Rules(if is_new { 5 } else { 1 })
+    }
+}
+
 /// Records a refusal that a node decided by itself: of an unknown call, a handshake or a read.
 #[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
 pub struct NoteRefusal {
@@ -113,6 +132,22 @@ pub(crate) fn register_principal(decision: &mut Decision<'_>, command: &Register
     reaches(&security, command.unit.as_ref())?;
     sponsor::note(decision, security.id, &command.principal)?;
     write_principal(decision, command)
+}
+
+pub(crate) fn register_people(decision: &mut Decision<'_>, command: &RegisterPeople) -> Result<RecordSeq, Stop> {
+    decision.authorize(Act::PrincipalRegister)?;
+    if !(1..=limits::PEOPLE_LISTED_MAX).contains(&command.people.len()) {
+        return Err(Refusal::invalid(msg!("people-list-length", max = limits::PEOPLE_LISTED_MAX)).into());
+    }
+    let first = decision.next_seq();
+    for (person, number) in &command.people {
+        crate::base::check::check_text(msg!("the-officer-certificate-number"), number)?;
+        register_principal(decision, person)?;
+        if !number.is_empty() {
+            OFFICER_NUMBERS.write(decision.rows, &person.principal, number);
+        }
+    }
+    Ok(first)
 }
 
 /// Checks and writes a new principal, with its record. Genesis uses this too.

@@ -518,6 +518,7 @@ fn check_granted(command: &Command, answer: &Answer, actor: &Actor, next_seq: Re
         (Command::AttestKeys(_), Answer::Recorded(seq)) => usize::from(*seq >= next_seq),
         // Said again, nothing is done; the last voter's word takes the draw further, which is a record of its own.
         (Command::CommitDraw(_) | Command::RevealDraw(_), _) => records.len().min(2),
+        (Command::RegisterPeople(list), _) => list.people.len(),
         (Command::CreateCluster(create), _) => {
             1 + create.profiles.len() + create.units.len() + create.devices.len() + create.principals.len()
         }
@@ -627,7 +628,7 @@ fn act_of(command: &Command) -> Act {
             Under::View(..) | Under::StandingView(..) => Act::ViewBegin,
         },
         Command::EndSession(_) => Act::SessionEnd,
-        Command::RegisterPrincipal(_) => Act::PrincipalRegister,
+        Command::RegisterPrincipal(_) | Command::RegisterPeople(_) => Act::PrincipalRegister,
         Command::RotatePrincipal(_) => Act::PrincipalRotate,
         Command::RevokePrincipal(_) => Act::PrincipalRevoke,
         Command::AddUnit(_) => Act::UnitAdd,
@@ -857,6 +858,7 @@ fn named_items(command: &Command) -> Vec<ItemId> {
         | Command::RejectRequest(_)
         | Command::EndSession(_)
         | Command::RegisterPrincipal(_)
+        | Command::RegisterPeople(_)
         | Command::RotatePrincipal(_)
         | Command::RevokePrincipal(_)
         | Command::AddUnit(_)

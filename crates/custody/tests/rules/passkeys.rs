@@ -15,7 +15,7 @@ use strongroom_custody::{
         disown::DisownDecision,
         enrolment::{ConfirmPasskey, INVITATIONS, InvitePasskey, OfferPasskey, RegisterPasskey, RevokePasskey},
         leave::LeavePrincipal,
-        register::{RegisterPrincipal, RevokePrincipal, RotatePrincipal},
+        register::{RegisterPeople, RegisterPrincipal, RevokePrincipal, RotatePrincipal},
     },
     registers::{
         access,
@@ -400,10 +400,14 @@ fn one_console_cannot_get_itself_the_key_of_somebody_who_ends_retention() {
     let own = drawn(Algorithm::Es256);
     assert_eq!(here.does(&mut cluster, invite("head")), Ok(()));
     assert_eq!(Seat::before(B, &own).does(&mut cluster, offer("head", &own)), Ok(()));
+    let listed = |name, role| {
+        (RegisterPrincipal { principal: id(name), key: key(name), roles: vec![role], unit: None }, String::new())
+    };
     for trick in [
         register("head", &own),
         principal("mallory", &[Role::Recorder, Role::Head]),
         principal("console-3", &[Role::Console]),
+        RegisterPeople { people: vec![listed("wang", Role::Recorder), listed("mallory", Role::Head)] }.into(),
         RotatePrincipal { principal: id("legal"), key: key("mallory") }.into(),
         listing(RP_ID, &[A]),
     ] {

@@ -2,7 +2,7 @@
 
 use strongroom_custody::{
     Command,
-    organisation::register::{RegisterPrincipal, RevokePrincipal},
+    organisation::register::{OFFICER_NUMBERS, RegisterPeople, RegisterPrincipal, RevokePrincipal},
     request::{
         self, people,
         session::{BeginSession, Under},
@@ -93,4 +93,20 @@ fn c5_one_person_for_each_step_is_enough() {
     let left = RevokePrincipal { principal: id("c"), reason: "调离".to_owned() };
     cluster.done("security", Command::RevokePrincipal(left));
     cluster.refused("a", copy(), Reason::NotFound);
+}
+
+#[test]
+fn a_list_of_people_is_registered_whole_or_not_at_all() {
+    let list = |names: &[&str]| {
+        let person =
+            |name| RegisterPrincipal { principal: id(name), key: key(name), roles: vec![Role::Recorder], unit: None };
+        let people = names.iter().map(|name| (person(name), format!("证{name}"))).collect();
+        Command::RegisterPeople(RegisterPeople { people })
+    };
+    let mut cluster = Cluster::new();
+    cluster.refused("legal", list(&["a"]), Reason::RoleNotAllowed);
+    cluster.refused("security", list(&[]), Reason::InvalidArgument);
+    cluster.refused("security", list(&["a", "b", "a"]), Reason::AlreadyExists);
+    cluster.done("security", list(&["a", "b"]));
+    assert_eq!(OFFICER_NUMBERS.read(&cluster.rows, &id("b")).expect("reads").as_deref(), Some("证b"));
 }

@@ -66,7 +66,9 @@ use strongroom_custody::{
         orphans::{AdoptOrphans, DisposeOrphans, NoteOrphans},
         plans::{ApplyPlan, PlannedChange, PlannedClass},
         proposal::{ApproveProfile, ProposeProfile, WithdrawProfile},
-        register::{AddDevice, AddUnit, NoteRefusal, RegisterPrincipal, RevokePrincipal, RotatePrincipal},
+        register::{
+            AddDevice, AddUnit, NoteRefusal, RegisterPeople, RegisterPrincipal, RevokePrincipal, RotatePrincipal,
+        },
         restore::{RestoreCluster, RestoreNow, RestoreOrder, RestorePlan, ReturnNode, ShownRecord},
         rotation::{ApproveKeys, KeyStep, KeyWork, KeysNow, NewKeys, ProposeKeys, Rewrap, StepKeys, WithdrawKeys},
         scrub::SteerScrub,
@@ -262,6 +264,17 @@ pub(crate) fn of_clients() -> Vec<Command> {
             reason: "it was right".to_owned(),
         }),
         Command::AdvanceClock(AdvanceClock { by_ms: 1000, reason: "a trial".to_owned() }),
+        Command::RegisterPeople(RegisterPeople {
+            people: vec![(
+                RegisterPrincipal {
+                    principal: id("listed"),
+                    key: key("listed"),
+                    roles: vec![Role::Recorder],
+                    unit: None,
+                },
+                "0201".to_owned(),
+            )],
+        }),
         Command::AnnounceMaintenance(AnnounceMaintenance {
             nodes: vec![NodeId(2)],
             from: None,
@@ -995,6 +1008,7 @@ pub(crate) const fn number(command: &Command) -> u16 {
         Command::RecordDrill(_) => 446,
         Command::QuarantineErased(_) => 471,
         Command::AnnounceMaintenance(_) => 472,
+        Command::RegisterPeople(_) => 473,
         Command::ProposeSeries(_) => 450,
         Command::CarryOutSeries(_) => 451,
         Command::SetQuota(_) => 452,
@@ -1083,7 +1097,7 @@ fn there_is_a_sample_of_every_command() {
             .chain(440..=446)
             .chain(450..=453)
             .chain(460..=463)
-            .chain(470..=472)
+            .chain(470..=473)
             .collect::<Vec<_>>()
     );
 }

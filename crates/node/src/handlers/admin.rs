@@ -4,7 +4,7 @@ use bytes::Bytes;
 use strongroom_custody::{
     Command,
     base::{check::every, step::Stop},
-    organisation::register::{AddDevice, AddUnit, RegisterPrincipal, RevokePrincipal, RotatePrincipal},
+    organisation::register::{AddDevice, AddUnit, RegisterPeople, RegisterPrincipal, RevokePrincipal, RotatePrincipal},
     registers::{
         access::{PRINCIPALS, PrincipalRow},
         equipment::{DEVICES, DeviceAsset, DeviceRow},
@@ -18,9 +18,10 @@ use strongroom_proto::{
     admin::{
         AddDeviceRequest, AddUnitRequest, AgencyWords, Device, FormerName as WireName, ListDevicesRequest,
         ListDevicesResponse, ListPrincipalsRequest, ListPrincipalsResponse, ListProfilesRequest, ListProfilesResponse,
-        ListUnitsRequest, ListUnitsResponse, ListWordsRequest, ListWordsResponse, Principal, ProfileSummary,
-        RegisterPrincipalRequest, RevokePrincipalRequest, RotatePrincipalRequest, ShowProfileRequest,
-        ShowProfileResponse, ShowUnitRequest, ShowUnitResponse, Unit, Word, admin_service_server::AdminService,
+        ListUnitsRequest, ListUnitsResponse, ListWordsRequest, ListWordsResponse, ListedPerson, Principal,
+        ProfileSummary, RegisterPeopleRequest, RegisterPrincipalRequest, RevokePrincipalRequest,
+        RotatePrincipalRequest, ShowProfileRequest, ShowProfileResponse, ShowUnitRequest, ShowUnitResponse, Unit, Word,
+        admin_service_server::AdminService,
     },
     convert,
 };
@@ -36,6 +37,9 @@ service! { AdminService, caller, asked;
     register_principal(RegisterPrincipalRequest) => {
         let command = registration(&asked)?;
         Response { principal: Some(registered(&caller, command.principal.clone(), command).await?) }
+    };
+    register_people(RegisterPeopleRequest) records RegisterPeople {
+        people: asked.people.into_iter().map(listed).collect::<Result<_, _>>()?,
     };
     rotate_principal(RotatePrincipalRequest) => {
         let id = principal_id(&asked.principal_id)?;
@@ -147,6 +151,13 @@ fn registration(asked: &RegisterPrincipalRequest) -> Result<RegisterPrincipal, R
         roles: asked.roles.iter().map(|role| convert::parsed("roles", role)).collect::<Result<_, _>>()?,
         unit: convert::optional_parsed("unit_id", &asked.unit_id)?,
     })
+}
+
+fn listed(
+    ListedPerson { principal_id, roles, unit_id, officer_number }: ListedPerson,
+) -> Result<(RegisterPrincipal, String), Refusal> {
+    let asked = RegisterPrincipalRequest { principal_id, roles, unit_id, passkey_only: true, ..Default::default() };
+    Ok((registration(&asked)?, officer_number))
 }
 
 fn key_hash(certificate: &Bytes) -> Result<KeyHash, Refusal> {

@@ -9,7 +9,7 @@ use crate::console::stories::GO;
 use crate::console::world::World;
 
 const DEVICES: &str = "执法记录仪台账,,,,\r\n\r\n序号,设备编号（必填）,设备类型,所属部门,品牌 型号\r\n1,DSJ-1,执法记录仪,U1,警翼G7\r\n,,,,\r\n\
-    2,DSJ-2,照相机,,佳能\r\n3,ＤＳＪ-1,照相机,U1,别的\r\n4,3.5E+11,照相机,U1,甲\r\n5,DSJ-5,无人机,U1,甲\r\n6,DSJ-6,照相机,三中队,甲\r\n7,D1,照相机,U1,甲\r\n";
+    2,DSJ-2,照相机,,佳能\r\n3,ＤＳＪ-1,照相机,U1,别的\r\n4,3.5E+11,照相机,U1,甲\r\n5,DSJ-5,对讲机,U1,甲\r\n6,DSJ-6,照相机,三中队,甲\r\n7,D1,照相机,U1,甲\r\n";
 
 #[test]
 fn an_import_shows_its_plan_names_each_bad_row_and_enters_nothing_twice() {
@@ -54,11 +54,27 @@ fn a_person_from_a_spreadsheet_needs_no_certificate_and_logs_in_with_an_admitted
     let cells = "姓名\t岗位\t单位\n王磊\t执法人员、保管人\tU1\n李娜\t执法人员\t\n赵敏\t督察\t全机关";
     let security = world.with_passkey("security");
     let plan = security.open("/people/import").fill(&format!("cells={cells}"));
-    plan.says("还有 2 行").says("一栏为空").press("签署登记", "confirmed=2").sign().says("还有 1 行");
+    plan.says("还有 2 行").says("一栏为空").press("单独签署", "confirmed=2").sign().says("还有 1 行");
     world.with_passkey("王磊").open("/").says("王磊");
 
     let file = world.cluster.path("人员.txt");
     fs::write(&file, cells.replace("李娜\t执法人员\t\n", "")).expect("writes");
     let rows = world.cluster.json(&["principal", "import", file.to_str().expect("a path"), "--apply"]);
     assert_eq!([&rows[0]["plan"], &rows[1]["plan"]], ["present", "entered"]);
+}
+
+#[test]
+fn unknown_words_are_explained_once_and_a_list_is_signed_once() {
+    let world = World::up();
+    let cells = "姓名\t岗位\t单位\t执法证号\n王磊\t协管\t一队\t3502001\n李娜\t协管\t一队\t\n赵敏\t城管执法人员\tU1\t\n孙悦\tlegal\tU1";
+    let plan = world.with_passkey("security").open("/people/import").fill(&format!("cells={cells}"));
+    let plan = plan.says("还有 2 行").press("按所选重新核对", "means.协管=recorder|means.一队=U1");
+    plan.press("签署登记 3 人", "confirmed=yes").sign().says("还有 1 行").lacks("签署登记");
+
+    let file = world.cluster.path("设备.csv");
+    fs::write(&file, "编号,种类,单位,使用人\nW-1,飞行器,U1,王磊\nW-2,执法仪,U1,没有的人").expect("writes");
+    let rows =
+        world.cluster.json(&["device", "import", file.to_str().expect("a path"), "--map", "飞行器=drone", "--apply"]);
+    assert!(rows[0]["plan"] == "entered" && rows[1].to_string().contains("not issued"), "{rows:#}");
+    world.with_passkey("王磊").open("/").says("W-1");
 }
