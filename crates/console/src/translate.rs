@@ -19,7 +19,8 @@ use crate::words::{self, t};
 use crate::{session, time};
 
 /// Labels that the console writes, and that a profile need not name.
-const OWN_LABELS: [(&str, &str); 6] = [
+const OWN_LABELS: [(&str, &str); 7] = [
+    (strongroom_profile::words::DISOWNED, "非本人摄录"),
     (strongroom_profile::words::DISC, "长期留存光盘"),
     ("category", "执法类别"),
     ("record_item", "记录事项"),

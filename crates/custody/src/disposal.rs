@@ -55,6 +55,7 @@ use crate::{
         decision::Decision,
     },
 };
+use crate::{field::report, item::trace};
 
 /// Batches of disposal by number, newest first.
 pub const DISPOSALS: Table<u64, BatchRow> = Table::new(60, "disposals");
@@ -771,7 +772,11 @@ pub(crate) fn take_out(
     id: ItemId,
     item: &ItemRow,
     tombstone: &Tombstone,
-) -> Result<(), RowError> {
+) -> Result<(), Stop> {
+    if decision.rules.leaves_traces() {
+        let going = report::going(&*decision.rows, id, item, decision.wall)?;
+        trace::leave(decision.rows, id, item, &going);
+    }
     ITEMS.remove(decision.rows, &id);
     NAME_NUMBERS.remove(decision.rows, &id);
     sm3::forget(decision.rows, id);

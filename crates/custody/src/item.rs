@@ -10,6 +10,7 @@ pub mod quota;
 pub mod recording;
 pub mod sm3;
 pub mod tombstone;
+pub mod trace;
 
 use std::collections::BTreeMap;
 

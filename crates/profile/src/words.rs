@@ -13,6 +13,8 @@ use strongroom_types::{Joint, Message, Refusal, Role, limits, msg};
 
 /// Labels whose names begin so are the verdict of a case review 案审.
 pub const VERDICT: &str = "review.";
+/// The label with which whoever had a camera says that a recording is not theirs, and why.
+pub const DISOWNED: &str = "not_mine";
 /// The label that names the disc on which an item is kept for good.
 pub const DISC: &str = "long_term_disc";
 

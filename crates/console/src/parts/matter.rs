@@ -57,7 +57,7 @@ pub(crate) fn state(v: &Visit, head: &str, code: &str) -> Markup {
         | "taken" | "confirmed" | "store" | "no open gap" => Tone::Green,
         "open" | "standing" | "in_progress" | "person" | "due" | "to come" => Tone::Blue,
         "withdrawn" | "released" | "revoked" | "over" | "void" | "declined" | "divided" | "exempt" | "listed"
-        | "disposed" | "fixity_unknown" => Tone::Plain,
+        | "disposed" | "gone" | "partly_gone" | "fixity_unknown" => Tone::Plain,
         _ => Tone::Amber,
     };
     parts::tag(tone, said(v, head, &code))

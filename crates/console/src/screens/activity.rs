@@ -30,6 +30,7 @@ routes! {
     Page "/activities/proposed" [ActivityOpen] proposed::list;
     Form "/activities/confirm" [ActivityOpen] proposed::confirm;
     Form "/activities/attach" [ActivityAttach] change::attach;
+    Form "/activities/disown" [ItemLabel] proposed::disown;
     Page "/activity/{id}" [ActivityShow] show;
     Form "/activity/{id}/moment" [ActivityMoment] change::moment;
     Form "/activity/{id}/phase" [ActivityPhase] change::phase;
@@ -83,14 +84,14 @@ async fn list(v: &Visit) -> Answer {
 
 pub(super) fn listed(v: &Visit, reports: Vec<ActivityReport>) -> Table {
     let rows = reports.into_iter().map(|report| {
-        let one = report.activity.unwrap_or_default();
+        let one = report.activity.clone().unwrap_or_default();
         cells![
             two_lines(parts::link(v, &address_of("activity", &one.activity_id), &title(v, &one)), &one.activity_id),
             two_lines(time::at(v, one.started_unix_ms), &one.place),
             two_lines(v.join(one.officers.iter().map(|officer| officer.name.clone())), v.unit(&one.unit_id)),
             report.item_count,
             // A list does not look at the bytes.
-            matter::state(v, "preserved", &report.preservation.replace("fixity_unknown", "no open gap")),
+            matter::state(v, "preserved", &preserved(&report).replace("fixity_unknown", "no open gap")),
             matter::state(v, "ingest", &report.ingest),
         ]
     });
@@ -111,7 +112,7 @@ async fn show(v: &Visit) -> Answer {
     let button = |verb: &str, zh: &str, en: &str| parts::button(v, &to(v, verb), v.t(zh, en));
     Page::new(title(v, &one))
         .crumb("/activities", v.t("执法活动", "Activities"))
-        .beside(matter::state(v, "preserved", &report.preservation))
+        .beside(matter::state(v, "preserved", preserved(&report)))
         .action(super::forms::button(v, "activities", &one.activity_id))
         .action(parts::button(v, &with_activity("/activities/attach"), v.t("归入资料", "Attach items")))
         .action(html! { @if !items.is_empty() { (button("label", "统一标注", "Label all")) } (parts::print_button(v)) })
@@ -325,4 +326,9 @@ fn to(v: &Visit, verb: &str) -> String {
 
 fn back(v: &Visit) -> String {
     address_of("activity", v.get("id"))
+}
+
+/// 记录保存情况, as people should read it.
+fn preserved(report: &ActivityReport) -> &str {
+    if report.preservation_detail.is_empty() { &report.preservation } else { &report.preservation_detail }
 }

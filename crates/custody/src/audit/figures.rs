@@ -19,17 +19,18 @@ use crate::{
         record::{Fact, Record},
         step::Stop,
     },
+    field::{activity::row::ItemTimesRow, unassigned},
     field::{
-        activity::row::ActivityRow,
+        activity::{self, ACTIVITIES, row::ActivityRow},
         deadline::Standing,
         device::{DEVICE_ENTRIES, DEVICE_INCIDENTS},
         gaps::Gap,
         report::{self, Preservation},
     },
-    field::{activity::row::ItemTimesRow, unassigned},
     inspection::{self, InspectionOf, draw::DRAWS},
     item,
-    item::ItemRow,
+    item::{ItemRow, trace},
+    keeping::shared,
     registers::{access::PRINCIPALS, equipment::DEVICES},
 };
 
@@ -63,7 +64,7 @@ pub fn of_activity(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: Uni
         figure,
         detail: String::new(),
         unit: Some(activity.unit.clone()),
-        person: activity.officers.first().map_or_else(|| activity.opened_by.to_string(), |first| first.name.clone()),
+        person: first_officer(activity),
         at: activity.started_at,
         seq: activity.seq,
         activity: Some(activity.id.clone()),
@@ -194,7 +195,7 @@ pub fn of_record(rows: &(impl Rows + ?Sized), seq: RecordSeq, record: &Record) -
     Ok(vec![told(rows, seq, record, figure, detail)?])
 }
 
-/// Counts the heads of an inspection result, met or not met. An entry that a later one corrects no longer counts.
+/// Counts the heads of an inspection result, met or not met, for whoever recorded. An entry that a later one corrects no longer counts.
 fn results(rows: &(impl Rows + ?Sized), seq: RecordSeq, record: &Record) -> Result<Vec<Counted>, RowError> {
     let of = match named_in(record, Fact::Draw) {
         Some(draw) => Some(InspectionOf::Draw(draw)),
@@ -205,7 +206,30 @@ fn results(rows: &(impl Rows + ?Sized), seq: RecordSeq, record: &Record) -> Resu
         return Ok(Vec::new());
     };
     let figure = |met| if met { Figure::Met } else { Figure::NotMet };
-    newest.heads.into_iter().map(|(head, found)| told(rows, seq, record, figure(found.met), head)).collect()
+    let (person, activity) = answerable(rows, *item)?;
+    let one = |(head, met)| {
+        Ok(Counted {
+            person: person.clone(),
+            activity: activity.clone(),
+            ..told(rows, seq, record, figure(met), head)?
+        })
+    };
+    newest.heads.into_iter().map(|(head, found)| (head, found.met)).map(one).collect()
+}
+
+/// Whom a recording counts for, as in [`of_activity`] and [`of_item`], and its activity.
+fn answerable(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(String, Option<ActivityId>), RowError> {
+    let Some(trace::Counted { item, .. }) = trace::read(rows, id)? else { return Ok(Default::default()) };
+    for activity in shared::current_activities(rows, id, &item)? {
+        if let Some(row) = ACTIVITIES.read(rows, &activity)? {
+            return Ok((first_officer(&row), Some(activity)));
+        }
+    }
+    Ok((activity::times(rows, id)?.user.map(|user| user.to_string()).unwrap_or_default(), None))
+}
+
+fn first_officer(activity: &ActivityRow) -> String {
+    activity.officers.first().map_or_else(|| activity.opened_by.to_string(), |first| first.name.clone())
 }
 
 fn told(

@@ -8,7 +8,12 @@ pub mod row;
 
 use std::collections::BTreeMap;
 
-use strongroom_profile::{Profile, act::Act, topic::Topic, words::check_label_name};
+use strongroom_profile::{
+    Profile,
+    act::Act,
+    topic::Topic,
+    words::{DISOWNED, check_label_name},
+};
 use strongroom_types::{
     ActivityId, DeviceId, ItemId, Joint, Message, PrincipalId, Reason, RecordSeq, Refusal, UnitId, UnixMillis, limits,
     msg,
@@ -35,8 +40,8 @@ use crate::{
         gaps::Recording,
         known, long_term, notice,
     },
-    item::{Description, ITEMS, ItemRow, refuse_quarantined, sealed},
-    keeping::shared::{ACTIVITIES_BY_ITEM, ACTIVITY_ITEMS, AttachedRow, Detached},
+    item::{Description, ItemRow, refuse_quarantined, sealed, trace},
+    keeping::shared::{ACTIVITIES_BY_ITEM, ACTIVITY_ITEMS, AttachedRow, Detached, current_activities},
     registers::{
         access::{PrincipalRow, within_unit},
         decision::Decision,
@@ -291,13 +296,24 @@ pub(crate) fn attach(decision: &mut Decision<'_>, command: &AttachItem) -> Resul
 
 /// The activity of an item, if it is this person's own work. The station must have sent the item with the activity's
 /// number. And either they opened the activity before that, or another person named them as an officer of it. This
-/// stops people from claiming footage as their own afterwards.
+/// stops people from claiming footage as their own afterwards. Whoever had the camera by the custodian's register claims
+/// nothing, so an activity of theirs counts whenever the item came into it.
 pub fn own_of(
     rows: &(impl Rows + ?Sized),
     who: &PrincipalId,
     id: ItemId,
     item: &ItemRow,
 ) -> Result<Option<ActivityId>, RowError> {
+    if Rules::read(rows)?.knows_holders_visits() && recorder(rows, id, item)?.as_ref() == Some(who) {
+        for number in current_activities(rows, id, item)? {
+            let is_theirs = |row: ActivityRow| {
+                row.opened_by == *who || row.officers.iter().any(|officer| officer.name == who.as_str())
+            };
+            if ACTIVITIES.read(rows, &number)?.is_some_and(is_theirs) {
+                return Ok(Some(number));
+            }
+        }
+    }
     let Some(number) = &item.description.activity else { return Ok(None) };
     let (Some(row), Some(attached)) =
         (ACTIVITIES.read(rows, number)?, ACTIVITY_ITEMS.read(rows, &(number.clone(), id))?)
@@ -310,6 +326,21 @@ pub fn own_of(
     let opened_before = row.opened_by == *who && row.seq < item.seq;
     let own = row.unit == item.description.unit && attached.detached.is_none() && (opened_before || is_officer);
     Ok(own.then(|| number.clone()))
+}
+
+/// Who had the camera when the recording started, unless they say that it is not theirs.
+///
+/// # Errors
+/// [`RowError`] where a row cannot be read.
+pub fn recorder(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Option<PrincipalId>, RowError> {
+    Ok(times(rows, id)?.user.filter(|user| !is_disowned(item, user)))
+}
+
+/// Whether this person's last word on the item is that it is not theirs.
+#[must_use]
+pub fn is_disowned(item: &ItemRow, who: &PrincipalId) -> bool {
+    let last = item.labels.get(DISOWNED).and_then(|values| values.iter().rfind(|label| label.by == *who));
+    last.is_some_and(|label| !label.value.trim().is_empty())
 }
 
 /// Findings that an item gets from its activity when it is sealed.
@@ -426,7 +457,7 @@ pub fn read(rows: &(impl Rows + ?Sized), id: &ActivityId) -> Result<ActivityRow,
 pub struct Attached {
     /// Every item that was ever attached, also detached ones and those of other units.
     pub rows: Vec<(ItemId, AttachedRow)>,
-    /// Those that count as recordings of the activity, photos included.
+    /// Those that count as recordings of the activity, photos included, also if they are gone.
     pub recordings: Vec<Recording>,
     /// Those of them that are film or sound, cut at their pauses: only they are recorded time.
     pub timed: Vec<Recording>,
@@ -468,7 +499,7 @@ fn recorded(
     activity: &ActivityRow,
     id: ItemId,
 ) -> Result<Option<(Recording, Vec<Recording>)>, RowError> {
-    let Some(item) = ITEMS.read(rows, &id)? else { return Ok(None) };
+    let Some(trace::Counted { item, .. }) = trace::read(rows, id)? else { return Ok(None) };
     if item.quarantined
         || item.description.device.is_desk()
         || item.description.is_companion()

@@ -20,9 +20,12 @@ use crate::{
         exemption::ExemptionRow,
         gaps::{self, Covered, GAP_TOLERANCE_MS, Gap, Recording},
         interruption::{self, InterruptionRow},
-        known,
+        known, unassigned,
     },
-    item::{ITEMS, ItemRow},
+    item::{
+        ItemRow,
+        trace::{self, Going, Gone},
+    },
     keeping::shared::AttachedRow,
     registers::unit,
     rulebook::in_force,
@@ -74,6 +77,8 @@ pub struct ItemReport {
     pub times: ItemTimesRow,
     /// Whether it counts as a recording of this activity.
     pub counts: bool,
+    /// Present if it was disposed of or removed. `item` then has its times, and nothing that people wrote.
+    pub gone: Option<Gone>,
     pub ingest: Standing,
     pub label: Standing,
     pub findings: Vec<String>,
@@ -111,7 +116,9 @@ pub fn of(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: UnixMillis) 
     for (id, row) in attached.rows {
         items.extend(item_report(rows, activity, (id, row), counts.contains(&id), (&rules, due), now)?);
     }
-    let gaps = gaps_of(activity, &timed, &interruptions);
+    // Where the times of a recording are lost, nobody can say that there was a gap.
+    let is_untimed = items.iter().any(|item| item.counts && item.gone == Some(Gone::Untimed));
+    let gaps = if is_untimed { Vec::new() } else { gaps_of(activity, &timed, &interruptions) };
     let preservation = preservation(activity, &recordings, &gaps, &exemptions, attached.whole);
     let ingest = whole_standing(ingest_due.as_ref(), &items, explained(activity, &exemptions), now);
     let missing_angles = missing_angles(activity, &items);
@@ -150,9 +157,13 @@ fn item_report(
     (rules, (ingest_due, label_due)): (&IngestDeadlines, (Option<&Deadline>, Option<&Deadline>)),
     now: UnixMillis,
 ) -> Result<Option<ItemReport>, RowError> {
-    let Some(item) = ITEMS.read(rows, &id)? else { return Ok(None) };
+    let Some(trace::Counted { item, gone }) = trace::read(rows, id)? else { return Ok(None) };
     let mut times = activity::times(rows, id)?;
-    if times.labelled_at.is_none() && known::untyped(rows, rules, id, &item)?.missing.is_empty() {
+    let lacks_labels = || match gone {
+        None => known::untyped(rows, rules, id, &item).map(|untyped| !untyped.missing.is_empty()),
+        Some(gone) => Ok(gone == Gone::Traced { lacked_labels: true }),
+    };
+    if times.labelled_at.is_none() && !lacks_labels()? {
         // The opening of the activity said what was missing.
         times.labelled_at = Some(item.sealed_at.max(activity.opened_at));
     }
@@ -170,7 +181,16 @@ fn item_report(
             findings.push(finding.clone());
         }
     }
-    Ok(Some(ItemReport { id, item, attached, times, counts, ingest, label, findings }))
+    Ok(Some(ItemReport { id, item, attached, times, counts, gone, ingest, label, findings }))
+}
+
+/// What reports have to remember of an item that is about to go.
+pub(crate) fn going(rows: &dyn Rows, id: ItemId, item: &ItemRow, now: UnixMillis) -> Result<Going, Stop> {
+    let rules = deadline::of_profile(&in_force::profile_of(rows, &item.description.unit)?);
+    Ok(Going {
+        lacks_labels: !known::untyped(rows, &rules, id, item)?.missing.is_empty(),
+        is_unassigned: unassigned::of(rows, id, item, now)?.is_some(),
+    })
 }
 
 /// Whether something explains why there is no recording.

@@ -174,7 +174,8 @@ fn open_ends(desk: &mut Desk<'_>, row: &ActivityRow) -> Result<(), Stop> {
     if (is_own && report.preservation == Preservation::NoFootage) || (is_overdue && (is_own || keeps)) {
         desk.add(entry(Kind::BringIn, report.ingest_due.as_ref()), Act::ActivityAttach);
     }
-    let unlabelled = report.items.iter().filter(|item| item.counts && item.times.labelled_at.is_none());
+    let unlabelled =
+        report.items.iter().filter(|item| item.counts && item.gone.is_none() && item.times.labelled_at.is_none());
     let items = unlabelled.filter(|item| is_own || (leads && item.label == Standing::Overdue)).count() as u64;
     if items > 0 {
         desk.add(Entry { items, ..entry(Kind::LabelActivity, report.label_due.as_ref()) }, Act::ItemLabel);

@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use strongroom_profile::{
     Profile,
     act::Act,
-    words::{VERDICT, check_label_name},
+    words::{DISOWNED, VERDICT, check_label_name},
 };
 use strongroom_types::{ActivityId, ItemId, Message, PrincipalId, Reason, RecordSeq, Refusal, Role, limits, msg};
 
+use crate::field::notice;
 use crate::registers::access::{PrincipalRow, role_refused};
 use crate::{
     base::{
@@ -62,6 +63,9 @@ pub(crate) fn label(decision: &mut Decision<'_>, command: &LabelItem) -> Result<
     within_item(decision.rows, &principal, command.item, &item)?;
     refuse_quarantined(command.item, &item)?;
     let (_, row) = newest_profile(decision.rows, &item.retention.profile)?;
+    if decision.rules.knows_holders_visits() && command.name == DISOWNED && !command.value.trim().is_empty() {
+        notice::give_of_item(decision, (command.item, &item.description), "RECORDING_DISOWNED")?;
+    }
     let said = Said { by: principal.id, name: &command.name, value: &command.value };
     append(decision, command.item, item, &said, &row.profile)?;
     let facts = facts(&said);
@@ -77,7 +81,10 @@ pub(crate) fn label_activity(decision: &mut Decision<'_>, command: &LabelActivit
     let activity = activity::own(decision, &principal, &command.activity)?;
     let profile = in_force::profile_of(decision.rows, &activity.unit)?;
     let recordings = activity::recordings(decision.rows, &activity)?;
-    let items: Vec<_> = recordings.recordings.iter().map(|recording| recording.item).collect();
+    let mut items = Vec::new();
+    for recording in &recordings.recordings {
+        items.extend(ITEMS.read(decision.rows, &recording.item)?.map(|_| recording.item));
+    }
     if items.is_empty() || !recordings.whole {
         let (message, remedy) = if items.is_empty() {
             (msg!("label-activity-empty", activity = activity.id), msg!("hint-attach-items-to-label"))

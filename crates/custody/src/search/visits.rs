@@ -36,6 +36,8 @@ pub struct Visit {
     pub end: UnixMillis,
     /// In the order of their starts.
     pub items: Vec<ItemId>,
+    /// Start and end of each.
+    pub spans: Vec<(UnixMillis, UnixMillis)>,
     pub devices: Vec<DeviceId>,
     /// Whether one of them has an important mark.
     pub is_marked: bool,
@@ -90,7 +92,7 @@ fn of_item(rows: &dyn Rows, who: &PrincipalRow, id: ItemId) -> Result<Option<Vis
     let (item, times) = (item::sealed(rows, id)?, activity::times(rows, id)?);
     let about = &item.description;
     let is_recording = !(about.device.is_desk() || about.is_paper() || about.is_companion() || item.quarantined);
-    let is_own = times.user.as_ref().unwrap_or(&item.sent_by) == &who.id;
+    let is_own = times.user.as_ref().unwrap_or(&item.sent_by) == &who.id && !activity::is_disowned(&item, &who.id);
     let Some(start) = unassigned::started(&item, &times).or(times.undated_at).filter(|_| is_recording && is_own) else {
         return Ok(None);
     };
@@ -99,11 +101,13 @@ fn of_item(rows: &dyn Rows, who: &PrincipalRow, id: ItemId) -> Result<Option<Vis
             return Ok(None);
         }
     }
+    let end = start.plus_ms(about.length_ms().unwrap_or(0));
     Ok(Some(Visit {
         unit: about.unit.clone(),
         start,
-        end: start.plus_ms(about.length_ms().unwrap_or(0)),
+        end,
         items: vec![id],
+        spans: vec![(start, end)],
         devices: vec![about.device.clone()],
         is_marked: mark::is_set(&item),
         activity: None,
@@ -115,6 +119,7 @@ impl Visit {
         next.devices.retain(|device| !self.devices.contains(device));
         self.devices.append(&mut next.devices);
         self.items.append(&mut next.items);
+        self.spans.append(&mut next.spans);
         self.end = self.end.max(next.end);
         self.is_marked |= next.is_marked;
     }

@@ -60,7 +60,7 @@ fn offer(way: Way, to: Option<&str>, un_ingested: Option<u64>) -> Command {
     })
 }
 
-fn issue(to: &str) -> Command {
+pub(crate) fn issue(to: &str) -> Command {
     offer(Way::Issue, Some(to), None)
 }
 
@@ -72,7 +72,7 @@ fn give_back(un_ingested: u64) -> Command {
     offer(Way::Return, None, Some(un_ingested))
 }
 
-fn accept() -> Command {
+pub(crate) fn accept() -> Command {
     Command::AnswerOffer(AnswerOffer { device: d1(), declined: None })
 }
 

@@ -59,6 +59,7 @@ mod devices;
 mod interruptions;
 
 mod leaves;
+mod traces;
 mod transfers;
 mod units;
 mod visits;

@@ -223,7 +223,7 @@ fn show(look: &ReadContext<'_>, id: ActivityId) -> Result<ShowActivityResponse, 
     let report = report::of(look.rows, &row, look.now()?)?;
     let fixity = fixity(look, &report)?;
     let prompts = long_term::prompts_of_activity(look.rows, &id)?.into_iter().map(catalog::prompt).collect();
-    Ok(ShowActivityResponse { report: Some(WireReport { prompts, ..shown::report(&row, &report, fixity) }) })
+    Ok(ShowActivityResponse { report: Some(WireReport { prompts, ..shown::report(&row, &report, fixity, |_| true) }) })
 }
 
 /// State of the shards of an activity's items.
@@ -245,7 +245,7 @@ fn fixity(look: &ReadContext<'_>, report: &ActivityReport) -> Result<Fixity, Row
         out.iter().any(|part| part.node == slot.node && part.disk.is_none_or(|disk| disk == slot.disk))
     };
     let (mut steps_left, mut bad) = (FIXITY_STEPS_MAX, 0);
-    for item in report.items.iter().filter(|item| item.counts) {
+    for item in report.items.iter().filter(|item| item.counts && item.gone.is_none()) {
         let Some((volumes, steps)) = upload::volumes_of(rows, item.id, steps_left)? else { return Ok(Fixity::Unknown) };
         steps_left -= steps;
         // The shards of lost chunks are not in the repair queue.
@@ -270,15 +270,10 @@ fn list(look: &ReadContext<'_>, asked: ListActivitiesRequest) -> Result<ListActi
         if !is_of(&asked.person, &row) {
             return Ok(None);
         }
-        let mut report = report::of(look.rows, &row, now)?;
-        let item_count = report.items.len();
-        page.looked_at((1 + item_count) * REPORT_ROWS);
-        if !fits(&asked, &report) {
-            return Ok(None);
-        }
-        report.items.retain(|item| asked.overdue && item.counts && item.label == Standing::Overdue);
-        let item_count = u32::try_from(item_count).unwrap_or(u32::MAX);
-        Ok(Some(WireReport { item_count, ..shown::report(&row, &report, Fixity::Unknown) }))
+        let report = report::of(look.rows, &row, now)?;
+        page.looked_at((1 + report.items.len()) * REPORT_ROWS);
+        let is_listed = |item: &report::ItemReport| asked.overdue && is_unlabelled(item);
+        Ok(fits(&asked, &report).then(|| shown::report(&row, &report, Fixity::Unknown, is_listed)))
     })?;
     Ok(ListActivitiesResponse { reports, next_page_token })
 }
@@ -290,9 +285,12 @@ fn is_of(person: &str, row: &row::ActivityRow) -> bool {
 fn fits(asked: &ListActivitiesRequest, report: &ActivityReport) -> bool {
     let open = matches!(report.preservation, Preservation::Gaps(_) | Preservation::NoFootage)
         || report.gaps.iter().any(Gap::is_open);
-    let late = |item: &report::ItemReport| item.counts && item.label == Standing::Overdue;
-    let overdue = report.ingest == Standing::Overdue || report.items.iter().any(late);
+    let overdue = report.ingest == Standing::Overdue || report.items.iter().any(is_unlabelled);
     (!asked.with_gaps || open) && (!asked.overdue || overdue)
+}
+
+fn is_unlabelled(item: &report::ItemReport) -> bool {
+    item.counts && item.gone.is_none() && item.label == Standing::Overdue
 }
 
 fn proposed(look: &ReadContext<'_>, _: ListVisitsRequest) -> Result<ListVisitsResponse, Stop> {
@@ -302,12 +300,15 @@ fn proposed(look: &ReadContext<'_>, _: ListVisitsRequest) -> Result<ListVisitsRe
         unit_id: visit.unit.to_string(),
         start_unix_ms: visit.start.0,
         end_unix_ms: visit.end.0,
+        item_starts_unix_ms: visit.spans.iter().map(|(start, _)| start.0).collect(),
+        item_ends_unix_ms: visit.spans.iter().map(|(_, end)| end.0).collect(),
         item_ids: visit.items.into_iter().map(Into::into).collect(),
         device_ids: super::wire::texts(visit.devices),
         marked: visit.is_marked,
         activity_id: super::wire::text(visit.activity),
     });
-    Ok(ListVisitsResponse { visits: visits.collect(), cut })
+    let number = strongroom_custody::organisation::register::OFFICER_NUMBERS.read(look.rows, &look.principal.id)?;
+    Ok(ListVisitsResponse { visits: visits.collect(), cut, officer_number: number.unwrap_or_default() })
 }
 
 fn late(look: &ReadContext<'_>, asked: ListLateRequest) -> Result<ListLateResponse, Stop> {

@@ -8,7 +8,7 @@ use strongroom_terminal::session::Globals;
 use strongroom_terminal::shown::prompts;
 
 /// Columns of a list of activities.
-pub(super) const LIST: [&str; 10] = [
+pub(super) const LIST: [&str; 11] = [
     "activity",
     "unit",
     "kind",
@@ -19,6 +19,7 @@ pub(super) const LIST: [&str; 10] = [
     "preserved=preservation",
     "ingest",
     "findings",
+    "preserved.remark=preservation_detail",
 ];
 const GAP: [&str; 5] = ["activity", "from", "to", "phase=phase_name", "explained by=closed_by"];
 
@@ -68,6 +69,7 @@ pub(super) fn show(globals: &Globals, report: &Value) -> Result<(), Failure> {
                 "activity.document=document.name",
                 "started",
                 "preserved=preservation",
+                "preserved.remark=preservation_detail",
                 "ingest",
                 "due=ingest_due.current",
                 "labels due=label_due.current",

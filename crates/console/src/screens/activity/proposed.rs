@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, html};
-use strongroom_profile::words::Of;
+use strongroom_profile::words::{DISOWNED, Of};
 use strongroom_proto::activity::{
     Activity, AttachItemRequest, ListVisitsRequest, Officer, OpenActivityRequest, ProposedVisit, SetMomentRequest,
     ShowActivityRequest,
@@ -37,15 +37,75 @@ pub(super) async fn list(v: &Visit) -> Answer {
     })
 }
 
-fn row(v: &Visit, visit: &ProposedVisit) -> Vec<Markup> {
-    let (start, is_new) = (visit.start_unix_ms, visit.activity_id.is_empty());
-    let activity = if is_new { change::number(v, start) } else { visit.activity_id.clone() };
+/// The form that confirms these recordings of a visit.
+fn confirm_address(v: &Visit, visit: &ProposedVisit, part: &[usize]) -> String {
+    let times = |all: &[i64]| part.iter().filter_map(|index| all.get(*index).copied()).collect::<Vec<_>>();
+    // A node of an earlier release tells only the times of the whole.
+    let start = times(&visit.item_starts_unix_ms).into_iter().min().unwrap_or(visit.start_unix_ms);
+    let end = times(&visit.item_ends_unix_ms).into_iter().max().unwrap_or(visit.end_unix_ms);
+    let activity = if visit.activity_id.is_empty() { change::number(v, start) } else { visit.activity_id.clone() };
     // A form holds whole seconds, and the activity has to cover its recordings.
-    let [started, ended] = [start, visit.end_unix_ms.saturating_add(999)].map(time::full);
-    let items: Vec<_> = visit.item_ids.iter().map(hex::encode).collect();
+    let [started, ended] = [start, end.saturating_add(999)].map(time::full);
+    let items: Vec<_> = part.iter().map(|index| hex::encode(&visit.item_ids[*index])).collect();
     let mut query =
         vec![("activity", &*activity), ("unit", &*visit.unit_id), ("started_at", &*started), ("ended_at", &*ended)];
     query.extend(items.iter().map(|item| ("item", item.as_str())));
+    url::address("/activities/confirm", &query)
+}
+
+/// The recordings of the form. Each can be watched or disowned, and a later one can begin another visit.
+fn recordings(v: &Visit, visits: &[ProposedVisit], items: &[Item]) -> Markup {
+    let visit = visits.iter().find(|visit| items.iter().all(|item| visit.item_ids.contains(&item.item_id)));
+    let index_of = |item: &Item| visit?.item_ids.iter().position(|id| *id == item.item_id);
+    let row = |(at, item): (usize, &Item)| {
+        let id = hex::encode(&item.item_id);
+        let start = index_of(item).and_then(|index| visit?.item_starts_unix_ms.get(index).copied());
+        let view = url::address(&format!("/view/{id}"), &[("reason", v.t("确认执法活动", "confirming a visit"))]);
+        let before: Vec<_> = items[..at].iter().filter_map(index_of).collect();
+        // What is left after a split is so close to the first part that it is proposed for the same activity.
+        let apart = visit.and_then(|visit| match at {
+            0 => (visit.activity_id == v.get("activity")).then(|| {
+                let all: Vec<_> = items.iter().filter_map(index_of).collect();
+                confirm_address(v, &ProposedVisit { activity_id: String::new(), ..visit.clone() }, &all)
+            }),
+            _ => Some(confirm_address(v, visit, &before)),
+        });
+        let steps = html! { .buttons {
+            @if v.may_open(&view) { a.btn href=(view) target="_blank" { (v.t("观看", "Watch")) } }
+            @if let Some(apart) = apart { a.btn href=(apart) { (v.t("从这段起另算一次", "Another visit begins here")) } }
+            (parts::button(v, &url::address("/activities/disown", &[("item", &id)]), v.t("不是我录的", "Not mine")))
+        } };
+        cells![
+            two_lines(time::at(v, start.unwrap_or(item.recorded_start_unix_ms)), parts::item(v, item)),
+            time::recorded(v, item.recorded_start_unix_ms, item.recorded_end_unix_ms, &item.media_type),
+            steps
+        ]
+    };
+    table(v, "录像|时长|", "Recording|Length|").rows(items.iter().enumerate().map(row)).show("")
+}
+
+/// The recording leaves this person's visits, and the unit's head is told. It still counts as one without an activity.
+pub(super) async fn disown(v: &Visit) -> Answer {
+    let title = v.t("不是我录的", "Not mine");
+    let items = pick::items(v, title).await?;
+    Form::new(title, LIST)
+        .about(parts::items(v, &items))
+        .about(v.t(
+            "录像照常保存，不再列入您待确认的录像；部门负责人会收到提醒，由其查明归属。",
+            "It is kept as before, and leaves your list. The unit's head is told, and finds out whose it is.",
+        ))
+        .field(Field::area("reason", v.t("情况说明（如借给了谁）", "What you know, such as who borrowed the camera")))
+        .filled(v)?;
+    for item in items {
+        let (name, value) = (DISOWNED.to_owned(), v.text("reason"));
+        v.ask(LabelItemRequest { item_id: item.item_id, name, value, ..Default::default() }).await?;
+    }
+    v.done(LIST)
+}
+
+fn row(v: &Visit, visit: &ProposedVisit) -> Vec<Markup> {
+    let (start, is_new) = (visit.start_unix_ms, visit.activity_id.is_empty());
+    let items: Vec<_> = (0..visit.item_ids.len()).collect();
     let count = html! {
         (t!(v, "{} 段", "{}", items.len())) " "
         @if visit.marked { (parts::tag(Tone::Amber, v.t("重点文件", "marked as important"))) }
@@ -57,7 +117,7 @@ fn row(v: &Visit, visit: &ProposedVisit) -> Vec<Markup> {
         time::recorded(v, start, visit.end_unix_ms, ""),
         two_lines(count, v.join(visit.device_ids.clone())),
         named(v, "activity", &visit.activity_id),
-        parts::main_button(v, &url::address("/activities/confirm", &query), words),
+        parts::main_button(v, &confirm_address(v, visit, &items), words),
     ]
 }
 
@@ -65,10 +125,11 @@ fn row(v: &Visit, visit: &ProposedVisit) -> Vec<Markup> {
 pub(super) async fn confirm(v: &Visit) -> Answer {
     let title = v.t("确认并标注", "Confirm and label");
     let (items, known) = (pick::items(v, title).await?, known(v).await?);
-    let form = Form::new(title, LIST).about(parts::items(v, &items));
+    let listed = v.ask(ListVisitsRequest {}).await?;
+    let form = Form::new(title, LIST).about(recordings(v, &listed.visits, &items));
     let form = match &known {
         Some(one) => form.about(html! { (v.t("归入：", "They go to: ")) (parts::link(v, &address_of("activity", &one.activity_id), &super::title(v, one))) }),
-        None => form.fields(change::fields(v, &like_the_last(v).await?)),
+        None => form.fields(change::fields(v, &like_the_last(v, listed.officer_number).await?)),
     };
     let needs_end = known.as_ref().is_none_or(|one| one.moments.iter().all(|moment| moment.name != "activity_ended"));
     let missing: BTreeSet<_> = items.iter().flat_map(|item| &item.labels_missing).collect();
@@ -124,10 +185,10 @@ async fn known(v: &Visit) -> Result<Option<Activity>, Stop> {
 }
 
 /// Officers mostly go out with the same colleague, for the same kind of work.
-async fn like_the_last(v: &Visit) -> Result<Activity, Stop> {
+async fn like_the_last(v: &Visit, certificate: String) -> Result<Activity, Stop> {
     let Activity { kind, mut officers, .. } = change::last(v).await?;
     if officers.is_empty() {
-        officers.push(Officer { name: v.me.name.clone(), certificate: String::new() });
+        officers.push(Officer { name: v.me.name.clone(), certificate });
     }
     officers.sort_by_key(|officer| officer.name != v.me.name);
     Ok(Activity { kind, officers, ..Activity::default() })

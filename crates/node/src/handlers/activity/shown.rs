@@ -24,11 +24,18 @@ use super::{
     Fixity,
 };
 
-pub(super) fn report(row: &ActivityRow, report: &ActivityReport, fixity: Fixity) -> WireReport {
+pub(super) fn report(
+    row: &ActivityRow,
+    report: &ActivityReport,
+    fixity: Fixity,
+    is_listed: impl Fn(&ItemReport) -> bool,
+) -> WireReport {
+    let kept = || report.items.iter().filter(|item| item.gone.is_none());
     WireReport {
+        preservation_detail: detail(report, fixity).to_owned(),
         activity: Some(activity(row)),
-        items: report.items.iter().map(item).collect(),
-        item_count: u32::try_from(report.items.len()).unwrap_or(u32::MAX),
+        items: kept().filter(|one| is_listed(one)).map(item).collect(),
+        item_count: u32::try_from(kept().count()).unwrap_or(u32::MAX),
         gaps: report.gaps.iter().map(|found| gap(row, found)).collect(),
         interruptions: report.interruptions.iter().map(|told| interruption(row.unit.as_str(), told)).collect(),
         exemptions: report.exemptions.iter().map(|told| exemption(row.unit.as_str(), told)).collect(),
@@ -49,6 +56,18 @@ const fn preservation(times: Preservation, fixity: Fixity) -> &'static str {
         (Preservation::Complete, Fixity::Bad(_)) => "fixity_bad",
         (Preservation::Complete, Fixity::Unknown) => "fixity_unknown",
         (times, _) => times.name(),
+    }
+}
+
+/// To a reader, complete says that everything was recorded and is there. An explained gap is still a gap.
+fn detail(report: &ActivityReport, fixity: Fixity) -> &'static str {
+    let gone = || report.items.iter().filter(|item| item.counts).map(|item| item.gone.is_some());
+    match report.preservation {
+        _ if gone().any(|is| is) && gone().all(|is| is) => "gone",
+        Preservation::Complete if matches!(fixity, Fixity::Bad(_)) => "",
+        Preservation::Complete if gone().any(|is| is) => "partly_gone",
+        Preservation::Complete if !report.gaps.is_empty() => "gaps_explained",
+        _ => "",
     }
 }
 

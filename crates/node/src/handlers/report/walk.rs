@@ -1,4 +1,4 @@
-//! The way through a period: first the activities that began in it, unit by unit, then the recordings without one, then its records, newest first. Each page
+//! The way through a period: first the activities that began in it, unit by unit, then the recordings without one, kept or gone, then its records, newest first. Each page
 //! goes a bounded part of it.
 
 use bytes::Bytes;
@@ -12,7 +12,10 @@ use strongroom_custody::{
 };
 use strongroom_custody::{
     field::unassigned,
-    item::{self, ITEMS_BY_UNIT},
+    item::{
+        ITEMS_BY_UNIT,
+        trace::{self, UNASSIGNED_TRACES},
+    },
 };
 use strongroom_ledger::tree;
 use strongroom_proto::convert;
@@ -81,6 +84,8 @@ enum At {
     Activities(Vec<u8>),
     /// Behind this key of an item.
     Items(Vec<u8>),
+    /// The same, of items that are gone.
+    Traces(Vec<u8>),
     /// At this record.
     Records(RecordSeq),
 }
@@ -88,6 +93,7 @@ enum At {
 const ACTIVITIES: u8 = 0;
 const RECORDS: u8 = 1;
 const ITEMS: u8 = 2;
+const TRACES: u8 = 3;
 
 impl Place {
     pub(super) fn of(size: u32, token: &[u8]) -> Result<Self, Refusal> {
@@ -96,6 +102,7 @@ impl Place {
             None => At::Start,
             Some((&ACTIVITIES, key)) => At::Activities(key.to_vec()),
             Some((&ITEMS, key)) => At::Items(key.to_vec()),
+            Some((&TRACES, key)) => At::Traces(key.to_vec()),
             Some((&RECORDS, seq)) => At::Records(RecordSeq(u64::from_be_bytes(seq.try_into().map_err(|_| other())?))),
             Some(_) => return Err(other()),
         };
@@ -115,7 +122,7 @@ impl Place {
     pub(super) const fn seq(&self) -> Option<RecordSeq> {
         match self.at {
             At::Records(seq) => Some(seq),
-            At::Start | At::Activities(_) | At::Items(_) => None,
+            At::Start | At::Activities(_) | At::Items(_) | At::Traces(_) => None,
         }
     }
 }
@@ -148,6 +155,7 @@ pub(super) fn both<M>(
             };
         }
         At::Items(key) => (ITEMS, key),
+        At::Traces(key) => (TRACES, key),
         At::Activities(key) => (ACTIVITIES, key),
         At::Start => (ACTIVITIES, Vec::new()),
     };
@@ -163,8 +171,9 @@ pub(super) fn both<M>(
             show(figures::of_activity(rows, &row, now)?).map(Some)
         })?
     } else {
-        by_unit(look, (&ITEMS_BY_UNIT, unit), after, place.size, |id, looked| {
-            let row = item::sealed(rows, id)?;
+        let table = if stage == ITEMS { &ITEMS_BY_UNIT } else { &UNASSIGNED_TRACES };
+        by_unit(look, (table, unit), after, place.size, |id, looked| {
+            let Some(trace::Counted { item: row, .. }) = trace::read(rows, id)? else { return Ok(Some(Vec::new())) };
             if !period.holds(unassigned::started(&row, &activity::times(rows, id)?).unwrap_or(row.sealed_at)) {
                 return Ok((!period.is_before(row.sealed_at)).then(Vec::new));
             }
@@ -175,6 +184,10 @@ pub(super) fn both<M>(
     match next {
         Some(key) => Ok((found, [&[stage][..], &key].concat().into())),
         None if stage == ACTIVITIES => Ok((found, vec![ITEMS].into())),
+        // A node of an earlier release would not know this token, and has no traces.
+        None if stage == ITEMS && !UNASSIGNED_TRACES.scan(rows, &(), None, 1)?.is_empty() => {
+            Ok((found, vec![TRACES].into()))
+        }
         None => Ok((found, Place::at(period.newest(rows)?))),
     }
 }

@@ -1,0 +1,81 @@
+//! Whose work a recording is, and how it counts when it is gone.
+
+use strongroom_custody::{
+    Command,
+    audit::figures,
+    field::{
+        activity::{self, row::AttachItem},
+        notice,
+        report::Preservation,
+    },
+    ingest::label::LabelItem,
+    item::trace,
+};
+use strongroom_profile::words::DISOWNED;
+
+use crate::{
+    activities::{activity, open, opened, record, report},
+    devices::{accept, issue, staffed},
+    disposals::{approve, execute, propose},
+    fixture::{Cluster, DAY, HOUR, MINUTE, id, item, small},
+};
+
+#[test]
+fn a_disposal_changes_no_figure_and_no_gap() {
+    for (spans, preservation) in
+        [([(0, 30), (30, 60)], Preservation::Complete), ([(0, 9), (30, 60)], Preservation::Gaps(1))]
+    {
+        let mut cluster = opened();
+        for (number, (from, to)) in (1..).zip(spans) {
+            record(&mut cluster, number, from, to);
+        }
+        cluster.pass(200 * DAY);
+        cluster.done("archivist", propose(&[1, 2]));
+        cluster.pass(7 * DAY);
+        cluster.done("legal", approve());
+        cluster.done("head", approve());
+        let counted = |cluster: &Cluster| {
+            let figures = figures::of_activity(&cluster.rows, &activity(cluster), cluster.wall).expect("reads");
+            let report = report(cluster);
+            (format!("{figures:?}"), report.gaps, report.preservation)
+        };
+        let before = counted(&cluster);
+        cluster.done("custodian", execute());
+        assert_eq!((before.2, counted(&cluster)), (preservation, before));
+        let gone = trace::read(&cluster.rows, item(1)).expect("reads").expect("a trace");
+        let about = &gone.item.description;
+        assert!(gone.gone.is_some() && about.file_name.is_empty() && about.labels.is_empty(), "no word is kept");
+    }
+}
+
+#[test]
+fn footage_is_the_work_of_whoever_had_the_camera_until_they_disown_it() {
+    let mut cluster = staffed();
+    cluster.done("custodian", issue("recorder"));
+    cluster.done("recorder", accept());
+    cluster.pass(HOUR);
+    let mut seal = small(9, "U1");
+    let about = &mut seal.open.description;
+    (about.activity, about.recorded_start, about.recorded_end) = (None, cluster.wall.plus_ms(-MINUTE), cluster.wall);
+    cluster.done("station", Command::SealOriginal(seal));
+    let is_own = |cluster: &Cluster, who: &str| {
+        activity::own_of(&cluster.rows, &id(who), item(9), &cluster.item(9)).expect("reads").is_some()
+    };
+    for (who, name) in [("recorder-2", "A-2"), ("recorder", "A-1")] {
+        assert!(!is_own(&cluster, "recorder"));
+        cluster.done(who, open(name, "U1"));
+        let attach = AttachItem { activity: id(name), item: item(9), phase: None, angle: None, detach: None };
+        cluster.done(who, Command::AttachItem(attach));
+    }
+    assert!(is_own(&cluster, "recorder") && !is_own(&cluster, "recorder-2"), "attaching claims nothing");
+
+    let disown =
+        || Command::LabelItem(LabelItem { item: item(9), name: DISOWNED.to_owned(), value: "借出".to_owned() });
+    cluster.done("recorder-2", disown());
+    assert!(is_own(&cluster, "recorder"), "nobody disowns it for another");
+    let notices = |cluster: &Cluster| notice::waiting(&cluster.rows, None).expect("reads").len();
+    let before = notices(&cluster);
+    cluster.done("recorder", disown());
+    assert!(!is_own(&cluster, "recorder") && notices(&cluster) == before + 1);
+    assert_eq!(activity::recorder(&cluster.rows, item(9), &cluster.item(9)).expect("reads"), None);
+}
