@@ -1,5 +1,7 @@
 //! Transcripts 文字记录: timed lines with speakers. People edit them as `0:05-0:09 张三：words`, and they are kept as WebVTT.
 
+mod cue;
+
 use std::fmt::{self, Write as _};
 use std::path::Path;
 use std::str::FromStr;
@@ -41,7 +43,7 @@ enum Block {
 }
 
 impl Transcript {
-    /// Reads WebVTT, as recognisers and [`Self::vtt`] write it. Styles and settings are left out.
+    /// Reads WebVTT and SRT. A cue gives a line for each of its voices, and styles and settings are left out.
     ///
     /// # Errors
     /// Names the first line that belongs neither to a cue nor to a note.
@@ -66,21 +68,26 @@ impl Transcript {
                 None => return Err(unreadable(line)),
             }
         }
-        let cue = |times: &str, said: String| {
-            let (from, to) = times.split_once("-->")?;
-            let (speaker, words) =
-                said.strip_prefix("<v ").and_then(|said| said.split_once('>')).unwrap_or(("", &said));
-            let [speaker, words] = [speaker, words.trim_end_matches("</v>")]
-                .map(|text| text.trim().replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&"));
-            Some(Line {
-                from: from.trim().parse().ok()?,
-                to: to.split_whitespace().next()?.parse().ok()?,
+        let mut lines = Vec::new();
+        for (times, said) in cues {
+            let at = |text: &str| text.split_whitespace().next()?.replace(',', ".").parse::<Offset>().ok();
+            let span = times.split_once("-->").and_then(|(from, to)| at(from).zip(at(to)));
+            let (from, to) = span.ok_or_else(|| unreadable(times))?;
+            lines.extend(cue::voices(&said.join(" ")).into_iter().map(|(speaker, words)| Line {
+                from,
+                to,
                 speaker,
                 words,
-            })
-        };
-        let lines = cues.iter().map(|(times, said)| cue(times, said.join(" ")).ok_or_else(|| unreadable(times)));
-        Ok(Self { lines: lines.collect::<Result<_, _>>()?, is_draft: text.lines().any(|line| line == DRAFT) })
+            }));
+        }
+        Ok(Self { lines, is_draft: text.lines().any(|line| line == DRAFT) })
+    }
+
+    /// Whether a text begins as WebVTT or SRT does.
+    #[must_use]
+    pub fn is_one(text: &str) -> bool {
+        let text = text.trim_start_matches('\u{feff}').trim_start();
+        text.starts_with(HEAD) || text.lines().take(2).any(|line| line.contains("-->"))
     }
 
     #[must_use]
@@ -168,6 +175,14 @@ mod tests {
             let typed: Transcript = format!("{times}　当事人：１，２").parse().expect(times);
             assert_eq!(typed.to_string(), "00:00:03.000-00:00:05.000 当事人：１，２\n");
         }
+    }
+
+    #[test]
+    fn srt_is_read_too() {
+        let text = "\u{feff}1\r\n00:00:01,000 --> 00:00:02,500 X1:1\r\n<i>喂</i>\r\n你好\r\n\r\n2\r\n00:00:03,000 --> 00:00:04,000\r\n7\r\n";
+        let read = Transcript::from_vtt(text).expect("reads").to_string();
+        assert_eq!(read, "00:00:01.000-00:00:02.500 ：喂 你好\n00:00:03.000-00:00:04.000 ：7\n");
+        assert!(Transcript::is_one(text) && !Transcript::is_one("会议记录\n\n甲 --> 乙"));
     }
 
     #[test]

@@ -45,7 +45,7 @@ async fn facts(reader: &mut Reader<'_>, item: Item, transcript: &Transcript) -> 
     };
     let values = values! {
         file_name: original.file_name,
-        rec_start: time(original.recorded_start_unix_ms),
+        rec_start: time(original.recorded_start_unix_ms) + super::items::source_mark(&original),
         sha256: hex::encode(&original.sha256),
         production_method: made,
     };

@@ -58,7 +58,10 @@ pub(super) async fn search(v: &Visit) -> Answer {
     for item in &items {
         let shown = match read(v, item, v.text("reason")).await {
             Ok(Some(transcript)) => lines(v, &transcript, v.get("sought")),
-            Ok(None) => parts::note(Tone::Amber, v.t("未检索：不是 WebVTT 格式。", "Not searched: it is no WebVTT.")),
+            Ok(None) => parts::note(
+                Tone::Amber,
+                v.t("未检索：不是 WebVTT 或 SRT 格式。", "Not searched: it is neither WebVTT nor SRT."),
+            ),
             Err(Stop::Failed(error)) if !error.is_outage() => parts::note(
                 Tone::Amber,
                 t!(
