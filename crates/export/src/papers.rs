@@ -49,7 +49,7 @@ impl Papers {
         Ok(files)
     }
 
-    /// The letter, and for a disc its label. With an empty field they are drafts, and say so.
+    /// The letter for what leaves the agency, and for a disc its label. With an empty field they are drafts, and say so.
     pub(crate) async fn beside(
         &self,
         templates: Option<&Path>,
@@ -63,7 +63,9 @@ impl Papers {
         said.insert("policy_fingerprint".to_owned(), made.policy.to_string());
         said.entry("receiving_org".to_owned()).or_insert_with(|| receiver.to_owned());
         let (printer, mut files) = (Printer::find(templates)?, Vec::new());
-        for kind in [Kind::TransferLetter].into_iter().chain(disc.map(|_| Kind::DiscLabel)) {
+        for kind in
+            dossier.leaves_agency().then_some(Kind::TransferLetter).into_iter().chain(disc.map(|_| Kind::DiscLabel))
+        {
             let draft = dossier.form(kind, &said);
             let form = draft.clone().finalise().unwrap_or(draft);
             files.push((format!("{}_{}.pdf", part.name, kind.title()), printer.pdf(&form).await?));

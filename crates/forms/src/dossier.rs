@@ -17,11 +17,12 @@ use crate::{
     Facts, Form, FormError, Kind, Values,
     facts::{distinct, first, not_typed, or, time, time_if, values},
     form::refuse_empty,
+    nature,
     records::{Reader, items, uses},
 };
 
 /// What only the beginning of a session tells.
-const OF_SESSION: [&str; 6] = ["produced_at", "extracted_at", "provided_at", "transferred_at", "provided_by", "by"];
+const OF_SESSION: [&str; 5] = ["produced_at", "extracted_at", "provided_at", "provided_by", "by"];
 /// What only the assembly of a package tells.
 const OF_PACKAGE: [&str; 4] = ["package_no", "disc_no", "digest", "policy_fingerprint"];
 /// Whoever hands out, unless the register names somebody else.
@@ -61,6 +62,11 @@ impl Dossier {
     /// The forms that go into its package. The letter and the label name the package's digest, so they lie beside it.
     pub fn kinds(&self) -> Vec<Kind> {
         self.kinds.clone()
+    }
+
+    /// Whether its package goes to another office, and so has a letter.
+    pub fn leaves_agency(&self) -> bool {
+        self.kinds.contains(&Kind::TransferRegister)
     }
 
     /// The draft of a form of a package, as by [`Facts::form`]. `package_no`, `disc_no`, `digest` and `policy_fingerprint`
@@ -111,7 +117,7 @@ impl Dossier {
         }
         name_receivers(&mut begun.facts.values);
         let mut seen = std::collections::BTreeSet::new();
-        [&self.kinds[..], &[Kind::TransferLetter]].map(|kinds| {
+        [&self.kinds[..], if self.leaves_agency() { &[Kind::TransferLetter] } else { &[] }].map(|kinds| {
             let forms: Vec<_> = kinds.iter().map(|kind| begun.form(*kind, &Values::new())).collect();
             let open = forms.iter().flat_map(Form::to_type).map(|(name, words)| (name.to_owned(), words.to_owned()));
             open.filter(|(name, _)| seen.insert(name.clone())).collect()
@@ -147,10 +153,11 @@ impl Dossier {
         let mut known = of_request(reader, &request, act).await?;
         known.extend(std::mem::take(&mut facts.values).into_iter().filter(|(_, text)| !text.is_empty()));
         facts.usual.insert("applicant".to_owned(), request.requester.clone());
-        if matches!(act, RequestAct::View | RequestAct::Copy) {
-            // Whoever has no unit works for the whole agency.
-            facts.usual.insert("applicant_unit".to_owned(), facts.agency.name.clone());
-        }
+        // Whoever has no unit works for the whole agency. Of an applicant from outside, only the register can say that.
+        let is_ours = ["", &request.requester].contains(&first(&known, &["applicant"]));
+        facts
+            .usual
+            .insert("applicant_unit".to_owned(), if is_ours { facts.agency.name.clone() } else { "未登记".to_owned() });
         known.insert("department".to_owned(), reader.unit_name(&facts.unit));
         facts.values = known;
 
@@ -175,12 +182,13 @@ impl Dossier {
             self.facts.rows.iter().filter_map(|row| row.get("size")?.parse().ok()).fold(0, u64::saturating_add);
         let contents = items::summary(&each("content"), facts.rows.len());
         facts.values.extend(values! {
-            amount: format!("{} 件，共 {}", facts.rows.len(), units::short_size(bytes)),
+            amount: format!("{} 件{}，共 {}", facts.rows.len(), nature::derived_among(&facts.rows), units::short_size(bytes)),
             matters: ranges(&each("seq")),
             content_copied: contents,
         });
         let day = first(&facts.values, &["provided_at"]).split(' ').next().unwrap_or_default();
         facts.usual.extend(values! { content: contents, burnt_at: day, period: day });
+        facts.usual.extend(nature::claims(&facts.rows));
         if each("method").contains(&"transcript") {
             facts.usual.insert("transcript".to_owned(), "见下列文件中的文字记录。".to_owned());
         } else if !each("media_type").contains(&"audio") {
@@ -193,7 +201,14 @@ impl Dossier {
             }
         }
         if matches!(kind, Kind::MattersList | Kind::ReviewSheet | Kind::DiscRecord) {
+            let count = facts.rows.len();
             facts.rows.retain(items::is_recording);
+            if let count @ 1.. = count - facts.rows.len() {
+                facts.notes.push(format!(
+                    "另有衍生件或其他材料 {count} 件{}，见制作说明。",
+                    nature::derived_among(&self.facts.rows)
+                ));
+            }
         } else if kind == Kind::TransferRegister {
             facts.rows = vec![facts.values.clone()];
         }
@@ -220,6 +235,8 @@ async fn of_request(reader: &Reader<'_>, request: &Request, act: RequestAct) -> 
         let lines = reader.all(ListUsesRequest { from_unix_ms, to_unix_ms, ..Default::default() }).await?;
         known.extend(lines.iter().filter(|line| line.record_seq == begun.record_seq).flat_map(uses::registered));
     }
+    // The register stamps the beginning of the session there, which is not the hand-over.
+    known.remove("transferred_at");
     let (by, at) = (begun.map_or("", |step| step.by.as_str()), time_if(begun.map(|step| step.at_unix_ms)));
     for name in OF_SESSION {
         known.insert(name.to_owned(), if name.ends_with("_at") { at.clone() } else { by.to_owned() });
@@ -246,16 +263,10 @@ async fn of_request(reader: &Reader<'_>, request: &Request, act: RequestAct) -> 
     Ok(known)
 }
 
-/// Registers have different names for who gets the footage, and each form asks by its own.
+/// Registers have different names for the office that gets the footage. A person is never taken from another cell.
 fn name_receivers(known: &mut Values) {
-    let org = first(known, &uses::RECEIVING_ORG);
-    let named = values! {
-        receiving_org: org,
-        applicant_unit: or(first(known, &["applicant_unit"]), org),
-        receiver: first(known, &uses::RECEIVER),
-        applicant: first(known, &["applicant", "receiver"]),
-    };
-    known.extend(named);
+    let org = first(known, &uses::RECEIVING_ORG).to_owned();
+    known.insert("receiving_org".to_owned(), org);
 }
 
 fn approval(reader: &Reader<'_>, approval: &Approval) -> String {
@@ -307,9 +318,11 @@ mod tests {
     }
 
     #[test]
-    fn who_comes_for_it_is_asked_once() {
-        let asks =
-            |to_register| transfer(Values::new(), to_register).to_type()[0].iter().any(|(name, _)| name == "receiver");
-        assert!(asks(&[]) && !asks(&["applicant", "applicant_unit"]));
+    fn the_applicant_is_not_the_receiver_and_packing_is_not_the_hand_over() {
+        let known = values! { applicant: "本局周某", provided_at: "2026-03-01 09:00:00" };
+        let form = transfer(known, &[]).form(Kind::TransferRegister, &Values::new());
+        let cell = |wanted| form.cells().find(|(name, _)| *name == wanted).map(|(_, cell)| cell.text.as_str());
+        assert_eq!([cell("receiver"), cell("transferred_at")], [Some("（交接时填写）"); 2]);
+        assert_eq!(cell("provided_at"), Some("2026-03-01 09:00:00"));
     }
 }

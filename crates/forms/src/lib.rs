@@ -18,6 +18,7 @@ mod facts;
 mod form;
 
 mod dossier;
+mod nature;
 mod records;
 
 mod csv;

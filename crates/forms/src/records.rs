@@ -173,6 +173,6 @@ impl<'a> Reader<'a> {
 }
 
 /// Hours, minutes and seconds.
-fn length(ms: u64) -> String {
+pub(crate) fn length(ms: u64) -> String {
     format!("{:02}:{:02}:{:02}", ms / 3_600_000, ms / 60_000 % 60, ms / 1000 % 60)
 }

@@ -7,7 +7,7 @@
 
 // Widths of columns by their names. The others share what is left.
 #let widths = (
-  seq: 3.1em, record: 5.1em, format: 4em, duration: 5.2em, size: 7em, nature: 6em, class: 5.1em,
+  seq: 3.1em, record: 5.1em, format: 4em, duration: 5.2em, size: 7em, nature: 7.5em, class: 5.1em,
   sha256: if form.kind == "extraction-list" { 19em } else { 10.2em }, package_no: 10.2em,
   item: 10.2em, device_no: 7em, category: 6em, recorder: 5.1em, by: 6.1em,
   content: 1.6fr, content_viewed: 1.6fr, reason: 1.6fr, place: 1.4fr, details: 3fr, results: 3fr, object: 1.8fr,
@@ -42,7 +42,7 @@
   set document(title: form.title + " " + form.subject, author: form.agency, date: none)
   set text(font: fonts, size: 10.5pt, lang: "zh", region: "cn")
   set table(stroke: rule, align: horizon)
-  show "（推算）": box
+  show regex("（(推算|人工填写|经更正)）"): box
   // A character that no font has is printed as its number, and not as an empty box.
   // Letters that join or stack are set as whole words, since one by one they lose their shapes.
   let joined = "\u{600}-\u{6ff}\u{750}-\u{77f}\u{f00}-\u{fff}\u{1800}-\u{18af}\u{200c}\u{200d}\u{fb50}-\u{fdff}\u{fe70}-\u{fefc}"
@@ -109,7 +109,7 @@
   let cells = marked.map(field => field.cell) + form.rows.map(dictionary.values).flatten()
   let lines = form.notes
   if cells.any(cell => cell.from == "hand") { lines.push("标※的内容为制表时填写，并非取自系统记录。") }
-  if cells.any(cell => cell.text.ends-with("（推算）")) { lines.push("推算时间已按测得的设备时钟偏差校正。") }
+  if cells.any(cell => cell.text.contains("（推算）")) { lines.push("推算时间已按测得的设备时钟偏差校正。") }
   lines.push(if form.kind == "transcript" { "起止位置自来源文件开头算起（时:分:秒）。摄录开始时间为北京时间。" } else { "时间均为北京时间。" })
   block(above: 0.9em, text(8.5pt)[说明：#lines.join()])
 }

@@ -2,7 +2,7 @@
 
 use strongroom_i18n::chinese;
 use strongroom_proto::{
-    activity::{Activity, Exemption, Interruption, ShowActivityRequest, Statement},
+    activity::{Activity, Exemption, Gap, Interruption, ShowActivityRequest, Statement},
     convert,
 };
 use strongroom_types::{Refusal, msg};
@@ -27,7 +27,7 @@ pub(super) async fn facts(reader: &mut Reader<'_>, kind: Kind, id: &str) -> Resu
         matter: activity.matter,
     };
     facts.rows = match kind == Kind::InterruptionRecord {
-        true => report.interruptions.iter().map(interruption).collect(),
+        true => report.interruptions.iter().map(|entry| interruption(entry, &report.gaps)).collect(),
         false => report.exemptions.iter().map(exemption).collect(),
     };
     if facts.rows.is_empty() {
@@ -42,7 +42,8 @@ pub(super) fn officers(activity: &Activity) -> String {
     each.collect::<Vec<_>>().join("、")
 }
 
-fn interruption(entry: &Interruption) -> Values {
+fn interruption(entry: &Interruption, gaps: &[Gap]) -> Values {
+    let never_resumed = gaps.iter().any(|gap| gap.closed_by == Some(entry.record_seq) && gap.before_item_id.is_empty());
     let voice_note = match hex::encode(&entry.voice_note_item_id).as_str() {
         "" => String::new(),
         item => format!("资料 {item} 的 {} 处", length(entry.voice_note_offset_ms)),
@@ -51,7 +52,7 @@ fn interruption(entry: &Interruption) -> Values {
     let papers = papers.filter(|id| !id.is_empty()).map(|id| format!("\n另见资料 {}", hex::encode(id)));
     values! {
         interrupted_at: time(entry.from_unix_ms),
-        resumed_at: time(entry.to_unix_ms),
+        resumed_at: if never_resumed { format!("至 {} 未见恢复记录", time(entry.to_unix_ms)) } else { time(entry.to_unix_ms) },
         interruption_reason: or(&entry.cause_zh, or(&entry.text, &entry.cause)),
         voice_note: voice_note,
         reported_to: reported_to(&entry.reported_to, &entry.filed),

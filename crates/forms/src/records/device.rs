@@ -1,6 +1,6 @@
 //! The register of a device: all its entries, or its faults.
 
-use strongroom_i18n::chinese;
+use strongroom_i18n::{Lang, chinese};
 use strongroom_proto::{
     convert,
     device::{DeviceEntry, ListEntriesRequest, ListKeepersRequest, ShowDeviceRequest},
@@ -80,8 +80,22 @@ fn line(entry: &DeviceEntry, user: &str) -> Values {
 }
 
 fn details(entry: &DeviceEntry) -> String {
-    let details = entry.details.iter().filter(|(name, _)| *name != "content");
-    let details = details.map(|(name, text)| chinese::value("facts", &format!("{name}={text}")).replacen('=', "：", 1));
+    let details = entry
+        .details
+        .iter()
+        .filter(|(name, text)| !["content", "docking"].contains(&name.as_str()) && !text.is_empty());
+    let details = details.map(|(name, text)| {
+        let own = chinese::value("facts", &format!("{name}={text}"));
+        let (words, text) = own.split_once('=').unwrap_or((name, text));
+        let words = if words == name { Lang::Zh.name("facts", name) } else { words.to_owned() };
+        format!(
+            "{words}：{}",
+            text.parse()
+                .ok()
+                .filter(|_| text.contains('T'))
+                .map_or_else(|| text.to_owned(), |at: UnixMillis| time(at.0))
+        )
+    });
     details
         .chain(entry.findings.iter().map(|finding| chinese::value("finding", finding)))
         .collect::<Vec<_>>()

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use strongroom_i18n::chinese;
-use strongroom_profile::words::{Of, VERDICT};
+use strongroom_profile::words::{DISOWNED, Of, VERDICT};
 use strongroom_proto::{
     activity::{ActivityReport, ShowActivityRequest},
     admin::{Device, ListDevicesRequest},
@@ -13,12 +13,13 @@ use strongroom_proto::{
     convert,
     search::{Hit, SearchItemsRequest},
 };
-use strongroom_types::DeviceId;
+use strongroom_types::{DeviceId, Reason};
 
 use super::{About, Reader, activity, length};
 use crate::{
     Facts, FormError, Values,
     facts::{distinct, first, or, time, values},
+    nature,
 };
 
 /// Columns that a label or a register may fill. No other label comes onto a form, so none can pose as a digest or a time.
@@ -27,9 +28,9 @@ pub(crate) const LABELS: [&str; 8] =
 /// So many contents are named in one field.
 const CONTENTS_MAX: usize = 5;
 
-/// These items, numbered as their copies are: by corrected time.
+/// These items, numbered as their copies are: recordings first, and by corrected time.
 pub(crate) async fn facts(reader: &mut Reader<'_>, subject: &str, ids: &[Bytes]) -> Result<Facts, FormError> {
-    let hits = hits(reader, ids).await?;
+    let (hits, gone) = hits(reader, ids).await?;
     let unit = hits.first().and_then(|hit| hit.item.as_ref()).map_or("", |item| item.unit_id.as_str());
     let mut facts = reader.begin(unit, subject).await?;
     let mut reviewed = None;
@@ -39,6 +40,10 @@ pub(crate) async fn facts(reader: &mut Reader<'_>, subject: &str, ids: &[Bytes])
         facts.values = values! { case_no: case, case_title: reviewed.clone().unwrap_or_default().title };
     }
     facts.rows = rows(reader, hits, reviewed.as_ref()).await?;
+    for id in gone {
+        let seq = values! { seq: facts.rows.len() + 1 };
+        facts.rows.push(gone_row(&id).into_iter().chain(seq).collect());
+    }
     Ok(facts)
 }
 
@@ -50,10 +55,10 @@ pub(super) async fn of_case(reader: &mut Reader<'_>, id: &str) -> Result<Facts, 
     let ids: Vec<_> =
         bound.iter().filter(|binding| binding.gone.is_empty()).map(|binding| binding.item_id.clone()).collect();
     if ids.len() < bound.len() {
-        facts.notes.push(format!("本案另有 {} 件资料已销毁或已移交涉密载体，未列入。", bound.len() - ids.len()));
+        facts.notes.push(format!("本案另有 {} 件资料已依规销毁或移出，未列入。", bound.len() - ids.len()));
     }
     facts.values = values! { case_no: case.case_id, case_title: case.title };
-    facts.rows = rows(reader, recordings(hits(reader, &ids).await?), Some(&case)).await?;
+    facts.rows = rows(reader, recordings(hits(reader, &ids).await?.0), Some(&case)).await?;
     Ok(facts)
 }
 
@@ -90,16 +95,53 @@ pub(crate) fn summary(contents: &[&str], item_count: usize) -> String {
 
 /// What an item shows, or else its file name, or else its id.
 pub(super) fn content(item: &Item) -> String {
-    or(or(labelled(item), &item.file_name), &hex::encode(&item.item_id)).to_owned()
+    let made = nature::method_name(&item.derivation_method).map(|name| format!("（{name}）"));
+    or(or(labelled(item), &item.file_name), &hex::encode(&item.item_id)).to_owned() + &made.unwrap_or_default()
 }
 
 fn labelled(item: &Item) -> &str {
     first(&item.labels, &["content", "inspect_content"])
 }
 
-/// An activity does not say which of its officers held the camera. Without a label, none of them is singled out.
-fn recorder(item: &Item, officers: &str) -> String {
-    or(first(&item.labels, &["recorder"]), officers).to_owned()
+/// An activity does not say which of its officers held the camera. The custodian's register does, or a label.
+fn recorder(item: &Item, officers: &[&str]) -> String {
+    let only = if let [only] = officers { *only } else { "" };
+    let is_disowned = !first(&item.labels, &[DISOWNED]).is_empty();
+    or(or(first(&item.labels, &["recorder"]), &item.recorded_by), if is_disowned { "" } else { only }).to_owned()
+}
+
+/// Where a start came from, unless that is the device's own clock.
+pub(super) fn source_mark(item: &Item) -> &'static str {
+    let has = |finding: &str| item.findings.iter().any(|found| found == finding);
+    match item.media.as_ref().map_or("", |media| media.start_source.as_str()) {
+        "correction" => "（经更正）",
+        "file-system" => "（据文件时间）",
+        "typed" => "（人工填写）",
+        _ if has("CLOCK_FAULT") => "（设备时钟有误）",
+        _ if has("TIME_ZONE_ASSUMED") => "（时区系推定）",
+        _ if has("TIME_SOURCES_DISAGREE") => "（时间来源不一致）",
+        _ => "",
+    }
+}
+
+/// 记录保存情况. An interruption is told although it is explained.
+fn preserved(report: &ActivityReport) -> String {
+    let state = chinese::value("preserved", or(&report.preservation_detail, &report.preservation));
+    let gaps_ms: i64 = report.gaps.iter().map(|gap| gap.to_unix_ms.saturating_sub(gap.from_unix_ms)).sum();
+    match report.gaps.len() {
+        0 => state,
+        count => format!("{state}（间断 {count} 处，共 {}）", length(gaps_ms.unsigned_abs())),
+    }
+}
+
+/// The row of an item that was disposed of or removed since its request. Nothing that described it is left.
+fn gone_row(id: &[u8]) -> Values {
+    let cells = "file_name format size device_no sha256 sealed_at rec_start rec_end start end duration officers recorder \
+                 place brand_model category matter record_item department class review_complete review_standard";
+    let mut row: Values = cells.split_whitespace().map(|name| (name.to_owned(), "—".to_owned())).collect();
+    let fate = chinese::value("preserved", "gone");
+    row.extend(values! { item: hex::encode(id), gone: "yes", nature: fate, content: fate, preservation_status: fate });
+    row
 }
 
 /// A case that has only some of the recordings is none of the receiver's business. Scans and derived items need not be bound.
@@ -116,24 +158,33 @@ fn recordings(mut hits: Vec<Hit>) -> Vec<Hit> {
     hits
 }
 
-/// A search tells more of an item than the catalogue: its cases, officers and corrected time.
-async fn hits(reader: &Reader<'_>, ids: &[Bytes]) -> Result<Vec<Hit>, FormError> {
-    let mut hits = Vec::new();
+/// A search tells more of an item than the catalogue: its cases, officers and corrected time. Those that are gone come second.
+async fn hits(reader: &Reader<'_>, ids: &[Bytes]) -> Result<(Vec<Hit>, Vec<Bytes>), FormError> {
+    let (mut hits, mut gone) = (Vec::new(), Vec::new());
     for id in ids {
         let found = reader.ask(SearchItemsRequest { text: hex::encode(id), ..Default::default() }).await?.hits;
         hits.push(match found.into_iter().find(|hit| hit.item.as_ref().is_some_and(|item| item.item_id == *id)) {
             Some(hit) => hit,
             None => {
-                let item = convert::required("item", reader.ask(ShowItemRequest { item_id: id.clone() }).await?.item)?;
+                let item = match reader.ask(ShowItemRequest { item_id: id.clone() }).await {
+                    Err(error) if error.is(Reason::Disposed) || error.is(Reason::Removed) => None,
+                    shown => Some(convert::required("item", shown?.item)?),
+                };
+                let Some(item) = item.filter(|item| item.removed.is_none()) else {
+                    gone.push(id.clone());
+                    continue;
+                };
                 Hit { started_unix_ms: item.recorded_start_unix_ms, item: Some(item), ..Hit::default() }
             }
         });
     }
-    Ok(hits)
+    Ok((hits, gone))
 }
 
 async fn rows(reader: &Reader<'_>, mut hits: Vec<Hit>, case: Option<&Case>) -> Result<Vec<Values>, FormError> {
-    hits.sort_by_key(|hit| hit.started_unix_ms);
+    hits.sort_by_key(|hit| {
+        (hit.item.as_ref().is_some_and(|item| item.device_id == DeviceId::DESK), hit.started_unix_ms)
+    });
     let devices = reader.ask(ListDevicesRequest {}).await?.devices;
     let (mut rows, mut reports) = (Vec::new(), BTreeMap::new());
     for mut hit in hits {
@@ -149,6 +200,11 @@ async fn rows(reader: &Reader<'_>, mut hits: Vec<Hit>, case: Option<&Case>) -> R
             }
         }
         let mut row = row(reader, &hit, &item, devices.iter().find(|device| device.device_id == item.device_id));
+        let original = match item.derived_from_item_id.clone() {
+            item_id if item_id.is_empty() => None,
+            item_id => reader.ask_if_there(ShowItemRequest { item_id }).await?.and_then(|shown| shown.item),
+        };
+        row.extend(nature::of_item(&item, original.as_ref()));
         let of_activity = item.activity_ids.iter().find_map(|id| of_activity(reader, &item, reports[id].as_ref()?));
         row.extend(of_activity.into_iter().flatten().filter(|(_, text)| !text.is_empty()));
         for name in LABELS {
@@ -187,12 +243,7 @@ fn row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> 
     };
     let has = |finding: &str| item.findings.iter().any(|found| found == finding);
     let media = item.media.clone().unwrap_or_default();
-    start.push_str(match media.start_source.as_str() {
-        "correction" => "（经更正）",
-        "file-system" => "（据文件时间）",
-        _ if has("TIME_ZONE_ASSUMED") => "（时区系推定）",
-        _ => "",
-    });
+    start.push_str(source_mark(item));
     let duration = duration
         + if media.length_source == "correction" {
             "（经更正）"
@@ -202,18 +253,13 @@ fn row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> 
             ""
         };
     let (id, is_desk) = (hex::encode(&item.item_id), item.device_id == DeviceId::DESK);
-    let nature = match hex::encode(&item.derived_from_item_id).as_str() {
-        "" if is_desk => "扫描件".to_owned(),
-        "" => "原始记录".to_owned(),
-        from => format!("衍生件，源自 {from:.8}"),
-    };
     let ending = item.file_name.rsplit_once('.').map_or("", |(_, ending)| ending);
+    let ending = if has("TYPE_SOURCES_DISAGREE") { or(&media.container, ending) } else { ending };
     values! {
         item: id,
         file_name: or(&item.file_name, &id),
         format: or(&or(ending, &media.container).to_uppercase(), "未注明"),
         media_type: item.media_type,
-        nature: nature,
         method: item.derivation_method,
         size: item.size_bytes,
         sha256: hex::encode(&item.sha256),
@@ -230,7 +276,7 @@ fn row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> 
         duration: duration,
         officer: hit.officers.join("、"),
         officers: hit.officers.join("、"),
-        recorder: recorder(item, &hit.officers.join("、")),
+        recorder: recorder(item, &hit.officers.iter().map(String::as_str).collect::<Vec<_>>()),
         place: hit.place,
         matter: hit.matter,
         content: content(item),
@@ -248,11 +294,11 @@ fn of_activity(reader: &Reader<'_>, item: &Item, report: &ActivityReport) -> Opt
     Some(values! {
         officer: activity::officers(activity),
         officers: names.join("、"),
-        recorder: recorder(item, &names.join("、")),
+        recorder: recorder(item, &names),
         place: or(phase.map_or("", |phase| phase.place.as_str()), &activity.place),
         matter: activity.matter,
         record_item: phase.map_or_else(|| reader.word(Of::Activity, &activity.kind), |phase| phase.name.clone()),
-        preservation_status: chinese::value("preserved", &report.preservation),
+        preservation_status: preserved(report),
     })
 }
 
@@ -268,7 +314,12 @@ mod tests {
     #[test]
     fn who_held_the_camera_is_not_guessed() {
         let labelled = Item { labels: [("recorder".to_owned(), "李娜".to_owned())].into(), ..Item::default() };
-        assert_eq!([labelled, Item::default()].map(|item| recorder(&item, "王强、李娜")), ["李娜", "王强、李娜"]);
+        let held = Item { recorded_by: "王强".to_owned(), ..Item::default() };
+        assert_eq!(
+            [labelled, held, Item::default()].map(|item| recorder(&item, &["王强", "李娜"])),
+            ["李娜", "王强", ""]
+        );
+        assert_eq!(recorder(&Item::default(), &["王强"]), "王强");
     }
 
     #[test]

@@ -14,10 +14,10 @@ use crate::{
 
 /// The office that a request names, and so its approvers. It goes before what whoever hands out has typed.
 const APPROVED_ORG: &str = "approved_org";
-/// What profiles call the office that gets footage, and the person who comes for it.
+/// What profiles call the office that gets footage, and the person who views it.
 pub(crate) const RECEIVING_ORG: [&str; 6] =
     [APPROVED_ORG, "receiving_org", "viewer_org", "viewer_dept", "applicant_unit", "recipient"];
-pub(crate) const RECEIVER: [&str; 3] = ["receiver", "viewer", "applicant"];
+const VIEWER: [&str; 2] = ["viewer", "applicant"];
 
 pub(super) async fn facts(reader: &mut Reader<'_>, kind: Kind, about: &About) -> Result<Facts, FormError> {
     let mut facts = reader.begin(&about.subject, &about.number()).await?;
@@ -43,7 +43,8 @@ pub(super) async fn facts(reader: &mut Reader<'_>, kind: Kind, about: &About) ->
         }
         row.extend(of_line(reader, &line, &row));
         if kind == Kind::TransferRegister {
-            row.extend(of_packages(reader, &line).await?);
+            row.remove("transferred_at");
+            row.extend(of_packages(reader, &line).await?.into_iter().filter(|(_, text)| !text.is_empty()));
         }
         facts.rows.push(row);
     }
@@ -80,22 +81,23 @@ async fn of_packages(reader: &Reader<'_>, line: &Use) -> Result<Values, FormErro
             receipts.push(format!("{part}：{} 签收，{} 登记", receipt.signer, time(receipt.filed_at_unix_ms)));
         }
     }
-    Ok(values! { package_no: numbers.join("\n"), acknowledged: receipts.join("\n") })
+    let signers =
+        distinct(packages.iter().flat_map(|package| &package.receipts).map(|receipt| receipt.signer.as_str()));
+    Ok(values! { package_no: numbers.join("\n"), acknowledged: receipts.join("\n"), receiver: signers.join("、") })
 }
 
 fn of_line(reader: &Reader<'_>, line: &Use, registered: &Values) -> Values {
     let ids: Vec<_> = line.item_ids.iter().map(hex::encode).collect();
     let ids = items::summary(&distinct(ids.iter().map(String::as_str)), ids.len());
     let approvers = line.approvers.iter().map(|one| one.rsplit_once(" (").map_or(one.as_str(), |(name, _)| name));
-    let (org, person) = (reader.unit_name(first(registered, &RECEIVING_ORG)), first(registered, &RECEIVER));
+    let (org, person) = (reader.unit_name(first(registered, &RECEIVING_ORG)), first(registered, &VIEWER));
     values! {
         viewer_org: org,
         receiving_org: org,
         viewer: or(person, or(&line.requester, &line.by)),
-        receiver: person,
         reason: line.reason,
         viewed_at: time(line.at_unix_ms),
-        transferred_at: time(line.at_unix_ms),
+        provided_at: time(line.at_unix_ms),
         content_viewed: or(first(registered, &["content_viewed", "content_copied"]), &ids),
         approvers: distinct(approvers).join("、"),
         by: line.by,

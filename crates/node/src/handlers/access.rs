@@ -194,7 +194,9 @@ pub(super) fn name(rows: &dyn Rows, ids: &[ItemId], granted: &mut [GrantedItem])
     for (at, (id, granted)) in ids.iter().zip(&mut *granted).enumerate() {
         let Some(row) = ITEMS.read(rows, id)? else { continue };
         granted.display_name = names.of(rows, *id, &row)?.display_name.unwrap_or_default();
-        started.push((activity::times(rows, *id)?.corrected(row.description.recorded_start), at));
+        // Papers and derived items come last, so that recordings have the numbers of their case's list.
+        let start = activity::times(rows, *id)?.corrected(row.description.recorded_start);
+        started.push(((row.description.device.is_desk(), start), at));
     }
     if granted.iter().all(|granted| granted.display_name.is_empty()) {
         return Ok(());

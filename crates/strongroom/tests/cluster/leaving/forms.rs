@@ -78,7 +78,7 @@ fn of_a_case(office: &Office, [first, second]: &[Item; 2]) {
     assert!(office.run(&format!("item explain {}", text(&attached["item"]))).to_string().contains(CASE));
 
     let list = format!("matters-list {CASE} --field 执法类别=行政处罚");
-    let pdf = office.print(&list, "1行政处罚※占道经营开展现场检查 2行政处罚※占道经营询问笔录 完整 共2项");
+    let pdf = office.print(&list, "1行政处罚※占道经营开展现场检查 2行政处罚※占道经营询问笔录 有中断，已说明 共2项");
     assert!(pdf == office.print(&list, ""), "the same records give the same bytes");
     let review = format!(
         "review-sheet {CASE} --field reviewer=孙悦 --field reviewed_at=2026-03-05 --field opinion=补正 \
@@ -172,7 +172,10 @@ fn of_other_offices(office: &Office, [(item, sha256), _]: &[Item; 2]) {
         "request submit --act publish --item {masked} --reason 普法宣传 --field recipient_kind=society \
          --field channel=政务公众号 --field clearance=不涉密"
     ));
-    office.print("publish-approval REQ-4", &format!("普法宣传 政务公众号 不涉密 尚未批准 衍生件，源自{item:.8}"));
+    office.print(
+        "publish-approval REQ-4",
+        &format!("普法宣传 政务公众号 不涉密 尚未批准 衍生件（遮挡处理件），源自{item:.8}"),
+    );
 }
 
 /// R-001-9, R-001-16.

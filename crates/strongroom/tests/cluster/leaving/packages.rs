@@ -51,13 +51,14 @@ fn read_json(path: &Path) -> Value {
     serde_json::from_slice(&fs::read(path).expect("reads")).expect("JSON")
 }
 
-fn check_with_carriers(made: &Made) {
+/// `paper` lies beside the package, and has its digest.
+fn check_with_carriers(made: &Made, paper: &str) {
     validate(&made.bag, &made.policy);
     assert_eq!(fs::read_dir(made.bag.join("data/originals")).expect("reads").count(), 20);
     assert!(succeed(Command::new("sha256sum").arg(made.bag.join("tagmanifest-sha256.txt"))).starts_with(&made.digest));
     assert!(fs::read_to_string(made.bag.join("bag-info.txt")).expect("reads").contains(CASE));
     let letter = succeed(
-        Command::new("pdftotext").arg("-raw").arg(made.bag.with_file_name("REQ-1_音像资料移送函.pdf")).arg("-"),
+        Command::new("pdftotext").arg("-raw").arg(made.bag.with_file_name(format!("REQ-1_{paper}.pdf"))).arg("-"),
     );
     assert!(
         letter.split_whitespace().collect::<String>().contains(&made.digest) && !letter.contains("草稿"),
@@ -85,7 +86,7 @@ fn check_with_carriers(made: &Made) {
 
 #[test]
 fn a_package_from_xiamen_is_valid_and_the_same_on_every_carrier() {
-    check_with_carriers(fixture::xiamen());
+    check_with_carriers(fixture::xiamen(), "音像资料移送函");
     let letter = fixture::xiamen().bag.with_file_name("REQ-1_音像资料移送函.pdf");
     let letter = succeed(Command::new("pdftotext").arg("-raw").arg(letter).arg("-"));
     assert!(letter.contains("思明区人民法院："), "it goes to the approved office: {letter}");
@@ -93,7 +94,11 @@ fn a_package_from_xiamen_is_valid_and_the_same_on_every_carrier() {
 
 #[test]
 fn a_package_from_qidong_is_valid_and_the_same_on_every_carrier() {
-    check_with_carriers(fixture::qidong());
+    check_with_carriers(fixture::qidong(), "随案光盘标注");
+    assert!(
+        !fixture::qidong().bag.with_file_name("REQ-1_音像资料移送函.pdf").exists(),
+        "a copy for the file has no letter"
+    );
 }
 
 #[test]

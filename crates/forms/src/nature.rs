@@ -1,0 +1,171 @@
+//! What each item of a form is, and the sentences that hold for it. "Copied without editing" holds for an original, and never for a clip.
+
+use strongroom_proto::catalog::Item;
+use strongroom_types::DeviceId;
+
+use crate::{
+    Values,
+    dossier::ranges,
+    facts::{distinct, first, values},
+    records::length,
+};
+
+/// Each method's name, and what it does to an original.
+const METHODS: [(&str, &str, &str); 5] = [
+    ("clip", "剪辑片段", "截取片段"),
+    ("transcode", "转码件", "转换格式"),
+    ("still", "截图", "截取单帧画面"),
+    ("masked", "遮挡处理件", "遮挡画面或消除声音"),
+    ("transcript", "文字记录", "将声音内容记为文字"),
+];
+
+/// The name of what a method makes; none for an original.
+pub(crate) fn method_name(method: &str) -> Option<&'static str> {
+    let known = METHODS.iter().find(|(code, ..)| *code == method).map(|(_, name, _)| *name);
+    known.or_else(|| (!method.is_empty()).then_some("衍生件"))
+}
+
+/// The cells `nature` and `made`. `original` is what it was derived from, where the reader may see that.
+pub(crate) fn of_item(item: &Item, original: Option<&Item>) -> Values {
+    let from = hex::encode(&item.derived_from_item_id);
+    let mut nature = match method_name(&item.derivation_method) {
+        Some(name) => format!("衍生件（{name}），源自 {from:.8}"),
+        None if item.media.as_ref().is_some_and(|media| media.companion) => "设备附属文件".to_owned(),
+        None if item.device_id != DeviceId::DESK => "原始记录".to_owned(),
+        None if item.media_type == "document" => "文书或扫描件".to_owned(),
+        None => "人工上传件".to_owned(),
+    };
+    nature.push_str(if item.loss.is_some() { "（已灭失或损毁）" } else { "" });
+    let made = METHODS.iter().find(|(code, ..)| *code == item.derivation_method).map(|(_, _, how)| {
+        let digest = original.map(|original| format!("（SHA-256 {}）", hex::encode(&original.sha256)));
+        let digest = digest.unwrap_or_default();
+        format!("由原始记录 {from}{digest}{how}制成{}{}", span(item, original), masks(&item.derivation_tool))
+    });
+    values! { nature: nature, made: made.unwrap_or_default(), lost: if item.loss.is_some() { "yes" } else { "" } }
+}
+
+/// Which part of its original it shows. Only this program seals that; a file from elsewhere has the times of its original.
+fn span(item: &Item, original: Option<&Item>) -> String {
+    let is_ours = item.derivation_tool.starts_with("ffmpeg ")
+        && item.derivation_tool.contains(&hex::encode(&item.derived_from_item_id));
+    let is_corrected = |item: &Item| item.other_statements.iter().any(|statement| statement.replaced);
+    let at = |unix_ms: i64| {
+        let original = original.filter(|original| !is_corrected(original) && !is_corrected(item))?;
+        u64::try_from(unix_ms.checked_sub(original.recorded_start_unix_ms)?).ok().map(length)
+    };
+    match (item.derivation_method.as_str(), at(item.recorded_start_unix_ms), at(item.recorded_end_unix_ms)) {
+        ("transcript", ..) => String::new(),
+        _ if !is_ours => "，由制作人使用其他工具制作，所取范围未经系统核实".to_owned(),
+        ("still", Some(at), _) => format!("，取自原始记录 {at} 处"),
+        ("clip", Some(from), Some(to)) if from < to || item.length_ms.is_some() => {
+            format!("，范围为原始记录的 {from} 至 {to}")
+        }
+        ("still" | "clip", ..) => "，所取位置不明".to_owned(),
+        _ => "，范围为原始记录全长".to_owned(),
+    }
+}
+
+/// From the words that `derive masked` seals.
+fn masks(tool: &str) -> String {
+    let count = |after: &str| tool.split_once(after)?.1.split([',', ')']).next()?.parse::<u32>().ok();
+    let counts = count("(black boxes: ").zip(count("muted stretches: "));
+    counts.map(|(boxes, muted)| format!("，遮挡 {boxes} 处，消音 {muted} 段")).unwrap_or_default()
+}
+
+/// What a form says of these rows, where its usual words hold only for recordings that are whole.
+pub(crate) fn claims(rows: &[Values]) -> Values {
+    let numbers = |is: &dyn Fn(&Values) -> bool| {
+        let numbers: Vec<_> = rows.iter().filter(|row| is(row)).map(|row| first(row, &["seq"])).collect();
+        (!numbers.is_empty()).then(|| format!("第 {} 项", ranges(&numbers)))
+    };
+    let has = |row: &Values, name| !first(row, &[name]).is_empty();
+    let is_missing = |row: &Values| has(row, "lost") || has(row, "gone");
+    let is_desk = |row: &Values| first(row, &["device"]) == DeviceId::DESK;
+    let recorded = numbers(&|row| !is_desk(row) && !is_missing(row));
+    let brought = numbers(&|row| is_desk(row) && !has(row, "method") && !is_missing(row));
+    let (derived, missing) = (numbers(&|row| has(row, "method") && !is_missing(row)), numbers(&is_missing));
+    if brought.is_none() && derived.is_none() && missing.is_none() {
+        return Values::new();
+    }
+    let say = |which: &Option<String>, what: &str| which.as_ref().map(|which| format!("{which}{what}"));
+    let lines = |lines: Vec<Option<String>>| lines.into_iter().flatten().collect::<Vec<_>>().join("\n");
+    let unreadable = say(&missing, "现已灭失、损毁或销毁，不能再从系统完整复制。");
+    let mut method = vec![
+        say(&recorded, "自执法音像资料存储系统逐字节复制，复制时未作剪接、删改或格式转换。"),
+        say(&brought, "由经办人员上传，自系统逐字节复制；上传之前的制作过程系统没有记录。"),
+    ];
+    method.extend(rows.iter().filter(|row| has(row, "method")).map(|row| {
+        let name = method_name(first(row, &["method"])).unwrap_or_default();
+        let made = Some(first(row, &["made"])).filter(|made| !made.is_empty()).map(|made| format!("：{made}"));
+        Some(format!("第 {} 项系{name}，不是原始记录{}。", first(row, &["seq"]), made.unwrap_or_default()))
+    }));
+    method.push(unreadable.clone());
+    values! {
+        production_method: lines(method),
+        original_carrier: lines(vec![
+            say(&recorded, "由下列设备摄录，文件已导入本机关执法音像资料存储系统保存。"),
+            say(&derived, "所依据的原始记录，其编号见制作方法。"),
+            say(&brought, "的原始载体未登记。"),
+            unreadable.clone(),
+        ]),
+        compared: lines(vec![
+            say(&recorded, "的校验值与下列入库时的校验值相同的，即与原始记录一致。"),
+            say(&derived, "经过处理，与原始记录不相同；校验值只证明其自身入库后未被改动。"),
+            say(&brought, "的校验值只证明其上传后未被改动。"),
+            say(&missing, "只能以此前制作的复制件核对。"),
+        ]),
+        why_no_original: lines(vec![Some("原始记录依规定由本机关集中保存，故提供复制件。".to_owned()).filter(|_| missing.is_none()), unreadable]),
+    }
+}
+
+/// `（其中遮挡处理件 1 件）`; empty where nothing is derived.
+pub(crate) fn derived_among(rows: &[Values]) -> String {
+    let methods = || rows.iter().map(|row| first(row, &["method"]));
+    let counted = distinct(methods()).into_iter().map(|method| {
+        format!("{} {} 件", method_name(method).unwrap_or_default(), methods().filter(|one| *one == method).count())
+    });
+    let counted = counted.collect::<Vec<_>>().join("、");
+    if counted.is_empty() { counted } else { format!("（其中{counted}）") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn row(seq: u32, device: &str, (method, tool): (&str, &str)) -> Values {
+        let original = Item { recorded_start_unix_ms: 60_000, sha256: vec![7; 32].into(), ..Item::default() };
+        let item = Item {
+            device_id: device.to_owned(),
+            derivation_method: method.to_owned(),
+            derivation_tool: tool.to_owned(),
+            derived_from_item_id: vec![0xab; 16].into(),
+            recorded_start_unix_ms: 62_000,
+            recorded_end_unix_ms: 65_000,
+            ..Item::default()
+        };
+        values! { seq: seq, device: device, method: method }
+            .into_iter()
+            .chain(of_item(&item, Some(&original)))
+            .collect()
+    }
+
+    #[test]
+    fn only_recordings_are_called_unedited_and_equal_to_the_original() {
+        let ours = format!("ffmpeg 5.1 -i {} (black boxes: 2, muted stretches: 1)", "ab".repeat(16));
+        let original = row(1, "D1", ("", ""));
+        assert!(claims(std::slice::from_ref(&original)).is_empty());
+        for (made, expected) in [
+            (("clip", ours.as_str()), "范围为原始记录的 00:00:02 至 00:00:05"),
+            (("still", &ours), "取自原始记录 00:00:02 处"),
+            (("masked", &ours), "全长，遮挡 2 处，消音 1 段"),
+            (("masked", "剪映"), "未经系统核实"),
+            (("", ""), "由经办人员上传"),
+        ] {
+            let alone = claims(&[row(2, DeviceId::DESK, made)]);
+            assert!(alone["production_method"].contains(expected), "{alone:?}");
+            assert!(!format!("{alone:?}").contains("未作剪接") && !alone["compared"].contains("与原始记录一致"));
+            let both = claims(&[original.clone(), row(2, DeviceId::DESK, made)]);
+            assert!(both["production_method"].starts_with("第 1 项自执法音像资料存储系统逐字节复制"), "{both:?}");
+        }
+    }
+}
