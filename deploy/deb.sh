@@ -67,7 +67,7 @@ Architecture: $architecture
 Maintainer: The Strongroom authors <strongroom@localhost>
 Installed-Size: $(du -sk "$tree/usr" | cut -f 1)
 Depends: $needs, adduser
-Recommends: chrony | time-daemon, ffmpeg, fonts-noto-cjk, fonts-noto-core, genisoimage, poppler-utils
+Recommends: chrony | time-daemon, ffmpeg, fontconfig, fonts-noto-cjk, fonts-noto-core, genisoimage, poppler-utils
 Section: admin
 Priority: optional
 Description: keeps law-enforcement footage as evidence

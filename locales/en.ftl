@@ -3305,3 +3305,6 @@ sign-officer-number = law-enforcement card { $number }
 import-device-not-issued = it is registered, but not issued to { $user }: { $why }
 import-number-not-entered = the person is registered without the number of the card: { $why }
 hint-import-meanings = say once what each unknown word means, as in --map { $word }={ $code }; unknown are: { $words }
+playable-copy-too-large = it would not fit the room that was planned for it
+package-without-playable-copy = browsers may not play { $path }, and no copy for viewing could be made: { $error }
+package-making-playable-copy = making a copy of { $path } that browsers can play

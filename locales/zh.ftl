@@ -3281,3 +3281,6 @@ sign-officer-number = 执法证号 { $number }
 import-device-not-issued = 设备已登记，但未发放给 { $user }：{ $why }
 import-number-not-entered = 人员已登记，但未登记执法证号：{ $why }
 hint-import-meanings = 请逐一说明不认识的词的含义，如 --map { $word }={ $code }；不认识的词有：{ $words }
+playable-copy-too-large = 转换结果超出了预留的空间
+package-without-playable-copy = 浏览器可能无法播放 { $path }，且未能制作播放用副本：{ $error }
+package-making-playable-copy = 正在为 { $path } 制作浏览器可播放的副本

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use strongroom_proto::case::ListCaseItemsRequest;
+use strongroom_proto::catalog::ShowItemRequest;
 use strongroom_types::{Refusal, msg};
 
 use crate::{Client, ClientError};
@@ -24,5 +25,19 @@ impl Client {
         } else {
             Ok(items)
         }
+    }
+
+    /// [`Self::evidence_of`], each item followed by what was derived from it: transcripts, clips, stills and copies.
+    ///
+    /// # Errors
+    /// As there.
+    pub async fn whole_case(&self, case: &str) -> Result<Vec<Bytes>, ClientError> {
+        let (mut all, mut seen) = (Vec::new(), std::collections::BTreeSet::new());
+        for item_id in self.evidence_of(case).await? {
+            let shown =
+                Box::pin(self.ask(ShowItemRequest { item_id: item_id.clone() })).await?.item.unwrap_or_default();
+            all.extend([item_id].into_iter().chain(shown.derived_item_ids).filter(|id| seen.insert(id.clone())));
+        }
+        Ok(all)
     }
 }

@@ -125,7 +125,7 @@ impl<'a> Film<'a> {
             (Work::Still(_), Some((at, _))) => at.to_string(),
             (Work::Masked(_), _) => {
                 let mask = blake3::Hasher::new().update(&self.item.item_id).update(plan.output.as_bytes()).finalize();
-                format!("masked-{}", &mask.to_hex()[..8])
+                format!("遮挡件-{}", &mask.to_hex()[..8])
             }
             (Work::Playable, _) => "h264".to_owned(),
             (Work::Clip(..) | Work::Still(_), None) => "part".to_owned(),
@@ -301,22 +301,53 @@ impl<'a> Film<'a> {
     /// A strip below the picture, which hides nothing of it: the time and its source, then the original and the place in it.
     fn mark(&self, at: Offset) -> String {
         let time = at.after(UnixMillis(self.item.recorded_start_unix_ms)).to_string().replace('T', " ");
+        // Without a Chinese font the words would be empty boxes.
+        let fonts = std::process::Command::new("fc-list").args([":lang=zh-cn", "family"]).output();
+        let is_chinese = fonts.is_ok_and(|listed| !listed.stdout.is_empty());
+        let font = if is_chinese { "fontfile='sans\\:lang=zh-cn':" } else { "" };
         let line = |text: String, y: &str| {
             // Settings are split at plain spaces.
             let text = text.replace(':', "\\:").replace(' ', "\u{a0}");
-            format!("drawtext=text='{text}':fontcolor=white:fontsize=w/36:x=w/80:y=h-w*{y}")
+            format!("drawtext={font}text='{text}':fontcolor=white:fontsize=w/36:x=w/80:y=h-w*{y}")
         };
         let media = self.item.media.clone().unwrap_or_default();
         let source = match media.start_source.as_str() {
-            "file-system" => " by file time",
-            "typed" => " as typed",
-            "correction" => " as corrected",
-            _ if media.findings.iter().any(|finding| finding.starts_with("TIME_")) => " time uncertain",
-            _ => " device clock",
-        };
+            "file-system" => [" by file time", " 据文件时间"],
+            "typed" => [" as typed", " 人工填写"],
+            "correction" => [" as corrected", " 经更正"],
+            _ if media.findings.iter().any(|finding| finding.starts_with("TIME_")) => [" time uncertain", " 时间存疑"],
+            "name" => [" by file name", " 据文件名"],
+            "content" => [" device clock", " 设备时钟"],
+            _ => [" source unknown", " 来源不明"],
+        }[usize::from(is_chinese)];
         let place = format!("{} +{at}", hex::encode(&self.item.item_id));
         format!("format=rgb24,pad=iw:ih+iw/12,{},{}", line(time + source, "0.072"), line(place, "0.035"))
     }
+}
+
+/// Converts a film or sound for browsers, at a bounded rate. The result is for viewing, and is not sealed.
+///
+/// # Errors
+/// Where ffmpeg fails, or the result is larger than `bytes_max`. Nothing is left then.
+pub async fn copy_for_viewing(file: &Path, to: &Path, bytes_max: u64) -> Result<(), Failure> {
+    let item = Item::default();
+    let (film, folder) = (Film::open(file, &item).await?, to.parent().unwrap_or(to));
+    let plan = film.playable();
+    // The same name each time, so that a run that was killed leaves nothing which the next one trips over.
+    let draft = folder.with_extension("part");
+    let (input, output) = (
+        format!("-y -abort_on empty_output {}", plan.input),
+        format!("{} -maxrate 4M -bufsize 8M -bitexact -f mp4", plan.output),
+    );
+    let made = async {
+        film.job(&input, &output, Some(&draft)).run(|_| {}).await?;
+        if draft.metadata().map_err(Failure::file("read", &draft))?.len() > bytes_max {
+            return Err(Failure::failed(msg!("playable-copy-too-large")));
+        }
+        let synced = std::fs::create_dir_all(folder).and_then(|()| std::fs::File::open(&draft)?.sync_all());
+        synced.and_then(|()| std::fs::rename(&draft, to)).map_err(Failure::file("write", to))
+    };
+    made.await.inspect_err(|_| drop(std::fs::remove_file(&draft)))
 }
 
 impl Offset {

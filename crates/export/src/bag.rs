@@ -19,6 +19,7 @@ use strongroom_types::{CHINA, RequestId, SessionId, Sha256Digest, UnixMillis, li
 use crate::carrier;
 use crate::part::{Made, Part};
 use crate::plan::Plan;
+use crate::playable;
 
 /// What all bags of a package are made from.
 pub(crate) struct Assembly<'a, R> {
@@ -53,6 +54,7 @@ impl<R: BagRecords> Assembly<'_, R> {
         for (name, bytes) in forms {
             files.put(&format!("data/forms/{name}"), &bytes)?;
         }
+        Box::pin(self.write_playable(&mut files, part)).await?;
         files.put(bag::CONTENTS, &bag::json(&self.contents(part)))?;
         self.write_tags(&mut files, part)?;
         let digest = files.put(bag::TAG_MANIFEST, files.manifest(|path| !is_payload(path)).as_bytes())?;
@@ -134,6 +136,26 @@ impl<R: BagRecords> Assembly<'_, R> {
             before += item.size_bytes;
         }
         drop(bar);
+        Ok(())
+    }
+
+    /// A copy that cannot be made keeps no original from its court.
+    async fn write_playable(&self, files: &mut Files, part: &Part) -> Result<(), Failure> {
+        let note = |message| self.reporter.note(&self.reporter.say(&message));
+        for item in part.items.iter().filter(|item| playable::bytes_max(item) > 0) {
+            note(msg!("package-making-playable-copy", path = item.path));
+            match playable::make(&files.folder, item).await {
+                Ok(path) => {
+                    let file = files.folder.join(&path);
+                    let read = std::fs::File::open(&file).and_then(|mut file| FileDigests::of(&mut file));
+                    let found = read.map_err(Failure::file("read", &file))?;
+                    files.listed.insert(path, (found.sha256, found.size_bytes));
+                }
+                Err(failure) => {
+                    note(msg!("package-without-playable-copy", path = item.path, error = failure.message()))
+                }
+            }
+        }
         Ok(())
     }
 

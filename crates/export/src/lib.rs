@@ -10,6 +10,7 @@ mod carrier;
 mod papers;
 mod part;
 mod plan;
+mod playable;
 mod stamp;
 
 pub use carrier::{Archive, read_back};

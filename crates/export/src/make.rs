@@ -37,6 +37,8 @@ pub struct Package {
     pub archives: Vec<Archive>,
     /// Whether the forms are left out.
     pub no_forms: bool,
+    /// Whether copies for viewing are left out.
+    pub no_playable: bool,
     /// Folder with the agency's own templates of forms.
     pub templates: Option<PathBuf>,
 }
@@ -44,7 +46,7 @@ pub struct Package {
 impl Package {
     /// One folder without forms, which needs no other program.
     pub const fn plain(request: RequestId, to: PathBuf) -> Self {
-        Self { request, to, disc: None, archives: Vec::new(), no_forms: true, templates: None }
+        Self { request, to, disc: None, archives: Vec::new(), no_forms: true, no_playable: true, templates: None }
     }
 
     /// Makes every bag of the package. `policy` is the one that this machine trusts, `said` the fields that no record fills.
@@ -59,7 +61,7 @@ impl Package {
         self.refuse_complete()?;
         let preview = plan::preview(client, reporter, self.request).await?;
         let is_first = preview.plan.is_empty();
-        let mut plan = Plan::of(&preview)?;
+        let mut plan = Plan::of(&preview, !self.no_playable)?;
         if is_first && !self.no_forms {
             plan.papers = Some(Papers::read(client, self.request, said.clone()).await?);
         } else if !is_first {

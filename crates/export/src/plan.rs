@@ -19,6 +19,7 @@ use strongroom_types::{RequestId, limits, msg, with_causes};
 
 use crate::papers::Papers;
 use crate::part::Part;
+use crate::playable;
 
 const ORIGINALS: &str = "data/originals/";
 const DERIVED: &str = "data/derived/";
@@ -76,7 +77,7 @@ pub fn disc_bytes(text: &str) -> Result<u64, strongroom_types::message::MessageE
 
 impl Plan {
     /// The plan of the first assembly, or else a new one without papers.
-    pub(crate) fn of(preview: &PreviewPackageResponse) -> Result<Self, Failure> {
+    pub(crate) fn of(preview: &PreviewPackageResponse, with_playable: bool) -> Result<Self, Failure> {
         if !preview.plan.is_empty() {
             return Self::from_bytes(&preview.plan);
         }
@@ -84,7 +85,7 @@ impl Plan {
         let mut items = Vec::new();
         for ((one, granted), name) in preview.items.iter().zip(&granted).zip(name::plan_for_package(&granted)) {
             let folder = if one.about.contains_key("derived_from") { DERIVED } else { ORIGINALS };
-            let item = ContentsItem {
+            let mut item = ContentsItem {
                 item: fixed("item_id", &granted.item_id)?,
                 path: format!("{folder}{name}"),
                 size_bytes: granted.size_bytes,
@@ -92,7 +93,13 @@ impl Plan {
                 blake3: fixed("blake3", &granted.blake3)?,
                 about: one.about.clone(),
             };
-            items.push(((granted.order, granted.recorded_start_unix_ms), item));
+            if with_playable {
+                playable::plan(&mut item);
+            }
+            items.push((
+                (granted.order, granted.device_id == strongroom_types::DeviceId::DESK, granted.recorded_start_unix_ms),
+                item,
+            ));
         }
         items.sort_by_key(|(order, _)| *order);
         Ok(Self {
@@ -139,6 +146,12 @@ impl Plan {
         let mut discs: Vec<(Vec<ContentsItem>, u64)> = Vec::new();
         for item in &self.items {
             let bytes = item.size_bytes + ITEM_RESERVE_BYTES;
+            // An original that fits a disc only by itself goes without its copy.
+            let item = &match (BAG_RESERVE_BYTES + bytes).saturating_add(playable::bytes_max(item)) <= room {
+                true => item.clone(),
+                false => playable::without(item),
+            };
+            let bytes = bytes + playable::bytes_max(item);
             let alone = BAG_RESERVE_BYTES + bytes;
             match discs.last_mut() {
                 Some((items, used)) if *used + bytes <= room => {

@@ -6,6 +6,7 @@ const TAG_MANIFEST = "tagmanifest-sha256.txt", MANIFEST = "manifest-sha256.txt",
 // Places and endings of forms, histories and proofs. A reader would take any other file for an item.
 const PAPERS = [/^(核验\.html|B3SUMS|SM3SUMS|[^/]*\.txt)$/, /^data\/(contents|audit\/[^/]*)\.json$/, /^data\/forms\/[^/]*\.(pdf|csv|json)$/,
   /^proofs\/(checkpoint|cluster\.tlog-policy|[^/]*\.(receipt|tlog-proof))$/, /^verify\/[^/]*\.(txt|py)$/];
+const playablePath = (item) => `data/playable/${item}.mp4`;
 const TEXT_BYTES_MAX = 64 << 20;
 
 // `files` maps paths to blobs. The package holds if the report has no faults.
@@ -55,18 +56,22 @@ async function check(files, advance) {
     return report.policies[0];
   });
   const checkpoint = report.checkpoint = policy && await read("proofs/checkpoint", (note) => checkpointOf(note, policy));
-  const items = checkpoint && await read(CONTENTS, (text) => itemsOf(JSON.parse(text), record));
+  const items = checkpoint && await read(CONTENTS, (text) => {
+    const contents = JSON.parse(text);
+    report.cases = [].concat(contents.cases || []);
+    return itemsOf(contents, record);
+  });
   if (!items) return report;
   // A witness counts only if it saw the receipts' checkpoint too: that could be of a fork.
   report.witnesses = record.checkpoint.cosigners.filter((by) => !by.isVoter && checkpoint.cosigners.some(({ key }) => key === by.key));
   const shared = new Map();
-  for (const { item, path } of items) {
+  for (const { item, path, about: said } of items) {
     const seal = await read(`proofs/${item}.receipt`, (text) => sealOf(JSON.parse(text), item, checkpoint));
     if (!seal) continue;
     await about(path, () => {
       const folder = seal.fact("derivedFrom") ? "data/derived/" : "data/originals/";
       need(path.startsWith(folder) && listed.get(path) === hex(seal.fact("sha256")), WRONG.unsealed);
-      report.items.push({ path, seal });
+      report.items.push({ path, seal, said: said || {}, file: files.get(path), copy: files.get(playablePath(item)) });
     });
     await read(`data/audit/${item}.json`, async (text) => {
       const { records } = JSON.parse(text), seqs = records.map(({ seq }) => seq);
@@ -81,7 +86,7 @@ async function check(files, advance) {
       need(whole.record && await included(whole, whole.path, checkpoint) === seq, WRONG.unproved);
     });
   }
-  const sealed = new Set(items.map(({ path }) => path));
+  const sealed = new Set([...items.map(({ path }) => path), ...items.map(({ item }) => playablePath(item))]);
   for (const path of listed.keys()) {
     if (!PAPERS.some((paper) => paper.test(path))) await about(path, () => need(sealed.has(path), WRONG.unsealed));
   }

@@ -31,6 +31,7 @@ function enter(state) {
 async function take(all) {
   if (document.body.dataset.state === "busy") return;
   enter("busy");
+  stop();
   try {
     const top = all.length ? all[0][0].split("/")[0] + "/" : "";
     const start = all.every(([path]) => path.startsWith(top)) ? top.length : 0;
@@ -57,6 +58,8 @@ function show(report) {
   const witnesses = report.witnesses.map((by) => element("div", {}, `${by.name} (${beijing(by.time)})`,
     element("small", {}, both("名称由出具机关提供，请向见证方核对其公钥：", "the name is the agency's word; ask the witness whether this is its key: "), element("code", {}, by.key))));
   const facts = [
+    ["出具机关", "Agency", [...new Set(items.map(({ said }) => said.agency))].filter(Boolean).join("、") || "—"],
+    ["案号", "Case", report.cases.join("、") || "—"],
     ["申请编号", "Request", record.fact("request")],
     ["接收方", "Receiver", record.fact("receiver") || "—"],
     ["制作人、时间", "Made by, at", `${record.by}　${beijing(record.time)}`],
@@ -73,19 +76,59 @@ function show(report) {
   fill("facts", facts.map(([zh, en, value]) => element("tr", {}, element("th", {}, both(zh, en)), element("td", {}, value))));
   fill("fingerprint", [grouped(policies[0].fingerprint)]);
   fill("digest", [grouped(record.digest)]);
-  fill("items", items.map(({ path, seal: { fact } }, index) => {
-    const name = path.split("/").slice(2).join("/");
-    const sealedAs = name === fact("name") ? "" : element("small", {}, both("入库时名为 ", "sealed as "), fact("name"));
-    // The maker chose the name, with the time in it. A camera's clock may say what no date can hold.
-    const start = Math.abs(fact("start")) < 1e14 ? beijing(fact("start")) : "—";
-    const recorded = element("small", {}, both("摄录开始（设备时钟）", "start by the device's clock: "), start);
-    const file = element("div", {}, name, sealedAs, recorded, element("small", {}, element("code", {}, hex(fact("sha256")))));
-    const kind = fact("derivedFrom") ? element("b", {}, both("派生资料，非原件", "derived, not an original")) : both("原件", "original");
-    const cells = [index + 1, file, kind, sized(fact("size")), `${fact("unit")} / ${fact("device")}`, beijing(fact("sealedAt"))];
-    return element("tr", {}, ...cells.map((cell) => element("td", {}, cell)));
-  }));
+  const visits = new Map();
+  items.forEach((item, index) => visits.set(item.said.activity, [...visits.get(item.said.activity) || [], row(item, index)]));
+  const head = ({ activity, activity_started: started, place, matter }) => element("tr", { className: "visit" }, element("th", { colSpan: 7 },
+    ...activity ? [both("执法活动：", "Visit: "), [String(started).slice(0, 16).replace("T", " "), place, matter].filter(Boolean).join("　")] : [both("其他资料", "Other items")]));
+  fill("items", [].concat(...[...visits].map(([activity, rows]) =>
+    visits.size > 1 || activity ? [head(items.find(({ said }) => said.activity === activity).said), ...rows] : rows)));
   $("trial").hidden = !record.fact("trial");
   compare();
+}
+
+const STARTS = {
+  content: ["摄录开始（设备时钟）", "start by the device's clock: "], typed: ["摄录开始（人工填写）", "start as somebody typed it: "],
+  name: ["摄录开始（据文件名）", "start by the file's name: "], "file-system": ["摄录开始（据文件时间）", "start by the file's time: "],
+  original: ["摄录开始（据原始记录）", "start by its original: "], unknown: ["摄录开始（来源未记录）", "start, from an unrecorded source: "],
+};
+const METHODS = {
+  clip: ["剪辑片段", "clip"], transcode: ["转码件", "converted"], still: ["截图", "still"], masked: ["遮挡处理件", "masked"], transcript: ["文字记录", "transcript"],
+};
+
+function row(item, index) {
+  const { path, seal: { fact }, said } = item, name = path.split("/").slice(2).join("/");
+  const sealedAs = name === fact("name") ? "" : element("small", {}, both("入库时名为 ", "sealed as "), fact("name"));
+  // The maker chose the name, with the time in it. A camera's clock may say what no date can hold.
+  const start = Math.abs(fact("start")) < 1e14 ? beijing(fact("start")) : "—";
+  const [, source] = /^start_source=(.*)$/m.exec(fact("form") || "") || [];
+  const recorded = element("small", {}, both(...STARTS[source] || STARTS.unknown), start);
+  const file = element("div", {}, name, sealedAs, recorded, element("small", {}, element("code", {}, hex(fact("sha256")))));
+  const isDesk = fact("device") === "desk", method = METHODS[fact("method")];
+  const kind = fact("derivedFrom") ? element("b", {}, both("派生资料，非原件", "derived, not an original"), element("small", {}, method ? both(...method) : ""))
+    : isDesk ? both("人工上传件", "uploaded by a person") : both("原件", "original");
+  const from = element("div", {}, said.unit_name || fact("unit"), element("small", {}, isDesk ? "" : fact("device")));
+  const tag = { video: "video", audio: "audio", photo: "img" }[fact("mediaType")];
+  const button = tag ? element("button", { onclick: () => play(item, tag, name) }, tag === "img" ? both("查看", "Show") : both("播放", "Play")) : "";
+  const cells = [index + 1, file, kind, sized(fact("size")), from, beijing(fact("sealedAt")), button];
+  return element("tr", {}, ...cells.map((cell) => element("td", {}, cell)));
+}
+
+// Only files that were checked come here, and only as film, sound or a picture.
+function play({ file, copy }, tag, name) {
+  stop();
+  const player = element(tag, { controls: true, autoplay: true, alt: name, src: URL.createObjectURL(copy || file) });
+  player.onerror = () => { $("unplayable").hidden = false; };
+  fill("playing", [plain(name)]);
+  fill("screen", [player]);
+  $("converted").hidden = !copy;
+  $("player").hidden = false;
+  $("player").scrollIntoView();
+}
+
+function stop() {
+  for (const player of $("screen").children) URL.revokeObjectURL(player.src);
+  fill("screen", []);
+  $("player").hidden = $("unplayable").hidden = true;
 }
 
 // Three groups of eight: a forger would have to try 2^96 policies.

@@ -50,6 +50,12 @@ pub fn history_path(item: ItemId) -> String {
     format!("data/audit/{item}.json")
 }
 
+/// The copy for viewing of an item that browsers do not play.
+#[must_use]
+pub fn playable_path(item: ItemId) -> String {
+    format!("data/playable/{item}.mp4")
+}
+
 /// Where a record is that several histories share.
 #[must_use]
 pub fn shared_path(seq: u64) -> String {

@@ -196,8 +196,9 @@ impl Check<'_> {
         let shared: BTreeSet<_> = self.shared.keys().map(|seq| bag::shared_path(*seq)).collect();
         let is_whole = self.faults.is_empty();
         let is_stray = |path: &String| is_whole && path.starts_with("data/audit/record-") && !shared.contains(path);
+        let playable: BTreeSet<_> = contents.iter().map(|item| bag::playable_path(item.item)).collect();
         for path in self.listed.keys().filter(|path| !is_paper(path) || is_stray(path)) {
-            if !sealed.contains(path) {
+            if !sealed.contains(path) && !playable.contains(path) {
                 self.faults.insert(path.clone(), Fault::NotSealed);
             }
         }

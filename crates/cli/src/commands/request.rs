@@ -170,7 +170,7 @@ impl Request {
         let request = match self {
             Self::Submit { act, case: Some(case), reason, fields, .. } => {
                 let (items, fields, mut all) =
-                    (client.evidence_of(case.as_str()).await?, form(reason, fields)?, Vec::new());
+                    (client.whole_case(case.as_str()).await?, form(reason, fields)?, Vec::new());
                 for (index, part) in items.chunks(limits::REQUEST_ITEMS_MAX).enumerate() {
                     let (act, item_ids, fields) = (act.wire().into(), part.to_vec(), fields.clone());
                     let submitted =

@@ -48,7 +48,12 @@ pub fn plan_for_package(items: &[GrantedItem]) -> Vec<String> {
         let beginning = |name: &str| name.bytes().take(DISC_NAME_BYTES).collect::<Vec<_>>().to_ascii_lowercase();
         numbered.find(|name| beginnings.insert(beginning(name))).expect("there are more numbers than names")
     };
-    plan(items).iter().map(apart).collect()
+    // A court knows no device of that name.
+    let worded = |item: &GrantedItem| match item.device_id == strongroom_types::DeviceId::DESK {
+        true => GrantedItem { device_id: "材料".to_owned(), ..item.clone() },
+        false => item.clone(),
+    };
+    plan(&items.iter().map(worded).collect::<Vec<_>>()).iter().map(apart).collect()
 }
 
 /// What a name takes up, with the files beside it.

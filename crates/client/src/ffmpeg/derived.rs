@@ -50,8 +50,8 @@ impl Made {
             .into_iter()
             .filter(|finding| of_original.findings.contains(finding));
         let facts = MediaFacts {
-            start_source: if of_original.start_source == Source::FileSystem {
-                Source::FileSystem
+            start_source: if [Source::FileSystem, Source::Typed].contains(&of_original.start_source) {
+                of_original.start_source
             } else {
                 Source::Original
             },
@@ -116,7 +116,7 @@ impl viewing::Source<'_> {
         Film::open(&path, original).await
     }
 
-    /// None for an item that is no WebVTT of a transcript's size.
+    /// None for an item that is no WebVTT or SRT of a transcript's size.
     pub async fn transcript(&self) -> Result<Option<Transcript>, Failure> {
         let (size_bytes, mut bytes) = (self.granted.size_bytes, Vec::new());
         if size_bytes > transcript::BYTES_MAX {
@@ -127,7 +127,7 @@ impl viewing::Source<'_> {
         while let Some(piece) = reading.next().await? {
             bytes.extend(piece);
         }
-        let text = strongroom_i18n::text_file::decode(&bytes).ok().filter(|text| text.starts_with(transcript::HEAD));
+        let text = strongroom_i18n::text_file::decode(&bytes).ok().filter(|text| Transcript::is_one(text));
         text.map(|text| Transcript::from_vtt(&text).map_err(|error| Failure::failed(error.0))).transpose()
     }
 }

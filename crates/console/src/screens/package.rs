@@ -64,11 +64,11 @@ async fn begin(v: &Visit) -> Answer {
     Form::new(t!(v, "制作证据包 {id}", "Make the package of {id}"), back(v))
         .about(parts::items(v, &v.items(&request.item_ids).await))
         .about(v.t(
-            "包内有原件、文书、校验清单和核验页面，另附移送函。先记入存证日志，再提供文件；中断后可以继续，不重复计次。",
-            "It holds the originals, the forms, the sums and the page that verifies it; the letter comes beside it. It is recorded first. If it breaks off, it goes on without a second use.",
+            "包内有原件、文书、校验清单和核验页面，移送或对外提供的另附移送函。先记入存证日志，再提供文件；中断后可以继续，不重复计次。",
+            "It holds the originals, the forms, the sums and the page that verifies it; what leaves the agency has a letter beside it. It is recorded first. If it breaks off, it goes on without a second use.",
         ))
         .field(Field::choice("carrier", v.t("载体", "Carrier"), carriers).preset("zip"))
-        .field(Field::text("field.document_no", v.t("移送函的发文字号", "Document number of the letter")).optional().hint(v.t("不填则留空，供手写。", "Without it the letter has a blank to fill in by hand.")))
+        .fields(dossier.leaves_agency().then(|| Field::text("field.document_no", v.t("移送函的发文字号", "Document number of the letter")).optional().hint(v.t("不填则留空，供手写。", "Without it the letter has a blank to fill in by hand."))))
         .fields(copy::register(v, &request))
         .fields(needed.iter().filter_map(field))
         .fields(of_letter.iter().filter_map(field).map(|field| field.optional().hint(v.t("不填则移送函印为草稿。", "Without it the letter prints as a draft."))))
@@ -88,7 +88,13 @@ async fn begin(v: &Visit) -> Answer {
         "zip-gbk" => (None, vec![Archive::ZipGbk]),
         disc => (Some(disc_bytes(disc).map_err(|error| Refusal::invalid(error.0))?), Vec::new()),
     };
-    let package = Package { disc, archives, no_forms: false, ..Package::plain(v.parse("request")?, folder.clone()) };
+    let package = Package {
+        disc,
+        archives,
+        no_forms: false,
+        no_playable: false,
+        ..Package::plain(v.parse("request")?, folder.clone())
+    };
     let limits = if matches!(stage, Stage::NotBegun) { Some(limits(v, &request).await?.join("\n")) } else { None };
     let granted =
         v.ask(PreviewPackageRequest { request_id: id.clone() }).await?.items.into_iter().filter_map(|one| one.item);

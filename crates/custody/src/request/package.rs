@@ -9,6 +9,7 @@
 use std::collections::BTreeSet;
 
 use minicbor::bytes::ByteVec;
+use strongroom_profile::words::{DISOWNED, VERDICT};
 use strongroom_profile::{act::Act, acts::RequestAct};
 use strongroom_types::{
     ItemId, PrincipalId, Reason, RecordSeq, Refusal, RequestId, SessionId, Sha256Digest, UnixMillis, limits, msg,
@@ -165,7 +166,10 @@ pub fn statement(digest: &Sha256Digest, signer: &str) -> String {
 pub fn is_shown(record: &Record, request: RequestId) -> bool {
     const SHOWN: [Act; 6] =
         [Act::UploadOpen, Act::UploadResume, Act::ItemSeal, Act::ItemSm3, Act::ItemLabel, Act::QuarantineRelease];
+    // What the legal office thinks of a recording, and who disowns it, stays in the agency.
+    let is_internal = |name: &str| name.starts_with(VERDICT) || name == DISOWNED;
     record.refused.is_none()
+        && !record.text(Fact::LabelName).is_some_and(is_internal)
         && (SHOWN.contains(&record.act) || record.text(Fact::Request) == Some(request.to_string().as_str()))
 }
 

@@ -18,6 +18,7 @@ use strongroom_custody::{
         session,
     },
 };
+use strongroom_custody::{keeping::shared, registers::unit::UNITS, rulebook::in_force};
 use strongroom_engine::{packages, policies};
 use strongroom_profile::act::Act;
 use strongroom_proto::{
@@ -105,11 +106,13 @@ fn about(rows: &dyn Rows, item: ItemId, row: &ItemRow) -> Result<BTreeMap<String
         ("sent_by", row.sent_by.to_string()),
         ("sealed_at", row.sealed_at.to_string()),
     ];
+    about.extend(said.media_type.map(|kind| ("media_type", kind.name().to_owned())));
     if let Some(facts) = &said.facts {
         about.extend(
             [("start_source", facts.start_source), ("length_source", facts.length_source)]
                 .map(|(name, source)| (name, source.name().to_owned())),
         );
+        about.extend([("container", facts.container.clone()), ("codecs", facts.codecs.join(" "))]);
     }
     about.extend(
         row.statements
@@ -132,8 +135,35 @@ fn about(rows: &dyn Rows, item: ItemId, row: &ItemRow) -> Result<BTreeMap<String
             ("tool", derived.tool.clone()),
         ]);
     }
+    if let Some(unit) = UNITS.read(rows, &said.unit)? {
+        about.extend([
+            ("unit_name", unit.full_name),
+            ("agency", in_force::profile_of(rows, &said.unit)?.agency.clone()),
+        ]);
+    }
+    // A masked copy is for people who must not learn where and why it was recorded.
+    if said.derived.as_ref().is_none_or(|derived| derived.method != strongroom_profile::derived::Method::Masked) {
+        about.extend(visit(rows, said.derived.as_ref().map_or(item, |derived| derived.from))?);
+    }
     about.extend(sm3::of(rows, item)?.map(|row| ("sm3", hex::encode(row.digest))));
     Ok(about.into_iter().map(|(name, text)| (name.to_owned(), text)).collect())
+}
+
+/// The activity of a recording, by which the court's page lists it.
+fn visit(rows: &dyn Rows, item: ItemId) -> Result<Vec<(&'static str, String)>, Stop> {
+    let Some(row) = strongroom_custody::item::ITEMS.read(rows, &item)? else { return Ok(Vec::new()) };
+    for id in shared::current_activities(rows, item, &row)? {
+        if let Some(activity) = activity::ACTIVITIES.read(rows, &id)? {
+            let started = ("activity_started", activity.started_at.to_string());
+            return Ok(vec![
+                ("activity", id.to_string()),
+                started,
+                ("place", activity.place),
+                ("matter", activity.matter),
+            ]);
+        }
+    }
+    Ok(Vec::new())
 }
 
 fn opened(look: &ReadContext<'_>, session: SessionId) -> Result<OpenPackageResponse, Stop> {

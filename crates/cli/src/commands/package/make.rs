@@ -32,6 +32,9 @@ pub(crate) struct Make {
     /// Omit the forms, for an office that writes them by hand
     #[arg(long)]
     no_forms: bool,
+    /// Omit the copies for viewing of what browsers do not play
+    #[arg(long)]
+    no_playable: bool,
     /// Folder with the agency's own form templates
     #[arg(long, value_name = "DIR", conflicts_with = "no_forms")]
     templates: Option<PathBuf>,
@@ -86,6 +89,7 @@ impl Make {
             disc: self.disc,
             archives: self.archives.iter().map(archive).collect(),
             no_forms: self.no_forms,
+            no_playable: self.no_playable,
             templates: self.templates.clone(),
         }
     }

@@ -24,7 +24,7 @@ use crate::words::{self, t};
 use crate::{pick, url};
 
 pub(super) async fn ask(v: &Visit) -> Answer {
-    let item_ids = if v.has("whole") { v.client.evidence_of(v.get("whole")).await? } else { v.item_ids()? };
+    let item_ids = if v.has("whole") { v.client.whole_case(v.get("whole")).await? } else { v.item_ids()? };
     let page = Page::new(v.t("申请调取使用", "Ask for footage")).crumb("/requests", v.t("申请", "Requests"));
     let items = if v.has("whole") { v.items(&item_ids).await } else { pick::items(v, &page.title).await? };
     let count = item_ids.len().div_ceil(limits::REQUEST_ITEMS_MAX);

@@ -156,6 +156,10 @@ fn g1_clips_stills_and_copies_come_back_as_items_that_name_their_original() {
     says(0, &mut verify(&bag), "derived, NOT an original");
     drop_on_its_page(&chromium, &bag, "self-consistent");
     chromium.says("派生资料，非原件");
+    chromium.click("#items button");
+    chromium.until("document.querySelector('video').currentTime > 0 && document.querySelector('video').videoWidth > 0");
+    chromium.says("转换的副本，不是原件");
+    chromium.look("verify-playing");
     let receipt = format!("proofs/{}.receipt", text(&clip, "item"));
     says(0, Command::new("python3").args(["verify/by-hand.py", &receipt]).current_dir(&bag), "derived ");
 }

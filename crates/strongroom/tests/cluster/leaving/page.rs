@@ -42,7 +42,8 @@ fn the_page_trusts_a_whole_package_with_its_fingerprint_and_no_other() {
     for (made, other) in [(both[0], both[1]), (both[1], both[0])] {
         drop_on_its_page(&chromium, &made.bag, "self-consistent");
         assert_eq!(chromium.text("#digest").replace(' ', ""), made.digest);
-        assert_eq!(chromium.value("$('items').rows.length"), items(made).len());
+        assert_eq!(chromium.value("document.querySelectorAll('#items tr:not(.visit)').length"), items(made).len());
+        assert!(chromium.text("#facts").contains(fixture::CASE) && chromium.text(".visit").contains("湖滨南路88号"));
         for (given, verdict) in [(other, "指纹不符"), (made, "✓ 核验通过")] {
             chromium.value("$('given').value = ''");
             chromium.fill("#given", &fingerprint(given));
