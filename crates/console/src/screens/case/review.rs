@@ -1,22 +1,27 @@
 //! 事项清单 and 案审表: what is said of each recording of a case is kept as its labels, and the forms print those.
 
-use maud::html;
+use std::collections::{BTreeMap, BTreeSet};
+
+use bytes::Bytes;
+use maud::{Markup, html};
 use strongroom_profile::words::{Of, VERDICT};
-use strongroom_proto::{case::ShowCaseRequest, catalog::LabelItemRequest};
+use strongroom_proto::activity::{ActivityReport, ShowActivityRequest};
+use strongroom_proto::{case::ShowCaseRequest, catalog::LabelItemRequest, search::SearchItemsRequest};
 use strongroom_types::{DeviceId, Role};
 
 use super::back;
 use crate::form::{Field, Form};
-use crate::parts;
-use crate::reply::Answer;
+use crate::parts::{self, matter};
+use crate::reply::{Answer, Stop};
 use crate::visit::Visit;
 use crate::words::t;
+use crate::{time, url};
 
 const PAGE_ITEMS: usize = 20;
 const LABELS: [&str; 5] = ["category", "record_item", "review.complete", "review.standard", "review.remark"];
 
 pub(super) async fn rows(v: &Visit) -> Answer {
-    let (ids, page) = (v.client.evidence_of(v.get("id")).await?, v.optional::<u16>("part")?.map_or(0, usize::from));
+    let (ids, page) = (in_order(v).await?, v.optional::<u16>("part")?.map_or(0, usize::from));
     let case = v.ask(ShowCaseRequest { case_id: v.text("id") }).await?.case.unwrap_or_default();
     let label = |name: &str| {
         if name.starts_with(VERDICT) { strongroom_forms::verdict_label(name, &case) } else { name.to_owned() }
@@ -24,10 +29,17 @@ pub(super) async fn rows(v: &Visit) -> Answer {
     let mut items = v.entries(ids.chunks(PAGE_ITEMS).nth(page).unwrap_or_default()).await?;
     let left_out = parts::left_out(v, &items);
     items.retain(|item| item.size_bytes > 0 && item.device_id != DeviceId::DESK);
+    let mut visits = BTreeMap::new();
+    for activity_id in items.iter().filter_map(|item| item.activity_ids.first()).collect::<BTreeSet<_>>() {
+        // An activity that the reviewer may not see leaves its recordings to be reviewed all the same.
+        let shown = v.ask(ShowActivityRequest { activity_id: activity_id.clone() }).await;
+        visits.extend(shown.ok().and_then(|shown| shown.report).map(|report| (activity_id.clone(), report)));
+    }
     let names: Vec<_> =
         LABELS.into_iter().filter(|name| !name.starts_with(VERDICT) || v.me.roles.contains(&Role::Legal)).collect();
     let input = |item: &[u8], name: &str| format!("{}.{name}", hex::encode(item));
     let mut form = Form::new(v.t("逐项填写与案审", "List and review each recording"), back(v))
+        .about(html! { b { (parts::typed(&case.case_id)) } " " (parts::typed(&case.title)) })
         .about(left_out)
         .about(t!(v, "第 {} 页，共 {} 页。", "Page {} of {}.", page + 1, ids.len().div_ceil(PAGE_ITEMS)));
     for item in &items {
@@ -45,8 +57,17 @@ pub(super) async fn rows(v: &Visit) -> Answer {
             let before = item.labels.get(&label(name)).cloned().unwrap_or_default();
             [Field::hidden(&format!("{id}.before"), &before), field.optional().preset(before)]
         };
+        let view = url::address(
+            &format!("/view/{}", hex::encode(&item.item_id)),
+            &[("reason", &t!(v, "案审 {}", "review of {}", case.case_id))],
+        );
+        let length = time::recorded(v, item.recorded_start_unix_ms, item.recorded_end_unix_ms, &item.media_type);
+        form = form.about(html! { @if let Some(report) = item.activity_ids.first().and_then(|id| visits.remove(id)) { (visit(v, &report)) } });
         form = form.about(html! { fieldset.line {
-            legend { (parts::item(v, item)) }
+            legend {
+                (time::at(v, item.recorded_start_unix_ms)) " " (length) " " (parts::item(v, item)) " "
+                @if v.may_open(&view) { a.btn href=(view) target="player" { (v.t("播放", "Play")) } }
+            }
             @for field in names.iter().copied().flat_map(field) { (field.show(v)) }
         } });
     }
@@ -69,4 +90,31 @@ pub(super) async fn rows(v: &Visit) -> Answer {
         }
     }
     v.done(&if (page + 1) * PAGE_ITEMS < ids.len() { v.here_with("part", &(page + 1).to_string()) } else { back(v) })
+}
+
+/// The case's items in the order of the printed list: by their corrected starts.
+async fn in_order(v: &Visit) -> Result<Vec<Bytes>, Stop> {
+    let mut ids = v.client.evidence_of(v.get("id")).await?;
+    let asked = SearchItemsRequest { case_id: v.text("id"), ..Default::default() };
+    let hits = Box::pin(v.client.list(asked, usize::MAX)).await?.rows.into_iter();
+    let starts: BTreeMap<_, _> = hits.filter_map(|hit| Some((hit.item?.item_id, hit.started_unix_ms))).collect();
+    ids.sort_by_key(|id| starts.get(id).copied().unwrap_or(i64::MAX));
+    Ok(ids)
+}
+
+/// What stands above the first recording of a visit: whether it is complete, and each gap.
+fn visit(v: &Visit, report: &ActivityReport) -> Markup {
+    let one = report.activity.clone().unwrap_or_default();
+    let clock = |unix_ms| time::written(unix_ms, "%H:%M:%S");
+    let state = if report.preservation_detail.is_empty() { &report.preservation } else { &report.preservation_detail };
+    html! {
+        h2 { (parts::link(v, &matter::address_of("activity", &one.activity_id), format!("{} {}", one.place, one.matter).trim())) " " (matter::state(v, "preserved", state)) }
+        @for gap in &report.gaps { p.late {
+            (t!(v, "{} 至 {} 没有记录", "Nothing was recorded from {} to {}", clock(gap.from_unix_ms), clock(gap.to_unix_ms)))
+            @match report.interruptions.iter().find(|told| gap.closed_by == Some(told.record_seq)) {
+                Some(told) => { (v.t("，说明：", "; explained: ")) (parts::typed(&told.text)) }
+                None => (v.t("，尚未说明", "; not explained")),
+            }
+        } }
+    }
 }
