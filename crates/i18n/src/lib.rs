@@ -99,6 +99,7 @@ impl Lang {
         let english = field.replace('_', " ");
         let word = |name: &str| WORDS.heads.get(name).filter(|_| self == Self::Zh);
         let known = word(&format!("{of}.{english}")).or_else(|| word(&english));
+        let known = known.or_else(|| WORDS.pairs.get(field).filter(|_| self == Self::Zh));
         known.map_or(english, |zh| (*zh).to_owned())
     }
 

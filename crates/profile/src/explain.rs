@@ -94,11 +94,35 @@ pub fn explained(profile: &Profile) -> Vec<Explained> {
             );
         }
     }
+    let worded = |pattern: &str| {
+        let labels = p.labels.iter().flat_map(|labels| &labels.required).map(|field| (&*field.name, &*field.words));
+        let own = [
+            ("unit", "单位名称"),
+            ("inspect_date", "检查日期"),
+            ("year", "年"),
+            ("month", "月"),
+            ("day", "日"),
+            ("case", "案号"),
+        ];
+        labels.chain(own).fold(pattern.to_owned(), |text, (name, words)| {
+            text.replace(&format!("{{{name}}}"), &format!("〈{words}〉"))
+        })
+    };
     if let Some(naming) = &p.naming {
-        page.line("naming", format!("文件命名：{}", naming.format), format!("named {}", naming.format), &naming.source);
+        page.line(
+            "naming",
+            format!("文件命名：{}", worded(&naming.format)),
+            format!("named {}", naming.format),
+            &naming.source,
+        );
     }
     if let Some(layout) = &p.layout {
-        page.line("layout", format!("目录：{}", layout.path), format!("folders {}", layout.path), &layout.source);
+        page.line(
+            "layout",
+            format!("目录：{}", worded(&layout.path)),
+            format!("folders {}", layout.path),
+            &layout.source,
+        );
     }
     if let Some(activities) = &p.activities {
         let zh: Vec<_> = activities.kinds.iter().map(|kind| kind.words.as_str()).collect();

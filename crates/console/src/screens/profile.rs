@@ -184,13 +184,14 @@ async fn effects(v: &Visit, toml: &str) -> Result<Markup, Stop> {
     Ok(html! {
         (parts::section(v.t("新增或改为", "New or changed"), only(&new, &old)))
         (parts::section(v.t("不再适用", "No longer in force"), only(&old, &new)))
-        (parts::section(v.t("配置原文中有改动的段落", "Sections of the file that differ"), html! {
+        details.box {
+            summary { (v.t("配置原文中有改动的段落（供技术人员核对）", "Sections of the file that differ (for technical staff)")) }
             p.dim { (v.t("上面的说明不包括每一项设置，请以原文为准。", "The words above do not tell every setting. The file counts.")) }
             .halves {
                 div { h3 { (v.t("现行", "In force")) } pre { (sections_only_in(&before, toml)) } }
                 div { h3 { (v.t("新版", "Proposed")) } pre { (sections_only_in(toml, &before)) } }
             }
-        }))
+        }
         (parts::section(v.t("对已入库资料的影响（件）", "Stored items"), table.show(v.t("不涉及已入库的资料。", "No stored item is concerned."))))
     })
 }

@@ -6,7 +6,7 @@ use strongroom_console::route::{self, Kind, Route};
 use strongroom_types::Role;
 
 use crate::console::chromium::{Chromium, thorough};
-use crate::console::visitor::{Page, Visitor};
+use crate::console::visitor::{self, Page, Visitor};
 use crate::console::world::World;
 
 #[test]
@@ -19,6 +19,7 @@ fn no_link_leads_nowhere_and_every_screen_is_accessible() {
         visitors.iter().flat_map(|visitor| crawl(visitor).into_iter().map(move |page| (visitor, page))).collect();
     let broken = pages.iter().filter(|(_, page)| page.status == 404 || page.status >= 500);
     assert_eq!(broken.map(|(_, page)| format!("{} {}", page.status, page.path)).collect::<Vec<_>>(), [""; 0]);
+    assert_eq!(pages.iter().flat_map(|(_, page)| english(page)).collect::<BTreeSet<_>>(), BTreeSet::new());
 
     // Of each screen the fullest page that anybody got. Forms are all made by one function, and the stories look at some.
     pages.retain(|(_, page)| page.status == 200 && page.header("content-type").starts_with("text/html"));
@@ -35,6 +36,37 @@ fn no_link_leads_nowhere_and_every_screen_is_accessible() {
         chromium.look(&name);
     }
     chromium.close();
+}
+
+/// Screens for operators and auditors, and the imports, which also take English headings.
+const TECHNICAL: [&str; 6] = ["/health", "/ledger", "/check", "/login", "/keys", "/import"];
+/// Names of programs, commands and formats, and those that the samples bring.
+const NAMES: &str = "Excel JavaScript Strongroom Windows dev localhost loss recover strongroom zip";
+
+/// The English words and internal names of an office's page in Chinese. The people of a trial are named after their roles.
+fn english(page: &Page) -> Vec<String> {
+    let html = page.html();
+    let is_office = html.contains("<html lang=\"zh") && !TECHNICAL.iter().any(|part| page.path.contains(part));
+    let mut main = html.split_once("<main").filter(|_| is_office).map_or("", |(_, main)| main).to_owned();
+    // What people have typed, and what they are to type.
+    for element in ["bdi", "code", "pre", "textarea", "script"] {
+        let (opening, closing) = (format!("<{element}"), format!("</{element}>"));
+        main = main.split(&closing).filter_map(|part| part.split(&opening).next()).collect::<Vec<_>>().join(" ");
+    }
+    let text = visitor::text(&main, " ");
+    let words = text.split(|letter: char| !(letter.is_ascii_alphanumeric() || "._-".contains(letter)));
+    let is_english = |word: &&str| {
+        let is_name = NAMES.split(' ').any(|name| name == *word) || word.parse::<Role>().is_ok();
+        let has_letters = word.bytes().filter(u8::is_ascii_lowercase).count() > 1;
+        has_letters && !is_name && !word.contains(|letter: char| letter == '.' || letter.is_ascii_digit())
+    };
+    // Eight digits of an id may all be letters.
+    let is_id = |word: &&str| word.len() >= 6 && word.bytes().all(|byte| byte.is_ascii_hexdigit());
+    words
+        .filter(is_english)
+        .filter(|word| !is_id(word))
+        .map(|word| format!("{}: {word}", name_of(&page.path)))
+        .collect()
 }
 
 /// What has a screen of its own, and is not among the samples.

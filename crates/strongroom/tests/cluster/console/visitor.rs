@@ -205,7 +205,7 @@ fn attribute(element: &str, name: &str) -> Option<String> {
     Some(text(tag(element).split_once(&format!(" {name}=\""))?.1.split('"').next()?, ""))
 }
 
-fn text(html: &str, for_tags: &str) -> String {
+pub(crate) fn text(html: &str, for_tags: &str) -> String {
     let between: Vec<_> =
         html.split('<').filter_map(|part| part.rsplit('>').next()).filter(|part| !part.is_empty()).collect();
     let escaped = between.join(for_tags);
