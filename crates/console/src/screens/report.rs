@@ -1,6 +1,7 @@
 //! 登记簿与报表: a month's report and the registers. Each is one sheet, for the screen, for paper and for a file.
 
 mod figures;
+mod overview;
 mod registers;
 mod trail;
 
@@ -18,6 +19,7 @@ use crate::visit::Visit;
 
 routes! {
     Page "/reports" [RegisterShow] first;
+    Page "/reports/overview" [FiguresShow] overview::show;
     Page "/reports/month" [FiguresShow] figures::month;
     Page "/reports/counted" [FiguresShow] figures::counted;
     Page "/reports/uses" [RegisterShow] registers::uses;
@@ -56,6 +58,9 @@ impl Month {
 }
 
 async fn first(v: &Visit) -> Answer {
+    if v.me.roles.contains(&strongroom_types::Role::Head) {
+        return Ok(Reply::redirect("/reports/overview"));
+    }
     Ok(Reply::redirect(if v.may_open("/reports/month") { "/reports/month" } else { "/reports/uses" }))
 }
 
@@ -64,7 +69,18 @@ fn answer(v: &Visit, sheet: &Sheet, conditions: &Markup, note: &str) -> Answer {
     if v.has("format") {
         return sheet.download(v);
     }
+    Page::new(&sheet.title).asset("lists.css").action(parts::print_button(v)).action(Sheet::buttons(v)).show(html! {
+        (tabs(v))
+        form.box.conditions.no-print action=(v.path()) { .line { (filter::unit(v)) (conditions) button.btn.go { (v.t("查看", "Show")) } } }
+        @if sheet.has_bars { (sheet.bars()) }
+        .box.sheet { (sheet.table(v).show(v.t("没有记录。可另选月份或单位。", "Nothing is entered. Try another month or unit."))) }
+        @if !note.is_empty() { p.small.dim { (note) } }
+    })
+}
+
+fn tabs(v: &Visit) -> Markup {
     let tabs = [
+        ("/reports/overview", v.t("总览", "Overview")),
         ("/reports/month", v.t("月度通报", "Monthly report")),
         ("/reports/uses", v.t("调取使用登记", "Viewings and copies")),
         ("/reports/interruptions", v.t("中断登记", "Interruptions")),
@@ -72,17 +88,13 @@ fn answer(v: &Visit, sheet: &Sheet, conditions: &Markup, note: &str) -> Answer {
         ("/reports/devices", v.t("设备台账", "Devices")),
     ];
     let kept = ["month", "unit"].map(|name| (name, v.get(name)));
-    Page::new(&sheet.title).asset("lists.css").action(parts::print_button(v)).action(Sheet::buttons(v)).show(html! {
+    html! {
         nav.tabs aria-label=(v.t("登记簿与报表", "Registers and reports")) {
             @for (path, words) in tabs.into_iter().filter(|(path, _)| v.may_open(path)) {
                 a href=(address(path, &kept)) aria-current=[(v.path() == path).then_some("page")] { (words) }
             }
         }
-        form.box.conditions.no-print action=(v.path()) { .line { (filter::unit(v)) (conditions) button.btn.go { (v.t("查看", "Show")) } } }
-        @if sheet.has_bars { (sheet.bars()) }
-        .box.sheet { (sheet.table(v).show(v.t("没有记录。可另选月份或单位。", "Nothing is entered. Try another month or unit."))) }
-        @if !note.is_empty() { p.small.dim { (note) } }
-    })
+    }
 }
 
 /// Shows `take` the rows of a list, without keeping them, for as long as it answers that it wants more.

@@ -55,6 +55,7 @@ async fn list(v: &Visit) -> Answer {
         my_turn: which == "my-turn",
         state: if ["pending", "approved"].contains(&which) { which.to_owned() } else { String::new() },
         item_id: v.item_ids()?.pop().unwrap_or_default(),
+        unit_id: v.text("unit"),
         ..Default::default()
     };
     let (requests, next) = v.page(asked).await?;

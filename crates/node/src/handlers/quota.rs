@@ -10,6 +10,7 @@ use strongroom_custody::{
 use strongroom_proto::{
     cluster::{ListQuotasRequest, ListQuotasResponse, QuotaUse, SetQuotaRequest, set_quota_request},
     convert,
+    report::{ListStoredRequest, ListStoredResponse, Stored},
 };
 use strongroom_types::{Message, Refusal, msg, rows::RowError};
 
@@ -55,6 +56,19 @@ pub(super) fn list(look: &ReadContext<'_>, _: ListQuotasRequest) -> Result<ListQ
     });
     let counting = COUNTED.read(look.rows, &())? != Some(Indexed::All);
     Ok(ListQuotasResponse { quotas: usual.into_iter().chain(used).collect(), counting })
+}
+
+pub(super) fn stored(look: &ReadContext<'_>, _: ListStoredRequest) -> Result<ListStoredResponse, Stop> {
+    let of_unit = |Standing { account, quota, .. }| match account.holder {
+        Holder::Unit(Some(unit)) if look.principal.covers(&unit) => Some(Stored {
+            unit_id: unit.to_string(),
+            stored_bytes: account.stored_bytes,
+            stored_max_bytes: quota.stored_bytes,
+        }),
+        Holder::Unit(_) | Holder::Principal(_) => None,
+    };
+    let free_bytes = DEFAULTS.read(look.rows, &())?.and_then(|row| row.free_bytes);
+    Ok(ListStoredResponse { units: standings(look)?.into_iter().filter_map(of_unit).collect(), free_bytes })
 }
 
 pub(super) fn concerns(look: &ReadContext<'_>) -> Result<Vec<Message>, RowError> {

@@ -33,8 +33,8 @@ use strongroom_profile::{act::Act, acts::RequestAct, figures::Figure};
 use strongroom_proto::{
     convert,
     report::{
-        Counted as WireCounted, Field, ListFiguresRequest, ListFiguresResponse, ListTrailRequest, ListTrailResponse,
-        ListUsesRequest, ListUsesResponse, TrailStep, Use, list_trail_request::Subject,
+        Counted as WireCounted, Field, ListFiguresRequest, ListFiguresResponse, ListStoredRequest, ListTrailRequest,
+        ListTrailResponse, ListUsesRequest, ListUsesResponse, TrailStep, Use, list_trail_request::Subject,
         report_service_server::ReportService,
     },
 };
@@ -52,6 +52,7 @@ use crate::edge::ReadContext;
 service! { ReportService, caller, asked;
     list_uses(ListUsesRequest) => caller.look(Act::RegisterShow, asked, list_of_uses).await?;
     list_figures(ListFiguresRequest) => caller.look(Act::FiguresShow, asked, counted).await?;
+    list_stored(ListStoredRequest) => caller.look(Act::FiguresShow, asked, super::quota::stored).await?;
     list_trail(ListTrailRequest) => caller.look(Act::TrailShow, asked, trail).await?;
 }
 

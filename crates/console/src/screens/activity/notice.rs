@@ -11,7 +11,9 @@ use crate::visit::Visit;
 use crate::{time, url};
 
 pub(super) async fn list(v: &Visit) -> Answer {
-    let (notices, next) = v.page(ListNoticesRequest { unseen_only: !v.has("seen"), ..Default::default() }).await?;
+    let (notices, next) = v
+        .page(ListNoticesRequest { unseen_only: !v.has("seen"), unit_id: v.text("unit"), ..Default::default() })
+        .await?;
     let rows = notices.iter().map(|one| {
         let about = html! {
             (named(v, "activity", &one.activity_id)) " " (named(v, "device", &one.device_id)) " " (named(v, "requests", &one.request_id))

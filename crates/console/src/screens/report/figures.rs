@@ -16,7 +16,7 @@ use crate::url::address;
 use crate::visit::Visit;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Column {
+pub(super) enum Column {
     Count(Figure),
     Interruptions,
     Coverage,
@@ -67,10 +67,10 @@ pub(super) async fn month(v: &Visit) -> Answer {
     }
     let by = [("", v.t("单位", "Unit")), ("person", v.t("人员", "Person"))];
     let note = v.t(
-        "统计本月开始的执法活动及其资料，以及本月录制而未归入活动的资料，截至此刻。记录率＝已记录÷（执法活动－免录－涉密封存）。按时率＝按时入库÷（按时入库＋逾期入库），按件计。抽查结果按登记的月份计。按人员分列时，执法活动计入列名第一的执法人员，其余资料计入录制时的设备持有人。",
+        "统计本月开始的执法活动及其资料，以及本月录制而未归入活动的资料，截至此刻。记录率＝已记录÷（执法活动－免录－涉密封存）。按时率＝按时入库÷（按时入库＋逾期入库），按件计。抽查结果按登记的月份计，计入被抽查录像的执法人员。已依法销毁的资料照常计入。按人员分列时，执法活动计入列名第一的执法人员，其余资料计入录制时的设备持有人。",
         "Activities that began in this month with their items, and recordings without an activity, as they stand now. \
          Coverage = recorded ÷ (activities − exempt − device sealed). Share on time = on time ÷ (on time + late), of items. \
-         A spot check counts in the month in which its result was entered. \
+         A spot check counts in the month in which its result was entered, for whoever recorded. Items that were disposed of still count. \
          By person, an activity counts for the officer who is named first, and other recordings for whoever had the device.",
     );
     sheet.has_bars = true;
@@ -123,7 +123,7 @@ fn request(v: &Visit, month: &Month) -> ListFiguresRequest {
     }
 }
 
-async fn sums(v: &Visit, month: &Month) -> Result<BTreeMap<Whose, Sums>, Stop> {
+pub(super) async fn sums(v: &Visit, month: &Month) -> Result<BTreeMap<Whose, Sums>, Stop> {
     // That a unit did nothing is worth a line, unless it had ended before.
     let had_ended = |id: &str| {
         v.known.units.iter().any(|unit| unit.unit_id == id && unit.ended_unix_ms.is_some_and(|end| end < month.from))

@@ -1037,6 +1037,12 @@ pub(crate) fn table(certificate: Bytes) -> Vec<Call> {
                 ..Default::default()
             }
         }),
+        row("/strongroom.admin.v1.AdminService/RegisterPeople", Act::PrincipalRegister, |key| {
+            strongroom_proto::admin::RegisterPeopleRequest { idempotency_key: key, ..Default::default() }
+        }),
+        row("/strongroom.report.v1.ReportService/ListStored", Act::FiguresShow, |_| {
+            strongroom_proto::report::ListStoredRequest {}
+        }),
         row("/strongroom.backup.v1.BackupService/TakeBackup", Act::BackupBegin, |_| TakeBackupRequest::default()),
         row("/strongroom.backup.v1.BackupService/FinishBackup", Act::BackupFinish, |key| FinishBackupRequest {
             idempotency_key: key,

@@ -49,7 +49,7 @@ fn activity(world: &World) {
     let unexplained = tab.click("说明原因").refused("cause=battery_low|text=更换电池", "R-000-13");
     let tab = unexplained.lacks("--voice-note").fill(&format!("voice={second}|second=3"));
     tab.says("更换电池").click("补齐标注").fill("label.content=店外经营").lacks("还要办的事");
-    leader.open("/activities").says("没有未说明的间断");
+    leader.open("/activities").says("有中断，已说明");
     tab.click("补交说明").fill(&format!("paper={paper}|reported_to=unit-head")).says("补交的说明");
     tab.click("登记环节").fill("name=责令改正").says("责令改正");
 
@@ -124,4 +124,29 @@ fn device(world: &World) {
     world.visitor("secrecy").open(path).click("启封").fill("note=不涉密").says("在库");
     custodian.open("/person/recorder").fill("").says("已清退");
     custodian.open("/devices").fill("q=dsj").says("记录仪 07").lacks(">D1<").click("配备情况");
+}
+
+#[test]
+fn an_officer_watches_splits_and_disowns_what_a_camera_brought() {
+    let world = World::up();
+    let run = |words: &str| world.cluster.json(&words.split(' ').collect::<Vec<_>>());
+    run("--as custodian device issue D1 --to recorder --accessories 无");
+    run("--as recorder device accept D1");
+    world.let_pass(2);
+    let (officer, date) = (world.visitor("recorder"), day(&world, -1));
+    let [first, ..] = [0, 2, 4].map(|minute| {
+        let times = format!("--recorded-start {date}T09:0{minute}:00 --recorded-end {date}T09:0{minute}:59");
+        ingest(&world, &format!("{minute}.mp4"), &format!("--device D1 {times}"))
+    });
+    let visit = officer.open("/activities/proposed").click("确认并标注");
+    let fields = "kind=巡查|party=某商行|matter=占道|place=人民路|officers=recorder 3201";
+    visit.says("观看").click("从这段起另算一次").lacks("2.mp4").fill(fields).says("2 段");
+    officer.open(&format!("/view/{first}?reason=回看")).lacks("申请");
+    let rest = officer.open("/activities/proposed").click("归入并标注");
+    rest.lacks("0.mp4").lacks("name=\"place\"").click("从这段起另算一次").says("地点");
+    rest.click("不是我录的").fill("reason=借给了李娜").says("1 段");
+
+    let head = world.visitor("unit-head");
+    head.open("/notices").says("非本人摄录");
+    world.visitor("head").open(&format!("/reports/overview?month={}", &date[..7])).says("100%（1/1）");
 }
