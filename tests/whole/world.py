@@ -130,12 +130,13 @@ class World:
         self.told.append((life, text))
 
     def run(self, who, line, life=None, lang=None, is_look=False):
-        """Runs a command; its output is JSON unless a language is named. None may crash or be misunderstood."""
+        """Runs a command; its output is JSON unless a language is named. None may crash or be misunderstood.
+        `␣` is a space within an argument."""
         words = (["--context", f"c/{who}.toml"] if who in self.added else []) + (["--as", who] if who else [])
         form = ["--lang", lang] if lang else ["--lang", "en", "--output", "json"]
         with self.cores:
             done = subprocess.run(
-                [self.binary, "--yes", *form, *words, *line.split()],
+                [self.binary, "--yes", *form, *words, *(word.replace("␣", " ") for word in line.split())],
                 cwd=self.folder,
                 env=self.environment,
                 stdin=subprocess.DEVNULL,
@@ -147,7 +148,7 @@ class World:
             why = re.search(r"\b[A-Z]+(_[A-Z]+)+\b|\b(DISPOSED|REMOVED|QUARANTINED|RESTRICTED)\b", done.stderr)
             ending = f"   # exits {done.returncode} {why[0] if why else ''}" if done.returncode else ""
             self.tell(life, f"strongroom {' '.join([*words, line])}{ending}")
-        is_understood = done.returncode in (0, 1, 3) or "INVALID_ARGUMENT" in done.stderr
+        is_understood = done.returncode in (0, 1, 3) or re.search("INVALID_ARGUMENT|FIELD_MISSING", done.stderr)
         is_orderly = is_understood and not re.search("panicked|INTERNAL", done.stderr)
         require(is_orderly, "every command ends in an orderly way", f"{line}: {done.stderr[-600:]}")
         return Outcome(done.returncode, done.stdout, done.stderr)
@@ -163,7 +164,7 @@ class World:
     def add_principal(self, name, rights, life=None):
         self.must(None, f"pki issue-client {name} --authorities c/pki --to c/identities", life)
         self.must("security", f"principal register {name} --certificate c/identities/{name}.pem {rights}", life)
-        identity = f'[identities.{name}]\ncertificate = "identities/{name}.pem"\nkey = "identities/{name}.key"\n'
+        identity = f'[identities."{name}"]\ncertificate = "identities/{name}.pem"\nkey = "identities/{name}.key"\n'
         context = (self.folder / "c/context.toml").read_text().split("[identities.")[0]
         (self.folder / f"c/{name}.toml").write_text(context + identity)
         self.added.add(name)

@@ -4,18 +4,31 @@ use std::process::Command;
 
 use crate::BINARY;
 
-fn play(arguments: &[&str]) {
-    let program = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/whole/play.py");
-    let status = Command::new("python3").args(["-B", program, BINARY]).args(arguments).status().expect("python3 runs");
+fn play(program: &str, arguments: &[&str]) {
+    let program = format!("{}/../../tests/whole/{program}", env!("CARGO_MANIFEST_DIR"));
+    let status = Command::new("python3").args(["-B", &program, BINARY]).args(arguments).status().expect("python3 runs");
     assert!(status.success(), "what went wrong is printed above");
 }
 
 #[test]
 fn random_lives_of_the_whole_product_keep_one_truth() {
-    play(&["--seeds", "0..1", "--lives", "12"]);
+    play("play.py", &["--seeds", "0..1", "--lives", "12"]);
 }
 
 #[test]
 fn each_command_that_is_new_since_the_test_began_has_an_event() {
-    play(&["--check-commands"]);
+    play("play.py", &["--check-commands"]);
 }
+
+macro_rules! papers_and_figures_are_true_under {
+    ($($name:ident)*) => {
+        mod papers_and_figures_are_true_under {$(
+            #[test]
+            fn $name() {
+                super::play("papers.py", &[&stringify!($name).replace('_', "-")]);
+            }
+        )*}
+    };
+}
+
+papers_and_figures_are_true_under! { xiamen_chengguan qidong_chengguan shier_shi_zhujian neiqiu_weijian renfang }

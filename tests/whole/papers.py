@@ -1,0 +1,308 @@
+#!/usr/bin/env python3
+"""One officer's morning and what the office makes of it, under a regulation's profile. Every form is printed at each stage, and its
+cells and the month's figures are held against what really happened.
+
+    tests/whole/papers.py BINARY PROFILE [FOLDER]     with a folder, the PDFs are made and kept there
+"""
+
+import contextlib
+import hashlib
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+import tomllib
+from pathlib import Path
+
+from world import CHECKOUT, Broken, World, eventually, require
+
+CASE, OFFICER, COLLEAGUE, KEEPER, COURT = "城罚〔2026〕7号", "王磊", "李娜", "赵敏", "区人民法院"
+CAST = {OFFICER: "recorder --unit U1", KEEPER: "custodian --unit U1", "孙悦": "legal", "周立": "unit-head --unit U1"}
+CAST |= {"钱江": "head", "吴海": "archivist", "郑洁": "inspector"}
+TYPED = {"receiving_org": COURT, "applicant_unit": "U1"}
+BY_ROLE = {rights.split()[0]: name for name, rights in CAST.items()}
+# What papers may have in Latin letters: digests, numbers of matters, file names, formats, and the commands that a court types.
+LATIN = r"[0-9a-f]{8,}|[A-Z]{1,4}-?\d[\w.-]*|\.(mp4|avi|pdf|png|vtt|srt|html|certificate)\b|strongroom verify"
+LATIN += r"|\b(SHA-256|[KMG]i?B|MP4|AVI|PDF|PNG|SRT)\b"
+SETTLED = """[acts.{act}]
+requesters = ["legal"]
+approvers = "head"
+executors = ["custodian"]
+valid-days = 30
+uses = 1
+interpreted = true
+"""
+
+
+def at(seconds, form="%Y-%m-%dT%H:%M:%S"):
+    return time.strftime(form, time.gmtime(seconds + 8 * 3600))
+
+
+class Office:
+    def __init__(self, world, profile, kept):
+        self.world, self.kept, self.must = world, kept, world.must
+        text = (CHECKOUT / f"profiles/{profile}.toml").read_text()
+        # Where a regulation names no approver or no retention, its agency settles that first.
+        for act in ("copy", "transfer"):
+            text = re.sub(rf"\[acts\.{act}\]\nunspecified = true\n(note = .*\n)?", SETTLED.format(act=act), text)
+        text = text.replace("[floor]\nunspecified = true", "[floor]\nmonths = 6\ninterpreted = true")
+        (world.folder / "profile.toml").write_text(text)
+        self.profile, self.began = tomllib.loads(text), int(time.time()) + 2
+
+    def start(self):
+        self.must(None, "dev up --dir c --nodes 3 --scheme 1+2 --no-console --profile profile.toml")
+        for name, rights in CAST.items():
+            self.world.add_principal(name, f"--role {rights}")
+        self.world.add_principal("采集站", "--role station --unit U1")
+
+    def film(self, name, options):
+        line = f"ffmpeg -v error -f lavfi -i testsrc=s=96x64:r=5:d=4 {options} {name}"
+        subprocess.run(line.split(), cwd=self.world.folder, check=True)
+        return hashlib.sha256((self.world.folder / name).read_bytes()).hexdigest()
+
+    def grant(self, act, what):
+        """Has a request approved. Returns it, and who hands it out."""
+        rule = self.profile["acts"][act]
+        rule = rule[0] if isinstance(rule, list) else rule
+        line = f"request submit --act {act} {what} --reason 举证"
+        line += f" --field purpose={rule['purpose']['code']}" if "purpose" in rule else ""
+        if act == "transfer":
+            line += f" --field recipient={COURT} --field recipient_kind=court --field letter_no=9号 --field agent_id=3号"
+        asker = BY_ROLE["unit-head" if "legal" in str(rule["approvers"]) else "legal"]
+        made = self.filled(asker, line).json
+        name = (made[0] if "--case" in what else made)["request"]
+        for role in ("legal", "unit-head", "head"):
+            self.world.run(BY_ROLE[role], f"request approve {name}")
+        return name, BY_ROLE[rule["executors"][0]]
+
+    def filled(self, who, line):
+        """Runs a command, and types whatever fields it asks for."""
+        for _ in range(8):
+            done = self.world.run(who, line)
+            asked = re.findall(r"(?:--field|[^\x00-\x7f]|`:|,) ([a-z_]{3,})(?=[=；,.\n])", done.err)
+            asked = {name for name in asked if f" {name}=" not in line}
+            if done or "FIELD_MISSING" not in done.err or not asked:
+                break
+            line += "".join(f" --field {name}={TYPED.get(name, '手填')}" for name in sorted(asked))
+        require(done, "what nothing forbids is done", f"{line}: {done.err[-600:]}")
+        return done
+
+    def form(self, stage, line):
+        """The cells of a form: its fields, and its rows."""
+        folder = self.world.folder / f"forms{next(self.world.serial)}"
+        self.must("孙悦", f"form fill {line} --draft --to {folder}" + " --no-pdf" * (not self.kept))
+        for pdf in folder.glob("*.pdf"):
+            shutil.copy(pdf, self.kept / f"{stage}-{line.split()[0]}.pdf")
+        return read(next(folder.glob("*.json")))
+
+    def figures(self):
+        rows = self.world.look("钱江", f"report month {at(self.began, '%Y-%m')} --unit U1 --people")
+        field = {"activities", "recorded", "not-recorded", "on-time", "late", "not-brought-in", "gaps", "unassigned"}
+        field |= {"undated", "unlabelled", "labelled-late", "met", "not-met"}
+        return {(it["figure"], it["person"], it["detail"]): it["count"] for it in rows if it["figure"] in field}
+
+
+def read(path):
+    form = json.loads(path.read_text())
+    fields = {it["name"]: it["cell"]["text"] for it in form["fields"]}
+    rows = [{name: cell["text"] for name, cell in row.items()} for row in form["rows"]]
+    texts = [form["title"], *form["notes"], *form["signers"], *(it["words"] for it in form["fields"] + form["columns"])]
+    for text in [*texts, *fields.values(), *(text for row in rows for text in row.values())]:
+        word = re.search(r"[A-Za-z_]{2,}", re.sub(LATIN, "", text))
+        require(not word and "desk" not in text, "a paper has no English word or internal name", f"{path.name}: {text}")
+    return fields, rows
+
+
+def probed(path):
+    words = ["ffprobe", "-v", "error", "-show_streams", "-show_format", "-of", "json", path]
+    return json.loads(subprocess.run(words, capture_output=True, check=True).stdout)
+
+
+def expect(rule, cells, **wanted):
+    for name, text in wanted.items():
+        require(text in cells.get(name, ""), rule, f"{name}: {cells.get(name)!r} lacks {text!r}")
+
+
+def in_the_field(office):
+    """Ten seconds of a visit of half a minute are recorded, in two formats. A third film has no visit."""
+    must, profile = office.must, office.profile
+    must(KEEPER, "device add DSJ-7 --unit U1 --type bwc --model 警翼")
+    must(KEEPER, f"device issue DSJ-7 --to {OFFICER} --accessories 充电座")
+    must(OFFICER, "device accept DSJ-7")
+    office.began = began = int(time.time()) + 1
+    films = {"现场.mp4": "-pix_fmt yuv420p", "询问.avi": "-c:v mpeg4", "巡查.mp4": "-pix_fmt yuv420p -vf hflip"}
+    digests, items = [office.film(*film) for film in films.items()], []
+    time.sleep(max(0, began + 21 - time.time()))
+    for name, start in zip(films, (0, 4, 16), strict=True):
+        line = f"ingest {name} --device DSJ-7 --unit U1 --recorded-start {at(began + start)}"
+        items.append(must("采集站", line).json[0]["item"])
+    kind = profile.get("activities", {}).get("kinds", [{"code": "巡查"}])[0]["code"]
+    officers = f"--officer {OFFICER}:001 --officer {COLLEAGUE}:002"
+    opening = f"activity open A-1 --unit U1 --kind {kind} {officers} --place 人民路 --party 商行 --matter 占道经营"
+    must(OFFICER, f"{opening} --started {at(began)}")
+    for item in items[:2]:
+        must(OFFICER, f"activity attach A-1 {item}")
+    must(OFFICER, f"activity end A-1 --at {at(began + 20)}")
+    must(OFFICER, "item label --activity A-1 content=检查 party=商行 inspect_content=检查")
+    must(OFFICER, f"item label {items[2]} content=巡查 party=无 inspect_content=巡查")
+    (office.world.folder / "说明.pdf").write_bytes(b"%PDF-1.4 " + os.urandom(99))
+    paper = must(OFFICER, "ingest 说明.pdf --device desk --unit U1").json[0]["item"]
+    cause = profile["interruption"]["causes"][0]["code"]
+    gap = f"--from {at(began + 8)} --to {at(began + 20)} --cause {cause} --text 死机 --statement {paper}"
+    must(OFFICER, f"activity interruption A-1 {gap} --reported-to 周立" + f" --kept-by {KEEPER}" * ("kept-by" in profile["interruption"]))
+    must("孙悦", f"case open {CASE} --unit U1 --title 占道经营案")
+    must("孙悦", f"case bind {CASE} --item {items[0]} --item {items[1]}")
+    must("孙悦", f"item label {items[0]} review.remark=内部意见")
+    return items, digests
+
+
+def of_the_visit(office):
+    began = office.began
+    for index, row in enumerate(office.form("original", f"matters-list {CASE}")[1]):
+        start = at(began + 4 * index, "%Y-%m-%d %H:%M:%S")
+        expect("a typed time says so", row, start=f"{start}（人工填写）")
+        expect("an explained gap is still a gap", row, preservation_status="有中断，已说明（间断 1 处，共 00:00:12）")
+        require(row["recorder"] == OFFICER, "only whoever had the camera has recorded", row["recorder"])
+    [row] = office.form("original", "interruption-record A-1")[1]
+    expect("a recording that did not resume is not said to", row, resumed_at="未见恢复记录", statement="死机")
+    rows = office.form("original", f"archive-entry U1 --month {at(began, '%Y-%m')}")[1]
+    require([row["content"] for row in rows] == ["检查", "检查", "巡查"], "the archive lists each recording", rows)
+    office.form("original", f"review-sheet {CASE}")
+    office.must(KEEPER, "device dock-check DSJ-7 --offset-ms 0 --un-ingested 0 --battery 80 --against 授时服务器")
+    expect("a ledger names who has the camera", office.form("original", "device-ledger DSJ-7")[0], user_identity=OFFICER)
+
+
+def derive(office, item):
+    """A clip, a still, a masked copy and a transcript of the first film."""
+    name, who = office.grant("copy", f"--item {item}")
+    made = office.filled(who, f"package make {name} --to internal --field case_no={CASE} --field applicant=孙悦").json["packages"][0]
+    require(not made["beside"], "an internal copy has no letter", made["beside"])
+    [film] = (office.world.folder / made["folder"] / "data/originals").iterdir()
+    source = f"{shutil.copy(film, office.world.folder / '原件.mp4')} --request {name} --to made"
+    for work in ("clip --start 0 --end 2", "stills --at 1", "masked --box 0@9,9,50,50␣3@9,9,50,50"):
+        office.must(who, f"derive {work} {source}")
+    (office.world.folder / "对话.srt").write_text("1\n00:00:01,000 --> 00:00:02,000\n<i>不是我的</i>\n", encoding="gbk")
+    line = f"derive import 对话.srt --from {item} --request {name} --method transcript --tool 记事本"
+    words = office.must(who, line).json[0]["item"]
+    [row] = office.form("transcript", f"transcript {words}=对话.srt")[1]
+    require(row["details"] == "不是我的", "a transcript is printed without its markup", row)
+
+
+def to_the_court(office, digests):
+    name, who = office.grant("transfer", f"--case {CASE}")
+    line = f"package make {name} --to court --field case_no={CASE} --field applicant=本局孙悦"
+    made = office.filled(who, line).json["packages"][0]
+    bag = office.world.folder / made["folder"]
+    office.must(None, f"verify {bag}")
+    if office.kept:
+        shutil.copytree(bag.parent, office.kept / "court", dirs_exist_ok=True)
+    forms = {json.loads(path.read_text())["kind"]: read(path) for path in bag.glob("data/forms/*.json")}
+    note, rows = forms["production-note"]
+    natures = sorted(re.sub("，源自.*", "", row["nature"]) for row in rows)
+    wanted = ["原始记录"] * 2 + [f"衍生件（{it}）" for it in ("剪辑片段", "截图", "文字记录", "遮挡处理件")]
+    require(natures == sorted(wanted), "a whole case brings what was derived", natures)
+    require([row["nature"] for row in rows[:2]] == wanted[:2], "recordings are numbered as in their case", rows)
+    for row in rows:
+        if row["nature"] == "原始记录":
+            require(row["sha256"] in digests, "a digest is that of the file", row)
+        else:
+            told = re.search(f"第 {row['seq']} 项系.*不是原始记录：由原始记录.*{digests[0]}", note["production_method"])
+            require(told, "a note says how each derived item was made", note["production_method"])
+    [clip] = (office.world.folder / "made").glob("原件.*-*.mp4")
+    end = re.search(r"00:00:00 至 00:00:(\d\d)", note["production_method"])
+    require(end and abs(int(end[1]) - float(probed(clip)["format"]["duration"])) < 1, "a note gives the span", note)
+    expect("a note counts the masks", note, production_method="遮挡 1 处", compared="与原始记录不相同")
+    [row] = forms["transfer-register"][1]
+    require("孙悦" not in row["receiver"], "our clerk is not the receiver", row)
+    require("20" not in row["transferred_at"], "packing is not the hand-over", row)
+    expect("a register names the approved office", row, receiving_org=COURT, by=who)
+    texts = "".join(path.read_text() for path in bag.rglob("*.json"))
+    require("内部意见" not in texts, "the legal office's verdicts stay in the agency")
+    [copy] = (bag / "data/playable").iterdir()
+    require(probed(copy)["streams"][0]["codec_name"] == "h264", "what browsers cannot play has a copy that they can")
+    return name
+
+
+def of_the_request(office, stage, name):
+    kinds = ("production-note", "extraction-list", "disc-record", "retrieval-slip", "matters-list", "transfer-letter")
+    return {kind: office.form(stage, f"{kind} {name}") for kind in kinds}
+
+
+def inspect(office, item):
+    if "inspection" not in office.profile:
+        return
+    who = BY_ROLE[office.profile["inspection"]["by"][0]]
+    record = office.must(who, f"inspection target --item {item} --complaint 12345 --reason 投诉").json["record"]
+    first, *others = [it["code"] for it in office.profile["inspection"]["heads"]]
+    heads = f"--head {first}=not␣met" + "".join(f" --head {code}=met" for code in others)
+    office.must(who, f"inspection result #{record} --item {item} {heads} --problem 未告知")
+    require(office.figures().get(("not-met", OFFICER, first)) == 1, "a spot check counts for the officer", office.figures())
+    office.form("original", f"inspection-sheet #{record}")
+
+
+def dispose(office, items):
+    """Ends all that keeps the films, and has them disposed of. Returns the figures of just before."""
+    must = office.must
+    must("孙悦", f"case close {CASE} --outcome concluded --reason 结案")
+    must("吴海", f"case archive {CASE} --date {at(time.time())} --term-months 12")
+    must("ops", "cluster advance-clock --days 12000 --reason r")
+    proposing = "disposal propose --basis 期满" + "".join(f" --item {item}" for item in items)
+    name = eventually(lambda: office.world.run("吴海", proposing), "what has expired can be proposed").json["batch"]
+    office.form("disposed", f"disposal-approval {name}")
+    must("ops", "cluster advance-clock --days 8 --reason r")
+    for who in ("孙悦", "钱江"):
+        must(who, f"disposal approve {name}")
+    before = office.figures()
+    must(KEEPER, f"disposal execute {name} --supervisor 郑洁 --supervisor 周立")
+    for who in ("郑洁", "周立"):
+        eventually(lambda who=who: office.world.run(who, f"disposal sign {name}"), "a disposal can be signed")
+    office.form("disposed", f"disposal-certificate {name}")
+    return before
+
+
+def play(office):
+    office.start()
+    items, digests = in_the_field(office)
+    of_the_visit(office)
+    inspect(office, items[0])
+    derive(office, items[0])
+    name = to_the_court(office, digests)
+    of_the_request(office, "derived", name)
+    office.form("derived", f"transfer-register U1 --month {at(office.began, '%Y-%m')}")
+
+    office.world.rot(items[1])
+    office.must("ops", "cluster scrub start --reason r")
+    eventually(lambda: office.world.look("孙悦", "loss list"), "what has rotted is called lost")
+    note, rows = of_the_request(office, "lost", name)["production-note"]
+    [lost] = [row for row in rows if row["item"] == items[1]]
+    expect("a lost item is not said to be copied", note, production_method=f"第 {lost['seq']} 项现已灭失")
+    office.must(KEEPER, "loss recover 询问.avi")
+
+    for hold in office.world.look("孙悦", "hold list"):
+        for who in ("孙悦", "钱江"):
+            office.must(who, f"hold release {hold['hold']} --reason 结案")
+    before = dispose(office, items[1:])
+    counts = {figure: count for (figure, person, _), count in before.items() if person == OFFICER}
+    wanted = {"activities": 1, "recorded": 1, "unassigned": 1}
+    require(wanted.items() <= counts.items() and "gaps" not in counts, "the figures are those of the morning", before)
+    require(office.figures() == before, "a disposal changes no past month", f"{before} then {office.figures()}")
+    rows = of_the_request(office, "disposed", name)["retrieval-slip"][1]
+    expect("a slip says what is gone", next(row for row in rows if row["item"] == items[1]), content="已销毁")
+
+
+def main(binary, profile, kept=None):
+    with tempfile.TemporaryDirectory(prefix="papers-") as folder, contextlib.ExitStack() as ending:
+        world = World(os.path.abspath(binary), Path(folder), [])
+        ending.callback(world.stop)
+        try:
+            play(Office(world, profile, kept and Path(kept).resolve()))
+        except Broken as fault:
+            sys.exit("\n".join([*(text for _, text in world.told[-5:]), f"{profile}: {fault}"]))
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
