@@ -3308,3 +3308,4 @@ hint-import-meanings = say once what each unknown word means, as in --map { $wor
 playable-copy-too-large = it would not fit the room that was planned for it
 package-without-playable-copy = browsers may not play { $path }, and no copy for viewing could be made: { $error }
 package-making-playable-copy = making a copy of { $path } that browsers can play
+disown-by-holder-only = only whoever had the camera can say that a recording is not theirs, and for one recording at a time

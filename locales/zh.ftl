@@ -3284,3 +3284,4 @@ hint-import-meanings = 请逐一说明不认识的词的含义，如 --map { $wo
 playable-copy-too-large = 转换结果超出了预留的空间
 package-without-playable-copy = 浏览器可能无法播放 { $path }，且未能制作播放用副本：{ $error }
 package-making-playable-copy = 正在为 { $path } 制作浏览器可播放的副本
+disown-by-holder-only = 只有当时持有设备的人才能声明录像非本人摄录，且须逐段声明

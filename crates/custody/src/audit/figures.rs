@@ -21,7 +21,7 @@ use crate::{
     },
     field::{activity::row::ItemTimesRow, unassigned},
     field::{
-        activity::{self, ACTIVITIES, row::ActivityRow},
+        activity::{self, row::ActivityRow},
         deadline::Standing,
         device::{DEVICE_ENTRIES, DEVICE_INCIDENTS},
         gaps::Gap,
@@ -30,7 +30,6 @@ use crate::{
     inspection::{self, InspectionOf, draw::DRAWS},
     item,
     item::{ItemRow, trace},
-    keeping::shared,
     registers::{access::PRINCIPALS, equipment::DEVICES},
 };
 
@@ -217,15 +216,15 @@ fn results(rows: &(impl Rows + ?Sized), seq: RecordSeq, record: &Record) -> Resu
     newest.heads.into_iter().map(|(head, found)| (head, found.met)).map(one).collect()
 }
 
-/// Whom a recording counts for, as in [`of_activity`] and [`of_item`], and its activity.
+/// Whoever had the camera, and the recording's activity. If they were not at it, its first officer.
 fn answerable(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<(String, Option<ActivityId>), RowError> {
     let Some(trace::Counted { item, .. }) = trace::read(rows, id)? else { return Ok(Default::default()) };
-    for activity in shared::current_activities(rows, id, &item)? {
-        if let Some(row) = ACTIVITIES.read(rows, &activity)? {
-            return Ok((first_officer(&row), Some(activity)));
-        }
-    }
-    Ok((activity::times(rows, id)?.user.map(|user| user.to_string()).unwrap_or_default(), None))
+    let holder = activity::times(rows, id)?.user.map(|user| user.to_string()).unwrap_or_default();
+    Ok(match activity::first_of(rows, id, &item)? {
+        Some(row) if row.officers.iter().any(|officer| officer.name == holder) => (holder, Some(row.id)),
+        Some(row) => (first_officer(&row), Some(row.id)),
+        None => (holder, None),
+    })
 }
 
 fn first_officer(activity: &ActivityRow) -> String {

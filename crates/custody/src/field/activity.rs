@@ -304,7 +304,8 @@ pub fn own_of(
     id: ItemId,
     item: &ItemRow,
 ) -> Result<Option<ActivityId>, RowError> {
-    if Rules::read(rows)?.knows_holders_visits() && recorder(rows, id, item)?.as_ref() == Some(who) {
+    let has_recorded = times(rows, id)?.user.as_ref() == Some(who) && !is_disowned(item, who);
+    if has_recorded && Rules::read(rows)?.knows_holders_visits() {
         for number in current_activities(rows, id, item)? {
             let is_theirs = |row: ActivityRow| {
                 row.opened_by == *who || row.officers.iter().any(|officer| officer.name == who.as_str())
@@ -328,12 +329,19 @@ pub fn own_of(
     Ok(own.then(|| number.clone()))
 }
 
-/// Who had the camera when the recording started, unless they say that it is not theirs.
+/// The first activity that an item is a recording of. A station may have named one of another unit.
 ///
 /// # Errors
 /// [`RowError`] where a row cannot be read.
-pub fn recorder(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Option<PrincipalId>, RowError> {
-    Ok(times(rows, id)?.user.filter(|user| !is_disowned(item, user)))
+pub fn first_of(rows: &(impl Rows + ?Sized), id: ItemId, item: &ItemRow) -> Result<Option<ActivityRow>, RowError> {
+    for number in current_activities(rows, id, item)? {
+        if let Some(row) = ACTIVITIES.read(rows, &number)?
+            && recording_of(rows, &row, id)?.is_some()
+        {
+            return Ok(Some(row));
+        }
+    }
+    Ok(None)
 }
 
 /// Whether this person's last word on the item is that it is not theirs.

@@ -116,13 +116,14 @@ pub fn of(rows: &(impl Rows + ?Sized), activity: &ActivityRow, now: UnixMillis) 
     for (id, row) in attached.rows {
         items.extend(item_report(rows, activity, (id, row), counts.contains(&id), (&rules, due), now)?);
     }
-    // Where the times of a recording are lost, nobody can say that there was a gap.
+    // Where the times of a recording are lost, nobody can say that there was a gap, or that a document differs.
     let is_untimed = items.iter().any(|item| item.counts && item.gone == Some(Gone::Untimed));
     let gaps = if is_untimed { Vec::new() } else { gaps_of(activity, &timed, &interruptions) };
     let preservation = preservation(activity, &recordings, &gaps, &exemptions, attached.whole);
     let ingest = whole_standing(ingest_due.as_ref(), &items, explained(activity, &exemptions), now);
     let missing_angles = missing_angles(activity, &items);
-    let mut findings = findings(activity, &timed, &exemptions, &missing_angles, preservation);
+    let mut findings =
+        findings(activity, if is_untimed { &[] } else { &timed }, &exemptions, &missing_angles, preservation);
     let of_items = items.iter().filter(|item| item.counts).flat_map(|item| &item.findings);
     findings.extend(of_items.filter(|finding| *finding == Finding::PausesNotChecked.name()).take(1).cloned());
     Ok(ActivityReport {
@@ -159,16 +160,17 @@ fn item_report(
 ) -> Result<Option<ItemReport>, RowError> {
     let Some(trace::Counted { item, gone }) = trace::read(rows, id)? else { return Ok(None) };
     let mut times = activity::times(rows, id)?;
+    let stopped_at = if let Some(Gone::Traced { unlabelled_at }) = gone { unlabelled_at } else { None };
     let lacks_labels = || match gone {
         None => known::untyped(rows, rules, id, &item).map(|untyped| !untyped.missing.is_empty()),
-        Some(gone) => Ok(gone == Gone::Traced { lacked_labels: true }),
+        Some(_) => Ok(stopped_at.is_some()),
     };
     if times.labelled_at.is_none() && !lacks_labels()? {
         // The opening of the activity said what was missing.
         times.labelled_at = Some(item.sealed_at.max(activity.opened_at));
     }
     let ingest = deadline::standing(ingest_due, Some(item.sealed_at), now);
-    let label = deadline::standing(label_due, times.labelled_at, now);
+    let label = deadline::standing(label_due, times.labelled_at, stopped_at.unwrap_or(now));
     let mut findings = activity::backfill(activity, times.corrected(item.description.recorded_start));
     if ingest == Standing::Late {
         findings.push("LATE_INGEST".to_owned());
@@ -188,7 +190,7 @@ fn item_report(
 pub(crate) fn going(rows: &dyn Rows, id: ItemId, item: &ItemRow, now: UnixMillis) -> Result<Going, Stop> {
     let rules = deadline::of_profile(&in_force::profile_of(rows, &item.description.unit)?);
     Ok(Going {
-        lacks_labels: !known::untyped(rows, &rules, id, item)?.missing.is_empty(),
+        unlabelled_at: (!known::untyped(rows, &rules, id, item)?.missing.is_empty()).then_some(now),
         is_unassigned: unassigned::of(rows, id, item, now)?.is_some(),
     })
 }

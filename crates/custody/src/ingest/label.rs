@@ -63,8 +63,13 @@ pub(crate) fn label(decision: &mut Decision<'_>, command: &LabelItem) -> Result<
     within_item(decision.rows, &principal, command.item, &item)?;
     refuse_quarantined(command.item, &item)?;
     let (_, row) = newest_profile(decision.rows, &item.retention.profile)?;
-    if decision.rules.knows_holders_visits() && command.name == DISOWNED && !command.value.trim().is_empty() {
-        notice::give_of_item(decision, (command.item, &item.description), "RECORDING_DISOWNED")?;
+    if decision.rules.knows_holders_visits() && command.name == DISOWNED {
+        if *activity::times(decision.rows, command.item)?.user.as_ref().unwrap_or(&item.sent_by) != principal.id {
+            return Err(Refusal::invalid(msg!("disown-by-holder-only")).into());
+        }
+        if !command.value.trim().is_empty() {
+            notice::give_of_item(decision, (command.item, &item.description), "RECORDING_DISOWNED")?;
+        }
     }
     let said = Said { by: principal.id, name: &command.name, value: &command.value };
     append(decision, command.item, item, &said, &row.profile)?;
@@ -78,6 +83,9 @@ pub(crate) fn label_activity(decision: &mut Decision<'_>, command: &LabelActivit
     check_label_name(&command.name)?;
     refuse_verdict(decision, &principal, &command.name)?;
     check_text(Message::text(&command.name), &command.value)?;
+    if decision.rules.knows_holders_visits() && command.name == DISOWNED {
+        return Err(Refusal::invalid(msg!("disown-by-holder-only")).into());
+    }
     let activity = activity::own(decision, &principal, &command.activity)?;
     let profile = in_force::profile_of(decision.rows, &activity.unit)?;
     let recordings = activity::recordings(decision.rows, &activity)?;

@@ -42,7 +42,7 @@ struct Trace {
     #[n(7)]
     quarantined: bool,
     #[n(8)]
-    lacked_labels: bool,
+    unlabelled_at: Option<UnixMillis>,
 }
 
 /// An item as reports count it, whether it is kept or gone.
@@ -55,7 +55,8 @@ pub struct Counted {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Gone {
     Traced {
-        lacked_labels: bool,
+        /// When it went, if it lacked labels then. Nobody could add them later, so their deadline stops there.
+        unlabelled_at: Option<UnixMillis>,
     },
     /// It went under rules that left no trace. Only its seal is known.
     Untimed,
@@ -63,7 +64,7 @@ pub enum Gone {
 
 /// What an item is to reports when it goes.
 pub(crate) struct Going {
-    pub(crate) lacks_labels: bool,
+    pub(crate) unlabelled_at: Option<UnixMillis>,
     pub(crate) is_unassigned: bool,
 }
 
@@ -118,7 +119,7 @@ pub fn read(rows: &(impl Rows + ?Sized), id: ItemId) -> Result<Option<Counted>, 
         statements: Vec::new(),
         filed_before: Vec::new(),
     };
-    let gone = trace.map_or(Gone::Untimed, |trace| Gone::Traced { lacked_labels: trace.lacked_labels });
+    let gone = trace.map_or(Gone::Untimed, |trace| Gone::Traced { unlabelled_at: trace.unlabelled_at });
     Ok(Some(Counted { item, gone: Some(gone) }))
 }
 
@@ -138,7 +139,7 @@ pub(crate) fn leave(rows: &mut dyn Rows, id: ItemId, item: &ItemRow, going: &Goi
         pauses: facts.pauses,
         is_companion: facts.is_companion,
         quarantined: item.quarantined,
-        lacked_labels: going.lacks_labels,
+        unlabelled_at: going.unlabelled_at,
     };
     TRACES.write(rows, &id, &trace);
     if going.is_unassigned {

@@ -8,10 +8,11 @@ use strongroom_custody::{
         notice,
         report::Preservation,
     },
-    ingest::label::LabelItem,
+    ingest::label::{LabelActivity, LabelItem},
     item::trace,
 };
 use strongroom_profile::words::DISOWNED;
+use strongroom_types::Reason;
 
 use crate::{
     activities::{activity, open, opened, record, report},
@@ -71,11 +72,11 @@ fn footage_is_the_work_of_whoever_had_the_camera_until_they_disown_it() {
 
     let disown =
         || Command::LabelItem(LabelItem { item: item(9), name: DISOWNED.to_owned(), value: "借出".to_owned() });
-    cluster.done("recorder-2", disown());
-    assert!(is_own(&cluster, "recorder"), "nobody disowns it for another");
+    cluster.refused("recorder-2", disown(), Reason::InvalidArgument);
+    let whole = LabelActivity { activity: id("A-1"), name: DISOWNED.to_owned(), value: "借出".to_owned() };
+    cluster.refused("recorder", Command::LabelActivity(whole), Reason::InvalidArgument);
     let notices = |cluster: &Cluster| notice::waiting(&cluster.rows, None).expect("reads").len();
     let before = notices(&cluster);
     cluster.done("recorder", disown());
     assert!(!is_own(&cluster, "recorder") && notices(&cluster) == before + 1);
-    assert_eq!(activity::recorder(&cluster.rows, item(9), &cluster.item(9)).expect("reads"), None);
 }

@@ -460,7 +460,7 @@ pub(super) fn item_message(
         other_statements: row.statements.iter().map(|statement| other_statement(statement, hides)).collect(),
         ingest_due_unix_ms: None,
         recorded_by: super::wire::text(
-            strongroom_custody::field::activity::recorder(look.rows, id, row)?.filter(|_| !hides),
+            strongroom_custody::field::activity::times(look.rows, id)?.user.filter(|_| !hides),
         ),
         ingest: String::new(),
         known_labels: if hides { BTreeMap::new() } else { named.labels_known },

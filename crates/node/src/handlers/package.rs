@@ -18,7 +18,7 @@ use strongroom_custody::{
         session,
     },
 };
-use strongroom_custody::{keeping::shared, registers::unit::UNITS, rulebook::in_force};
+use strongroom_custody::{registers::unit::UNITS, rulebook::in_force};
 use strongroom_engine::{packages, policies};
 use strongroom_profile::act::Act;
 use strongroom_proto::{
@@ -152,18 +152,9 @@ fn about(rows: &dyn Rows, item: ItemId, row: &ItemRow) -> Result<BTreeMap<String
 /// The activity of a recording, by which the court's page lists it.
 fn visit(rows: &dyn Rows, item: ItemId) -> Result<Vec<(&'static str, String)>, Stop> {
     let Some(row) = strongroom_custody::item::ITEMS.read(rows, &item)? else { return Ok(Vec::new()) };
-    for id in shared::current_activities(rows, item, &row)? {
-        if let Some(activity) = activity::ACTIVITIES.read(rows, &id)? {
-            let started = ("activity_started", activity.started_at.to_string());
-            return Ok(vec![
-                ("activity", id.to_string()),
-                started,
-                ("place", activity.place),
-                ("matter", activity.matter),
-            ]);
-        }
-    }
-    Ok(Vec::new())
+    let Some(visit) = activity::first_of(rows, item, &row)? else { return Ok(Vec::new()) };
+    let started = ("activity_started", visit.started_at.to_string());
+    Ok(vec![("activity", visit.id.to_string()), started, ("place", visit.place), ("matter", visit.matter)])
 }
 
 fn opened(look: &ReadContext<'_>, session: SessionId) -> Result<OpenPackageResponse, Stop> {
