@@ -79,6 +79,6 @@ impl Papers {
         said.insert("disc_no".to_owned(), format!("{}/{}", part.number, part.count));
         let copies: Vec<_> =
             part.items.iter().map(|item| (item.item, item.path.rsplit('/').next().unwrap_or_default())).collect();
-        (self.dossier.only(&copies), said)
+        (self.dossier.only(&copies, part.items.iter().any(|item| crate::playable::bytes_max(item) > 0)), said)
     }
 }

@@ -27,6 +27,9 @@ const OF_SESSION: [&str; 5] = ["produced_at", "extracted_at", "provided_at", "pr
 const OF_PACKAGE: [&str; 4] = ["package_no", "disc_no", "digest", "policy_fingerprint"];
 /// Whoever hands out, unless the register names somebody else.
 const MAKERS: [&str; 2] = ["produced_by", "extracted_by"];
+/// Earlier releases take a copy for a file that was added.
+const PLAYABLE_COPIES: &str =
+    "包内的播放用副本系转换格式制成，仅供观看，不是原始记录；用程序核验此包，须用 0.2.0 或更新的版本。";
 
 /// The records of one request. Labels and names change later: keep it to get the same forms again.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +38,8 @@ pub struct Dossier {
     kinds: Vec<Kind>,
     /// Fields of the register that whoever hands out fills in.
     to_register: Vec<String>,
+    #[serde(default)]
+    has_playable_copies: bool,
 }
 
 impl Dossier {
@@ -48,9 +53,9 @@ impl Dossier {
 
     /// The same for some of its items, such as those of one disc, under the names of their copies. They keep their numbers.
     #[must_use]
-    pub fn only(&self, copies: &[(ItemId, &str)]) -> Self {
+    pub fn only(&self, copies: &[(ItemId, &str)], has_playable_copies: bool) -> Self {
         let names: BTreeMap<_, _> = copies.iter().map(|(item, name)| (item.to_string(), *name)).collect();
-        let mut part = self.clone();
+        let mut part = Self { has_playable_copies, ..self.clone() };
         part.facts.rows.retain_mut(|row| {
             let name = row.get("item").and_then(|item| names.get(item));
             row.extend(name.map(|name| ("file_name".to_owned(), (*name).to_owned())));
@@ -152,6 +157,8 @@ impl Dossier {
 
         let mut known = of_request(reader, &request, act).await?;
         known.extend(std::mem::take(&mut facts.values).into_iter().filter(|(_, text)| !text.is_empty()));
+        // Of the whole request: a transcript may be on another disc than its recording.
+        facts.usual.extend(nature::transcripts(&facts.rows).map(|words| ("transcript".to_owned(), words)));
         facts.usual.insert("applicant".to_owned(), request.requester.clone());
         // Whoever has no unit works for the whole agency. Of an applicant from outside, only the register can say that.
         let is_ours = ["", &request.requester].contains(&first(&known, &["applicant"]));
@@ -171,7 +178,7 @@ impl Dossier {
             }
         };
         kinds.extend(matches!(act, RequestAct::Transfer | RequestAct::Provide).then_some(Kind::TransferRegister));
-        Ok(Self { facts, kinds, to_register })
+        Ok(Self { facts, kinds, to_register, has_playable_copies: false })
     }
 
     /// What one of its forms is filled from.
@@ -181,19 +188,22 @@ impl Dossier {
         let bytes: u64 =
             self.facts.rows.iter().filter_map(|row| row.get("size")?.parse().ok()).fold(0, u64::saturating_add);
         let contents = items::summary(&each("content"), facts.rows.len());
+        let has_gone = !each("gone").is_empty();
+        let size = if has_gone { String::new() } else { format!("，共 {}", units::short_size(bytes)) };
+        if has_gone {
+            facts.notes.push("已销毁或移出的资料列于末尾，序号可能与此前的复制件不同。".to_owned());
+        }
+        if self.has_playable_copies && matches!(kind, Kind::ProductionNote | Kind::TransferLetter) {
+            facts.notes.push(PLAYABLE_COPIES.to_owned());
+        }
         facts.values.extend(values! {
-            amount: format!("{} 件{}，共 {}", facts.rows.len(), nature::derived_among(&facts.rows), units::short_size(bytes)),
+            amount: format!("{} 件{}{size}", facts.rows.len(), nature::derived_among(&facts.rows)),
             matters: ranges(&each("seq")),
             content_copied: contents,
         });
         let day = first(&facts.values, &["provided_at"]).split(' ').next().unwrap_or_default();
         facts.usual.extend(values! { content: contents, burnt_at: day, period: day });
-        facts.usual.extend(nature::claims(&facts.rows));
-        if each("method").contains(&"transcript") {
-            facts.usual.insert("transcript".to_owned(), "见下列文件中的文字记录。".to_owned());
-        } else if !each("media_type").contains(&"audio") {
-            facts.usual.insert("transcript".to_owned(), "未附声音内容的文字记录。".to_owned());
-        }
+        facts.claims = nature::claims(&facts.rows);
         // What the register had to be told, because the cluster did not know it of every item.
         for (name, text) in self.facts.values.iter().filter(|(name, _)| items::LABELS.contains(&name.as_str())) {
             for row in facts.rows.iter_mut().filter(|row| first(row, &[name.as_str()]).is_empty()) {
@@ -304,7 +314,12 @@ mod tests {
         values.extend([uses::approved_org(&values! { recipient: "法院" })]);
         name_receivers(&mut values);
         let to_register = to_register.iter().map(ToString::to_string).collect();
-        Dossier { facts: Facts { values, ..Facts::default() }, kinds: vec![Kind::TransferRegister], to_register }
+        Dossier {
+            has_playable_copies: false,
+            facts: Facts { values, ..Facts::default() },
+            kinds: vec![Kind::TransferRegister],
+            to_register,
+        }
     }
 
     #[test]

@@ -25,6 +25,9 @@ pub struct Facts {
     pub(crate) values: Values,
     /// What a field says for this subject, unless something else is known or typed.
     pub(crate) usual: Values,
+    /// What a field says for this subject, whatever else is known or typed: nobody can type a mask away.
+    #[serde(default)]
+    pub(crate) claims: Values,
     pub(crate) rows: Vec<Values>,
     pub(crate) notes: Vec<String>,
 }
@@ -51,10 +54,15 @@ impl Facts {
     /// likewise, and one cell as `name.3`.
     pub fn form(&self, kind: Kind, said: &Values) -> Form {
         let blank = self.blank(kind);
-        let field = |field: &BlankField| Field {
-            name: field.name.clone(),
-            words: field.words.clone(),
-            cell: cell(field, &self.values, said, None),
+        let field = |field: &BlankField| {
+            let mut cell = cell(field, &self.values, said, None);
+            if let Some(claim) = self.claims.get(&field.name) {
+                cell.text = match cell.from {
+                    Origin::Blank => claim.clone(),
+                    Origin::Records | Origin::Hand => format!("{claim}\n经办人另填：{}", cell.text),
+                };
+            }
+            Field { name: field.name.clone(), words: field.words.clone(), cell }
         };
         let row = |(index, row): (usize, &Values)| {
             let number = row.get("seq").cloned().unwrap_or_else(|| (index + 1).to_string());

@@ -41,7 +41,7 @@ pub(crate) fn of_item(item: &Item, original: Option<&Item>) -> Values {
         let digest = digest.unwrap_or_default();
         format!("由原始记录 {from}{digest}{how}制成{}{}", span(item, original), masks(&item.derivation_tool))
     });
-    values! { nature: nature, made: made.unwrap_or_default(), lost: if item.loss.is_some() { "yes" } else { "" } }
+    values! { nature: nature, made: made.unwrap_or_default(), original: from, lost: if item.loss.is_some() { "yes" } else { "" } }
 }
 
 /// Which part of its original it shows. Only this program seals that; a file from elsewhere has the times of its original.
@@ -53,7 +53,11 @@ fn span(item: &Item, original: Option<&Item>) -> String {
         let original = original.filter(|original| !is_corrected(original) && !is_corrected(item))?;
         u64::try_from(unix_ms.checked_sub(original.recorded_start_unix_ms)?).ok().map(length)
     };
-    match (item.derivation_method.as_str(), at(item.recorded_start_unix_ms), at(item.recorded_end_unix_ms)) {
+    match (
+        item.derivation_method.as_str(),
+        at(item.recorded_start_unix_ms),
+        at(item.recorded_end_unix_ms.saturating_add(999)),
+    ) {
         ("transcript", ..) => String::new(),
         _ if !is_ours => "，由制作人使用其他工具制作，所取范围未经系统核实".to_owned(),
         ("still", Some(at), _) => format!("，取自原始记录 {at} 处"),
@@ -103,7 +107,7 @@ pub(crate) fn claims(rows: &[Values]) -> Values {
     values! {
         production_method: lines(method),
         original_carrier: lines(vec![
-            say(&recorded, "由下列设备摄录，文件已导入本机关执法音像资料存储系统保存。"),
+            say(&recorded, "据入库登记由下列设备摄录，文件已导入本机关执法音像资料存储系统保存。"),
             say(&derived, "所依据的原始记录，其编号见制作方法。"),
             say(&brought, "的原始载体未登记。"),
             unreadable.clone(),
@@ -114,8 +118,29 @@ pub(crate) fn claims(rows: &[Values]) -> Values {
             say(&brought, "的校验值只证明其上传后未被改动。"),
             say(&missing, "只能以此前制作的复制件核对。"),
         ]),
-        why_no_original: lines(vec![Some("原始记录依规定由本机关集中保存，故提供复制件。".to_owned()).filter(|_| missing.is_none()), unreadable]),
+        why_no_original: lines(vec![
+            say(&recorded, "的原始记录依规定由本机关集中保存，故提供复制件。"),
+            say(&derived, "系衍生件，不代替原始记录。"),
+            say(&brought, "以上传的文件入库，其原件的去向未登记。"),
+            unreadable.clone(),
+        ]),
+        extraction_method: lines(vec![
+            say(&numbers(&|row| !is_missing(row)), "经批准自执法音像资料存储系统逐字节复制，并比对完整性校验值。"),
+            unreadable,
+        ]),
     }
+}
+
+/// Which items have a transcript among these rows. None where a sound recording has none, so that somebody has to say why.
+pub(crate) fn transcripts(rows: &[Values]) -> Option<String> {
+    let written = || rows.iter().filter(|row| first(row, &["method"]) == "transcript");
+    let is_written = |row: &Values| written().any(|words| first(words, &["original"]) == first(row, &["item"]));
+    let numbers: Vec<_> = written().map(|row| first(row, &["seq"])).collect();
+    let lacks = rows.iter().any(|row| first(row, &["media_type"]) == "audio" && !is_written(row));
+    (!lacks).then(|| match numbers[..] {
+        [] => "未附声音内容的文字记录。".to_owned(),
+        _ => format!("见第 {} 项，其所据的原始记录见制作方法；其余资料未附文字记录。", ranges(&numbers)),
+    })
 }
 
 /// `（其中遮挡处理件 1 件）`; empty where nothing is derived.

@@ -106,8 +106,10 @@ fn labelled(item: &Item) -> &str {
 /// An activity does not say which of its officers held the camera. The custodian's register does, or a label.
 fn recorder(item: &Item, officers: &[&str]) -> String {
     let only = if let [only] = officers { *only } else { "" };
-    let is_disowned = !first(&item.labels, &[DISOWNED]).is_empty();
-    or(or(first(&item.labels, &["recorder"]), &item.recorded_by), if is_disowned { "" } else { only }).to_owned()
+    let by = or(&item.recorded_by, only);
+    let is_disowned = !by.is_empty() && !first(&item.labels, &[DISOWNED]).is_empty();
+    let by = if is_disowned { format!("{by}（持有人称非本人摄录）") } else { by.to_owned() };
+    or(first(&item.labels, &["recorder"]), &by).to_owned()
 }
 
 /// Where a start came from, unless that is the device's own clock.
@@ -244,6 +246,7 @@ fn row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> 
     let has = |finding: &str| item.findings.iter().any(|found| found == finding);
     let media = item.media.clone().unwrap_or_default();
     start.push_str(source_mark(item));
+    end.push_str(if length_ms > 0 { source_mark(item) } else { "" });
     let duration = duration
         + if media.length_source == "correction" {
             "（经更正）"
@@ -255,6 +258,10 @@ fn row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> 
     let (id, is_desk) = (hex::encode(&item.item_id), item.device_id == DeviceId::DESK);
     let ending = item.file_name.rsplit_once('.').map_or("", |(_, ending)| ending);
     let ending = if has("TYPE_SOURCES_DISAGREE") { or(&media.container, ending) } else { ending };
+    let recorder = recorder(item, &hit.officers.iter().map(String::as_str).collect::<Vec<_>>());
+    // Without an activity, only the register says who was there.
+    let is_by_register = item.activity_ids.is_empty() && hit.officers == [item.recorded_by.as_str()];
+    let officers = if is_by_register { recorder.clone() } else { hit.officers.join("、") };
     values! {
         item: id,
         file_name: or(&item.file_name, &id),
@@ -274,9 +281,9 @@ fn row(reader: &Reader<'_>, hit: &Hit, item: &Item, device: Option<&Device>) -> 
         start: start,
         end: end,
         duration: duration,
-        officer: hit.officers.join("、"),
-        officers: hit.officers.join("、"),
-        recorder: recorder(item, &hit.officers.iter().map(String::as_str).collect::<Vec<_>>()),
+        officer: officers,
+        officers: officers,
+        recorder: recorder,
         place: hit.place,
         matter: hit.matter,
         content: content(item),
