@@ -3309,3 +3309,4 @@ playable-copy-too-large = it would not fit the room that was planned for it
 package-without-playable-copy = browsers may not play { $path }, and no copy for viewing could be made: { $error }
 package-making-playable-copy = making a copy of { $path } that browsers can play
 disown-by-holder-only = only whoever had the camera can say that a recording is not theirs, and for one recording at a time
+derived-item-left-out = warning: the derived item { $item } is left out, because it is restricted, classified, lost, in quarantine or taken out of the case. Ask for it by itself if it belongs

@@ -1,5 +1,7 @@
 //! Asks for the evidence of a whole case.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use strongroom_proto::case::ListCaseItemsRequest;
 use strongroom_proto::catalog::ShowItemRequest;
@@ -27,17 +29,32 @@ impl Client {
         }
     }
 
-    /// [`Self::evidence_of`], each item followed by what was derived from it: transcripts, clips, stills and copies.
+    /// [`Self::evidence_of`], each item followed by what was derived from it: transcripts, clips, stills and copies. Second, the
+    /// derived items that nobody should get unasked: those that are lost or in quarantine, were taken out of the case, or have a
+    /// restriction or class that their original lacks.
     ///
     /// # Errors
     /// As there.
-    pub async fn whole_case(&self, case: &str) -> Result<Vec<Bytes>, ClientError> {
-        let (mut all, mut seen) = (Vec::new(), std::collections::BTreeSet::new());
-        for item_id in self.evidence_of(case).await? {
-            let shown =
-                Box::pin(self.ask(ShowItemRequest { item_id: item_id.clone() })).await?.item.unwrap_or_default();
-            all.extend([item_id].into_iter().chain(shown.derived_item_ids).filter(|id| seen.insert(id.clone())));
+    pub async fn whole_case(&self, case: &str) -> Result<(Vec<Bytes>, Vec<Bytes>), ClientError> {
+        let (bound, asked) =
+            (self.evidence_of(case).await?, ListCaseItemsRequest { case_id: case.to_owned(), ..Default::default() });
+        let ever: BTreeSet<_> = self.list(asked, usize::MAX).await?.rows.into_iter().map(|one| one.item_id).collect();
+        let show = async |item_id| {
+            Box::pin(self.ask(ShowItemRequest { item_id })).await.map(|shown| shown.item.unwrap_or_default())
+        };
+        let (mut all, mut left_out) = (Vec::new(), Vec::new());
+        for id in &bound {
+            let original = show(id.clone()).await?;
+            all.push(id.clone());
+            for id in original.derived_item_ids.iter().filter(|id| !bound.contains(id)) {
+                let made = show(id.clone()).await?;
+                let is_as_open = [(&made.restriction, &original.restriction), (&made.class, &original.class)]
+                    .iter()
+                    .all(|(own, of_original)| own.is_empty() || own == of_original);
+                let goes_along = is_as_open && !made.quarantined && made.loss.is_none() && !ever.contains(id);
+                if goes_along { &mut all } else { &mut left_out }.push(id.clone());
+            }
         }
-        Ok(all)
+        Ok((all, left_out))
     }
 }

@@ -24,7 +24,8 @@ use crate::words::{self, t};
 use crate::{pick, url};
 
 pub(super) async fn ask(v: &Visit) -> Answer {
-    let item_ids = if v.has("whole") { v.client.whole_case(v.get("whole")).await? } else { v.item_ids()? };
+    let (item_ids, left_out) =
+        if v.has("whole") { Box::pin(v.client.whole_case(v.get("whole"))).await? } else { (v.item_ids()?, Vec::new()) };
     let page = Page::new(v.t("申请调取使用", "Ask for footage")).crumb("/requests", v.t("申请", "Requests"));
     let items = if v.has("whole") { v.items(&item_ids).await } else { pick::items(v, &page.title).await? };
     let count = item_ids.len().div_ceil(limits::REQUEST_ITEMS_MAX);
@@ -59,6 +60,7 @@ pub(super) async fn ask(v: &Visit) -> Answer {
         );
     Form::new(t!(v, "申请{}", "Ask to {}", named(v, act, rule)), address(v, "", ""))
         .about(parts::items(v, &items))
+        .about(html! { @for item in left_out.iter().map(hex::encode) { (parts::note(parts::Tone::Amber, v.say(&strongroom_types::msg!("derived-item-left-out", item)))) } })
         .about(parts::law(v, &rule.source.rule, &rule.source.article))
         .about(follows)
         .about(html! { @if count > 1 { (parts::note(parts::Tone::Blue, t!(v, "每份申请最多 1000 件资料，将提交 {count} 份申请，须分别批准。", "A request takes 1,000 items, so {count} are submitted, and each is approved."))) } })
