@@ -114,8 +114,14 @@ fn put(rows: &dyn Rows, command: &Command) -> Result<Option<Command>, Stop> {
             let Some(item) = row.items.first() else { return Ok(None) };
             let Some(profile) = of_item(rows, *item)? else { return Ok(None) };
             let words = words::of_act(&profile, row.act);
-            BeginSession { registered: renamed(&begin.registered, |name| Ok(field(&words, name)))?, ..begin.clone() }
-                .into()
+            let of_papers = if crate::base::rules::Rules::read(rows)?.knows_words_of_papers() {
+                words::of_papers(&profile, row.act)
+            } else {
+                Vec::new()
+            };
+            let code =
+                |name: &str| Ok(words::whole(&words, Of::Field, name).unwrap_or_else(|| field(&of_papers, name)));
+            BeginSession { registered: renamed(&begin.registered, code)?, ..begin.clone() }.into()
         }
         Command::RecordResult(record) if has_words(&record.heads) => {
             let Some(profile) = of_item(rows, record.item)? else { return Ok(None) };

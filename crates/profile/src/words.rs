@@ -176,6 +176,15 @@ pub fn of_act(profile: &Profile, act: RequestAct) -> Vec<Word> {
     of(&profile)
 }
 
+/// Words of the papers that go with what one act hands out.
+#[must_use]
+pub fn of_papers(profile: &Profile, act: RequestAct) -> Vec<Word> {
+    let mut profile = profile.clone();
+    let papers: Vec<_> = profile.acts.get(&act).into_iter().flatten().flat_map(|rule| rule.papers.clone()).collect();
+    profile.forms.retain(|name, _| papers.contains(name));
+    of(&profile)
+}
+
 /// Whether it can be a code at all. What can be one is taken for one.
 #[must_use]
 pub fn is_code(text: &str) -> bool {

@@ -99,7 +99,7 @@ fn of_a_copy(office: &Office, [first, second]: &[Item; 2]) {
     office.refused("production-note REQ-1", "制作时间 produced_at");
     office.run("--as unit-head request approve REQ-1");
     office.run(&format!(
-        "--as 赵敏 copy-out REQ-1 --to {} --field production_method=自存储系统复制后刻录光盘 \
+        "--as 赵敏 copy-out REQ-1 --to {} --field 制作方法=自存储系统复制后刻录光盘 \
          --field purpose_of_proof=当事人占用人行道摆放货物的事实 --field transcript=见询问笔录",
         office.cluster.path("copy").display()
     ));
