@@ -72,6 +72,12 @@ async fn edit(v: &Visit) -> Answer {
         .filled(v)?;
     let mask = Mask { boxes: lines(v, "boxes")?, muted: lines(v, "muted")? };
     let work = match v.get("method") {
+        "masked" if v.has("start") || v.has("end") => {
+            return Err(v.mistake(v.t(
+                "遮挡处理件总是全长，框外的时段不会剪去：请清空开始和结束，并让遮挡框覆盖全部需要遮挡的时段",
+                "A masked copy always has the whole length: empty the start and the end, and let the boxes cover all that must be hidden",
+            )));
+        }
         "masked" => Work::Masked(&mask),
         _ if !mask.boxes.is_empty() || !mask.muted.is_empty() => {
             return Err(v.mistake(v.t(

@@ -118,6 +118,8 @@ fn a_box_that_is_drawn_in_the_browser_becomes_a_masked_copy() {
     chromium.follow(GO);
     chromium.follow("a[href$='/edit/0']");
     let editor = archivist.get(chromium.value("location.pathname").as_str().expect("a path"));
+    let cut = [("boxes", "2@9,9,50,50 6@9,9,50,50"), ("start", "2"), ("end", "6")];
+    archivist.submit(&editor, "制作并入库", &cut).says("总是全长");
     for (position, left, button) in [(2, 0.1, "#from"), (6, 0.5, "#to")] {
         chromium.value(&format!(
             "(place.value = {position}, place.oninput(), stage.scrollIntoView({{ block: 'center' }}))"
