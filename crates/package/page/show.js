@@ -107,22 +107,29 @@ function row(item, index) {
   const kind = fact("derivedFrom") ? element("b", {}, both("派生资料，非原件", "derived, not an original"), element("small", {}, method ? both(...method) : ""))
     : isDesk ? both("人工上传件", "uploaded by a person") : both("原件", "original");
   const from = element("div", {}, said.unit_name || fact("unit"), element("small", {}, isDesk ? "" : fact("device")));
-  const tag = { video: "video", audio: "audio", photo: "img" }[fact("mediaType")];
-  const button = tag ? element("button", { onclick: () => play(item, tag, name) }, tag === "img" ? both("查看", "Show") : both("播放", "Play")) : "";
+  const tag = fact("method") === "transcript" ? "pre" : { video: "video", audio: "audio", photo: "img" }[fact("mediaType")];
+  const button = tag ? element("button", { onclick: () => play(item, tag, name) }, ["img", "pre"].includes(tag) ? both("查看", "Show") : both("播放", "Play")) : "";
   const cells = [index + 1, file, kind, sized(fact("size")), from, beijing(fact("sealedAt")), button];
   return element("tr", {}, ...cells.map((cell) => element("td", {}, cell)));
 }
 
-// Only files that were checked come here, and only as film, sound or a picture.
-function play({ file, copy }, tag, name) {
+// Only files that were checked come here, and only as film, sound, a picture or plain text.
+async function play({ file, copy }, tag, name) {
   stop();
-  const player = element(tag, { controls: true, autoplay: true, alt: name, src: URL.createObjectURL(copy || file) });
+  const player = tag === "pre" ? element(tag, { textContent: await wordsOf(file) }) : element(tag, { controls: true, autoplay: true, alt: name, src: URL.createObjectURL(copy || file) });
   player.onerror = () => { $("unplayable").hidden = false; };
   fill("playing", [plain(name)]);
   fill("screen", [player]);
   $("converted").hidden = !copy;
   $("player").hidden = false;
   $("player").scrollIntoView();
+}
+
+// A transcript from elsewhere may be in UTF-16 or GBK.
+async function wordsOf(file) {
+  const bytes = await bytesOf(file.slice(0, TEXT_BYTES_MAX));
+  const text = new TextDecoder({ 255: "utf-16le", 254: "utf-16be" }[bytes[0]]).decode(bytes);
+  return (bytes[0] < 254 && text.includes("\ufffd") ? new TextDecoder("gb18030").decode(bytes) : text).split(/\r?\n/).map(plain).join("\n");
 }
 
 function stop() {

@@ -146,12 +146,16 @@ fn g1_clips_stills_and_copies_come_back_as_items_that_name_their_original() {
         assert_eq!(text(&shown, "tool").ends_with("(with errors)"), had_errors);
     }
 
-    json(&format!("--as legal request submit --act copy --reason 诉讼 --item {id} --item {}", text(&clip, "item")));
+    let srt = cluster.path("对话.srt").display().to_string();
+    fs::write(&srt, encoding_rs::GBK.encode("1\n00:00:01,000 --> 00:00:02,000\n不是我的\n").0).expect("writes");
+    let spoken = json(&format!("derive import {srt} --from {id} --request REQ-2 --method transcript --tool 记事本"));
+    let items = [id, text(&clip, "item"), text(&spoken[0], "item")].join(" --item ");
+    json(&format!("--as legal request submit --act copy --reason 诉讼 --item {items}"));
     json("--as approver request approve REQ-7");
     json(&format!("package make REQ-7 --no-forms --to {made}-package"));
     let (bag, chromium) = (cluster.path("made-package/REQ-7"), Chromium::start());
-    for folder in ["data/originals", "data/derived"] {
-        assert_eq!(fs::read_dir(bag.join(folder)).expect("a folder").count(), 1);
+    for (folder, count) in [("data/originals", 1), ("data/derived", 2)] {
+        assert_eq!(fs::read_dir(bag.join(folder)).expect("a folder").count(), count);
     }
     says(0, &mut verify(&bag), "derived, NOT an original");
     drop_on_its_page(&chromium, &bag, "self-consistent");
@@ -160,6 +164,8 @@ fn g1_clips_stills_and_copies_come_back_as_items_that_name_their_original() {
     chromium.until("document.querySelector('video').currentTime > 0 && document.querySelector('video').videoWidth > 0");
     chromium.says("转换的副本，不是原件");
     chromium.look("verify-playing");
+    chromium.value("[...document.querySelectorAll('#items tr')].find((row) => row.innerText.includes('.srt')).querySelector('button').click()");
+    chromium.says("不是我的");
     let receipt = format!("proofs/{}.receipt", text(&clip, "item"));
     says(0, Command::new("python3").args(["verify/by-hand.py", &receipt]).current_dir(&bag), "derived ");
 }
