@@ -3310,3 +3310,4 @@ package-without-playable-copy = browsers may not play { $path }, and no copy for
 package-making-playable-copy = making a copy of { $path } that browsers can play
 disown-by-holder-only = only whoever had the camera can say that a recording is not theirs, and for one recording at a time
 derived-item-left-out = warning: the derived item { $item } is left out, because it is restricted, classified, lost, in quarantine or taken out of the case. Ask for it by itself if it belongs
+import-card-repeats = row { $row } has the same number of a law-enforcement card

@@ -3286,3 +3286,4 @@ package-without-playable-copy = 浏览器可能无法播放 { $path }，且未�
 package-making-playable-copy = 正在为 { $path } 制作浏览器可播放的副本
 disown-by-holder-only = 只有当时持有设备的人才能声明录像非本人摄录，且须逐段声明
 derived-item-left-out = 注意：衍生资料 { $item } 已受限、已定密、已灭失、在隔离中或已移出本案，未予列入。如确需提供，请单独申请
+import-card-repeats = 执法证号与第 { $row } 行相同

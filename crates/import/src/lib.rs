@@ -104,7 +104,7 @@ pub async fn enter_lists(client: &Client, rows: &mut [Row]) -> Result<(), Client
 fn read(known: &Known, file: &[u8]) -> Result<Plan, Failure> {
     let unread = |sheet::Unread(cause, remedy)| remedy.into_iter().fold(Failure::failed(cause), Failure::hint);
     let (sheets, mut rows, mut first) = (sheet::read(file).map_err(unread)?, Vec::new(), BTreeMap::new());
-    let mut unknown = Unknown::new();
+    let (mut unknown, mut cards) = (Unknown::new(), BTreeMap::new());
     let found: Vec<_> = sheets.iter().map(|sheet| Headings::find(known.register, sheet)).collect::<Result<_, _>>()?;
     let no_headings = |found: Option<&Result<Headings, Message>>| {
         let lacks = found.and_then(|found| found.as_ref().err()).cloned();
@@ -147,6 +147,13 @@ fn read(known: &Known, file: &[u8]) -> Result<Plan, Failure> {
                     }
                 },
             );
+            let earlier = match &state {
+                State::New(Entry::Person(person)) if !person.officer_number.is_empty() => {
+                    cards.insert(person.officer_number.clone(), place.clone())
+                }
+                _ => None,
+            };
+            let state = earlier.map_or(state, |row| State::Bad(msg!("import-card-repeats", row)));
             rows.push(Row { place, name, details, state });
         }
     }

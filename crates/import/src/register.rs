@@ -28,7 +28,7 @@ const UNIT: &str = "单位|unit|所属单位|所在单位|工作单位|单位名
     中队|所属中队|所在中队|使用中队|承办中队|办案中队|大队|所属大队|所在大队|科室|所属科室|所在科室";
 const COLUMN_COUNT: usize = 8;
 /// What offices write for a kind of device or a role, beside the glossary's words.
-const USUAL_WORDS: [(&str, &str); 9] = [
+const USUAL_WORDS: [(&str, &str); 11] = [
     ("bwc", "执法仪|记录仪|单警执法记录仪|单警执法视音频记录仪|4G执法记录仪|5G执法记录仪"),
     ("collection_station", "采集站|数据采集站|采集工作站|采集器"),
     ("camera", "数码相机|数码照相机|相机"),
@@ -37,10 +37,14 @@ const USUAL_WORDS: [(&str, &str); 9] = [
     ("drone", "执法无人机|航拍无人机"),
     ("handheld_terminal", "执法终端|移动执法终端|城管通"),
     ("surveillance", "监控|监控摄像头|布控球"),
+    ("legal", "法制员|法制人员|法制审核人员"),
+    ("archivist", "档案员|档案人员"),
     ("recorder", "城管执法人员|执法人员|行政执法人员|执法队员"),
 ];
 /// What a person's unit is called where their rights reach the whole agency. An empty cell never means that.
 const AGENCY: [&str; 2] = ["全机关", "agency"];
+/// What offices write for no user, and for no card.
+const NOBODY: [&str; 6] = ["无", "暂无", "/", "-", "—", "／"];
 
 impl Register {
     /// Each column's headings. The first two columns must be there.
@@ -184,6 +188,7 @@ impl Known {
                     accessories,
                     custodian: String::new(),
                 };
+                let user = Some(user).filter(|user| !NOBODY.contains(&user.as_str())).unwrap_or_default();
                 Entry::Device(AddDeviceRequest { device: Some(device), ..Default::default() }, user)
             }
             Register::Cases => Entry::Case(OpenCaseRequest {
@@ -204,7 +209,12 @@ impl Known {
                 roles.sort();
                 roles.dedup();
                 let principal_id = id::<PrincipalId>(name)?;
-                Entry::Person(ListedPerson { principal_id, roles, unit_id: unit_id?, officer_number: model })
+                Entry::Person(ListedPerson {
+                    principal_id,
+                    roles,
+                    unit_id: unit_id?,
+                    officer_number: Some(model).filter(|card| !NOBODY.contains(&card.as_str())).unwrap_or_default(),
+                })
             }
         })
     }
@@ -232,7 +242,7 @@ impl Known {
 
     /// The code that has just this word. A part of one is not enough: it would grant an office by a guess.
     fn code(&self, known: &[&str], said: &str, unknown: &mut Unknown) -> Result<String, Message> {
-        let meant = self.meanings.get(said).map_or(said, String::as_str);
+        let meant = &*self.meanings.get(said).map_or(said, String::as_str).replace(char::is_whitespace, "");
         let is_usual = |code: &str| {
             USUAL_WORDS.iter().any(|(of, words)| *of == code && words.split('|').any(|word| word == meant))
         };
@@ -316,6 +326,9 @@ mod tests {
         let file: String = kinds.map(|(index, kind)| format!("\nD{index},{kind}")).collect();
         let plan = read(Register::Devices, &format!("编号,种类{file}")).expect("reads");
         assert!(plan.rows.iter().all(|row| row.state.name() == "new") && plan.rows.len() == 5);
+        let cards = read(Register::People, "姓名,岗位,执法证号\n甲,法制员,7\n乙,档案员,7\n丙,法制员,无\n丁,法制员,无")
+            .expect("reads");
+        assert_eq!(cards.rows.iter().map(|row| row.state.name()).collect::<Vec<_>>(), ["new", "bad", "new", "new"]);
         let file = "姓名,岗位,单位\n甲,城管执法人员,二中队\n乙,协管,\n丙,内勤,三中队\n丁,内勤、司机,";
         let plan = read(Register::People, file).expect("reads");
         assert_eq!(plan.rows.iter().map(|row| row.state.name()).collect::<Vec<_>>(), ["new", "new", "bad", "bad"]);
