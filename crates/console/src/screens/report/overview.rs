@@ -61,7 +61,9 @@ pub(super) async fn show(v: &Visit) -> Answer {
             number(requests, address("/requests", &[("which", "pending"), ("unit", &unit)])),
             number(notices, of_unit("/notices")),
             Bar {
-                whole: room.stored_max_bytes,
+                whole: room
+                    .stored_max_bytes
+                    .or_else(|| stored.free_bytes.map(|free| free.saturating_add(room.stored_bytes))),
                 words: short_size(room.stored_bytes) + &quota,
                 ..number(room.stored_bytes, of_unit("/items"))
             },
@@ -81,18 +83,20 @@ pub(super) async fn show(v: &Visit) -> Answer {
     page.action(parts::print_button(v)).show(html! {
         (tabs(v))
         form.box.conditions.no-print action=(v.path()) { .line { (month.field(v)) button.btn.go { (v.t("查看", "Show")) } } }
-        .halves { @for (title, bars) in titles.iter().zip(&charts) { (chart(title, bars)) } }
+        .halves { @for (index, (title, bars)) in titles.iter().zip(&charts).enumerate() { (chart(title, bars, (1..=4).contains(&index))) } }
         @if let Some(free) = free { p.small.dim { (t!(v, "全部磁盘还有 {free} 可用，冗余数据也要占用这些空间。", "All disks have {free} free, which also has to hold the redundancy.")) } }
     })
 }
 
-fn chart(title: &str, bars: &[Bar]) -> Markup {
+/// The browser draws a bar in amber where less is better.
+fn chart(title: &str, bars: &[Bar], is_less_better: bool) -> Markup {
     let largest = bars.iter().map(|bar| bar.value).max().unwrap_or(0);
+    let best = is_less_better.then_some(0);
     html! { section.box {
         h2 { (title) }
         @for bar in bars { a.bar href=(bar.list) {
             span { (bar.unit) }
-            meter aria-hidden="true" max=(bar.whole.unwrap_or(largest).max(1)) value=(bar.value) {}
+            meter aria-hidden="true" max=(bar.whole.unwrap_or(largest).max(1)) value=(bar.value) high=[best] optimum=[best] {}
             span { (bar.words) }
         } }
     } }
