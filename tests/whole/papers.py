@@ -25,7 +25,7 @@ CAST = {OFFICER: "recorder --unit U1", KEEPER: "custodian --unit U1", "孙悦": 
 CAST |= {"钱江": "head", "吴海": "archivist", "郑洁": "inspector"}
 TYPED = {"receiving_org": COURT, "applicant_unit": "U1"}
 BY_ROLE = {rights.split()[0]: name for name, rights in CAST.items()}
-# What papers may have in Latin letters: digests, numbers of matters, file names, formats, and the commands that a court types.
+# What papers may have in Latin letters: digests, numbers, endings, formats, and the command that a court types.
 LATIN = r"[0-9a-f]{8,}|[A-Z]{1,4}-?\d[\w.-]*|\.(mp4|avi|pdf|png|vtt|srt|html|certificate)\b|strongroom verify"
 LATIN += r"|\b(SHA-256|[KMG]i?B|MP4|AVI|PDF|PNG|SRT)\b"
 SETTLED = """[acts.{act}]
@@ -71,7 +71,7 @@ class Office:
         line = f"request submit --act {act} {what} --reason 举证"
         line += f" --field purpose={rule['purpose']['code']}" if "purpose" in rule else ""
         if act == "transfer":
-            line += f" --field recipient={COURT} --field recipient_kind=court --field letter_no=9号 --field agent_id=3号"
+            line += f" --field recipient={COURT} --field recipient_kind=court --field letter_no=9号"
         asker = BY_ROLE["unit-head" if "legal" in str(rule["approvers"]) else "legal"]
         made = self.filled(asker, line).json
         name = (made[0] if "--case" in what else made)["request"]
@@ -141,9 +141,9 @@ def in_the_field(office):
         line = f"ingest {name} --device DSJ-7 --unit U1 --recorded-start {at(began + start)}"
         items.append(must("采集站", line).json[0]["item"])
     kind = profile.get("activities", {}).get("kinds", [{"code": "巡查"}])[0]["code"]
-    officers = f"--officer {OFFICER}:001 --officer {COLLEAGUE}:002"
-    opening = f"activity open A-1 --unit U1 --kind {kind} {officers} --place 人民路 --party 商行 --matter 占道经营"
-    must(OFFICER, f"{opening} --started {at(began)}")
+    officers = f"--officer {COLLEAGUE}:002 --officer {OFFICER}:001"
+    office.visit = f"--unit U1 --kind {kind} {officers} --place 人民路 --party 商行 --matter 占道经营"
+    must(OFFICER, f"activity open A-1 {office.visit} --started {at(began)}")
     for item in items[:2]:
         must(OFFICER, f"activity attach A-1 {item}")
     must(OFFICER, f"activity end A-1 --at {at(began + 20)}")
@@ -153,7 +153,8 @@ def in_the_field(office):
     paper = must(OFFICER, "ingest 说明.pdf --device desk --unit U1").json[0]["item"]
     cause = profile["interruption"]["causes"][0]["code"]
     gap = f"--from {at(began + 8)} --to {at(began + 20)} --cause {cause} --text 死机 --statement {paper}"
-    must(OFFICER, f"activity interruption A-1 {gap} --reported-to 周立" + f" --kept-by {KEEPER}" * ("kept-by" in profile["interruption"]))
+    gap += f" --kept-by {KEEPER}" * ("kept-by" in profile["interruption"])
+    must(OFFICER, f"activity interruption A-1 {gap} --reported-to 周立")
     must("孙悦", f"case open {CASE} --unit U1 --title 占道经营案")
     must("孙悦", f"case bind {CASE} --item {items[0]} --item {items[1]}")
     must("孙悦", f"item label {items[0]} review.remark=内部意见")
@@ -173,18 +174,28 @@ def of_the_visit(office):
     require([row["content"] for row in rows] == ["检查", "检查", "巡查"], "the archive lists each recording", rows)
     office.form("original", f"review-sheet {CASE}")
     office.must(KEEPER, "device dock-check DSJ-7 --offset-ms 0 --un-ingested 0 --battery 80 --against 授时服务器")
-    expect("a ledger names who has the camera", office.form("original", "device-ledger DSJ-7")[0], user_identity=OFFICER)
+    ledger, _ = office.form("original", "device-ledger DSJ-7")
+    expect("a ledger names who has the camera", ledger, user_identity=OFFICER)
 
 
 def derive(office, item):
     """A clip, a still, a masked copy and a transcript of the first film."""
     name, who = office.grant("copy", f"--item {item}")
-    made = office.filled(who, f"package make {name} --to internal --field case_no={CASE} --field applicant=孙悦").json["packages"][0]
+    line = f"package make {name} --to internal --field case_no={CASE} --field applicant=孙悦"
+    made = office.filled(who, line).json["packages"][0]
     require(not made["beside"], "an internal copy has no letter", made["beside"])
     [film] = (office.world.folder / made["folder"] / "data/originals").iterdir()
     source = f"{shutil.copy(film, office.world.folder / '原件.mp4')} --request {name} --to made"
-    for work in ("clip --start 0 --end 2", "stills --at 1", "masked --box 0@9,9,50,50␣3@9,9,50,50"):
-        office.must(who, f"derive {work} {source}")
+    works = ("clip --start 0 --end 2", "stills --at 1", "masked --box 0@9,9,50,50␣3@9,9,50,50")
+    *_, masked = [office.must(who, f"derive {work} {source}").json[0]["item"] for work in works]
+    if "requesters" in office.profile["acts"]["publish"]:
+        line = f"request submit --act publish --item {masked} --reason 普法 --field recipient_kind=society"
+        request = office.filled("孙悦", line).json["request"]
+        [row] = office.form("masked", f"publish-approval {request}")[1]
+        expect("an approver reads that it is masked", row, nature="遮挡处理件")
+        office.must("孙悦", f"request withdraw {request} --reason 不发")
+    secret = office.must(who, f"derive stills --at 3 {source}").json[0]["item"]
+    office.must("孙悦", f"item restrict {secret} --kind suspected-secret --reason 疑似")
     (office.world.folder / "对话.srt").write_text("1\n00:00:01,000 --> 00:00:02,000\n<i>不是我的</i>\n", encoding="gbk")
     line = f"derive import 对话.srt --from {item} --request {name} --method transcript --tool 记事本"
     words = office.must(who, line).json[0]["item"]
@@ -194,7 +205,7 @@ def derive(office, item):
 
 def to_the_court(office, digests):
     name, who = office.grant("transfer", f"--case {CASE}")
-    line = f"package make {name} --to court --field case_no={CASE} --field applicant=本局孙悦"
+    line = f"package make {name} --to court --field case_no={CASE} --field applicant=本局孙悦 --field compared=一致"
     made = office.filled(who, line).json["packages"][0]
     bag = office.world.folder / made["folder"]
     office.must(None, f"verify {bag}")
@@ -222,6 +233,7 @@ def to_the_court(office, digests):
     expect("a register names the approved office", row, receiving_org=COURT, by=who)
     texts = "".join(path.read_text() for path in bag.rglob("*.json"))
     require("内部意见" not in texts, "the legal office's verdicts stay in the agency")
+    require("播放用副本" in texts, "a note names the copies for viewing")
     [copy] = (bag / "data/playable").iterdir()
     require(probed(copy)["streams"][0]["codec_name"] == "h264", "what browsers cannot play has a copy that they can")
     return name
@@ -229,6 +241,7 @@ def to_the_court(office, digests):
 
 def of_the_request(office, stage, name):
     kinds = ("production-note", "extraction-list", "disc-record", "retrieval-slip", "matters-list", "transfer-letter")
+    kinds += ("disc-label", "review-sheet")
     return {kind: office.form(stage, f"{kind} {name}") for kind in kinds}
 
 
@@ -240,8 +253,25 @@ def inspect(office, item):
     first, *others = [it["code"] for it in office.profile["inspection"]["heads"]]
     heads = f"--head {first}=not␣met" + "".join(f" --head {code}=met" for code in others)
     office.must(who, f"inspection result #{record} --item {item} {heads} --problem 未告知")
-    require(office.figures().get(("not-met", OFFICER, first)) == 1, "a spot check counts for the officer", office.figures())
+    figures = office.figures()
+    require(figures.get(("not-met", OFFICER, first)) == 1, "a spot check counts for who recorded", figures)
     office.form("original", f"inspection-sheet #{record}")
+
+
+def of_other_matters(office, item):
+    must = office.must
+    must(OFFICER, "device report-fault DSJ-7 --fault 镜头破损 --reported-to 周立")
+    [row] = office.form("original", "fault-register DSJ-7")[1]
+    expect("a register has the fault", row, fault="镜头破损")
+    must("孙悦", f"hold place 复议 --authority 市司法局 --document 3号 --reason 申请复议 --item {item}")
+    expect("an order names its authority", office.form("original", "hold-order 复议")[0], authority="市司法局")
+    require(not office.form("original", "view-register U1")[1], "a copy is no view")
+    if exemption := office.profile["exemption"].get("reasons"):
+        must(OFFICER, f"activity open A-2 {office.visit}")
+        line = f"activity exempt A-2 --cause {exemption[0]['code']} --text 暗访 --legal-basis 第十六条"
+        has_consent = "consent" in office.profile["exemption"]
+        must(OFFICER, line + (" --consented-by 周立 --office on_scene" if has_consent else " --reported-to 周立"))
+        office.form("original", "exemption-record A-2")
 
 
 def dispose(office, items):
@@ -286,12 +316,14 @@ def play(office):
         for who in ("孙悦", "钱江"):
             office.must(who, f"hold release {hold['hold']} --reason 结案")
     before = dispose(office, items[1:])
-    counts = {figure: count for (figure, person, _), count in before.items() if person == OFFICER}
-    wanted = {"activities": 1, "recorded": 1, "unassigned": 1}
-    require(wanted.items() <= counts.items() and "gaps" not in counts, "the figures are those of the morning", before)
+    # A visit counts for its first officer.
+    wanted = [("activities", COLLEAGUE, ""), ("recorded", COLLEAGUE, ""), ("unassigned", OFFICER, "")]
+    counts = [before.get(key) for key in [*wanted, ("gaps", COLLEAGUE, "")]]
+    require(counts == [1, 1, 1, None], "the figures are those of the morning", before)
     require(office.figures() == before, "a disposal changes no past month", f"{before} then {office.figures()}")
     rows = of_the_request(office, "disposed", name)["retrieval-slip"][1]
     expect("a slip says what is gone", next(row for row in rows if row["item"] == items[1]), content="已销毁")
+    of_other_matters(office, items[0])
 
 
 def main(binary, profile, kept=None):
