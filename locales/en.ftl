@@ -3296,18 +3296,18 @@ archive-abandoned-in-use = { $place } is in use, and also has what an earlier ar
 drill-of-older-copy = the drill read a state that lacks everything since { $time }, and the archive has a newer one: drill the archive itself, and not a copy of it
 write-off-beside-other-history = the archive { $archive } has another history, which may have a copy of { $item }
 hint-write-off-other-history = save its items with recover.py and give them to `strongroom loss recover`. If it has none of these, run `strongroom loss write-off` with --archived-too
-archive-copy-incomplete = warning: { $place } lacks the footage of { $count } of the archived items. If it is a copy, complete it and plan again before anybody signs
-drill-leaves-items-out = warning: the archive lacks { $count } of the items, and a restore would list those as lost. `strongroom archive status` says why
-archive-lacks-lost-items = warning: the archive has no good copy of { $count } of the lost items, so those were not read. If a complete copy of the archive exists, put it in its place, and they are recovered
 people-list-length = a list registers 1 to { $max } people
 sign-register-people = you register { $count } people, who can act once their passkeys are admitted
 sign-officer-number = law-enforcement card { $number }
-import-device-not-issued = it is registered, but not issued to { $user }: { $why }
-import-number-not-entered = the person is registered without the number of the card: { $why }
-hint-import-meanings = say once what each unknown word means, as in --map { $word }={ $code }; unknown are: { $words }
 playable-copy-too-large = it would not fit the room that was planned for it
 package-without-playable-copy = browsers may not play { $path }, and no copy for viewing could be made: { $error }
 package-making-playable-copy = making a copy of { $path } that browsers can play
+import-device-not-issued = it is registered, but not issued to { $user }: { $why }
+import-number-not-entered = the person is registered without the number of the card: { $why }
+hint-import-meanings = say once what each unknown word means, as in --map { $word }={ $code }; unknown are: { $words }
+archive-copy-incomplete = warning: { $place } lacks the footage of { $count } of the archived items. If it is a copy, complete it and plan again before anybody signs
+drill-leaves-items-out = warning: the archive lacks { $count } of the items, and a restore would list those as lost. `strongroom archive status` says why
+archive-lacks-lost-items = warning: the archive has no good copy of { $count } of the lost items, so those were not read. If a complete copy of the archive exists, put it in its place, and they are recovered
 disown-by-holder-only = only whoever had the camera can say that a recording is not theirs, and for one recording at a time
 derived-item-left-out = warning: the derived item { $item } is left out, because it is restricted, classified, lost, in quarantine or taken out of the case. Ask for it by itself if it belongs
 import-card-repeats = row { $row } has the same number of a law-enforcement card

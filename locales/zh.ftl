@@ -3272,18 +3272,18 @@ archive-abandoned-in-use = { $place } 正在使用，其中还留有先前归档
 drill-of-older-copy = 本次演练读取的状态缺少 { $time } 以后的全部内容，而归档中已有更新的状态：请对归档本身演练，不要使用它的副本
 write-off-beside-other-history = 归档 { $archive } 中有另一段历史，其中可能有 { $item } 的副本
 hint-write-off-other-history = 请先用 recover.py 取出其中的资料，交给 `strongroom loss recover`；确认其中没有这些资料后，再加 --archived-too 运行 `strongroom loss write-off`
-archive-copy-incomplete = 警告：{ $place } 中缺少 { $count } 件已归档资料的内容。如它是一份副本，请先补全，再于签署之前重新拟定方案
-drill-leaves-items-out = 警告：有 { $count } 件资料不在归档中，重建时将列为灭失。原因见 `strongroom archive status`
-archive-lacks-lost-items = 警告：归档中没有 { $count } 件灭失资料的完好副本，本次未读取它们。如另有完整的归档副本，请将其放到归档位置，这些资料将自动恢复
 people-list-length = 一份名单可登记 1 至 { $max } 人
 sign-register-people = 您登记以下 { $count } 人；其通行密钥经核准后方可办理事项
 sign-officer-number = 执法证号 { $number }
-import-device-not-issued = 设备已登记，但未发放给 { $user }：{ $why }
-import-number-not-entered = 人员已登记，但未登记执法证号：{ $why }
-hint-import-meanings = 请逐一说明不认识的词的含义，如 --map { $word }={ $code }；不认识的词有：{ $words }
 playable-copy-too-large = 转换结果超出了预留的空间
 package-without-playable-copy = 浏览器可能无法播放 { $path }，且未能制作播放用副本：{ $error }
 package-making-playable-copy = 正在为 { $path } 制作浏览器可播放的副本
+import-device-not-issued = 设备已登记，但未发放给 { $user }：{ $why }
+import-number-not-entered = 人员已登记，但未登记执法证号：{ $why }
+hint-import-meanings = 请逐一说明不认识的词的含义，如 --map { $word }={ $code }；不认识的词有：{ $words }
+archive-copy-incomplete = 警告：{ $place } 中缺少 { $count } 件已归档资料的内容。如它是一份副本，请先补全，再于签署之前重新拟定方案
+drill-leaves-items-out = 警告：有 { $count } 件资料不在归档中，重建时将列为灭失。原因见 `strongroom archive status`
+archive-lacks-lost-items = 警告：归档中没有 { $count } 件灭失资料的完好副本，本次未读取它们。如另有完整的归档副本，请将其放到归档位置，这些资料将自动恢复
 disown-by-holder-only = 只有当时持有设备的人才能声明录像非本人摄录，且须逐段声明
 derived-item-left-out = 注意：衍生资料 { $item } 已受限、已定密、已灭失、在隔离中或已移出本案，未予列入。如确需提供，请单独申请
 import-card-repeats = 执法证号与第 { $row } 行相同
