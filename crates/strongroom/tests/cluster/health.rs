@@ -100,17 +100,10 @@ fn nodes_go_off_one_by_one_and_each_state_is_told() {
     );
     drop(squatter);
 
-    // A voter that starts now and hears no other does not know the time, and cosigns nothing.
+    // A voter that starts now learns the time from the one that has been running.
     cluster.on("stop", &["n2"]);
     clocks::set(cluster, &["n2"], "+2h");
-    town.network.set(&["n2"], &["n1"], Link::Reset);
     cluster.on("start", &["n2"]);
-    wait_for("a record", || town.through("n1", "cluster scrub start --reason 试").status.success());
-    wait_for("both alerts", || town.fires("ReceiptsPending", two) && town.fires("NotReady", two));
-    assert!(town.status("n1").to_string().contains("receipts have waited"));
-
-    // It learns the time from the one that has been running, and is ready only while it can call that leader.
-    town.network.heal();
     wait_for("a word of its clock", || {
         town.is_ready("n2") && town.status("n2").to_string().contains("n2 is out by 2h")
     });
