@@ -82,7 +82,7 @@ fn clock(report: &mut Report, metrics: &str, node: NodeId, is_ready: bool) {
         Some(if seconds < 0.0 { -ms } else { ms })
     };
     let jumped_ms = ms("strongroom_clock_unexplained_seconds ")
-        .filter(|ms| ms.unsigned_abs() >= JUMP_MS_MIN && !metrics.contains("strongroom_clock_jump_undone 1"));
+        .filter(|by_ms| by_ms.unsigned_abs() >= JUMP_MS_MIN && ms("strongroom_clock_jump_undone ").unwrap_or(0) == 0);
     if let Some(jumped_ms) = jumped_ms {
         report.note("clock", Warning, msg!("doctor-clocks-jumped", offset = length_text(jumped_ms)));
     }
