@@ -87,7 +87,7 @@ fn an_inventory_with_a_mistake_is_refused_before_any_machine_is_asked() {
         ("n2.example.org", "n1.example.org", "n1.example.org"),
         ("\"city\"", "\"厦门城管\"", "pinyin"),
         ("district", "distrikt", "distrikt"),
-        ("\"bwc\"", "\"drone\"", "bwc"),
+        ("\"bwc\"", "\"radio\"", "bwc"),
         ("\"/srv/a/", "\"srv/a/", "n1.example.org"),
         (", local = true", "", "chen"),
         ("example:8443", "example:443", "console-a"),
