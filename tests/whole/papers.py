@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""One officer's morning and what the office makes of it, under a regulation's profile. Every form is printed at each stage, and its
-cells and the month's figures are held against what really happened.
+"""One officer's morning and what the office makes of it, under a regulation's profile. Forms are printed at each
+stage, and their cells and the month's figures are held against what really happened.
 
     tests/whole/papers.py BINARY PROFILE [FOLDER]     with a folder, the PDFs are made and kept there
 """
