@@ -16,11 +16,13 @@ import sys
 import tempfile
 import time
 import tomllib
+from collections import Counter
 from pathlib import Path
 
+from cells import CASE, COLLEAGUE, COURT, GONE, KEEPER, OFFICER, Item, Story, during
+from cells import at as shown
 from world import CHECKOUT, Broken, World, eventually, require
 
-CASE, OFFICER, COLLEAGUE, KEEPER, COURT = "城罚〔2026〕7号", "王磊", "李娜", "赵敏", "区人民法院"
 CAST = {OFFICER: "recorder --unit U1", KEEPER: "custodian --unit U1", "孙悦": "legal", "周立": "unit-head --unit U1"}
 CAST |= {"钱江": "head", "吴海": "archivist", "郑洁": "inspector"}
 TYPED = {"receiving_org": COURT, "applicant_unit": "U1"}
@@ -39,7 +41,28 @@ interpreted = true
 
 
 def at(seconds, form="%Y-%m-%dT%H:%M:%S"):
-    return time.strftime(form, time.gmtime(seconds + 8 * 3600))
+    return shown(seconds, form)
+
+
+class Watched(World):
+    """Notes when each command ran."""
+
+    def __init__(self, binary, folder):
+        super().__init__(binary, folder, [])
+        self.story = Story()
+
+    def run(self, who, line, *more, **named):
+        began = time.time()
+        done = super().run(who, line, *more, **named)
+        self.last = (began + self.days * 86400, time.time() + self.days * 86400)
+        if done:
+            command = " ".join(line.split()[:2])
+            self.story.ran |= {command: self.last, f"here {command}": (began, time.time())}
+        return done
+
+    def advance(self, days):
+        self.must("ops", f"cluster advance-clock --days {days} --reason r")
+        self.days += days
 
 
 class Office:
@@ -51,9 +74,14 @@ class Office:
             text = re.sub(rf"\[acts\.{act}\]\nunspecified = true\n(note = .*\n)?", SETTLED.format(act=act), text)
         text = text.replace("[floor]\nunspecified = true", "[floor]\nmonths = 6\ninterpreted = true")
         (world.folder / "profile.toml").write_text(text)
-        self.profile, self.began = tomllib.loads(text), int(time.time()) + 2
+        self.profile, self.began = tomllib.loads(text), 0
+        self.story, self.counts = world.story, Counter()
+        self.story.note(agency=self.profile["agency"])
 
     def start(self):
+        # The story is of one day.
+        if (to_midnight := -(time.time() + 8 * 3600) % 86400) < 240:
+            time.sleep(to_midnight)
         self.must(None, "dev up --dir c --nodes 3 --scheme 1+2 --no-console --profile profile.toml")
         for name, rights in CAST.items():
             self.world.add_principal(name, f"--role {rights}")
@@ -63,6 +91,13 @@ class Office:
         line = f"ffmpeg -v error -f lavfi -i testsrc=s=96x64:r=5:d=4 {options} {name}"
         subprocess.run(line.split(), cwd=self.world.folder, check=True)
         return hashlib.sha256((self.world.folder / name).read_bytes()).hexdigest()
+
+    def sealed(self, item, file, start, content="", method=""):
+        """Notes the item that the last command has sealed."""
+        path = self.world.folder / file
+        facts = (hashlib.sha256(path.read_bytes()).hexdigest(), path.stat().st_size, start, during(*self.world.last))
+        self.story.items.append(Item(item, path.name, *facts, content or f"{path.name}（{method}）", method))
+        return item
 
     def grant(self, act, what):
         """Has a request approved. Returns it, and who hands it out."""
@@ -75,9 +110,16 @@ class Office:
         asker = BY_ROLE["unit-head" if "legal" in str(rule["approvers"]) else "legal"]
         made = self.filled(asker, line).json
         name = (made[0] if "--case" in what else made)["request"]
-        for role in ("legal", "unit-head", "head"):
-            self.world.run(BY_ROLE[role], f"request approve {name}")
-        return name, BY_ROLE[rule["executors"][0]]
+        approvers, who, began = [], BY_ROLE[rule["executors"][0]], time.time()
+        self.counts.update([("requests", asker, act), ("handed-out", who, act)])
+        for approver in map(BY_ROLE.get, ("legal", "unit-head", "head")):
+            if done := self.world.run(approver, f"request approve {name}"):
+                approvers.append(approver)
+            else:
+                self.counts["refusals", approver, re.search(r"why: (\w+)", done.err)[1]] += 1
+        self.story.note(request=name, asker=asker, hands_out=who, approvers="、".join(approvers))
+        self.story.facts |= {"approver": "|".join(approvers), "approved": during(began, time.time())}
+        return name, who
 
     def filled(self, who, line):
         """Runs a command, and types whatever fields it asks for."""
@@ -97,16 +139,14 @@ class Office:
         self.must("孙悦", f"form fill {line} --draft --to {folder}" + " --no-pdf" * (not self.kept))
         for pdf in folder.glob("*.pdf"):
             shutil.copy(pdf, self.kept / f"{stage}-{line.split()[0]}.pdf")
-        return read(next(folder.glob("*.json")))
+        return read(next(folder.glob("*.json")), self.story)
 
     def figures(self):
         rows = self.world.look("钱江", f"report month {at(self.began, '%Y-%m')} --unit U1 --people")
-        field = {"activities", "recorded", "not-recorded", "on-time", "late", "not-brought-in", "gaps", "unassigned"}
-        field |= {"undated", "unlabelled", "labelled-late", "met", "not-met"}
-        return {(it["figure"], it["person"], it["detail"]): it["count"] for it in rows if it["figure"] in field}
+        return {(it["figure"], it["person"], it["detail"]): it["count"] for it in rows}
 
 
-def read(path):
+def read(path, story):
     form = json.loads(path.read_text())
     fields = {it["name"]: it["cell"]["text"] for it in form["fields"]}
     rows = [{name: cell["text"] for name, cell in row.items()} for row in form["rows"]]
@@ -114,7 +154,12 @@ def read(path):
     for text in [*texts, *fields.values(), *(text for row in rows for text in row.values())]:
         word = re.search(r"[A-Za-z_]{2,}", re.sub(LATIN, "", text))
         require(not word and "desk" not in text, "a paper has no English word or internal name", f"{path.name}: {text}")
+    story.check(form["kind"], fields, rows)
     return fields, rows
+
+
+def first_of(choices):
+    return choices[0]["code"], choices[0]["words"]
 
 
 def probed(path):
@@ -139,8 +184,14 @@ def in_the_field(office):
     time.sleep(max(0, began + 21 - time.time()))
     for name, start in zip(films, (0, 4, 16), strict=True):
         line = f"ingest {name} --device DSJ-7 --unit U1 --recorded-start {at(began + start)}"
-        items.append(must("采集站", line).json[0]["item"])
-    kind = profile.get("activities", {}).get("kinds", [{"code": "巡查"}])[0]["code"]
+        item = must("采集站", line).json[0]["item"]
+        items.append(office.sealed(item, name, began + start, "检查" if start < 9 else "巡查"))
+    kind, words = first_of(profile.get("activities", {}).get("kinds", [{"code": "巡查", "words": "巡查"}]))
+    office.story.note(visit=words, began=shown(began), broke_off=shown(began + 8), ended=shown(began + 20))
+    office.story.note(month=at(began, "%Y-%m"), day=at(began, "%Y-%m-%d"), first=items[0])
+    # A visit counts for its first officer, and a recording without one for whoever had the camera.
+    office.counts.update((figure, COLLEAGUE, "") for figure in ("activities", "recorded", "on-time", "on-time"))
+    office.counts.update((figure, OFFICER, "") for figure in ("unassigned", "on-time"))
     officers = f"--officer {COLLEAGUE}:002 --officer {OFFICER}:001"
     office.visit = f"--unit U1 --kind {kind} {officers} --place 人民路 --party 商行 --matter 占道经营"
     must(OFFICER, f"activity open A-1 {office.visit} --started {at(began)}")
@@ -151,7 +202,8 @@ def in_the_field(office):
     must(OFFICER, f"item label {items[2]} content=巡查 party=无 inspect_content=巡查")
     (office.world.folder / "说明.pdf").write_bytes(b"%PDF-1.4 " + os.urandom(99))
     paper = must(OFFICER, "ingest 说明.pdf --device desk --unit U1").json[0]["item"]
-    cause = profile["interruption"]["causes"][0]["code"]
+    cause, words = first_of(profile["interruption"]["causes"])
+    office.story.note(cause=words, paper=paper, kept_by=KEEPER * ("kept-by" in profile["interruption"]))
     gap = f"--from {at(began + 8)} --to {at(began + 20)} --cause {cause} --text 死机 --statement {paper}"
     gap += f" --kept-by {KEEPER}" * ("kept-by" in profile["interruption"])
     must(OFFICER, f"activity interruption A-1 {gap} --reported-to 周立")
@@ -162,20 +214,11 @@ def in_the_field(office):
 
 
 def of_the_visit(office):
-    began = office.began
-    for index, row in enumerate(office.form("original", f"matters-list {CASE}")[1]):
-        start = at(began + 4 * index, "%Y-%m-%d %H:%M:%S")
-        expect("a typed time says so", row, start=f"{start}（人工填写）")
-        expect("an explained gap is still a gap", row, preservation_status="有中断，已说明（间断 1 处，共 00:00:12）")
-        require(row["recorder"] == OFFICER, "only whoever had the camera has recorded", row["recorder"])
-    [row] = office.form("original", "interruption-record A-1")[1]
-    expect("a recording that did not resume is not said to", row, resumed_at="未见恢复记录", statement="死机")
-    rows = office.form("original", f"archive-entry U1 --month {at(began, '%Y-%m')}")[1]
-    require([row["content"] for row in rows] == ["检查", "检查", "巡查"], "the archive lists each recording", rows)
-    office.form("original", f"review-sheet {CASE}")
     office.must(KEEPER, "device dock-check DSJ-7 --offset-ms 0 --un-ingested 0 --battery 80 --against 授时服务器")
-    ledger, _ = office.form("original", "device-ledger DSJ-7")
-    expect("a ledger names who has the camera", ledger, user_identity=OFFICER)
+    forms = {f"matters-list {CASE}": 2, f"review-sheet {CASE}": 2, "interruption-record A-1": 1}
+    forms |= {f"archive-entry U1 --month {at(office.began, '%Y-%m')}": 3, "device-ledger DSJ-7": 4}
+    for line, count in forms.items():
+        require(len(office.form("original", line)[1]) == count, "a form has all its rows", line)
 
 
 def derive(office, item):
@@ -186,21 +229,23 @@ def derive(office, item):
     require(not made["beside"], "an internal copy has no letter", made["beside"])
     [film] = (office.world.folder / made["folder"] / "data/originals").iterdir()
     source = f"{shutil.copy(film, office.world.folder / '原件.mp4')} --request {name} --to made"
-    works = ("clip --start 0 --end 2", "stills --at 1", "masked --box 0@9,9,50,50␣3@9,9,50,50")
-    *_, masked = [office.must(who, f"derive {work} {source}").json[0]["item"] for work in works]
+    works = {"剪辑片段": "clip --start 0 --end 2", "截图": "stills --at 1"}
+    for method, work in (works | {"遮挡处理件": "masked --box 0@9,9,50,50␣3@9,9,50,50"}).items():
+        [made] = office.must(who, f"derive {work} {source}").json
+        masked = office.sealed(made["item"], made["file"], office.began + (method == "截图"), method=method)
+    office.story.note(masked=Path(made["file"]).name)
     if "requesters" in office.profile["acts"]["publish"]:
         line = f"request submit --act publish --item {masked} --reason 普法 --field recipient_kind=society"
         request = office.filled("孙悦", line).json["request"]
-        [row] = office.form("masked", f"publish-approval {request}")[1]
-        expect("an approver reads that it is masked", row, nature="遮挡处理件")
+        office.counts["requests", "孙悦", "publish"] += 1
+        office.form("masked", f"publish-approval {request}")
         office.must("孙悦", f"request withdraw {request} --reason 不发")
     secret = office.must(who, f"derive stills --at 3 {source}").json[0]["item"]
     office.must("孙悦", f"item restrict {secret} --kind suspected-secret --reason 疑似")
     (office.world.folder / "对话.srt").write_text("1\n00:00:01,000 --> 00:00:02,000\n<i>不是我的</i>\n", encoding="gbk")
     line = f"derive import 对话.srt --from {item} --request {name} --method transcript --tool 记事本"
-    words = office.must(who, line).json[0]["item"]
-    [row] = office.form("transcript", f"transcript {words}=对话.srt")[1]
-    require(row["details"] == "不是我的", "a transcript is printed without its markup", row)
+    words = office.sealed(office.must(who, line).json[0]["item"], "对话.srt", office.began, method="文字记录")
+    require(office.form("transcript", f"transcript {words}=对话.srt")[1], "a form has all its rows")
 
 
 def to_the_court(office, digests):
@@ -209,9 +254,10 @@ def to_the_court(office, digests):
     made = office.filled(who, line).json["packages"][0]
     bag = office.world.folder / made["folder"]
     office.must(None, f"verify {bag}")
+    office.story.note(digest=made["digest"])
     if office.kept:
         shutil.copytree(bag.parent, office.kept / "court", dirs_exist_ok=True)
-    forms = {json.loads(path.read_text())["kind"]: read(path) for path in bag.glob("data/forms/*.json")}
+    forms = {json.loads(path.read_text())["kind"]: read(path, office.story) for path in bag.glob("data/forms/*.json")}
     note, rows = forms["production-note"]
     natures = sorted(re.sub("，源自.*", "", row["nature"]) for row in rows)
     wanted = ["原始记录"] * 2 + [f"衍生件（{it}）" for it in ("剪辑片段", "截图", "文字记录", "遮挡处理件")]
@@ -227,10 +273,7 @@ def to_the_court(office, digests):
     end = re.search(r"00:00:00 至 00:00:(\d\d)", note["production_method"])
     require(end and abs(int(end[1]) - float(probed(clip)["format"]["duration"])) < 1, "a note gives the span", note)
     expect("a note counts the masks", note, production_method="遮挡 1 处", compared="与原始记录不相同")
-    [row] = forms["transfer-register"][1]
-    require("孙悦" not in row["receiver"], "our clerk is not the receiver", row)
-    require("20" not in row["transferred_at"], "packing is not the hand-over", row)
-    expect("a register names the approved office", row, receiving_org=COURT, by=who)
+    require(len(forms["transfer-register"][1]) == 1, "a form has all its rows")
     texts = "".join(path.read_text() for path in bag.rglob("*.json"))
     require("内部意见" not in texts, "the legal office's verdicts stay in the agency")
     require("播放用副本" in texts, "a note names the copies for viewing")
@@ -242,7 +285,8 @@ def to_the_court(office, digests):
 def of_the_request(office, stage, name):
     kinds = ("production-note", "extraction-list", "disc-record", "retrieval-slip", "matters-list", "transfer-letter")
     kinds += ("disc-label", "review-sheet")
-    return {kind: office.form(stage, f"{kind} {name}") for kind in kinds}
+    for kind in kinds:
+        office.form(stage, f"{kind} {name}")
 
 
 def inspect(office, item):
@@ -253,24 +297,27 @@ def inspect(office, item):
     first, *others = [it["code"] for it in office.profile["inspection"]["heads"]]
     heads = f"--head {first}=not␣met" + "".join(f" --head {code}=met" for code in others)
     office.must(who, f"inspection result #{record} --item {item} {heads} --problem 未告知")
-    figures = office.figures()
-    require(figures.get(("not-met", OFFICER, first)) == 1, "a spot check counts for who recorded", figures)
+    office.counts.update([("not-met", OFFICER, first), *(("met", OFFICER, code) for code in others)])
+    found = [f"{it['words']}：{'不' * (it['code'] == first)}符合" for it in office.profile["inspection"]["heads"]]
+    office.story.note(inspector=who, results="\n".join(found))
     office.form("original", f"inspection-sheet #{record}")
 
 
 def of_other_matters(office, item):
     must = office.must
     must(OFFICER, "device report-fault DSJ-7 --fault 镜头破损 --reported-to 周立")
-    [row] = office.form("original", "fault-register DSJ-7")[1]
-    expect("a register has the fault", row, fault="镜头破损")
+    require(office.form("original", "fault-register DSJ-7")[1], "a form has all its rows")
     must("孙悦", f"hold place 复议 --authority 市司法局 --document 3号 --reason 申请复议 --item {item}")
-    expect("an order names its authority", office.form("original", "hold-order 复议")[0], authority="市司法局")
+    office.form("original", "hold-order 复议")
     require(not office.form("original", "view-register U1")[1], "a copy is no view")
     if exemption := office.profile["exemption"].get("reasons"):
         must(OFFICER, f"activity open A-2 {office.visit}")
         line = f"activity exempt A-2 --cause {exemption[0]['code']} --text 暗访 --legal-basis 第十六条"
         has_consent = "consent" in office.profile["exemption"]
         must(OFFICER, line + (" --consented-by 周立 --office on_scene" if has_consent else " --reported-to 周立"))
+        office.story.note(exemption=exemption[0]["words"], reported_to="" if has_consent else "周立")
+        office.story.note(consented_by="周立" if has_consent else "—")
+        office.story.facts["consent_office"] = "现场负责人" if has_consent else "办案部门负责人"
         office.form("original", "exemption-record A-2")
 
 
@@ -279,17 +326,19 @@ def dispose(office, items):
     must = office.must
     must("孙悦", f"case close {CASE} --outcome concluded --reason 结案")
     must("吴海", f"case archive {CASE} --date {at(time.time())} --term-months 12")
-    must("ops", "cluster advance-clock --days 12000 --reason r")
+    office.world.advance(12000)
     proposing = "disposal propose --basis 期满" + "".join(f" --item {item}" for item in items)
     name = eventually(lambda: office.world.run("吴海", proposing), "what has expired can be proposed").json["batch"]
     office.form("disposed", f"disposal-approval {name}")
-    must("ops", "cluster advance-clock --days 8 --reason r")
+    office.world.advance(8)
     for who in ("孙悦", "钱江"):
         must(who, f"disposal approve {name}")
+        office.story.facts.setdefault("approved_disposal", during(*office.world.last))
     before = office.figures()
     must(KEEPER, f"disposal execute {name} --supervisor 郑洁 --supervisor 周立")
     for who in ("郑洁", "周立"):
         eventually(lambda who=who: office.world.run(who, f"disposal sign {name}"), "a disposal can be signed")
+    office.story.items[1].fate = office.story.items[2].fate = GONE
     office.form("disposed", f"disposal-certificate {name}")
     return before
 
@@ -307,28 +356,24 @@ def play(office):
     office.world.rot(items[1])
     office.must("ops", "cluster scrub start --reason r")
     eventually(lambda: office.world.look("孙悦", "loss list"), "what has rotted is called lost")
-    note, rows = of_the_request(office, "lost", name)["production-note"]
-    [lost] = [row for row in rows if row["item"] == items[1]]
-    expect("a lost item is not said to be copied", note, production_method=f"第 {lost['seq']} 项现已灭失")
+    office.story.items[1].fate = "lost"
+    of_the_request(office, "lost", name)
+    office.story.items[1].fate = ""
     office.must(KEEPER, "loss recover 询问.avi")
 
     for hold in office.world.look("孙悦", "hold list"):
         for who in ("孙悦", "钱江"):
             office.must(who, f"hold release {hold['hold']} --reason 结案")
     before = dispose(office, items[1:])
-    # A visit counts for its first officer.
-    wanted = [("activities", COLLEAGUE, ""), ("recorded", COLLEAGUE, ""), ("unassigned", OFFICER, "")]
-    counts = [before.get(key) for key in [*wanted, ("gaps", COLLEAGUE, "")]]
-    require(counts == [1, 1, 1, None], "the figures are those of the morning", before)
+    require(before == office.counts, "the figures are those of the morning", f"{before} is not {office.counts}")
     require(office.figures() == before, "a disposal changes no past month", f"{before} then {office.figures()}")
-    rows = of_the_request(office, "disposed", name)["retrieval-slip"][1]
-    expect("a slip says what is gone", next(row for row in rows if row["item"] == items[1]), content="已销毁")
+    of_the_request(office, "disposed", name)
     of_other_matters(office, items[0])
 
 
 def main(binary, profile, kept=None):
     with tempfile.TemporaryDirectory(prefix="papers-") as folder, contextlib.ExitStack() as ending:
-        world = World(os.path.abspath(binary), Path(folder), [])
+        world = Watched(os.path.abspath(binary), Path(folder))
         ending.callback(world.stop)
         try:
             play(Office(world, profile, kept and Path(kept).resolve()))
