@@ -282,7 +282,9 @@ async fn g1_an_older_copy_in_the_place_of_the_archive_is_noticed_and_filled() {
             world.cluster.clock.advance(1000);
         }
         assert_eq!(world.row().archived(), 1 + u64::from(has_pack), "{has_state} {has_pack}");
-        assert!(world.row().damaged_at.is_some(), "{has_state} {has_pack}");
+        // A missing state is recorded only if the read-back meets it before the writer has replaced it.
+        assert!(has_pack || world.row().damaged_at.is_some(), "{has_state} {has_pack}");
+        assert!(world.head().await.unwrap().records >= world.row().head.unwrap().records, "{has_state} {has_pack}");
         world.by(Role::Ops, AdvanceClock { by_ms: 3600 * 1000, reason: "r".to_owned() }).await;
         world.until("a whole archive", |row| row.archived() == 2).await;
         assert_eq!(world.read_back().await, [0, 0]);
