@@ -4,7 +4,7 @@
 
 // The file alone, so that the client and its network need not be compiled.
 #[path = "../src/sheet.rs"]
-#[allow(dead_code)]
+#[allow(dead_code, reason = "only the import reads what the parser returns")]
 mod sheet;
 
 use std::io::{Cursor, Write};
