@@ -6,23 +6,24 @@
 
 mod derived;
 mod mask;
+mod offset;
 mod recogniser;
 mod run;
+mod still;
 mod streams;
 pub mod viewing;
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::str::FromStr;
-use std::time::Duration;
 
 use strongroom_profile::derived::Method;
 use strongroom_proto::catalog::Item;
-use strongroom_types::{Message, UnixMillis, msg};
+use strongroom_types::{Message, msg};
 
 use crate::Failure;
 use crate::report::Reporter;
 pub use mask::{Mask, MovingBox, Stretch};
+pub use offset::Offset;
 pub use recogniser::recogniser;
 use run::{Job, Micros};
 use streams::Streams;
@@ -33,10 +34,6 @@ const EVEN_SIDES: &str = "pad=ceil(iw/2)*2:ceil(ih/2)*2";
 const NAME_LETTERS_MAX: usize = 48;
 /// Positions are typed in milliseconds, and timestamps are finer.
 const HALF_A_MILLISECOND: Micros = Micros(500);
-
-/// Milliseconds from the start of a recording.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Offset(u32);
 
 #[derive(Clone, Copy, Debug)]
 pub enum Work<'a> {
@@ -218,45 +215,6 @@ impl<'a> Film<'a> {
         format!("-vf {pictures},{EVEN_SIDES} -af {sound} -fps_mode:v passthrough -enc_time_base:v 1:90000")
     }
 
-    /// Finds the picture that a player shows at a position: the last that begins by then, or else the first of all.
-    async fn still(&self, at: Offset) -> Result<Plan, Failure> {
-        let wanted = self.timestamp(at) + HALF_A_MILLISECOND;
-        let keys = self.streams.keys_up_to(wanted);
-        let until = wanted.max(
-            keys.last()
-                .filter(|_| self.streams.has_pictures())
-                .ok_or_else(|| Failure::failed(msg!("derive-no-picture")))?
-                .shown,
-        ) + Micros(1_000_000);
-        // From one key frame earlier, because a seek can land behind its target.
-        let seek = keys
-            .iter()
-            .rev()
-            .nth(1)
-            .filter(|_| keys.len() > 2)
-            .map(|key| format!(" -seek_timestamp 1 -noaccurate_seek -ss {}", key.stored));
-        let list = format!(
-            "-map 0:V:0 -vf settb=AVTB,trim=end_pts={},scale=2:2 -fps_mode passthrough -enc_time_base 1:1000000 -f framecrc pipe:1",
-            until.0
-        );
-        for seek in seek.into_iter().chain([String::new()]) {
-            let (input, mut found) = (format!("{} -copyts{seek}", self.streams.input()), None);
-            let note = |line: &str| {
-                let shown = line.split(',').nth(2).and_then(|pts| pts.trim().parse().ok()).map(Micros);
-                found = shown.filter(|shown| *shown <= wanted || (found.is_none() && seek.is_empty())).or(found);
-            };
-            // A seek into the middle of a group of pictures causes errors that the file does not have.
-            let is_clean = !self.job(&input, &list, None).run(note).await? || seek.is_empty();
-            let Some(first) = found.filter(|_| is_clean) else { continue };
-            let shown = Offset::of(first - self.streams.zero);
-            let shape = if self.streams.has_square_pixels() { "" } else { "scale=iw*sar:ih,setsar=1," };
-            let filters = format!("settb=AVTB,trim=start_pts={},{shape}{}", first.0, self.mark(shown));
-            let output = format!("-map 0:V:0 -frames:v 1 -vf {filters} -fps_mode passthrough -c:v png -f image2pipe");
-            return Ok(Plan { method: Method::Still, ending: "png", input, output, first });
-        }
-        Err(Failure::failed(msg!("derive-no-picture")))
-    }
-
     /// Decodes a result to its end, and answers whether it has errors. Only a clip may: it copies those of its original.
     async fn decode(&self, work: Work<'_>, result: &Path) -> Result<bool, Failure> {
         let input = if matches!(work, Work::Still(_)) { "-format_whitelist png_pipe -f png_pipe" } else { "" };
@@ -297,32 +255,6 @@ impl<'a> Film<'a> {
     fn job<'b>(&'b self, input: &'b str, output: &'b str, to: Option<&'b Path>) -> Job<'b> {
         Job { program: "ffmpeg", input, file: &self.path, output, to, length: self.streams.length }
     }
-
-    /// A strip below the picture, which hides nothing of it: the time and its source, then the original and the place in it.
-    fn mark(&self, at: Offset) -> String {
-        let time = at.after(UnixMillis(self.item.recorded_start_unix_ms)).to_string().replace('T', " ");
-        // Without a Chinese font the words would be empty boxes.
-        let fonts = std::process::Command::new("fc-list").args([":lang=zh-cn", "family"]).output();
-        let is_chinese = fonts.is_ok_and(|listed| !listed.stdout.is_empty());
-        let font = if is_chinese { "fontfile='sans\\:lang=zh-cn':" } else { "" };
-        let line = |text: String, y: &str| {
-            // Settings are split at plain spaces.
-            let text = text.replace(':', "\\:").replace(' ', "\u{a0}");
-            format!("drawtext={font}text='{text}':fontcolor=white:fontsize=w/36:x=w/80:y=h-w*{y}")
-        };
-        let media = self.item.media.clone().unwrap_or_default();
-        let source = match media.start_source.as_str() {
-            "file-system" => [" by file time", " 据文件时间"],
-            "typed" => [" as typed", " 人工填写"],
-            "correction" => [" as corrected", " 经更正"],
-            _ if media.findings.iter().any(|finding| finding.starts_with("TIME_")) => [" time uncertain", " 时间存疑"],
-            "name" => [" by file name", " 据文件名"],
-            "content" => [" device clock", " 设备时钟"],
-            _ => [" source unknown", " 来源不明"],
-        }[usize::from(is_chinese)];
-        let place = format!("{} +{at}", hex::encode(&self.item.item_id));
-        format!("format=rgb24,pad=iw:ih+iw/12,{},{}", line(time + source, "0.072"), line(place, "0.035"))
-    }
 }
 
 /// Converts a film or sound for browsers, at a bounded rate. The result is for viewing, and is not sealed.
@@ -350,50 +282,6 @@ pub async fn copy_for_viewing(file: &Path, to: &Path, bytes_max: u64) -> Result<
     made.await.inspect_err(|_| drop(std::fs::remove_file(&draft)))
 }
 
-impl Offset {
-    fn of(time: Micros) -> Self {
-        Self(u32::try_from(((time + HALF_A_MILLISECOND).0 / 1000).max(0)).unwrap_or(u32::MAX))
-    }
-
-    fn micros(self) -> Micros {
-        Micros(i64::from(self.0) * 1000)
-    }
-
-    /// Reads `FROM-TO`, of which the end is the later.
-    pub(crate) fn span(text: &str) -> Option<(Self, Self)> {
-        let text = narrow(text);
-        let (from, to) = text.split_once(['-', '~', '–', '—'])?;
-        let to = to.trim_start_matches('—');
-        Some((from.trim().parse().ok()?, to.trim().parse().ok()?)).filter(|(from, to)| from < to)
-    }
-
-    pub fn after(self, start: UnixMillis) -> UnixMillis {
-        start.plus_ms(self.0.into())
-    }
-}
-
-impl FromStr for Offset {
-    type Err = strongroom_types::message::MessageError;
-
-    /// As players show it: seconds, with minutes and hours before them.
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let add = |sum: Duration, part: &str| {
-            sum.checked_mul(60)?.checked_add(Duration::try_from_secs_f64(part.parse().ok()?).ok()?)
-        };
-        let sum = narrow(text).splitn(3, ':').try_fold(Duration::ZERO, add);
-        sum.and_then(|sum| u32::try_from(sum.as_millis()).ok())
-            .map(Self)
-            .ok_or_else(|| msg!("hint-position-syntax").into_error())
-    }
-}
-
-impl std::fmt::Display for Offset {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let seconds = self.0 / 1000;
-        write!(f, "{:02}:{:02}:{:02}.{:03}", seconds / 3600, seconds / 60 % 60, seconds % 60, self.0 % 1000)
-    }
-}
-
 /// A file that was made of an original.
 pub struct Made {
     pub file: PathBuf,
@@ -411,11 +299,6 @@ pub fn digest_of(reporter: &dyn Reporter, path: &Path) -> Result<blake3::Hash, F
         Ok(blake3::Hasher::new().update_reader(bar.wrap_read(file))?.finalize())
     });
     digest.map_err(Failure::file("read", path))
-}
-
-/// With ASCII for the full-width digits and marks that a Chinese keyboard types.
-fn narrow(text: &str) -> String {
-    icu_normalizer::ComposingNormalizer::new_nfkc().normalize(text).into_owned()
 }
 
 #[cfg(test)]

@@ -1,0 +1,74 @@
+//! One picture of a film, with a strip that says its time and its original.
+
+use strongroom_profile::derived::Method;
+use strongroom_types::{UnixMillis, msg};
+
+use super::{Film, HALF_A_MILLISECOND, Offset, Plan, run::Micros};
+use crate::Failure;
+
+impl Film<'_> {
+    /// Finds the picture that a player shows at a position: the last that begins by then, or else the first of all.
+    pub(super) async fn still(&self, at: Offset) -> Result<Plan, Failure> {
+        let wanted = self.timestamp(at) + HALF_A_MILLISECOND;
+        let keys = self.streams.keys_up_to(wanted);
+        let until = wanted.max(
+            keys.last()
+                .filter(|_| self.streams.has_pictures())
+                .ok_or_else(|| Failure::failed(msg!("derive-no-picture")))?
+                .shown,
+        ) + Micros(1_000_000);
+        // From one key frame earlier, because a seek can land behind its target.
+        let seek = keys
+            .iter()
+            .rev()
+            .nth(1)
+            .filter(|_| keys.len() > 2)
+            .map(|key| format!(" -seek_timestamp 1 -noaccurate_seek -ss {}", key.stored));
+        let list = format!(
+            "-map 0:V:0 -vf settb=AVTB,trim=end_pts={},scale=2:2 -fps_mode passthrough -enc_time_base 1:1000000 -f framecrc pipe:1",
+            until.0
+        );
+        for seek in seek.into_iter().chain([String::new()]) {
+            let (input, mut found) = (format!("{} -copyts{seek}", self.streams.input()), None);
+            let note = |line: &str| {
+                let shown = line.split(',').nth(2).and_then(|pts| pts.trim().parse().ok()).map(Micros);
+                found = shown.filter(|shown| *shown <= wanted || (found.is_none() && seek.is_empty())).or(found);
+            };
+            // A seek into the middle of a group of pictures causes errors that the file does not have.
+            let is_clean = !self.job(&input, &list, None).run(note).await? || seek.is_empty();
+            let Some(first) = found.filter(|_| is_clean) else { continue };
+            let shown = Offset::of(first - self.streams.zero);
+            let shape = if self.streams.has_square_pixels() { "" } else { "scale=iw*sar:ih,setsar=1," };
+            let filters = format!("settb=AVTB,trim=start_pts={},{shape}{}", first.0, self.mark(shown));
+            let output = format!("-map 0:V:0 -frames:v 1 -vf {filters} -fps_mode passthrough -c:v png -f image2pipe");
+            return Ok(Plan { method: Method::Still, ending: "png", input, output, first });
+        }
+        Err(Failure::failed(msg!("derive-no-picture")))
+    }
+
+    /// A strip below the picture, which hides nothing of it: the time and its source, then the original and the place in it.
+    fn mark(&self, at: Offset) -> String {
+        let time = at.after(UnixMillis(self.item.recorded_start_unix_ms)).to_string().replace('T', " ");
+        // Without a Chinese font the words would be empty boxes.
+        let fonts = std::process::Command::new("fc-list").args([":lang=zh-cn", "family"]).output();
+        let is_chinese = fonts.is_ok_and(|listed| !listed.stdout.is_empty());
+        let font = if is_chinese { "fontfile='sans\\:lang=zh-cn':" } else { "" };
+        let line = |text: String, y: &str| {
+            // Settings are split at plain spaces.
+            let text = text.replace(':', "\\:").replace(' ', "\u{a0}");
+            format!("drawtext={font}text='{text}':fontcolor=white:fontsize=w/36:x=w/80:y=h-w*{y}")
+        };
+        let media = self.item.media.clone().unwrap_or_default();
+        let source = match media.start_source.as_str() {
+            "file-system" => [" by file time", " 据文件时间"],
+            "typed" => [" as typed", " 人工填写"],
+            "correction" => [" as corrected", " 经更正"],
+            _ if media.findings.iter().any(|finding| finding.starts_with("TIME_")) => [" time uncertain", " 时间存疑"],
+            "name" => [" by file name", " 据文件名"],
+            "content" => [" device clock", " 设备时钟"],
+            _ => [" source unknown", " 来源不明"],
+        }[usize::from(is_chinese)];
+        let place = format!("{} +{at}", hex::encode(&self.item.item_id));
+        format!("format=rgb24,pad=iw:ih+iw/12,{},{}", line(time + source, "0.072"), line(place, "0.035"))
+    }
+}
