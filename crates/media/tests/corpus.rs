@@ -1,14 +1,16 @@
 //! Files that ffmpeg makes, read by us and by ffprobe, whole and cut short. `CORPUS_TO=DIR` keeps them, as seeds for fuzzing.
 
+mod common;
+
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use proptest::prelude::*;
-use proptest::test_runner::{Config, RngAlgorithm, TestRng, TestRunner};
-use strongroom_media::{Content, Entry, Stamp, Typed, describe, probe, probe_ends};
+use strongroom_media::{Content, Stamp, probe, probe_ends};
 use strongroom_types::media_facts::Pause;
 use strongroom_types::{MediaType, UnixMillis};
+
+use crate::common::{mutate, read};
 
 const H264: &str = "-c:v libx264 -preset ultrafast -pix_fmt yuv420p -g 10";
 const HEVC: &str = "-c:v libx265 -preset ultrafast -pix_fmt yuv420p -x265-params log-level=none:keyint=10";
@@ -75,13 +77,6 @@ fn make(folder: &Path, name: &str, line: &str) -> Vec<u8> {
     bytes
 }
 
-fn read(bytes: &[u8]) -> Content {
-    probe(bytes.len() as u64, &mut |offset, buffer| {
-        buffer.copy_from_slice(&bytes[usize::try_from(offset).expect("small")..][..buffer.len()]);
-        Ok(())
-    })
-}
-
 /// ffprobe only estimates the length of bare sound, and believes the header of a cut file. There its packets count.
 fn seconds(file: &Path, by_packets: bool) -> f64 {
     if !by_packets {
@@ -133,25 +128,6 @@ fn faults(folder: &Path, name: &str, bytes: &[u8], (media_type, codecs): (MediaT
         faults.push(format!("{name}, cut: off by {off:?}: {content:?}"));
     }
     faults
-}
-
-/// No change of a file makes the parsers panic, and what they answer can be described.
-fn mutate(bytes: &[u8]) {
-    let config = Config { cases: 150, failure_persistence: None, ..Config::default() };
-    let mut runner = TestRunner::new_with_rng(config, TestRng::deterministic_rng(RngAlgorithm::ChaCha));
-    let headers = prop_oneof![0..bytes.len().min(1500), bytes.len().saturating_sub(3000)..bytes.len()];
-    let changes = prop::collection::vec((headers, prop_oneof![Just(0), Just(0xff), any::<u8>()], 1..5_usize), 1..12);
-    let outcome = runner.run(&(changes, prop_oneof![Just(bytes.len()), 0..bytes.len()]), |(changes, size)| {
-        let mut changed = bytes.to_vec();
-        for (at, byte, count) in changes {
-            changed[at..(at + count).min(bytes.len())].fill(byte);
-        }
-        let described = describe(&Entry::default(), &read(&changed[..size]), &Typed::default());
-        prop_assert!(described.start <= described.end);
-        prop_assert!(described.facts.pauses.iter().flat_map(|pause| [pause.from_ms, pause.to_ms]).is_sorted());
-        Ok(())
-    });
-    outcome.expect("holds");
 }
 
 #[test]
