@@ -17,6 +17,7 @@ mod photo;
 mod reader;
 mod riff;
 mod stamp;
+mod timeline;
 
 pub use content::{Content, probe, probe_ends};
 pub use describe::{Described, Entry, Typed, describe};

@@ -1,32 +1,18 @@
-//! MPEG transport and program streams. They have no header, so the length is that between the first and the last
-//! timestamp, pauses included. It is unknown where samples in between show that the clock jumps back.
-//!
-//! To find the pauses, whatever lies between two samples is halved until they are close in time or nothing is left.
+//! MPEG transport and program streams.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 use h264_reader::nal::sps::SeqParameterSet;
 use h264_reader::rbsp::{self, BitReader};
 use strongroom_types::MediaType::{self, Audio, Video};
 
 use crate::Content;
-use crate::cover::{Cover, PAUSE_MS_MIN};
-use crate::reader::{Reader, big, ms, places};
+use crate::reader::{Reader, big, places};
+use crate::timeline::{self, Moment};
 
 const PACKET_BYTES: usize = 188;
-const TICKS_PER_SECOND: u64 = 90_000;
 /// Timestamps have 33 bits, and wrap after 26.5 hours.
 const WRAP: u64 = 1 << 33;
-/// Pictures are stored out of order, and sound beside them, by less than this.
-const DISORDER_TICKS: u64 = 2 * TICKS_PER_SECOND;
-/// Read at each end, and at each of the places in between.
-const END_BYTES: u64 = 2 << 20;
-const SAMPLE_BYTES: u64 = 128 << 10;
-const SAMPLES: u64 = 8;
-/// Read at each halving, in the search for pauses.
-const HALVING_BYTES: u64 = 32 << 10;
-
 /// The beginning of a packet of one stream.
 struct Packet<'a> {
     /// The PID, or the stream id in a program stream.
@@ -48,101 +34,20 @@ pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Conte
     content.container = if stride.is_some() { "mpegts" } else { is_program.then_some("mpeg")? };
     content.is_unfinished = stride.is_some_and(|stride| !reader.size_bytes.is_multiple_of(stride as u64));
 
-    let size = reader.size_bytes;
-    let mut parts = vec![(0, if size <= 3 * END_BYTES { size } else { END_BYTES })];
-    if size > 3 * END_BYTES {
-        let step = (size - 2 * END_BYTES) / SAMPLES;
-        parts.extend((0..SAMPLES).map(|sample| (END_BYTES + sample * step + step / 2, SAMPLE_BYTES)));
-        parts.push((size - END_BYTES, END_BYTES));
-    }
-    let mut timeline = Timeline { stride, ..Timeline::default() };
-    for (offset, count) in parts {
-        let bytes = reader.read(offset, count)?;
-        let (packets, types) = of_part(&bytes, stride);
+    timeline::measure(reader, WRAP, &mut |offset, bytes| {
+        let (packets, types) = of_part(bytes, stride);
         if offset == 0 {
             tracks(&packets, &types, content);
         }
-        let stamped = packets.iter().filter(|packet| packet.ticks.is_some()).count();
-        // Recorders reserve room, and what they have not filled says nothing.
-        if stamped == 0 && offset + count == size {
-            return None;
-        }
-        // A sample inside one large picture says nothing either.
-        if stamped > 0 {
-            timeline.add_part(reader, offset..offset + count, &packets, None)?;
-        }
-    }
-    let (from, to) = timeline.ends()?;
-    content.length_ms = ms(to.checked_sub(from)?, TICKS_PER_SECOND);
-    content.may_hide_pauses = reader.skips_middle;
-    if !reader.skips_middle {
-        timeline.cover.state(content, ms(from, TICKS_PER_SECOND)?, true);
-    }
-    Some(())
+        packets.iter().filter_map(Packet::moment).collect()
+    })?
+    .state(content)
 }
 
-#[derive(Default)]
-struct Timeline {
-    stride: Option<usize>,
-    /// Where the last part ends, and its last timestamp.
-    read_to: u64,
-    last: u64,
-    cover: Cover,
-    first: Option<u64>,
-    /// Of each stream, counted from a little before the first timestamp.
-    ticks: BTreeMap<(bool, u64), Vec<u64>>,
-    /// The last time of decoding in each stream.
-    decoded: BTreeMap<u64, u64>,
-}
-
-impl Timeline {
-    /// Adds the packets of a part, after as many samples before it as it takes to find each pause. `later` is the first
-    /// timestamp behind the part.
-    fn add_part(
-        &mut self,
-        reader: &mut Reader<'_, '_>,
-        part: Range<u64>,
-        packets: &[Packet<'_>],
-        later: Option<u64>,
-    ) -> Option<()> {
-        let next = packets.iter().find_map(|packet| packet.ticks).or(later).filter(|_| !reader.skips_middle);
-        let near = PAUSE_MS_MIN * TICKS_PER_SECOND / 1000;
-        let far = near..WRAP - near;
-        while self.read_to < part.start && next.is_some_and(|next| far.contains(&((next + WRAP - self.last) % WRAP))) {
-            let unread = part.start - self.read_to;
-            let count = if unread <= 2 * HALVING_BYTES { unread } else { HALVING_BYTES };
-            let offset = self.read_to + (unread - count) / 2;
-            let bytes = reader.read(offset, count)?;
-            self.add_part(reader, offset..offset + count, &of_part(&bytes, self.stride).0, next)?;
-        }
-        self.read_to = part.end;
-        packets.iter().try_for_each(|packet| self.add(packet))
-    }
-
-    /// None where the clock jumps back.
-    fn add(&mut self, packet: &Packet<'_>) -> Option<()> {
-        let Some(ticks) = packet.ticks else { return Some(()) };
-        let decode_ticks = packet.decode_ticks.unwrap_or(ticks);
-        let first = *self.first.get_or_insert(decode_ticks);
-        let [shown, decoded] = [ticks, decode_ticks].map(|ticks| (ticks + WRAP + DISORDER_TICKS - first) % WRAP);
-        self.ticks.entry((packet.is_video, packet.stream)).or_default().push(shown);
-        let moment = ms(shown, TICKS_PER_SECOND)?;
-        self.cover.add(moment, moment);
-        self.last = ticks;
-        let last = self.decoded.insert(packet.stream, decoded).unwrap_or(0);
-        (shown.max(decoded) < WRAP / 2 && decoded + DISORDER_TICKS >= last).then_some(())
-    }
-
-    fn ends(&mut self) -> Option<(u64, u64)> {
-        let (mut from, mut to) = (u64::MAX, 0);
-        for (&(is_video, _), ticks) in &mut self.ticks {
-            ticks.sort_unstable();
-            // The last picture lasts as long as the shortest.
-            let steps = ticks.windows(2).map(|pair| pair[1] - pair[0]).filter(|step| is_video && *step > 0);
-            let lasts = steps.min().filter(|step| *step <= TICKS_PER_SECOND).unwrap_or(0);
-            (from, to) = (from.min(*ticks.first()?), to.max(ticks.last()? + lasts));
-        }
-        Some((from, to))
+impl Packet<'_> {
+    fn moment(&self) -> Option<Moment> {
+        let (stream, is_video, ticks) = (self.stream, self.is_video, self.ticks?);
+        Some(Moment { stream, is_video, ticks, decode_ticks: self.decode_ticks.unwrap_or(ticks) })
     }
 }
 

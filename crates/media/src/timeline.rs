@@ -1,0 +1,131 @@
+//! The length and the pauses of a stream without a header. The length is that between the first and the last timestamp,
+//! pauses included. It is unknown where samples in between show that the clock jumps back.
+//!
+//! To find the pauses, whatever lies between two samples is halved until they are close in time or nothing is left.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use crate::Content;
+use crate::cover::{Cover, PAUSE_MS_MIN};
+use crate::reader::{Reader, ms};
+
+pub(crate) const TICKS_PER_SECOND: u64 = 90_000;
+/// Pictures are stored out of order, and sound beside them, by less than this.
+const DISORDER_TICKS: u64 = 2 * TICKS_PER_SECOND;
+/// Read at each end, and at each of the places in between.
+const END_BYTES: u64 = 2 << 20;
+const SAMPLE_BYTES: u64 = 128 << 10;
+const SAMPLES: u64 = 8;
+/// Read at each halving, in the search for pauses.
+const HALVING_BYTES: u64 = 32 << 10;
+
+/// The time of a packet.
+pub(crate) struct Moment {
+    pub(crate) stream: u64,
+    pub(crate) is_video: bool,
+    /// When it is shown.
+    pub(crate) ticks: u64,
+    pub(crate) decode_ticks: u64,
+}
+
+/// Finds the packets in a part that begins anywhere, given with its offset. The first part comes first.
+pub(crate) type Moments<'a> = dyn FnMut(u64, &[u8]) -> Vec<Moment> + 'a;
+
+#[derive(Default)]
+pub(crate) struct Timeline {
+    /// The ticks at which the clock begins again.
+    wrap: u64,
+    skips_middle: bool,
+    /// Where the last part ends, and its last timestamp.
+    read_to: u64,
+    last: u64,
+    cover: Cover,
+    first: Option<u64>,
+    /// Of each stream, counted from a little before the first timestamp.
+    ticks: BTreeMap<(bool, u64), Vec<u64>>,
+    /// The last time of decoding in each stream.
+    decoded: BTreeMap<u64, u64>,
+}
+
+/// Reads both ends of a stream, and samples in between.
+pub(crate) fn measure(reader: &mut Reader<'_, '_>, wrap: u64, moments_of: &mut Moments<'_>) -> Option<Timeline> {
+    let size = reader.size_bytes;
+    let mut parts = vec![(0, if size <= 3 * END_BYTES { size } else { END_BYTES })];
+    if size > 3 * END_BYTES {
+        let step = (size - 2 * END_BYTES) / SAMPLES;
+        parts.extend((0..SAMPLES).map(|sample| (END_BYTES + sample * step + step / 2, SAMPLE_BYTES)));
+        parts.push((size - END_BYTES, END_BYTES));
+    }
+    let mut timeline = Timeline { wrap, skips_middle: reader.skips_middle, ..Timeline::default() };
+    for (offset, count) in parts {
+        let moments = moments_of(offset, &reader.read(offset, count)?);
+        // A sample inside one large picture says nothing, and an end without a time leaves the length unknown.
+        if !moments.is_empty() {
+            timeline.add_part(reader, moments_of, offset..offset + count, &moments, None)?;
+        } else if offset + count == size {
+            return None;
+        }
+    }
+    Some(timeline)
+}
+
+impl Timeline {
+    pub(crate) fn state(mut self, content: &mut Content) -> Option<()> {
+        let (from, to) = self.ends()?;
+        content.length_ms = ms(to.checked_sub(from)?, TICKS_PER_SECOND);
+        content.may_hide_pauses = self.skips_middle;
+        if !self.skips_middle {
+            self.cover.state(content, ms(from, TICKS_PER_SECOND)?, true);
+        }
+        Some(())
+    }
+
+    /// Adds the packets of a part, after as many samples before it as it takes to find each pause. `later` is the first
+    /// timestamp behind the part.
+    fn add_part(
+        &mut self,
+        reader: &mut Reader<'_, '_>,
+        moments_of: &mut Moments<'_>,
+        part: Range<u64>,
+        moments: &[Moment],
+        later: Option<u64>,
+    ) -> Option<()> {
+        let next = moments.first().map(|moment| moment.ticks).or(later).filter(|_| !self.skips_middle);
+        let (near, wrap) = (PAUSE_MS_MIN * TICKS_PER_SECOND / 1000, self.wrap);
+        let far = near..wrap - near;
+        while self.read_to < part.start && next.is_some_and(|next| far.contains(&((next + wrap - self.last) % wrap))) {
+            let unread = part.start - self.read_to;
+            let count = if unread <= 2 * HALVING_BYTES { unread } else { HALVING_BYTES };
+            let offset = self.read_to + (unread - count) / 2;
+            let between = moments_of(offset, &reader.read(offset, count)?);
+            self.add_part(reader, moments_of, offset..offset + count, &between, next)?;
+        }
+        self.read_to = part.end;
+        moments.iter().try_for_each(|moment| self.add(moment))
+    }
+
+    /// None where the clock jumps back.
+    fn add(&mut self, &Moment { stream, is_video, ticks, decode_ticks }: &Moment) -> Option<()> {
+        let (first, wrap) = (*self.first.get_or_insert(decode_ticks), self.wrap);
+        let [shown, decoded] = [ticks, decode_ticks].map(|ticks| (ticks + wrap + DISORDER_TICKS - first) % wrap);
+        self.ticks.entry((is_video, stream)).or_default().push(shown);
+        let shown_ms = ms(shown, TICKS_PER_SECOND)?;
+        self.cover.add(shown_ms, shown_ms);
+        self.last = ticks;
+        let last = self.decoded.insert(stream, decoded).unwrap_or(0);
+        (shown.max(decoded) < wrap / 2 && decoded + DISORDER_TICKS >= last).then_some(())
+    }
+
+    fn ends(&mut self) -> Option<(u64, u64)> {
+        let (mut from, mut to) = (u64::MAX, 0);
+        for (&(is_video, _), ticks) in &mut self.ticks {
+            ticks.sort_unstable();
+            // The last picture lasts as long as the shortest.
+            let steps = ticks.windows(2).map(|pair| pair[1] - pair[0]).filter(|step| is_video && *step > 0);
+            let lasts = steps.min().filter(|step| *step <= TICKS_PER_SECOND).unwrap_or(0);
+            (from, to) = (from.min(*ticks.first()?), to.max(ticks.last()? + lasts));
+        }
+        Some((from, to))
+    }
+}
