@@ -58,7 +58,7 @@ pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Conte
         return None;
     }
     content.container = container;
-    content.add_track(MediaType::Audio, codec);
+    content.add_track(MediaType::Audio, codec, None);
     content.length_ms = ms(samples, samples_per_second).filter(|_| reader.size_bytes - at <= TRAILER_BYTES_MAX);
     Some(())
 }

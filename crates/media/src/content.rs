@@ -28,6 +28,8 @@ pub struct Content {
     pub container: &'static str,
     /// Of each track, in ffmpeg's names where we know them.
     pub codecs: Vec<String>,
+    /// Those of picture and of sound, in the file's order.
+    pub tracks: Vec<Track>,
     pub length_ms: Option<u64>,
     /// They are part of the length.
     pub pauses: Vec<Pause>,
@@ -39,6 +41,16 @@ pub struct Content {
     pub position: Option<Position>,
     /// Whether it ends before its headers say so, or lacks its index.
     pub is_unfinished: bool,
+}
+
+/// A track of picture or of sound, whether or not anything decodes it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Track {
+    pub media_type: MediaType,
+    /// As in [`Content::codecs`].
+    pub codec: String,
+    /// The PID in a transport stream, the stream id in a program stream, or the track id in MP4.
+    pub id: Option<u64>,
 }
 
 /// Reads what a file says of itself.
@@ -78,14 +90,16 @@ fn other(head: &[u8], _: &mut Reader<'_, '_>, content: &mut Content) -> Option<(
 
 impl Content {
     /// Notes a track of film or sound.
-    pub(crate) fn add_track(&mut self, media_type: MediaType, codec: &str) {
+    pub(crate) fn add_track(&mut self, media_type: MediaType, codec: &str, id: Option<u64>) {
         if self.media_type != Some(MediaType::Video) {
             self.media_type = Some(media_type);
         }
         let plain = codec.chars().filter(|letter| letter.is_ascii_alphanumeric() || *letter == '_').take(24);
         let codec = plain.collect::<String>().to_ascii_lowercase();
         if self.codecs.len() < CODECS_MAX {
-            self.codecs.push(if codec.is_empty() { "unknown".to_owned() } else { codec });
+            let codec = if codec.is_empty() { "unknown".to_owned() } else { codec };
+            self.codecs.push(codec.clone());
+            self.tracks.push(Track { media_type, codec, id });
         }
     }
 

@@ -19,7 +19,7 @@ mod riff;
 mod stamp;
 mod timeline;
 
-pub use content::{Content, probe, probe_ends};
+pub use content::{Content, Track, probe, probe_ends};
 pub use describe::{Described, Entry, Typed, describe};
 pub use kind::{Kind, is_bin, kind};
 pub use reader::ReadAt;

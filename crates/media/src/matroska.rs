@@ -45,7 +45,7 @@ pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Conte
             Some(2) => MediaType::Audio,
             _ => continue,
         };
-        content.add_track(media_type, codec(&String::from_utf8_lossy(find(track.body, CODEC_ID)?)));
+        content.add_track(media_type, codec(&String::from_utf8_lossy(find(track.body, CODEC_ID)?)), None);
         if let Some(video) = find(track.body, VIDEO) {
             content.add_picture(number(video, PIXEL_WIDTH)?, number(video, PIXEL_HEIGHT)?);
         }

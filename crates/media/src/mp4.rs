@@ -112,16 +112,17 @@ fn track(reader: &mut Reader<'_, '_>, trak: Span, content: &mut Content) -> Opti
     };
     let tables = inside_of(reader, &media, &[b"minf", b"stbl"]);
     let entry = body(reader, &tables, b"stsd", 512).unwrap_or_default();
-    content.add_track(media_type, &codec(&entry).unwrap_or_default());
+    // Both headers begin with a version, on which the width of their times depends.
+    let after_times = |bytes: &[u8]| if bytes.first() == Some(&1) { (20, 8) } else { (12, 4) };
+    let id = body(reader, &inside, b"tkhd", 24).and_then(|header| big(&header, after_times(&header).0, 4));
+    content.add_track(media_type, &codec(&entry).unwrap_or_default(), id);
     if let (MediaType::Video, Some(width), Some(height)) = (media_type, big(&entry, 40, 2), big(&entry, 42, 2)) {
         content.add_picture(width, height);
     }
     content.is_unfinished |= last_chunk(reader, &tables).is_some_and(|offset| offset >= reader.size_bytes);
 
-    // Both headers begin with a version, on which the width of their times depends.
-    let (header, timing) = (body(reader, &inside, b"tkhd", 24)?, body(reader, &media, b"mdhd", 32)?);
-    let after_times = |bytes: &[u8]| if bytes.first() == Some(&1) { (20, 8) } else { (12, 4) };
-    let id = u32::try_from(big(&header, after_times(&header).0, 4)?).ok()?;
+    let id = u32::try_from(id?).ok()?;
+    let timing = body(reader, &media, b"mdhd", 32)?;
     let (at, width) = after_times(&timing);
     let has_samples = last_chunk(reader, &tables).is_some();
     let to = big(&timing, at + 4, width).filter(|_| has_samples).unwrap_or(0);

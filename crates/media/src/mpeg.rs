@@ -1,7 +1,5 @@
 //! MPEG transport and program streams.
 
-use std::collections::BTreeMap;
-
 use h264_reader::nal::sps::SeqParameterSet;
 use h264_reader::rbsp::{self, BitReader};
 use strongroom_types::MediaType::{self, Audio, Video};
@@ -13,11 +11,48 @@ use crate::timeline::{self, Moment};
 const PACKET_BYTES: usize = 188;
 /// Timestamps have 33 bits, and wrap after 26.5 hours.
 const WRAP: u64 = 1 << 33;
+const STREAMS_MAX: usize = 64;
+/// The stream id of private data.
+const PRIVATE: u8 = 0xbd;
+/// Added to the types from 0x80 on in AVCHD and on Blu-ray, where they mean something else: 0x90 is a subtitle.
+const BLU_RAY: u16 = 0x100;
+
+/// The types in a program map. 0x80 and those from 0x90 to 0x9b are of GB/T 28181.
+const TYPES: [(u16, MediaType, &str); 23] = [
+    (0x01, Video, "mpeg2video"),
+    (0x02, Video, "mpeg2video"),
+    (0x0f, Audio, "aac"),
+    (0x10, Video, "mpeg4"),
+    (0x11, Audio, "aac_latm"),
+    (0x1b, Video, "h264"),
+    (0x24, Video, "hevc"),
+    (0x42, Video, "cavs"),
+    (0x80, Video, "svac"),
+    (0x81, Audio, "ac3"),
+    (0x87, Audio, "eac3"),
+    (0x90, Audio, "pcm_alaw"),
+    (0x91, Audio, "pcm_mulaw"),
+    (0x92, Audio, "g7221"),
+    (0x93, Audio, "g723_1"),
+    (0x99, Audio, "g729"),
+    (0x9b, Audio, "svac"),
+    (0xd2, Video, "avs2"),
+    (0xd4, Video, "avs3"),
+    (BLU_RAY + 0x80, Audio, "pcm_bluray"),
+    (BLU_RAY + 0x81, Audio, "ac3"),
+    (BLU_RAY + 0x82, Audio, "dts"),
+    (BLU_RAY + 0x84, Audio, "eac3"),
+];
+
+/// Streams and their types, in the order of their map.
+type Types = Vec<(u64, u16)>;
+
 /// The beginning of a packet of one stream.
 struct Packet<'a> {
     /// The PID, or the stream id in a program stream.
     stream: u64,
-    is_video: bool,
+    /// The stream id, which says whether it is picture, sound or something else.
+    id: u8,
     /// When it is shown.
     ticks: Option<u64>,
     /// When it is decoded, if that is earlier.
@@ -34,59 +69,80 @@ pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Conte
     content.container = if stride.is_some() { "mpegts" } else { is_program.then_some("mpeg")? };
     content.is_unfinished = stride.is_some_and(|stride| !reader.size_bytes.is_multiple_of(stride as u64));
 
+    let mut types = Types::new();
     timeline::measure(reader, WRAP, &mut |offset, bytes| {
-        let (packets, types) = of_part(bytes, stride);
-        if offset == 0 {
-            tracks(&packets, &types, content);
+        let (mut packets, listed) = stride.map_or_else(|| of_program(bytes), |stride| of_transport(bytes, stride));
+        for (stream, stream_type) in listed {
+            if types.len() < STREAMS_MAX && types.iter().all(|(other, _)| *other != stream) {
+                types.push((stream, stream_type));
+            }
         }
-        packets.iter().filter_map(Packet::moment).collect()
+        let moments = packets.iter().filter_map(Packet::moment).collect();
+        // A later part may begin at bytes that only look like a packet.
+        packets.retain(|packet| offset == 0 || types.iter().any(|(stream, _)| *stream == packet.stream));
+        tracks(&packets, &types, stride.is_some(), content);
+        moments
     })?
     .state(content)
 }
 
 impl Packet<'_> {
+    fn is_video(&self) -> bool {
+        (0xe0..=0xef).contains(&self.id)
+    }
+
     fn moment(&self) -> Option<Moment> {
-        let (stream, is_video, ticks) = (self.stream, self.is_video, self.ticks?);
+        let (stream, is_video, ticks) = (self.stream, self.is_video(), self.ticks?);
         Some(Moment { stream, is_video, ticks, decode_ticks: self.decode_ticks.unwrap_or(ticks) })
     }
 }
 
-fn tracks(packets: &[Packet<'_>], types: &BTreeMap<u64, u8>, content: &mut Content) {
-    let mut seen = Vec::new();
+/// Notes the tracks that are new in a part. As in ffmpeg, the map of a transport stream makes a track even without packets.
+fn tracks(packets: &[Packet<'_>], types: &Types, is_transport: bool, content: &mut Content) {
+    let mut streams: Vec<_> = types.iter().map(|(stream, _)| *stream).filter(|_| is_transport).collect();
     for packet in packets {
-        if seen.contains(&packet.stream) || seen.len() >= 64 {
-            continue;
+        if !streams.contains(&packet.stream) && streams.len() < STREAMS_MAX {
+            streams.push(packet.stream);
         }
-        seen.push(packet.stream);
-        let Some((media_type, codec)) = track(packet, types.get(&packet.stream).copied()) else { continue };
-        content.add_track(media_type, codec);
-        let mut of_it = packets.iter().filter(|other| other.stream == packet.stream);
+    }
+    for stream in streams {
+        let mut of_it = packets.iter().filter(|packet| packet.stream == stream).peekable();
+        let stream_type = types.iter().find(|(other, _)| *other == stream).map(|(_, stream_type)| *stream_type);
+        let is_new = content.tracks.iter().all(|track| track.id != Some(stream));
+        let Some((media_type, codec)) = track(stream_type, of_it.peek().copied()).filter(|_| is_new) else { continue };
+        content.add_track(media_type, codec, Some(stream));
         if let Some((width, height)) = of_it.find_map(|packet| picture(packet.payload, codec)) {
             content.add_picture(width, height);
         }
     }
 }
 
-/// By the stream's type in the program map, or else by how it begins. The types from 0x90 on are those of GB/T 28181.
-fn track(packet: &Packet<'_>, stream_type: Option<u8>) -> Option<(MediaType, &'static str)> {
-    let first_unit = places(packet.payload, b"\0\0\x01").next().and_then(|at| packet.payload.get(at + 3));
-    Some(match (stream_type, first_unit, packet.payload) {
-        (Some(1 | 2), ..) => (Video, "mpeg2video"),
-        (Some(0x10), ..) => (Video, "mpeg4"),
-        (Some(0x1b), ..) => (Video, "h264"),
-        (Some(0x24), ..) => (Video, "hevc"),
-        (Some(0x0f | 0x11), ..) => (Audio, "aac"),
-        (Some(0x81), ..) => (Audio, "ac3"),
-        (Some(0x90), ..) => (Audio, "pcm_alaw"),
-        (Some(0x91), ..) => (Audio, "pcm_mulaw"),
-        (_, Some(0xb3), _) if packet.is_video => (Video, "mpeg2video"),
-        (_, Some(0x09 | 0x27 | 0x67), _) if packet.is_video => (Video, "h264"),
-        (_, Some(0x40 | 0x46), _) if packet.is_video => (Video, "hevc"),
-        _ if packet.is_video => (Video, ""),
+/// By the stream's type in the program map, or else by how it begins.
+fn track(stream_type: Option<u16>, first: Option<&Packet<'_>>) -> Option<(MediaType, &'static str)> {
+    let (id, payload) = first.map_or((0, &[][..]), |packet| (packet.id, packet.payload));
+    let is_video = first.is_some_and(Packet::is_video);
+    // Remuxed Blu-ray keeps its types and loses its name, so the packets have to agree.
+    let named = TYPES.iter().find(|(number, media_type, _)| {
+        Some(*number) == stream_type && (first.is_none() || is_video == (*media_type == Video))
+    });
+    if let Some((_, media_type, codec)) = named {
+        return Some((*media_type, codec));
+    }
+    let first_unit = places(payload, b"\0\0\x01").next().and_then(|at| payload.get(at + 3));
+    Some(match (id, first_unit, payload) {
+        (_, Some(0xb3), _) if is_video => (Video, "mpeg2video"),
+        (_, Some(0x09 | 0x27 | 0x67), _) if is_video => (Video, "h264"),
+        (_, Some(0x40 | 0x46), _) if is_video => (Video, "hevc"),
+        _ if is_video => (Video, ""),
+        (.., [0xff, 0xf0 | 0xf1 | 0xf8 | 0xf9, ..]) if id != PRIVATE => (Audio, "aac"),
         (.., [0xff, 0xf4 | 0xf5 | 0xfc | 0xfd, ..]) => (Audio, "mp2"),
         (.., [0xff, 0xe2 | 0xe3 | 0xf2 | 0xf3 | 0xfa | 0xfb, ..]) => (Audio, "mp3"),
-        (Some(3 | 4), ..) => (Audio, ""),
-        (None, ..) if (0xc0..0xe0).contains(&packet.stream) => (Audio, ""),
+        (PRIVATE, _, [0x0b, 0x77, _, _, _, 0x58..=0x87, ..]) => (Audio, "eac3"),
+        (PRIVATE, _, [0x0b, 0x77, ..] | [0x80..=0x87, _, _, _, 0x0b, 0x77, ..]) => (Audio, "ac3"),
+        (PRIVATE, _, [0x7f, 0xe0..=0xff, ..]) if stream_type == Some(6) => (Audio, "opus"),
+        (PRIVATE, _, [0xa0..=0xa7, _, _, _, _, _, 0x80, ..]) if stream_type.is_none() => (Audio, "pcm_dvd"),
+        (0xc0..=0xdf, ..) => (Audio, ""),
+        _ if matches!(stream_type, Some(3 | 4)) => (Audio, ""),
         _ => return None,
     })
 }
@@ -108,13 +164,9 @@ fn is_aligned(bytes: &[u8], at: usize, stride: usize) -> bool {
     (0..5).all(|packet| bytes.get(at + packet * stride) == Some(&0x47))
 }
 
-fn of_part(bytes: &[u8], stride: Option<usize>) -> (Vec<Packet<'_>>, BTreeMap<u64, u8>) {
-    stride.map_or_else(|| of_program(bytes), |stride| of_transport(bytes, stride))
-}
-
 /// The packets of a part of a transport stream, and the types that its program maps give the streams.
-fn of_transport(bytes: &[u8], stride: usize) -> (Vec<Packet<'_>>, BTreeMap<u64, u8>) {
-    let (mut packets, mut types) = (Vec::new(), BTreeMap::new());
+fn of_transport(bytes: &[u8], stride: usize) -> (Vec<Packet<'_>>, Types) {
+    let (mut packets, mut types) = (Vec::new(), Types::new());
     let first = (0..stride).find(|at| is_aligned(bytes, *at, stride)).unwrap_or(bytes.len());
     for packet in bytes[first..].chunks(stride).filter_map(<[u8]>::first_chunk::<PACKET_BYTES>) {
         let is_beginning = packet[0] == 0x47 && packet[1] & 0xc0 == 0x40;
@@ -128,19 +180,22 @@ fn of_transport(bytes: &[u8], stride: usize) -> (Vec<Packet<'_>>, BTreeMap<u64, 
     (packets, types)
 }
 
-fn program_map(section: &[u8]) -> Option<Vec<(u64, u8)>> {
+fn program_map(section: &[u8]) -> Option<Types> {
     let length = |at| usize::try_from(big(section, at, 2)? & 0xfff).ok();
     let (mut at, end, mut types) = (12 + length(10)?, length(1)?.checked_sub(1)?, Vec::new());
+    let is_blu_ray = places(section.get(12..at)?, b"HDMV").next().is_some();
     while at < end {
-        types.push((big(section, at + 1, 2)? & 0x1fff, *section.get(at)?));
+        let stream_type = u16::from(*section.get(at)?);
+        let added = if is_blu_ray && stream_type >= 0x80 { BLU_RAY } else { 0 };
+        types.push((big(section, at + 1, 2)? & 0x1fff, stream_type + added));
         at += 5 + length(at + 3)?;
     }
     Some(types)
 }
 
 /// The same of a program stream. Sound can look like the start of a packet, so each is passed over as a whole.
-fn of_program(bytes: &[u8]) -> (Vec<Packet<'_>>, BTreeMap<u64, u8>) {
-    let (mut packets, mut types) = (Vec::new(), BTreeMap::new());
+fn of_program(bytes: &[u8]) -> (Vec<Packet<'_>>, Types) {
+    let (mut packets, mut types) = (Vec::new(), Types::new());
     let mut at = places(bytes, b"\0\0\x01\xba").next().unwrap_or(bytes.len());
     while let Some(found) = bytes.get(at..).and_then(|rest| places(rest, b"\0\0\x01").next()) {
         let rest = &bytes[at + found..];
@@ -155,20 +210,20 @@ fn of_program(bytes: &[u8]) -> (Vec<Packet<'_>>, BTreeMap<u64, u8>) {
     (packets, types)
 }
 
-fn stream_map(packet: &[u8]) -> Option<Vec<(u64, u8)>> {
+fn stream_map(packet: &[u8]) -> Option<Types> {
     let length = |at| usize::try_from(big(packet, at, 2)?).ok();
     let (mut at, mut types) = (12 + length(8)?, Vec::new());
     let end = at + length(at - 2)?;
     while at < end {
-        types.push((big(packet, at + 1, 1)?, *packet.get(at)?));
+        types.push((big(packet, at + 1, 1)?, u16::from(*packet.get(at)?)));
         at += 4 + length(at + 2)?;
     }
     Some(types)
 }
 
-/// A packet of film or sound. In a transport stream, AC-3 comes as private data.
+/// A packet of film or sound. In a transport stream, AC-3 comes as private data or with the id 0xfd.
 fn pes(bytes: &[u8], pid: Option<u64>) -> Option<Packet<'_>> {
-    let [0, 0, 1, id @ (0xbd | 0xc0..=0xef), _, _, header @ ..] = bytes else { return None };
+    let [0, 0, 1, id @ (PRIVATE | 0xc0..=0xef | 0xfd), _, _, header @ ..] = bytes else { return None };
     let (stamp, payload) = if header.first()? & 0xc0 == 0x80 {
         (header.get(3..).filter(|_| header[1] & 0x80 != 0), header.get(3 + usize::from(*header.get(2)?)..)?)
     } else {
@@ -187,10 +242,10 @@ fn pes(bytes: &[u8], pid: Option<u64>) -> Option<Packet<'_>> {
     };
     let (ticks, has_two) = (ticks_at(0), stamp.and_then(<[u8]>::first).is_some_and(|byte| byte >> 4 == 3));
     // Makers stamp their private data by clocks of their own.
-    let is_timed = *id != 0xbd || payload.starts_with(b"\x0b\x77");
+    let is_timed = *id != PRIVATE || payload.starts_with(b"\x0b\x77");
     Some(Packet {
         stream: pid.unwrap_or_else(|| (*id).into()),
-        is_video: *id >= 0xe0,
+        id: *id,
         ticks: ticks.filter(|_| is_timed),
         decode_ticks: ticks_at(5).filter(|_| has_two),
         payload,

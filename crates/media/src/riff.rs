@@ -32,7 +32,7 @@ fn wav(reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
     let inside = chunks(reader, 12, u64::MAX);
     let format = body(reader, &inside, b"fmt ")?;
     let codec = sound_codec(&format)?;
-    content.add_track(MediaType::Audio, codec);
+    content.add_track(MediaType::Audio, codec, None);
     let made = body(reader, &inside, b"bext").and_then(|bytes| stamp::local(bytes.get(320..338)?));
     content.start = made.map(Stamp::Certain);
 
@@ -69,10 +69,10 @@ fn avi(reader: &mut Reader<'_, '_>, content: &mut Content) -> Option<()> {
         let (header, format) = (body(reader, &inside, b"strh")?, body(reader, &inside, b"strf")?);
         match header.get(..4)? {
             b"vids" => {
-                content.add_track(MediaType::Video, &codec_of(format.get(16..20)?));
+                content.add_track(MediaType::Video, &codec_of(format.get(16..20)?), None);
                 content.add_picture(little(&format, 4, 4)?, little(&format, 8, 4)?);
             }
-            b"auds" => content.add_track(MediaType::Audio, sound_codec(&format)?),
+            b"auds" => content.add_track(MediaType::Audio, sound_codec(&format)?, None),
             _ => continue,
         }
         let (each, units_per_second) = (little(&header, 20, 4)?, little(&header, 24, 4)?);
