@@ -214,11 +214,13 @@ fn add_fragments(
     tracks: &mut BTreeMap<u32, Track>,
     cover: &mut Cover,
 ) -> bool {
-    let (mut at, mut waiting) = (within.start, None);
+    let (mut at, mut waiting, mut is_closed) = (within.start, None, false);
     while let Some(span) = span_at(reader, at).filter(|_| at < within.end || waiting.is_some()) {
         if span.kind == [0; 4] {
-            return true;
+            return !is_closed;
         }
+        // Behind the index of the fragments, zeros are reserved room and no damage.
+        is_closed = &span.kind == b"mfra" || (is_closed && &span.kind != b"moof");
         if span.end > reader.size_bytes {
             return waiting.is_some() || matches!(&span.kind, b"moof" | b"mdat");
         }

@@ -67,7 +67,7 @@ pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Conte
     // One make puts a header of its own before the stream.
     let is_program = [0, 40].iter().any(|at| head.get(*at..).is_some_and(|rest| rest.starts_with(b"\0\0\x01\xba")));
     content.container = if stride.is_some() { "mpegts" } else { is_program.then_some("mpeg")? };
-    content.is_unfinished = stride.is_some_and(|stride| !reader.size_bytes.is_multiple_of(stride as u64));
+    content.is_unfinished = stride.and_then(|stride| ends_in_packet(reader, stride)).unwrap_or(false);
 
     let mut types = Types::new();
     timeline::measure(reader, WRAP, &mut |offset, bytes| {
@@ -95,6 +95,13 @@ impl Packet<'_> {
         let (stream, is_video, ticks) = (self.stream, self.is_video(), self.ticks?);
         Some(Moment { stream, is_video, ticks, decode_ticks: self.decode_ticks.unwrap_or(ticks) })
     }
+}
+
+/// Whether the last packet is cut. Other bytes behind a whole one are a dashcam's positions, or reserved room.
+fn ends_in_packet(reader: &mut Reader<'_, '_>, stride: usize) -> Option<bool> {
+    let (rest, before) = (reader.size_bytes % stride as u64, 3 * stride as u64);
+    let tail = reader.read(reader.size_bytes.checked_sub(before + rest)?, before + rest)?;
+    Some(rest > 0 && tail.iter().skip(stride - PACKET_BYTES).step_by(stride).all(|byte| *byte == 0x47))
 }
 
 /// Notes the tracks that are new in a part. As in ffmpeg, the map of a transport stream makes a track even without packets.

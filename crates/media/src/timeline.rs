@@ -50,7 +50,7 @@ pub(crate) struct Timeline {
 
 /// Reads both ends of a stream, and samples in between.
 pub(crate) fn measure(reader: &mut Reader<'_, '_>, wrap: u64, moments_of: &mut Moments<'_>) -> Option<Timeline> {
-    let size = reader.size_bytes;
+    let size = filled_bytes(reader)?;
     let mut parts = vec![(0, if size <= 3 * END_BYTES { size } else { END_BYTES })];
     if size > 3 * END_BYTES {
         let step = (size - 2 * END_BYTES) / SAMPLES;
@@ -68,6 +68,19 @@ pub(crate) fn measure(reader: &mut Reader<'_, '_>, wrap: u64, moments_of: &mut M
         }
     }
     Some(timeline)
+}
+
+/// Recorders reserve room. This is the size without most of the zeros at the end; no packet is as long as a sample.
+fn filled_bytes(reader: &mut Reader<'_, '_>) -> Option<u64> {
+    let (mut filled, mut empty) = (0, reader.size_bytes);
+    let mut at = empty.saturating_sub(SAMPLE_BYTES);
+    while at > filled {
+        let is_empty = reader.read(at, SAMPLE_BYTES)?.iter().all(|byte| *byte == 0);
+        *(if is_empty { &mut empty } else { &mut filled }) = at;
+        at = filled + (empty - filled) / (2 * SAMPLE_BYTES) * SAMPLE_BYTES;
+    }
+    // The last packet may itself end in zeros.
+    Some(reader.size_bytes.min(empty + SAMPLE_BYTES))
 }
 
 impl Timeline {
