@@ -56,11 +56,11 @@ pub fn describe(entry: &Entry<'_>, content: &Content, typed: &Typed) -> Describe
         first([(typed.media_type, Source::Typed), (content.media_type, Source::Content), (named_type, Source::Name)]);
     let is_timed = !is_companion && media_type.is_none_or(MediaType::has_length);
 
-    let stamped = content.start.map(Stamp::readings).unwrap_or_default();
     let read_length = content.length_ms.and_then(|ms| i64::try_from(ms).ok());
+    let stamp = content.start;
     let (named, named_length) = match entry.named {
         Some((start, length)) => (Some(start), length),
-        None => of_name(file_name, &stamped, read_length.unwrap_or(0)),
+        None => of_name(file_name, stamp, read_length.unwrap_or(0)),
     };
     let written = entry.created.filter(|_| entry.is_on_card).map(|created| entry.modified.since_ms(created));
     let guessed = [(named_length, Source::Name), (written, Source::FileSystem)];
@@ -74,14 +74,15 @@ pub fn describe(entry: &Entry<'_>, content: &Content, typed: &Typed) -> Describe
     let of_file = entry.modified.plus_ms(-length);
     let by_end = typed.end.map(|end| end.plus_ms(-length));
     // Another source can tell in which zone the content's time is, and whether it is the start or the end.
-    let confirm = |other| near(&stamped, length, other);
+    let confirm = |other| near(stamp, length, other);
     let by_file = confirm(of_file).filter(|_| !entry.is_zone_assumed);
     let confirmed = [typed.start, named, by_end].into_iter().flatten().find_map(confirm);
     // A copy from a card that was read as UTC agrees with the content's time as UTC, and both are wrong.
-    let is_local = near(&stamped[..stamped.len().min(1)], length, of_file).is_some();
-    let is_zone_known =
-        stamped.len() < 2 || confirmed.is_some() || (by_file.is_some() && (entry.is_on_card || is_local));
-    let of_content = confirmed.or(by_file).or_else(|| stamped.first().copied());
+    let is_local = near(stamp.map(Stamp::as_local), length, of_file).is_some();
+    let is_zone_known = !matches!(stamp, Some(Stamp::NominalUtc(_)))
+        || confirmed.is_some()
+        || (by_file.is_some() && (entry.is_on_card || is_local));
+    let of_content = confirmed.or(by_file).or_else(|| stamp?.starts(length).first().copied());
     let (start, start_source) = first([
         (typed.start, Source::Typed),
         (by_end.filter(|_| length > 0), Source::Typed),
@@ -159,14 +160,14 @@ fn first<T, const N: usize>(candidates: [(Option<T>, Source); N]) -> (Option<T>,
 }
 
 /// The start that a content's time gives, where it agrees with another source.
-fn near(readings: &[UnixMillis], length_ms: i64, other: UnixMillis) -> Option<UnixMillis> {
-    let starts = readings.iter().flat_map(|at| [*at, at.plus_ms(-length_ms)]);
+fn near(stamp: Option<Stamp>, length_ms: i64, other: UnixMillis) -> Option<UnixMillis> {
+    let starts = stamp?.starts(length_ms).into_iter();
     starts.filter(|start| start.0.abs_diff(other.0) <= TOLERANCE_MS).min_by_key(|start| start.0.abs_diff(other.0))
 }
 
 /// The start in a name, and the length where an end follows it. Of unrelated times, that counts which the content
 /// confirms, or else the latest: a serial number is older than the recording.
-fn of_name(file_name: &str, stamped: &[UnixMillis], length_ms: i64) -> (Option<UnixMillis>, Option<i64>) {
+fn of_name(file_name: &str, stamp: Option<Stamp>, length_ms: i64) -> (Option<UnixMillis>, Option<i64>) {
     let times = name::times(file_name);
     let span = times
         .windows(2)
@@ -175,7 +176,7 @@ fn of_name(file_name: &str, stamped: &[UnixMillis], length_ms: i64) -> (Option<U
     if let Some((start, ms)) = span {
         return (Some(start), Some(ms));
     }
-    let confirmed = times.iter().find(|at| near(stamped, length_ms, **at).is_some());
+    let confirmed = times.iter().find(|at| near(stamp, length_ms, **at).is_some());
     (confirmed.or_else(|| times.iter().max()).copied(), None)
 }
 
@@ -226,6 +227,10 @@ mod tests {
             (plain, film(utc), "08:40", "08:30 content 10 content TIME_ZONE_ASSUMED"),
             (plain, film(local), "08:40", "08:30 content 10 content"),
             (plain, film(local), "23:00", "08:30 content 10 content TIME_ZONE_ASSUMED"),
+            // A copy that was given the time of its start does not move that start.
+            (plain, film(Some(Stamp::Start(at("08:30")))), "08:30", "08:30 content 10 content"),
+            (plain, film(Some(Stamp::End(at("08:40")))), "17:00", "08:30 content 10 content"),
+            (named, film(Some(Stamp::End(at("08:30")))), "17:00", "08:30 name 10 content"),
             (plain, film(None), "08:40", "08:30 file-system 10 content"),
             ("a.jpg", film(None), "08:40", "08:30 file-system 10 content TYPE_SOURCES_DISAGREE"),
             ("LOST.DIR/77", film(None), "08:40", "08:30 file-system 10 content FOUND_DELETED"),

@@ -3,20 +3,20 @@
 //! The walk through the boxes is ours and `mp4-atom` decodes the leaves: its own walk loads all sample tables, and refuses
 //! a whole file for one box that a camera wrote oddly.
 
+mod time;
+
 use std::collections::BTreeMap;
 use std::ops::Range;
 
 use mp4_atom::{Atom, Mvhd, Tfdt, Tfhd, Trex, Trun, TrunSamples};
+use strongroom_types::MediaType;
 use strongroom_types::media_facts::Position;
-use strongroom_types::{MediaType, UnixMillis};
 
+use crate::Content;
 use crate::content::codec_of;
 use crate::cover::Cover;
 use crate::reader::{Reader, big, ms, places};
-use crate::{Content, Stamp};
 
-/// From 1904, where MP4 counts from, to 1970.
-const EPOCH_SECONDS: i64 = 2_082_844_800;
 /// Most boxes inside another.
 const CHILDREN_MAX: usize = 1024;
 /// Where the middle is skipped, the last fragments are looked for in so much of the end of a file.
@@ -48,10 +48,11 @@ pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Conte
     }
     let brand = head.get(8..12).filter(|_| head[4] == b'f');
     content.container = if brand.is_none_or(|brand| brand == b"qt  ") { "mov" } else { "mp4" };
-    let (mut at, mut moov, mut first_fragment) = (0, None, None);
+    let (mut at, mut moov, mut meta, mut first_fragment) = (0, None, None, None);
     while let Some(span) = span_at(reader, at) {
         match &span.kind {
             b"moov" if moov.is_none() => moov = Some(span),
+            b"meta" => meta = Some(span),
             b"moof" => {
                 first_fragment = Some(at);
                 break;
@@ -64,10 +65,7 @@ pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Conte
     content.is_unfinished |= moov.is_none();
     let inside = children(reader, moov?);
     let header: Mvhd = leaf(reader, &inside)?;
-    // Writers without a clock put the start of 1904 or of 1970.
-    let seconds =
-        i64::try_from(header.creation_time).ok().filter(|seconds| (EPOCH_SECONDS + 1..1 << 33).contains(seconds));
-    content.start = seconds.map(|seconds| Stamp::NominalUtc(UnixMillis((seconds - EPOCH_SECONDS) * 1000)));
+    content.start = time::start(reader, header.creation_time, &inside, meta);
     content.position = position(reader, &inside);
 
     let (mut tracks, mut cover) = (BTreeMap::new(), Cover::default());

@@ -4,14 +4,16 @@ use h264_reader::nal::sps::SeqParameterSet;
 use h264_reader::rbsp::{self, BitReader};
 use strongroom_types::MediaType::{self, Audio, Video};
 
-use crate::Content;
 use crate::reader::{Reader, big, places};
 use crate::timeline::{self, Moment};
+use crate::{Content, Stamp, stamp};
 
 const PACKET_BYTES: usize = 188;
 /// Timestamps have 33 bits, and wrap after 26.5 hours.
 const WRAP: u64 = 1 << 33;
 const STREAMS_MAX: usize = 64;
+/// The notes of a picture lie in so many of its packets.
+const NOTES_PACKETS: usize = 16;
 /// The stream id of private data.
 const PRIVATE: u8 = 0xbd;
 /// Added to the types from 0x80 on in AVCHD and on Blu-ray, where they mean something else: 0x90 is a subtitle.
@@ -76,6 +78,9 @@ pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Conte
             if types.len() < STREAMS_MAX && types.iter().all(|(other, _)| *other != stream) {
                 types.push((stream, stream_type));
             }
+        }
+        if offset == 0 {
+            content.start = stride.map_or_else(|| hikvision_time(bytes), |stride| avchd_time(bytes, stride, &packets));
         }
         let moments = packets.iter().filter_map(Packet::moment).collect();
         // A later part may begin at bytes that only look like a packet.
@@ -167,6 +172,32 @@ fn picture(payload: &[u8], codec: &str) -> Option<(u64, u64)> {
     })
 }
 
+/// From a descriptor in the first map, if that comes before all pictures. It does not say in which zone it is.
+fn hikvision_time(bytes: &[u8]) -> Option<Stamp> {
+    let head = &bytes[..places(bytes, b"\0\0\x01\xe0").next()?];
+    let map = &head[places(head, b"\0\0\x01\xbc").next()?..];
+    let bits = big(map, places(map, b"\x40\x0eHK").next()? + 6, 6)?;
+    stamp::packed(bits >> 14).map(|at| Stamp::NominalUtc(at.plus_ms(stamp::CHINA_MS)))
+}
+
+/// From the camcorder's notes in the first picture: packs of a tag and four bytes, with a zone and decimal digits.
+fn avchd_time(bytes: &[u8], stride: usize, packets: &[Packet<'_>]) -> Option<Stamp> {
+    let pid = packets.iter().find(|packet| packet.is_video())?.stream;
+    let payloads = payloads(bytes, stride).filter(|(other, ..)| *other == pid).take(NOTES_PACKETS);
+    let picture: Vec<u8> = payloads.flat_map(|(.., payload)| payload).copied().collect();
+    let notes = &picture[places(&picture, b"\x9a\x66MDPM").next()? + 6..];
+    // H.264 puts a 3 behind two zeros.
+    let plain = (0..notes.len()).filter(|at| !notes[..=*at].ends_with(b"\0\0\x03")).map(|at| notes[at]);
+    let notes: Vec<u8> = plain.collect();
+    let (count, packs) = notes.split_first()?;
+    let at = packs.chunks(5).take((*count).into()).position(|pack| pack[0] == 0x18)?;
+    let [_, zone, century, year, month, 0x19, day, hour, minute, second, ..] = packs[5 * at..] else { return None };
+    let time = format!("{century:02x}{year:02x}-{month:02x}-{day:02x}T{hour:02x}:{minute:02x}:{second:02x}");
+    let offset = format!("{}{:02}:{}0", if zone & 0x20 == 0 { '+' } else { '-' }, zone >> 1 & 15, (zone & 1) * 3);
+    // With summer time, it is open whether the offset includes it. An unknown zone has that bit too.
+    stamp::stated((if zone & 0x40 == 0 { time + &offset } else { time }).as_bytes())
+}
+
 fn is_aligned(bytes: &[u8], at: usize, stride: usize) -> bool {
     (0..5).all(|packet| bytes.get(at + packet * stride) == Some(&0x47))
 }
@@ -174,17 +205,23 @@ fn is_aligned(bytes: &[u8], at: usize, stride: usize) -> bool {
 /// The packets of a part of a transport stream, and the types that its program maps give the streams.
 fn of_transport(bytes: &[u8], stride: usize) -> (Vec<Packet<'_>>, Types) {
     let (mut packets, mut types) = (Vec::new(), Types::new());
-    let first = (0..stride).find(|at| is_aligned(bytes, *at, stride)).unwrap_or(bytes.len());
-    for packet in bytes[first..].chunks(stride).filter_map(<[u8]>::first_chunk::<PACKET_BYTES>) {
-        let is_beginning = packet[0] == 0x47 && packet[1] & 0xc0 == 0x40;
-        let skipped = if packet[3] & 0x20 == 0 { 4 } else { 5 + usize::from(packet[4]) };
-        let Some(payload) = packet.get(skipped..).filter(|_| is_beginning) else { continue };
+    for (pid, _, payload) in payloads(bytes, stride).filter(|(_, is_beginning, _)| *is_beginning) {
         if let [0, 2, ..] = payload {
             types.extend(program_map(&payload[1..]).unwrap_or_default());
         }
-        packets.extend(pes(payload, big(packet, 1, 2).map(|pid| pid & 0x1fff)));
+        packets.extend(pes(payload, Some(pid)));
     }
     (packets, types)
+}
+
+/// Of each undamaged packet: its PID, whether a section or a frame begins in it, and what it carries.
+fn payloads(bytes: &[u8], stride: usize) -> impl Iterator<Item = (u64, bool, &[u8])> {
+    let first = (0..stride).find(|at| is_aligned(bytes, *at, stride)).unwrap_or(bytes.len());
+    bytes[first..].chunks(stride).filter_map(<[u8]>::first_chunk::<PACKET_BYTES>).filter_map(|packet| {
+        let skipped = if packet[3] & 0x20 == 0 { 4 } else { 5 + usize::from(packet[4]) };
+        let payload = packet.get(skipped..).filter(|_| packet[0] == 0x47 && packet[1] & 0x80 == 0)?;
+        Some((big(packet, 1, 2)? & 0x1fff, packet[1] & 0x40 != 0, payload))
+    })
 }
 
 fn program_map(section: &[u8]) -> Option<Types> {

@@ -40,10 +40,19 @@ pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Conte
     content.position = degrees(&exif, Tag::GPSLatitude, Tag::GPSLatitudeRef)
         .zip(degrees(&exif, Tag::GPSLongitude, Tag::GPSLongitudeRef))
         .and_then(|(latitude, longitude)| Position::new(latitude, longitude));
-    let taken = text(&exif, Tag::DateTimeOriginal)?;
-    let zoned = text(&exif, Tag::OffsetTimeOriginal).and_then(|zone| stamp::zoned(taken, zone));
-    content.start = zoned.or_else(|| stamp::local(taken)).map(Stamp::Certain);
+    content.start = taken(&exif);
     Some(())
+}
+
+/// The time in a film's thumbnail.
+pub(crate) fn time_of(jpeg: &[u8]) -> Option<Stamp> {
+    taken(&exif::Reader::new().read_from_container(&mut Cursor::new(jpeg)).ok()?)
+}
+
+fn taken(exif: &Exif) -> Option<Stamp> {
+    let taken = text(exif, Tag::DateTimeOriginal)?;
+    let zoned = text(exif, Tag::OffsetTimeOriginal).and_then(|zone| stamp::zoned(taken, zone));
+    zoned.or_else(|| stamp::local(taken)).map(Stamp::Certain)
 }
 
 fn text(exif: &Exif, tag: Tag) -> Option<&[u8]> {

@@ -3,7 +3,8 @@
 use jiff::civil::DateTime;
 use strongroom_types::{CHINA, UnixMillis};
 
-const CHINA_MS: i64 = 8 * 3600 * 1000;
+pub(crate) const CHINA_MS: i64 = 8 * 3600 * 1000;
+pub(crate) const DAY_MS: i64 = 24 * 3600 * 1000;
 
 /// A time in the content of a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -12,16 +13,44 @@ pub enum Stamp {
     Certain(UnixMillis),
     /// The format means UTC. Phones keep to that, while most cameras write their local time.
     NominalUtc(UnixMillis),
+    /// It is certain, and that of the first frame.
+    Start(UnixMillis),
+    /// It is certain, and was taken when the index was written, as Android does.
+    End(UnixMillis),
 }
 
 impl Stamp {
-    /// What it can mean, the likelier first.
-    pub(crate) fn readings(self) -> Vec<UnixMillis> {
+    /// The starts that it can mean, the likeliest first. Most formats leave open whether it is the start or the end.
+    pub(crate) fn starts(self, length_ms: i64) -> Vec<UnixMillis> {
+        let either = |at: UnixMillis| [at, at.plus_ms(-length_ms)];
         match self {
-            Self::Certain(at) => vec![at],
-            Self::NominalUtc(at) => vec![at.plus_ms(-CHINA_MS), at],
+            Self::Certain(at) => either(at).into(),
+            Self::NominalUtc(at) => [either(at.plus_ms(-CHINA_MS)), either(at)].concat(),
+            Self::Start(at) => vec![at],
+            Self::End(at) => vec![at.plus_ms(-length_ms), at],
         }
     }
+
+    /// The same without the reading as UTC, where that is in doubt.
+    pub(crate) fn as_local(self) -> Self {
+        match self {
+            Self::NominalUtc(at) => Self::Certain(at.plus_ms(-CHINA_MS)),
+            Self::Certain(_) | Self::Start(_) | Self::End(_) => self,
+        }
+    }
+}
+
+/// A start such as `2026-01-05T08:30:00+0800`. Without an offset, it is no better than any time that is called UTC.
+pub(crate) fn stated(text: &[u8]) -> Option<Stamp> {
+    let text = std::str::from_utf8(text).ok()?.trim_matches(['\0', ' ']);
+    let (time, rest) = text.split_at_checked(19)?;
+    let as_utc = local(time.as_bytes())?.plus_ms(CHINA_MS);
+    // Writers without a clock put the start of 1904 or of 1970.
+    if as_utc.0 < DAY_MS {
+        return None;
+    }
+    let zoned = UnixMillis::from_rfc_3339(text).filter(|_| rest.contains(['+', '-']));
+    Some(zoned.map_or(Stamp::NominalUtc(as_utc), Stamp::Start))
 }
 
 /// A time in Beijing, from its 14 digits.
@@ -29,6 +58,14 @@ pub(crate) fn in_beijing(digits: &str) -> Option<UnixMillis> {
     let part = |at: usize| digits.get(at..at + 2)?.parse::<i8>().ok();
     let year = digits.get(..4)?.parse().ok().filter(|_| digits.len() == 14)?;
     let time = DateTime::new(year, part(4)?, part(6)?, part(8)?, part(10)?, part(12)?, 0).ok()?;
+    Some(UnixMillis(CHINA.to_timestamp(time).ok()?.as_millisecond()))
+}
+
+/// A time in Beijing as recorders pack it: the years since 2000, then 4, 5, 5, 6 and 6 bits from the month to the second.
+pub(crate) fn packed(bits: u64) -> Option<UnixMillis> {
+    let part = |shift: u32, width: u32| i8::try_from(bits >> shift & ((1 << width) - 1)).ok();
+    let year = 2000 + i16::from(part(26, 8)?);
+    let time = DateTime::new(year, part(22, 4)?, part(17, 5)?, part(12, 5)?, part(6, 6)?, part(0, 6)?, 0).ok()?;
     Some(UnixMillis(CHINA.to_timestamp(time).ok()?.as_millisecond()))
 }
 
@@ -43,4 +80,25 @@ pub(crate) fn zoned(text: &[u8], zone: &[u8]) -> Option<UnixMillis> {
     let size = i64::from(hours.get(1..)?.parse::<u8>().ok()?) * 60 + i64::from(minutes.parse::<u8>().ok()?);
     let ahead_minutes = if hours.starts_with('-') { -size } else { size };
     Some(local(text)?.plus_ms(CHINA_MS - ahead_minutes * 60_000))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stated_time_is_certain_only_with_an_offset() {
+        let at = "2026-01-05T00:30:00Z".parse().expect("a time");
+        for (text, expected) in [
+            ("2026-01-05T08:30:00+0800", Some(Stamp::Start(at))),
+            ("2026-01-05 06:00:00.000+05:30\0", Some(Stamp::Start(at))),
+            ("2026-01-05T00:30:00Z", Some(Stamp::NominalUtc(at))),
+            ("2026-01-05T00:30:00", Some(Stamp::NominalUtc(at))),
+            ("1970-01-01T08:00:00+0800", None),
+            ("2026-13-05T08:30:00+0800", None),
+            ("2026", None),
+        ] {
+            assert_eq!(stated(text.as_bytes()), expected, "{text}");
+        }
+    }
 }
