@@ -83,12 +83,16 @@ pub fn describe(entry: &Entry<'_>, content: &Content, typed: &Typed) -> Describe
         || confirmed.is_some()
         || (by_file.is_some() && (entry.is_on_card || is_local));
     let of_content = confirmed.or(by_file).or_else(|| stamp?.starts(length).first().copied());
+    // The time of saving is no more than the time of a copy. It counts where it shows that the file's time is not even that.
+    let saved = name::saved(file_name).filter(|saved| saved.0.abs_diff(entry.modified.0) > TOLERANCE_MS);
+    let saved = saved.filter(|_| [typed.start, by_end, named, of_content] == [None; 4]);
     let (start, start_source) = first([
         (typed.start, Source::Typed),
         (by_end.filter(|_| length > 0), Source::Typed),
         (named, Source::Name),
         (of_content, Source::Content),
         (by_end, Source::Typed),
+        (saved.map(|saved| saved.plus_ms(-length)), Source::Name),
     ]);
     let (start, start_source) = start.map_or((of_file, Source::FileSystem), |start| (start, start_source));
     let end = typed.end.unwrap_or_else(|| start.plus_ms(length));
@@ -96,12 +100,16 @@ pub fn describe(entry: &Entry<'_>, content: &Content, typed: &Typed) -> Describe
     let others =
         [named, of_content, Some(of_file).filter(|_| entry.is_on_card && !entry.is_zone_assumed && length > 0)];
     let is_far = |one: i64, other: i64| one.abs_diff(other) > TOLERANCE_MS;
-    let times_disagree = others.into_iter().flatten().any(|other| is_far(other.0, start.0))
+    let times_disagree = saved.is_some()
+        || others.into_iter().flatten().any(|other| is_far(other.0, start.0))
         || read_length.is_some_and(|length| {
             named_length.into_iter().chain([end.since_ms(start)]).any(|other| is_far(length, other))
         });
     let is_zone_assumed = match start_source {
         Source::Content => !is_zone_known,
+        Source::Name if entry.named.is_none() && name::claims_utc(file_name) => {
+            confirmed.is_none() || matches!(stamp, Some(Stamp::NominalUtc(_)))
+        }
         source => source == Source::FileSystem && entry.is_zone_assumed,
     };
     // One container holds film, or sound alone.
