@@ -4,16 +4,15 @@ use strongroom_types::MediaType;
 use strongroom_types::media_facts::{CODECS_MAX, Pause, Position};
 
 use crate::reader::{ReadAt, Reader};
-use crate::{Stamp, audio, matroska, mp4, mpeg, photo, riff};
+use crate::{Stamp, audio, dhav, matroska, mp4, mpeg, photo, riff};
 
 /// A longer length is a broken header.
 const LENGTH_MS_MAX: u64 = 7 * 24 * 3600 * 1000;
 const HEAD_BYTES: u64 = 4096;
 
 /// Formats that are recognised and not read further. Some hold film or sound alone, so that the name has to tell.
-const OTHERS: [(&[u8], &str, Option<MediaType>); 6] = [
+const OTHERS: [(&[u8], &str, Option<MediaType>); 5] = [
     (b"%PDF-", "pdf", Some(MediaType::Document)),
-    (b"DHAV", "dhav", Some(MediaType::Video)),
     (b"FLV\x01", "flv", Some(MediaType::Video)),
     (b"fLaC", "flac", Some(MediaType::Audio)),
     (b"OggS", "ogg", None),
@@ -69,7 +68,7 @@ fn read(mut reader: Reader<'_, '_>) -> Content {
     let mut content = Content::default();
     let head = reader.read(0, HEAD_BYTES).unwrap_or_default();
     // Each parser leaves a file alone that is not its own, and keeps what it has read when it comes to a fault.
-    for parse in [photo::read, mp4::read, riff::read, matroska::read, mpeg::read, other, audio::read] {
+    for parse in [photo::read, mp4::read, riff::read, matroska::read, mpeg::read, dhav::read, other, audio::read] {
         if content.container.is_empty() {
             parse(&head, &mut reader, &mut content);
         }

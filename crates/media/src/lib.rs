@@ -8,6 +8,7 @@ mod audio;
 mod content;
 mod cover;
 mod describe;
+mod dhav;
 mod kind;
 mod matroska;
 mod mp4;
