@@ -9,7 +9,7 @@ use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-use strongroom_media::{Content, Described, Entry, Kind, Typed};
+use strongroom_media::{Content, Described, EarlierChapters, Entry, Kind, Typed};
 use strongroom_types::UnixMillis;
 use strongroom_types::msg;
 
@@ -227,16 +227,17 @@ fn is_receipt(path: &Path) -> bool {
 /// # Errors
 /// Where the file cannot be opened. One that fails later has unknown facts.
 pub fn describe(path: &Path, within: &str, typed: &Typed) -> Result<Described, Failure> {
-    let read = |file: File| Ok(describe_copy((&file, None), &file.metadata()?, within, None, typed));
+    let read = |file: File| Ok(describe_copy((&file, None), &file.metadata()?, (path, within), None, typed));
     File::open(path).and_then(read).map_err(Failure::file("read", path))
 }
 
-/// The facts of a file by its own `metadata` and the content of its `copy`. `named` is as [`Entry`] has it. It blocks.
+/// The facts of a file by its own `metadata` and the content of its `copy`. Earlier chapters are looked for beside `path`,
+/// and `named` is as [`Entry`] has it. It blocks.
 #[must_use]
 pub fn describe_copy(
     copy: (&File, Option<&Key>),
     metadata: &Metadata,
-    within: &str,
+    (path, within): (&Path, &str),
     named: Option<(UnixMillis, Option<i64>)>,
     typed: &Typed,
 ) -> Described {
@@ -250,8 +251,18 @@ pub fn describe_copy(
         is_on_card: zone.is_some(),
         is_zone_assumed: zone.is_some_and(|(_, is_stated)| !is_stated),
         named,
+        earlier_chapters: earlier_chapters(path),
     };
     strongroom_media::describe(&entry, &probe(copy, metadata.len()).0, typed)
+}
+
+fn earlier_chapters(path: &Path) -> Option<EarlierChapters> {
+    let content = |name: &String| {
+        let file = File::open(Some(path.with_file_name(name)).filter(|path| path.is_file())?).ok()?;
+        Some(probe((&file, None), file.metadata().ok()?.len()).0)
+    };
+    let names = strongroom_media::earlier_chapters(path.file_name()?.to_str()?);
+    EarlierChapters::of(&names.iter().map(content).collect::<Option<Vec<_>>>()?)
 }
 
 /// A digest of the length and of samples from the first byte to the last. It is quick on a card, and different footage

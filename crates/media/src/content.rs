@@ -37,6 +37,8 @@ pub struct Content {
     /// Width and height as stored, before any rotation.
     pub picture: Option<(u32, u32)>,
     pub start: Option<Stamp>,
+    /// The time of day of the first frame, by a timecode track.
+    pub timecode_ms: Option<u32>,
     pub position: Option<Position>,
     /// Whether it ends before its headers say so, or lacks its index.
     pub is_unfinished: bool,

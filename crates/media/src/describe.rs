@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use strongroom_types::media_facts::{Finding, MediaFacts, PATH_BYTES_MAX, Source};
 use strongroom_types::{MediaType, UnixMillis};
 
-use crate::{Content, Kind, Stamp, kind, name};
+use crate::{Content, EarlierChapters, Kind, Stamp, chapter, kind, name};
 
 /// Sources that are further apart disagree.
 const TOLERANCE_MS: u64 = 2 * 60 * 1000;
@@ -27,6 +27,8 @@ pub struct Entry<'a> {
     pub is_zone_assumed: bool,
     /// The start that a camera model reads in the path, and the length if it gives an end. They stand for the name's.
     pub named: Option<(UnixMillis, Option<i64>)>,
+    /// Where it is a later chapter, and all those before it lie beside it.
+    pub earlier_chapters: Option<EarlierChapters>,
 }
 
 /// What the sender typed.
@@ -57,7 +59,7 @@ pub fn describe(entry: &Entry<'_>, content: &Content, typed: &Typed) -> Describe
     let is_timed = !is_companion && media_type.is_none_or(MediaType::has_length);
 
     let read_length = content.length_ms.and_then(|ms| i64::try_from(ms).ok());
-    let stamp = content.start;
+    let (stamp, is_of_first_chapter) = chapter::stamp(file_name, content, entry.earlier_chapters);
     let (named, named_length) = match entry.named {
         Some((start, length)) => (Some(start), length),
         None => of_name(file_name, stamp, read_length.unwrap_or(0)),
@@ -74,11 +76,12 @@ pub fn describe(entry: &Entry<'_>, content: &Content, typed: &Typed) -> Describe
     let of_file = entry.modified.plus_ms(-length);
     let by_end = typed.end.map(|end| end.plus_ms(-length));
     // Another source can tell in which zone the content's time is, and whether it is the start or the end.
-    let confirm = |other| near(stamp, length, other);
+    let until_end = if chapter::is_chapter(file_name) { 0 } else { length };
+    let confirm = |other| near(stamp, until_end, other);
     let by_file = confirm(of_file).filter(|_| !entry.is_zone_assumed);
     let confirmed = [typed.start, named, by_end].into_iter().flatten().find_map(confirm);
     // A copy from a card that was read as UTC agrees with the content's time as UTC, and both are wrong.
-    let is_local = near(stamp.map(Stamp::as_local), length, of_file).is_some();
+    let is_local = near(stamp.map(Stamp::as_local), until_end, of_file).is_some();
     let is_zone_known = !matches!(stamp, Some(Stamp::NominalUtc(_)))
         || confirmed.is_some()
         || (by_file.is_some() && (entry.is_on_card || is_local));
@@ -131,6 +134,7 @@ pub fn describe(entry: &Entry<'_>, content: &Content, typed: &Typed) -> Describe
         (times_disagree && !is_companion, Finding::TimesDisagree),
         (types_disagree, Finding::TypesDisagree),
         (is_zone_assumed, Finding::ZoneAssumed),
+        (is_of_first_chapter && start_source == Source::Content && !is_companion, Finding::FirstChapterTime),
         (kind::is_deleted(entry.path), Finding::FoundDeleted),
         ((content.may_hide_pauses || is_length_unread) && !is_companion, Finding::PausesNotChecked),
     ]
@@ -239,6 +243,7 @@ mod tests {
             (plain, film(Some(Stamp::Start(at("08:30")))), "08:30", "08:30 content 10 content"),
             (plain, film(Some(Stamp::End(at("08:40")))), "17:00", "08:30 content 10 content"),
             (named, film(Some(Stamp::End(at("08:30")))), "17:00", "08:30 name 10 content"),
+            ("GH010001.MP4", film(local), "08:30", "08:30 content 10 content TIME_ZONE_ASSUMED"),
             (plain, film(None), "08:40", "08:30 file-system 10 content"),
             ("a.jpg", film(None), "08:40", "08:30 file-system 10 content TYPE_SOURCES_DISAGREE"),
             ("LOST.DIR/77", film(None), "08:40", "08:30 file-system 10 content FOUND_DELETED"),
@@ -255,7 +260,7 @@ mod tests {
             created: Some(at("08:20")),
             is_on_card: true,
             is_zone_assumed: true,
-            named: None,
+            ..Entry::default()
         };
         assert_eq!(
             told(&card, &Content::default(), &Typed::default()),

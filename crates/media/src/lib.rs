@@ -5,6 +5,7 @@
 //! bytes, calls and memory, whatever the file claims of itself.
 
 mod audio;
+mod chapter;
 mod content;
 mod cover;
 mod describe;
@@ -20,6 +21,7 @@ mod riff;
 mod stamp;
 mod timeline;
 
+pub use chapter::{EarlierChapters, earlier_chapters};
 pub use content::{Content, Track, probe, probe_ends};
 pub use describe::{Described, Entry, Typed, describe};
 pub use kind::{Kind, is_bin, kind};

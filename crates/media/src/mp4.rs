@@ -70,6 +70,7 @@ pub(crate) fn read(head: &[u8], reader: &mut Reader<'_, '_>, content: &mut Conte
 
     let (mut tracks, mut cover) = (BTreeMap::new(), Cover::default());
     for trak in inside.iter().filter(|span| &span.kind == b"trak") {
+        content.timecode_ms = content.timecode_ms.or_else(|| time::timecode_ms(reader, *trak));
         let Some((id, track)) = track(reader, *trak, content) else { continue };
         add_samples(reader, *trak, [header.timescale.into(), track.units_per_second], &mut cover);
         tracks.insert(id, track);

@@ -20,6 +20,11 @@ pub enum Stamp {
 }
 
 impl Stamp {
+    pub(crate) fn time(self) -> UnixMillis {
+        let (Self::Certain(at) | Self::NominalUtc(at) | Self::Start(at) | Self::End(at)) = self;
+        at
+    }
+
     /// The starts that it can mean, the likeliest first. Most formats leave open whether it is the start or the end.
     pub(crate) fn starts(self, length_ms: i64) -> Vec<UnixMillis> {
         let either = |at: UnixMillis| [at, at.plus_ms(-length_ms)];

@@ -170,7 +170,8 @@ impl Planned {
     #[must_use]
     pub fn describe(&self, copy: (&File, Option<&Key>), metadata: &Metadata) -> Described {
         let named = self.named.as_ref().and_then(|named| named.time);
-        let mut described = card::describe_copy(copy, metadata, &self.found.within, named, &Typed::default());
+        let mut described =
+            card::describe_copy(copy, metadata, (&self.found.path, &self.found.within), named, &Typed::default());
         described.facts.findings.extend(&self.findings);
         described
     }

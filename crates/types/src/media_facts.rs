@@ -59,6 +59,8 @@ named! {
         11 ViaFolder = "VIA_FOLDER",
         /// It ends after its camera was docked.
         12 ClockFault = "CLOCK_FAULT",
+        /// It is a later chapter of a recording, and its only time is that of the first.
+        13 FirstChapterTime = "TIME_OF_FIRST_CHAPTER",
     }
 }
 
@@ -66,7 +68,7 @@ impl Finding {
     /// Whether only the service of a station finds it. Rules before version 4 know none of these.
     #[must_use]
     pub const fn is_of_station(self) -> bool {
-        self as u8 >= Self::Marked as u8
+        self as u8 >= Self::Marked as u8 && self as u8 <= Self::ClockFault as u8
     }
 }
 

@@ -3,8 +3,8 @@
 
 use strongroom_types::UnixMillis;
 
-use super::{Span, body, children, inside_of};
-use crate::reader::{Reader, big, places};
+use super::{Span, body, children, inside_of, last_chunk};
+use crate::reader::{Reader, big, ms, places};
 use crate::{Stamp, photo, stamp};
 
 /// From 1904, where MP4 counts from, to 1970.
@@ -36,6 +36,17 @@ pub(super) fn start(reader: &mut Reader<'_, '_>, created: u64, moov: &[Span], me
     let created = seconds.map(|seconds| UnixMillis((seconds - EPOCH_SECONDS) * 1000));
     added.extend(created.map(if is_android { Stamp::End } else { Stamp::NominalUtc }));
     added.into_iter().min_by_key(|stamp| matches!(stamp, Stamp::NominalUtc(_)))
+}
+
+/// Of a timecode track with one sample: the number of its first frame, in frames of the length that its entry gives.
+pub(super) fn timecode_ms(reader: &mut Reader<'_, '_>, trak: Span) -> Option<u32> {
+    let tables = inside_of(reader, &[trak], &[b"trak", b"mdia", b"minf", b"stbl"]);
+    let entry = body(reader, &tables, b"stsd", 40).filter(|entry| entry.get(12..16) == Some(b"tmcd"))?;
+    body(reader, &tables, b"stsz", 12).filter(|sizes| big(sizes, 8, 4) == Some(1))?;
+    let offset = last_chunk(reader, &tables)?;
+    // Editors begin at 0.
+    let frame = big(&reader.read(offset, 4)?, 0, 4).filter(|frame| *frame > 0)?;
+    u32::try_from(ms(frame * big(&entry, 36, 4)?, big(&entry, 32, 4)?)?).ok()
 }
 
 /// The box has a version in MP4, and none in QuickTime.
