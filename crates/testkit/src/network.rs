@@ -43,8 +43,10 @@ pub enum Link {
     },
     /// No bytes pass until the link is set to another state. Neither side is told.
     Silent,
-    /// Connections break, and new ones are refused.
+    /// Connections break, and new ones are refused, whichever of the two opened them: each needs both ways.
     Reset,
+    /// As behind a firewall: the same for the sender's own calls, while it still answers those of the receiver.
+    Firewalled,
 }
 
 /// The links that are not open, by sender and receiver.
@@ -173,7 +175,7 @@ impl Way {
         match self.now() {
             Link::Delay(delay) => delay,
             Link::Lossy { percent } if self.random.below(100) < percent => RETRANSMISSION,
-            Link::Lossy { .. } | Link::Open | Link::Silent | Link::Reset => Duration::ZERO,
+            Link::Lossy { .. } | Link::Open | Link::Silent | Link::Reset | Link::Firewalled => Duration::ZERO,
         }
     }
 
@@ -185,8 +187,8 @@ impl Way {
     }
 
     /// Returns when connections of this way break.
-    async fn breaks(mut links: watch::Receiver<Links>, key: (String, String)) {
-        if links.wait_for(|links| links.get(&key) == Some(&Link::Reset)).await.is_err() {
+    async fn breaks(mut links: watch::Receiver<Links>, key: (String, String), by: &[Link]) {
+        if links.wait_for(|links| links.get(&key).is_some_and(|link| by.contains(link))).await.is_err() {
             std::future::pending::<()>().await;
         }
     }
@@ -195,8 +197,8 @@ impl Way {
 /// Carries one connection until it ends at both sides, or breaks.
 async fn carry(mut client: TcpStream, behind: SocketAddr, (there, back): (Way, Way)) {
     let broken = {
-        let there = Way::breaks(there.links.clone(), there.key.clone());
-        let back = Way::breaks(back.links.clone(), back.key.clone());
+        let there = Way::breaks(there.links.clone(), there.key.clone(), &[Link::Reset, Link::Firewalled]);
+        let back = Way::breaks(back.links.clone(), back.key.clone(), &[Link::Reset]);
         async move {
             tokio::select! { () = there => (), () = back => () }
         }
@@ -406,6 +408,17 @@ mod tests {
         round_trip(&mut b);
         stage.network.heal();
         round_trip(&mut stage.call("a"));
+    }
+
+    #[test]
+    fn a_firewall_stops_calls_of_one_side_and_not_its_answers() {
+        let stage = Stage::new();
+        let mut a = stage.call("a");
+        stage.network.set(&["s"], &["a"], Link::Firewalled);
+        round_trip(&mut a);
+        round_trip(&mut stage.call("a"));
+        stage.network.set(&["a"], &["s"], Link::Firewalled);
+        assert_eq!(a.read(&mut [0; 4]).expect_err("a reset").kind(), ErrorKind::ConnectionReset);
     }
 
     #[test]

@@ -107,9 +107,20 @@ fn nodes_go_off_one_by_one_and_each_state_is_told() {
     wait_for("a word of its clock", || {
         town.is_ready("n2") && town.status("n2").to_string().contains("n2 is out by 2h")
     });
-    town.network.set(&["n2"], &["n1"], Link::Reset);
+    town.network.set(&["n2"], &["n1"], Link::Firewalled);
     wait_for("no readiness behind a one-way cut", || !town.is_ready("n2"));
+
+    // Started behind that cut, it follows the leader, learns no time, and so cosigns nothing.
+    cluster.on("kill", &["n2"]);
+    let mut start = cluster.command(&["dev", "start", "n2", "--dir", &cluster.dir()]).spawn().expect("runs");
+    wait_for("a record", || {
+        town.through("n1", "cluster maintenance announce n3 --for 1h --reason 换盘").status.success()
+    });
+    wait_for("the alert of receipts", || town.fires("ReceiptsPending", two));
     town.network.heal();
+    assert!(start.wait().expect("ends").success());
+    wait_for("its end", || town.is_ready("n2") && !town.fires("ReceiptsPending", two));
+    cluster.done(&words("cluster maintenance end n3 --reason 完工"));
 
     // Where both start, neither can tell which of two clocks is right, and nothing is cosigned.
     cluster.on("stop", two);
