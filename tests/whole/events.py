@@ -367,23 +367,30 @@ def view(life, film):
         require(came, "a view has the bytes that were recorded", film.name)
 
 
+def make_package(life, request):
+    """Returns the browser, the page of its files and their links. The page is None where it was refused at once."""
+    browser, path = life.world.browser("archivist"), f"/package/{request}"
+    life.world.tell(life.number, f"archivist makes {path} at the console")
+    fields = dict.fromkeys(re.findall(r'name="(field\.[^"]+)"', browser.get(path).decode()), "x")
+    if not browser.post(path, carrier="zip", **fields):
+        return browser, None, []
+    eventually(lambda: browser.get(f"{path}/progress") == b"null", "a package is finished or fails")
+    links = re.findall(r'href="([^"]*download\?name=[^"]*\.zip)"', page := browser.get(f"{path}/files").decode())
+    return browser, page, [html.unescape(link) for link in links]
+
+
 @event
 def package(life, film):
     if not (granted := grant(life, film)) or film.has_rotted:
         return
-    browser, path = life.world.browser("archivist"), f"/package/{granted.name}"
-    life.world.tell(life.number, f"archivist makes {path} at the console")
-    fields = dict.fromkeys(re.findall(r'name="(field\.[^"]+)"', browser.get(path).decode()), "x")
-    if browser.post(path, carrier="zip", **fields):
-        eventually(lambda: browser.get(f"{path}/progress") == b"null", "a package is finished or fails")
-        links = re.findall(r'href="([^"]*download\?name=[^"]*\.zip)"', page := browser.get(f"{path}/files").decode())
+    browser, page, links = make_package(life, granted.name)
+    if page is not None:
         is_hindered = film.was_secret or not film.row or film.row["quarantined"]
         require(links or is_hindered, "a package that nothing forbids is made", re.sub("<[^>]*>", " ", page)[-600:])
-        for link in links:
-            came = film.marker in browser.get(link := html.unescape(link))
-            require(came, "a package has the bytes that were recorded", film.name)
-            require(not (film.secret and granted.is_older_than_secret), "a secret ends earlier grants", film.name)
-            life.views.append((film, browser, link))
+    for link in links:
+        require(film.marker in browser.get(link), "a package has the bytes that were recorded", film.name)
+        require(not (film.secret and granted.is_older_than_secret), "a secret ends earlier grants", film.name)
+        life.views.append((film, browser, link))
 
 
 @event
@@ -397,6 +404,23 @@ def transcribe(life, film):
         digest = hashlib.sha256((life.world.folder / name).read_bytes()).hexdigest()
         made = (life.world.look("legal", f"item show {it}") for it in derived_items(life, film))
         film.transcript = next(row["item"] for row in made if row["sha256"] == digest)
+
+
+@event
+def withdraw_the_transcript(life, film):
+    """A package of it waits at the console."""
+    transcribe(life, film)
+    line = f"request submit --act copy --item {film.transcript} --reason r"
+    if not film.transcript or not (asked := life.ask("legal", line)):
+        return
+    name, folder, words = asked.json["request"], life.new_name("copy"), b"words of " + film.name.encode()
+    browser, _, links = make_package(life, name) if life.do("approver", f"request approve {name}") else (None, None, [])
+    if life.do("legal", f"item withdraw {film.transcript} --reason r"):
+        rule = "what is withdrawn is handed out no more"
+        require(not life.do("archivist", f"copy-out {name} --to {folder}") and not life.ask("legal", line), rule, name)
+        time.sleep(RECHECK_SECONDS * bool(links))
+        require(all(words not in browser.get(link) for link in links), rule, links)
+    life.do("legal", f"request revoke {name} --reason r") or life.do("legal", f"request withdraw {name} --reason r")
 
 
 def derived_items(life, film):

@@ -30,7 +30,7 @@ impl Client {
     }
 
     /// [`Self::evidence_of`], each item followed by what was derived from it: transcripts, clips, stills and copies. Second, the
-    /// derived items that nobody should get unasked: those that are lost or in quarantine, were taken out of the case, or have a
+    /// derived items that nobody should get unasked: those that are withdrawn, lost or in quarantine, were taken out of the case, or have a
     /// restriction or class that their original lacks.
     ///
     /// # Errors
@@ -45,13 +45,14 @@ impl Client {
         let (mut all, mut left_out) = (Vec::new(), Vec::new());
         for id in &bound {
             let original = show(id.clone()).await?;
-            all.push(id.clone());
+            if original.withdrawn_record_seq == 0 { &mut all } else { &mut left_out }.push(id.clone());
             for id in original.derived_item_ids.iter().filter(|id| !bound.contains(id)) {
                 let made = show(id.clone()).await?;
                 let is_as_open = [(&made.restriction, &original.restriction), (&made.class, &original.class)]
                     .iter()
                     .all(|(own, of_original)| own.is_empty() || own == of_original);
-                let goes_along = is_as_open && !made.quarantined && made.loss.is_none() && !ever.contains(id);
+                let is_usable = !made.quarantined && made.loss.is_none() && made.withdrawn_record_seq == 0;
+                let goes_along = is_as_open && is_usable && !ever.contains(id);
                 if goes_along { &mut all } else { &mut left_out }.push(id.clone());
             }
         }

@@ -121,7 +121,11 @@ pub(crate) fn item_name(item: &Item) -> String {
 /// An item's name as a link to its page.
 pub(crate) fn item(v: &Visit, item: &Item) -> Markup {
     let name = link(v, &item_address(&item.item_id), &item_name(item));
-    html! { (name) @if let Some(loss) = &item.loss { " " (loss_tag(v, loss)) } }
+    html! {
+        (name)
+        @if let Some(loss) = &item.loss { " " (loss_tag(v, loss)) }
+        @if item.withdrawn_record_seq > 0 { " " (tag(Tone::Amber, v.t("已作废", "withdrawn"))) }
+    }
 }
 
 pub(crate) fn loss_tag(v: &Visit, loss: &strongroom_proto::loss::Loss) -> Markup {

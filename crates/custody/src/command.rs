@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use strongroom_profile::act::Act;
 use strongroom_types::{
     CorrectionId, ItemId, RecordSeq, Refusal, SessionId, ToMessage, UnixMillis, UploadEpoch, limits,
+    media_facts::Finding,
 };
 
 use crate::{
@@ -79,6 +80,7 @@ use crate::{
         correction::{self, ApproveCorrection, ProposeCorrection, WithdrawCorrection},
         hold::{self, HoldRow, PlaceHold, ReleaseHold},
         transfer::{self, AnswerCase, OfferCase},
+        withdrawal::{self, WithdrawItem},
     },
     loss::{self, NoteLoss, RecoverChunks, WriteOff},
     organisation::{
@@ -393,6 +395,7 @@ commands! {
     446 RecordDrill(RecordDrill) since 5 ArchiveDrill [Entry archive], archive::drills::record => Recorded;
     472 AnnounceMaintenance(AnnounceMaintenance) since 5 NodeMaintenance [], maintenance::announce => Recorded;
     471 QuarantineErased(QuarantineErased) since 5 ItemQuarantine [items ..PAGE_ROWS_MAX], erased::quarantine => Changed;
+    474 WithdrawItem(WithdrawItem) since 5 ItemWithdraw [item], withdrawal::withdraw => Recorded;
     450 ProposeSeries(ProposeSeries) since 4 DisposalPropose
         {propose => propose.batch.items.iter().take(limits::DISPOSAL_ITEMS_MAX).map(|proposed| proposed.item);},
         series::propose => disposal;
@@ -442,7 +445,9 @@ commands! {
 }
 
 fn rules_of_upload(open: &OpenUpload) -> Rules {
-    if open.description.findings().any(|finding| finding.is_of_station()) {
+    if open.description.findings().any(|finding| finding == Finding::FirstChapterTime) {
+        Rules(5)
+    } else if open.description.findings().any(Finding::is_of_station) {
         Rules(4)
     } else if open.recovers.is_some() {
         Rules(3)

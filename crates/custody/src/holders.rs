@@ -25,8 +25,11 @@ use crate::{
         step::{DisposalStepRow, RoleStepRow, Stop},
     },
     field::station::{STATIONS, StationRow},
-    item::{ITEMS, tombstone},
-    keeping::standing::{self, Limit, Standing},
+    item::{ITEMS, bytes, tombstone},
+    keeping::{
+        standing::{self, Limit, Standing},
+        withdrawal,
+    },
     registers::access::{self, PRINCIPALS, PrincipalRow},
 };
 
@@ -104,7 +107,7 @@ pub enum Order {
     /// By this execution of a disposal or a removal. Nothing takes this order back.
     #[n(0)]
     Erase(#[n(0)] RecordSeq),
-    /// The same by another record: two offices' decision, or what made a console's item a secret.
+    /// The same by another record: two offices' decision, or what made a console's item a secret or withdrew it.
     #[n(4)]
     Discard(#[n(0)] RecordSeq),
     /// The cluster has lost the item.
@@ -210,7 +213,10 @@ fn put(
             }
             standing => standing,
         };
-        let due = due(holder, copy, standing);
+        let mut due = due(holder, copy, standing);
+        if holder.is_console && due.is_none() {
+            due = withdrawn_since(rows, blake3, copy.seq)?.map(Order::Discard);
+        }
         if let Some(Order::Erase(order)) = due
             && !copy.executions.contains(&order)
         {
@@ -262,6 +268,15 @@ fn due(holder: &HolderRow, copy: &CopyRow, standing: Option<(Standing, ItemId)>)
         Standing::Stored(Limit::Secret(_)) => Some(Order::Withhold),
         Standing::Stored(Limit::None | Limit::Restricted) => unsent,
     })
+}
+
+/// The record that has withdrawn an item with these bytes, if it is no older than `since`.
+fn withdrawn_since(rows: &dyn Rows, blake3: ItemDigest, since: RecordSeq) -> Result<Option<RecordSeq>, RowError> {
+    let mut latest = None;
+    for item in bytes::items_with(rows, blake3)? {
+        latest = latest.max(withdrawal::record_of(rows, item)?);
+    }
+    Ok(latest.filter(|record| *record >= since))
 }
 
 const fn prevailing(given: Option<Order>, due: Option<Order>) -> Option<Order> {

@@ -17,6 +17,7 @@ pub mod shared;
 pub mod standing;
 pub mod transfer;
 pub(crate) mod twins;
+pub mod withdrawal;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,6 +61,9 @@ pub struct KeepingRow {
     /// Its class; none was set where absent.
     #[n(3)]
     pub class: Option<ClassRow>,
+    /// Present once a derived item is withdrawn.
+    #[n(4)]
+    pub withdrawal: Option<withdrawal::WithdrawalRow>,
 }
 
 /// A later end of retention.

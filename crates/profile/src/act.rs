@@ -510,6 +510,8 @@ acts! {
     449 ArchiveDrill "archive.drill" [Ops Auditor];
     /// Quarantines items that were erased in a history which a restore lost.
     481 ItemQuarantine "item.quarantine" [Legal Secrecy];
+    /// Withdraws a derived item, so that it is never handed out.
+    482 ItemWithdraw "item.withdraw" [Recorder Custodian UnitHead Legal Archivist];
     /// Announces or ends the maintenance of nodes.
     490 NodeMaintenance "node.maintenance" [Ops];
     /// Records a jump of most voters' wall clocks.

@@ -11,7 +11,7 @@ use strongroom_i18n::json;
 use strongroom_proto::catalog::{
     ClassifyItemRequest, CorrectItemRequest, ExplainItemRequest, ExtendItemRequest, LabelActivityRequest,
     LabelItemRequest, ListItemRecordsRequest, ListItemsRequest, ReleaseQuarantineRequest, RestrictItemRequest,
-    ShowItemRequest, TriggerItemRequest, UnrestrictItemRequest,
+    ShowItemRequest, TriggerItemRequest, UnrestrictItemRequest, WithdrawItemRequest,
 };
 use strongroom_terminal::output::Format;
 use strongroom_terminal::parse;
@@ -120,6 +120,14 @@ pub(crate) enum Item {
         #[arg(long, value_name = "KIND",
             value_parser = PossibleValuesParser::new(RestrictionKind::ALL.map(RestrictionKind::name)))]
         kind: String,
+        /// Reason
+        #[arg(long, value_name = "TEXT")]
+        reason: String,
+    },
+    /// Withdraws a derived item for good: it is kept, and never handed out again
+    Withdraw {
+        /// The item
+        item: ItemId,
         /// Reason
         #[arg(long, value_name = "TEXT")]
         reason: String,
@@ -244,6 +252,10 @@ impl Item {
             }
             Self::Unrestrict { item, reason } => {
                 let request = UnrestrictItemRequest { item_id: item.into(), reason, ..Default::default() };
+                (item, client.ask(request).await?.record_seq)
+            }
+            Self::Withdraw { item, reason } => {
+                let request = WithdrawItemRequest { item_id: item.into(), reason, ..Default::default() };
                 (item, client.ask(request).await?.record_seq)
             }
             Self::Classify { item, class, basis } => {

@@ -29,6 +29,7 @@ routes! {
     Form "/items/{item}/disc" [ItemLabel] change::disc;
     Form "/items/{item}/restrict" [ItemRestrict] change::restrict;
     Form "/items/{item}/unrestrict" [ItemUnrestrict] change::unrestrict;
+    Form "/items/{item}/withdraw" [ItemWithdraw] change::withdraw;
     Form "/items/{item}/classify" [ItemClassify] change::classify;
     Form "/items/{item}/correct" [ItemCorrect] change::correct;
 }
@@ -165,6 +166,12 @@ fn notes(v: &Visit, item: &Item) -> Markup {
             @let words = t!(v, "这是派生资料（{}），不是原件。", "This is a derived item ({}), not an original.", v.value("method", &item.derivation_method));
             (note(&words, parts::item_address(&item.derived_from_item_id), v.t("打开原件", "Open the original")))
         }
+        @if item.withdrawn_record_seq > 0 {
+            (parts::note(Tone::Amber, html! {
+                (v.t("此资料已作废，不再对外提供。", "This item is withdrawn, and is handed out no more."))
+                " " (parts::record(v, item.withdrawn_record_seq))
+            }))
+        }
         @if item.quarantined {
             @let words = v.t("来自未登记的设备，放行前不能使用。", "It is from an unregistered device, and cannot be used until it is released.");
             (note(words, format!("/quarantine/{id}"), v.t("解除隔离", "Release")))
@@ -192,6 +199,9 @@ fn actions(v: &Visit, item: &Item) -> Markup {
             (with("/cases/bind", v.t("关联入案", "Bind to a case")))
             (own("extend", v.t("延长保存", "Keep longer")))
             (with("/holds/new", v.t("暂缓销毁", "Place a hold")))
+            @if !item.derived_from_item_id.is_empty() && item.withdrawn_record_seq == 0 {
+                (own("withdraw", v.t("作废", "Withdraw")))
+            }
         }
         details.no-print {
             summary { (v.t("更多操作", "More")) }

@@ -10,7 +10,7 @@ use strongroom_types::{
 use super::Register;
 use crate::base::record::Record;
 
-const URGENT: [Act; 15] = [
+const URGENT: [Act; 16] = [
     Act::HoldPlace,
     Act::CaseBind,
     Act::CaseReopen,
@@ -20,6 +20,7 @@ const URGENT: [Act; 15] = [
     Act::ItemRestrict,
     Act::ItemClassify,
     Act::ItemQuarantine,
+    Act::ItemWithdraw,
     Act::DisposalExecute,
     Act::SecretExecute,
     Act::PrincipalRevoke,

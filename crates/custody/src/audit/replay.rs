@@ -33,6 +33,7 @@ use crate::{
         Class, ClassRow, ExtensionRow, KeepingRow, RestrictionKind, RestrictionRow, TriggerRow,
         case::{Archive, ArchiveRow, BindingRow, CaseState, Outcome, Term},
         correction::Mistake,
+        withdrawal::WithdrawalRow,
     },
     registers::unit::UnitEnd,
     rulebook::minimum_retention::{Retention, VersionRow},
@@ -114,6 +115,7 @@ const STEPS: &[(Act, Step)] = &[
     (Act::ItemRestrict, restrict),
     (Act::ItemUnrestrict, restrict),
     (Act::ItemClassify, classify),
+    (Act::ItemWithdraw, withdraw_item),
     (Act::CaseOpen, open_case),
     (Act::CaseBind, bind_case),
     (Act::CaseClose, close_case),
@@ -598,6 +600,13 @@ fn classify(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
         by: said.by().or_else(|_| said.name(Fact::Principal))?,
         seq: said.seq,
     });
+    replay.put(&KEEPING, &item, &row)
+}
+
+fn withdraw_item(replay: &mut Replay, said: &Said<'_>) -> Result<(), Message> {
+    let (item, reason) = (said.item()?, said.text(Fact::ReasonGiven)?.to_owned());
+    let withdrawal = Some(WithdrawalRow { reason, by: said.by()?, seq: said.seq });
+    let row = KeepingRow { withdrawal, ..replay.keeping(item)? };
     replay.put(&KEEPING, &item, &row)
 }
 

@@ -1,10 +1,10 @@
 //! Who brings in a derived item: only somebody who had its original by an approved request, in a session that is on the ledger.
 
-use strongroom_profile::act::Act;
-use strongroom_types::{ItemId, Message, Reason, Refusal, limits, msg, rows::Rows};
+use strongroom_profile::{act::Act, derived::Method};
+use strongroom_types::{ItemId, Joint, Message, Reason, Refusal, limits, msg, rows::Rows};
 
 use crate::{
-    base::{check::check_given, step::Stop},
+    base::{check::check_given, rules::Rules, step::Stop},
     disposal,
     item::{
         Description, ItemRow,
@@ -15,6 +15,10 @@ use crate::{
     registers::access::PrincipalRow,
     request,
 };
+
+/// How the names of sound codecs begin. Any other track may be a picture.
+const SOUND_CODECS: [&str; 13] =
+    ["aac", "ac3", "adpcm", "alac", "amr", "eac3", "ec3", "flac", "mp2", "mp3", "opus", "pcm", "vorbis"];
 
 /// Asked when an upload opens and again at its seal. An original passes.
 pub(super) fn check(rows: &dyn Rows, maker: &PrincipalRow, description: &Description) -> Result<(), Stop> {
@@ -38,10 +42,23 @@ pub(super) fn check(rows: &dyn Rows, maker: &PrincipalRow, description: &Descrip
     if is_as_recorded || description.unit != original.unit {
         return Err(Refusal::invalid(msg!("derivation-description-invalid")).into());
     }
+    if derivation.method == Method::Masked && Rules::read(rows)?.knows_tracks() {
+        refuse_further_tracks(description.facts.as_ref().map_or(&[], |facts| &facts.codecs))?;
+    }
     if derived::made_of(rows, from)?.len() >= limits::PAGE_ROWS_MAX {
         return Err(Refusal::invalid(msg!("derivation-limit-reached", max = limits::PAGE_ROWS_MAX)).into());
     }
     disposal::refuse_in_batch(rows, from)
+}
+
+/// Most players show the first track of each kind, so nobody would notice that another was not masked.
+fn refuse_further_tracks(codecs: &[String]) -> Result<(), Refusal> {
+    let sounds = codecs.iter().filter(|codec| SOUND_CODECS.iter().any(|sound| codec.starts_with(sound))).count();
+    if sounds <= 1 && codecs.len() - sounds <= 1 {
+        return Ok(());
+    }
+    let message = msg!("masked-copy-has-further-tracks", codecs = Joint::Comma.of(codecs));
+    Err(Refusal::new(Reason::InvalidArgument, "G8", message, msg!("hint-export-one-track")))
 }
 
 /// Ties an item that is being sealed to its original, if it has one.

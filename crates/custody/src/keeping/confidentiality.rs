@@ -36,7 +36,7 @@ pub(crate) fn raised(
 }
 
 /// Refuses an act that the class of one of these items forbids. If the profile does not mention the class of an item,
-/// the item can be published only if that class is open.
+/// the item can be published only if that class is open. A withdrawn item allows no act.
 ///
 /// # Errors
 /// [`Stop`] with `RESTRICTED`.
@@ -47,6 +47,7 @@ pub(crate) fn refuse_forbidden(
     items: &[ItemId],
 ) -> Result<(), Stop> {
     for item in items {
+        keeping::withdrawal::refuse(rows, *item)?;
         let class = class_of(rows, *item)?;
         let cite = match stated(profile, class) {
             Some(stated) if stated.refuses.contains(&act) => Cite::from(&stated.source),

@@ -36,7 +36,10 @@ pub fn check(rows: &(impl Rows + ?Sized), way: Way<'_>, id: ItemId) -> Result<()
             refuse_quarantined(id, &item)?;
             keeping::refuse_restricted(rows, id)?;
         }
-        Way::Grant(_) => refuse_quarantined(id, &item)?,
+        Way::Grant(_) => {
+            refuse_quarantined(id, &item)?;
+            keeping::withdrawal::refuse(rows, id)?;
+        }
     }
     let has_class = keeping::in_effect(rows, id)?.class.is_some_and(|set| set.class != Class::Open);
     if has_class && matches!(way, Way::Duty) {

@@ -8,11 +8,15 @@ use strongroom_custody::{
         derived::{self, Derivation},
         query::HoldQuery,
     },
-    keeping::{self, Class, ClassifyItem, ExtendItem, RestrictItem, RestrictionKind},
-    request::session::{BeginSession, Under},
+    keeping::{self, Class, ClassifyItem, ExtendItem, RestrictItem, RestrictionKind, withdrawal::WithdrawItem},
+    request::{
+        self,
+        reading::{self, Way},
+        session::{BeginSession, Under},
+    },
 };
 use strongroom_profile::{acts::RequestAct, derived::Method};
-use strongroom_types::{Reason, RequestId};
+use strongroom_types::{Reason, RequestId, media_facts::MediaFacts};
 
 use crate::{
     fixture::{Cluster, DAY, START, id, item, session, small, submit},
@@ -96,6 +100,45 @@ fn g8_only_a_masked_copy_is_published_and_only_legal_frees_it_of_the_class_of_it
         cluster.done("legal", classify(8, Class::Open));
     }
     cluster.done("archivist", hand_out(2, request));
+}
+
+#[test]
+fn g1_what_its_maker_withdraws_is_kept_and_no_request_hands_it_out() {
+    let mut cluster = with_derived();
+    let withdraw = |number| Command::from(WithdrawItem { item: item(number), reason: "漏遮人脸".to_owned() });
+    let (running, granted) = (approved(&mut cluster, 8), approved(&mut cluster, 8));
+    let pending = cluster.request("recorder", submit(RequestAct::Copy, &[3, 8], FORM));
+    cluster.done("archivist", hand_out(2, running));
+    let row = request::read(&cluster.rows, running).expect("reads");
+    reading::check(&cluster.rows, Way::Grant(&row), item(8)).expect("it is read");
+
+    cluster.refused("legal", withdraw(3), Reason::InvalidArgument);
+    cluster.refused("custodian", withdraw(8), Reason::RoleNotAllowed);
+    cluster.done("archivist", withdraw(8));
+    cluster.refused("legal", withdraw(8), Reason::Restricted);
+    cluster.done("legal", withdraw(7));
+
+    assert!(reading::check(&cluster.rows, Way::Grant(&row), item(8)).is_err(), "a running copy ends");
+    reading::check(&cluster.rows, Way::Standing, item(8)).expect("the office can still see what went wrong");
+    cluster.refused("archivist", hand_out(3, granted), Reason::Restricted);
+    cluster.refused("legal", request::ApproveRequest { request: pending }.into(), Reason::Restricted);
+    cluster.refused("legal", submit(RequestAct::Publish, &[8], &FORM[..1]).into(), Reason::Restricted);
+    assert_eq!(derived::made_of(&cluster.rows, item(3)).expect("reads"), [7, 8].map(item));
+}
+
+#[test]
+fn g8_a_masked_copy_has_no_second_track_of_a_kind() {
+    let mut cluster = with_derived();
+    let with = |number, method, codecs: &str| {
+        let (mut seal, codecs) = (made(number, method), codecs.split(' ').map(str::to_owned).collect());
+        seal.open.description.facts = Some(Box::new(MediaFacts { codecs, ..MediaFacts::UNKNOWN }));
+        Command::from(seal)
+    };
+    for codecs in ["h264 h264", "h264 aac pcm_alaw", "hevc unknown aac", "aac aac"] {
+        cluster.refused("recorder", with(9, Method::Masked, codecs), Reason::InvalidArgument);
+    }
+    cluster.done("recorder", with(9, Method::Masked, "pcm_alaw h264"));
+    cluster.done("recorder", with(10, Method::Clip, "h264 h264 aac"));
 }
 
 #[test]

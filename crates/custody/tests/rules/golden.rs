@@ -226,6 +226,7 @@ fn archive() -> Archive {
 
 fn said() -> KeepingRow {
     KeepingRow {
+        withdrawal: None,
         extensions: vec![ExtensionRow {
             until: START,
             by: id("legal"),

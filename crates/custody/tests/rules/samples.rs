@@ -52,6 +52,7 @@ use strongroom_custody::{
         correction::{ApproveCorrection, Mistake, ProposeCorrection, WithdrawCorrection},
         hold::{HoldScope, PlaceHold, ReleaseHold},
         transfer::{AnswerCase, OfferCase},
+        withdrawal::WithdrawItem,
     },
     loss::{NoteLoss, RecoverChunks, WriteOff},
     organisation::{
@@ -302,6 +303,7 @@ pub(crate) fn of_clients() -> Vec<Command> {
             checked: 2,
             report: strongroom_types::Sha256Digest::new([7; 32]),
         }),
+        Command::WithdrawItem(WithdrawItem { item: item(8), reason: "a face shows".to_owned() }),
         Command::QuarantineErased(erased::QuarantineErased {
             items: vec![item(1)],
             shown_by: erased::Proof::Disposal(strongroom_types::BatchId(4)),
@@ -1007,6 +1009,7 @@ pub(crate) const fn number(command: &Command) -> u16 {
         Command::DiscardHistory(_) => 445,
         Command::RecordDrill(_) => 446,
         Command::QuarantineErased(_) => 471,
+        Command::WithdrawItem(_) => 474,
         Command::AnnounceMaintenance(_) => 472,
         Command::RegisterPeople(_) => 473,
         Command::ProposeSeries(_) => 450,
@@ -1097,7 +1100,7 @@ fn there_is_a_sample_of_every_command() {
             .chain(440..=446)
             .chain(450..=453)
             .chain(460..=463)
-            .chain(470..=473)
+            .chain(470..=474)
             .collect::<Vec<_>>()
     );
 }

@@ -120,6 +120,7 @@ pub(super) fn source_mark(item: &Item) -> &'static str {
         "file-system" => "（据文件时间）",
         "typed" => "（人工填写）",
         _ if has("CLOCK_FAULT") => "（设备时钟有误）",
+        _ if has("TIME_OF_FIRST_CHAPTER") => "（系首段的时间）",
         _ if has("TIME_ZONE_ASSUMED") => "（时区系推定）",
         _ if has("TIME_SOURCES_DISAGREE") => "（时间来源不一致）",
         _ => "",

@@ -23,6 +23,7 @@ use strongroom_custody::{
         retention::{self, KeepReason, Keeper, Keepers},
         shared::{self, ACTIVITY_ITEMS},
         transfer::{reaches_item, within_item},
+        withdrawal::WithdrawItem,
     },
     registers::equipment::DEVICES,
 };
@@ -34,7 +35,7 @@ use strongroom_proto::{
         ClassifyItemRequest, ExplainItemRequest, ExplainItemResponse, ExtendItemRequest, Item, LabelActivityRequest,
         LabelItemRequest, ListItemRecordsRequest, ListItemRecordsResponse, ListItemsRequest, ListItemsResponse, Prompt,
         ReleaseQuarantineRequest, Removed, RestrictItemRequest, RetentionReason, ShowItemRequest, ShowItemResponse,
-        TriggerItemRequest, UnrestrictItemRequest, catalog_service_server::CatalogService,
+        TriggerItemRequest, UnrestrictItemRequest, WithdrawItemRequest, catalog_service_server::CatalogService,
     },
     convert,
 };
@@ -106,6 +107,7 @@ service! { CatalogService, caller, asked;
         kind: None,
         reason: asked.reason,
     };
+    withdraw_item(WithdrawItemRequest) records WithdrawItem { item: item_id(&asked.item_id)?, reason: asked.reason };
     classify_item(ClassifyItemRequest) records ClassifyItem {
         item: item_id(&asked.item_id)?,
         class: convert::one_of("class", &asked.class, Class::from_name, &Class::ALL.map(Class::name))?,
@@ -449,6 +451,7 @@ pub(super) fn item_message(
         derivation_method: text(about.derived.as_ref().map(|derived| derived.method.name())),
         derivation_tool: text(about.derived.as_ref().filter(|_| !hides).map(|derived| &derived.tool)),
         derived_item_ids: Vec::new(),
+        withdrawn_record_seq: said.withdrawal.map_or(0, |withdrawal| withdrawal.seq.0),
         media_type: text(about.media_type.map(MediaType::name)),
         device_scheme: text(about.device_proof.as_ref().map(|proof| &proof.scheme)),
         device_proof: about.device_proof.as_ref().map_or_else(Bytes::new, |proof| Bytes::copy_from_slice(&proof.value)),

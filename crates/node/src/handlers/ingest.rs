@@ -27,6 +27,7 @@ use strongroom_proto::{
         upload_response::Part,
     },
 };
+use strongroom_types::media_facts::Finding;
 use strongroom_types::{ItemId, Reason, Refusal, limits, msg};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -327,6 +328,14 @@ async fn offered(caller: &Caller, original: Option<OriginalDescription>) -> Resu
     let is_stored = |rows: Snapshot| Rules::read(&*rows).map(Rules::knows_media).map_err(|error| broken(&error));
     if offered.description.facts.is_some() && !is_stored(caller.rows_here()?)? && !is_stored(caller.rows().await?)? {
         offered.description.facts = None;
+    }
+    // No time of a device causes a refusal, so earlier rules get the nearest finding that they know.
+    if let Some(facts) = &mut offered.description.facts
+        && facts.findings.contains(&Finding::FirstChapterTime)
+        && !Rules::read(&*caller.rows().await?).map_err(|error| broken(&error))?.knows_tracks()
+    {
+        facts.findings.remove(&Finding::FirstChapterTime);
+        facts.findings.insert(Finding::TimesDisagree);
     }
     Ok(offered)
 }

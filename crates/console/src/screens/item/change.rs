@@ -4,7 +4,7 @@ use maud::html;
 use strongroom_profile::words::{DISC, Of};
 use strongroom_proto::catalog::{
     ClassifyItemRequest, CorrectItemRequest, ExtendItemRequest, Item, LabelItemRequest, RestrictItemRequest,
-    TriggerItemRequest, UnrestrictItemRequest,
+    TriggerItemRequest, UnrestrictItemRequest, WithdrawItemRequest,
 };
 
 use super::entry;
@@ -132,6 +132,25 @@ pub(super) async fn unrestrict(v: &Visit) -> Answer {
     let item = entry(v).await?;
     form(v, &item, v.t("解除限制", "End the restriction")).field(Field::reason(v)).filled(v)?;
     v.ask(UnrestrictItemRequest { item_id: item.item_id.clone(), reason: v.text("reason"), ..Default::default() })
+        .await?;
+    v.done(&item_address(&item.item_id))
+}
+
+pub(super) async fn withdraw(v: &Visit) -> Answer {
+    let item = entry(v).await?;
+    let requests = format!("/requests?item={}", hex::encode(&item.item_id));
+    form(v, &item, v.t("作废", "Withdraw"))
+        .about(v.t(
+            "立即生效，不能撤销：资料仍予保存，但列有这一件的申请都不能再办理。",
+            "It counts at once, and for good: the item is kept, and no request that names it can go on.",
+        ))
+        .about(html! {
+            (v.t("已经交付的副本不会收回，请通知接收人：", "Copies that were handed out stay where they are, so tell their receivers: "))
+            (parts::link(v, &requests, v.t("有关的申请", "Its requests")))
+        })
+        .field(Field::reason(v))
+        .filled(v)?;
+    v.ask(WithdrawItemRequest { item_id: item.item_id.clone(), reason: v.text("reason"), ..Default::default() })
         .await?;
     v.done(&item_address(&item.item_id))
 }

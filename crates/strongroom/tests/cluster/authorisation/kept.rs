@@ -10,7 +10,7 @@ use strongroom_proto::case::{
 };
 use strongroom_proto::catalog::{
     ClassifyItemRequest, CorrectItemRequest, ExtendItemRequest, ReleaseQuarantineRequest, RestrictItemRequest,
-    TriggerItemRequest, UnrestrictItemRequest,
+    TriggerItemRequest, UnrestrictItemRequest, WithdrawItemRequest,
 };
 use strongroom_proto::correction::{
     ApproveCorrectionRequest, ListCorrectionsRequest, Mark, Mistake, PlanOutagesRequest, ProposeCorrectionRequest,
@@ -63,6 +63,11 @@ fn of_items() -> Vec<Call> {
             reason: why(),
         }),
         row("/strongroom.catalog.v1.CatalogService/UnrestrictItem", Act::ItemUnrestrict, |key| UnrestrictItemRequest {
+            idempotency_key: key,
+            item_id: NOTHING,
+            reason: why(),
+        }),
+        row("/strongroom.catalog.v1.CatalogService/WithdrawItem", Act::ItemWithdraw, |key| WithdrawItemRequest {
             idempotency_key: key,
             item_id: NOTHING,
             reason: why(),

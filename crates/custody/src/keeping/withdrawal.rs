@@ -1,0 +1,67 @@
+//! Withdrawal 作废 of a derived item that is wrong, such as a masked copy that shows a face.
+//!
+//! It is for good. The item stays, as proof of what was made and perhaps handed out, and no request gives it to anybody again.
+
+use std::collections::BTreeMap;
+
+use strongroom_profile::act::Act;
+use strongroom_types::{
+    ItemId, PrincipalId, Reason, RecordSeq, Refusal, Role, msg,
+    rows::{RowError, Rows},
+};
+
+use crate::{
+    base::{check::check_given, record::Fact, step::Stop},
+    keeping::{self, KEEPING},
+    registers::{access, decision::Decision},
+};
+
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct WithdrawItem {
+    #[n(0)]
+    pub item: ItemId,
+    #[n(1)]
+    pub reason: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, minicbor::Encode, minicbor::Decode)]
+pub struct WithdrawalRow {
+    #[n(0)]
+    pub reason: String,
+    #[n(1)]
+    pub by: PrincipalId,
+    #[n(2)]
+    pub seq: RecordSeq,
+}
+
+/// Its maker does it, or the legal office.
+pub(crate) fn withdraw(decision: &mut Decision<'_>, command: &WithdrawItem) -> Result<RecordSeq, Stop> {
+    let id = command.item;
+    let (by, item, mut row) = keeping::subject(decision, Act::ItemWithdraw, id)?;
+    check_given(msg!("the-reason"), &command.reason, "G1")?;
+    if item.description.derived.is_none() {
+        let (message, remedy) = (msg!("withdrawal-of-original", item = id), msg!("hint-restrict-original"));
+        return Err(Refusal::new(Reason::InvalidArgument, "G1", message, remedy).into());
+    }
+    if item.sent_by != by.id && !by.roles.contains(&Role::Legal) {
+        let what = msg!("to-withdraw-item-of-another", item = id, maker = item.sent_by);
+        return Err(access::role_refused(&by, what, &[Role::Legal], "G1").into());
+    }
+    refuse(&*decision.rows, id)?;
+    let facts = BTreeMap::from([(Fact::ReasonGiven, command.reason.as_str().into())]);
+    let seq = decision.record(Act::ItemWithdraw, "G1", vec![id], facts);
+    row.withdrawal = Some(WithdrawalRow { reason: command.reason.clone(), by: by.id, seq });
+    KEEPING.write(decision.rows, &id, &row);
+    Ok(seq)
+}
+
+/// The record that has withdrawn an item.
+pub(crate) fn record_of(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<Option<RecordSeq>, RowError> {
+    Ok(keeping::read(rows, item)?.withdrawal.map(|withdrawal| withdrawal.seq))
+}
+
+pub(crate) fn refuse(rows: &(impl Rows + ?Sized), item: ItemId) -> Result<(), Stop> {
+    let Some(record) = record_of(rows, item)? else { return Ok(()) };
+    let (message, remedy) = (msg!("item-withdrawn", item, record), msg!("hint-request-without-withdrawn"));
+    Err(Refusal::new(Reason::Restricted, "G1", message, remedy).into())
+}
