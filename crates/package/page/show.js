@@ -113,14 +113,19 @@ function row(item, index) {
   return element("tr", {}, ...cells.map((cell) => element("td", {}, cell)));
 }
 
+const SOUND = /^(aac|e?ac3|adpcm|a[lp]ac|amr|flac|g7|mp[23]|opus|pcm|vorbis)/;
+
 // Only files that were checked come here, and only as film, sound, a picture or plain text.
-async function play({ file, copy }, tag, name) {
+async function play({ file, copy, said }, tag, name) {
   stop();
   const player = tag === "pre" ? element(tag, { textContent: await wordsOf(file) }) : element(tag, { controls: true, autoplay: true, alt: name, src: URL.createObjectURL(copy || file) });
   player.onerror = () => { $("unplayable").hidden = false; };
   fill("playing", [plain(name)]);
   fill("screen", [player]);
   $("converted").hidden = !copy;
+  const codecs = (said.codecs || "").split(" ").filter(Boolean), sounds = codecs.filter((codec) => SOUND.test(codec)).length;
+  $("tracks").hidden = sounds < 2 && codecs.length - sounds < 2;
+  $("shortened").hidden = tag !== "pre" || file.size <= TEXT_BYTES_MAX;
   $("player").hidden = false;
   $("player").scrollIntoView();
 }
